@@ -101,6 +101,13 @@ impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
         }
         deliver(&sink, &items(&sink, 1)).await?;
         let other = self.sink().await;
+        let (first, second) = (before.destination(), other.profile().destination());
+        if first != second {
+            return broken(format!(
+                "two sinks have the destinations `{first}` and `{second}`; if the test starts a server with a new port for \
+                 each sink, use one server and reset it instead"
+            ));
+        }
         match [sink.profile(), other.profile()].into_iter().find(|after| **after != before) {
             Some(after) => broken(format!("first {before:?}, then {after:?}")),
             None => Ok(()),

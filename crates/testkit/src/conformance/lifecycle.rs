@@ -138,7 +138,8 @@ impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
 
     pub(super) async fn a_receipt_of_another_shape_is_as_good_as_none(&self) -> Result<(), Breach> {
         let sink = self.sink_for(EventKind::Issue).await?;
-        let receipts = ["null", "7", r#"["of another version"]"#, r#"{"of":{"another":"version"}}"#];
+        // A number, a text or a list of one of them would be a valid ID: serde reads a struct from a list too.
+        let receipts = ["null", "true", r#"[{"of":"another"},["version"]]"#, r#"{"of":{"another":"version"}}"#];
         for (number, json) in (0..).zip(receipts) {
             let invalid: Receipt = serde_json::from_value(json.into()).or_else(|error| broken(error.to_string()))?;
             let disk = Episode::numbered("disk-usage", number);

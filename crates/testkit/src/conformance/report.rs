@@ -39,6 +39,8 @@ pub enum Verdict {
 }
 
 impl Verdict {
+    pub(super) const NOT_CHECKED: Self = Self::Skipped("not checked, because it builds on a broken rule above");
+
     pub(super) fn new(result: Result<Result<(), Breach>, Box<dyn Any + Send>>) -> Self {
         match result {
             Ok(Ok(())) => Self::Passed,
@@ -56,6 +58,12 @@ impl Verdict {
 impl Report {
     pub(super) fn add(&mut self, rule: Rule, verdict: Verdict) {
         self.rules.push((rule, verdict));
+    }
+
+    /// Returns whether a rule is broken, or builds on a broken one.
+    pub(super) fn has_failed(&self, name: &str) -> bool {
+        let has_failed = |verdict: &Verdict| matches!(verdict, Verdict::Broken(_)) || *verdict == Verdict::NOT_CHECKED;
+        self.rules().any(|(rule, verdict)| rule == name && has_failed(verdict))
     }
 
     /// Returns the name and result of each rule.

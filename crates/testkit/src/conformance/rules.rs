@@ -8,12 +8,17 @@ use tidegate_sink::Sink;
 use super::Suite;
 use super::report::{Report, Rule, Verdict};
 
-/// Checks each rule and adds the result to the report.
+/// Checks each rule and adds the result to the report. `after` names a rule that it builds on. If that is broken, this one
+/// would only repeat the error.
 macro_rules! rules {
-    ($report:ident, $suite:ident: $($name:ident: $expectation:literal, $hint:literal;)+) => {$(
-        let result = AssertUnwindSafe($suite.$name()).catch_unwind().await;
+    ($report:ident, $suite:ident: $($name:ident $(after $basic:ident)?: $expectation:literal, $hint:literal;)+) => {$(
+        let verdict = if $report.has_failed(stringify!($($basic)?)) {
+            Verdict::NOT_CHECKED
+        } else {
+            Verdict::new(AssertUnwindSafe($suite.$name()).catch_unwind().await)
+        };
         let rule = Rule { name: stringify!($name), expectation: $expectation, hint: $hint };
-        $report.add(rule, Verdict::new(result));
+        $report.add(rule, verdict);
     )+};
 }
 
@@ -32,56 +37,56 @@ async fn check_deliveries<S: Sink + 'static, F: AsyncFn() -> S>(suite: &Suite<S,
         each_item_has_one_outcome:
             "one outcome for each item, in the same order",
             "push an outcome on every path through the loop; an item that was not sent is `Outcome::Untouched`";
-        a_full_batch_has_one_outcome_each:
+        a_full_batch_has_one_outcome_each after each_item_has_one_outcome:
             "a batch of the maximum size is accepted",
             "lower `Profile::with_batch` or `with_batch_bytes` to the limits of the service";
-        a_rejected_item_is_told_in_its_place:
+        a_rejected_item_is_told_in_its_place after each_item_has_one_outcome:
             "an item that the service rejects is `Rejected`, and all other items are delivered",
             "read the result of each item from the response, or send one request for each item";
-        every_kind_of_its_profile_is_taken:
+        every_kind_of_its_profile_is_taken after each_item_has_one_outcome:
             "every kind of event in the profile is accepted",
             "remove unsupported kinds with `Profile::with_kinds`";
-        the_profile_stays_the_same:
+        the_profile_stays_the_same after each_item_has_one_outcome:
             "the profile never changes, is the same for the same settings, and names its destination",
             "create the profile once in the constructor, from the settings only";
-        an_issue_opens_is_updated_and_closes:
+        an_issue_opens_is_updated_and_closes after every_kind_of_its_profile_is_taken:
             "an issue has one message or alert: open, then updated, then closed",
             "return the id of the message as `Receipt`, and edit the message in `Delivery::prior`; or send the key of the \
              issue to a service that deduplicates by it";
-        an_issue_that_was_never_open_there_closes:
+        an_issue_that_was_never_open_there_closes after an_issue_opens_is_updated_and_closes:
             "a close of an issue that the service does not have is accepted, and the issue is not shown as open",
             "post a closed message, or accept the service's `no such alert`";
-        a_second_close_does_no_harm:
+        a_second_close_does_no_harm after an_issue_opens_is_updated_and_closes:
             "a repeated close is accepted",
             "accept the service's `already closed`";
-        another_episode_opens_anew:
+        another_episode_opens_anew after an_issue_opens_is_updated_and_closes:
             "the next episode of a closed issue has a new, open message or alert",
             "identify messages by `IssueEvent::episode`; the key is the same for all episodes";
-        issues_do_not_touch_each_other:
+        issues_do_not_touch_each_other after an_issue_opens_is_updated_and_closes:
             "an event of one issue changes no other issue",
             "use only `Delivery::prior` and the key of the event; keep no state in the sink between calls";
-        what_may_have_been_applied_is_taken:
+        what_may_have_been_applied_is_taken after an_issue_opens_is_updated_and_closes:
             "a delivery with `maybe_applied` is accepted, whether or not it was applied",
             "look the message up, and post it if it does not exist";
-        what_may_have_been_applied_does_not_stand_twice:
+        what_may_have_been_applied_does_not_stand_twice after what_may_have_been_applied_is_taken:
             "a delivery with `maybe_applied` that was applied creates no second copy",
             "look the episode up before posting, or send a key that the service deduplicates by";
-        a_receipt_is_short:
+        a_receipt_is_short after every_kind_of_its_profile_is_taken:
             "a receipt has at most 4096 bytes",
             "store the id of the message in it, not its text";
-        a_receipt_of_another_shape_is_as_good_as_none:
+        a_receipt_of_another_shape_is_as_good_as_none after an_issue_opens_is_updated_and_closes:
             "an invalid receipt is ignored: an older version may have written it",
             "ignore errors of `Receipt::read`, for example with `.and_then(|receipt| receipt.read().ok())`";
-        a_notification_is_revised:
+        a_notification_is_revised after every_kind_of_its_profile_is_taken:
             "a notification is accepted, also when it is repeated or revised",
             "edit the message in `Delivery::prior`, or post again";
-        what_is_accepted_is_applied:
+        what_is_accepted_is_applied after an_issue_opens_is_updated_and_closes:
             "with a service that queues requests, `Accepted` means that the request was processed",
             "poll the status of the request; after a timeout, return `Unconfirmed`";
-        what_somebody_deleted_is_told_anew:
+        what_somebody_deleted_is_told_anew after an_issue_opens_is_updated_and_closes:
             "after a user deleted a message, the next update posts it once again, and a close is accepted",
             "if the message no longer exists, create it again, or accept the close";
-        a_revoked_secret_holds_everything_until_there_is_a_good_one:
+        a_revoked_secret_holds_everything_until_there_is_a_good_one after an_issue_opens_is_updated_and_closes:
             "a revoked secret fails with `Unauthorized` or `Misconfigured`, its probe proves nothing, and the same sink \
              delivers with the next secret to the same destination",
             "distinguish a rejected secret from a rejected item, and read the secret for each request";
@@ -90,33 +95,33 @@ async fn check_deliveries<S: Sink + 'static, F: AsyncFn() -> S>(suite: &Suite<S,
 
 async fn check_behaviour<S: Sink + 'static, F: AsyncFn() -> S>(suite: &Suite<S, F>, report: &mut Report) {
     rules! { report, suite:
-        any_text_is_taken:
+        any_text_is_taken after every_kind_of_its_profile_is_taken:
             "any text is accepted: control characters, all scripts, the markup of the service",
             "escape the markup of the service, and remove the characters that it rejects";
-        empty_texts_are_taken:
+        empty_texts_are_taken after every_kind_of_its_profile_is_taken:
             "empty and blank texts are accepted",
             "send a placeholder if the service requires a text";
-        the_longest_texts_are_taken:
+        the_longest_texts_are_taken after every_kind_of_its_profile_is_taken:
             "texts of 64 KiB are accepted",
             "truncate to the limit of the service at a character: `&text[..text.floor_char_boundary(limit)]`";
-        a_call_may_be_dropped_at_any_await:
+        a_call_may_be_dropped_at_any_await after every_kind_of_its_profile_is_taken:
             "a cancelled call does not prevent later deliveries",
             "hold no flag or partial state across an await, or reset it with a guard on drop";
-        calls_at_once_all_answer:
+        calls_at_once_all_answer after every_kind_of_its_profile_is_taken:
             "as many concurrent calls as the profile allows are all delivered",
             "lower `Profile::with_concurrency`, or share no state between calls";
-        boxed_and_shared_it_is_the_same:
+        boxed_and_shared_it_is_the_same after every_kind_of_its_profile_is_taken:
             "`Box<dyn Sink>` and `Arc<dyn Sink>` behave like the sink itself",
             "do not depend on the address of the sink or on the number of instances";
-        a_working_sink_proves_something:
+        a_working_sink_proves_something after every_kind_of_its_profile_is_taken:
             "the probe of a working sink lists what it could prove or could not, is repeatable, and changes nothing",
             "request the identity of the account; report everything that needs a post with `Probe::with_unproven`";
-        a_failure_says_what_may_have_been_applied:
+        a_failure_says_what_may_have_been_applied after each_item_has_one_outcome:
             "an error has the right kind: in doubt if the request may have been applied, or throttled with the wait that \
              the service requested",
             "see `SinkErrorKind`: 5xx is `Unavailable`; an incomplete response is `Unconfirmed`; 429 is `Throttled` with its \
              Retry-After in seconds or as a date; `tidegate_http::HttpSink` does all of this";
-        a_failure_is_told_in_one_line:
+        a_failure_is_told_in_one_line after each_item_has_one_outcome:
             "an error is one line with a context that does not repeat its source; a failure is not accepted",
             "name the operation and the next step in the context, and add the cause with `SinkError::with_source`";
         nothing_tells_a_secret:

@@ -19,6 +19,8 @@ macro_rules! faults {
         #[derive(Debug, Clone, Copy, PartialEq)]
         pub(crate) enum Fault {
             None,
+            /// No fault: a sink may trust a receipt that it can read.
+            TrustsShortReceipts,
             $($fault,)+
         }
 
@@ -128,6 +130,13 @@ impl Broken {
             (Fault::RejectsSecondAttempts, _) => delivery.maybe_applied && delivery.prior.is_none(),
             (Fault::RejectsInvalidReceipts, _) => {
                 delivery.prior.as_ref().is_some_and(|receipt| !receipt.as_str().contains("message"))
+            }
+            (Fault::TrustsShortReceipts, _) => {
+                // A struct with one field is read like a tuple.
+                delivery
+                    .prior
+                    .as_ref()
+                    .is_some_and(|prior| prior.read::<(String,)>().is_ok() || prior.read::<u64>().is_ok())
             }
             (Fault::RejectsRevisions, Event::Notification(notification)) => notification.revision > 0,
             (Fault::RejectsControlCharacters, Event::Issue(issue)) => issue.summary.contains('\u{7f}'),

@@ -151,3 +151,26 @@ fn a_broken_rule_has_an_expectation_and_a_hint() {
     assert_eq!(lines[index + 2], "         hint: accept the service's `already closed`");
     assert_eq!(lines.last(), Some(&"28 passed, 1 broken, 0 skipped"), "{text}");
 }
+
+#[test]
+fn receipts_of_other_versions_are_not_valid_ids() {
+    report(Fault::TrustsShortReceipts).assert_passed();
+}
+
+#[test]
+fn rules_that_build_on_a_broken_one_are_not_checked() {
+    for (fault, rule) in [
+        (Fault::OmitsLastOutcome, "each_item_has_one_outcome"),
+        (Fault::IgnoresCloses, "an_issue_opens_is_updated_and_closes"),
+    ] {
+        let report = report(fault);
+        assert_eq!(report.broken(), [rule]);
+        assert!(report.to_string().contains("a_second_close_does_no_harm: not checked, because"), "{report}");
+    }
+}
+
+#[test]
+fn a_changing_destination_is_explained() {
+    let text = report(Fault::ChangesProfile).to_string();
+    assert!(text.contains("if the test starts a server with a new port for each sink"), "{text}");
+}
