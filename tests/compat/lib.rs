@@ -26,6 +26,8 @@ pub mod webhook_receiver_program;
 
 #[cfg(test)]
 mod aliases;
+#[cfg(test)]
+mod builders;
 
 #[cfg(test)]
 #[path = "programs"]

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::Deserialize;
 use tidegate_base::{Secret, setting};
-use tidegate_sink_slack::{SlackConfig, Updates};
+use tidegate_sink_slack::{SlackConfig, SlackSink, Updates};
 
 use crate::Registry;
 use crate::credential::{Credential, check};
@@ -30,7 +30,7 @@ pub(crate) fn register(registry: Registry) -> Registry {
         check(section, "token", token.as_ref(), Credential::SlackToken)?;
         let update_interval = None; // a key of every integration
         let config = SlackConfig { channel_id, token, webhook_url, endpoint, timeout, allow_http, update_interval };
-        let sink = config.builder().and_then(|builder| builder.with_updates(updates).build_sink());
+        let sink = SlackSink::builder().with_config(config).with_updates(updates).build();
         sink.map_err(|error| refuse_setting(section, &error))
     })
 }

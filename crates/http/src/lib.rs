@@ -90,6 +90,6 @@ pub use dialect::{Dialect, Harmless, ProbeStep, Step};
 pub use error::{TransportError, TransportErrorKind};
 pub use response::{date, excerpt, retry_after};
 pub use secrets::{masked, reveal, url_encoded, url_secrets};
-pub use sink::HttpSink;
+pub use sink::{HasBuilder, HttpSink};
 pub use transport::Transport;
 pub use verdict::{Verdict, failure, judge, rejection};

@@ -31,6 +31,22 @@ pub struct HttpSink<D, T> {
     clock: Arc<dyn Clock>,
 }
 
+/// A [`Dialect`] whose sink has a builder. It provides [`HttpSink::builder`].
+pub trait HasBuilder {
+    /// The builder of the sink.
+    type Builder;
+
+    /// Returns a builder with the default settings.
+    fn sink_builder() -> Self::Builder;
+}
+
+impl<D: HasBuilder, T> HttpSink<D, T> {
+    /// Returns a builder with the default settings.
+    pub fn builder() -> D::Builder {
+        D::sink_builder()
+    }
+}
+
 impl<D: Dialect, T: Transport> HttpSink<D, T> {
     /// Creates a sink that uses the system clock.
     pub fn new(dialect: D, transport: T) -> Self {

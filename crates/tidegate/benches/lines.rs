@@ -28,7 +28,7 @@ use tidegate::base::Secret;
 use tidegate::event::{Event, EventKind};
 use tidegate::router::{Integration, Policy, Router, RouterBuilder, Subscription};
 use tidegate::sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
-use tidegate::sinks::webhook::{Webhook, WebhookSink};
+use tidegate::sinks::webhook::WebhookSink;
 use tidegate::sources::tail::{StartFrom, Tail};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -173,8 +173,8 @@ async fn run(address: &str) {
             continue;
         }
         let accepted = Arc::new(AtomicUsize::new(0));
-        let hook = Webhook::to(format!("http://{address}/"), Secret::literal(SECRET));
-        let hook = hook.with_batch(2_500).with_batch_bytes(BODY).build_sink().expect("a sink");
+        let hook = WebhookSink::builder().with_url(format!("http://{address}/")).with_secret(Secret::literal(SECRET));
+        let hook = hook.with_batch(2_500).with_batch_bytes(BODY).build().expect("a sink");
         let sink = Counted(hook, Arc::clone(&accepted));
         let state = stores::folder();
         let router = if disk { stores::on_disk(Router::builder(), state.path()) } else { Router::builder() };

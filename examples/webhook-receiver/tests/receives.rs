@@ -6,7 +6,7 @@ use axum::http::HeaderMap;
 use tidegate_base::Secret;
 use tidegate_example_webhook_receiver::{Refusal, Verifier, app};
 use tidegate_sink::{Delivery, Outcome, Sink, SinkErrorKind};
-use tidegate_sink_webhook::{Webhook, WebhookSink};
+use tidegate_sink_webhook::WebhookSink;
 use tidegate_testkit::sample::{self, Episode};
 use tokio::net::TcpListener;
 
@@ -30,9 +30,9 @@ fn verifier() -> Verifier {
 
 fn sink(url: &str, secrets: &[&str]) -> WebhookSink {
     let (first, others) = secrets.split_first().expect("a secret");
-    let builder = Webhook::to(url, Secret::literal(*first));
+    let builder = WebhookSink::builder().with_url(url).with_secret(Secret::literal(*first));
     let builder = others.iter().fold(builder, |builder, secret| builder.with_secret(Secret::literal(*secret)));
-    builder.build_sink().expect("a sink")
+    builder.build().expect("a sink")
 }
 
 async fn deliver(sink: &WebhookSink, batch: &[Delivery]) -> Vec<Outcome> {

@@ -1,7 +1,8 @@
 use std::time::Duration;
 
+use tidegate_base::Secret;
 use tidegate_base::setting::SettingError;
-use tidegate_http::{HttpSink, HttpTransport};
+use tidegate_http::{HasBuilder, HttpSink, HttpTransport};
 
 use crate::{Flavor, Opsgenie, OpsgenieConfig, Region};
 
@@ -19,15 +20,50 @@ pub(crate) const POLLS: [Duration; 5] = [
 ];
 
 /// Builds an Opsgenie sink in code, from an [`OpsgenieConfig`]. Defaults are listed there.
-#[derive(Debug, Clone)]
-pub struct OpsgenieBuilder {
+///
+/// `T` is the result of [`build`](Self::build): the sink, or only the dialect if a deprecated function created the builder.
+#[derive(Debug)]
+pub struct OpsgenieBuilder<T = Opsgenie> {
     config: OpsgenieConfig,
     polls: Vec<Duration>,
+    finish: fn(Self) -> Result<T, SettingError>,
+}
+
+impl HasBuilder for Opsgenie {
+    type Builder = OpsgenieBuilder<OpsgenieSink>;
+
+    fn sink_builder() -> Self::Builder {
+        OpsgenieBuilder::new(OpsgenieBuilder::sink)
+    }
+}
+
+impl<T> Clone for OpsgenieBuilder<T> {
+    fn clone(&self) -> Self {
+        Self { config: self.config.clone(), polls: self.polls.clone(), finish: self.finish }
+    }
 }
 
 impl OpsgenieBuilder {
-    pub(crate) fn new(config: OpsgenieConfig) -> Self {
-        Self { config, polls: POLLS.into() }
+    pub(crate) fn for_dialect() -> Self {
+        Self::new(Self::build_dialect)
+    }
+}
+
+impl<T> OpsgenieBuilder<T> {
+    fn new(finish: fn(Self) -> Result<T, SettingError>) -> Self {
+        Self { config: OpsgenieConfig::default(), polls: POLLS.into(), finish }
+    }
+
+    /// Replaces all settings that a [`OpsgenieConfig`] has.
+    pub fn with_config(mut self, config: OpsgenieConfig) -> Self {
+        self.config = config;
+        self
+    }
+
+    /// Sets the API key. Required.
+    pub fn with_api_key(mut self, key: Secret) -> Self {
+        self.config.api_key = Some(key);
+        self
     }
 
     /// Sets the service, Opsgenie or Jira Service Management.
@@ -87,15 +123,30 @@ impl OpsgenieBuilder {
     /// [`Conflict`](tidegate_base::setting::SettingErrorKind::Conflict) for a region with Jira Service Management.
     /// [`Invalid`](tidegate_base::setting::SettingErrorKind::Invalid) for an endpoint with a query, a fragment, the
     /// path `/v2/alerts`, or a user name or password.
-    pub fn build(self) -> Result<Opsgenie, SettingError> {
+    pub fn build_dialect(self) -> Result<Opsgenie, SettingError> {
+        self.config.check()?;
         self.config.dialect(self.polls)
     }
 
     /// Builds the sink.
     ///
     /// # Errors
-    /// Those of [`build`](Self::build), and if the endpoint is no valid address or the time limit is zero.
+    /// Those of [`build_dialect`](Self::build_dialect), and if the endpoint is no valid address or the time limit is zero.
+    pub fn build(self) -> Result<T, SettingError> {
+        (self.finish)(self)
+    }
+
+    /// Builds the sink.
+    ///
+    /// # Errors
+    /// Those of [`build`](Self::build).
+    #[deprecated(note = "use `OpsgenieSink::builder()` and `build()`")]
     pub fn build_sink(self) -> Result<OpsgenieSink, SettingError> {
+        self.sink()
+    }
+
+    fn sink(self) -> Result<OpsgenieSink, SettingError> {
+        self.config.check()?;
         self.config.sink(self.polls)
     }
 }

@@ -46,19 +46,26 @@ impl OpsgenieConfig {
     /// # Errors
     /// [`Missing`](SettingErrorKind::Missing) without a key. [`Invalid`](SettingErrorKind::Invalid) for an unknown
     /// flavor or region.
+    #[deprecated(note = "use `OpsgenieSink::builder().with_config(config)`")]
     pub fn builder(self) -> Result<OpsgenieBuilder, SettingError> {
+        self.check()?;
+        Ok(OpsgenieBuilder::for_dialect().with_config(self))
+    }
+
+    /// Checks the required settings.
+    pub(crate) fn check(&self) -> Result<(), SettingError> {
         self.api_key()?;
         self.flavor()?;
         self.region()?;
-        Ok(OpsgenieBuilder::new(self))
+        Ok(())
     }
 
     /// Builds the sink.
     ///
     /// # Errors
-    /// Those of [`builder`](Self::builder) and [`OpsgenieBuilder::build_sink`].
+    /// Those of [`builder`](Self::builder) and [`OpsgenieBuilder::build`].
     pub fn build_sink(self) -> Result<OpsgenieSink, SettingError> {
-        self.builder()?.build_sink()
+        OpsgenieSink::builder().with_config(self).build()
     }
 
     fn api_key(&self) -> Result<Secret, SettingError> {
@@ -155,13 +162,14 @@ mod tests {
 
     #[test]
     fn destination_depends_on_service_and_region_only() {
-        let destination =
-            |builder: OpsgenieBuilder| builder.build().expect("a dialect").profile().destination().to_string();
-        let builder = || Opsgenie::builder(Secret::literal("k3y"));
+        let destination = |builder: OpsgenieBuilder<OpsgenieSink>| {
+            builder.build_dialect().expect("a dialect").profile().destination().to_string()
+        };
+        let builder = || OpsgenieSink::builder().with_api_key(Secret::literal("k3y"));
         assert_eq!(destination(builder()), "opsgenie:us");
         assert_eq!(destination(builder().with_region(Region::Eu)), "opsgenie:eu");
         assert_eq!(destination(builder().with_endpoint("https://proxy.example")), "opsgenie:us");
-        assert_eq!(destination(Opsgenie::builder(Secret::literal("another"))), "opsgenie:us");
+        assert_eq!(destination(OpsgenieSink::builder().with_api_key(Secret::literal("another"))), "opsgenie:us");
         assert_eq!(destination(builder().with_flavor(Flavor::Jsm)), "jsm");
     }
 
@@ -193,10 +201,10 @@ mod tests {
             ("https://user:s3cret@og.example", "user name or password"),
             ("https://s3cret@og.example/og", "user name or password"),
         ] {
-            let builder = with_endpoint(endpoint).builder().expect("a builder");
+            let builder = OpsgenieSink::builder().with_config(with_endpoint(endpoint));
             for error in [
-                builder.clone().build().expect_err("an invalid endpoint"),
-                builder.build_sink().expect_err("an invalid endpoint"),
+                builder.clone().build_dialect().expect_err("an invalid endpoint"),
+                builder.build().expect_err("an invalid endpoint"),
             ] {
                 assert_eq!((error.kind(), error.key()), (SettingErrorKind::Invalid, "endpoint"), "{endpoint}");
                 assert!(error.to_string().contains(part) && !format!("{error:?}").contains("s3cret"), "{error:?}");
@@ -205,8 +213,8 @@ mod tests {
         for endpoint in ["https://og.example/", "https://og.example/og/", "https://og.example:8443/users/@all"] {
             assert!(with_endpoint(endpoint).build_sink().is_ok(), "{endpoint}");
         }
-        let allowed = with_endpoint("http://og.example").builder().expect("a builder").with_http_allowed();
-        assert!(allowed.build_sink().is_ok());
+        let allowed = OpsgenieSink::builder().with_config(with_endpoint("http://og.example")).with_http_allowed();
+        assert!(allowed.build().is_ok());
     }
 
     #[test]

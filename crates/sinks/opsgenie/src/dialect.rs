@@ -8,11 +8,11 @@ use tidegate_base::{Revealed, Secret};
 use tidegate_http::{Dialect, ProbeStep, Step, reveal};
 use tidegate_sink::{Delivery, Outcome, Profile, Reason, SinkError};
 
+use crate::OpsgenieBuilder;
 use crate::conversation::{Context, Conversation, QUICK_POLLS};
 use crate::probe::probe;
 use crate::response::Classifier;
 use crate::service::Flavor;
-use crate::{OpsgenieBuilder, OpsgenieConfig};
 
 /// The protocol of Opsgenie and Jira Service Management. [`HttpSink`](tidegate_http::HttpSink) turns it into a sink.
 /// See the [crate documentation](crate).
@@ -27,8 +27,9 @@ pub struct Opsgenie {
 
 impl Opsgenie {
     /// Returns a builder for a sink that uses the `key` of an API integration.
+    #[deprecated(note = "use `OpsgenieSink::builder()`, whose `build()` returns the sink")]
     pub fn builder(key: Secret) -> OpsgenieBuilder {
-        OpsgenieBuilder::new(OpsgenieConfig { api_key: Some(key), ..OpsgenieConfig::default() })
+        OpsgenieBuilder::for_dialect().with_api_key(key)
     }
 
     fn key(&self) -> Result<Revealed, SinkError> {

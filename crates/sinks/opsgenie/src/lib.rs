@@ -4,9 +4,9 @@
 //! ```
 //! use tidegate_base::Secret;
 //! use tidegate_sink::Sink;
-//! use tidegate_sink_opsgenie::{Opsgenie, Region};
+//! use tidegate_sink_opsgenie::{OpsgenieSink, Region};
 //!
-//! let sink = Opsgenie::builder(Secret::from_env("OPSGENIE_KEY")).with_region(Region::Eu).build_sink()?;
+//! let sink = OpsgenieSink::builder().with_api_key(Secret::from_env("OPSGENIE_KEY")).with_region(Region::Eu).build()?;
 //! assert_eq!(&**sink.profile().destination(), "opsgenie:eu");
 //! # Ok::<(), tidegate_base::setting::SettingError>(())
 //! ```

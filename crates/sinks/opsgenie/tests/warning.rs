@@ -2,7 +2,7 @@
 
 use log::Log;
 use tidegate_base::Secret;
-use tidegate_sink_opsgenie::{Flavor, Opsgenie};
+use tidegate_sink_opsgenie::{Flavor, OpsgenieSink};
 
 #[path = "../../../http/tests/shared/log.rs"]
 mod log;
@@ -12,8 +12,9 @@ fn the_end_of_the_opsgenie_api_is_logged_once() {
     let log = Log::default();
     let subscriber = tracing_subscriber::fmt().with_ansi(false).with_writer(log.clone()).finish();
     tracing::subscriber::with_default(subscriber, || {
-        let build =
-            |flavor| Opsgenie::builder(Secret::literal("s3cret")).with_flavor(flavor).build_sink().expect("a sink");
+        let build = |flavor| {
+            OpsgenieSink::builder().with_api_key(Secret::literal("s3cret")).with_flavor(flavor).build().expect("a sink")
+        };
         build(Flavor::Jsm);
         assert_eq!(log.text(), "");
         build(Flavor::Opsgenie);

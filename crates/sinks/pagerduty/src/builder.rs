@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use tidegate_base::Secret;
 use tidegate_base::setting::SettingError;
-use tidegate_http::{HttpSink, HttpTransport};
+use tidegate_http::{HasBuilder, HttpSink, HttpTransport};
 
 use crate::{Link, PagerDuty, PagerDutyConfig, Region};
 
@@ -10,14 +10,49 @@ use crate::{Link, PagerDuty, PagerDutyConfig, Region};
 pub type PagerDutySink = HttpSink<PagerDuty, HttpTransport>;
 
 /// Builds a PagerDuty sink in code, from a [`PagerDutyConfig`]. Defaults are listed there.
-#[derive(Debug, Clone)]
-pub struct PagerDutyBuilder {
-    pub(crate) config: PagerDutyConfig,
+///
+/// `T` is the result of [`build`](Self::build): the sink, or only the dialect if a deprecated function created the builder.
+#[derive(Debug)]
+pub struct PagerDutyBuilder<T = PagerDuty> {
+    config: PagerDutyConfig,
+    finish: fn(Self) -> Result<T, SettingError>,
+}
+
+impl HasBuilder for PagerDuty {
+    type Builder = PagerDutyBuilder<PagerDutySink>;
+
+    fn sink_builder() -> Self::Builder {
+        PagerDutyBuilder::new(PagerDutyBuilder::sink)
+    }
+}
+
+impl<T> Clone for PagerDutyBuilder<T> {
+    fn clone(&self) -> Self {
+        Self { config: self.config.clone(), finish: self.finish }
+    }
 }
 
 impl PagerDutyBuilder {
-    pub(crate) fn new(routing_key: Secret) -> Self {
-        Self { config: PagerDutyConfig { routing_key: Some(routing_key), ..PagerDutyConfig::default() } }
+    pub(crate) fn for_dialect() -> Self {
+        Self::new(Self::build_dialect)
+    }
+}
+
+impl<T> PagerDutyBuilder<T> {
+    fn new(finish: fn(Self) -> Result<T, SettingError>) -> Self {
+        Self { config: PagerDutyConfig::default(), finish }
+    }
+
+    /// Replaces all settings that a [`PagerDutyConfig`] has.
+    pub fn with_config(mut self, config: PagerDutyConfig) -> Self {
+        self.config = config;
+        self
+    }
+
+    /// Sets the routing key. Required.
+    pub fn with_routing_key(mut self, key: Secret) -> Self {
+        self.config.routing_key = Some(key);
+        self
     }
 
     /// Sets the region of the account. It names the destination, such as `pagerduty:eu`, whatever the routing key.
@@ -61,15 +96,30 @@ impl PagerDutyBuilder {
     ///
     /// # Errors
     /// If a link is invalid, or there are more than 20.
-    pub fn build(self) -> Result<PagerDuty, SettingError> {
+    pub fn build_dialect(self) -> Result<PagerDuty, SettingError> {
+        self.config.check()?;
         self.config.dialect()
     }
 
     /// Builds the sink.
     ///
     /// # Errors
-    /// Those of [`build`](Self::build), and if the endpoint is invalid or the time limit is zero.
+    /// Those of [`build_dialect`](Self::build_dialect), and if the endpoint is invalid or the time limit is zero.
+    pub fn build(self) -> Result<T, SettingError> {
+        (self.finish)(self)
+    }
+
+    /// Builds the sink.
+    ///
+    /// # Errors
+    /// Those of [`build`](Self::build).
+    #[deprecated(note = "use `PagerDutySink::builder()` and `build()`")]
     pub fn build_sink(self) -> Result<PagerDutySink, SettingError> {
+        self.sink()
+    }
+
+    fn sink(self) -> Result<PagerDutySink, SettingError> {
+        self.config.check()?;
         self.config.sink()
     }
 }

@@ -46,19 +46,26 @@ impl PagerDutyConfig {
     ///
     /// # Errors
     /// [`Missing`](SettingErrorKind::Missing) if there is no routing key.
+    #[deprecated(note = "use `PagerDutySink::builder().with_config(config)`")]
     pub fn builder(self) -> Result<PagerDutyBuilder, SettingError> {
+        self.check()?;
+        Ok(PagerDutyBuilder::for_dialect().with_config(self))
+    }
+
+    /// Checks the required settings.
+    pub(crate) fn check(&self) -> Result<(), SettingError> {
         if self.routing_key.is_none() {
             return Err(missing_routing_key());
         }
-        Ok(PagerDutyBuilder { config: self })
+        Ok(())
     }
 
     /// Builds the sink.
     ///
     /// # Errors
-    /// Those of [`builder`](Self::builder) and [`PagerDutyBuilder::build_sink`].
+    /// Those of [`builder`](Self::builder) and [`PagerDutyBuilder::build`].
     pub fn build_sink(self) -> Result<PagerDutySink, SettingError> {
-        self.builder()?.build_sink()
+        PagerDutySink::builder().with_config(self).build()
     }
 
     pub(crate) fn dialect(self) -> Result<PagerDuty, SettingError> {
@@ -132,8 +139,11 @@ mod tests {
             let config = PagerDutyConfig { endpoint: Some(endpoint.to_owned()), ..config() };
             assert_eq!(error(config), (SettingErrorKind::Invalid, "endpoint"), "{endpoint}");
         }
-        let allowed = PagerDuty::builder(Secret::literal("one")).with_endpoint("http://a.example").with_http_allowed();
-        assert!(allowed.build_sink().is_ok());
+        let allowed = PagerDutySink::builder()
+            .with_routing_key(Secret::literal("one"))
+            .with_endpoint("http://a.example")
+            .with_http_allowed();
+        assert!(allowed.build().is_ok());
         let timeout = Some(Duration::ZERO);
         assert_eq!(error(PagerDutyConfig { timeout, ..config() }), (SettingErrorKind::Invalid, "timeout"));
         for links in [vec![Link::new("https://a.example"); 21], vec![Link::new("wiki")]] {
@@ -158,9 +168,11 @@ mod tests {
     #[test]
     fn destination_is_the_region_for_any_key_and_endpoint() {
         let destination =
-            |builder: PagerDutyBuilder| builder.build_sink().expect("a sink").profile().destination().clone();
-        assert_eq!(&*destination(PagerDuty::builder(Secret::literal("one"))), "pagerduty:us");
-        let proxy = PagerDuty::builder(Secret::literal("two")).with_endpoint("https://me:s3cret@proxy.example.com/pd/");
+            |builder: PagerDutyBuilder<PagerDutySink>| builder.build().expect("a sink").profile().destination().clone();
+        assert_eq!(&*destination(PagerDutySink::builder().with_routing_key(Secret::literal("one"))), "pagerduty:us");
+        let proxy = PagerDutySink::builder()
+            .with_routing_key(Secret::literal("two"))
+            .with_endpoint("https://me:s3cret@proxy.example.com/pd/");
         assert_eq!(&*destination(proxy.with_region(Region::Eu)), "pagerduty:eu");
     }
 }

@@ -4,12 +4,12 @@
 //! ```
 //! use tidegate_base::Secret;
 //! use tidegate_sink::Sink;
-//! use tidegate_sink_pagerduty::{Link, PagerDuty, Region};
+//! use tidegate_sink_pagerduty::{Link, PagerDutySink, Region};
 //!
-//! let sink = PagerDuty::builder(Secret::from_env("PAGERDUTY_KEY"))
+//! let sink = PagerDutySink::builder().with_routing_key(Secret::from_env("PAGERDUTY_KEY"))
 //!     .with_region(Region::Eu)
 //!     .with_link(Link::new("https://wiki.example.com/runbooks/{kind}").with_text("Runbook"))
-//!     .build_sink()?;
+//!     .build()?;
 //! assert_eq!(&**sink.profile().destination(), "pagerduty:eu");
 //! # Ok::<(), tidegate_base::setting::SettingError>(())
 //! ```

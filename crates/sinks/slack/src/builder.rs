@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use tidegate_base::Secret;
 use tidegate_base::setting::SettingError;
-use tidegate_http::{HttpSink, HttpTransport};
+use tidegate_http::{HasBuilder, HttpSink, HttpTransport};
 
 use crate::{Paced, Slack, SlackConfig, Updates};
 
@@ -10,23 +10,56 @@ use crate::{Paced, Slack, SlackConfig, Updates};
 pub type SlackSink = HttpSink<Slack, Paced<HttpTransport>>;
 
 /// Builds a Slack sink in code, from a [`SlackConfig`]. Defaults are listed there.
-#[derive(Debug, Clone)]
-pub struct SlackBuilder {
+///
+/// `T` is the result of [`build`](Self::build): the sink, or only the dialect if a deprecated function created the builder.
+#[derive(Debug)]
+pub struct SlackBuilder<T = Slack> {
     config: SlackConfig,
     updates: Updates,
+    finish: fn(Self) -> Result<T, SettingError>,
+}
+
+impl HasBuilder for Slack {
+    type Builder = SlackBuilder<SlackSink>;
+
+    fn sink_builder() -> Self::Builder {
+        SlackBuilder::new(SlackBuilder::sink)
+    }
+}
+
+impl<T> Clone for SlackBuilder<T> {
+    fn clone(&self) -> Self {
+        Self { config: self.config.clone(), updates: self.updates, finish: self.finish }
+    }
 }
 
 impl SlackBuilder {
-    pub(crate) fn new(config: SlackConfig) -> Self {
-        Self { config, updates: Updates::default() }
+    pub(crate) fn for_dialect() -> Self {
+        Self::new(Self::build_dialect)
+    }
+}
+
+impl<T> SlackBuilder<T> {
+    fn new(finish: fn(Self) -> Result<T, SettingError>) -> Self {
+        Self { config: SlackConfig::default(), updates: Updates::default(), finish }
     }
 
-    pub(crate) fn bot(channel: String, token: Secret) -> Self {
-        Self::new(SlackConfig { channel_id: Some(channel), token: Some(token), ..SlackConfig::default() })
+    /// Replaces all settings that a [`SlackConfig`] has.
+    pub fn with_config(mut self, config: SlackConfig) -> Self {
+        self.config = config;
+        self
     }
 
-    pub(crate) fn webhook(url: Secret) -> Self {
-        Self::new(SlackConfig { webhook_url: Some(url), ..SlackConfig::default() })
+    /// Sets the bot token, to post and edit messages. It needs a [channel](Self::with_channel).
+    pub fn with_token(mut self, token: Secret) -> Self {
+        self.config.token = Some(token);
+        self
+    }
+
+    /// Sets the URL of an incoming webhook, instead of a token. Each change is then a new message.
+    pub fn with_webhook_url(mut self, url: Secret) -> Self {
+        (self.config.webhook_url, self.config.endpoint) = (Some(url), None);
+        self
     }
 
     /// Sets the channel ID. For a webhook it only names the destination; without it, tidegate cannot distinguish two
@@ -39,7 +72,7 @@ impl SlackBuilder {
     /// Sets the base URL of Slack's API, such as `https://slack-gov.com/api`, a proxy or a mock. Webhooks ignore
     /// it.
     pub fn with_endpoint(mut self, endpoint: impl Into<String>) -> Self {
-        self.config.endpoint = Some(endpoint.into());
+        self.config.endpoint = self.config.webhook_url.is_none().then(|| endpoint.into());
         self
     }
 
@@ -72,15 +105,30 @@ impl SlackBuilder {
     ///
     /// # Errors
     /// If the channel is not a channel ID, or a webhook should reply in threads.
-    pub fn build(self) -> Result<Slack, SettingError> {
+    pub fn build_dialect(self) -> Result<Slack, SettingError> {
+        self.config.check()?;
         self.config.dialect(self.updates)
     }
 
     /// Builds the sink.
     ///
     /// # Errors
-    /// Those of [`build`](Self::build), and if the address is invalid or the time limit is zero.
+    /// Those of [`build_dialect`](Self::build_dialect), and if the address is invalid or the time limit is zero.
+    pub fn build(self) -> Result<T, SettingError> {
+        (self.finish)(self)
+    }
+
+    /// Builds the sink.
+    ///
+    /// # Errors
+    /// Those of [`build`](Self::build).
+    #[deprecated(note = "use `SlackSink::builder()` and `build()`")]
     pub fn build_sink(self) -> Result<SlackSink, SettingError> {
+        self.sink()
+    }
+
+    fn sink(self) -> Result<SlackSink, SettingError> {
+        self.config.check()?;
         self.config.sink(self.updates)
     }
 }

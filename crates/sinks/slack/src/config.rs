@@ -65,7 +65,14 @@ impl SlackConfig {
     /// # Errors
     /// [`Missing`](SettingErrorKind::Missing) if neither a channel with a token nor a webhook is set.
     /// [`Conflict`](SettingErrorKind::Conflict) if a webhook is combined with a token or an endpoint.
+    #[deprecated(note = "use `SlackSink::builder().with_config(config)`")]
     pub fn builder(self) -> Result<SlackBuilder, SettingError> {
+        self.check()?;
+        Ok(SlackBuilder::for_dialect().with_config(self))
+    }
+
+    /// Checks the required settings.
+    pub(crate) fn check(&self) -> Result<(), SettingError> {
         let error = |kind, key, message: &str| Err(SettingError::new(kind, key, message));
         match (&self.channel_id, &self.token, &self.webhook_url) {
             (_, Some(_), Some(_)) => error(
@@ -93,16 +100,16 @@ impl SlackConfig {
                 "endpoint",
                 "`endpoint` cannot be combined with `webhook_url`, which is the full address",
             ),
-            _ => Ok(SlackBuilder::new(self)),
+            _ => Ok(()),
         }
     }
 
     /// Builds the sink.
     ///
     /// # Errors
-    /// Those of [`builder`](Self::builder) and [`SlackBuilder::build_sink`].
+    /// Those of [`builder`](Self::builder) and [`SlackBuilder::build`].
     pub fn build_sink(self) -> Result<SlackSink, SettingError> {
-        self.builder()?.build_sink()
+        SlackSink::builder().with_config(self).build()
     }
 
     fn endpoint(&self) -> &str {
@@ -223,8 +230,8 @@ mod tests {
         assert_eq!(error(webhook("s3cret")), (SettingErrorKind::Invalid, "webhook_url"));
         let config = SlackConfig { timeout: Some(Duration::ZERO), ..bot() };
         assert_eq!(error(config), (SettingErrorKind::Invalid, "timeout"));
-        let allowed = bot().builder().expect("a builder").with_endpoint("http://slack.com/api").with_http_allowed();
-        assert!(allowed.build_sink().is_ok());
+        let allowed = SlackSink::builder().with_config(bot()).with_endpoint("http://slack.com/api").with_http_allowed();
+        assert!(allowed.build().is_ok());
     }
 
     #[test]

@@ -6,18 +6,18 @@
 //!
 //! use tidegate_base::Secret;
 //! use tidegate_sink::Sink;
-//! use tidegate_sink_slack::Slack;
+//! use tidegate_sink_slack::SlackSink;
 //!
-//! let sink = Slack::bot("C0123456789", Secret::from_env("SLACK_TOKEN"))
+//! let sink = SlackSink::builder().with_channel("C0123456789").with_token(Secret::from_env("SLACK_TOKEN"))
 //!     .with_update_interval(Duration::from_mins(10))
-//!     .build_sink()?;
+//!     .build()?;
 //! assert_eq!(&**sink.profile().destination(), "slack:C0123456789");
 //! # Ok::<(), tidegate_base::setting::SettingError>(())
 //! ```
 //!
 //! # Bot token or webhook
 //!
-//! | | [`Slack::bot`] | [`Slack::webhook`] |
+//! | | [bot token](SlackBuilder::with_token) | [webhook](SlackBuilder::with_webhook_url) |
 //! |---|---|---|
 //! | requires | a channel ID and the token of an app | the URL of an incoming webhook, which is secret |
 //! | messages per issue | one, edited | one per change |

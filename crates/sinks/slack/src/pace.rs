@@ -26,7 +26,7 @@ const LONGEST_WAIT: Duration = Duration::from_mins(1);
 /// `auth.test`, which only probes use, is not limited; neither are requests to this machine, where a proxy or mock has
 /// limits of its own.
 ///
-/// [`build_sink`](crate::SlackBuilder::build_sink) uses it; wrap a custom transport with [`new`](Paced::new). The waits use
+/// [`build`](crate::SlackBuilder::build) uses it; wrap a custom transport with [`new`](Paced::new). The waits use
 /// the runtime's timer and do not count towards the timeout of the request.
 pub struct Paced<T> {
     transport: T,

@@ -6,17 +6,53 @@ use tidegate_base::setting::SettingError;
 use crate::{Webhook, WebhookConfig, WebhookSink};
 
 /// Builds a webhook sink in code, from a [`WebhookConfig`]. Defaults are listed there.
-#[derive(Debug, Clone)]
-pub struct WebhookBuilder {
-    pub(crate) config: WebhookConfig,
+///
+/// `T` is the result of [`build`](Self::build): the sink, or only the dialect if a deprecated function created the builder.
+#[derive(Debug)]
+pub struct WebhookBuilder<T = Webhook> {
+    config: WebhookConfig,
+    finish: fn(Self) -> Result<T, SettingError>,
+}
+
+impl WebhookSink {
+    /// Returns a builder with the default settings.
+    pub fn builder() -> WebhookBuilder<Self> {
+        WebhookBuilder::new(WebhookBuilder::sink)
+    }
+}
+
+impl<T> Clone for WebhookBuilder<T> {
+    fn clone(&self) -> Self {
+        Self { config: self.config.clone(), finish: self.finish }
+    }
 }
 
 impl WebhookBuilder {
-    pub(crate) fn new(url: String, secret: Secret) -> Self {
-        Self { config: WebhookConfig { url: Some(url), secret: vec![secret], ..WebhookConfig::default() } }
+    pub(crate) fn for_dialect() -> Self {
+        Self::new(Self::build_dialect)
+    }
+}
+
+impl<T> WebhookBuilder<T> {
+    fn new(finish: fn(Self) -> Result<T, SettingError>) -> Self {
+        Self { config: WebhookConfig::default(), finish }
     }
 
-    /// Adds a secret. Requests have a signature for each, so that a receiver can change from one to the other.
+    /// Replaces all settings that a [`WebhookConfig`] has.
+    pub fn with_config(mut self, config: WebhookConfig) -> Self {
+        self.config = config;
+        self
+    }
+
+    /// Sets the URL of the receiver. Required.
+    pub fn with_url(mut self, url: impl Into<String>) -> Self {
+        self.config.url = Some(url.into());
+        self
+    }
+
+    /// Adds a secret: `whsec_` and 24 to 64 random bytes in base64.
+    ///
+    /// Requests have a signature for each, so that a receiver can change from one to the other.
     pub fn with_secret(mut self, secret: Secret) -> Self {
         self.config.secret.push(secret);
         self
@@ -57,15 +93,30 @@ impl WebhookBuilder {
     ///
     /// # Errors
     /// If the URL, the size of batches or a secret is invalid. A secret that cannot be read yet is reported at its first use.
-    pub fn build(self) -> Result<Webhook, SettingError> {
+    pub fn build_dialect(self) -> Result<Webhook, SettingError> {
+        self.config.check()?;
         self.config.webhook()
     }
 
     /// Builds the sink.
     ///
     /// # Errors
-    /// Those of [`build`](Self::build), and if the URL is not allowed or the time limit is zero.
+    /// Those of [`build_dialect`](Self::build_dialect), and if the URL is not allowed or the time limit is zero.
+    pub fn build(self) -> Result<T, SettingError> {
+        (self.finish)(self)
+    }
+
+    /// Builds the sink.
+    ///
+    /// # Errors
+    /// Those of [`build`](Self::build).
+    #[deprecated(note = "use `WebhookSink::builder()` and `build()`")]
     pub fn build_sink(self) -> Result<WebhookSink, SettingError> {
+        self.sink()
+    }
+
+    fn sink(self) -> Result<WebhookSink, SettingError> {
+        self.config.check()?;
         self.config.sink()
     }
 }

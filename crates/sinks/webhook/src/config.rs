@@ -52,20 +52,27 @@ impl WebhookConfig {
     ///
     /// # Errors
     /// [`Missing`](SettingErrorKind::Missing) if there is no `url`.
+    #[deprecated(note = "use `WebhookSink::builder().with_config(config)`")]
     pub fn builder(self) -> Result<WebhookBuilder, SettingError> {
+        self.check()?;
+        Ok(WebhookBuilder::for_dialect().with_config(self))
+    }
+
+    /// Checks the required settings.
+    pub(crate) fn check(&self) -> Result<(), SettingError> {
         if self.url.is_none() {
             let message = "`url` is missing; set it, such as \"https://example.org/hook\"";
             return Err(SettingError::new(SettingErrorKind::Missing, "url", message));
         }
-        Ok(WebhookBuilder { config: self })
+        Ok(())
     }
 
     /// Builds the sink.
     ///
     /// # Errors
-    /// Those of [`builder`](Self::builder) and [`WebhookBuilder::build_sink`].
+    /// Those of [`builder`](Self::builder) and [`WebhookBuilder::build`].
     pub fn build_sink(self) -> Result<WebhookSink, SettingError> {
-        self.builder()?.build_sink()
+        WebhookSink::builder().with_config(self).build()
     }
 
     pub(crate) fn webhook(self) -> Result<Webhook, SettingError> {
@@ -149,8 +156,8 @@ mod tests {
         {
             assert_eq!(error(config(url)), (SettingErrorKind::Invalid, "url"), "{url}");
         }
-        let allowed = config("http://a.example/hook").builder().expect("a builder").with_http_allowed();
-        assert!(allowed.build_sink().is_ok());
+        let allowed = WebhookSink::builder().with_config(config("http://a.example/hook")).with_http_allowed();
+        assert!(allowed.build().is_ok());
         let secret = vec![Secret::literal("whsec_s3cret")];
         for (config, key) in [
             (WebhookConfig { batch: Some(0), ..valid() }, "batch"),
@@ -182,8 +189,9 @@ mod tests {
     #[test]
     fn debug_output_shows_the_host_only() {
         let config = config("https://u:s3cret@a.example/s3cret?key=s3cret");
-        let builder = config.clone().builder().expect("a builder");
-        let shown = format!("{config:?} {builder:?} {:?} {:?}", builder.clone().build(), builder.clone().build_sink());
+        let builder = WebhookSink::builder().with_config(config.clone());
+        let shown =
+            format!("{config:?} {builder:?} {:?} {:?}", builder.clone().build_dialect(), builder.clone().build());
         assert_eq!(shown.matches("a.example").count(), 4, "{shown}");
         assert!(!shown.contains("s3cret") && !shown.contains("dGlk"), "{shown}");
     }

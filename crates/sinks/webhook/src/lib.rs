@@ -4,11 +4,11 @@
 //! ```
 //! use tidegate_base::Secret;
 //! use tidegate_sink::Sink;
-//! use tidegate_sink_webhook::Webhook;
+//! use tidegate_sink_webhook::WebhookSink;
 //!
-//! let sink = Webhook::to("https://receiver.example.com/hook", Secret::from_env("WEBHOOK_SECRET"))
+//! let sink = WebhookSink::builder().with_url("https://receiver.example.com/hook").with_secret(Secret::from_env("WEBHOOK_SECRET"))
 //!     .with_secret(Secret::from_file("previous-secret"))
-//!     .build_sink()?;
+//!     .build()?;
 //! assert_eq!(&**sink.profile().destination(), "webhook:receiver.example.com/fe25a8dc");
 //! # Ok::<(), tidegate_base::setting::SettingError>(())
 //! ```

@@ -5,12 +5,12 @@
 use std::error::Error;
 
 use tidegate::base::Secret;
-use tidegate::sinks::slack::Slack;
+use tidegate::sinks::slack::SlackSink;
 use tidegate::{EventKind, Integration, IssueDetails, IssueKey, Resource, Router, Severity, Subscription};
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let slack = Slack::bot("C0123456789", Secret::from_env("SLACK_TOKEN")).build_sink()?;
+    let slack = SlackSink::builder().with_channel("C0123456789").with_token(Secret::from_env("SLACK_TOKEN")).build()?;
     let ops = Integration::new("ops-slack", slack, Subscription::new([EventKind::Issue]));
     let router = Router::builder().with_state_dir("alerts").await?.with_integration(ops).build()?;
     let alerts = router.handle();

@@ -11,7 +11,7 @@ use tidegate_base::{Random, Secret};
 use tidegate_event::{IssueEvent, Severity};
 use tidegate_http::{HttpSink, Transport, TransportError, TransportErrorKind};
 use tidegate_sink::{Outcome, Sink, SinkErrorKind};
-use tidegate_sink_opsgenie::{Flavor, Opsgenie};
+use tidegate_sink_opsgenie::{Flavor, OpsgenieSink};
 use tidegate_testkit::model::{OpsgenieAlert, OpsgenieService, OpsgenieState};
 use tidegate_testkit::sample::{self, Episode};
 use tokio::time::Instant;
@@ -67,7 +67,11 @@ fn sink_with_faults(
     service: &OpsgenieService,
     faults: impl FnMut(&Request<Bytes>) -> Fault + Send + 'static,
 ) -> impl Sink {
-    let dialect = Opsgenie::builder(Secret::literal(KEY)).with_flavor(flavor).build().expect("a dialect");
+    let dialect = OpsgenieSink::builder()
+        .with_api_key(Secret::literal(KEY))
+        .with_flavor(flavor)
+        .build_dialect()
+        .expect("a dialect");
     let transport = MockTransport { service: service.clone(), faults: Mutex::new(Box::new(faults)) };
     HttpSink::new(dialect, transport).with_clock(SimulatedClock::new())
 }

@@ -12,7 +12,7 @@ use tidegate_base::Secret;
 use tidegate_event::{Event, IssueEvent};
 use tidegate_http::Step;
 use tidegate_sink::{Delivery, Outcome, Receipt};
-use tidegate_sink_opsgenie::{Flavor, Opsgenie};
+use tidegate_sink_opsgenie::{Flavor, Opsgenie, OpsgenieSink};
 use tidegate_testkit::conformance::Shown;
 use tidegate_testkit::model::OpsgenieService;
 use tidegate_testkit::sample;
@@ -26,11 +26,15 @@ pub(crate) const KEY: &str = "s3cret-0f-the-integration";
 pub(crate) const REQUEST_ID: &str = "5d2f6b1e-0c3a-4b7e-9a51-2e8f4c6d7a90";
 
 pub(crate) fn opsgenie() -> Opsgenie {
-    Opsgenie::builder(Secret::literal(KEY)).build().expect("a dialect")
+    OpsgenieSink::builder().with_api_key(Secret::literal(KEY)).build_dialect().expect("a dialect")
 }
 
 pub(crate) fn jsm() -> Opsgenie {
-    Opsgenie::builder(Secret::literal(KEY)).with_flavor(Flavor::Jsm).build().expect("a dialect")
+    OpsgenieSink::builder()
+        .with_api_key(Secret::literal(KEY))
+        .with_flavor(Flavor::Jsm)
+        .build_dialect()
+        .expect("a dialect")
 }
 
 impl Mock for OpsgenieService {

@@ -8,7 +8,7 @@ use tempfile::NamedTempFile;
 use tidegate_base::{Random, Secret};
 use tidegate_event::IssueEvent;
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
-use tidegate_sink_opsgenie::{Flavor, Opsgenie, OpsgenieSink};
+use tidegate_sink_opsgenie::{Flavor, OpsgenieSink};
 use tidegate_testkit::conformance::Suite;
 use tidegate_testkit::model::OpsgenieService;
 use tidegate_testkit::sample;
@@ -40,8 +40,11 @@ impl Rig {
         let key = NamedTempFile::new().expect("a file");
         std::fs::write(&key, KEY).expect("written");
         let mocked = MockedSink::new(service.with_refused(REJECTED), fault, |url| {
-            let builder = Opsgenie::builder(Secret::from_file(key.path())).with_flavor(flavor).with_endpoint(url);
-            builder.with_polls([Duration::from_millis(3); 3]).build_sink().expect("a sink")
+            let builder = OpsgenieSink::builder()
+                .with_api_key(Secret::from_file(key.path()))
+                .with_flavor(flavor)
+                .with_endpoint(url);
+            builder.with_polls([Duration::from_millis(3); 3]).build().expect("a sink")
         });
         Self { mocked: mocked.await, key }
     }

@@ -10,7 +10,7 @@ use tidegate_event::{Event, Severity};
 use tidegate_http::Step;
 use tidegate_sink::SinkErrorKind::{Throttled, Unauthorized, Unavailable, Unconfirmed};
 use tidegate_sink::{Delivery, Outcome};
-use tidegate_sink_opsgenie::Opsgenie;
+use tidegate_sink_opsgenie::{Opsgenie, OpsgenieSink};
 use tidegate_testkit::sample::{self, Episode};
 
 use crate::common::{
@@ -258,7 +258,11 @@ fn an_integration_that_is_turned_off_pauses() {
 fn polls_can_be_configured_and_an_empty_list_keeps_the_default() {
     let open = sample::delivery(sample::issue());
     let first_wait = |polls: Vec<Duration>| {
-        let dialect = Opsgenie::builder(Secret::literal("k")).with_polls(polls).build().expect("a dialect");
+        let dialect = OpsgenieSink::builder()
+            .with_api_key(Secret::literal("k"))
+            .with_polls(polls)
+            .build_dialect()
+            .expect("a dialect");
         request(&dialect, &open, &[queued()]).0.as_secs()
     };
     assert_eq!((first_wait(vec![Duration::from_secs(9)]), first_wait(Vec::new())), (9, 1));

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tidegate_base::Secret;
 use tidegate_sink::SinkErrorKind::{Misconfigured, Throttled, Unauthorized, Unconfirmed};
 use tidegate_sink::{Outcome, Sink, SinkErrorKind};
-use tidegate_sink_opsgenie::{Opsgenie, OpsgenieSink};
+use tidegate_sink_opsgenie::OpsgenieSink;
 use tidegate_testkit::model::OpsgenieService;
 use tidegate_testkit::sample;
 use tidegate_testkit::server::{Fault, Point, RetryAfter, text};
@@ -23,8 +23,8 @@ fn sink(url: &str) -> OpsgenieSink {
 }
 
 fn sink_with(url: &str, key: Secret) -> OpsgenieSink {
-    let builder = Opsgenie::builder(key).with_endpoint(url).with_polls([Duration::ZERO; 3]);
-    builder.with_timeout(Duration::from_secs(5)).build_sink().expect("a sink")
+    let builder = OpsgenieSink::builder().with_api_key(key).with_endpoint(url).with_polls([Duration::ZERO; 3]);
+    builder.with_timeout(Duration::from_secs(5)).build().expect("a sink")
 }
 
 #[tokio::test]

@@ -5,7 +5,7 @@ use http::Request;
 use tidegate_base::Secret;
 use tidegate_event::{IssueEvent, IssueState, Severity};
 use tidegate_http::{Dialect, ProbeStep};
-use tidegate_sink_opsgenie::{Opsgenie, Region};
+use tidegate_sink_opsgenie::{Opsgenie, OpsgenieSink, Region};
 use tidegate_testkit::sample;
 
 use crate::common::{KEY, delivered_before, jsm, now, opsgenie, queued, request};
@@ -57,10 +57,10 @@ fn requests_to_jira_service_management() {
 
 #[test]
 fn region_and_endpoint_set_the_address() {
-    let builder = || Opsgenie::builder(Secret::literal(KEY));
+    let builder = || OpsgenieSink::builder().with_api_key(Secret::literal(KEY));
     let address = |dialect: &Opsgenie| request(dialect, &sample::delivery(disk()), &[]).1.uri().to_string();
-    let eu = builder().with_region(Region::Eu).build().expect("a dialect");
+    let eu = builder().with_region(Region::Eu).build_dialect().expect("a dialect");
     assert_eq!(address(&eu), "https://api.eu.opsgenie.com/v2/alerts");
-    let proxy = builder().with_endpoint("https://proxy.example/og/").build().expect("a dialect");
+    let proxy = builder().with_endpoint("https://proxy.example/og/").build_dialect().expect("a dialect");
     assert_eq!(address(&proxy), "https://proxy.example/og/v2/alerts");
 }

@@ -12,7 +12,7 @@ use tidegate_event::{Event, EventKind};
 use tidegate_http::HttpSink;
 use tidegate_router::{Integration, Subscription};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
-use tidegate_sink_opsgenie::{Flavor, Opsgenie};
+use tidegate_sink_opsgenie::{Flavor, Opsgenie, OpsgenieSink};
 use tidegate_testkit::Crash;
 use tidegate_testkit::model::OpsgenieService;
 use tidegate_testkit::server;
@@ -80,8 +80,11 @@ impl SimulatedOpsgenie {
 
 /// The dialect without a wait between updates, so that each one is delivered before the end.
 pub(crate) fn dialect(flavor: Flavor) -> Opsgenie {
-    let builder = Opsgenie::builder(Secret::literal(KEY)).with_flavor(flavor).with_update_interval(Duration::ZERO);
-    builder.build().expect("a dialect")
+    let builder = OpsgenieSink::builder()
+        .with_api_key(Secret::literal(KEY))
+        .with_flavor(flavor)
+        .with_update_interval(Duration::ZERO);
+    builder.build_dialect().expect("a dialect")
 }
 
 impl Guest for SimulatedOpsgenie {

@@ -10,7 +10,7 @@ use tidegate_base::Secret;
 use tidegate_event::IssueEvent;
 use tidegate_http::Step;
 use tidegate_sink::{Delivery, Outcome};
-use tidegate_sink_pagerduty::{Link, PagerDuty};
+use tidegate_sink_pagerduty::{Link, PagerDuty, PagerDutySink};
 use tidegate_testkit::conformance::Shown;
 use tidegate_testkit::model::PagerDutyService;
 
@@ -22,8 +22,8 @@ pub(crate) const KEY: &str = "s3cret0key9abcdef0123456789abcde";
 pub(crate) fn dialect() -> PagerDuty {
     let runbook = Link::new("https://wiki.example.com/runbooks/{kind}").with_text("Runbook");
     let dashboard = Link::new("https://grafana.example.com/d/node?var-node={node}");
-    let builder = PagerDuty::builder(Secret::literal(KEY));
-    builder.with_link(runbook).with_link(dashboard).build().expect("a dialect")
+    let builder = PagerDutySink::builder().with_routing_key(Secret::literal(KEY));
+    builder.with_link(runbook).with_link(dashboard).build_dialect().expect("a dialect")
 }
 
 pub(crate) fn service() -> PagerDutyService {

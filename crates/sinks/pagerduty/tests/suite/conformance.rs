@@ -1,6 +1,6 @@
 use tidegate_base::Secret;
 use tidegate_event::IssueEvent;
-use tidegate_sink_pagerduty::{PagerDuty, PagerDutySink};
+use tidegate_sink_pagerduty::PagerDutySink;
 use tidegate_testkit::conformance::Suite;
 use tidegate_testkit::model::PagerDutyService;
 use tidegate_testkit::sample;
@@ -16,7 +16,7 @@ type Mocked = MockedSink<PagerDutySink, PagerDutyService>;
 
 async fn mocked(fault: Fault) -> Mocked {
     Mocked::new(service().with_refused(REJECTED), fault, |url| {
-        PagerDuty::builder(Secret::literal(KEY)).with_endpoint(url).build_sink().expect("a sink")
+        PagerDutySink::builder().with_routing_key(Secret::literal(KEY)).with_endpoint(url).build().expect("a sink")
     })
     .await
 }

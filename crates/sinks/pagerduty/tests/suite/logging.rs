@@ -1,6 +1,6 @@
 use tidegate_base::Secret;
 use tidegate_sink::Sink;
-use tidegate_sink_pagerduty::PagerDuty;
+use tidegate_sink_pagerduty::PagerDutySink;
 use tidegate_testkit::sample::{self, Episode};
 use tidegate_testkit::server::{Fault, Point, json, text};
 
@@ -16,8 +16,8 @@ async fn does_not_log_the_routing_key() {
     }
     let log = Log::of_the_process();
     let server = serve(&service()).await;
-    let builder = PagerDuty::builder(Secret::literal(KEY)).with_endpoint(server.url());
-    let sink = builder.build_sink().expect("a sink");
+    let builder = PagerDutySink::builder().with_routing_key(Secret::literal(KEY)).with_endpoint(server.url());
+    let sink = builder.build().expect("a sink");
     let echo = serde_json::json!({ "errors": [format!("no such routing_key: {KEY}")] });
     let faults = [
         Fault::None,

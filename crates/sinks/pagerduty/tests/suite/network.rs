@@ -6,7 +6,7 @@ use tidegate_base::Secret;
 use tidegate_event::IssueEvent;
 use tidegate_sink::SinkErrorKind::{Misconfigured, Throttled, Unauthorized, Unconfirmed};
 use tidegate_sink::{Outcome, Sink};
-use tidegate_sink_pagerduty::{PagerDuty, PagerDutySink};
+use tidegate_sink_pagerduty::PagerDutySink;
 use tidegate_testkit::sample;
 use tidegate_testkit::server::{Fault, Point, RetryAfter, text};
 
@@ -19,8 +19,8 @@ fn sink(url: &str) -> PagerDutySink {
 }
 
 fn sink_with(url: &str, key: Secret) -> PagerDutySink {
-    let builder = PagerDuty::builder(key).with_endpoint(url);
-    builder.with_timeout(Duration::from_secs(5)).build_sink().expect("a sink")
+    let builder = PagerDutySink::builder().with_routing_key(key).with_endpoint(url);
+    builder.with_timeout(Duration::from_secs(5)).build().expect("a sink")
 }
 
 #[tokio::test]

@@ -15,7 +15,7 @@ use tidegate_base::{Random, Secret};
 use tidegate_event::{Event, EventKind};
 use tidegate_http::HttpSink;
 use tidegate_router::{Integration, Subscription};
-use tidegate_sink_pagerduty::PagerDuty;
+use tidegate_sink_pagerduty::{PagerDuty, PagerDutySink};
 use tidegate_testkit::Crash;
 use tidegate_testkit::model::PagerDutyService;
 
@@ -75,8 +75,9 @@ impl PagerDutyGuest {
 
 fn dialect() -> PagerDuty {
     // Shorter than the default, so that all updates are sent before the end of a schedule.
-    let builder = PagerDuty::builder(Secret::literal(KEY)).with_update_interval(Duration::from_mins(5));
-    builder.build().expect("a dialect")
+    let builder =
+        PagerDutySink::builder().with_routing_key(Secret::literal(KEY)).with_update_interval(Duration::from_mins(5));
+    builder.build_dialect().expect("a dialect")
 }
 
 impl Guest for PagerDutyGuest {

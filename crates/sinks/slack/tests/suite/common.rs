@@ -10,7 +10,7 @@ use tidegate_base::Secret;
 use tidegate_event::{Event, IssueEvent};
 use tidegate_http::{Harmless, Step};
 use tidegate_sink::{Delivery, Receipt};
-use tidegate_sink_slack::Slack;
+use tidegate_sink_slack::{Slack, SlackSink};
 use tidegate_testkit::conformance::Shown;
 use tidegate_testkit::model::SlackService;
 use tidegate_testkit::sample;
@@ -25,11 +25,11 @@ pub(crate) const HOOK: &str = "https://hooks.slack.com/services/T000/B000/s3cret
 pub(crate) const CHANNEL: &str = "C0TIDE00001";
 
 pub(crate) fn bot() -> Slack {
-    Slack::bot(CHANNEL, Secret::literal(TOKEN)).build().expect("a dialect")
+    SlackSink::builder().with_channel(CHANNEL).with_token(Secret::literal(TOKEN)).build_dialect().expect("a dialect")
 }
 
 pub(crate) fn webhook() -> Slack {
-    Slack::webhook(Secret::literal(HOOK)).build().expect("a dialect")
+    SlackSink::builder().with_webhook_url(Secret::literal(HOOK)).build_dialect().expect("a dialect")
 }
 
 /// A mock with two messages per page, so that a search needs several.

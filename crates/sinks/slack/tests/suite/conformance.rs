@@ -1,6 +1,6 @@
 use tidegate_base::Secret;
 use tidegate_event::Notification;
-use tidegate_sink_slack::{Slack, SlackBuilder, SlackSink};
+use tidegate_sink_slack::{SlackBuilder, SlackSink};
 use tidegate_testkit::conformance::{Report, Suite};
 use tidegate_testkit::model::SlackService;
 use tidegate_testkit::sample;
@@ -14,20 +14,20 @@ const REJECTED: &str = "rejected text";
 
 type Mocked = MockedSink<SlackSink, SlackService>;
 
-async fn mocked(service: SlackService, fault: Fault, build: fn(&str) -> SlackBuilder) -> Mocked {
-    Mocked::new(service, fault, |url| build(url).build_sink().expect("a sink")).await
+async fn mocked(service: SlackService, fault: Fault, build: fn(&str) -> SlackBuilder<SlackSink>) -> Mocked {
+    Mocked::new(service, fault, |url| build(url).build().expect("a sink")).await
 }
 
-fn bot(url: &str) -> SlackBuilder {
-    Slack::bot(CHANNEL, Secret::literal(TOKEN)).with_endpoint(url)
+fn bot(url: &str) -> SlackBuilder<SlackSink> {
+    SlackSink::builder().with_channel(CHANNEL).with_token(Secret::literal(TOKEN)).with_endpoint(url)
 }
 
-fn webhook(url: &str) -> SlackBuilder {
-    Slack::webhook(Secret::literal(format!("{url}/services/T000/B000/s3cretHook")))
+fn webhook(url: &str) -> SlackBuilder<SlackSink> {
+    SlackSink::builder().with_webhook_url(Secret::literal(format!("{url}/services/T000/B000/s3cretHook")))
 }
 
 /// Returns sinks whose service fails, mostly with the secrets in its response.
-async fn failing(build: fn(&str) -> SlackBuilder) -> Vec<Mocked> {
+async fn failing(build: fn(&str) -> SlackBuilder<SlackSink>) -> Vec<Mocked> {
     let echo = format!("no such token: {TOKEN} at s3cretHook");
     let faults = [
         Fault::Garbage,

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use tidegate_base::Secret;
 use tidegate_event::{IssueEvent, Severity};
 use tidegate_sink::{Delivery, Outcome, Receipt, SinkErrorKind};
-use tidegate_sink_slack::{Slack, Updates};
+use tidegate_sink_slack::{SlackSink, Updates};
 use tidegate_testkit::sample::{self, Episode};
 
 use crate::common::{CHANNEL, TOKEN, bot, error, kind, later, next, ok, outcome, response, webhook};
@@ -68,7 +68,12 @@ fn a_higher_severity_is_also_a_reply_that_the_channel_shows() {
 
 #[test]
 fn an_update_in_a_thread_shows_what_has_changed() {
-    let threads = Slack::bot(CHANNEL, Secret::literal(TOKEN)).with_updates(Updates::Thread).build().expect("a dialect");
+    let threads = SlackSink::builder()
+        .with_channel(CHANNEL)
+        .with_token(Secret::literal(TOKEN))
+        .with_updates(Updates::Thread)
+        .build_dialect()
+        .expect("a dialect");
     let disk = Episode::new("disk-usage");
     let posted = receipt(outcome(&threads, &sample::delivery(disk.open()), &[ok("1.000001")]));
     let prior = Receipt::new(&posted).expect("JSON");

@@ -8,7 +8,7 @@ use tidegate_base::{Clock, Random, Secret};
 use tidegate_event::Event;
 use tidegate_sink::SinkErrorKind::{Misconfigured, Throttled, Unauthorized, Unconfirmed};
 use tidegate_sink::{Outcome, Sink, SinkErrorKind};
-use tidegate_sink_slack::{Slack, SlackSink};
+use tidegate_sink_slack::SlackSink;
 use tidegate_testkit::sample::{self, Episode};
 use tidegate_testkit::server::{Fault, Point, RandomServerFaults, RetryAfter, text};
 
@@ -35,8 +35,8 @@ fn fast_sink(url: &str) -> SlackSink {
 }
 
 fn sink_with(url: &str, token: Secret) -> SlackSink {
-    let builder = Slack::bot(CHANNEL, token).with_endpoint(url);
-    builder.with_timeout(Duration::from_secs(5)).build_sink().expect("a sink")
+    let builder = SlackSink::builder().with_channel(CHANNEL).with_token(token).with_endpoint(url);
+    builder.with_timeout(Duration::from_secs(5)).build().expect("a sink")
 }
 
 #[tokio::test]

@@ -7,7 +7,7 @@ use tidegate_sink::SinkErrorKind::{
     self, Misconfigured, Throttled, Unauthorized, Unavailable, Unconfirmed, Unreachable,
 };
 use tidegate_sink::{Delivery, Outcome};
-use tidegate_sink_slack::Slack;
+use tidegate_sink_slack::{Slack, SlackSink};
 use tidegate_testkit::sample;
 
 use crate::common::{
@@ -344,7 +344,11 @@ fn masks_the_token_in_each_encoding() {
     assert!(!format!("{:?} {:?}", bot(), webhook()).contains("s3cret"));
     // The last one looks like an error code.
     for token in [TOKEN, "xoxb-s3cret/t0ken", "xoxb-s3cret é+t0ken", "s3cret_code"] {
-        let dialect = Slack::bot(CHANNEL, Secret::literal(token)).build().expect("a dialect");
+        let dialect = SlackSink::builder()
+            .with_channel(CHANNEL)
+            .with_token(Secret::literal(token))
+            .build_dialect()
+            .expect("a dialect");
         let encoded = token.replace('/', "%2F").replace(' ', "%20").replace('é', "%C3%A9").replace('+', "%2B");
         let long = format!("{token}\n{}", "x".repeat(500));
         for echo in [token.to_owned(), format!("Bearer {token}"), json!(token).to_string(), encoded, long] {
@@ -375,7 +379,8 @@ fn masks_each_part_of_the_webhook_url() {
         HOOK.replace("https://", "https://user:s3cretHook1@"),
     ];
     for url in urls {
-        let dialect = Slack::webhook(Secret::literal(url.clone())).build().expect("a dialect");
+        let dialect =
+            SlackSink::builder().with_webhook_url(Secret::literal(url.clone())).build_dialect().expect("a dialect");
         let path = url.rsplit_once("hooks.slack.com").expect("a path").1;
         let secret = path.trim_end_matches('/').rsplit(['/', '=']).next().expect("a segment");
         let echoes = [

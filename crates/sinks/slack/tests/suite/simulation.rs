@@ -16,7 +16,7 @@ use tidegate_event::{Event, EventKind};
 use tidegate_http::HttpSink;
 use tidegate_router::{Integration, Subscription};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
-use tidegate_sink_slack::{Paced, Slack};
+use tidegate_sink_slack::{Paced, Slack, SlackSink};
 use tidegate_testkit::Crash;
 use tidegate_testkit::model::SlackService;
 
@@ -92,10 +92,14 @@ impl SlackGuest {
 
 fn dialect(mode: Mode) -> Slack {
     let builder = match mode {
-        Mode::Bot | Mode::OneSearch | Mode::NoSearch | Mode::NoMetadata => Slack::bot(CHANNEL, Secret::literal(TOKEN)),
-        Mode::Webhook => Slack::webhook(Secret::literal("https://hooks.slack.com/services/T000/B000/s3cret")),
+        Mode::Bot | Mode::OneSearch | Mode::NoSearch | Mode::NoMetadata => {
+            SlackSink::builder().with_channel(CHANNEL).with_token(Secret::literal(TOKEN))
+        }
+        Mode::Webhook => {
+            SlackSink::builder().with_webhook_url(Secret::literal("https://hooks.slack.com/services/T000/B000/s3cret"))
+        }
     };
-    builder.build().expect("a dialect")
+    builder.build_dialect().expect("a dialect")
 }
 
 impl Guest for SlackGuest {

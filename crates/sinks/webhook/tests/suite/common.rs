@@ -13,7 +13,7 @@ use tidegate_base::Secret;
 use tidegate_event::IssueEvent;
 use tidegate_http::{Transport, TransportError};
 use tidegate_sink::{Delivery, Outcome, Sink};
-use tidegate_sink_webhook::{Webhook, WebhookBuilder, WebhookSink};
+use tidegate_sink_webhook::{WebhookBuilder, WebhookSink};
 use tidegate_testkit::conformance::Shown;
 use tidegate_testkit::model::WebhookReceiver;
 use tidegate_testkit::{ManualClock, sample};
@@ -25,8 +25,8 @@ pub(crate) const SECRET: &str = "whsec_dGlkZWdhdGUtYWNjZXB0YW5jZS1zZWNyZXQtMDE="
 pub(crate) const OLD_SECRET: &str = "whsec_b2xkLXNlY3JldC1vbGQtc2VjcmV0LTAx";
 pub(crate) const URL: &str = "https://receiver.example.com/hook/s3cretPath?key=s3cretKey";
 
-pub(crate) fn webhook(url: &str) -> WebhookBuilder {
-    Webhook::to(url, Secret::literal(SECRET))
+pub(crate) fn webhook(url: &str) -> WebhookBuilder<WebhookSink> {
+    WebhookSink::builder().with_url(url).with_secret(Secret::literal(SECRET))
 }
 
 pub(crate) fn clock() -> ManualClock {
@@ -87,7 +87,7 @@ impl Transport for RecordedTransport {
 }
 
 pub(crate) fn sink_over(transport: &RecordedTransport) -> WebhookSink<RecordedTransport> {
-    WebhookSink::new(webhook(URL).build().expect("a webhook"), transport.clone()).with_clock(clock())
+    WebhookSink::new(webhook(URL).build_dialect().expect("a webhook"), transport.clone()).with_clock(clock())
 }
 
 pub(crate) fn response(status: u16, body: &str) -> Response<Bytes> {

@@ -34,7 +34,7 @@ async fn mocked(fault: Fault) -> Mocked {
     Mocked::new(receiver().with_limit(LIMIT), fault, |url| {
         let to = format!("{url}/hook/s3cretPath").parse().expect("a URL");
         let transport = Redirected { transport: HttpTransport::new().expect("a transport"), to };
-        WebhookSink::new(webhook(URL).build().expect("a webhook"), transport).with_clock(clock())
+        WebhookSink::new(webhook(URL).build_dialect().expect("a webhook"), transport).with_clock(clock())
     })
     .await
 }

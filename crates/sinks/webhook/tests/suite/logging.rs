@@ -17,7 +17,7 @@ async fn logs_no_secrets_signatures_or_paths() {
     let server = serve(&receiver()).await;
     let url = format!("{}/hook/s3cretPath?key=s3cretKey", server.url());
     let builder = webhook(&url).with_secret(Secret::literal(OLD_SECRET));
-    let sink = builder.build_sink().expect("a sink").with_clock(clock());
+    let sink = builder.build().expect("a sink").with_clock(clock());
     let faults = [
         Fault::None,
         Fault::Instead(text(401, url.clone())),

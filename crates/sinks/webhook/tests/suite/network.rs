@@ -7,7 +7,7 @@ use tidegate_base::Secret;
 use tidegate_event::EventKind;
 use tidegate_sink::SinkErrorKind::{Gone, Throttled, Unauthorized, Unavailable, Unconfirmed};
 use tidegate_sink::{Delivery, Outcome, Sink};
-use tidegate_sink_webhook::{Webhook, WebhookSink};
+use tidegate_sink_webhook::WebhookSink;
 use tidegate_testkit::sample::{self, Episode};
 use tidegate_testkit::server::{Fault, Point, RetryAfter};
 
@@ -21,9 +21,9 @@ fn sink(url: &str) -> WebhookSink {
 
 fn sink_with<const N: usize>(url: &str, secrets: [&str; N]) -> WebhookSink {
     let mut secrets = secrets.into_iter().map(Secret::literal);
-    let builder = Webhook::to(format!("{url}/hook"), secrets.next().expect("a secret"));
+    let builder = WebhookSink::builder().with_url(format!("{url}/hook")).with_secret(secrets.next().expect("a secret"));
     let builder = secrets.fold(builder, tidegate_sink_webhook::WebhookBuilder::with_secret);
-    builder.with_timeout(Duration::from_secs(5)).build_sink().expect("a sink").with_clock(clock())
+    builder.with_timeout(Duration::from_secs(5)).build().expect("a sink").with_clock(clock())
 }
 
 #[tokio::test]
@@ -108,7 +108,11 @@ async fn explains_invalid_and_missing_secrets() {
             server.address()
         )
     );
-    let missing = Webhook::to(server.url(), Secret::from_env("TIDEGATE_NOT_SET")).build_sink().expect("a sink");
+    let missing = WebhookSink::builder()
+        .with_url(server.url())
+        .with_secret(Secret::from_env("TIDEGATE_NOT_SET"))
+        .build()
+        .expect("a sink");
     let error = missing.probe().await.expect_err("no secret");
     assert_eq!(error.to_string(), "cannot read the webhook's `secret`: unauthorized");
 }

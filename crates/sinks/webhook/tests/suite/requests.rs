@@ -58,7 +58,8 @@ async fn requests_match_the_golden_files() {
 async fn retries_have_the_same_id_and_body_and_a_new_signature() {
     let clock = ManualClock::starting_at(DateTime::from_timestamp(1_795_489_300, 0).expect("a time"));
     let transport = RecordedTransport::new([response(500, "")]);
-    let sink = WebhookSink::new(webhook(URL).build().expect("a webhook"), transport.clone()).with_clock(clock.clone());
+    let sink =
+        WebhookSink::new(webhook(URL).build_dialect().expect("a webhook"), transport.clone()).with_clock(clock.clone());
     for batch in [logs(3), vec![sample::delivery(disk())]] {
         let sent = transport.requests().len();
         sink.deliver(&batch).await.expect("outcomes");
@@ -79,7 +80,8 @@ async fn retries_have_the_same_id_and_body_and_a_new_signature() {
 async fn signs_with_the_machines_time_after_that_was_set_back() {
     let (clock, transport) = (clock(), RecordedTransport::new([response(204, "")]));
     clock.set_system_back(Duration::from_hours(1));
-    let sink = WebhookSink::new(webhook(URL).build().expect("a webhook"), transport.clone()).with_clock(clock.clone());
+    let sink =
+        WebhookSink::new(webhook(URL).build_dialect().expect("a webhook"), transport.clone()).with_clock(clock.clone());
     sink.deliver(&[sample::delivery(disk())]).await.expect("outcomes");
     let an_hour_ago = (clock.now() - TimeDelta::hours(1)).timestamp().to_string();
     assert_eq!(transport.requests()[0].headers()["webhook-timestamp"], an_hour_ago.as_str());
@@ -89,7 +91,7 @@ async fn signs_with_the_machines_time_after_that_was_set_back() {
 async fn signs_with_each_secret_and_reads_them_at_each_attempt() {
     let file = std::env::temp_dir().join(format!("tidegate-webhook-{}", std::process::id()));
     std::fs::write(&file, SECRET).expect("the file is written");
-    let webhook = webhook(URL).with_secret(Secret::from_file(&file)).build().expect("a webhook");
+    let webhook = webhook(URL).with_secret(Secret::from_file(&file)).build_dialect().expect("a webhook");
     let transport = RecordedTransport::new([response(204, "")]);
     let sink = WebhookSink::new(webhook, transport.clone()).with_clock(clock());
     for secret in [SECRET, OLD_SECRET] {

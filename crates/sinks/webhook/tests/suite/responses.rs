@@ -131,7 +131,7 @@ impl Transport for SlowTransport {
 async fn stops_sending_after_thirty_seconds() {
     let clock = clock();
     let slow = SlowTransport { transport: RecordedTransport::new([response(204, "")]), clock: clock.clone() };
-    let sink = WebhookSink::new(webhook(URL).build().expect("a webhook"), slow.clone()).with_clock(clock);
+    let sink = WebhookSink::new(webhook(URL).build_dialect().expect("a webhook"), slow.clone()).with_clock(clock);
     let outcomes = sink.deliver(&notifications(9)).await.expect("outcomes");
     let accepted = outcomes.iter().filter(|outcome| matches!(outcome, Outcome::Accepted(_))).count();
     assert_eq!((accepted, slow.transport.requests().len()), (4, 4));
@@ -145,7 +145,7 @@ async fn keeps_logs_in_order_after_a_refused_batch() {
     let batch: Vec<Delivery> =
         (0..3).map(|number| sample::delivery(sample::log(&format!("{number} {long}")))).collect();
     let transport = RecordedTransport::new([response(204, ""), response(400, ""), response(204, "")]);
-    let webhook = webhook(URL).with_batch_bytes(1_000).build().expect("a webhook");
+    let webhook = webhook(URL).with_batch_bytes(1_000).build_dialect().expect("a webhook");
     let outcomes = WebhookSink::new(webhook, transport.clone()).with_clock(clock()).deliver(&batch).await;
     let outcomes = outcomes.expect("outcomes");
     assert!(matches!(outcomes[0], Outcome::Accepted(None)) && matches!(outcomes[2], Outcome::Untouched));

@@ -86,7 +86,11 @@ impl Service for ReceiverService {
 }
 
 fn webhook() -> Webhook {
-    Webhook::to("https://receiver.example.com/hook", Secret::literal(SECRET)).build().expect("a webhook")
+    WebhookSink::builder()
+        .with_url("https://receiver.example.com/hook")
+        .with_secret(Secret::literal(SECRET))
+        .build_dialect()
+        .expect("a webhook")
 }
 
 impl Guest for Receiver {
