@@ -44,6 +44,9 @@ pub enum RouterErrorKind {
     /// The router does not run.
     #[error("the router does not run")]
     Stopped,
+    /// The handle was used, but the router was not started.
+    #[error("the router does not run")]
+    NotStarted,
 }
 
 impl RouterError {

@@ -1,5 +1,6 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use tidegate_delivery::{load_notification, validate_name};
 use tidegate_detect::{Condition, IssueDetails};
@@ -10,6 +11,9 @@ use tokio::sync::{mpsc, oneshot, watch};
 
 use crate::intake_queue::{Input, IntakeQueue};
 use crate::{Integration, Mute, MuteWindow, Readings, Records, RouterError, RouterErrorKind, Snapshot};
+
+/// How long a call waits for the start of the router, which may run in another task.
+const START_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A request to a running router.
 #[derive(Debug)]
@@ -35,12 +39,14 @@ pub(crate) enum Command {
 
 /// Controls a [`Router`](crate::Router). Cheap to clone.
 ///
-/// Every call waits until the router runs, and fails with [`RouterErrorKind::Stopped`] after it has stopped.
+/// A call waits up to 10 s for [`Router::run`](crate::Router::run), then fails with [`RouterErrorKind::NotStarted`]. After the
+/// router has stopped, it fails with [`RouterErrorKind::Stopped`].
 #[derive(Debug, Clone)]
 pub struct Handle {
     pub(crate) intake_queue: IntakeQueue,
     pub(crate) requests: mpsc::Sender<Request>,
     pub(crate) stop: watch::Sender<bool>,
+    pub(crate) started: watch::Receiver<bool>,
     /// Only the router keeps the store open.
     pub(crate) state: Weak<dyn StateStore>,
     pub(crate) readings: Readings,
@@ -81,6 +87,7 @@ impl Handle {
             let context = format!("a detector reports the issues of kind `{}`; use another kind", key.kind());
             return Err(RouterError::new(RouterErrorKind::InvalidName, context));
         }
+        self.wait_for_start().await?;
         let (ack, taken) = Ack::new();
         self.intake_queue.send(Input::Issue { key, condition, ack }).await.map_err(|_| stopped())?;
         taken.await.map_err(|_| stopped())
@@ -94,6 +101,7 @@ impl Handle {
     pub async fn publish(&self, signals: impl IntoIterator<Item = impl Into<Signal>>) -> Result<(), RouterError> {
         let is_issue = |signal: &Signal| matches!(signal, Signal::Event(Event::Issue(_)));
         let (issues, signals): (Vec<Signal>, Vec<Signal>) = signals.into_iter().map(Into::into).partition(is_issue);
+        self.wait_for_start().await?;
         let (ack, taken) = Ack::new();
         self.intake_queue.submit(None, Intake::new(signals).with_ack(ack)).await.map_err(|_| stopped())?;
         taken.await.map_err(|_| stopped())?;
@@ -251,11 +259,23 @@ impl Handle {
         self.stop.closed().await;
     }
 
+    async fn wait_for_start(&self) -> Result<(), RouterError> {
+        // Other executors have no timer, and cannot block the task of the router.
+        if *self.started.borrow() || tokio::runtime::Handle::try_current().is_err() {
+            return Ok(());
+        }
+        let mut started = self.started.clone();
+        let waited = tokio::time::timeout(START_TIMEOUT, started.wait_for(|is_started| *is_started)).await;
+        let context = "call `tokio::spawn(router.run())` before you use its handle";
+        waited.map(drop).map_err(|_| RouterError::new(RouterErrorKind::NotStarted, context))
+    }
+
     async fn change(&self, command: Command) -> Result<(), RouterError> {
         self.ask(|reply| Request::Change(command, reply)).await?
     }
 
     async fn ask<T>(&self, request: impl FnOnce(oneshot::Sender<T>) -> Request) -> Result<T, RouterError> {
+        self.wait_for_start().await?;
         let (reply, answer) = oneshot::channel();
         self.requests.send(request(reply)).await.map_err(|_| stopped())?;
         answer.await.map_err(|_| stopped())

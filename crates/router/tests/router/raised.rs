@@ -103,3 +103,21 @@ async fn issues_in_a_state_folder_survive_a_crash() {
     assert_eq!(running.open().await.len(), 1);
     running.stop().await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn calls_fail_if_the_router_is_not_started() {
+    let world = World::new();
+    let router = world.router().build().expect("a router");
+    let handle = router.handle();
+    let errors = [
+        handle.publish([world.level("a", 0.9)]).await.err(),
+        handle.raise(payments(), details(Severity::Error)).await.err(),
+        handle.snapshot().await.err(),
+    ];
+    assert_eq!(errors.map(|error| error.map(|error| error.kind())), [Some(RouterErrorKind::NotStarted); 3]);
+    tokio::spawn(async {
+        wait(9).await;
+        router.run().await
+    });
+    assert_eq!(handle.snapshot().await.expect("a late start").issues, [], "failed calls have no effect");
+}
