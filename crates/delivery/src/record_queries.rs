@@ -69,7 +69,7 @@ impl Records {
     /// When the store cannot be read.
     pub async fn open_alerts(&self, now: DateTime<Utc>) -> Result<BTreeMap<Name, Vec<Delivery>>, RouterError> {
         let failed = |error| store_error("cannot read the open alerts", error);
-        let events = SavedEvents::load(&**self.state()).await.map_err(failed)?.events;
+        let events = SavedEvents::load_issues(&**self.state()).await.map_err(failed)?;
         let mut alerts: BTreeMap<Name, Vec<Delivery>> = BTreeMap::new();
         for (key, bytes) in self.state().load(Space::Key, "").await.map_err(failed)? {
             let Some((integration, name)) = key.split_once('/') else { continue };
@@ -128,7 +128,7 @@ impl Records {
             true
         };
         look_through(journal, Position::START, end, look).await.map_err(failed)?;
-        SavedEvents::load(&**self.state()).await.map_err(failed)?.events.values().for_each(|event| add(event));
+        SavedEvents::load_issues(&**self.state()).await.map_err(failed)?.values().for_each(|event| add(event));
         Ok(found.into_iter().map(|(episode, events)| (episode, events.into_values().collect())).collect())
     }
 

@@ -34,8 +34,17 @@ impl SavedEvents {
     /// # Errors
     /// When the store fails.
     pub async fn load(state: &dyn StateStore) -> Result<Self, StoreError> {
+        Self::load_prefix(state, "").await
+    }
+
+    /// Reads only the issues. The notifications can take gigabytes.
+    pub(crate) async fn load_issues(state: &dyn StateStore) -> Result<Events, StoreError> {
+        Ok(Self::load_prefix(state, ISSUES).await?.events)
+    }
+
+    async fn load_prefix(state: &dyn StateStore, prefix: &str) -> Result<Self, StoreError> {
         let mut saved = Self::default();
-        for (key, value) in state.load(Space::Snapshot, "").await? {
+        for (key, value) in state.load(Space::Snapshot, prefix).await? {
             let event = if key.starts_with(ISSUES) {
                 read_issue(&key, &value).map(|issue| Some(issue.into()))
             } else if key.starts_with(NOTIFICATIONS) {
