@@ -110,6 +110,31 @@ impl IssueEvent {
     /// The note about a [stale](Self::stale) issue for people.
     pub const STALE_NOTE: &str = "There are no recent measurements. The issue may be better or worse than shown.";
 
+    /// Creates the first event of an episode, without a cause or a remedy. The router does this itself; tests of sinks need it.
+    pub fn new(
+        key: IssueKey,
+        episode: EpisodeId,
+        severity: Severity,
+        summary: impl Into<String>,
+        at: DateTime<Utc>,
+    ) -> Self {
+        let at = time::truncate(at);
+        Self {
+            key,
+            episode,
+            sequence: 1,
+            state: IssueState::Open,
+            severity,
+            summary: summary.into(),
+            cause: String::new(),
+            remedy: Name::default(),
+            evidence: Vec::new(),
+            stale: false,
+            opened_at: at,
+            at,
+        }
+    }
+
     /// Truncates the times to milliseconds, as the JSON form requires.
     pub fn truncated(mut self) -> Self {
         self.opened_at = time::truncate(self.opened_at);

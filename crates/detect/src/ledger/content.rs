@@ -1,5 +1,5 @@
 use chrono::{DateTime, Utc};
-use tidegate_event::{EpisodeId, IssueEvent, IssueKey, IssueState, Name, Reading, Severity};
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Reading, Severity};
 
 use crate::IssueDetails;
 use crate::ledger::entry::Entry;
@@ -59,22 +59,7 @@ impl Content {
     /// Creates the first event of an episode.
     pub(super) fn into_event(self, key: IssueKey, episode: EpisodeId, at: DateTime<Utc>) -> IssueEvent {
         let Self { severity, summary, cause, remedy, evidence, stale } = self;
-        let state = IssueState::Open;
-        IssueEvent {
-            key,
-            episode,
-            sequence: 1,
-            state,
-            severity,
-            summary,
-            cause,
-            remedy,
-            evidence,
-            stale,
-            opened_at: at,
-            at,
-        }
-        .truncated()
+        IssueEvent { cause, remedy, evidence, stale, ..IssueEvent::new(key, episode, severity, summary, at) }
     }
 
     /// Creates the event after `last`. Its time is not before that of `last`.
