@@ -26,10 +26,14 @@ mod path;
 mod random;
 mod secret;
 pub mod setting;
+#[cfg(feature = "time-zones")]
+mod time_zone;
 mod units;
 
 pub use clock::{Clock, SystemClock};
 pub use path::expand_home;
 pub use random::Random;
 pub use secret::{Revealed, Secret, SecretError, SecretErrorKind};
+#[cfg(feature = "time-zones")]
+pub use time_zone::TimeZone;
 pub use units::{parse_duration, parse_share, parse_size};

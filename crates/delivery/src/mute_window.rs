@@ -1,8 +1,8 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use chrono::{DateTime, Datelike, NaiveDateTime, NaiveTime, TimeDelta, TimeZone, Utc, Weekday};
-use chrono_tz::Tz;
+use chrono::{DateTime, Datelike, NaiveDateTime, NaiveTime, TimeDelta, Utc, Weekday};
+use tidegate_base::TimeZone;
 use tidegate_event::{Name, figure};
 
 use crate::{Mute, MuteMatcher, RouterError, RouterErrorKind};
@@ -85,7 +85,7 @@ enum Schedule {
         days: BTreeSet<u32>,
         start: NaiveTime,
         end: NaiveTime,
-        zone: Tz,
+        zone: TimeZone,
     },
 }
 
@@ -99,7 +99,7 @@ impl MuteSchedule {
     /// next day. Default time zone: UTC.
     pub fn weekly(days: impl IntoIterator<Item = Weekday>, start: NaiveTime, end: NaiveTime) -> Self {
         let days = days.into_iter().map(|day| day.num_days_from_monday()).collect();
-        Self(Schedule::Weekly { days, start, end, zone: Tz::UTC })
+        Self(Schedule::Weekly { days, start, end, zone: TimeZone::UTC })
     }
 
     /// Sets the time zone of a weekly schedule by its name, such as `Europe/Berlin`.
@@ -108,7 +108,7 @@ impl MuteSchedule {
     /// When the time zone is unknown.
     pub fn with_time_zone(mut self, name: &str) -> Result<Self, RouterError> {
         if let Schedule::Weekly { zone, .. } = &mut self.0 {
-            *zone = name.parse().map_err(|_| {
+            *zone = TimeZone::named(name).ok_or_else(|| {
                 let problem = format!("unknown time zone `{}`; use a name such as Europe/Berlin", name.escape_debug());
                 RouterError::new(RouterErrorKind::InvalidMute, problem)
             })?;
@@ -128,7 +128,7 @@ impl MuteSchedule {
             Schedule::Once(start, end) => return Some((*start, *end)).filter(contains),
             Schedule::Weekly { days, start, end, zone } => (days, *start, *end, *zone),
         };
-        let today = now.with_timezone(&zone).date_naive();
+        let today = zone.to_local(now).date();
         let starts = [today.pred_opt(), Some(today)].into_iter().flatten();
         let mut periods = starts.filter(|day| days.contains(&day.weekday().num_days_from_monday())).filter_map(|day| {
             let last = if until > from { day } else { day.succ_opt()? };
@@ -140,13 +140,12 @@ impl MuteSchedule {
 
 /// Returns the first and the last occurrence of a local time. When the clocks are set back, it can occur twice. When they
 /// are set forward, it can be missing: then it is an hour later.
-fn instants(zone: Tz, local: NaiveDateTime) -> Option<(DateTime<Utc>, DateTime<Utc>)> {
-    let found = zone.from_local_datetime(&local);
-    let (first, last) = found.earliest().zip(found.latest()).or_else(|| {
-        let later = zone.from_local_datetime(&(local + TimeDelta::hours(1))).earliest()?;
+fn instants(zone: TimeZone, local: NaiveDateTime) -> Option<(DateTime<Utc>, DateTime<Utc>)> {
+    let found = zone.to_utc(local);
+    found.earliest().zip(found.latest()).or_else(|| {
+        let later = zone.to_utc(local + TimeDelta::hours(1)).earliest()?;
         Some((later, later))
-    })?;
-    Some((first.to_utc(), last.to_utc()))
+    })
 }
 
 /// Writes the times for people: `Sat, Sun from 02:00 to 04:00 Europe/Berlin`.

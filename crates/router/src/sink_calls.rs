@@ -1,7 +1,7 @@
 use std::panic::AssertUnwindSafe;
 use std::time::Duration;
 
-use futures::FutureExt;
+use futures_util::FutureExt;
 use tidegate_sink::{SinkError, SinkErrorKind};
 
 /// Limits the time of a call of a sink, and turns a panic into an error. Both affect only this integration.

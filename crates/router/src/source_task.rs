@@ -2,7 +2,7 @@ use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::{FutureExt, StreamExt};
+use futures_util::{FutureExt, StreamExt};
 use tidegate_base::Random;
 use tidegate_event::Cursor;
 use tidegate_source::{Source, SourceError, SourceErrorKind};

@@ -3,7 +3,7 @@ use std::future::Future;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
-use futures::channel::oneshot;
+use futures_channel::oneshot;
 
 /// Acknowledges an [`Intake`](crate::Intake). The router holds it.
 pub struct Ack {

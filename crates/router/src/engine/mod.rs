@@ -25,7 +25,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use futures::FutureExt;
+use futures_util::FutureExt;
 use tidegate_base::Random;
 use tidegate_delivery::{BatchLane, Former, Notifications, Unsaved, end_of, later};
 use tidegate_detect::{Condition, Detector, Finding, Ledger, Ratios};

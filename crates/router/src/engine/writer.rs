@@ -3,7 +3,7 @@
 use std::mem;
 
 use chrono::{DateTime, Utc};
-use futures::future::BoxFuture;
+use futures_util::future::BoxFuture;
 use tidegate_store::{Position, StoreError};
 use tokio::time::Instant;
 
@@ -155,7 +155,7 @@ impl<B: Batch> Writer<B> {
 
 #[cfg(test)]
 mod tests {
-    use futures::FutureExt;
+    use futures_util::FutureExt;
     use tidegate_store::StoreErrorKind;
 
     use super::*;

@@ -1,5 +1,5 @@
-use chrono::{DateTime, FixedOffset, Local, MappedLocalTime, NaiveDateTime, TimeDelta, TimeZone, Utc};
-use chrono_tz::Tz;
+use chrono::{DateTime, FixedOffset, Local, MappedLocalTime, NaiveDateTime, TimeDelta, TimeZone as _, Utc};
+use tidegate_base::TimeZone;
 
 /// The zone of times without one.
 #[derive(Debug, Clone, Copy, Default)]
@@ -8,7 +8,7 @@ pub(crate) enum Zone {
     #[default]
     Local,
     Fixed(FixedOffset),
-    Named(Tz),
+    Named(TimeZone),
 }
 
 impl Zone {
@@ -17,7 +17,7 @@ impl Zone {
         if text.eq_ignore_ascii_case("local") {
             return Some(Self::Local);
         }
-        text.parse().map(Self::Fixed).ok().or_else(|| text.parse().map(Self::Named).ok())
+        text.parse().map(Self::Fixed).ok().or_else(|| TimeZone::named(text).map(Self::Named))
     }
 
     /// Converts a local time. When the clocks are set back, an hour occurs twice: returns the second one unless it is
@@ -26,7 +26,7 @@ impl Zone {
         let convert = |local: NaiveDateTime| match self {
             Self::Local => Local.from_local_datetime(&local).map(|time| time.to_utc()),
             Self::Fixed(zone) => zone.from_local_datetime(&local).map(|time| time.to_utc()),
-            Self::Named(zone) => zone.from_local_datetime(&local).map(|time| time.to_utc()),
+            Self::Named(zone) => zone.to_utc(local),
         };
         match convert(local) {
             MappedLocalTime::Single(time) => Some(time),
@@ -39,7 +39,7 @@ impl Zone {
         match self {
             Self::Local => time.with_timezone(&Local).naive_local(),
             Self::Fixed(zone) => time.with_timezone(&zone).naive_local(),
-            Self::Named(zone) => time.with_timezone(&zone).naive_local(),
+            Self::Named(zone) => zone.to_local(time),
         }
     }
 }
