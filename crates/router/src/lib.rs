@@ -84,6 +84,7 @@ pub use calls::Calls;
 pub use handle::Handle;
 pub use readings::{NodeStatus, Readings};
 pub use router::{Router, RouterBuilder};
+pub use sink_calls::is_in_sink_call;
 #[cfg(feature = "disk")]
 pub use state_dir::StateDir;
 pub use status::{IntegrationStatus, Leftover, Snapshot, SourceStatus};

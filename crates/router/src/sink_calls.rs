@@ -4,11 +4,23 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use tidegate_sink::{SinkError, SinkErrorKind};
 
+tokio::task_local! {
+    static IN_SINK_CALL: ();
+}
+
+/// Returns whether a router is calling a sink in this task. It is false in tasks and threads that the sink spawns.
+///
+/// Code that publishes the program's own logs or metrics skips them then. Otherwise each delivery would cause another.
+pub fn is_in_sink_call() -> bool {
+    IN_SINK_CALL.try_with(|()| ()).is_ok()
+}
+
 /// Limits the time of a call of a sink, and turns a panic into an error. Both affect only this integration.
 pub(crate) async fn call<T>(
     answer: impl Future<Output = Result<T, SinkError>>,
     timeout: Duration,
 ) -> Result<T, SinkError> {
+    let answer = IN_SINK_CALL.scope((), answer);
     match tokio::time::timeout(timeout, AssertUnwindSafe(answer).catch_unwind()).await {
         Ok(Ok(result)) => result,
         Ok(Err(_)) => Err(SinkError::new(SinkErrorKind::Unconfirmed, "the sink panicked")),
