@@ -90,8 +90,10 @@
 //! |---|---|
 //! | `source-host` | `sources::host`: load, memory and disks of a Linux machine |
 //! | `source-kurrentdb` | `sources::kurrentdb`: cluster state and metrics of KurrentDB |
+//! | `source-metrics` | `sources::metrics`: a recorder for the `metrics` crate |
 //! | `source-push` | `sources::push`: events from your own program |
 //! | `source-tail` | `sources::tail`: log files |
+//! | `source-tracing` | `sources::tracing`: a `tracing` layer for log records and issues |
 //! | `sink-cloudwatch-logs` | `sinks::cloudwatch_logs`: Amazon CloudWatch Logs |
 //! | `sink-cloudwatch-metrics` | `sinks::cloudwatch_metrics`: Amazon CloudWatch metrics |
 //! | `sink-console` | `sinks::console`: text or JSON lines |
@@ -143,10 +145,14 @@ pub mod sources {
     pub use tidegate_source_host as host;
     #[cfg(feature = "source-kurrentdb")]
     pub use tidegate_source_kurrentdb as kurrentdb;
+    #[cfg(feature = "source-metrics")]
+    pub use tidegate_source_metrics as metrics;
     #[cfg(feature = "source-push")]
     pub use tidegate_source_push as push;
     #[cfg(feature = "source-tail")]
     pub use tidegate_source_tail as tail;
+    #[cfg(feature = "source-tracing")]
+    pub use tidegate_source_tracing as tracing;
 }
 
 /// Sinks, one feature each.
