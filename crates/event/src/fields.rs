@@ -1,4 +1,5 @@
 use std::fmt;
+use std::sync::LazyLock;
 
 use serde::de::{DeserializeSeed, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -10,6 +11,10 @@ use crate::{EventError, EventErrorKind};
 /// The maximum nesting depth, including the outer object. Receivers accept about 64 to 128 levels, and the payload
 /// around a record has levels of its own.
 const LEVELS: usize = 32;
+
+/// Whether a dependency has enabled `arbitrary_precision` of `serde_json`. It then reads a number as a map with one key.
+static NUMBERS_ARE_MAPS: LazyLock<bool> = LazyLock::new(|| serde_json::from_str::<Value>("1e400").is_ok());
+const NUMBER_KEY: &str = "$serde_json::private::Number";
 
 /// The structured fields of a log line: a JSON object on one line.
 ///
@@ -165,9 +170,14 @@ impl<'de> Visitor<'de> for Checked {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut members: A) -> Result<(), A::Error> {
-        let member = self.nested()?;
-        while members.next_entry_seed(member, member)?.is_some() {}
-        Ok(())
+        while let Some(is_number) = members.next_key_seed(KeyEquals(NUMBER_KEY))? {
+            if is_number && *NUMBERS_ARE_MAPS {
+                let is_finite = members.next_value::<String>()?.parse().is_ok_and(f64::is_finite);
+                return if is_finite { Ok(()) } else { Err(serde::de::Error::custom("number out of range")) };
+            }
+            members.next_value_seed(self.nested()?)?;
+        }
+        self.nested().map(drop)
     }
 }
 
@@ -257,6 +267,9 @@ impl fmt::Debug for Fields {
 
 impl Serialize for Fields {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        if *NUMBERS_ARE_MAPS && let Ok(value) = serde_json::from_str::<Value>(self.as_json()) {
+            return value.serialize(serializer);
+        }
         Transcoder::new(&mut serde_json::Deserializer::from_str(self.as_json())).serialize(serializer)
     }
 }
