@@ -165,12 +165,12 @@ impl Ledger {
                 let episode = EpisodeId::new(at, self.random.bytes());
                 let is_unstable =
                     self.is_steady && self.closed_at.get(&key).is_some_and(|closed| at - *closed < RETURNS_WITHIN);
-                let opening = Content::of(details, is_unstable).into_event(key, episode, at);
+                let opening = Content::of(&key, details, is_unstable).into_event(key, episode, at);
                 Some(self.record(opening, at))
             }
             Condition::Met(details) => {
                 let entry = self.open.get_mut(&key)?;
-                let (is_back, content) = (entry.gone.take().is_some(), Content::of(details, entry.is_unstable));
+                let (is_back, content) = (entry.gone.take().is_some(), Content::of(&key, details, entry.is_unstable));
                 let content = if self.is_steady { entry.with_steady_severity(content, at) } else { content };
                 self.update(&key, content, is_back, at)
             }
@@ -325,7 +325,8 @@ impl Ledger {
         if at_once || entry.is_due(at, interval) { self.emit_pending(key, at) } else { None }
     }
 
-    fn emit_pending(&mut self, key: &IssueKey, at: DateTime<Utc>) -> Option<IssueEvent> {
+    /// Returns the delayed update of an issue now, if there is one.
+    pub fn emit_pending(&mut self, key: &IssueKey, at: DateTime<Utc>) -> Option<IssueEvent> {
         let entry = self.open.get_mut(key)?;
         let event = entry.pending.take()?.into_next(&entry.last, at);
         Some(self.record(event, at))

@@ -151,7 +151,7 @@ impl IssueEvent {
     /// detect itself.
     pub fn guide_url(&self) -> Option<String> {
         let kind = self.key.kind();
-        GUIDE_KINDS.contains(&&**kind).then(|| format!("{GUIDE}#{kind}"))
+        (self.key.labels().is_empty() && GUIDE_KINDS.contains(&&**kind)).then(|| format!("{GUIDE}#{kind}"))
     }
 
     pub(crate) fn text_bytes(&self) -> usize {

@@ -1,15 +1,15 @@
-use std::fmt::{self, Write as _};
+use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::{Name, Resource};
+use crate::{Labels, Name, Resource};
 
 /// The maximum length of an id: PagerDuty's `dedup_key` is the shortest field that holds it (255, Events API v2).
 const LONGEST: usize = 255;
 
-/// The identity of an issue: its kind and the affected resource. Cheap to clone.
+/// The identity of an issue: its kind, the affected resource, and the labels of an alert. Cheap to clone.
 ///
 /// Two keys are equal exactly if their [ids](IssueKey::id) are.
 #[derive(Clone)]
@@ -17,16 +17,45 @@ pub struct IssueKey {
     inner: Arc<Inner>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone, Default)]
 struct Inner {
     kind: Name,
     resource: Resource,
+    labels: Labels,
+    /// The digest of the labels; zero without any.
+    digest: [u8; 16],
+    annotations: Labels,
 }
 
 impl IssueKey {
     /// Creates the key for an issue of `kind`, such as `disk-usage`, at `resource`.
     pub fn new(kind: impl Into<Name>, resource: Resource) -> Self {
-        Self { inner: Arc::new(Inner { kind: kind.into(), resource }) }
+        Self { inner: Arc::new(Inner { kind: kind.into(), resource, ..Inner::default() }) }
+    }
+
+    /// Sets the labels. They distinguish issues of the same kind and resource, such as the alerts of a Prometheus rule.
+    pub fn with_labels(mut self, labels: Labels) -> Self {
+        let inner = Arc::make_mut(&mut self.inner);
+        (inner.digest, inner.labels) = (digest(&labels), labels);
+        self
+    }
+
+    /// Sets the annotations, such as `runbook_url`. They are not part of the identity.
+    pub fn with_annotations(mut self, annotations: Labels) -> Self {
+        if self.inner.annotations != annotations {
+            Arc::make_mut(&mut self.inner).annotations = annotations;
+        }
+        self
+    }
+
+    /// Returns the labels. The issues of detectors have none.
+    pub fn labels(&self) -> &Labels {
+        &self.inner.labels
+    }
+
+    /// Returns the annotations.
+    pub fn annotations(&self) -> &Labels {
+        &self.inner.annotations
     }
 
     /// Returns the kind of issue.
@@ -42,8 +71,10 @@ impl IssueKey {
     /// Returns a stable text id for other services, such as Opsgenie's alias or PagerDuty's dedup key.
     ///
     /// It has at most 255 bytes of `[A-Za-z0-9._-]`, differs for different keys, and never changes between versions.
-    /// Its parts are the kind, `_c.` and the cluster, `_n.` and the node, `_p.` and the part, each if present. Other
-    /// bytes than `[A-Za-z0-9.-]` are written as `_` and two upper-case hexadecimal digits. A longer id is cut after at
+    /// Its parts are the kind, `_c.` and the cluster, `_n.` and the node, `_p.` and the part, `_l.` and a digest of
+    /// the labels, each if present.
+    ///
+    /// Other bytes than `[A-Za-z0-9.-]` are written as `_` and two upper-case hexadecimal digits. A longer id is cut after at
     /// most 188 bytes, followed by `_h.` and the SHA-256 of the whole id.
     pub fn id(&self) -> String {
         let Resource { cluster, node, part } = &self.inner.resource;
@@ -55,13 +86,34 @@ impl IssueKey {
                 escape(&mut id, name);
             }
         }
+        if !self.inner.labels.is_empty() {
+            push_hex(&mut id, "_l.", &self.inner.digest, false);
+        }
         if id.len() > LONGEST { shorten(&id) } else { id }
     }
 
     /// Returns the bytes of its names, without regard to sharing.
     pub(crate) fn text_bytes(&self) -> usize {
-        self.inner.kind.len() + self.inner.resource.text_bytes()
+        let Inner { kind, resource, labels, annotations, .. } = &*self.inner;
+        kind.len() + resource.text_bytes() + labels.text_bytes() + annotations.text_bytes()
     }
+
+    fn identity(&self) -> (&Name, &Resource, &[u8; 16]) {
+        (&self.inner.kind, &self.inner.resource, &self.inner.digest)
+    }
+}
+
+/// Returns the first half of the SHA-256 of the names and values. Each ends with a byte that UTF-8 does not use.
+fn digest(labels: &Labels) -> [u8; 16] {
+    if labels.is_empty() {
+        return [0; 16];
+    }
+    let mut hash = hmac_sha256::Hash::new();
+    for text in labels.iter().flat_map(<[&Name; 2]>::from) {
+        hash.update(text.as_bytes());
+        hash.update([0xff]);
+    }
+    hash.finalize().first_chunk().copied().unwrap_or_default()
 }
 
 fn escape(id: &mut String, name: &str) {
@@ -88,16 +140,13 @@ fn shorten(id: &str) -> String {
 
 fn push_hex(text: &mut String, mark: &str, bytes: &[u8], upper: bool) {
     text.push_str(mark);
-    for byte in bytes {
-        // Writing to a String cannot fail.
-        let _ = if upper { write!(text, "{byte:02X}") } else { write!(text, "{byte:02x}") };
-    }
+    let digits = if upper { b"0123456789ABCDEF" } else { b"0123456789abcdef" };
+    text.extend(bytes.iter().flat_map(|byte| [byte >> 4, byte & 15]).map(|half| char::from(digits[usize::from(half)])));
 }
 
 impl PartialEq for IssueKey {
     fn eq(&self, other: &Self) -> bool {
-        Arc::ptr_eq(&self.inner, &other.inner)
-            || (self.inner.kind == other.inner.kind && self.inner.resource == other.inner.resource)
+        Arc::ptr_eq(&self.inner, &other.inner) || self.identity() == other.identity()
     }
 }
 
@@ -105,8 +154,7 @@ impl Eq for IssueKey {}
 
 impl Hash for IssueKey {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        self.inner.kind.hash(state);
-        self.inner.resource.hash(state);
+        self.identity().hash(state);
     }
 }
 
@@ -118,7 +166,7 @@ impl PartialOrd for IssueKey {
 
 impl Ord for IssueKey {
     fn cmp(&self, other: &Self) -> std::cmp::Ordering {
-        (&self.inner.kind, &self.inner.resource).cmp(&(&other.inner.kind, &other.inner.resource))
+        self.identity().cmp(&other.identity())
     }
 }
 
@@ -139,6 +187,10 @@ impl fmt::Display for IssueKey {
 struct Wire {
     kind: Name,
     resource: Resource,
+    #[serde(default, skip_serializing_if = "Labels::is_empty")]
+    labels: Labels,
+    #[serde(default, skip_serializing_if = "Labels::is_empty")]
+    annotations: Labels,
     // For readers that cannot compute the id. It is ignored when the key is read.
     #[serde(skip_deserializing)]
     id: String,
@@ -146,14 +198,14 @@ struct Wire {
 
 impl Serialize for IssueKey {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Inner { kind, resource } = &*self.inner;
-        Wire { kind: kind.clone(), resource: resource.clone(), id: self.id() }.serialize(serializer)
+        let Inner { kind, resource, labels, annotations, .. } = (*self.inner).clone();
+        Wire { kind, resource, labels, annotations, id: self.id() }.serialize(serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for IssueKey {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let Wire { kind, resource, .. } = Wire::deserialize(deserializer)?;
-        Ok(Self::new(kind, resource))
+        let Wire { kind, resource, labels, annotations, .. } = Wire::deserialize(deserializer)?;
+        Ok(Self::new(kind, resource).with_labels(labels).with_annotations(annotations))
     }
 }

@@ -5,9 +5,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::{EventError, EventErrorKind, Name, Resource, time};
 
-/// The labels that distinguish the series of a metric, sorted by name. Each name occurs once. Cheap to clone.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(from = "std::collections::BTreeMap<Name, Name>", into = "std::collections::BTreeMap<Name, Name>")]
+/// The labels of a metric or an alert, sorted by name. Each name occurs once. Cheap to clone.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Deserialize)]
+#[serde(from = "std::collections::BTreeMap<Name, Name>")]
 pub struct Labels {
     pairs: Option<Arc<[(Name, Name)]>>,
 }
@@ -33,8 +33,14 @@ impl Labels {
         self.iter().find(|(candidate, _)| &***candidate == name).map(|(_, value)| value)
     }
 
-    fn text_bytes(&self) -> usize {
+    pub(crate) fn text_bytes(&self) -> usize {
         self.iter().map(|(name, value)| 2 * size_of::<Name>() + name.len() + value.len()).sum()
+    }
+}
+
+impl Serialize for Labels {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_map(self.pairs.as_deref().unwrap_or_default().iter().map(|(name, value)| (name, value)))
     }
 }
 

@@ -1,10 +1,33 @@
-use chrono::DateTime;
-use serde::Serialize;
-use tidegate_event::{EpisodeId, IssueEvent, IssueKey, IssueState, Reading, Resource, Severity};
+use std::sync::Arc;
 
-/// The variables of a template.
+use chrono::DateTime;
+use minijinja::value::{Enumerator, Object, Serde, Value, merge_maps};
+use serde::Serialize;
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey, IssueState, Labels, Reading, Resource, Severity};
+
+/// Returns the variables of a template.
+pub(crate) fn variables(issue: &IssueEvent) -> Value {
+    let map = |labels: &Labels| Value::from_object(LabelMap(labels.clone()));
+    let maps = minijinja::context! { labels => map(issue.key.labels()), annotations => map(issue.key.annotations()) };
+    merge_maps([maps, Value::from(Serde(Context::new(issue)))])
+}
+
+/// Labels or annotations. A missing one is empty instead of an error, because each alert has others.
+#[derive(Debug)]
+struct LabelMap(Labels);
+
+impl Object for LabelMap {
+    fn get_value(self: &Arc<Self>, key: &Value) -> Option<Value> {
+        Some(Value::from(self.0.value(key.as_str()?).map_or("", |value| value)))
+    }
+
+    fn enumerate(self: &Arc<Self>) -> Enumerator {
+        Enumerator::Values(self.0.iter().map(|(name, _)| Value::from(&**name)).collect())
+    }
+}
+
 #[derive(Serialize)]
-pub(crate) struct Context<'a> {
+struct Context<'a> {
     summary: &'a str,
     cause: &'a str,
     remedy: &'a str,
@@ -29,7 +52,7 @@ struct ReadingContext<'a> {
 }
 
 impl<'a> Context<'a> {
-    pub(crate) fn new(issue: &'a IssueEvent) -> Self {
+    fn new(issue: &'a IssueEvent) -> Self {
         let Resource { cluster, node, part } = issue.key.resource();
         let reading = |reading: &'a Reading| ReadingContext {
             name: &reading.name,

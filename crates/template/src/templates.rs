@@ -1,10 +1,9 @@
-use minijinja::value::Serde;
 use minijinja::{Environment, ErrorKind, UndefinedBehavior};
 use tidegate_event::{IssueEvent, IssueState, Severity};
 use tidegate_sink::Sink;
 
 use crate::Templated;
-use crate::context::{Context, sample};
+use crate::context::{sample, variables};
 
 /// The most instructions for one text. An endless loop ends here, after some milliseconds.
 const FUEL: u64 = 100_000;
@@ -102,7 +101,7 @@ impl Templates {
     /// Returns `None` without a template of this name.
     fn render_one(&self, name: &'static str, issue: &IssueEvent) -> Option<Result<String, TemplateError>> {
         let template = self.environment.get_template(name).ok()?;
-        Some(template.render(Serde(Context::new(issue))).map_err(|error| TemplateError::new(name, &error)))
+        Some(template.render(variables(issue)).map_err(|error| TemplateError::new(name, &error)))
     }
 }
 

@@ -1,5 +1,5 @@
 use chrono::{DateTime, Utc};
-use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Reading, Severity};
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Labels, Name, Reading, Severity};
 
 use crate::IssueDetails;
 use crate::ledger::entry::Entry;
@@ -17,23 +17,32 @@ pub(super) struct Content {
     pub(super) cause: String,
     pub(super) remedy: Name,
     pub(super) evidence: Vec<Reading>,
+    pub(super) annotations: Labels,
     pub(super) stale: bool,
 }
 
 impl Content {
-    pub(super) fn of(details: IssueDetails, is_unstable: bool) -> Self {
+    pub(super) fn of(key: &IssueKey, details: IssueDetails, is_unstable: bool) -> Self {
         let IssueDetails { severity, summary, mut cause, remedy, evidence } = details;
         if is_unstable {
             cause.push_str(UNSTABLE);
         }
-        Self { severity, summary, cause, remedy, evidence: finite(evidence), stale: false }
+        Self {
+            severity,
+            summary,
+            cause,
+            remedy,
+            evidence: finite(evidence),
+            annotations: key.annotations().clone(),
+            stale: false,
+        }
     }
 
     /// Returns the latest content, including a delayed update.
     pub(super) fn latest(entry: &Entry) -> Self {
         entry.pending.clone().unwrap_or_else(|| {
-            let IssueEvent { severity, summary, cause, remedy, evidence, stale, .. } = entry.last.clone();
-            Self { severity, summary, cause, remedy, evidence, stale }
+            let IssueEvent { key, severity, summary, cause, remedy, evidence, stale, .. } = entry.last.clone();
+            Self { severity, summary, cause, remedy, evidence, annotations: key.annotations().clone(), stale }
         })
     }
 
@@ -54,11 +63,13 @@ impl Content {
             && self.cause == event.cause
             && self.remedy == event.remedy
             && self.evidence == event.evidence
+            && self.annotations == *event.key.annotations()
     }
 
     /// Creates the first event of an episode.
     pub(super) fn into_event(self, key: IssueKey, episode: EpisodeId, at: DateTime<Utc>) -> IssueEvent {
-        let Self { severity, summary, cause, remedy, evidence, stale } = self;
+        let Self { severity, summary, cause, remedy, evidence, annotations, stale } = self;
+        let key = key.with_annotations(annotations);
         IssueEvent { cause, remedy, evidence, stale, ..IssueEvent::new(key, episode, severity, summary, at) }
     }
 

@@ -25,6 +25,7 @@
 //! | `exception`, `properties`, `flags` | logs | optional |
 //! | `type` | issues, notifications | `issue` or `notification` |
 //! | `kind`, `state`, `cause`, `remedy`, `evidence`, `stale`, `opened_at`, `issue`, `episode`, `sequence` | issues | as in the event; `issue` is the ID of its key |
+//! | `links` | issues | the addresses of the runbook and the source of an alert. Optional |
 //! | `guide_url` | issues | the [manual's section](tidegate_event::IssueEvent::guide_url) on the kind of issue. Optional |
 //! | `kind`, `notification`, `revision` | notifications | as in the event |
 //! | `cluster`, `node`, `part` | all | the resource |

@@ -42,10 +42,12 @@ pub(crate) fn piece(
     };
     let until = minutes.iter().copied().chain(prior.map(|prior| prior.until)).max().unwrap_or(now);
     let receipt = if issue.is_closed() { None } else { Receipt::new(&LastOpen { until }).ok() };
+    // Alerts with the same resource would otherwise close each other.
+    let id = (!issue.key.labels().is_empty()).then(|| issue.key.id());
     let metric = |seconds| Metric {
         name: valid(&format!("issue.{}", issue.key.kind()), MAX_NAME).into_owned(),
-        // Without labels there are never too many.
-        dimensions: dimensions(issue.key.resource(), std::iter::empty()).unwrap_or_default(),
+        // With one label, there are never too many.
+        dimensions: dimensions(issue.key.resource(), id.iter().map(|id| ("issue", id.as_str()))).unwrap_or_default(),
         seconds,
         unit: StandardUnit::None,
     };

@@ -58,8 +58,8 @@ impl Text {
         if !issue.remedy.is_empty() && !issue.is_closed() {
             self.field("remedy", &issue.remedy, out);
         }
-        if let Some(url) = issue.guide_url().filter(|_| !issue.is_closed()) {
-            self.field("guide", &url, out);
+        for link in issue.links().iter().filter(|_| !issue.is_closed()) {
+            self.field(&link.title.to_lowercase(), &link.url, out);
         }
         self.evidence(issue, out);
         self.field(if issue.is_closed() { "duration" } else { "since" }, &lifetime(issue), out);

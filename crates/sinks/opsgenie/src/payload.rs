@@ -49,11 +49,13 @@ pub(crate) fn message(issue: &IssueEvent) -> String {
 pub(crate) fn description(issue: &IssueEvent) -> String {
     let resource = issue.key.resource();
     let resource = if resource.is_empty() { String::new() } else { line(&resource.to_string(), RESOURCE) + "\n" };
+    let links: Vec<String> = issue.links().iter().map(|link| format!("{}: {}", link.title, link.url)).collect();
+    let links = links.join("\n");
     paragraphs([
-        cut(&issue.cause, CAUSE),
+        cut(&issue.cause, CAUSE - links.len()),
         if issue.stale { IssueEvent::STALE_NOTE.to_owned() } else { String::new() },
         titled("What to do: ", cut(&issue.remedy, REMEDY)),
-        titled("Guide: ", issue.guide_url().unwrap_or_default()),
+        links,
         titled("Where: ", resource) + "Since: " + &figure::since(issue.opened_at, issue.at),
         titled("Measured:\n", measurements(issue)),
         footer(issue),

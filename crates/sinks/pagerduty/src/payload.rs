@@ -38,8 +38,8 @@ pub(crate) fn body(issue: &IssueEvent, links: &[Link], detail: Detail) -> Map<St
     body.insert("event_action".to_owned(), "trigger".into());
     body.insert("client".to_owned(), "tidegate".into());
     body.insert("payload".to_owned(), payload(issue, detail).into());
-    let guide = issue.guide_url().map(|url| json!({ "href": url, "text": "Guide" }));
-    let links = links.iter().filter_map(|link| link.of(&issue.key)).chain(guide);
+    let own = issue.links().into_iter().map(|link| json!({ "href": link.url, "text": link.title }));
+    let links = links.iter().filter_map(|link| link.of(&issue.key)).chain(own);
     let links: Vec<Value> = links.take(MAX_LINKS).collect();
     if detail == Detail::Full && !links.is_empty() {
         body.insert("links".to_owned(), links.into());

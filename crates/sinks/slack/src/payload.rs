@@ -21,10 +21,11 @@ struct Limits {
     long: usize,
     resource: usize,
     readings: usize,
+    link: usize,
 }
 
-const BLOCKS: Limits = Limits { summary: 500, long: 2_500, resource: 600, readings: 1_500 };
-const PLAIN: Limits = Limits { summary: 400, long: 900, resource: 300, readings: 600 };
+const BLOCKS: Limits = Limits { summary: 500, long: 2_500, resource: 600, readings: 1_500, link: 1_200 };
+const PLAIN: Limits = Limits { summary: 400, long: 900, resource: 300, readings: 600, link: 200 };
 /// The longest kind of event, name of a reading and the like.
 const NAME: usize = 150;
 const MAX_READINGS: usize = 12;
@@ -134,7 +135,9 @@ impl Message {
         };
         let severity = if closed { format!("was {}", issue.severity) } else { issue.severity.to_string() };
         let changed = format!("{} {}", if closed { "resolved" } else { "updated" }, figure::time(issue.at));
-        let guide = issue.guide_url().map(|url| format!("<{url}|Guide> · ")).unwrap_or_default();
+        let links =
+            issue.links().into_iter().map(|link| format!("<{}|{}> · ", link.url.replace('&', "&amp;"), link.title));
+        let links: String = links.filter(|link| link.len() <= limits.link).collect();
         let (sequence, episode) = (issue.sequence, issue.episode);
         Self {
             colour: if closed { GREEN } else { colour(issue.severity) },
@@ -146,7 +149,7 @@ impl Message {
                 ("What to do", if closed { String::new() } else { escape(&issue.remedy, limits.long) }),
                 ("Measured", readings(issue, limits.readings)),
             ]),
-            footer: format!("{guide}{kind} · {severity} · {changed} · event {sequence} · episode {episode}"),
+            footer: format!("{links}{kind} · {severity} · {changed} · event {sequence} · episode {episode}"),
             summary: if summary.is_empty() { kind } else { summary },
         }
     }

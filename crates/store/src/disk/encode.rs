@@ -19,11 +19,13 @@ pub(super) const METRIC: u8 = 4;
 pub(super) fn encode(event: &Event, bytes: &mut Vec<u8>) {
     let start = bytes.len();
     match event {
-        Event::Issue(issue) => put_issue(bytes, issue),
+        Event::Issue(issue) if issue.key.labels().is_empty() && issue.key.annotations().is_empty() => {
+            put_issue(bytes, issue);
+        }
         Event::Notification(notification) => put_notification(bytes, notification),
         Event::Metric(sample) => put_sample(bytes, sample),
         Event::Log(record) if put_log(bytes, record).is_some() => {}
-        Event::Log(_) => {
+        Event::Issue(_) | Event::Log(_) => {
             bytes.truncate(start);
             bytes.push(JSON);
             // This fails only for maps whose keys are not strings.

@@ -112,6 +112,8 @@ pub(super) fn issue_line(issue: &IssueEvent, context: Context<'_>, length: usize
         remedy: String,
         #[serde(skip_serializing_if = "Option::is_none")]
         guide_url: Option<String>,
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        links: Vec<String>,
         evidence: &'a [Reading],
         stale: bool,
         opened_at: Time,
@@ -131,6 +133,12 @@ pub(super) fn issue_line(issue: &IssueEvent, context: Context<'_>, length: usize
         cause: text::cut(&issue.cause, length),
         remedy: text::cut(&issue.remedy, length),
         guide_url: issue.guide_url(),
+        links: issue
+            .links()
+            .into_iter()
+            .map(|link| link.url)
+            .filter(|url| Some(url) != issue.guide_url().as_ref())
+            .collect(),
         evidence: &issue.evidence[..issue.evidence.len().min(length)],
         stale: issue.stale,
         opened_at: Time(issue.opened_at),

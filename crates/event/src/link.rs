@@ -1,0 +1,64 @@
+use std::fmt::Write as _;
+
+use crate::IssueEvent;
+
+/// The longest address in bytes. Two of them must fit into the footer of a Slack message.
+const LONGEST: usize = 1_000;
+
+/// A link in an alert.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Link {
+    /// `Guide`, `Runbook` or `Source`.
+    pub title: &'static str,
+    /// An HTTP or HTTPS address. Blanks, quotes, `<`, `>`, `|` and everything but ASCII are percent-encoded.
+    pub url: String,
+}
+
+impl Link {
+    /// The annotation with the address of the rule or query that has produced an alert.
+    pub const SOURCE: &str = "generatorURL";
+
+    fn new(title: &'static str, address: &str) -> Option<Self> {
+        let (scheme, rest) = address.trim().split_once("://")?;
+        let scheme = ["http", "https"].into_iter().find(|known| known.eq_ignore_ascii_case(scheme))?;
+        let mut url = format!("{scheme}://");
+        for byte in rest.bytes() {
+            if byte.is_ascii_graphic() && !br#""'`<>|\^{}"#.contains(&byte) {
+                url.push(char::from(byte));
+            } else {
+                // Writing to a String cannot fail.
+                let _ = write!(url, "%{byte:02X}");
+            }
+        }
+        (!rest.is_empty() && url.len() <= LONGEST).then_some(Self { title, url })
+    }
+}
+
+impl IssueEvent {
+    /// Returns the links to the [guide](Self::guide_url), and to the annotations `runbook_url` and `generatorURL`.
+    ///
+    /// Addresses with more than 1,000 bytes, or with another scheme than HTTP and HTTPS, are left out.
+    pub fn links(&self) -> Vec<Link> {
+        let annotation = |title, name| Link::new(title, self.key.annotations().value(name)?);
+        let guide = self.guide_url().map(|url| Link { title: "Guide", url });
+        [guide, annotation("Runbook", "runbook_url"), annotation("Source", Link::SOURCE)]
+            .into_iter()
+            .flatten()
+            .collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_web_addresses_become_links_and_contain_no_markup() {
+        let url = |address: &str| Link::new("Runbook", address).map(|link| link.url);
+        assert_eq!(url(" HTTPS://a/?b=%20&c|d> <é\n").as_deref(), Some("https://a/?b=%20&c%7Cd%3E%20%3C%C3%A9"));
+        for address in ["", "javascript://%0Aalert(1)", "/graph", "https://", &format!("http://{}", "a".repeat(994))] {
+            assert_eq!(url(address), None, "{address}");
+        }
+    }
+}
