@@ -1,6 +1,7 @@
 //! Fuzzers for the parsers of external data. `fuzz/README.md` describes how to run and add one.
 
 mod exposition;
+mod matchers;
 mod metrics;
 
 use tidegate_source_kurrentdb::fuzzing::gossip;
@@ -15,6 +16,7 @@ const FUZZERS: &[(&str, Check)] = &[
     ("exposition", exposition::check),
     // The responses of up to three nodes.
     ("gossip", |bodies| gossip(&bodies.splitn(3, |byte| *byte == 0).collect::<Vec<_>>())),
+    ("matchers", matchers::check),
     ("metrics", metrics::check),
     ("template", template),
 ];

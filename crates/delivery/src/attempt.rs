@@ -70,7 +70,7 @@ impl Attempt {
     pub(crate) fn new(event: &Event, outcome: &Outcome, at: DateTime<Utc>) -> Option<Self> {
         let (about, severity, summary) = match event {
             Event::Issue(issue) => {
-                let (key, episode) = (issue.key.clone(), issue.episode);
+                let (key, episode) = (issue.key.clone().with_annotations(tidegate_event::Labels::new()), issue.episode);
                 let about = About::Issue { key, episode, sequence: issue.sequence, state: issue.state };
                 (about, issue.severity, &issue.summary)
             }

@@ -23,7 +23,7 @@ pub enum RouterErrorKind {
     /// The mute has no criteria, or its times are invalid.
     #[error("invalid mute")]
     InvalidMute,
-    /// Issues cannot be published.
+    /// An issue was published, or an alert has no labels.
     #[error("invalid event")]
     InvalidEvent,
     /// The sink accepts none of the events to which the integration subscribes.
@@ -47,6 +47,9 @@ pub enum RouterErrorKind {
     /// The handle was used, but the router was not started.
     #[error("the router does not run")]
     NotStarted,
+    /// There are too many alerts.
+    #[error("the limit is reached")]
+    Full,
 }
 
 impl RouterError {

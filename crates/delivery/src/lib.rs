@@ -10,10 +10,12 @@
 mod attempt;
 mod error;
 mod former;
+mod inhibition;
 mod integration;
 mod issue_log;
 mod lane;
 mod logs;
+mod matcher;
 mod migrate;
 mod mute;
 mod mute_window;
@@ -25,6 +27,7 @@ mod record_queries;
 mod records;
 mod replay;
 mod retention;
+mod route;
 mod saved_events;
 mod saved_lanes;
 mod subscription;
@@ -32,12 +35,14 @@ mod subscription;
 pub use attempt::{About, Attempt};
 pub use error::{RouterError, RouterErrorKind, chain, store_error};
 pub use former::Former;
+pub use inhibition::{InhibitRule, Inhibitions};
 pub use integration::{Integration, validate_name};
 pub use issue_log::{issue_changed, mute_ended, mute_started};
 pub use lane::{Action, AlertLane, BatchLane, DeadLetter, Gate, Health, Next, Ticket, Unsaved, later, size, sooner};
 #[allow(deprecated)]
 pub use lane::{IssueLane, Openings};
 pub use logs::{READ_BYTES, end_of};
+pub use matcher::{Matcher, MatcherError, Matchers, Operator, Selector};
 pub use migrate::migrate;
 pub use mute::{Mute, MuteMatcher};
 pub use mute_window::{MuteSchedule, MuteWindow};
@@ -48,10 +53,13 @@ pub use record::Record;
 pub use records::{DeadLetters, History, KeptLetter, Records};
 pub use replay::{Replay, ReplayPlan, Replayed};
 pub use retention::Retention;
+pub use route::{Route, alert_key, integration_of_group, is_alert};
 pub use saved_events::{Events, SavedEvents, SourcePosition, forget_issue, save_issue};
 pub use saved_lanes::{SavedLanes, deletions};
 pub use subscription::Subscription;
 
+/// The kind of the issue that lists the alerts of a [group](Route::with_group_by).
+pub const ALERT_GROUP: &str = "alert-group";
 /// The kind of the issue for a detector that has panicked.
 pub const DETECTOR_FAILING: &str = "detector-failing";
 /// The kind of the issue that lists other issues, if many open at once.

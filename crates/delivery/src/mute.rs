@@ -10,7 +10,7 @@ use tidegate_store::{Change, Space, StateStore, StoreError};
 use crate::error::store_error;
 use crate::record::Record;
 use crate::records::Records;
-use crate::{RouterError, RouterErrorKind, validate_name};
+use crate::{RouterError, RouterErrorKind, Selector, is_alert, validate_name};
 
 /// The start of the record names.
 const MUTES: &str = "mute/";
@@ -33,6 +33,9 @@ pub struct MuteMatcher {
     /// The name of the integration.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub integration: Option<Name>,
+    /// The labels of alerts. Issues without labels do not match.
+    #[serde(default, skip_serializing_if = "Selector::is_empty")]
+    pub labels: Selector,
 }
 
 impl MuteMatcher {
@@ -59,9 +62,15 @@ impl MuteMatcher {
         self
     }
 
+    /// Sets the conditions for labels.
+    pub fn with_labels(mut self, labels: Selector) -> Self {
+        self.labels = labels;
+        self
+    }
+
     /// Returns whether there are no criteria.
     pub fn is_empty(&self) -> bool {
-        self.kind.is_none() && self.resource.is_empty() && self.integration.is_none()
+        self.kind.is_none() && self.resource.is_empty() && self.integration.is_none() && self.labels.is_empty()
     }
 
     /// Returns whether `integration` does not receive this issue.
@@ -74,6 +83,7 @@ impl MuteMatcher {
         !self.is_empty()
             && self.kind.as_ref().is_none_or(|kind| kind == issue.kind())
             && (self.resource.is_empty() || self.resource.covers(issue.resource()))
+            && (self.labels.is_empty() || (is_alert(issue) && self.labels.matches(issue.labels())))
     }
 
     /// Returns a note for the user if the cluster or node is none of the monitored `nodes`, such as after a typo.
@@ -88,6 +98,9 @@ impl MuteMatcher {
 impl fmt::Display for MuteMatcher {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.kind.as_deref().unwrap_or("all issues"))?;
+        if !self.labels.is_empty() {
+            write!(f, " with {}", self.labels)?;
+        }
         if !self.resource.is_empty() {
             write!(f, " on {}", self.resource)?;
         }

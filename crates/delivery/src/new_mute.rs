@@ -6,7 +6,7 @@ use serde::{Deserialize, Deserializer};
 use tidegate_base::{Random, parse_duration};
 use tidegate_event::{Name, Resource, text, time};
 
-use crate::{Mute, MuteMatcher};
+use crate::{Matchers, Mute, MuteMatcher, Selector};
 
 /// The most bytes of a name: those of a long path.
 const LONGEST_NAME: usize = 4096;
@@ -39,6 +39,8 @@ pub struct NewMute {
     pub part: Option<Name>,
     /// The name of the integration. Default: all.
     pub integration: Option<Name>,
+    /// The labels of alerts, such as `team="db"`. Default: all issues.
+    pub labels: Option<Matchers>,
     /// How long it lasts. Either this or `end` is required.
     #[serde(deserialize_with = "duration")]
     pub duration: Option<Duration>,
@@ -77,7 +79,12 @@ impl NewMute {
             return Err("the end of the mute is not in the future".to_owned());
         }
         let resource = Resource { cluster: self.cluster, node: self.node, part: self.part };
-        let matcher = MuteMatcher { kind: self.kind, resource, integration: self.integration };
+        let matcher = MuteMatcher {
+            kind: self.kind,
+            resource,
+            integration: self.integration,
+            labels: Selector::new(self.labels.unwrap_or_default()),
+        };
         if matcher.is_empty() {
             return Err("a mute needs a kind of issue, a cluster, a node or an integration".to_owned());
         }

@@ -5,6 +5,7 @@ use std::time::Duration;
 /// | setting | default | meaning |
 /// |---|---|---|
 /// | `update_interval` | from the sink | minimum time between two updates of an issue |
+/// | `group_wait` | 0 | delay of the first message about an alert with labels or a group |
 /// | `linger` | from the sink | how long a batch of logs or metrics waits for more |
 /// | `backoff` | 1 s to 30 s | limits of the wait after the first failure and after many |
 /// | `delivery_timeout` | 2 min | time limit for one call of the sink |
@@ -15,6 +16,7 @@ use std::time::Duration;
 #[derive(Debug, Clone, PartialEq)]
 pub struct Policy {
     pub(crate) update_interval: Option<Duration>,
+    pub(crate) group_wait: Duration,
     pub(crate) linger: Option<Duration>,
     pub(crate) backoff: (Duration, Duration),
     pub(crate) delivery_timeout: Duration,
@@ -28,6 +30,7 @@ impl Default for Policy {
     fn default() -> Self {
         Self {
             update_interval: None,
+            group_wait: Duration::ZERO,
             linger: None,
             backoff: (Duration::from_secs(1), Duration::from_secs(30)),
             delivery_timeout: Duration::from_mins(2),
@@ -48,6 +51,12 @@ impl Policy {
     /// Sets the minimum time between two updates of an issue. Default: from the sink's profile.
     pub fn with_update_interval(mut self, interval: Duration) -> Self {
         self.update_interval = Some(interval);
+        self
+    }
+
+    /// Delays the first message about a group or an alert with labels, so that related alerts can arrive. Default: 0.
+    pub fn with_group_wait(mut self, wait: Duration) -> Self {
+        self.group_wait = wait;
         self
     }
 

@@ -1,9 +1,9 @@
 use std::collections::BTreeSet;
 
-use tidegate_event::{Event, EventKind, LogLevel, LogRecord, Name, Severity};
+use tidegate_event::{Event, EventKind, Labels, LogLevel, LogRecord, Name, Severity};
 use tidegate_sink::EventKinds;
 
-use crate::{DETECTOR_FAILING, ISSUE_DIGEST, SINK_UNAVAILABLE, STORE_FAILING};
+use crate::{DETECTOR_FAILING, ISSUE_DIGEST, Route, SINK_UNAVAILABLE, STORE_FAILING, integration_of_group};
 
 /// Selects the events that an integration receives.
 ///
@@ -22,6 +22,7 @@ pub struct Subscription {
     clusters: BTreeSet<Name>,
     min_severity: Severity,
     min_level: Option<LogLevel>,
+    routes: Vec<Route>,
     muted: bool,
 }
 
@@ -33,6 +34,7 @@ impl Subscription {
             clusters: BTreeSet::new(),
             min_severity: Severity::Info,
             min_level: None,
+            routes: Vec::new(),
             muted: false,
         }
     }
@@ -54,6 +56,28 @@ impl Subscription {
     pub fn with_min_level(mut self, level: LogLevel) -> Self {
         self.min_level = Some(level);
         self
+    }
+
+    /// Adds a route. With routes, only the issues and notifications that one of them selects are sent. The first one that
+    /// selects an alert decides about its group.
+    pub fn with_route(mut self, route: Route) -> Self {
+        self.routes.push(route);
+        self
+    }
+
+    /// Returns the routes.
+    pub fn routes(&self) -> &[Route] {
+        &self.routes
+    }
+
+    /// Returns the labels of the group in which `event` is sent; `None` if it is sent on its own or filtered out.
+    pub fn group_labels(&self, event: &Event) -> Option<Labels> {
+        let Event::Issue(issue) = event else { return None };
+        let refusal = self.refuse_alert(issue.severity).or_else(|| self.refuse_cluster(event));
+        if refusal.is_some() || !self.kinds.contains(EventKind::Issue) {
+            return None;
+        }
+        Route::find(&self.routes, event)?.group_labels(&issue.key)
     }
 
     /// Suppresses new issues and all notifications while `muted`. Closings of delivered issues are still sent. When the
@@ -103,18 +127,27 @@ impl Subscription {
     fn refusal(&self, integration: &str, event: &Event) -> Option<&'static str> {
         match event {
             Event::Issue(issue) => {
+                if let Some(owner) = integration_of_group(&issue.key) {
+                    return (**owner != *integration).then_some("it is a group of another integration");
+                }
                 let is_own = issue.key.resource().part.as_deref() == Some(integration);
                 match &**issue.key.kind() {
                     ISSUE_DIGEST => (!is_own).then_some("it lists the issues of another integration"),
                     SINK_UNAVAILABLE if is_own => Some("an integration does not receive alerts about itself"),
                     // Failures of detectors, integrations and stores concern all clusters.
-                    DETECTOR_FAILING | SINK_UNAVAILABLE | STORE_FAILING => self.refuse_alert(issue.severity),
-                    _ => self.refuse_alert(issue.severity).or_else(|| self.refuse_cluster(event)),
+                    DETECTOR_FAILING | SINK_UNAVAILABLE | STORE_FAILING => {
+                        self.refuse_alert(issue.severity).or_else(|| self.refuse_route(event))
+                    }
+                    _ => self
+                        .refuse_alert(issue.severity)
+                        .or_else(|| self.refuse_cluster(event))
+                        .or_else(|| self.refuse_route(event)),
                 }
             }
-            Event::Notification(notification) => {
-                self.refuse_alert(notification.severity).or_else(|| self.refuse_cluster(event))
-            }
+            Event::Notification(notification) => self
+                .refuse_alert(notification.severity)
+                .or_else(|| self.refuse_cluster(event))
+                .or_else(|| self.refuse_route(event)),
             Event::Log(record) => self.refuse_level(record).or_else(|| self.refuse_cluster(event)),
             Event::Metric(_) => self.refuse_cluster(event),
         }
@@ -124,6 +157,16 @@ impl Subscription {
         let is_below = severity < self.min_severity;
         let below = is_below.then_some("its severity is below min_severity");
         self.muted.then_some("the integration is muted").or(below)
+    }
+
+    fn refuse_route(&self, event: &Event) -> Option<&'static str> {
+        match (Route::find(&self.routes, event), event) {
+            (Some(route), Event::Issue(issue)) => {
+                route.group_labels(&issue.key).map(|_| "it is listed in a group instead")
+            }
+            (Some(_), _) => None,
+            (None, _) => (!self.routes.is_empty()).then_some("no route matches its labels"),
+        }
     }
 
     fn refuse_level(&self, record: &LogRecord) -> Option<&'static str> {

@@ -10,7 +10,9 @@ use tidegate_store::StateStore;
 use tokio::sync::{mpsc, oneshot, watch};
 
 use crate::intake_queue::{Input, IntakeQueue};
-use crate::{Integration, Mute, MuteWindow, Readings, Records, RouterError, RouterErrorKind, Snapshot};
+use crate::{AlertStatus, Integration, Mute, MuteWindow, Readings, Records, RouterError, RouterErrorKind, Snapshot};
+
+mod alerts;
 
 /// How long a call waits for the start of the router, which may run in another task.
 const START_TIMEOUT: Duration = Duration::from_secs(10);
@@ -20,6 +22,7 @@ const START_TIMEOUT: Duration = Duration::from_secs(10);
 pub(crate) enum Request {
     Change(Command, oneshot::Sender<Result<(), RouterError>>),
     Snapshot(oneshot::Sender<Snapshot>),
+    Alerts(oneshot::Sender<Vec<AlertStatus>>),
     Integrations(oneshot::Sender<Vec<Integration>>),
 }
 

@@ -5,6 +5,8 @@ use tidegate_event::{Cursor, IssueKey, Signal};
 use tidegate_source::{Ack, Intake, SourceError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 
+use crate::Alert;
+
 /// The most waiting inputs. A source that submits more waits.
 pub(crate) const INPUTS: usize = 256;
 /// The number of bytes for one permit.
@@ -19,6 +21,8 @@ pub(crate) enum Input {
     Intake { source: Option<usize>, intake: Intake, room: OwnedSemaphorePermit },
     /// The program itself raises or clears an issue.
     Issue { key: IssueKey, condition: Condition, ack: Ack },
+    /// Alerts of another program. The answer is the number of those without room.
+    Alerts { alerts: Vec<(IssueKey, Alert)>, refused: oneshot::Sender<usize>, ack: Ack },
     /// A source was closed because of an error, or because all its resources are retired. The answer is the position at
     /// which to open it again.
     Closed { source: usize, error: Option<SourceError>, resume: oneshot::Sender<Option<Cursor>> },

@@ -66,6 +66,7 @@
 //! them on tokio; simulations can run them step by step.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
+mod alert;
 mod calls;
 mod engine;
 mod handle;
@@ -80,6 +81,7 @@ mod status;
 mod stores;
 mod test_messages;
 
+pub use alert::{Alert, AlertSettings};
 pub use calls::Calls;
 pub use handle::Handle;
 pub use readings::{NodeStatus, Readings};
@@ -87,12 +89,13 @@ pub use router::{Router, RouterBuilder};
 pub use sink_calls::is_in_sink_call;
 #[cfg(feature = "disk")]
 pub use state_dir::StateDir;
-pub use status::{IntegrationStatus, Leftover, Snapshot, SourceStatus};
+pub use status::{AlertStatus, IntegrationStatus, Leftover, Snapshot, SourceStatus};
 pub use test_messages::{TestError, send_test};
 pub use tidegate_delivery::{
-    About, Action, Attempt, BatchLane, DETECTOR_FAILING, DeadLetter, DeadLetters, Gate, Health, History, ISSUE_DIGEST,
-    Integration, KeptLetter, Mute, MuteMatcher, MuteSchedule, MuteWindow, NewMute, Policy, Records, ReplayPlan,
-    RouterError, RouterErrorKind, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING, Subscription, Ticket,
+    ALERT_GROUP, About, Action, Attempt, BatchLane, DETECTOR_FAILING, DeadLetter, DeadLetters, Gate, Health, History,
+    ISSUE_DIGEST, InhibitRule, Inhibitions, Integration, KeptLetter, Matcher, MatcherError, Matchers, Mute,
+    MuteMatcher, MuteSchedule, MuteWindow, NewMute, Operator, Policy, Records, ReplayPlan, Route, RouterError,
+    RouterErrorKind, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING, Selector, Subscription, Ticket,
 };
 #[allow(deprecated)]
 pub use tidegate_delivery::{IssueLane, Openings};

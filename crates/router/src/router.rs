@@ -15,8 +15,8 @@ use crate::engine::{Channels, Engine, SourceState};
 use crate::handle::Handle;
 use crate::intake_queue::IntakeQueue;
 use crate::{
-    DETECTOR_FAILING, ISSUE_DIGEST, Integration, Leftover, MuteWindow, Readings, RouterError, RouterErrorKind,
-    SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING,
+    AlertSettings, DETECTOR_FAILING, ISSUE_DIGEST, InhibitRule, Integration, Leftover, MuteWindow, Readings,
+    RouterError, RouterErrorKind, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING,
 };
 
 /// How many bytes stay in memory while a store fails.
@@ -33,6 +33,8 @@ pub struct RouterBuilder {
     pub(crate) detectors: Vec<Box<dyn Detector>>,
     pub(crate) integrations: Vec<Integration>,
     pub(crate) mute_windows: Vec<MuteWindow>,
+    pub(crate) alerts: AlertSettings,
+    pub(crate) inhibit_rules: Vec<InhibitRule>,
     /// The journal of state of format 1.
     pub(crate) journal: Option<Arc<dyn EventLog>>,
     pub(crate) bulk: Arc<dyn EventLog>,
@@ -52,6 +54,8 @@ impl Default for RouterBuilder {
             detectors: Vec::new(),
             integrations: Vec::new(),
             mute_windows: Vec::new(),
+            alerts: AlertSettings::default(),
+            inhibit_rules: Vec::new(),
             journal: None,
             bulk: Arc::new(MemoryLog::bounded(BULK_BYTES)),
             state: Arc::new(MemoryState::new()),
@@ -123,6 +127,18 @@ impl RouterBuilder {
     /// Adds maintenance windows, in which issues are muted. They are not stored.
     pub fn with_mute_windows(mut self, windows: impl IntoIterator<Item = MuteWindow>) -> Self {
         self.mute_windows.extend(windows);
+        self
+    }
+
+    /// Sets how [submitted alerts](Handle::submit_alerts) become issues.
+    pub fn with_alert_settings(mut self, settings: AlertSettings) -> Self {
+        self.alerts = settings;
+        self
+    }
+
+    /// Adds rules by which alerts mute other alerts.
+    pub fn with_inhibit_rules(mut self, rules: impl IntoIterator<Item = InhibitRule>) -> Self {
+        self.inhibit_rules.extend(rules);
         self
     }
 

@@ -1,7 +1,7 @@
 use chrono::{DateTime, Utc};
 use tidegate_event::{IssueEvent, Name, Resource};
 
-use crate::{Calls, Health, Mute};
+use crate::{Calls, Health, Inhibitions, Mute};
 
 /// The state of a router.
 #[derive(Debug, Clone)]
@@ -17,6 +17,8 @@ pub struct Snapshot {
     pub integrations: Vec<IntegrationStatus>,
     /// The mutes that are active or begin later, and those of the current maintenance windows. The earliest end first.
     pub mutes: Vec<Mute>,
+    /// The alerts that mute others.
+    pub inhibitions: Inhibitions,
     /// The error of a failing store, or of one that has not responded for ten seconds. If several fail, the one that
     /// failed first.
     pub store_failing: Option<String>,
@@ -24,6 +26,20 @@ pub struct Snapshot {
     pub bulk_bytes: Option<u64>,
     /// The number of invalid signals, such as issue events from a source.
     pub refused: u64,
+}
+
+/// An open [`Alert`](crate::Alert).
+#[derive(Debug, Clone, PartialEq)]
+#[non_exhaustive]
+pub struct AlertStatus {
+    /// The last event of its issue. The key has the labels and the latest annotations.
+    pub issue: IssueEvent,
+    /// When it began.
+    pub starts_at: DateTime<Utc>,
+    /// When it closes unless it is sent again.
+    pub ends_at: DateTime<Utc>,
+    /// When it was last received.
+    pub updated_at: DateTime<Utc>,
 }
 
 /// The state of a source.

@@ -102,9 +102,10 @@
 //! | `sink-slack` | `sinks::slack`: messages in Slack |
 //! | `sink-webhook` | `sinks::webhook`: signed JSON over HTTP |
 //! | `config` | `config`: builds a router from a TOML file, with the sources and sinks of the enabled features |
-//! | `status` | `status`: health checks and a notifications API over HTTP |
+//! | `status` | `status`: the status page, and APIs for notifications and for alerts of Prometheus |
 //! | `store-disk` | `store::DiskLog` and `store::DiskState`: events and state survive restarts |
 //! | `http`, `aws` | `http`, `aws`: clients for your own sinks |
+//! | `regex` | regular expressions in label matchers; `config` and `status` include it |
 //! | `simulated` | `simulated`: a simulated KurrentDB cluster with scripted faults |
 //! | `full` | all of them |
 //!

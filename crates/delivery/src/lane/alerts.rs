@@ -20,7 +20,7 @@ use super::record::{LaneRecord, alerts_key};
 use super::subject::Subject;
 use super::{Admission, Gate, Ticket, later};
 use crate::record::Record;
-use crate::{Integration, MuteMatcher, Policy, Subscription};
+use crate::{Inhibitions, Integration, MuteMatcher, Policy, Subscription};
 
 /// The time and order of a place in the queue, and the entry.
 type Turn = (DateTime<Utc>, u64, usize);
@@ -71,6 +71,7 @@ pub struct AlertLane {
     new_sent: VecDeque<DateTime<Utc>>,
     /// The mutes in effect.
     mutes: Vec<MuteMatcher>,
+    inhibitions: Inhibitions,
     given_up: u64,
 
     /// The entries and the names of the records that must be saved or deleted.
@@ -97,6 +98,7 @@ impl AlertLane {
             digest: BTreeSet::new(),
             new_sent: VecDeque::new(),
             mutes: Vec::new(),
+            inhibitions: Inhibitions::default(),
             given_up: 0,
             changed: BTreeSet::new(),
             deleted: Vec::new(),
@@ -153,7 +155,7 @@ impl AlertLane {
         if let Some((at, order)) = before {
             self.queue.remove(&(at, order, id));
         }
-        if let Some(due) = entry.due(now, update_interval) {
+        if let Some(due) = entry.due(now, update_interval, self.policy.group_wait) {
             self.turns += 1;
             // An entry that is due already keeps its place.
             let kept = before.filter(|(at, _)| *at <= now && due <= now);

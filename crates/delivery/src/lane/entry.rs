@@ -155,16 +155,24 @@ impl Entry {
     }
 
     /// Returns when the next event can be sent; `None` if there is none, one is in flight, or it is muted.
-    pub(super) fn due(&self, now: DateTime<Utc>, update_interval: Duration) -> Option<DateTime<Utc>> {
+    pub(super) fn due(
+        &self,
+        now: DateTime<Utc>,
+        update_interval: Duration,
+        group_wait: Duration,
+    ) -> Option<DateTime<Utc>> {
         let (episode, waiting) = self.head().filter(|_| self.in_flight.is_none())?;
         if self.is_muted && !waiting.step().closes {
             return None;
         }
         let step = waiting.step();
         let is_update = matches!(self.subject, Subject::Issue(_)) && !step.closes && waiting.salt == 0;
-        let due = match episode.delivered.accepted {
+        let due = match (episode.delivered.accepted, &*waiting.event) {
             // An event that raises the severity does not wait.
-            Some((severity, at)) if is_update && step.severity <= severity => later(at, update_interval),
+            (Some((severity, at)), _) if is_update && step.severity <= severity => later(at, update_interval),
+            (None, Event::Issue(issue)) if is_update && !issue.key.labels().is_empty() => {
+                later(issue.opened_at.min(now), group_wait).max(now)
+            }
             _ => now,
         };
         Some(self.not_before.map_or(due, |not_before| due.max(not_before)))

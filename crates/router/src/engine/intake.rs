@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_delivery::{SourcePosition, forget_issue, issue_changed, save_issue};
+use tidegate_delivery::{SourcePosition, forget_issue, is_alert, issue_changed, save_issue};
 use tidegate_detect::{Condition, Ledger};
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Name, Notification, Resource, Sample, Signal};
 use tidegate_source::{Ack, Intake};
@@ -68,6 +68,12 @@ impl Engine {
             }
             Input::Issue { key, condition, ack } => {
                 self.take_issue(key, condition);
+                lines.acks.push(ack);
+            }
+            Input::Alerts { alerts, refused, ack } => {
+                let count = alerts.iter().filter(|(key, alert)| !self.take_alert(key, alert)).count();
+                // The caller may not wait any more.
+                let _ = refused.send(count);
                 lines.acks.push(ack);
             }
             Input::Closed { source, error, resume } => {
@@ -237,7 +243,10 @@ impl Engine {
             if event.is_closed() {
                 self.closed.push_back((event.at, event.episode, event.key.clone()));
             }
-            self.offer(&Arc::new(Event::from(event)));
+            self.has_new_inhibitions |= self.inhibitions.observe(&event);
+            let (is_alert, event) = (is_alert(&event.key), Arc::new(Event::from(event)));
+            self.offer(&event);
+            self.groups.events.extend(is_alert.then_some(event));
         }
     }
 

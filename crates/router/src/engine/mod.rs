@@ -4,10 +4,13 @@
 //! the position of the source. Only then the source gets its acknowledgement, and the integrations their events. So a
 //! crash never separates what belongs together.
 
+mod alerts;
 mod catalog;
 mod changes;
 mod detectors;
 mod digest;
+mod group_text;
+mod groups;
 mod intake;
 mod integrations;
 mod mutes;
@@ -27,7 +30,7 @@ use std::time::Duration;
 use chrono::{DateTime, TimeDelta, Utc};
 use futures_util::FutureExt;
 use tidegate_base::Random;
-use tidegate_delivery::{BatchLane, Former, Notifications, Unsaved, end_of, later};
+use tidegate_delivery::{BatchLane, Former, Inhibitions, Notifications, Unsaved, end_of, later};
 use tidegate_detect::{Condition, Detector, Finding, Ledger, Ratios};
 use tidegate_event::{IssueKey, Name};
 use tidegate_store::{Append, Position};
@@ -35,8 +38,11 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior};
 
+use self::alerts::Alerts;
+pub(crate) use self::alerts::MAX_ALERTS;
 use self::catalog::Catalog;
 use self::changes::Changes;
+use self::groups::Groups;
 use self::intake::{Closed, Lines};
 use self::integrations::{Done, IntegrationState};
 use self::mutes::Mutes;
@@ -69,6 +75,11 @@ pub(crate) struct Engine {
     sources: Vec<SourceState>,
     integrations: BTreeMap<Name, IntegrationState>,
     mutes: Mutes,
+    alerts: Alerts,
+    groups: Groups,
+    inhibitions: Inhibitions,
+    /// Whether the lanes have older inhibitions.
+    has_new_inhibitions: bool,
     /// The number of the last settings of an integration.
     settings: u64,
     former: Former,
@@ -214,6 +225,9 @@ impl Engine {
 
     /// Starts all writes and deliveries that are possible now. Returns when something else is due.
     fn act(&mut self) -> Instant {
+        // Before the write, so that they are saved with the alerts that have changed them.
+        self.apply_inhibitions();
+        self.update_groups();
         self.write();
         let now = self.now();
         let wake = self.act_integrations(now).map(|at| Instant::now() + (at - now).to_std().unwrap_or_default());
@@ -277,7 +291,10 @@ impl Engine {
             self.emit(events);
             self.check_sources(now);
             self.check_integrations(now);
+            self.check_alerts(now);
             self.check_digests(now);
+        } else {
+            self.alerts.postpone(now);
         }
         self.check_stores(now);
         self.check_mutes();

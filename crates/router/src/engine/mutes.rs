@@ -89,6 +89,19 @@ impl Engine {
         for integration in self.integrations.values_mut() {
             integration.alerts.set_mutes(self.mutes.matchers(), now);
         }
+        self.groups.must_check_all = true;
         self.state.next().request();
+    }
+
+    /// Updates the integrations if other alerts are inhibited than before.
+    pub(super) fn apply_inhibitions(&mut self) {
+        if !std::mem::take(&mut self.has_new_inhibitions) {
+            return;
+        }
+        let now = self.now();
+        for integration in self.integrations.values_mut() {
+            integration.alerts.set_inhibitions(self.inhibitions.clone(), now);
+        }
+        self.groups.must_check_all = true;
     }
 }

@@ -2,15 +2,17 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use chrono::DateTime;
 use tidegate_delivery::{
-    BatchLane, Events, Former, Gate, Integration, Mute, Notifications, Record, RouterError, SavedEvents, SavedLanes,
-    Unsaved, migrate, store_error as failed,
+    BatchLane, Events, Former, Gate, Inhibitions, Integration, Mute, Notifications, Record, RouterError, SavedEvents,
+    SavedLanes, Unsaved, integration_of_group, migrate, store_error as failed,
 };
 use tidegate_detect::{Ledger, Ratios};
 use tidegate_event::{Cursor, Event, IssueEvent, Name, Resource};
 use tidegate_store::{Mark, Position, StoreError};
 use tokio::task::JoinSet;
 
+use super::alerts::Alerts;
 use super::catalog::Catalog;
+use super::groups::Groups;
 use super::integrations::IntegrationState;
 use super::mutes::Mutes;
 use super::pace::Pace;
@@ -53,6 +55,10 @@ impl Engine {
             sources: parts.sources,
             integrations: BTreeMap::new(),
             mutes: Mutes::new(mutes, parts.mute_windows),
+            alerts: Alerts::new(parts.alerts),
+            groups: Groups::default(),
+            inhibitions: Inhibitions::new(parts.inhibit_rules),
+            has_new_inhibitions: false,
             settings: 0,
             former: Former::default(),
             former_calls: BTreeMap::new(),
@@ -115,6 +121,8 @@ impl Engine {
             let events = self.ledger.retire(&resource, &why, self.stores.clock.now());
             self.emit(events);
         }
+        self.restore_alerts().await?;
+        self.restore_groups(&saved.events).await?;
         Ok(saved.events)
     }
 
@@ -143,6 +151,7 @@ impl Engine {
         let batch = BatchLane::load(state, self.stores.numbered_bulk(), &integration, &mut changes).await?;
         self.state.next().add(changes);
         alerts.set_mutes(self.mutes.matchers(), now);
+        alerts.set_inhibitions(self.inhibitions.clone(), now);
         self.settings += 1;
         // Nothing is sent to another destination before that is saved. After a crash, it would be the old one again.
         let saved_with = if is_moved { self.state.number() } else { 0 };
@@ -173,6 +182,7 @@ impl Engine {
         if let Some(integration) = self.integrations.get_mut(name) {
             integration.alerts.reconcile(self.ledger.open(), may_know, now);
         }
+        self.groups.must_check_all = true;
         self.state.next().request();
     }
 
@@ -205,6 +215,7 @@ impl Engine {
     fn orphaned(&self, issue: &IssueEvent) -> Option<String> {
         let (kind, resource) = (&**issue.key.kind(), issue.key.resource());
         let (is_known, what) = match kind {
+            _ if self.alerts.contains(&issue.key) || integration_of_group(&issue.key).is_some() => return None,
             STORE_FAILING => return None,
             SINK_UNAVAILABLE | ISSUE_DIGEST => {
                 (self.integrations.keys().any(|name| issue_keys(name).contains(&issue.key)), "integration")

@@ -26,6 +26,7 @@ impl Engine {
         match request {
             Request::Change(command, reply) => drop(reply.send(self.execute(command).await)),
             Request::Snapshot(reply) => drop(reply.send(self.snapshot())),
+            Request::Alerts(reply) => drop(reply.send(self.open_alerts())),
             Request::Integrations(reply) => {
                 let integrations = self.integrations.values().map(|state| state.integration.clone());
                 drop(reply.send(integrations.collect()));
@@ -113,6 +114,7 @@ impl Engine {
             self.retire_integration(&removed);
         }
         self.state.next().add(changes);
+        self.review_groups();
         let now = self.now();
         for key in issue_keys(name) {
             let event = self.ledger.close(&key, "The integration is not configured any more.", now);
@@ -223,6 +225,7 @@ impl Engine {
             sources: self.sources.iter().map(source_status).collect(),
             integrations: self.integrations.iter().map(integration_status).collect(),
             mutes: self.mutes.list(now),
+            inhibitions: self.inhibitions.clone(),
             store_failing: self.failure(now).map(|trouble| trouble.why),
             bulk_bytes: self.stores.bulk.size_bytes(),
             refused: self.refused,

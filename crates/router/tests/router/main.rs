@@ -1,6 +1,8 @@
 //! The router on simulated time, with scripted sources, sinks and stores. The fault simulation adds random faults and
 //! crashes.
 
+mod alert_groups;
+mod alerts;
 mod build;
 mod dead_letters;
 mod digest;

@@ -3,13 +3,23 @@
 use chrono::{DateTime, Utc};
 
 use super::AlertLane;
-use crate::MuteMatcher;
 use crate::lane::subject::Subject;
+use crate::{Inhibitions, MuteMatcher};
 
 impl AlertLane {
     /// Sets the mutes in effect. The latest event of an issue that is no longer muted can be sent after the next save.
     pub fn set_mutes(&mut self, mutes: Vec<MuteMatcher>, now: DateTime<Utc>) {
         self.mutes = mutes;
+        self.apply_mutes(now);
+    }
+
+    /// Sets the alerts that mute others.
+    pub fn set_inhibitions(&mut self, inhibitions: Inhibitions, now: DateTime<Utc>) {
+        self.inhibitions = inhibitions;
+        self.apply_mutes(now);
+    }
+
+    fn apply_mutes(&mut self, now: DateTime<Utc>) {
         let has_changed = |id: &usize| self.entries[*id].is_muted != self.is_muted(&self.entries[*id].subject);
         let changed: Vec<usize> = self.entries.iter().map(|(id, _)| id).filter(has_changed).collect();
         for id in changed {
@@ -25,5 +35,6 @@ impl AlertLane {
     pub(super) fn is_muted(&self, subject: &Subject) -> bool {
         let Subject::Issue(issue) = subject else { return false };
         self.mutes.iter().any(|mute| mute.matches(issue, &self.integration))
+            || self.inhibitions.source_of(issue).is_some()
     }
 }

@@ -11,6 +11,7 @@ use super::{AlertLane, identity};
 use crate::lane::DeadLetter;
 use crate::lane::entry::{Entry, Episode, Waiting};
 use crate::lane::subject::{Step, Subject};
+use crate::route::group_key;
 
 /// How long a delivered notification is kept, so that a revision edits its message.
 const REVISABLE: TimeDelta = TimeDelta::days(7);
@@ -107,6 +108,13 @@ impl AlertLane {
     /// Returns whether an episode of an issue has passed the filter.
     pub fn has_issue(&self, issue: &IssueKey, episode: EpisodeId) -> bool {
         self.has(&Subject::Issue(issue.clone()), episode)
+    }
+
+    /// Returns the group that an alert joins; `None` if there is none, or the alert is muted or was offered on its own.
+    pub fn group_of(&self, event: &Event) -> Option<IssueKey> {
+        let (labels, subject) = (self.subscription.group_labels(event)?, Subject::of(event)?);
+        let joins = !self.is_muted(&subject) && !self.has(&subject, Step::of(event).episode);
+        joins.then(|| group_key(&self.integration, &labels))
     }
 
     fn has(&self, subject: &Subject, episode: EpisodeId) -> bool {

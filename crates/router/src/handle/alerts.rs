@@ -1,0 +1,56 @@
+//! The calls for alerts of other programs.
+
+use tidegate_delivery::alert_key;
+use tidegate_event::{IssueKey, Name};
+use tidegate_source::Ack;
+use tokio::sync::oneshot;
+
+use super::{Handle, Request, stopped};
+use crate::engine::MAX_ALERTS;
+use crate::intake_queue::Input;
+use crate::{ALERT_GROUP, Alert, AlertStatus, RouterError, RouterErrorKind};
+
+impl Handle {
+    /// Opens, updates and closes the issues of alerts. Returns once the opens and closes are durable.
+    ///
+    /// Unlike a [raised](Self::raise) issue, an alert closes at its end unless it is submitted again.
+    ///
+    /// # Errors
+    /// [`RouterErrorKind::InvalidEvent`] when an alert has no labels; nothing is processed then. [`RouterErrorKind::Full`]
+    /// when 200,000 alerts are open or have ended in the last hour; known alerts are processed. When the router stops first.
+    pub async fn submit_alerts(&self, alerts: Vec<Alert>) -> Result<(), RouterError> {
+        if alerts.iter().any(|alert| alert.labels.is_empty()) {
+            return Err(RouterError::new(RouterErrorKind::InvalidEvent, "an alert needs at least one label"));
+        }
+        self.wait_for_start().await?;
+        let alerts = alerts.into_iter().map(|alert| (self.key_of(&alert), alert)).collect();
+        let ((ack, taken), (refused, count)) = (Ack::new(), oneshot::channel());
+        self.intake_queue.send(Input::Alerts { alerts, refused, ack }).await.map_err(|_| stopped())?;
+        taken.await.map_err(|_| stopped())?;
+        match count.await.map_err(|_| stopped())? {
+            0 => Ok(()),
+            count => {
+                let context = format!("refused {count} new alerts, because there were {MAX_ALERTS} in the last hour");
+                Err(RouterError::new(RouterErrorKind::Full, context))
+            }
+        }
+    }
+
+    /// Returns the [submitted alerts](Self::submit_alerts) that are open.
+    ///
+    /// # Errors
+    /// When the router has stopped.
+    pub async fn alerts(&self) -> Result<Vec<AlertStatus>, RouterError> {
+        self.ask(Request::Alerts).await
+    }
+
+    fn key_of(&self, alert: &Alert) -> IssueKey {
+        let kind: Name = match alert.labels.value("alertname") {
+            // The router and the detectors would treat it as their own issue.
+            Some(name) if self.detected.contains(name) || **name == *ALERT_GROUP => format!("alert-{name}").into(),
+            Some(name) => name.clone(),
+            None => "alert".into(),
+        };
+        alert_key(kind, alert.labels.clone()).with_annotations(alert.annotations.clone())
+    }
+}
