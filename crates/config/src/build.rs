@@ -6,6 +6,7 @@ use serde::de::DeserializeOwned;
 use tidegate_detect::{Detector, NodeFatal, ScavengeFailed};
 use tidegate_event::Resource;
 use tidegate_event::text::nearest;
+use tidegate_router::AlertSettings;
 
 use crate::document::Document;
 use crate::report::{Problem, Report};
@@ -13,16 +14,18 @@ use crate::section::Intervals;
 use crate::tree::{Node, Span, Table, Value};
 use crate::{ConfigErrorKind, ConfigErrors, ConfiguredSource, Plan, PlannedIntegration, Registry, Section, Storage};
 
+mod alerts;
 mod heartbeat;
 mod integration;
 mod mutes;
 mod server;
 mod storage;
 
+pub(crate) use self::alerts::ALERTMANAGER;
 pub(crate) use self::integration::kinds_schema;
 
 /// The top-level keys.
-const KEYS: [&str; 10] = [
+const KEYS: [&str; 11] = [
     "state_dir",
     "journal_size",
     "bulk_size",
@@ -33,6 +36,7 @@ const KEYS: [&str; 10] = [
     "detector",
     "integration",
     "mute",
+    "inhibit",
 ];
 /// The keys of every `[[source]]`.
 const SOURCE: &[&str] = &["type", "name"];
@@ -54,10 +58,12 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
     let (status, status_token) = builder.status();
     let intake_token = builder.intake_token();
     let heartbeat = builder.heartbeat();
-    let (sources, intervals) = builder.sources();
+    let mut alerts = None;
+    let (sources, intervals) = builder.sources(&mut alerts);
     let (detectors, rules) = builder.detectors(&sources, intervals);
     let integrations = builder.integrations();
     let mutes = builder.mutes();
+    let inhibit_rules = builder.inhibit_rules();
     report.finish(root)?;
     let configured = match root.get("detector").map(|node| &node.value) {
         Some(Value::Table(table)) => table.entries.iter().map(|(key, _)| key.name.clone()).collect(),
@@ -70,6 +76,8 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
         configured,
         integrations,
         mutes,
+        alerts,
+        inhibit_rules,
         status,
         status_token,
         intake_token,
@@ -127,11 +135,15 @@ impl<'a> Builder<'a> {
 
     /// Returns the `[[key]]` tables.
     fn tables(&self, key: &str) -> Vec<&'a Node> {
+        self.tables_in(self.root.get(key), key)
+    }
+
+    fn tables_in<'n>(&self, node: Option<&'n Node>, key: &str) -> Vec<&'n Node> {
         let refuse = |span: &Span, found: &str| {
             let message = format!("found {found}; write each {key} as a table with the header `[[{key}]]`");
             self.report.record(Problem::new(ConfigErrorKind::InvalidValue, span, message));
         };
-        match self.root.get(key) {
+        match node {
             None => Vec::new(),
             Some(Node { value: Value::List(nodes), .. }) => {
                 let is_table = |node: &&Node| matches!(node.value, Value::Table(_));
@@ -148,11 +160,11 @@ impl<'a> Builder<'a> {
         }
     }
 
-    fn sources(&self) -> (Vec<ConfiguredSource>, Intervals) {
+    fn sources(&self, alerts: &mut Option<AlertSettings>) -> (Vec<ConfiguredSource>, Intervals) {
         let (mut sources, mut intervals, mut names) = (Vec::new(), Intervals::default(), Names::new("source"));
         let mut clusters = BTreeMap::new();
         for node in self.tables("source") {
-            let Some(source) = self.source(node, &mut names) else { continue };
+            let Some(source) = self.source(node, &mut names, alerts) else { continue };
             self.check_gossip(node, &source, &mut clusters);
             intervals.measure = intervals.measure.max(source.measure_interval);
             intervals.round = intervals.round.max(source.round_interval);
@@ -175,7 +187,7 @@ impl<'a> Builder<'a> {
         }
     }
 
-    fn source(&self, node: &Node, names: &mut Names) -> Option<ConfiguredSource> {
+    fn source(&self, node: &Node, names: &mut Names, alerts: &mut Option<AlertSettings>) -> Option<ConfiguredSource> {
         let mut section = Section::new(self.report, node, SOURCE, "this source");
         let kind = section.required::<String>("type", "\"host\"");
         let name = if section.has("name") { section.common::<String>("name") } else { kind.clone() };
@@ -187,7 +199,11 @@ impl<'a> Builder<'a> {
         let word = kind?;
         let kind = self.registry.resolve(&word);
         let Some(factory) = self.registry.sources.get(kind) else {
-            self.unknown_type("source", &word, self.registry.sources.keys(), section.span_of("type"));
+            if kind.eq_ignore_ascii_case(ALERTMANAGER) {
+                self.alert_source(&section, alerts);
+            } else {
+                self.unknown_type("source", &word, self.registry.source_types().iter(), section.span_of("type"));
+            }
             return None;
         };
         kind.clone_into(&mut section.kind);

@@ -64,8 +64,10 @@ fn sections(root: &Table) -> BTreeMap<(&str, &str), &Node> {
     for (key, node) in &root.entries {
         let key = key.name.as_str();
         match &node.value {
-            // A `[[mute]]` has no name.
-            Value::List(nodes) if key != "mute" => sections.extend(nodes.iter().map(|node| ((key, name(node)), node))),
+            // These have no name.
+            Value::List(nodes) if !matches!(key, "mute" | "inhibit") => {
+                sections.extend(nodes.iter().map(|node| ((key, name(node)), node)));
+            }
             Value::Table(table) if key == "detector" => {
                 sections.extend(table.entries.iter().map(|(kind, node)| ((key, kind.name.as_str()), node)));
             }

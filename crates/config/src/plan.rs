@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tidegate_base::Secret;
 use tidegate_detect::Detector;
-use tidegate_router::{Integration, MuteWindow, Router, RouterBuilder};
+use tidegate_router::{AlertSettings, InhibitRule, Integration, MuteWindow, Router, RouterBuilder};
 
 use crate::ConfiguredSource;
 
@@ -20,6 +20,8 @@ pub struct Plan {
     pub(crate) configured: BTreeSet<String>,
     pub(crate) integrations: Vec<PlannedIntegration>,
     pub(crate) mutes: Vec<MuteWindow>,
+    pub(crate) alerts: Option<AlertSettings>,
+    pub(crate) inhibit_rules: Vec<InhibitRule>,
     pub(crate) status: Option<SocketAddr>,
     pub(crate) status_token: Option<Secret>,
     pub(crate) intake_token: Option<Secret>,
@@ -113,6 +115,11 @@ impl Plan {
         &self.mutes
     }
 
+    /// Returns whether there is a source `alertmanager`. The program has to serve its API.
+    pub fn accepts_alerts(&self) -> bool {
+        self.alerts.is_some()
+    }
+
     /// Returns the address of the HTTP server, `status.listen`.
     pub fn status(&self) -> Option<SocketAddr> {
         self.status
@@ -154,6 +161,7 @@ impl Plan {
     /// Removes the sources, for a program that adds its own.
     pub fn without_sources(mut self) -> Self {
         self.sources.clear();
+        self.alerts = None;
         self
     }
 
@@ -174,6 +182,7 @@ impl Plan {
     /// Returns a router with all components, to which others can be added.
     pub fn into_router(self) -> RouterBuilder {
         let router = Router::builder().with_detectors(self.detectors).with_mute_windows(self.mutes);
+        let router = router.with_alert_settings(self.alerts.unwrap_or_default()).with_inhibit_rules(self.inhibit_rules);
         let router =
             self.sources.into_iter().fold(router, |router, one| router.with_polled_source(one.source, one.resources));
         self.integrations.into_iter().fold(router, |router, one| router.with_integration(one.integration))

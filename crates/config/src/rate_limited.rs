@@ -1,15 +1,16 @@
 use async_trait::async_trait;
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Rate, Sink, SinkError};
 
-/// A sink whose rate is set by the `rate` key of its integration.
+/// A sink with the `rate` and the `concurrency` of its integration.
 pub(crate) struct RateLimited {
     sink: Box<dyn Sink>,
     profile: Profile,
 }
 
 impl RateLimited {
-    pub(crate) fn new(sink: Box<dyn Sink>, rate: Rate) -> Self {
-        let profile = sink.profile().clone().with_rate(rate);
+    pub(crate) fn new(sink: Box<dyn Sink>, rate: Option<Rate>, concurrency: Option<usize>) -> Self {
+        let profile = rate.into_iter().fold(sink.profile().clone(), Profile::with_rate);
+        let profile = concurrency.into_iter().fold(profile, Profile::with_concurrency);
         Self { sink, profile }
     }
 }

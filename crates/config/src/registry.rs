@@ -1,4 +1,4 @@
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use tidegate_detect::Detector;
@@ -133,6 +133,11 @@ impl Registry {
     pub fn issue_kinds(&self) -> Vec<&str> {
         let others = [DETECTOR_FAILING, ISSUE_DIGEST, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING, TEST_FAILED];
         self.detectors.keys().map(String::as_str).chain(others).collect()
+    }
+
+    /// Returns all values of `type` in a `[[source]]`.
+    pub(crate) fn source_types(&self) -> BTreeSet<String> {
+        self.sources.keys().cloned().chain([crate::build::ALERTMANAGER.to_owned()]).collect()
     }
 
     /// Returns the type for a name or alias, in upper or lower case. A registered type comes before an alias.

@@ -48,8 +48,10 @@ impl Registry {
     /// keys.
     pub fn schema(&self) -> Value {
         let top =
-            "state_dir = 1\njournal_size = 1\nbulk_size = 1\n[status]\n[intake]\n[heartbeat]\n[[mute]]\n".to_owned();
-        let sources = self.sources.keys().map(|kind| format!("[[source]]\nname = {kind:?}\ntype = {kind:?}\n"));
+            "state_dir = 1\njournal_size = 1\nbulk_size = 1\n[status]\n[intake]\n[heartbeat]\n[[mute]]\n[[inhibit]]\n"
+                .to_owned();
+        let sources =
+            self.source_types().into_iter().map(|kind| format!("[[source]]\nname = {kind:?}\ntype = {kind:?}\n"));
         let sinks = self.sinks.keys().map(|kind| format!("[[integration]]\nname = {kind:?}\nsink = {kind:?}\n"));
         let detectors = self.detectors.keys().map(|kind| format!("[detector.{kind:?}]\n"));
         let text: Vec<String> = std::iter::once(top).chain(sources).chain(sinks).chain(detectors).collect();

@@ -149,18 +149,14 @@ impl<'a> Section<'a> {
 
     /// Reads one of the keys that all sections of this sort share.
     pub(crate) fn common<T: DeserializeOwned>(&self, key: &str) -> Option<T> {
-        if let Some(recorder) = self.report.recorder {
-            recorder.key::<T>(self.node, key);
-        }
+        self.declare::<T>(key);
         let node = self.find(key)?;
         read(&Scope { header: &node.span, ..self.scope(&[]) }, node, Some(key)).ok()
     }
 
     /// Reads the section itself as the value of `key`.
     pub(crate) fn value<T: DeserializeOwned>(&self, key: &str) -> Option<T> {
-        if let Some(recorder) = self.report.recorder {
-            recorder.key::<T>(self.node, key);
-        }
+        self.declare::<T>(key);
         read(&self.scope(&[]), self.node, Some(key)).ok()
     }
 
@@ -184,6 +180,13 @@ impl<'a> Section<'a> {
         struct NoKeys {}
         if !self.parsed.get() {
             let _ = self.parse::<NoKeys>();
+        }
+    }
+
+    /// Adds the type of a key to the schema.
+    pub(crate) fn declare<T: DeserializeOwned>(&self, key: &str) {
+        if let Some(recorder) = self.report.recorder {
+            recorder.key::<T>(self.node, key);
         }
     }
 

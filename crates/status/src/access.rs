@@ -7,6 +7,7 @@ use axum::extract::ConnectInfo;
 use axum::http::header::{AUTHORIZATION, HOST, ORIGIN, RETRY_AFTER, WWW_AUTHENTICATE};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, StatusCode};
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use tidegate_base::{Revealed, Secret};
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::task::spawn_blocking;
@@ -78,7 +79,7 @@ fn check_token(area: Area, token: &str, headers: &HeaderMap) -> Result<(), Refus
     let section = area.section();
     let refuse =
         |reason: String| Err(Refusal::new(StatusCode::UNAUTHORIZED, reason).with_header(WWW_AUTHENTICATE, "Bearer"));
-    let Some(found) = bearer_token(headers) else {
+    let Some(found) = token_of(headers) else {
         return refuse(format!(
             "the bearer token is missing; send `authorization: Bearer` with the token of {section}"
         ));
@@ -90,11 +91,15 @@ fn check_token(area: Area, token: &str, headers: &HeaderMap) -> Result<(), Refus
     }
 }
 
-/// Returns the bearer token if there is exactly one `authorization` header.
-fn bearer_token(headers: &HeaderMap) -> Option<&str> {
+/// Returns the token of the only `authorization` header. Grafana and amtool send it as a password, with any user name.
+fn token_of(headers: &HeaderMap) -> Option<String> {
     let mut values = headers.get_all(AUTHORIZATION).iter();
-    let (scheme, token) = values.next()?.to_str().ok()?.split_once(' ')?;
-    (scheme.eq_ignore_ascii_case("bearer") && values.next().is_none()).then(|| token.trim())
+    let (scheme, token) = values.next().filter(|_| values.next().is_none())?.to_str().ok()?.split_once(' ')?;
+    if scheme.eq_ignore_ascii_case("basic") {
+        let credentials = String::from_utf8(BASE64_STANDARD.decode(token.trim()).ok()?).ok()?;
+        return Some(credentials.split_once(':')?.1.to_owned());
+    }
+    scheme.eq_ignore_ascii_case("bearer").then(|| token.trim().to_owned())
 }
 
 /// Compares digests in constant time, so that the response time reveals nothing about the token.

@@ -107,7 +107,7 @@ pub(crate) fn service<S: Clone + Send + Sync + 'static>(monitor: Arc<Monitor>) -
     service.route_layer(from_fn_with_state(Arc::clone(&monitor), guard)).with_state(monitor)
 }
 
-async fn guard(State(monitor): Shared, request: Request, next: Next) -> Response {
+pub(crate) async fn guard(State(monitor): Shared, request: Request, next: Next) -> Response {
     let (head, body) = request.into_parts();
     match monitor.authorize(&head).await {
         Ok(()) => next.run(Request::from_parts(head, body)).await,
@@ -144,7 +144,7 @@ pub(crate) async fn wrong_method(method: Method, uri: Uri) -> Refusal {
     Refusal::new(StatusCode::METHOD_NOT_ALLOWED, reason)
 }
 
-fn respond(result: Result<impl Serialize, Refusal>) -> Result<Response, Refusal> {
+pub(crate) fn respond(result: Result<impl Serialize, Refusal>) -> Result<Response, Refusal> {
     // Plain data with string keys cannot fail to serialize.
     result.map(|value| json(StatusCode::OK, serde_json::to_string(&value).unwrap_or_default() + "\n"))
 }

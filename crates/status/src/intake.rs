@@ -1,17 +1,18 @@
-//! `POST /v1/notifications`.
+//! `POST /v1/notifications`, and the steps that it shares with posted alerts.
 
 use std::future::pending;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::http::header::{ALLOW, CONTENT_TYPE, RETRY_AFTER};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, post};
-use tidegate_router::{Handle, RouterError};
-use tokio::sync::Semaphore;
+use futures::future::join_all;
+use tidegate_event::Notification;
+use tidegate_router::{Handle, RouterError, RouterErrorKind};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::sleep;
 
 use crate::access::{self, Area};
@@ -20,7 +21,7 @@ use crate::{Notifications, health};
 use acknowledged::{Acknowledged, Known, Summary};
 pub(crate) use body::read as read_body;
 pub(crate) use fields::quoted;
-use parse::ParsedNotification;
+use parse::{ParsedBody, ParsedNotification};
 
 mod acknowledged;
 mod body;
@@ -37,7 +38,7 @@ const FAILURE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Accepts notifications for a router.
 pub(crate) struct Intake {
-    handle: Handle,
+    pub(crate) handle: Handle,
     notifications: Notifications,
     permits: Arc<Semaphore>,
     acknowledged: Mutex<Acknowledged>,
@@ -49,13 +50,18 @@ impl Intake {
         Self { handle, notifications, permits, acknowledged: Mutex::default() }
     }
 
-    async fn accept(&self, request: Request) -> Result<Response, Refusal> {
+    /// Authorizes a request and reads its JSON body. The request counts as in progress until the permit is dropped.
+    pub(crate) async fn read(
+        &self,
+        request: Request,
+        max_mib: usize,
+    ) -> Result<(Vec<u8>, OwnedSemaphorePermit), Refusal> {
         let (head, body) = request.into_parts();
         let Ok(permit) = Arc::clone(&self.permits).try_acquire_owned() else {
             let reason = format!("{MAX_REQUESTS} requests are in progress, the maximum; try again later");
             return Err(Refusal::new(StatusCode::TOO_MANY_REQUESTS, reason).with_header(RETRY_AFTER, "1"));
         };
-        let (token, _permit) = match &self.notifications.token {
+        let (token, permit) = match &self.notifications.token {
             Some(token) => {
                 let (token, permit) = access::reveal(Area::Notifications, token.clone(), permit).await?;
                 (Some(token), permit)
@@ -63,62 +69,87 @@ impl Intake {
             None => (None, permit),
         };
         access::authorize(Area::Notifications, token.as_deref(), &head)?;
-        let parsed = self.parse(&head.headers, body).await?;
-        let (id, revision) = (parsed.notification.id.clone(), parsed.notification.revision);
-        let summary = Summary::of(&parsed.notification);
-        let mut known = self.acknowledged().find(summary);
-        if known == Known::No {
-            known = self.publish(parsed, &id, summary).await?;
-        }
-        if known == Known::Conflict {
-            let reason = format!(
-                "`id` {} with `revision` {revision} was already used for another `kind` or `resource`; use a new id",
-                fields::quoted(&id)
-            );
-            return Err(Refusal::new(StatusCode::CONFLICT, reason));
-        }
-        Ok(ResponseBody::taken(id, revision).respond(StatusCode::ACCEPTED))
+        check_content_type(&head.headers)?;
+        Ok((body::read_up_to(body, max_mib).await?, permit))
     }
 
-    async fn parse(&self, headers: &HeaderMap, body: Body) -> Result<ParsedNotification, Refusal> {
-        check_content_type(headers)?;
-        let body = read_body(body).await?;
-        let now = self.notifications.clock.now();
-        ParsedNotification::parse(&body, now).map_err(|reasons| Refusal::with_reasons(StatusCode::BAD_REQUEST, reasons))
-    }
-
-    /// Publishes a notification and returns once it is durable, or whether it was known before.
-    async fn publish(&self, parsed: ParsedNotification, id: &str, summary: Summary) -> Result<Known, Refusal> {
-        let cause = tokio::select! {
+    /// Waits for a call that saves something. The error is the cause, for the client.
+    pub(crate) async fn durable<T>(&self, call: impl Future<Output = Result<T, RouterError>>) -> Result<T, String> {
+        tokio::select! {
             biased;
-            published = self.publish_new(parsed, id, summary) => match published {
-                Ok(known) => return Ok(known),
-                Err(_) => "the router has stopped".to_owned(),
-            },
-            why = self.store_failure() => format!("a store fails: {why}"),
-            () = sleep(PUBLISH_TIMEOUT) => format!("storage did not respond within {} s", PUBLISH_TIMEOUT.as_secs()),
-        };
-        let reason = format!("{cause}; the notification may be stored. Send it again with the same id");
-        tracing::warn!(id, reason, "a notification was not acknowledged");
-        Err(Refusal::new(StatusCode::SERVICE_UNAVAILABLE, reason).with_header(RETRY_AFTER, "5"))
+            result = call => result.map_err(|error| match error.kind() {
+                RouterErrorKind::Stopped => "the router has stopped".to_owned(),
+                _ => error.to_string(),
+            }),
+            why = self.store_failure() => Err(format!("a store fails: {why}")),
+            () = sleep(PUBLISH_TIMEOUT) => Err(format!("storage did not respond within {} s", PUBLISH_TIMEOUT.as_secs())),
+        }
     }
 
-    /// Publishes a notification unless the router has stored it before.
+    /// Returns the response to a request that the client should repeat.
+    pub(crate) fn retry(reason: String) -> Refusal {
+        Refusal::new(StatusCode::SERVICE_UNAVAILABLE, reason).with_header(RETRY_AFTER, "5")
+    }
+
+    async fn accept(&self, request: Request) -> Result<Response, Refusal> {
+        let (body, _permit) = self.read(request, body::MAX_MIB).await?;
+        let parsed = ParsedBody::parse(&body, self.notifications.clock.now());
+        let (response, all) = match parsed.map_err(|reasons| Refusal::with_reasons(StatusCode::BAD_REQUEST, reasons))? {
+            ParsedBody::One(one) => {
+                (ResponseBody::taken(one.notification.id.clone(), one.notification.revision), vec![one])
+            }
+            ParsedBody::List(all) => (ResponseBody::all_taken(all.len()), all),
+        };
+        match self.durable(self.publish_new(&all)).await {
+            Ok(None) => Ok(response.respond(StatusCode::ACCEPTED)),
+            Ok(Some(Notification { id, revision, .. })) => {
+                let reason = format!(
+                    "`id` {} with `revision` {revision} was already used for another `kind` or `resource`; use a new id",
+                    fields::quoted(id)
+                );
+                Err(Refusal::new(StatusCode::CONFLICT, reason))
+            }
+            Err(cause) => {
+                let reason = format!("{cause}; the notification may be stored. Send it again with the same id");
+                let id = all.first().map(|first| first.notification.id.as_str());
+                tracing::warn!(id, reason, "a notification was not acknowledged");
+                Err(Self::retry(reason))
+            }
+        }
+    }
+
+    /// Publishes the notifications that the router has not stored before. Returns the first one whose id has a conflict.
     ///
     /// The router would deliver a repeated one only once, too. But it applies a control plane event each time, and a late
     /// repetition must not undo a newer event.
-    async fn publish_new(&self, parsed: ParsedNotification, id: &str, summary: Summary) -> Result<Known, RouterError> {
-        // If the store cannot be read, publishing waits until it works.
-        let stored = self.handle.notification(id).await.ok().flatten();
-        if let Some(stored) = stored.map(|stored| Summary::of(&stored)) {
-            let known = summary.compare(stored);
-            if known != Known::No {
-                self.acknowledged().add(stored);
-                return Ok(known);
+    async fn publish_new<'a>(&self, all: &'a [ParsedNotification]) -> Result<Option<&'a Notification>, RouterError> {
+        let found = join_all(all.iter().map(|one| self.find(&one.notification))).await;
+        let (mut new, mut in_request) = (Vec::new(), Acknowledged::default());
+        for (one, (summary, known)) in all.iter().zip(found) {
+            match if known == Known::No { in_request.add(summary) } else { known } {
+                Known::No => new.push((one, summary)),
+                Known::Yes => {}
+                Known::Conflict => return Ok(Some(&one.notification)),
             }
         }
-        self.handle.publish(parsed.into_signals()).await?;
-        Ok(self.acknowledged().add(summary))
+        let signals: Vec<_> = new.iter().flat_map(|(one, _)| one.signals()).collect();
+        if !signals.is_empty() {
+            self.handle.publish(signals).await?;
+        }
+        // A concurrent request may have been faster.
+        new.retain(|(_, summary)| self.acknowledged().add(*summary) == Known::Conflict);
+        Ok(new.first().map(|(one, _)| &one.notification))
+    }
+
+    /// Returns whether a notification was acknowledged before, also before a restart.
+    async fn find(&self, notification: &Notification) -> (Summary, Known) {
+        let summary = Summary::of(notification);
+        let is_unknown = self.acknowledged().find(summary) == Known::No;
+        // If the store cannot be read, publishing waits until it works.
+        if is_unknown && let Ok(Some(stored)) = self.handle.notification(&notification.id).await {
+            self.acknowledged().add(Summary::of(&stored));
+        }
+        (summary, self.acknowledged().find(summary))
     }
 
     /// Returns the error of a store that fails after a short time, so that the client need not wait longer.

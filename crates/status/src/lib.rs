@@ -37,6 +37,9 @@
 //! With [`StatusPage::with_integrations`], the command-line tool and the Terraform provider of KurrentDB's managed cloud can
 //! list, create, change, test and delete integrations, with the same login. `docs/api.md` shows how.
 //!
+//! # Alerts of Prometheus
+//! With [`Status::with_alerts`], the server has version 2 of Alertmanager's API. `docs/sources/alertmanager.md` describes it.
+//!
 //! # Health checks
 //! | path | 200 | 503 |
 //! |---|---|---|
@@ -69,6 +72,8 @@
 //! | `message` | required | the text, at most 64 KiB |
 //! | `resource` | none | `cluster`, `node` and `part`, each at most 255 bytes |
 //! | `at` | now | the time in RFC 3339, at most a day in the future |
+//!
+//! The body can also be a list of notifications. If one is invalid, none is accepted.
 //!
 //! `null` counts as missing. For the kinds of [`ControlPlaneEvent`](tidegate_event::ControlPlaneEvent), `resource.cluster` is
 //! required, and message and severity have their own defaults.
@@ -107,6 +112,7 @@
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod access;
+mod alertmanager;
 mod api;
 mod cloud;
 mod connections;

@@ -8,8 +8,8 @@ use axum::http::header::RETRY_AFTER;
 use axum::http::request::Parts;
 use chrono::{DateTime, Utc};
 use tidegate_base::{Clock, Revealed, Secret};
-use tidegate_event::Name;
-use tidegate_router::{Handle, Integration, Mute, Records, RouterError, Snapshot};
+use tidegate_event::{Name, Signal};
+use tidegate_router::{AlertStatus, Handle, Integration, Mute, Records, RouterError, Snapshot};
 use tokio::sync::{Mutex, Semaphore};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, timeout};
@@ -111,6 +111,15 @@ impl Monitor {
         in_time(self.handle.unmute(Name::clone(id))).await?;
         self.forget_snapshot().await;
         Ok(())
+    }
+
+    /// Waits until all earlier changes are durable.
+    pub(crate) async fn saved(&self) -> Result<(), Refusal> {
+        in_time(self.handle.publish(Vec::<Signal>::new())).await
+    }
+
+    pub(crate) async fn alerts(&self) -> Result<Vec<AlertStatus>, Refusal> {
+        in_time(self.handle.alerts()).await
     }
 
     /// Delivers the dead letters whose retry was requested.

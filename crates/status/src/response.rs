@@ -13,6 +13,8 @@ pub(crate) struct ResponseBody {
     id: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     revision: Option<u32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    count: Option<usize>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     reasons: Vec<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -27,6 +29,11 @@ impl ResponseBody {
     /// Creates the body for an accepted notification.
     pub(crate) fn taken(id: String, revision: u32) -> Self {
         Self { status: "taken", id: Some(id), revision: Some(revision), ..Self::default() }
+    }
+
+    /// Creates the body for an accepted list.
+    pub(crate) fn all_taken(count: usize) -> Self {
+        Self { status: "taken", count: Some(count), ..Self::default() }
     }
 
     pub(crate) fn with_notes(self, notes: &[String]) -> Self {

@@ -12,7 +12,7 @@ use tokio::net::TcpListener;
 use crate::connections::Connections;
 use crate::intake::{self, Intake};
 use crate::monitor::Monitor;
-use crate::{Notifications, StatusError, StatusPage, api, cloud, health, metrics, page, response};
+use crate::{Notifications, StatusError, StatusPage, alertmanager, api, cloud, health, metrics, page, response};
 
 /// The time limit for open requests at shutdown. A client that does not read must not delay the end of the program.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
@@ -23,18 +23,28 @@ pub struct Status {
     handle: Handle,
     notifications: Option<Notifications>,
     page: Option<StatusPage>,
+    accepts_alerts: bool,
     notes: Arc<[String]>,
 }
 
 impl Status {
     /// Creates a server with the health checks of a router.
     pub fn new(handle: Handle) -> Self {
-        Self { handle, notifications: None, page: None, notes: Arc::default() }
+        Self { handle, notifications: None, page: None, accepts_alerts: false, notes: Arc::default() }
     }
 
     /// Adds `POST /v1/notifications`. Default: not served.
     pub fn with_notifications(mut self, notifications: Notifications) -> Self {
         self.notifications = Some(notifications);
+        self
+    }
+
+    /// Adds Alertmanager's API under `/api/v2/`. Default: not served.
+    ///
+    /// Posting alerts needs the token of the [notifications](Self::with_notifications). The other requests need the
+    /// [page](Self::with_page) and its token.
+    pub fn with_alerts(mut self) -> Self {
+        self.accepts_alerts = true;
         self
     }
 
@@ -82,13 +92,18 @@ impl Status {
         service =
             service.route(metrics::PATH, get(async |State(handle): State<Handle>| metrics::metrics(&handle).await));
         let mut paths = vec!["/health/live", "/health/ready", metrics::PATH];
+        let integrations = self.page.as_ref().and_then(|page| page.integrations.clone());
+        let monitor = self.page.map(|page| Arc::new(Monitor::new(self.handle.clone(), page)));
+        if self.accepts_alerts {
+            let intake = Intake::new(self.handle.clone(), self.notifications.clone().unwrap_or_default());
+            service = service.merge(alertmanager::service(intake, monitor.clone()));
+            paths.push(alertmanager::ALERTS);
+        }
         if let Some(notifications) = self.notifications {
             service = service.route(intake::PATH, intake::route(Intake::new(self.handle.clone(), notifications)));
             paths.push(intake::PATH);
         }
-        if let Some(page) = self.page {
-            let integrations = page.integrations.clone();
-            let monitor = Arc::new(Monitor::new(self.handle.clone(), page));
+        if let Some(monitor) = monitor {
             if let Some(integrations) = integrations {
                 service = service.merge(cloud::service(Arc::clone(&monitor), integrations));
                 paths.extend(cloud::PATHS);

@@ -119,6 +119,7 @@ impl Configuration {
                 summary::row(&mut text, "", &details.map_err(|error| Failure::failed(&error))?);
             }
         }
+        summary::alert_source(&mut text, &self.plan);
         summary::detectors_and_integrations(&mut text, &self.plan, false);
         let components = summary::components(&self.plan, true);
         let warnings = summary::warnings(&self.plan);
@@ -159,7 +160,7 @@ pub(crate) async fn build(
     let (address, page_token, token) = (plan.status(), plan.status_token().cloned(), plan.intake_token().cloned());
     let notes: Vec<_> = plan.sources().iter().flat_map(ConfiguredSource::notes).cloned().collect();
     let integrations = plan.integrations().iter().map(|planned| planned.integration().clone()).collect();
-    let heartbeat = Heartbeat::new(&plan)?;
+    let (heartbeat, accepts_alerts) = (Heartbeat::new(&plan)?, plan.accepts_alerts());
     let gap_watch = GapWatch::default();
     let gaps = gap_watch.gaps().clone();
     // The slow tests open many issues in a short time.
@@ -173,9 +174,15 @@ pub(crate) async fn build(
     let (mut server, mut listener) = (None, None);
     if let Some(address) = address {
         let notifications = token.into_iter().fold(Notifications::new(), Notifications::with_token);
-        let page = StatusPage::new().with_issue_kinds(Registry::standard().issue_kinds());
+        // Any name of an alert is a valid kind.
+        let page = if accepts_alerts {
+            StatusPage::new()
+        } else {
+            StatusPage::new().with_issue_kinds(Registry::standard().issue_kinds())
+        };
         let page = page_token.into_iter().fold(page, StatusPage::with_token).with_integrations(managed.clone());
         let status = Status::new(router.handle()).with_notifications(notifications).with_page(page).with_notes(notes);
+        let status = if accepts_alerts { status.with_alerts() } else { status };
         let bound = match former.filter(|(former, _)| *former == address) {
             Some((_, listener)) => status.with_listener(Arc::clone(listener)),
             None => status.bind(address).await,

@@ -73,11 +73,11 @@ async fn issue(tools: &Tools, query: &str) -> Result<String, String> {
             "no issue matches {query:?}; use its ID or a part of it, such as disk-usage or a node, or an episode"
         ));
     }
-    let mut text = String::new();
+    let (mut text, mutes) = (String::new(), mute::Active::read(tools).await?);
     for (id, episode) in &episodes {
         episode.write(&mut text, *id);
         if let Some(last) = episode.events.last() {
-            text.push_str(&mute::explain(tools, &last.key).await?);
+            text.push_str(&mutes.explain(&last.key));
             text.push_str(&recipients(tools, &Event::from(last.clone())));
         }
         text.push('\n');

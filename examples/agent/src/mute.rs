@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use serde::{Deserialize, Serialize};
 use tidegate::base::{Clock, SystemClock};
 use tidegate::event::{IssueKey, figure};
-use tidegate::router::{Mute, NewMute};
+use tidegate::router::{Inhibitions, Mute, NewMute};
 use tidegate::sinks::console::{Screen, escape};
 
 use crate::args::{MuteArgs, MuteCommand, NewMuteArgs};
@@ -39,6 +39,7 @@ fn new_mute(args: NewMuteArgs, kinds: &[&str]) -> Result<Mute, Failure> {
     (request.cluster, request.node) = (args.cluster.map(Into::into), args.node.map(Into::into));
     (request.duration, request.end) = (args.duration, args.until);
     (request.author, request.reason) = (Some(args.by.unwrap_or_else(login_name)), args.reason);
+    request.labels = args.labels;
     request.build(SystemClock::new().now(), kinds).map_err(Failure::Usage)
 }
 
@@ -119,14 +120,36 @@ async fn current(tools: &Tools) -> Result<Vec<Mute>, String> {
     Ok(handle.snapshot().await.map_err(|error| chain(&error))?.mutes)
 }
 
-/// Describes the mutes that delay the alerts about an issue, one line each.
-pub(crate) async fn explain(tools: &Tools, issue: &IssueKey) -> Result<String, String> {
-    let now = SystemClock::new().now();
-    let mut text = String::new();
-    for mute in current(tools).await?.iter().filter(|mute| mute.is_active(now) && mute.matcher.matches_issue(issue)) {
-        let integration = mute.matcher.integration.as_ref().map(|name| format!(" for {name}")).unwrap_or_default();
-        // Writing to a String cannot fail.
-        let _ = writeln!(text, "  muted{} {} (mute {})", escape(&integration), escape(&mute.describe()), mute.id);
+/// The active mutes and inhibitions.
+pub(crate) struct Active {
+    mutes: Vec<Mute>,
+    inhibitions: Inhibitions,
+}
+
+impl Active {
+    pub(crate) async fn read(tools: &Tools) -> Result<Self, String> {
+        let (mut mutes, inhibitions) = match &tools.handle {
+            Some(handle) => {
+                handle.snapshot().await.map(|all| (all.mutes, all.inhibitions)).map_err(|error| chain(&error))?
+            }
+            None => (current(tools).await?, Inhibitions::default()),
+        };
+        let now = SystemClock::new().now();
+        mutes.retain(|mute| mute.is_active(now));
+        Ok(Self { mutes, inhibitions })
     }
-    Ok(text)
+
+    /// Describes those that delay the alerts about an issue, one line each.
+    pub(crate) fn explain(&self, issue: &IssueKey) -> String {
+        let mut text = String::new();
+        // Writing to a String cannot fail.
+        for mute in self.mutes.iter().filter(|mute| mute.matcher.matches_issue(issue)) {
+            let integration = mute.matcher.integration.as_ref().map(|name| format!(" for {name}")).unwrap_or_default();
+            let _ = writeln!(text, "  muted{} {} (mute {})", escape(&integration), escape(&mute.describe()), mute.id);
+        }
+        if let Some(source) = self.inhibitions.source_of(issue) {
+            let _ = writeln!(text, "  inhibited by {}", escape(&source.to_string()));
+        }
+        text
+    }
 }

@@ -28,6 +28,8 @@ use crate::systemd;
 
 /// The timeout for printing the last message.
 const LAST_MESSAGE: Duration = Duration::from_millis(500);
+/// The most open issues in the last message.
+const MOST_LISTED: usize = 100;
 
 /// The reason to stop when a session with a new configuration follows.
 pub(crate) const RELOAD: &str = "a reload";
@@ -194,8 +196,11 @@ impl End {
             open => format!("Stopped by {}. {open} issues are open:\n", self.reason),
         };
         // Writing to a String cannot fail.
-        for issue in issues {
+        for issue in issues.iter().take(MOST_LISTED) {
             let _ = writeln!(text, "  {:<8}  {}", issue.severity.as_str(), escape(&issue.summary));
+        }
+        if issues.len() > MOST_LISTED {
+            let _ = writeln!(text, "  and {} more", issues.len() - MOST_LISTED);
         }
         if !self.gaps.is_empty() {
             text.push_str("Not measured:\n");

@@ -15,6 +15,7 @@ pub(crate) fn components(plan: &Plan, all_detectors: bool) -> String {
     for one in plan.sources() {
         source(&mut text, one);
     }
+    alert_source(&mut text, plan);
     detectors_and_integrations(&mut text, plan, all_detectors);
     text
 }
@@ -30,6 +31,16 @@ pub(crate) fn source(text: &mut String, source: &ConfiguredSource) {
     for note in source.notes() {
         row(text, "not measured", note);
     }
+}
+
+pub(crate) fn alert_source(text: &mut String, plan: &Plan) {
+    if plan.accepts_alerts() {
+        row(text, "source", &format!("alertmanager: alerts posted to /api/v2/alerts, {}", access(plan.intake_token())));
+    }
+}
+
+fn access(token: Option<&Secret>) -> &'static str {
+    if token.is_some() { "with the token" } else { "from this machine only" }
 }
 
 pub(crate) fn detectors_and_integrations(text: &mut String, plan: &Plan, all_detectors: bool) {
@@ -52,7 +63,6 @@ pub(crate) fn detectors_and_integrations(text: &mut String, plan: &Plan, all_det
 
 /// Describes the addresses of the HTTP server, and who can use the status page and post notifications.
 pub(crate) fn server(text: &mut String, address: SocketAddr, page_token: Option<&Secret>, token: Option<&Secret>) {
-    let access = |token: Option<&Secret>| if token.is_some() { "with the token" } else { "from this machine only" };
     row(text, "status page", &format!("http://{address}/, {}", access(page_token)));
     row(text, "health", &format!("http://{address}/health/live, http://{address}/health/ready"));
     row(text, "metrics", &format!("http://{address}/metrics"));
@@ -71,14 +81,14 @@ pub(crate) fn state(text: &mut String, dir: Option<&Path>) {
 
 /// Returns a warning if there is no source, and for each integration and mute whose clusters none monitors.
 pub(crate) fn warnings(plan: &Plan) -> String {
-    if plan.sources().is_empty() {
+    if plan.sources().is_empty() && !plan.accepts_alerts() {
         let rest = if plan.status().is_some() { "only notifications are sent" } else { "nothing is monitored" };
         return format!(
             "warning: there is no [[source]], so {rest}; add one, such as type = \"host\" for this machine\n"
         );
     }
     // A source without resources may send events of any cluster.
-    if plan.sources().iter().any(|source| source.resources().is_empty()) {
+    if plan.accepts_alerts() || plan.sources().iter().any(|source| source.resources().is_empty()) {
         return String::new();
     }
     let resources: Vec<_> = plan.sources().iter().flat_map(ConfiguredSource::resources).collect();
@@ -131,6 +141,9 @@ fn integration(planned: &PlannedIntegration) -> String {
         let _ = write!(text, " of {}", clusters.join(", "));
     }
     let _ = write!(text, " to {}", integration.sink().profile().destination());
+    if !subscription.routes().is_empty() {
+        let _ = write!(text, ", routes: {}", subscription.routes().len());
+    }
     if subscription.is_muted() {
         text.push_str(", muted");
     }

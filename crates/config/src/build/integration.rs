@@ -28,7 +28,10 @@ pub(super) const COMMON: &[&str] = &[
     "update_interval",
     "new_issues_per_minute",
     "rate",
+    "concurrency",
     "linger",
+    "group_wait",
+    "route",
     "text",
     "test_every",
 ];
@@ -81,6 +84,11 @@ impl Builder<'_> {
         let new_issues = section.common::<u16>("new_issues_per_minute");
         let selected = section.find("source").map(|node| event_kinds(&section, node));
         let rate = section.common::<RateConfig>("rate");
+        let concurrency = section.common::<u16>("concurrency");
+        if concurrency.is_some_and(|calls| !(1..=256).contains(&calls)) {
+            section.refuse_at("concurrency", "`concurrency` must be from 1 to 256 requests");
+        }
+        let routes = self.routes(&section);
         let description = section.common("description");
         let templates = templates(&section);
         let test_every = section.common::<DurationConfig>("test_every").map(DurationConfig::get);
@@ -103,13 +111,13 @@ impl Builder<'_> {
         section.finish();
         let mut sink = sink.ok()?;
         let kinds = accepted_kinds(&section, selected.as_deref(), sink.profile().kinds());
-        if let Some(rate) = rate {
-            sink = Box::new(RateLimited::new(sink, rate.get()));
+        if rate.is_some() || concurrency.is_some() {
+            sink = Box::new(RateLimited::new(sink, rate.map(RateConfig::get), concurrency.map(usize::from)));
         }
         if let Some(templates) = templates {
             sink = Box::new(templates.apply(sink));
         }
-        let subscription = subscription(kinds);
+        let subscription = routes.into_iter().fold(subscription(kinds), Subscription::with_route);
         let integration = Integration::new(section.name.as_str(), sink, subscription).with_policy(policy);
         let settings = section.public_texts();
         Some(PlannedIntegration { integration, kind: section.kind, description, test_every, settings })
@@ -166,6 +174,9 @@ fn policy(section: &Section<'_>) -> Policy {
     let mut policy = Policy::new();
     if let Some(interval) = section.common::<DurationConfig>("update_interval") {
         policy = policy.with_update_interval(interval.get());
+    }
+    if let Some(wait) = section.common::<DurationConfig>("group_wait") {
+        policy = policy.with_group_wait(wait.get());
     }
     if let Some(linger) = section.common::<DurationConfig>("linger") {
         policy = policy.with_linger(linger.get());

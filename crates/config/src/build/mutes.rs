@@ -5,6 +5,7 @@ use serde::Deserialize;
 use tidegate_event::Resource;
 use tidegate_router::{MuteMatcher, MuteSchedule, MuteWindow};
 
+use super::alerts::selector;
 use super::{Builder, suggestion};
 use crate::report::Problem;
 use crate::tree::{Node, Value};
@@ -16,6 +17,8 @@ struct MuteKeys {
     cluster: Option<String>,
     node: Option<String>,
     integration: Option<String>,
+    r#match: Option<String>,
+    except: Option<Vec<String>>,
     reason: Option<String>,
     from: Option<String>,
     until: Option<String>,
@@ -85,9 +88,13 @@ impl Builder<'_> {
         if let Some(node) = &keys.node {
             resource = resource.with_node(node.as_str());
         }
-        matcher = matcher.with_resource(resource);
-        if matcher.is_empty() {
-            return Err(missing(section, "`kind`, `cluster`, `node` or `integration`"));
+        matcher = matcher.with_resource(resource).with_labels(selector(
+            section,
+            keys.r#match.as_deref(),
+            keys.except.as_deref(),
+        ));
+        if matcher.is_empty() && keys.r#match.is_none() {
+            return Err(missing(section, "`kind`, `cluster`, `node`, `match` or `integration`"));
         }
         Ok(matcher)
     }

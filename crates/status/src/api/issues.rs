@@ -1,7 +1,7 @@
 use chrono::{DateTime, Utc};
 use serde::Serialize;
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueState, Name, Severity, time};
-use tidegate_router::{About, Attempt, Integration, Mute, Records, RouterError};
+use tidegate_router::{About, Attempt, Inhibitions, Integration, Mute, Records, RouterError};
 
 use super::paging::{Page, Paging};
 use super::{deserialize_id, optional_time};
@@ -76,6 +76,8 @@ pub(crate) enum DeliveryState {
     Rejected,
     /// Part of the issue that lists many others.
     Digest,
+    /// Part of a group of alerts.
+    Grouped,
     /// A filter of the integration excludes the event.
     Excluded,
     /// A mute delays the issue.
@@ -90,6 +92,7 @@ impl DeliveryState {
             Self::Failing => "failing",
             Self::Rejected => "rejected",
             Self::Digest => "digest",
+            Self::Grouped => "grouped",
             Self::Excluded => "excluded",
             Self::Muted => "muted",
         }
@@ -99,6 +102,7 @@ impl DeliveryState {
     pub(crate) fn label(self) -> &'static str {
         match self {
             Self::Digest => "in the message about many issues",
+            Self::Grouped => "in the message of its group",
             Self::Excluded => "not sent",
             Self::Failing => "failing, will be retried",
             _ => self.as_str(),
@@ -133,11 +137,12 @@ fn position(issue: &IssueEvent) -> String {
 pub(crate) async fn find(monitor: &Monitor, episode: &str) -> Result<Option<IssueHistory>, Refusal> {
     let Some(episode) = deserialize_id::<EpisodeId>(episode) else { return Ok(None) };
     let (integrations, mutes) = (monitor.integrations().await?, active_mutes(monitor).await?);
+    let inhibitions = monitor.snapshot().await?.inhibitions.clone();
     let found = monitor.read(async move |records| {
         let Some(event) = records.issue(episode).await? else { return Ok(None) };
         let (mut deliveries, mut attempts) = (Vec::new(), Vec::new());
         for integration in &integrations {
-            let (delivery, made) = delivery(&records, integration, &mutes, &event.clone().into()).await?;
+            let (delivery, made) = delivery(&records, integration, &mutes, &inhibitions, &event.clone().into()).await?;
             deliveries.push(delivery);
             attempts.extend(made.into_iter().filter_map(|attempt| IssueAttempt::new(integration.name(), attempt)));
         }
@@ -178,12 +183,13 @@ pub(crate) async fn deliveries(monitor: &Monitor, events: Vec<Event>) -> Result<
         return Ok(Vec::new());
     }
     let (integrations, mutes) = (monitor.integrations().await?, active_mutes(monitor).await?);
+    let inhibitions = monitor.snapshot().await?.inhibitions.clone();
     let read = async move |records: Records| {
         let mut all = Vec::with_capacity(events.len());
         for event in &events {
             let mut deliveries = Vec::with_capacity(integrations.len());
             for integration in &integrations {
-                deliveries.push(delivery(&records, integration, &mutes, event).await?.0);
+                deliveries.push(delivery(&records, integration, &mutes, &inhibitions, event).await?.0);
             }
             all.push(deliveries);
         }
@@ -201,27 +207,30 @@ async fn delivery(
     records: &Records,
     integration: &Integration,
     mutes: &[Mute],
+    inhibitions: &Inhibitions,
     event: &Event,
 ) -> Result<(Delivery, Vec<Attempt>), RouterError> {
     let attempts = records.attempts(integration.name(), event).await?;
-    let (state, at, details) = match attempts.last() {
-        Some(last) => (state(last, event), Some(last.at), last.words.clone()),
-        None => match integration.excludes(event) {
-            Some(rule) => (DeliveryState::Excluded, None, Some(rule.to_owned())),
-            None if records.is_in_digest(integration.name(), event).await? => (DeliveryState::Digest, None, None),
-            None => match last_mute(mutes, integration, event) {
-                Some(mute) => (DeliveryState::Muted, None, Some(mute.describe())),
-                None => (DeliveryState::Waiting, None, None),
-            },
-        },
+    let (state, at, details) = if let Some(last) = attempts.last() {
+        (state(last, event), Some(last.at), last.words.clone())
+    } else {
+        let is_grouped = integration.subscription().group_labels(event).is_some();
+        match (integration.excludes(event), mute_of(mutes, inhibitions, integration, event)) {
+            (Some(rule), _) if !is_grouped => (DeliveryState::Excluded, None, Some(rule.to_owned())),
+            _ if records.is_in_digest(integration.name(), event).await? => (DeliveryState::Digest, None, None),
+            (_, Some(mute)) => (DeliveryState::Muted, None, Some(mute)),
+            _ if is_grouped => (DeliveryState::Grouped, None, None),
+            _ => (DeliveryState::Waiting, None, None),
+        }
     };
     Ok((Delivery { integration: integration.name().clone(), state, at, details }, attempts))
 }
 
-/// Returns the mute that delays an issue for the longest time. `mutes` are in the order of their end.
-fn last_mute<'a>(mutes: &'a [Mute], integration: &Integration, event: &Event) -> Option<&'a Mute> {
+/// Describes the mute that delays an issue the longest, or the alert that inhibits it. `mutes` are in the order of their end.
+fn mute_of(mutes: &[Mute], inhibitions: &Inhibitions, integration: &Integration, event: &Event) -> Option<String> {
     let Event::Issue(issue) = event else { return None };
-    mutes.iter().rfind(|mute| mute.matcher.matches(&issue.key, integration.name()))
+    let mute = mutes.iter().rfind(|mute| mute.matcher.matches(&issue.key, integration.name())).map(Mute::describe);
+    mute.or_else(|| inhibitions.source_of(&issue.key).map(|source| format!("inhibited by {source}")))
 }
 
 fn state(last: &Attempt, event: &Event) -> DeliveryState {

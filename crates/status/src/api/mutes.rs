@@ -19,6 +19,7 @@ pub(crate) struct Mute {
     node: Option<Name>,
     part: Option<Name>,
     integration: Option<Name>,
+    labels: Option<String>,
     #[serde(with = "time")]
     start: DateTime<Utc>,
     #[serde(with = "time")]
@@ -75,8 +76,9 @@ impl Mute {
     fn new(mute: Saved, nodes: &[Resource]) -> Self {
         let Saved { id, matcher, start, end, author, reason, is_window, .. } = mute;
         let advice = matcher.note(nodes);
+        let labels = (!matcher.labels.is_empty()).then(|| matcher.labels.to_string());
         let (resource, kind, integration) = (matcher.resource, matcher.kind, matcher.integration);
         let (cluster, node, part) = (resource.cluster, resource.node, resource.part);
-        Self { id, kind, cluster, node, part, integration, start, end, author, reason, is_window, note: advice }
+        Self { id, kind, cluster, node, part, integration, labels, start, end, author, reason, is_window, note: advice }
     }
 }

@@ -7,39 +7,48 @@ use tokio::time::timeout;
 
 use crate::response::Refusal;
 
-/// The maximum size of a body: several times what a message of 64 KiB and the other fields can take.
-const MAX_BYTES: usize = 1024 * 1024;
-/// How much of a too large body is read and discarded. A client that is disconnected while it sends does not see the
+/// The maximum size of a body in MiB: several times what a message of 64 KiB and the other fields can take.
+pub(super) const MAX_MIB: usize = 1;
+/// How much beyond the limit is read and discarded. A client that is disconnected while it sends does not see the
 /// response.
-const MAX_DISCARDED: usize = 16 * MAX_BYTES;
+const MAX_DISCARDED: usize = 15 * 1024 * 1024;
 /// The time limit for the whole body.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(crate) async fn read(body: Body) -> Result<Vec<u8>, Refusal> {
-    timeout(TIMEOUT, collect(body)).await.unwrap_or_else(|_| {
+    read_up_to(body, MAX_MIB).await
+}
+
+pub(super) async fn read_up_to(body: Body, mib: usize) -> Result<Vec<u8>, Refusal> {
+    timeout(TIMEOUT, collect(body, mib)).await.unwrap_or_else(|_| {
         let reason = format!("the body did not arrive within {} s", TIMEOUT.as_secs());
         Err(Refusal::new(StatusCode::REQUEST_TIMEOUT, reason))
     })
 }
 
-async fn collect(body: Body) -> Result<Vec<u8>, Refusal> {
+async fn collect(body: Body, mib: usize) -> Result<Vec<u8>, Refusal> {
+    let limit = mib * 1024 * 1024;
     let mut stream = body.into_data_stream();
     let (mut bytes, mut length) = (Vec::new(), 0_usize);
     while let Some(piece) = stream.next().await {
         let piece =
             piece.map_err(|_| Refusal::new(StatusCode::BAD_REQUEST, "the body is incomplete; send it again"))?;
         length = length.saturating_add(piece.len());
-        if length <= MAX_BYTES {
+        if length <= limit {
             bytes.extend_from_slice(&piece);
         } else {
             bytes = Vec::new();
         }
-        if length > MAX_DISCARDED {
+        if length > limit + MAX_DISCARDED {
             break;
         }
     }
-    if length > MAX_BYTES {
-        return Err(Refusal::new(StatusCode::PAYLOAD_TOO_LARGE, "the body is larger than 1 MiB"));
+    if length > limit {
+        return Err(Refusal::new(StatusCode::PAYLOAD_TOO_LARGE, format!("the body is larger than {mib} MiB")));
+    }
+    // Editors on Windows add a byte order mark.
+    if bytes.starts_with("\u{feff}".as_bytes()) {
+        bytes.drain(..3);
     }
     Ok(bytes)
 }

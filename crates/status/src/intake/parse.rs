@@ -9,6 +9,7 @@ const RESOURCE_FIELDS: &[&str] = &["cluster", "node", "part"];
 const MAX_ID: usize = 256;
 const MAX_KIND: usize = 64;
 const MAX_MESSAGE: usize = 64 * 1024;
+const MAX_LIST_ERRORS: usize = 20;
 const MAX_NAME: usize = 255;
 /// How far in the future a notification may be: clocks that differ by more than a time zone are wrong.
 const MAX_AHEAD: TimeDelta = TimeDelta::days(1);
@@ -20,7 +21,13 @@ pub(super) struct ParsedNotification {
     event: Option<ControlPlaneEvent>,
 }
 
-impl ParsedNotification {
+/// One notification, or a list.
+pub(super) enum ParsedBody {
+    One(ParsedNotification),
+    List(Vec<ParsedNotification>),
+}
+
+impl ParsedBody {
     /// Parses a body. `now` is the default time.
     ///
     /// # Errors
@@ -28,8 +35,25 @@ impl ParsedNotification {
     pub(super) fn parse(body: &[u8], now: DateTime<Utc>) -> Result<Self, Vec<String>> {
         let body: Value =
             serde_json::from_slice(body).map_err(|error| vec![format!("the body is not valid JSON: {error}")])?;
-        let Value::Object(object) = &body else {
-            return Err(vec![format!("the body is {}; it must be an object", shown(&body))]);
+        let Value::Array(items) = &body else {
+            return ParsedNotification::parse("the body", &body, now).map(Self::One);
+        };
+        let (mut all, mut errors) = (Vec::new(), Vec::new());
+        for (index, item) in items.iter().enumerate() {
+            match ParsedNotification::parse("the item", item, now) {
+                Ok(one) => all.push(one),
+                Err(_) if errors.len() >= MAX_LIST_ERRORS => break,
+                Err(found) => errors.extend(found.iter().map(|error| format!("notification {}: {error}", index + 1))),
+            }
+        }
+        if errors.is_empty() { Ok(Self::List(all)) } else { Err(errors) }
+    }
+}
+
+impl ParsedNotification {
+    fn parse(name: &str, value: &Value, now: DateTime<Utc>) -> Result<Self, Vec<String>> {
+        let Value::Object(object) = value else {
+            return Err(vec![format!("{name} is {}; it must be an object", shown(value))]);
         };
         let mut errors = Errors::default();
         let fields = Fields::new(object, "", FIELDS, &mut errors);
@@ -54,9 +78,9 @@ impl ParsedNotification {
     }
 
     /// Returns the notification, and for a control plane event the change of the cluster's monitoring.
-    pub(super) fn into_signals(self) -> Vec<Signal> {
-        let Self { notification, event } = self;
-        match event {
+    pub(super) fn signals(&self) -> Vec<Signal> {
+        let notification = self.notification.clone();
+        match self.event {
             Some(event) => event.signals(notification),
             None => vec![notification.into()],
         }

@@ -98,7 +98,9 @@ impl<'a> Muted<'a> {
 
     pub(super) fn of_issue(mutes: &'a [Mute], issue: &IssueKey) -> Self {
         let offer = MuteMatcher::new().with_kind(issue.kind().clone()).with_resource(issue.resource().clone());
-        Self { mutes: mutes.iter().filter(|mute| mute.matcher.matches_issue(issue)).collect(), offer: Some(offer) }
+        // All groups have the same kind, so their alerts are muted instead.
+        let offer = (**issue.kind() != *tidegate_router::ALERT_GROUP).then_some(offer);
+        Self { mutes: mutes.iter().filter(|mute| mute.matcher.matches_issue(issue)).collect(), offer }
     }
 
     /// Returns the mutes of a whole cluster.

@@ -1,5 +1,6 @@
 //! The HTTP responses of the status server.
 
+mod alertmanager;
 mod client;
 mod connections;
 mod health;

@@ -2,4 +2,5 @@ mod accepted;
 mod auth;
 mod durability;
 mod invalid;
+mod lists;
 mod server;

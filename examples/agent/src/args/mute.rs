@@ -5,6 +5,7 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use clap::{ArgGroup, Subcommand};
 use tidegate::base::parse_duration;
+use tidegate::router::Matchers;
 
 use super::StateArgs;
 
@@ -32,6 +33,9 @@ pub(crate) struct NewMuteArgs {
     /// Only issues of this node, as the alerts name it
     #[arg(long, value_name = "NAME", group = "criteria")]
     pub(crate) node: Option<String>,
+    /// Only alerts of Prometheus with these labels, such as 'alertname=Down,team=~"db|ops"'
+    #[arg(long = "match", value_name = "MATCHERS", group = "criteria")]
+    pub(crate) labels: Option<Matchers>,
     /// Only alerts of this integration [default: all]
     #[arg(long, value_name = "NAME", group = "criteria")]
     pub(crate) integration: Option<String>,

@@ -30,7 +30,7 @@ const LONGEST_PAUSE: Duration = Duration::from_millis(400);
 const VOLUMES: usize = 6;
 const NOTIFIERS: u64 = 4;
 
-fn variable(name: &str, default: u64) -> u64 {
+pub(crate) fn variable(name: &str, default: u64) -> u64 {
     std::env::var(name).map_or(default, |text| text.parse().expect("a whole number"))
 }
 

@@ -10,6 +10,7 @@ mod feed;
 mod full_disk;
 mod kill;
 mod notifications;
+mod prometheus;
 mod restart;
 mod revoked_keys;
 mod state_commands;

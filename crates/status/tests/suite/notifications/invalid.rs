@@ -3,7 +3,7 @@ use super::server::Server;
 /// Invalid bodies with the expected errors.
 const INVALID: &[(&str, &[&str])] = &[
     ("", &["the body is not valid JSON: EOF while parsing a value at line 1 column 0"]),
-    ("[1]", &["the body is a list; it must be an object"]),
+    ("[1]", &["notification 1: the item is 1; it must be an object"]),
     ("\"a\"", &["the body is \"a\"; it must be an object"]),
     (
         "{}",

@@ -76,7 +76,7 @@ impl Server {
         let router = router.build().expect("a valid router");
         let handle = router.handle();
         tokio::spawn(router.run());
-        let status = Status::new(handle.clone()).with_notifications(notifications.with_clock(FixedClock));
+        let status = Status::new(handle.clone()).with_notifications(notifications.with_clock(FixedClock)).with_alerts();
         let bound = status.bind(SocketAddr::from(([127, 0, 0, 1], 0))).await.expect("a free port");
         let address = bound.address();
         tokio::spawn(bound.serve(std::future::pending()));

@@ -1,0 +1,99 @@
+//! Alerts of Prometheus: the source `alertmanager`, `[[inhibit]]` and `[[integration.route]]`.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::Deserialize;
+use tidegate_event::Severity;
+use tidegate_router::{AlertSettings, InhibitRule, Matchers, Route, Selector};
+
+use super::Builder;
+use crate::{DurationConfig, Section};
+
+/// The type of the source. It is not in the registry, because the HTTP server receives its alerts.
+pub(crate) const ALERTMANAGER: &str = "alertmanager";
+
+#[derive(Deserialize)]
+struct SourceKeys {
+    resolve_timeout: Option<DurationConfig>,
+    severities: Option<BTreeMap<String, Severity>>,
+}
+
+#[derive(Deserialize)]
+struct InhibitKeys {
+    source: String,
+    target: String,
+    equal: Option<Vec<String>>,
+}
+
+#[derive(Deserialize)]
+struct RouteKeys {
+    r#match: Option<String>,
+    except: Option<Vec<String>>,
+    group_by: Option<Vec<String>>,
+}
+
+impl Builder<'_> {
+    /// Reads the source into `found`, which has the settings of an earlier one.
+    pub(super) fn alert_source(&self, section: &Section<'_>, found: &mut Option<AlertSettings>) {
+        if self.root.get("status").is_none() {
+            section.refuse_at(
+                "type",
+                "this source needs an address; add `[status]` with `listen`, such as \"127.0.0.1:2115\"",
+            );
+        }
+        if found.is_some() {
+            section.refuse_at("type", "there are two sources of this type; one receives the alerts of all senders");
+        }
+        let Ok(keys) = section.parse::<SourceKeys>() else { return };
+        let mut settings = AlertSettings::new();
+        if let Some(timeout) = keys.resolve_timeout.map(DurationConfig::get) {
+            if !(Duration::from_secs(1)..=Duration::from_hours(7 * 24)).contains(&timeout) {
+                section.refuse_at("resolve_timeout", "`resolve_timeout` must be from 1s to 7d");
+            }
+            settings = settings.with_resolve_timeout(timeout);
+        }
+        for (value, severity) in keys.severities.unwrap_or_default() {
+            settings = settings.with_severity(&value, severity);
+        }
+        *found = Some(settings);
+    }
+
+    pub(super) fn inhibit_rules(&self) -> Vec<InhibitRule> {
+        let rule = |node| {
+            let section = Section::new(self.report, node, &[], "this inhibit rule");
+            let InhibitKeys { source, target, equal } = section.parse().ok()?;
+            let rule = InhibitRule::new(matchers(&section, "source", &source), matchers(&section, "target", &target));
+            Some(rule.with_equal(equal.unwrap_or_default()))
+        };
+        self.tables("inhibit").into_iter().filter_map(rule).collect()
+    }
+
+    pub(super) fn routes(&self, integration: &Section<'_>) -> Vec<Route> {
+        integration.declare::<Vec<RouteKeys>>("route");
+        let route = |node| {
+            let section = Section::new(self.report, node, &[], &format!("a route of {}", integration.label));
+            let keys: RouteKeys = section.parse().ok()?;
+            let route = Route::new(selector(&section, keys.r#match.as_deref(), keys.except.as_deref()));
+            // Alertmanager's word for all labels.
+            let group_by = keys.group_by.filter(|names| names.iter().all(|name| name != "..."));
+            Some(group_by.into_iter().fold(route, Route::with_group_by))
+        };
+        self.tables_in(integration.find("route"), "integration.route").into_iter().filter_map(route).collect()
+    }
+}
+
+/// Reads the values of `match` and `except`, and records their errors.
+pub(super) fn selector(section: &Section<'_>, all: Option<&str>, except: Option<&[String]>) -> Selector {
+    let selector = Selector::new(all.map(|text| matchers(section, "match", text)).unwrap_or_default());
+    except.into_iter().flatten().map(|text| matchers(section, "except", text)).fold(selector, Selector::with_exception)
+}
+
+fn matchers(section: &Section<'_>, key: &str, text: &str) -> Matchers {
+    match text.parse::<Matchers>() {
+        Ok(matchers) if !matchers.is_empty() => return matchers,
+        Ok(_) => section.refuse_at(key, format!("`{key}` is empty; set a matcher, such as 'team=\"db\"'")),
+        Err(error) => section.refuse_at(key, error),
+    };
+    Matchers::default()
+}

@@ -1,0 +1,94 @@
+//! Version 2 of Alertmanager's API, for Prometheus, Grafana, amtool and their like.
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::body::Body;
+use axum::extract::{Request, State};
+use axum::http::{StatusCode, Uri};
+use axum::middleware::{from_fn_with_state, map_response};
+use axum::response::Response;
+use axum::routing::{get, post};
+use chrono::{DateTime, Utc};
+use serde_json::{Value, json};
+use tidegate_event::time;
+
+use crate::api::{guard, respond};
+use crate::intake::Intake;
+use crate::monitor::Monitor;
+use crate::response::{Id, Refusal};
+use query::Query;
+
+mod alerts;
+mod posted;
+mod query;
+mod silences;
+
+pub(crate) const ALERTS: &str = "/api/v2/alerts";
+
+type Shared = State<Arc<Monitor>>;
+
+/// Returns the route that accepts alerts, and with a `monitor` all others.
+pub(crate) fn service<S: Clone + Send + Sync + 'static>(intake: Intake, monitor: Option<Arc<Monitor>>) -> Router<S> {
+    let accept = async |State(intake): State<Arc<Intake>>, request: Request| posted::accept(&intake, request).await;
+    let service = Router::new().route(ALERTS, post(accept).with_state(Arc::new(intake)));
+    monitor.map(queries).into_iter().fold(service, Router::merge).route_layer(map_response(error_as_text))
+}
+
+fn queries<S: Clone + Send + Sync + 'static>(monitor: Arc<Monitor>) -> Router<S> {
+    let started = monitor.now();
+    let alerts = async |State(monitor): Shared, uri: Uri| respond(alerts::list(&monitor, &Query::parse(&uri)?).await);
+    let groups = async |State(monitor): Shared, uri: Uri| respond(alerts::groups(&monitor, &Query::parse(&uri)?).await);
+    let list = async |State(monitor): Shared, uri: Uri| respond(silences::list(&monitor, &Query::parse(&uri)?).await);
+    let save = async |State(monitor): Shared, body: Body| respond(silences::save(&monitor, body).await);
+    let show = async |State(monitor): Shared, Id(id): Id| respond(silences::show(&monitor, &id).await);
+    let expire = async |State(monitor): Shared, Id(id): Id| silences::expire(&monitor, &id).await;
+    Router::new()
+        .route(ALERTS, get(alerts))
+        .route("/api/v2/alerts/groups", get(groups))
+        .route("/api/v2/receivers", get(async |State(monitor): Shared| respond(receivers(&monitor).await)))
+        .route("/api/v2/status", get(async move |State(monitor): Shared| respond(status(&monitor, started).await)))
+        .route("/api/v2/silences", get(list).post(save))
+        .route("/api/v2/silence/{id}", get(show).delete(expire))
+        .route_layer(from_fn_with_state(Arc::clone(&monitor), guard))
+        .with_state(monitor)
+}
+
+/// Converts an error to the form of this API: one JSON string, with 400 for all invalid requests and 500 for all failures.
+async fn error_as_text(response: Response) -> Response {
+    let (mut head, body) = response.into_parts();
+    let Some(refusal) = head.extensions.remove::<Refusal>() else { return Response::from_parts(head, body) };
+    head.status = match head.status.as_u16() {
+        401 | 403 | 404 => head.status,
+        429 | 500.. => StatusCode::INTERNAL_SERVER_ERROR,
+        _ => StatusCode::BAD_REQUEST,
+    };
+    head.headers.remove(axum::http::header::CONTENT_LENGTH);
+    Response::from_parts(head, format!("{}\n", json!(refusal.reasons.join("; "))).into())
+}
+
+fn invalid(reason: impl std::fmt::Display) -> Refusal {
+    Refusal::new(StatusCode::BAD_REQUEST, tidegate_event::text::line(&reason.to_string(), 1_000))
+}
+
+async fn receivers(monitor: &Monitor) -> Result<Value, Refusal> {
+    Ok(monitor.integrations().await?.iter().map(|integration| json!({ "name": integration.name() })).collect())
+}
+
+async fn status(monitor: &Monitor, started: DateTime<Utc>) -> Result<Value, Refusal> {
+    // Clients parse the configuration as YAML, and require a route.
+    let receivers = receivers(monitor).await?;
+    let original = format!(
+        "# This is tidegate. Its routes are in tidegate.toml, and are not shown here.\nroute:\n  receiver: {}\nreceivers: {receivers}\n",
+        receivers[0]["name"]
+    );
+    let version = env!("CARGO_PKG_VERSION");
+    Ok(json!({
+        "cluster": { "status": "disabled", "peers": [] },
+        "config": { "original": original },
+        "uptime": time::format(started),
+        "versionInfo": {
+            "version": version, "branch": "tidegate", "revision": "", "buildUser": "", "buildDate": "", "goVersion": "",
+        },
+    }))
+}

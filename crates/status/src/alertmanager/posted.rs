@@ -1,0 +1,95 @@
+//! `POST /api/v2/alerts`.
+
+use std::collections::BTreeMap;
+
+use axum::extract::Request;
+use chrono::{DateTime, Datelike, Utc};
+use serde::Deserialize;
+use tidegate_event::{Link, Name, text, time};
+use tidegate_router::Alert;
+
+use super::invalid;
+use crate::intake::{Intake, quoted};
+use crate::response::Refusal;
+
+/// The largest body. Some senders put all alerts of a rule into one request.
+const MAX_BODY_MIB: usize = 16;
+/// The most bytes in the labels of an alert. They are its identity, and cannot be cut.
+const MAX_LABELS: usize = 16 * 1024;
+/// The length at which an annotation is cut.
+const LONGEST_ANNOTATION: usize = 8_000;
+/// The most bytes in the annotations of an alert after that.
+const MAX_ANNOTATIONS: usize = 128 * 1024;
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", expecting = "an alert with `labels`")]
+struct Posted {
+    labels: Option<BTreeMap<Name, Name>>,
+    annotations: Option<BTreeMap<Name, Name>>,
+    starts_at: Option<String>,
+    ends_at: Option<String>,
+    #[serde(rename = "generatorURL")]
+    generator_url: Option<Name>,
+}
+
+/// Submits the valid alerts, even if others are invalid: one wrong rule must not stop all alerts.
+pub(super) async fn accept(intake: &Intake, request: Request) -> Result<(), Refusal> {
+    let (body, _permit) = intake.read(request, MAX_BODY_MIB).await?;
+    let posted: Vec<Posted> =
+        serde_json::from_slice(&body).map_err(|error| invalid(format!("the body is not a list of alerts: {error}")))?;
+    let (total, mut alerts, mut first_error) = (posted.len(), Vec::new(), None);
+    for (index, posted) in posted.into_iter().enumerate() {
+        match posted.into_alert() {
+            Ok(alert) => alerts.push(alert),
+            Err(error) => first_error = first_error.or_else(|| Some(format!("alert {}: {error}", index + 1))),
+        }
+    }
+    let accepted = alerts.len();
+    let result = match (intake.durable(intake.handle.submit_alerts(alerts)).await, first_error) {
+        (Ok(()), None) => Ok(()),
+        (Ok(()), Some(error)) => Err(invalid(format!("{error} ({accepted} of {total} alerts were accepted)"))),
+        (Err(cause), _) => Err(Intake::retry(format!("{cause}; send the alerts again"))),
+    };
+    // Prometheus logs only the status code.
+    result.inspect_err(|refusal| tracing::warn!(reason = refusal.reasons.concat(), "alerts were refused"))
+}
+
+impl Posted {
+    fn into_alert(self) -> Result<Alert, String> {
+        let (mut labels, mut annotations) = (self.labels.unwrap_or_default(), self.annotations.unwrap_or_default());
+        annotations.extend(self.generator_url.map(|url| (Link::SOURCE.into(), url)));
+        for value in annotations.values_mut().filter(|value| value.len() > LONGEST_ANNOTATION) {
+            *value = text::cut(value, LONGEST_ANNOTATION).into();
+        }
+        for (field, pairs, limit) in
+            [("labels", &mut labels, MAX_LABELS), ("annotations", &mut annotations, MAX_ANNOTATIONS)]
+        {
+            // In Prometheus, an empty label is the same as none.
+            pairs.retain(|_, value| !value.is_empty());
+            let bytes: usize = pairs.iter().map(|(name, value)| name.len() + value.len()).sum();
+            if bytes > limit {
+                return Err(format!("`{field}` has {bytes} bytes; the maximum is {limit}"));
+            }
+        }
+        if labels.is_empty() || labels.contains_key("") {
+            return Err("`labels` needs at least one label, and a name for each".to_owned());
+        }
+        let mut alert = Alert::new(labels.into());
+        alert.annotations = annotations.into();
+        alert.starts_at = optional_time("startsAt", self.starts_at)?;
+        alert.ends_at = optional_time("endsAt", self.ends_at)?;
+        match alert.starts_at.zip(alert.ends_at) {
+            Some((start, end)) if end < start => {
+                Err(format!("`endsAt` is {}, before `startsAt` {}", time::format(end), time::format(start)))
+            }
+            _ => Ok(alert),
+        }
+    }
+}
+
+/// Programs in Go write a missing time as the year 1.
+fn optional_time(field: &str, text: Option<String>) -> Result<Option<DateTime<Utc>>, String> {
+    let Some(text) = text.filter(|text| !text.is_empty()) else { return Ok(None) };
+    let error = |_| format!("`{field}` is {}; it must be a time such as 2026-11-24T03:00:00Z", quoted(&text));
+    Ok(Some(text.parse::<DateTime<Utc>>().map_err(error)?).filter(|time| time.year() > 1))
+}

@@ -1,0 +1,58 @@
+//! Alerts of Prometheus, from the configuration file to Slack.
+
+use serde_json::json;
+
+use crate::common::http::{get, send};
+use crate::common::site::Site;
+use crate::common::slack::Slack;
+use crate::common::{assert_contains, wait_until};
+
+const CONFIG: &str = r#"
+[status]
+listen = "127.0.0.1:0"
+[[source]]
+type = "alertmanager"
+severities = { p1 = "critical" }
+[[inhibit]]
+source = "alertname=Down"
+target = "alertname=Slow"
+[[mute]]
+match = "alertname=Night"
+start = "00:00"
+end = "00:00"
+"#;
+const KEYS: &str = r#"
+text.summary = "[{{ labels.team }}{{ labels.missing }}] {{ summary }}"
+[[integration.route]]
+match = 'team=~"db|ops"'
+except = ["alertname=Test"]
+group_by = ["team"]
+"#;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn selected_alerts_reach_slack_as_text() {
+    let slack = Slack::start().await;
+    let site = Site::new(&(CONFIG.to_owned() + &slack.integration("ops", KEYS)));
+    let agent = site.start();
+    agent.wait_until_started().await;
+    site.succeed(&["mute", "--match", "alertname=Known", "--for", "1h"]);
+    let alerts = ["Down", "Slow", "Night", "Test", "Known"].map(|name| {
+        json!({
+            "labels": { "alertname": name, "team": "db", "severity": "P1" },
+            "annotations": { "summary": "<!channel> {{ 1 + 1 }}", "runbook_url": "https://wiki.example/a|b><!here" },
+            "generatorURL": "javascript://alert(1)",
+        })
+    });
+    let response = send(&agent.address(), "POST /api/v2/alerts", &json!(alerts).to_string()).await;
+    assert_eq!(response.map(|response| response.status), Some(200));
+    wait_until("a message", || slack.is_open()).await;
+    let message = slack.message().expect("a message");
+    assert_eq!(message.text(), "Critical: [db] &lt;!channel&gt; {{ 1 + 1 }}");
+    assert!(message.mentions("<https://wiki.example/a%7Cb%3E%3C!here|Runbook>") && !message.mentions("javascript"));
+
+    let page = get(&agent.address(), "/").await.body;
+    assert_contains(&page, &["in the message of its group", "inhibited by Down", "no route matches", ">Runbook</a>"]);
+    assert!(!page.contains("<!channel") && !page.contains("javascript:"), "{page}");
+    assert_contains(&site.succeed(&["explain", "Slow"]), &["inhibited by Down"]);
+    agent.stop().await;
+}
