@@ -1,6 +1,7 @@
 //! The command line. The doc comments are the texts of `--help`.
 #![expect(clippy::doc_markdown, reason = "backticks would be printed")]
 
+mod import;
 mod init;
 mod mute;
 
@@ -14,6 +15,7 @@ use tidegate::base::{expand_home, parse_duration, parse_share};
 use tidegate::event::Severity;
 use tidegate::simulated::Scenario;
 
+pub(crate) use self::import::ImportArgs;
 pub(crate) use self::init::{InitArgs, SinkKind};
 pub(crate) use self::mute::{MuteArgs, MuteCommand, NewMuteArgs};
 use crate::flags::{parse_limit, parse_load};
@@ -52,6 +54,11 @@ pub(crate) enum Command {
     ///
     ///   tidegate init --node https://node1:2113 --cluster orders --integration slack=C0123456789
     Init(InitArgs),
+    /// Convert the configuration file of Alertmanager
+    ///
+    /// Converts routes, receivers, inhibition rules and weekly time intervals, and lists all other settings. Only you
+    /// can read the new file, because it contains the secrets of the original.
+    Import(ImportArgs),
     /// Validate a configuration file
     ///
     /// Lists every error with its line, column and fix. Sends no message.
@@ -244,6 +251,7 @@ impl Command {
             Self::Reload(_) => "reload",
             Self::Repair(_) => "repair",
             Self::Init(_) => "init",
+            Self::Import(_) => "import",
             Self::Status(_) => "status",
             Self::Schema => "schema",
             Self::Completions { .. } => "completions",

@@ -17,6 +17,7 @@ mod file_watch;
 mod flags;
 mod gaps;
 mod heartbeat;
+mod import;
 mod init;
 mod integrations;
 mod limits;
@@ -71,8 +72,15 @@ fn main() -> ExitCode {
 
 /// Returns the screen for the output of a command, and the one for log messages and errors.
 fn screens(command: &Command) -> io::Result<(Screen, Screen)> {
-    if matches!(command, Command::Check(_) | Command::Test(_) | Command::Repair(_) | Command::Init(_) | Command::Schema)
-    {
+    if matches!(
+        command,
+        Command::Check(_)
+            | Command::Test(_)
+            | Command::Repair(_)
+            | Command::Init(_)
+            | Command::Import(_)
+            | Command::Schema
+    ) {
         // Their output is a report, which people save or read with a pager.
         let report = Screen::new(Output::stdout()?, Output::stdout()?)?;
         return Ok((report, Screen::new(Output::nowhere(), Output::stderr()?)?));
@@ -111,6 +119,7 @@ async fn run(command: Command) -> ExitCode {
             Command::Reload(state) => query::run(&state, Request::Reload, &screen).await,
             Command::Repair(args) => repair::run(&args, &screen),
             Command::Init(args) => init::run(args, &screen),
+            Command::Import(args) => import::run(&args),
             Command::Status(args) => query::run(&args, Request::Status, &screen).await,
             Command::Schema => Ok(format!("{:#}", configuration::registry(&screen).schema())),
             Command::Completions { shell } => {

@@ -7,6 +7,7 @@ mod check;
 #[path = "../common/mod.rs"]
 mod common;
 mod heartbeat;
+mod import;
 mod init;
 mod integrations;
 mod log_files;

@@ -1,0 +1,85 @@
+//! Converts an `alertmanager.yml` into a commented `tidegate.toml`.
+//!
+//! ```
+//! let yaml = "
+//! route: { receiver: ops, repeat_interval: 4h }
+//! receivers:
+//!   - name: ops
+//!     pagerduty_configs: [{ routing_key_file: /etc/pagerduty-key }]
+//! ";
+//! let import = tidegate_import::from_alertmanager(yaml.as_bytes())?;
+//! assert!(import.toml().contains(r#"routing_key = { file = "/etc/pagerduty-key" }"#));
+//! assert!(import.notes().iter().any(|note| note.paths() == ["route.repeat_interval"]));
+//! # Ok::<(), tidegate_import::ImportError>(())
+//! ```
+//!
+//! Each key is either converted or listed in a [`Note`]. The conversion reads no other files and sends no requests.
+#![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
+
+mod convert;
+mod duration;
+mod encoding;
+mod error;
+mod field;
+mod flatten;
+mod integration;
+mod interval;
+mod leftover;
+mod matcher;
+mod note;
+mod receiver;
+mod route;
+mod sink;
+mod toml;
+mod week;
+mod yaml;
+
+use std::fmt;
+
+pub use error::{ImportError, ImportErrorKind};
+pub use note::{Note, NoteKind};
+
+/// The largest file accepted, in bytes.
+pub const MAX_SIZE: usize = 1 << 20;
+
+/// A converted configuration.
+#[derive(Clone)]
+pub struct Import {
+    toml: String,
+    notes: Vec<Note>,
+}
+
+impl Import {
+    /// Returns the text of `tidegate.toml`. It contains the secrets of the original, and the notes as comments.
+    pub fn toml(&self) -> &str {
+        &self.toml
+    }
+
+    /// Returns the notes, the most important first.
+    pub fn notes(&self) -> &[Note] {
+        &self.notes
+    }
+
+    /// Returns the notes as text, with a heading for each kind.
+    pub fn report(&self) -> String {
+        note::report(&self.notes)
+    }
+}
+
+impl fmt::Debug for Import {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Import").field("notes", &self.notes).finish_non_exhaustive()
+    }
+}
+
+/// Converts the contents of an `alertmanager.yml`, in UTF-8 or UTF-16.
+///
+/// # Errors
+/// If the file is not YAML, has an invalid value or exceeds a limit such as [`MAX_SIZE`]. Unknown keys become notes.
+pub fn from_alertmanager(bytes: &[u8]) -> Result<Import, ImportError> {
+    if bytes.len() > MAX_SIZE {
+        return Err(ImportError::new(ImportErrorKind::Limit, "the file is larger than the limit of 1 MiB"));
+    }
+    let document = yaml::parse(&encoding::decode(bytes)?)?;
+    convert::convert(&field::Field::root(&document))
+}

@@ -1,0 +1,38 @@
+//! The conversion, through its public API.
+
+mod errors;
+mod example;
+mod routing;
+mod settings;
+
+use tidegate_import::{Import, from_alertmanager};
+use toml::de::{DeTable, DeValue};
+
+fn import(yaml: &str) -> Import {
+    from_alertmanager(yaml.as_bytes()).unwrap_or_else(|error| panic!("{error}\n{yaml}"))
+}
+
+/// Returns a file with one child route, which is on line 3.
+fn with_route(keys: &str) -> String {
+    format!(
+        "route:\n  receiver: a\n  routes: [{{ {keys} }}]\n\
+         receivers: [{{ name: a, webhook_configs: [url: 'https://a.example'] }}]\n"
+    )
+}
+
+fn parse(import: &Import) -> DeValue<'_> {
+    DeValue::Table(DeTable::parse(import.toml()).expect("valid TOML").into_inner())
+}
+
+fn list<'a>(table: &'a DeValue<'a>, key: &str) -> Vec<&'a DeValue<'a>> {
+    table
+        .get(key)
+        .into_iter()
+        .flat_map(|list| list.get_ref().as_array().unwrap().iter())
+        .map(toml::Spanned::get_ref)
+        .collect()
+}
+
+fn text<'a>(table: &'a DeValue<'a>, key: &str) -> Option<&'a str> {
+    table.get(key)?.get_ref().as_str()
+}

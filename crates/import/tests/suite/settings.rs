@@ -1,0 +1,93 @@
+//! Settings that the example does not cover.
+
+use tidegate_import::{Import, NoteKind};
+
+use crate::{import, list, parse, text, with_route};
+
+fn with_receiver(keys: &str) -> Import {
+    import(&format!("route: {{ receiver: a }}\nreceivers: [{{ name: a, {keys} }}]"))
+}
+
+fn has_note(import: &Import, path: &str) -> bool {
+    import.toml().contains(path) && import.notes().iter().any(|note| note.paths().contains(&path.to_owned()))
+}
+
+#[test]
+fn converts_each_matcher_syntax() {
+    for (original, expected) in [
+        ("a = b c , d!=", r#"a="b c", d!="""#),
+        (r#"{ a=~"b,c", }"#, r#"a=~"b,c""#),
+        (r#""a.b" !~ "\d\\n""#, r#""a.b"!~"\\d\\n""#),
+        (r#"a="it''s \"é\"\n""#, r#"a="it's \"é\"\n""#),
+    ] {
+        let import = import(&with_route(&format!("matchers: ['{original}']")));
+        assert_eq!(text(list(list(&parse(&import), "integration")[0], "route")[0], "match"), Some(expected));
+    }
+}
+
+#[test]
+fn converts_secrets_and_endpoints() {
+    for (keys, expected) in [
+        ("slack_configs: [api_url_file: /url]", r#"webhook_url = { file = "/url" }"#),
+        ("slack_configs: [{ app_token_file: /token, channel: C1 }]", r#"token = { file = "/token" }"#),
+        (
+            "pagerduty_configs: [{ service_key: k, url: 'https://p.example/v2/enqueue' }]",
+            r#"endpoint = "https://p.example""#,
+        ),
+        ("opsgenie_configs: [{ <<: [api_key: merged], api_key: own }]", r#"api_key = "own""#),
+        ("opsgenie_configs: [<<: [api_key: first, api_key: second]]", r#"api_key = "first""#),
+        ("webhook_configs: [url: u, url: v]", r#"name = "a-webhook-2""#),
+    ] {
+        assert!(with_receiver(keys).toml().lines().any(|line| line == expected), "{keys}");
+    }
+}
+
+#[test]
+fn routes_without_a_destination_come_first() {
+    for keys in [
+        "email_configs: [to: x]",
+        "slak_config: [api_url: x]",
+        "webhook_configs: [url_file: /url]",
+        "slack_configs: [{ app_token: t, channel: '#ops' }]",
+        "pagerduty_configs: [routing_key: '{{ .CommonLabels.key }}']",
+    ] {
+        let import = with_receiver(keys);
+        assert_eq!(import.notes()[0].kind(), NoteKind::NoDestination, "{keys}");
+        assert_eq!(text(list(&parse(&import), "integration")[0], "sink"), Some("console"));
+    }
+}
+
+#[test]
+fn lists_unknown_keys() {
+    let import = import(&(with_route("contniue: true") + "global: { new: 1 }\nother:\ninhibit_rules: [name: x]"));
+    for path in ["route.routes[0].contniue", "global.new", "other", "inhibit_rules[0].name"] {
+        assert!(has_note(&import, path), "{path}");
+    }
+}
+
+#[test]
+fn text_stays_text() {
+    let odd = r#""'\"\\\e\r\n[heartbeat]""#;
+    let import = with_receiver(&format!("{odd}: 1, webhook_configs: [url: {odd}]"));
+    let file = parse(&import);
+    assert!(file.get("heartbeat").is_none() && !import.report().contains('\u{1B}'));
+    assert_eq!(text(list(&file, "integration")[0], "url"), Some("'\"\\\u{1B}\r\n[heartbeat]"));
+}
+
+#[test]
+fn a_mute_does_not_affect_an_overlapping_route() {
+    let routes = with_route("routes: [{ mute_time_intervals: [t], continue: yes }, { match: { a: b } }]");
+    let import = import(&(routes + "mute_time_intervals: [{ name: t, time_intervals: [weekdays: [sunday]] }]"));
+    let file = parse(&import);
+    assert_eq!(list(&file, "integration").len(), 2);
+    assert_eq!(text(list(&file, "mute")[0], "integration"), Some("a-2"));
+}
+
+#[test]
+fn a_route_stays_active_if_its_times_cannot_be_converted() {
+    for entry in ["months: [may]", "location: Asia/Tokyo", "location: Local"] {
+        let times = format!("time_intervals: [{{ name: t, time_intervals: [weekdays: [monday], {entry}] }}]");
+        let import = import(&(with_route("active_time_intervals: [t]") + &times));
+        assert!(list(&parse(&import), "mute").is_empty() && has_note(&import, "route.routes[0].active_time_intervals"));
+    }
+}
