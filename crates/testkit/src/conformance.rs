@@ -179,7 +179,7 @@ impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
         self
     }
 
-    /// Checks all rules, except those that build on a broken one.
+    /// Checks all rules, even after a broken one.
     pub async fn run(&self) -> Report {
         rules::run(self).await
     }

@@ -23,6 +23,8 @@ pub struct Report {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Rule {
     pub(super) name: &'static str,
+    /// The rule that it builds on; may be empty.
+    pub(super) after: &'static str,
     pub(super) expectation: &'static str,
     pub(super) hint: &'static str,
 }
@@ -39,8 +41,6 @@ pub enum Verdict {
 }
 
 impl Verdict {
-    pub(super) const NOT_CHECKED: Self = Self::Skipped("not checked, because it builds on a broken rule above");
-
     pub(super) fn new(result: Result<Result<(), Breach>, Box<dyn Any + Send>>) -> Self {
         match result {
             Ok(Ok(())) => Self::Passed,
@@ -60,10 +60,10 @@ impl Report {
         self.rules.push((rule, verdict));
     }
 
-    /// Returns whether a rule is broken, or builds on a broken one.
-    pub(super) fn has_failed(&self, name: &str) -> bool {
-        let has_failed = |verdict: &Verdict| matches!(verdict, Verdict::Broken(_)) || *verdict == Verdict::NOT_CHECKED;
-        self.rules().any(|(rule, verdict)| rule == name && has_failed(verdict))
+    /// Returns the most basic broken rule that `rule` builds on.
+    fn cause(&self, rule: &Rule) -> Option<&'static str> {
+        let (basic, verdict) = self.rules.iter().find(|(basic, _)| basic.name == rule.after)?;
+        self.cause(basic).or_else(|| matches!(verdict, Verdict::Broken(_)).then_some(basic.name))
     }
 
     /// Returns the name and result of each rule.
@@ -71,7 +71,7 @@ impl Report {
         self.rules.iter().map(|(rule, verdict)| (rule.name, verdict))
     }
 
-    /// Returns the names of the broken rules.
+    /// Returns the names of the broken rules, including those that are displayed as not checked.
     pub fn broken(&self) -> Vec<&'static str> {
         self.rules().filter(|(_, verdict)| matches!(verdict, Verdict::Broken(_))).map(|(rule, _)| rule).collect()
     }
@@ -94,7 +94,14 @@ impl Report {
 /// One line for each rule, with the expectation and a hint below a broken one, and a last line with the totals.
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (Rule { name, expectation, hint }, verdict) in &self.rules {
+        let mut not_checked = 0;
+        for (rule @ Rule { name, expectation, hint, .. }, verdict) in &self.rules {
+            // Its error would only repeat that of the basic rule.
+            if let (Verdict::Broken(_), Some(cause)) = (verdict, self.cause(rule)) {
+                not_checked += 1;
+                writeln!(f, "skipped  {name}: not checked; fix {cause} first")?;
+                continue;
+            }
             match verdict {
                 Verdict::Passed => writeln!(f, "passed   {name}")?,
                 Verdict::Broken(result) => {
@@ -104,7 +111,7 @@ impl fmt::Display for Report {
                 Verdict::Skipped(reason) => writeln!(f, "skipped  {name}: {reason}")?,
             }
         }
-        let (broken, skipped) = (self.broken().len(), self.skipped().len());
+        let (broken, skipped) = (self.broken().len() - not_checked, self.skipped().len() + not_checked);
         writeln!(f, "{} passed, {broken} broken, {skipped} skipped", self.rules.len() - broken - skipped)
     }
 }

@@ -8,17 +8,13 @@ use tidegate_sink::Sink;
 use super::Suite;
 use super::report::{Report, Rule, Verdict};
 
-/// Checks each rule and adds the result to the report. `after` names a rule that it builds on. If that is broken, this one
-/// would only repeat the error.
+/// Checks each rule and adds the result to the report. `after` names a rule that it builds on.
 macro_rules! rules {
     ($report:ident, $suite:ident: $($name:ident $(after $basic:ident)?: $expectation:literal, $hint:literal;)+) => {$(
-        let verdict = if $report.has_failed(stringify!($($basic)?)) {
-            Verdict::NOT_CHECKED
-        } else {
-            Verdict::new(AssertUnwindSafe($suite.$name()).catch_unwind().await)
-        };
-        let rule = Rule { name: stringify!($name), expectation: $expectation, hint: $hint };
-        $report.add(rule, verdict);
+        let result = AssertUnwindSafe($suite.$name()).catch_unwind().await;
+        let (name, after) = (stringify!($name), stringify!($($basic)?));
+        let rule = Rule { name, after, expectation: $expectation, hint: $hint };
+        $report.add(rule, Verdict::new(result));
     )+};
 }
 

@@ -163,9 +163,9 @@ fn rules_that_build_on_a_broken_one_are_not_checked() {
         (Fault::OmitsLastOutcome, "each_item_has_one_outcome"),
         (Fault::IgnoresCloses, "an_issue_opens_is_updated_and_closes"),
     ] {
-        let report = report(fault);
-        assert_eq!(report.broken(), [rule]);
-        assert!(report.to_string().contains("a_second_close_does_no_harm: not checked, because"), "{report}");
+        let text = report(fault).to_string();
+        assert_eq!(text.matches("BROKEN").count(), 1, "{text}");
+        assert!(text.contains(&format!("a_second_close_does_no_harm: not checked; fix {rule} first")), "{text}");
     }
 }
 
