@@ -16,6 +16,7 @@ const FUZZERS: &[(&str, Check)] = &[
     ("exposition", exposition::check),
     // The responses of up to three nodes.
     ("gossip", |bodies| gossip(&bodies.splitn(3, |byte| *byte == 0).collect::<Vec<_>>())),
+    ("import", |yaml| drop(tidegate_import::from_alertmanager(yaml))),
     ("matchers", matchers::check),
     ("metrics", metrics::check),
     ("template", template),

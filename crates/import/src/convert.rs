@@ -23,9 +23,8 @@ pub(crate) fn convert(root: &Field<'_>) -> Result<Import> {
     for rule in root.list("inhibit_rules")? {
         write_inhibit(&rule, &mut body)?;
     }
-    let message =
-        "tidegate's own issues use the same routes, with the labels alertname, severity, cluster and instance.";
-    notes.add(NoteKind::Difference, "route", message);
+    let message = "tidegate's own issues use these routes, without time intervals. Check that one selects alertname=sink-unavailable.";
+    notes.add(NoteKind::Review, "route", message);
     leftover::list(root, &mut notes);
 
     let (mut file, notes) = (Toml::default(), notes.finish());

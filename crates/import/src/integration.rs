@@ -27,15 +27,19 @@ impl Integration<'_> {
         toml.append(&self.sink.keys)?;
         toml.string("group_wait", &self.shortest("group_wait", |options| options.group_wait, notes));
         toml.string("update_interval", &self.shortest("group_interval", |options| options.group_interval, notes));
-        if !is_webhook {
-            toml.raw("new_issues_per_minute", "0");
-        }
         for flat in self.routes {
             toml.table("[[integration.route]]", &format!("From {}", flat.route.field.path))?;
             write_selection(flat, &mut toml);
             // A group is only text, but a program needs the labels of each alert.
             if !is_webhook && let Some(labels) = &flat.route.options.group_by {
-                toml.list("group_by", labels);
+                let mut labels = labels.to_vec();
+                if !labels.contains(&"alertname") {
+                    labels.push("alertname");
+                    let message =
+                        "`group_by` now includes alertname, so that an open group does not hide other alerts.";
+                    notes.add(NoteKind::Difference, &flat.route.field.path, message);
+                }
+                toml.list("group_by", &labels);
                 let message = "An alert that joins an open group edits the message, \
                     and notifies again only if the severity rises.";
                 notes.add(NoteKind::Difference, "route", message);

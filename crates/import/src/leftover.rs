@@ -42,7 +42,7 @@ fn explain(key: &str, field: &Field<'_>) -> (NoteKind, &'static str) {
             (Review, "Requests are sent without these HTTP credentials and settings. For a proxy, set HTTPS_PROXY.")
         }
         _ if key.ends_with("_configs") || key.starts_with("smtp_") => {
-            (NotConverted, "Only Slack, PagerDuty, Opsgenie and webhook receivers are converted.")
+            (Review, "Only Slack, PagerDuty, Opsgenie and webhook receivers are converted.")
         }
         _ if key == "templates" || field.text().is_ok_and(|text| text.contains("{{")) => {
             (NotConverted, "Rewrite Go templates in [integration.text], with `labels.NAME` and `annotations.NAME`.")

@@ -22,6 +22,13 @@ fn slack(builder: &mut Builder<'_>) -> Result<()> {
         Some(Secret::Text(url)) if url.ends_with(SLACK_METHOD) => {
             slack_bot(builder, bearer_token(builder)?, url.strip_suffix(SLACK_METHOD))
         }
+        Some(Secret::File(_)) if builder.config.get("http_config")?.is_some() && bearer_token(builder)?.is_some() => {
+            builder.note(
+                NoteKind::Review,
+                "With a token, `api_url_file` is not read. If it names a proxy, set `endpoint`.",
+            );
+            slack_bot(builder, bearer_token(builder)?, None)
+        }
         url => {
             builder.set_secret("webhook_url", url);
             let message =
@@ -72,6 +79,9 @@ fn pagerduty(builder: &mut Builder<'_>) -> Result<()> {
         }
     };
     builder.set_secret("routing_key", key);
+    let message =
+        "An unknown or missing `severity` is a warning, which may have a low urgency. Set `severities` in the source.";
+    builder.note(NoteKind::Review, message);
     let url = builder.base_url("url", "/v2/enqueue")?;
     match url.map(|url| url.trim_end_matches("/generic/2010-04-15/create_event.json")) {
         None | Some("https://events.pagerduty.com") => {}
