@@ -21,7 +21,8 @@ pub(crate) const POLLS: [Duration; 5] = [
 
 /// Builds an Opsgenie sink in code, from an [`OpsgenieConfig`]. Defaults are listed there.
 ///
-/// `T` is the result of [`build`](Self::build): the sink, or only the dialect if a deprecated function created the builder.
+/// `OpsgenieSink::builder()` returns a `OpsgenieBuilder<OpsgenieSink>`. `T` is the result of [`build`](Self::build); the
+/// default is that of the deprecated constructors.
 #[derive(Debug)]
 pub struct OpsgenieBuilder<T = Opsgenie> {
     config: OpsgenieConfig,
@@ -131,7 +132,8 @@ impl<T> OpsgenieBuilder<T> {
     /// Builds the sink.
     ///
     /// # Errors
-    /// Those of [`build_dialect`](Self::build_dialect), and if the endpoint is no valid address or the time limit is zero.
+    /// Those of [`build_dialect`](Self::build_dialect), if a required setting is missing,
+    /// and if the endpoint is no valid address or the time limit is zero.
     pub fn build(self) -> Result<T, SettingError> {
         (self.finish)(self)
     }

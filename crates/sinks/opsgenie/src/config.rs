@@ -63,7 +63,7 @@ impl OpsgenieConfig {
     /// Builds the sink.
     ///
     /// # Errors
-    /// Those of [`builder`](Self::builder) and [`OpsgenieBuilder::build`].
+    /// Those of [`OpsgenieBuilder::build`].
     pub fn build_sink(self) -> Result<OpsgenieSink, SettingError> {
         OpsgenieSink::builder().with_config(self).build()
     }

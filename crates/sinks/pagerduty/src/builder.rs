@@ -11,7 +11,8 @@ pub type PagerDutySink = HttpSink<PagerDuty, HttpTransport>;
 
 /// Builds a PagerDuty sink in code, from a [`PagerDutyConfig`]. Defaults are listed there.
 ///
-/// `T` is the result of [`build`](Self::build): the sink, or only the dialect if a deprecated function created the builder.
+/// `PagerDutySink::builder()` returns a `PagerDutyBuilder<PagerDutySink>`. `T` is the result of [`build`](Self::build); the
+/// default is that of the deprecated constructors.
 #[derive(Debug)]
 pub struct PagerDutyBuilder<T = PagerDuty> {
     config: PagerDutyConfig,
@@ -104,7 +105,8 @@ impl<T> PagerDutyBuilder<T> {
     /// Builds the sink.
     ///
     /// # Errors
-    /// Those of [`build_dialect`](Self::build_dialect), and if the endpoint is invalid or the time limit is zero.
+    /// Those of [`build_dialect`](Self::build_dialect), if a required setting is missing,
+    /// and if the endpoint is invalid or the time limit is zero.
     pub fn build(self) -> Result<T, SettingError> {
         (self.finish)(self)
     }

@@ -63,7 +63,7 @@ impl PagerDutyConfig {
     /// Builds the sink.
     ///
     /// # Errors
-    /// Those of [`builder`](Self::builder) and [`PagerDutyBuilder::build`].
+    /// Those of [`PagerDutyBuilder::build`].
     pub fn build_sink(self) -> Result<PagerDutySink, SettingError> {
         PagerDutySink::builder().with_config(self).build()
     }

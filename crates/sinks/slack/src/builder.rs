@@ -11,7 +11,8 @@ pub type SlackSink = HttpSink<Slack, Paced<HttpTransport>>;
 
 /// Builds a Slack sink in code, from a [`SlackConfig`]. Defaults are listed there.
 ///
-/// `T` is the result of [`build`](Self::build): the sink, or only the dialect if a deprecated function created the builder.
+/// `SlackSink::builder()` returns a `SlackBuilder<SlackSink>`. `T` is the result of [`build`](Self::build); the
+/// default is that of the deprecated constructors.
 #[derive(Debug)]
 pub struct SlackBuilder<T = Slack> {
     config: SlackConfig,
@@ -113,7 +114,8 @@ impl<T> SlackBuilder<T> {
     /// Builds the sink.
     ///
     /// # Errors
-    /// Those of [`build_dialect`](Self::build_dialect), and if the address is invalid or the time limit is zero.
+    /// Those of [`build_dialect`](Self::build_dialect), if a required setting is missing,
+    /// and if the address is invalid or the time limit is zero.
     pub fn build(self) -> Result<T, SettingError> {
         (self.finish)(self)
     }

@@ -107,7 +107,7 @@ impl SlackConfig {
     /// Builds the sink.
     ///
     /// # Errors
-    /// Those of [`builder`](Self::builder) and [`SlackBuilder::build`].
+    /// Those of [`SlackBuilder::build`].
     pub fn build_sink(self) -> Result<SlackSink, SettingError> {
         SlackSink::builder().with_config(self).build()
     }

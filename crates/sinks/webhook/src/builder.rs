@@ -7,7 +7,8 @@ use crate::{Webhook, WebhookConfig, WebhookSink};
 
 /// Builds a webhook sink in code, from a [`WebhookConfig`]. Defaults are listed there.
 ///
-/// `T` is the result of [`build`](Self::build): the sink, or only the dialect if a deprecated function created the builder.
+/// `WebhookSink::builder()` returns a `WebhookBuilder<WebhookSink>`. `T` is the result of [`build`](Self::build); the
+/// default is that of the deprecated constructors.
 #[derive(Debug)]
 pub struct WebhookBuilder<T = Webhook> {
     config: WebhookConfig,
@@ -101,7 +102,8 @@ impl<T> WebhookBuilder<T> {
     /// Builds the sink.
     ///
     /// # Errors
-    /// Those of [`build_dialect`](Self::build_dialect), and if the URL is not allowed or the time limit is zero.
+    /// Those of [`build_dialect`](Self::build_dialect), if a required setting is missing,
+    /// and if the URL is not allowed or the time limit is zero.
     pub fn build(self) -> Result<T, SettingError> {
         (self.finish)(self)
     }

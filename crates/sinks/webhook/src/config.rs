@@ -70,7 +70,7 @@ impl WebhookConfig {
     /// Builds the sink.
     ///
     /// # Errors
-    /// Those of [`builder`](Self::builder) and [`WebhookBuilder::build`].
+    /// Those of [`WebhookBuilder::build`].
     pub fn build_sink(self) -> Result<WebhookSink, SettingError> {
         WebhookSink::builder().with_config(self).build()
     }

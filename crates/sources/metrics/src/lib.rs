@@ -12,8 +12,8 @@
 //!
 //! # #[tokio::main(flavor = "current_thread")]
 //! # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-//! let figures = Metrics::builder(Resource::new().with_cluster("shop")).build()?;
-//! metrics::set_global_recorder(figures.recorder())?;
+//! let recorded = Metrics::builder(Resource::new().with_cluster("shop")).build()?;
+//! metrics::set_global_recorder(recorded.recorder())?;
 //!
 //! let queue = Threshold::builder("queue-length", Measure::value("queue.length", "1"), Rule::at_once(100.0));
 //! let router = Router::builder().with_detector(queue.build()?).build()?;
@@ -21,7 +21,7 @@
 //! let running = tokio::spawn(router.run());
 //!
 //! // Forwards samples while `serve` runs, and flushes when it returns.
-//! figures.forward(&handle, serve()).await;
+//! recorded.forward(&handle, serve()).await;
 //! assert_eq!(handle.snapshot().await?.issues.len(), 1);
 //!
 //! handle.stop();
@@ -45,6 +45,9 @@
 //!   recorder nor a `Threshold` converts values, so write the limit in the unit that you record.
 //!
 //! # Feedback
+//! A counter has samples from its first update. Call `increment(0)` at the start: otherwise an issue from before a restart
+//! stays open, because missing data closes none.
+//!
 //! While the router calls a sink, the recorder ignores its updates of counters and histograms. Gauges change, so that they
 //! stay correct, but a series that only sinks update is not sent. Tasks that a sink spawns count as the program. They
 //! cannot cause a loop, because each series is sent once in an interval.

@@ -21,8 +21,8 @@ const MAX_TEXT_BYTES: usize = 4_096;
 const MAX_CAUSES: usize = 16;
 
 /// Libraries that can log for a delivery from another task.
-const NETWORK_CRATES: [&str; 10] =
-    ["h2", "hyper", "hyper_util", "mio", "reqwest", "runtime", "rustls", "tokio", "tokio_util", "want"];
+const NETWORK_CRATES: [&str; 9] =
+    ["h2", "hyper", "hyper_util", "mio", "reqwest", "rustls", "tokio", "tokio_util", "want"];
 /// The word after `tidegate_` in our crates. The prefix alone would also match a program named `tidegate_demo`.
 const OWN_CRATES: [&str; 12] =
     ["aws", "base", "config", "delivery", "detect", "http", "router", "sink", "source", "status", "store", "template"];
