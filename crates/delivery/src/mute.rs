@@ -97,7 +97,7 @@ impl MuteMatcher {
 /// Writes the matcher for people: `disk-usage on node n3, for ops-slack`.
 impl fmt::Display for MuteMatcher {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.kind.as_deref().unwrap_or("all issues"))?;
+        f.write_str(self.kind.as_deref().unwrap_or(if self.labels.is_empty() { "all issues" } else { "alerts" }))?;
         if !self.labels.is_empty() {
             write!(f, " with {}", self.labels)?;
         }
@@ -194,7 +194,7 @@ impl Mute {
     pub fn validate(&self, now: DateTime<Utc>) -> Result<(), RouterError> {
         validate_name("mute", &self.id)?;
         let problem = if self.matcher.is_empty() {
-            "a mute needs a kind of issue, a resource or an integration".to_owned()
+            "a mute needs a kind of issue, labels, a resource or an integration".to_owned()
         } else if self.end <= self.start {
             format!("the mute ends at {}, but begins at {}", time::format(self.end), time::format(self.start))
         } else if self.end <= now {

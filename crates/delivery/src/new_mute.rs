@@ -86,7 +86,7 @@ impl NewMute {
             labels: Selector::new(self.labels.unwrap_or_default()),
         };
         if matcher.is_empty() {
-            return Err("a mute needs a kind of issue, a cluster, a node or an integration".to_owned());
+            return Err("a mute needs a kind of issue, labels, a cluster, a node or an integration".to_owned());
         }
         let id = format!("{:08x}", Random::from_entropy().below(1 << 32));
         let mute = Mute::new(id, matcher, now, end);
@@ -129,7 +129,7 @@ mod tests {
     #[test]
     fn invalid_requests_are_explained() {
         for (json, expected) in [
-            (r#"{"duration": "2h"}"#, "a mute needs a kind of issue, a cluster, a node or an integration"),
+            (r#"{"duration": "2h"}"#, "a mute needs a kind of issue, labels, a cluster, a node or an integration"),
             (r#"{"clutser": "a", "node": "b", "duration": "2h"}"#, "unknown field `clutser`"),
             (r#"{"cluster": " ", "duration": "2h"}"#, "a name is empty"),
             (r#"{"kind": "disk", "duration": "2h"}"#, "unknown kind of issue \"disk\""),

@@ -99,7 +99,8 @@ impl Policy {
     }
 
     /// Limits how many new issues are sent per minute, for services that people read. The least severe ones beyond the
-    /// limit are listed in one issue of the kind [`ISSUE_DIGEST`](crate::ISSUE_DIGEST) instead.
+    /// limit are listed in one issue of the kind [`ISSUE_DIGEST`](crate::ISSUE_DIGEST) instead. Alerts with labels are
+    /// not limited.
     pub fn with_new_issues_per_minute(mut self, issues: usize) -> Self {
         self.new_issues_per_minute = Some(issues);
         self

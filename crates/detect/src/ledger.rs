@@ -39,7 +39,7 @@ const LOGGED_CAUSES: [&str; 2] = [NodeFatal::KIND, LogTruncation::KIND];
 /// - The first [`Met`](Condition::Met) opens an episode. Another one updates it: at once if the severity changes or the
 ///   issue was stale, otherwise at most every [`update_interval`](Ledger::with_update_interval). [`tick`](Ledger::tick)
 ///   returns the delayed updates, only the latest for each issue.
-/// - A lower severity takes effect after 10 minutes.
+/// - A lower severity takes effect after 10 minutes, or at once if the issue has labels.
 /// - [`Cleared`](Condition::Cleared) closes the episode. If the issue was closed less than an hour before it opened, it
 ///   closes only after 15 minutes without the problem.
 /// - [`Unknown`](Condition::Unknown) marks the issue as stale, at once. It stays open.
@@ -171,7 +171,8 @@ impl Ledger {
             Condition::Met(details) => {
                 let entry = self.open.get_mut(&key)?;
                 let (is_back, content) = (entry.gone.take().is_some(), Content::of(&key, details, entry.is_unstable));
-                let content = if self.is_steady { entry.with_steady_severity(content, at) } else { content };
+                let is_steady = self.is_steady && key.labels().is_empty();
+                let content = if is_steady { entry.with_steady_severity(content, at) } else { content };
                 self.update(&key, content, is_back, at)
             }
             Condition::Unknown { why } => {

@@ -1,4 +1,5 @@
 use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -42,14 +43,16 @@ pub(crate) enum Command {
 
 /// Controls a [`Router`](crate::Router). Cheap to clone.
 ///
-/// A call waits up to 10 s for [`Router::run`](crate::Router::run), then fails with [`RouterErrorKind::NotStarted`]. After the
-/// router has stopped, it fails with [`RouterErrorKind::Stopped`].
+/// A call waits up to 10 s for [`Router::run`](crate::Router::run), then fails with [`RouterErrorKind::NotStarted`]; it may still
+/// take effect after the start. In a tokio runtime, this wait needs the time driver.
+///
+/// After the router has stopped, a call fails with [`RouterErrorKind::Stopped`].
 #[derive(Debug, Clone)]
 pub struct Handle {
     pub(crate) intake_queue: IntakeQueue,
     pub(crate) requests: mpsc::Sender<Request>,
     pub(crate) stop: watch::Sender<bool>,
-    pub(crate) started: watch::Receiver<bool>,
+    pub(crate) started: Arc<AtomicBool>,
     /// Only the router keeps the store open.
     pub(crate) state: Weak<dyn StateStore>,
     pub(crate) readings: Readings,
@@ -90,10 +93,8 @@ impl Handle {
             let context = format!("a detector reports the issues of kind `{}`; use another kind", key.kind());
             return Err(RouterError::new(RouterErrorKind::InvalidName, context));
         }
-        self.wait_for_start().await?;
         let (ack, taken) = Ack::new();
-        self.intake_queue.send(Input::Issue { key, condition, ack }).await.map_err(|_| stopped())?;
-        taken.await.map_err(|_| stopped())
+        self.call(self.intake_queue.send(Input::Issue { key, condition, ack }), taken).await
     }
 
     /// Submits `signals` like a source. Returns once their events are durable.
@@ -104,10 +105,8 @@ impl Handle {
     pub async fn publish(&self, signals: impl IntoIterator<Item = impl Into<Signal>>) -> Result<(), RouterError> {
         let is_issue = |signal: &Signal| matches!(signal, Signal::Event(Event::Issue(_)));
         let (issues, signals): (Vec<Signal>, Vec<Signal>) = signals.into_iter().map(Into::into).partition(is_issue);
-        self.wait_for_start().await?;
         let (ack, taken) = Ack::new();
-        self.intake_queue.submit(None, Intake::new(signals).with_ack(ack)).await.map_err(|_| stopped())?;
-        taken.await.map_err(|_| stopped())?;
+        self.call(self.intake_queue.submit(None, Intake::new(signals).with_ack(ack)), taken).await?;
         if issues.is_empty() {
             return Ok(());
         }
@@ -262,15 +261,29 @@ impl Handle {
         self.stop.closed().await;
     }
 
-    async fn wait_for_start(&self) -> Result<(), RouterError> {
-        // Other executors have no timer, and cannot block the task of the router.
-        if *self.started.borrow() || tokio::runtime::Handle::try_current().is_err() {
-            return Ok(());
+    /// Sends something to the router and waits for the response.
+    async fn call<T, E, F>(
+        &self,
+        send: impl Future<Output = Result<(), E>>,
+        response: impl Future<Output = Result<T, F>>,
+    ) -> Result<T, RouterError> {
+        let call = async {
+            send.await.map_err(|_| stopped())?;
+            response.await.map_err(|_| stopped())
+        };
+        // Other executors have no timer.
+        if self.started.load(Ordering::Relaxed) || tokio::runtime::Handle::try_current().is_err() {
+            return call.await;
         }
-        let mut started = self.started.clone();
-        let waited = tokio::time::timeout(START_TIMEOUT, started.wait_for(|is_started| *is_started)).await;
-        let context = "call `tokio::spawn(router.run())` before you use its handle";
-        waited.map(drop).map_err(|_| RouterError::new(RouterErrorKind::NotStarted, context))
+        let mut call = Box::pin(call);
+        match tokio::time::timeout(START_TIMEOUT, &mut call).await {
+            Ok(result) => result,
+            Err(_) if self.started.load(Ordering::Relaxed) => call.await,
+            Err(_) => {
+                let context = "call `tokio::spawn(router.run())` before you use its handle";
+                Err(RouterError::new(RouterErrorKind::NotStarted, context))
+            }
+        }
     }
 
     async fn change(&self, command: Command) -> Result<(), RouterError> {
@@ -278,10 +291,8 @@ impl Handle {
     }
 
     async fn ask<T>(&self, request: impl FnOnce(oneshot::Sender<T>) -> Request) -> Result<T, RouterError> {
-        self.wait_for_start().await?;
         let (reply, answer) = oneshot::channel();
-        self.requests.send(request(reply)).await.map_err(|_| stopped())?;
-        answer.await.map_err(|_| stopped())
+        self.call(self.requests.send(request(reply)), answer).await
     }
 }
 

@@ -21,7 +21,7 @@ pub(crate) enum Input {
     Intake { source: Option<usize>, intake: Intake, room: OwnedSemaphorePermit },
     /// The program itself raises or clears an issue.
     Issue { key: IssueKey, condition: Condition, ack: Ack },
-    /// Alerts of another program. The answer is the number of those without room.
+    /// Alerts of another program. The answer is the number of refused alerts.
     Alerts { alerts: Vec<(IssueKey, Alert)>, refused: oneshot::Sender<usize>, ack: Ack },
     /// A source was closed because of an error, or because all its resources are retired. The answer is the position at
     /// which to open it again.

@@ -1,6 +1,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tidegate_base::{Clock, Random, SystemClock};
@@ -218,9 +219,9 @@ impl RouterBuilder {
         let (sender, requests) = mpsc::channel(16);
         let (stop, stopping) = watch::channel(false);
         let (state, readings) = (Arc::downgrade(&self.state), self.readings.clone());
-        let (start, started) = watch::channel(false);
+        let started = Arc::default();
         let handle = Handle { intake_queue, requests: sender, stop, started, state, readings, detected };
-        Ok(Router { parts: self, handle, start, channels: Channels { inbox, requests, stopping } })
+        Ok(Router { parts: self, handle, channels: Channels { inbox, requests, stopping } })
     }
 }
 
@@ -251,7 +252,6 @@ fn unique<'a>(what: &str, names: impl Iterator<Item = &'a str>) -> Result<BTreeS
 pub struct Router {
     parts: RouterBuilder,
     handle: Handle,
-    start: watch::Sender<bool>,
     channels: Channels,
 }
 
@@ -274,8 +274,8 @@ impl Router {
     /// # Errors
     /// When the stored state cannot be read at the start, or a store still fails at the end.
     pub async fn run(self) -> Result<Leftover, RouterError> {
-        let Self { parts, handle, start, channels } = self;
-        start.send_replace(true);
+        let Self { parts, handle, channels } = self;
+        handle.started.store(true, Ordering::Relaxed);
         let (queue, grace) = (handle.intake_queue.clone(), parts.grace);
         let ended = Engine::start(parts).await?.run(channels, queue, grace).await;
         // A router without any other handle runs on.

@@ -1,4 +1,4 @@
-//! Version 2 of Alertmanager's API, for Prometheus, Grafana, amtool and their like.
+//! Version 2 of Alertmanager's API, for Prometheus, Grafana, amtool and other clients.
 
 use std::sync::Arc;
 

@@ -58,7 +58,7 @@ pub(crate) async fn run(args: RunArgs, screen: &Screen) -> Result<String, Failur
                 }
             }
         };
-        let end = session.run(screen, &mut stop, task, async |_| {}).await?;
+        let end = Box::pin(session.run(screen, &mut stop, task, async |_| {})).await?;
         match next {
             Some(next) if end.reason == RELOAD => session = reloader.finish(next),
             _ => {

@@ -149,6 +149,11 @@ impl Entry {
         matches!(self.subject, Subject::Issue(_)) && self.head().is_some_and(is_first)
     }
 
+    /// Returns whether it is about an alert with labels, or a group.
+    pub(super) fn has_labels(&self) -> bool {
+        matches!(&self.subject, Subject::Issue(key) if !key.labels().is_empty())
+    }
+
     /// Returns whether it is about the issue for a failing store.
     pub(super) fn is_about_store(&self) -> bool {
         matches!(&self.subject, Subject::Issue(key) if **key.kind() == *STORE_FAILING)
@@ -170,7 +175,7 @@ impl Entry {
         let due = match (episode.delivered.accepted, &*waiting.event) {
             // An event that raises the severity does not wait.
             (Some((severity, at)), _) if is_update && step.severity <= severity => later(at, update_interval),
-            (None, Event::Issue(issue)) if is_update && !issue.key.labels().is_empty() => {
+            (None, Event::Issue(issue)) if is_update && self.has_labels() => {
                 later(issue.opened_at.min(now), group_wait).max(now)
             }
             _ => now,

@@ -96,3 +96,12 @@ fn ids_are_unique() {
     ids.extend(long_ids().into_iter().map(|(_, id)| id));
     assert_eq!(ids.len(), IDS.len() + long_ids().len());
 }
+
+#[test]
+fn labels_are_part_of_the_id_and_annotations_are_not() {
+    let key = IssueKey::new("Down", Resource::new()).with_labels([("b", "2"), ("a", "1")].into_iter().collect());
+    let annotated = key.clone().with_annotations([("summary", "text")].into_iter().collect());
+    assert_eq!((&annotated, &*annotated.id()), (&key, "Down_l.52b23e3c6c43b81f9b191d1fa8d6a3f8"));
+    let read: IssueKey = serde_json::from_str(&serde_json::to_string(&annotated).expect("JSON")).expect("a key");
+    assert_eq!((&read, read.annotations()), (&key, annotated.annotations()));
+}

@@ -1,6 +1,6 @@
 //! Groups of alerts. A group is an issue that only its integration receives, instead of the alerts.
 //!
-//! An alert joins its group once it is not muted, and stays there until it closes.
+//! An alert joins its group once it is not muted, and leaves it if it is muted before the first message.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::mem::take;
@@ -99,6 +99,9 @@ impl Engine {
         for event in events {
             self.add_to_groups(&event);
         }
+        if must_check_all {
+            self.remove_muted();
+        }
         for key in take(&mut self.groups.changed) {
             self.update_group(&key);
         }
@@ -118,6 +121,24 @@ impl Engine {
         }
     }
 
+    /// Removes the muted alerts from the groups that were not sent yet.
+    fn remove_muted(&mut self) {
+        let now = self.now();
+        for (key, group) in &mut self.groups.by_key {
+            let Some(name) = integration_of_group(key) else { continue };
+            let lane = self.integrations.get_mut(name).map(|integration| &mut integration.alerts);
+            let Some(lane) = lane.filter(|lane| lane.is_unsent(key)) else { continue };
+            for (episode, _) in group.open.extract_if(.., |_, alert| lane.mutes_issue(&alert.key)) {
+                self.groups.members.remove(&(episode, name.clone()));
+                self.groups.changed.insert(key.clone());
+                self.state.next().add([Change::delete(Member::SPACE, record_name(name, episode))]);
+            }
+            if group.open.is_empty() && group.closed.is_empty() {
+                lane.withdraw(key, now);
+            }
+        }
+    }
+
     fn update_group(&mut self, key: &IssueKey) {
         let Some(integration) = integration_of_group(key) else { return };
         let (mut group, now) = (self.groups.by_key.remove(key).unwrap_or_default(), self.now());
@@ -129,7 +150,9 @@ impl Engine {
         } else {
             "The integration is not configured any more.".to_owned()
         };
-        self.report(key.clone().with_annotations(annotations), Condition::Met(details));
+        if !group.open.is_empty() || !group.closed.is_empty() {
+            self.report(key.clone().with_annotations(annotations), Condition::Met(details));
+        }
         let (event, dropped): (_, Vec<IssueEvent>) = if is_configured && !group.open.is_empty() {
             let dropped = group.closed.split_off(group.closed.len().min(MAX_CLOSED));
             self.groups.by_key.insert(key.clone(), group);

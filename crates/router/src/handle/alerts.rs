@@ -17,20 +17,18 @@ impl Handle {
     ///
     /// # Errors
     /// [`RouterErrorKind::InvalidEvent`] when an alert has no labels; nothing is processed then. [`RouterErrorKind::Full`]
-    /// when 200,000 alerts are open or have ended in the last hour; known alerts are processed. When the router stops first.
+    /// when 200,000 alerts are open; known alerts are processed. When the router stops first.
     pub async fn submit_alerts(&self, alerts: Vec<Alert>) -> Result<(), RouterError> {
         if alerts.iter().any(|alert| alert.labels.is_empty()) {
             return Err(RouterError::new(RouterErrorKind::InvalidEvent, "an alert needs at least one label"));
         }
-        self.wait_for_start().await?;
         let alerts = alerts.into_iter().map(|alert| (self.key_of(&alert), alert)).collect();
         let ((ack, taken), (refused, count)) = (Ack::new(), oneshot::channel());
-        self.intake_queue.send(Input::Alerts { alerts, refused, ack }).await.map_err(|_| stopped())?;
-        taken.await.map_err(|_| stopped())?;
+        self.call(self.intake_queue.send(Input::Alerts { alerts, refused, ack }), taken).await?;
         match count.await.map_err(|_| stopped())? {
             0 => Ok(()),
             count => {
-                let context = format!("refused {count} new alerts, because there were {MAX_ALERTS} in the last hour");
+                let context = format!("refused {count} new alerts, because there are {MAX_ALERTS} already");
                 Err(RouterError::new(RouterErrorKind::Full, context))
             }
         }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use chrono::TimeDelta;
 use tidegate_event::Severity;
-use tidegate_router::{Integration, Mute, MuteMatcher, Policy, Route, Selector};
+use tidegate_router::{InhibitRule, Integration, Mute, MuteMatcher, Policy, Route, Selector};
 use tidegate_store::Space;
 
 use crate::alerts::{alert, ending, last, matchers, submit};
@@ -88,4 +88,23 @@ async fn large_group_stays_short_and_ends_with_its_integration() {
     router.handle.remove("chat").await.expect("an integration");
     wait(1).await;
     assert_eq!((router.open().await.len(), members(&world)), (50, 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn group_wait_lets_a_later_alert_inhibit_an_earlier_one() {
+    let (world, chat, pager) = (World::new(), MockSink::new("chat"), MockSink::new("pager"));
+    let alone = integration("pager", &pager).with_policy(Policy::new().with_group_wait(Duration::from_secs(5)));
+    let rule = InhibitRule::new(matchers("alertname=Down"), matchers("alertname=Slow"));
+    let router =
+        run(world.router().with_inhibit_rules([rule]).with_integration(grouped(&chat, 5)).with_integration(alone))
+            .await;
+    let [slow, down] = ["Slow", "Down"].map(|name| alert(&world, name, "a", ""));
+    submit(&router, &[&slow]).await;
+    submit(&router, &[&down]).await;
+    wait(10).await;
+    assert_eq!((chat.calls().len(), &*last(&chat).summary), (1, "Down: node a"));
+    submit(&router, &[&ending(&world, &down, 0)]).await;
+    assert_eq!(pager.accepted(), ["Down a open", "Down a closed"], "the released alert waits again");
+    wait(5).await;
+    assert_eq!([last(&chat).summary, last(&pager).summary], ["Slow: node a"; 2]);
 }

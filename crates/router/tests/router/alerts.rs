@@ -2,7 +2,7 @@
 
 use chrono::TimeDelta;
 use tidegate_event::{Event, IssueEvent, Labels, Severity};
-use tidegate_router::{Alert, AlertSettings, InhibitRule, Integration, Matchers, Route, Selector};
+use tidegate_router::{Alert, AlertSettings, InhibitRule, Integration, Matchers, Policy, Route, Selector};
 use tidegate_sink::SinkErrorKind;
 
 use crate::mock_sink::{MockSink, Response};
@@ -158,4 +158,29 @@ async fn inhibited_alert_is_sent_if_it_outlasts_its_source() {
     assert_eq!(sink.accepted(), ["Down a open", "Slow b open"]);
     submit(&router, &[&ending(&world, &down, 0), &ending(&world, &brief, 0)]).await;
     assert_eq!(sink.accepted()[2..], ["Down a closed", "Slow a open"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn senders_that_lag_or_are_ahead_do_not_repeat_an_alert() {
+    let (world, sink) = (World::new(), MockSink::new("ops"));
+    let router = run(world.router().with_integration(integration("ops", &sink))).await;
+    let firing = alert(&world, "Down", "a", "");
+    submit(&router, &[&firing]).await;
+    let resolved = ending(&world, &firing, 3);
+    submit(&router, &[&resolved, &resolved, &firing]).await;
+    assert!(last(&sink).cause.starts_with("The alert is resolved."));
+    wait(65).await;
+    for alert in [&firing, &resolved, &firing, &resolved] {
+        submit(&router, &[alert]).await;
+    }
+    assert_eq!(sink.accepted(), ["Down a open", "Down a closed", "Down a open"], "one sender still reports it");
+}
+
+#[tokio::test(start_paused = true)]
+async fn alerts_are_never_moved_to_the_digest() {
+    let (world, sink) = (World::new(), MockSink::new("ops"));
+    let ops = integration("ops", &sink).with_policy(Policy::new().with_new_issues_per_minute(1));
+    let router = run(world.router().with_integration(ops)).await;
+    submit(&router, &[&alert(&world, "Down", "a", ""), &alert(&world, "Down", "b", "")]).await;
+    assert_eq!(sink.accepted(), ["Down a open", "Down b open"]);
 }

@@ -103,7 +103,7 @@ async fn invalid_mutes_are_rejected() {
     everything.matcher = MuteMatcher::new();
     let over = mute(&world, "over", -1).with_start(world.now() - TimeDelta::hours(1));
     let table = [
-        (everything, "needs a kind of issue, a resource or an integration"),
+        (everything, "needs a kind of issue, labels, a resource or an integration"),
         (mute(&world, "backwards", -1), "ends at 2026-11-24T02:59:00"),
         (over, "is in the past"),
         (mute(&world, "a/b", 1), "`a/b`"),

@@ -84,6 +84,11 @@ impl Alert {
             let group = integration.subscription().group_labels(&event).or_else(alone)?;
             Some(Receiver { name: integration.name().clone(), group })
         };
+        let mut receivers: Vec<Receiver> = integrations.iter().filter_map(receiver).collect();
+        if receivers.is_empty() {
+            // Dashboards show only the alerts of groups, and each group has a receiver.
+            receivers.push(Receiver { name: "(none)".into(), group: Labels::new() });
+        }
         let mut annotations: BTreeMap<Name, Name> = key.annotations().clone().into();
         Self {
             labels: key.labels().clone(),
@@ -93,7 +98,7 @@ impl Alert {
             starts_at: time::format(alert.starts_at),
             ends_at: time::format(alert.ends_at),
             updated_at: time::format(alert.updated_at),
-            receivers: integrations.iter().filter_map(receiver).collect(),
+            receivers,
             status: Status::new(&key, snapshot, now),
         }
     }

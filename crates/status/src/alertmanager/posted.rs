@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use axum::extract::Request;
 use chrono::{DateTime, Datelike, Utc};
 use serde::Deserialize;
+use serde_json::{Map, Value};
 use tidegate_event::{Link, Name, text, time};
 use tidegate_router::Alert;
 
@@ -35,11 +36,10 @@ struct Posted {
 /// Submits the valid alerts, even if others are invalid: one wrong rule must not stop all alerts.
 pub(super) async fn accept(intake: &Intake, request: Request) -> Result<(), Refusal> {
     let (body, _permit) = intake.read(request, MAX_BODY_MIB).await?;
-    let posted: Vec<Posted> =
-        serde_json::from_slice(&body).map_err(|error| invalid(format!("the body is not a list of alerts: {error}")))?;
+    let posted = parse(&body).map_err(|error| invalid(format!("the body is not a list of alerts: {error}")))?;
     let (total, mut alerts, mut first_error) = (posted.len(), Vec::new(), None);
     for (index, posted) in posted.into_iter().enumerate() {
-        match posted.into_alert() {
+        match posted.and_then(Posted::into_alert) {
             Ok(alert) => alerts.push(alert),
             Err(error) => first_error = first_error.or_else(|| Some(format!("alert {}: {error}", index + 1))),
         }
@@ -52,6 +52,15 @@ pub(super) async fn accept(intake: &Intake, request: Request) -> Result<(), Refu
     };
     // Prometheus logs only the status code.
     result.inspect_err(|refusal| tracing::warn!(reason = refusal.reasons.concat(), "alerts were refused"))
+}
+
+/// Reads a list in one pass, or after an error each alert on its own.
+fn parse(body: &[u8]) -> serde_json::Result<Vec<Result<Posted, String>>> {
+    if let Ok(all) = serde_json::from_slice::<Vec<Posted>>(body) {
+        return Ok(all.into_iter().map(Ok).collect());
+    }
+    let all: Vec<Map<String, Value>> = serde_json::from_slice(body)?;
+    Ok(all.into_iter().map(|alert| Posted::deserialize(alert).map_err(|error| error.to_string())).collect())
 }
 
 impl Posted {

@@ -10,7 +10,8 @@ use super::text::{Kind, Text};
 /// Counts the open issues by kind and severity, and those without current measurements.
 pub(super) fn issues(text: &mut Text, issues: &[IssueEvent]) {
     let (mut open, mut stale) = (BTreeMap::<_, usize>::new(), BTreeMap::<_, usize>::new());
-    for issue in issues {
+    // A rule on these metrics would count its own alert, and never end.
+    for issue in issues.iter().filter(|issue| issue.key.labels().is_empty()) {
         *open.entry((&**issue.key.kind(), issue.severity)).or_default() += 1;
         *stale.entry(&**issue.key.kind()).or_default() += usize::from(issue.stale);
     }

@@ -83,6 +83,7 @@ async fn an_invalid_alert_does_not_stop_the_others() {
     for (alert, expected) in [
         (json!({ "labels": { "a": "" } }), "alert 1: `labels` needs at least one label"),
         (json!({ "labels": { "a": "b".repeat(20_000) } }), "`labels` has 20001 bytes"),
+        (json!({ "labels": { "port": 80 } }), "integer `80`, expected a string"),
         (json!({ "labels": labels, "endsAt": "soon" }), "`endsAt` is \"soon\""),
         (json!({ "labels": labels, "startsAt": "2026-01-02T00:00:00Z", "endsAt": "2026-01-01T00:00:00Z" }), "before"),
     ] {

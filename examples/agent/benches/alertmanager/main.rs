@@ -1,5 +1,6 @@
 //! Compares the agent with Alertmanager on Linux. Both get alerts in requests of 100, and send each to a webhook in a request
 //! of its own. `prometheus-alertmanager` must be on the `PATH`.
+#![allow(clippy::disallowed_methods, reason = "measures real time")]
 
 mod receiver;
 

@@ -63,7 +63,7 @@ async fn alerts_of_prometheus_open_and_close_once_despite_kills() {
     let (address, slack) = (port.local_addr().expect("bound").to_string(), Slack::start().await);
     let site = Site::new(&format!(
         "[status]\nlisten = \"{address}\"\n[[source]]\ntype = \"alertmanager\"\nresolve_timeout = \"{FIRES_FOR}s\"\n{}",
-        slack.integration("ops", "new_issues_per_minute = 0")
+        slack.integration("ops", "")
     ));
     let alerts = 3 * kills;
     configure(&site, &address, alerts);
@@ -98,6 +98,7 @@ async fn alerts_of_prometheus_open_and_close_once_despite_kills() {
         "{kills} kills of each program: {alerts} alerts, {} messages, {expired} no longer reported",
         messages.len()
     );
+    assert!(expired < messages.len(), "Prometheus resolves the alerts that end while it runs");
     assert_eq!(slack.service.complaints(), [""; 0]);
     agent.stop().await;
 }

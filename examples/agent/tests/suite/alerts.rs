@@ -54,5 +54,7 @@ async fn selected_alerts_reach_slack_as_text() {
     assert_contains(&page, &["in the message of its group", "inhibited by Down", "no route matches", ">Runbook</a>"]);
     assert!(!page.contains("<!channel") && !page.contains("javascript:"), "{page}");
     assert_contains(&site.succeed(&["explain", "Slow"]), &["inhibited by Down"]);
+    assert!(!get(&agent.address(), "/metrics").await.body.contains("Down"));
+    assert_contains(&get(&agent.address(), "/api/v2/alerts/groups").await.body, &["(none)"]);
     agent.stop().await;
 }

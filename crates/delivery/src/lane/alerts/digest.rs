@@ -62,7 +62,9 @@ impl AlertLane {
 /// Returns whether the next event of an entry is the first one of an issue, and was not attempted yet.
 fn is_new(entry: &Entry) -> bool {
     let is_digest = matches!(&entry.subject, Subject::Issue(key) if **key.kind() == *ISSUE_DIGEST);
+    // Alerts with labels have groups instead. In the digest, a short one would never be shown.
     !is_digest
+        && !entry.has_labels()
         && entry.has_new_issue()
         && entry.head().is_some_and(|(episode, _)| !episode.delivered.is_seen && episode.delivered.attempts == 0)
 }

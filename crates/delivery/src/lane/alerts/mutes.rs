@@ -1,8 +1,10 @@
 //! Holds back the opens and updates of muted issues.
 
 use chrono::{DateTime, Utc};
+use tidegate_event::IssueKey;
 
 use super::AlertLane;
+use crate::lane::later;
 use crate::lane::subject::Subject;
 use crate::{Inhibitions, MuteMatcher};
 
@@ -27,13 +29,21 @@ impl AlertLane {
             entry.is_muted = !entry.is_muted;
             if entry.head().is_some() {
                 (entry.saved_with, entry.was_muted) = (None, !entry.is_muted);
+                if entry.has_labels() && entry.has_new_issue() && !entry.is_muted {
+                    // An inhibited alert often ends shortly after its source.
+                    entry.not_before = entry.not_before.max(Some(later(now, self.policy.group_wait)));
+                }
                 self.changed(id, now);
             }
         }
     }
 
     pub(super) fn is_muted(&self, subject: &Subject) -> bool {
-        let Subject::Issue(issue) = subject else { return false };
+        matches!(subject, Subject::Issue(issue) if self.mutes_issue(issue))
+    }
+
+    /// Returns whether a mute or an inhibition applies to an issue.
+    pub fn mutes_issue(&self, issue: &IssueKey) -> bool {
         self.mutes.iter().any(|mute| mute.matches(issue, &self.integration))
             || self.inhibitions.source_of(issue).is_some()
     }

@@ -117,6 +117,25 @@ impl AlertLane {
         joins.then(|| group_key(&self.integration, &labels))
     }
 
+    /// Returns whether an open issue waits for its first message.
+    pub fn is_unsent(&self, issue: &IssueKey) -> bool {
+        self.unsent(issue).is_some()
+    }
+
+    /// Drops an issue that [is unsent](Self::is_unsent), so that its close is not sent either.
+    pub fn withdraw(&mut self, issue: &IssueKey, now: DateTime<Utc>) {
+        let Some(id) = self.unsent(issue) else { return };
+        let entry = &mut self.entries[id];
+        self.deleted.extend(entry.episodes.pop().map(|episode| entry.subject.record(episode.id)));
+        self.changed(id, now);
+    }
+
+    fn unsent(&self, issue: &IssueKey) -> Option<usize> {
+        let id = *self.index.get(&Subject::Issue(issue.clone()))?;
+        let (entry, last) = (&self.entries[id], self.entries[id].episodes.last()?);
+        (entry.in_flight.is_none() && !last.delivered.is_seen && !last.pending.as_ref()?.step().closes).then_some(id)
+    }
+
     fn has(&self, subject: &Subject, episode: EpisodeId) -> bool {
         let entry = self.index.get(subject).map(|id| &self.entries[*id]);
         entry.is_some_and(|entry| entry.episodes.iter().any(|known| known.id == episode))
