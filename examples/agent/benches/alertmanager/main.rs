@@ -129,27 +129,48 @@ fn notification(number: usize) -> Value {
     json!({ "id": format!("host-{number:05}"), "kind": "backup", "message": "The backup is complete." })
 }
 
-async fn throughput(program: Program, path: &str, item: fn(usize) -> Value) {
-    let mut runs = Vec::new();
-    for _ in 0..RUNS {
-        let setup = Setup::start(program).await;
-        let idle = setup.resident_kib();
-        let sent = setup.send(path, ALERTS, item).await;
-        setup.receiver.wait_for(ALERTS).await;
-        let state = setup.receiver.state();
-        assert_eq!(state.arrivals.len(), ALERTS);
-        let mut waits: Vec<Duration> =
-            state.arrivals.iter().map(|(number, at)| *at - sent[number / PER_REQUEST]).collect();
-        waits.sort();
-        let total = *state.arrivals.values().max().expect("alerts") - sent[0];
-        let memory = (setup.resident_kib() - idle) / ALERTS as f64;
-        runs.push((ALERTS as f64 / total.as_secs_f64(), waits[ALERTS / 2], waits[ALERTS * 99 / 100], memory));
+/// The result of one run.
+struct Run {
+    per_second: f64,
+    p50: Duration,
+    p99: Duration,
+    kib_each: f64,
+}
+
+async fn measure(program: Program, path: &str) -> Run {
+    let setup = Setup::start(program).await;
+    let idle = setup.resident_kib();
+    let sent = setup.send(path, ALERTS, if path == API { alert } else { notification }).await;
+    setup.receiver.wait_for(ALERTS).await;
+    let state = setup.receiver.state();
+    assert_eq!(state.arrivals.len(), ALERTS);
+    let mut waits: Vec<Duration> = state.arrivals.iter().map(|(number, at)| *at - sent[number / PER_REQUEST]).collect();
+    waits.sort();
+    let total = *state.arrivals.values().max().expect("alerts") - sent[0];
+    Run {
+        per_second: ALERTS as f64 / total.as_secs_f64(),
+        p50: waits[ALERTS / 2],
+        p99: waits[ALERTS * 99 / 100],
+        kib_each: (setup.resident_kib() - idle) / ALERTS as f64,
     }
-    runs.sort_by(|one, other| one.0.total_cmp(&other.0));
-    let ((rate, p50, p99, memory), least, most) = (runs[RUNS / 2], runs[0].0, runs[RUNS - 1].0);
-    println!(
-        "{program:?} {path}: {rate:.0}/s ({least:.0} to {most:.0}), p50 {p50:.1?}, p99 {p99:.1?}, {memory:.1} KiB each"
-    );
+}
+
+/// The cases take turns, because the speed of a virtual machine changes.
+async fn throughput(cases: [(Program, &str); 4]) {
+    let mut all = cases.map(|(program, path)| (program, path, Vec::<Run>::new()));
+    for _ in 0..RUNS {
+        for (program, path, runs) in &mut all {
+            runs.push(measure(*program, path).await);
+        }
+    }
+    for (program, path, mut runs) in all {
+        runs.sort_by(|one, other| one.per_second.total_cmp(&other.per_second));
+        let Run { per_second, p50, p99, kib_each } = runs[RUNS / 2];
+        let range = format!("{:.0} to {:.0}", runs[0].per_second, runs[RUNS - 1].per_second);
+        println!(
+            "{program:?} {path}: {per_second:.0}/s ({range}), p50 {p50:.1?}, p99 {p99:.1?}, {kib_each:.1} KiB each"
+        );
+    }
 }
 
 async fn outages(program: Program) {
@@ -174,10 +195,8 @@ async fn outages(program: Program) {
 #[tokio::main(flavor = "current_thread")]
 async fn main() {
     let parallel = Program::Tidegate { concurrency: 16 };
-    for program in [parallel, Program::Tidegate { concurrency: 1 }, Program::Alertmanager] {
-        throughput(program, API, alert).await;
-    }
-    throughput(parallel, "/v1/notifications", notification).await;
+    let serial = Program::Tidegate { concurrency: 1 };
+    throughput([(Program::Alertmanager, API), (parallel, API), (serial, API), (parallel, "/v1/notifications")]).await;
     for program in [parallel, Program::Alertmanager] {
         outages(program).await;
     }
