@@ -5,7 +5,8 @@ use std::sync::Arc;
 use axum::Router;
 use axum::body::Body;
 use axum::extract::{Request, State};
-use axum::http::{StatusCode, Uri};
+use axum::http::header::{CONTENT_LENGTH, CONTENT_TYPE};
+use axum::http::{HeaderValue, StatusCode, Uri};
 use axum::middleware::{from_fn_with_state, map_response};
 use axum::response::Response;
 use axum::routing::{get, post};
@@ -57,13 +58,14 @@ fn queries<S: Clone + Send + Sync + 'static>(monitor: Arc<Monitor>) -> Router<S>
 /// Converts an error to the form of this API: one JSON string, with 400 for all invalid requests and 500 for all failures.
 async fn error_as_text(response: Response) -> Response {
     let (mut head, body) = response.into_parts();
+    head.headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
     let Some(refusal) = head.extensions.remove::<Refusal>() else { return Response::from_parts(head, body) };
     head.status = match head.status.as_u16() {
         401 | 403 | 404 => head.status,
         429 | 500.. => StatusCode::INTERNAL_SERVER_ERROR,
         _ => StatusCode::BAD_REQUEST,
     };
-    head.headers.remove(axum::http::header::CONTENT_LENGTH);
+    head.headers.remove(CONTENT_LENGTH);
     Response::from_parts(head, format!("{}\n", json!(refusal.reasons.join("; "))).into())
 }
 

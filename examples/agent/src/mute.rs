@@ -40,7 +40,9 @@ fn new_mute(args: NewMuteArgs, kinds: &[&str]) -> Result<Mute, Failure> {
     (request.duration, request.end) = (args.duration, args.until);
     (request.author, request.reason) = (Some(args.by.unwrap_or_else(login_name)), args.reason);
     request.labels = args.labels;
-    request.build(SystemClock::new().now(), kinds).map_err(Failure::Usage)
+    let is_unknown = request.kind.as_deref().is_some_and(|kind| !kinds.contains(&kind));
+    let hint = if is_unknown { "\nFor an alert of Prometheus, use --match alertname=NAME" } else { "" };
+    request.build(SystemClock::new().now(), kinds).map_err(|error| Failure::Usage(error + hint))
 }
 
 /// Returns the login name of the user, also of one who uses `sudo`.

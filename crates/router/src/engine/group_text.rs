@@ -14,11 +14,12 @@ const CLOSED: usize = 700;
 /// The most lines of a list.
 const LINES: usize = 20;
 
-/// Returns the texts of a group, and the annotations that its alerts share. `closed` has the latest first.
+/// Returns the texts of a group, and the annotations that its open alerts share. `closed` has the latest first.
 pub(super) fn describe(key: &IssueKey, mut open: Vec<&IssueEvent>, closed: &[IssueEvent]) -> (IssueDetails, Labels) {
     open.sort_by_key(|alert| Reverse((alert.severity, alert.opened_at)));
     let all: Vec<&IssueEvent> = open.iter().copied().chain(closed).collect();
-    let (labels, annotations) = (shared(&all, IssueKey::labels), shared(&all, IssueKey::annotations));
+    let labels = shared(&all, IssueKey::labels);
+    let annotations = shared(if open.is_empty() { &all } else { &open }, IssueKey::annotations);
     let severity = all.first().map_or(Severity::Info, |alert| alert.severity);
     if let [alert] = all[..] {
         let location = Some(alert.key.resource()).filter(|resource| *resource != key.resource());

@@ -51,7 +51,14 @@ impl Text {
         if !issue.key.resource().is_empty() && !issue.summary.contains(&resource) {
             self.field("where", &resource, out);
         }
-        self.field("cause", &issue.cause, out);
+        if issue.key.labels().is_empty() {
+            self.field("cause", &issue.cause, out);
+        } else {
+            // Alerts and groups have lists. The indentation keeps a line from passing for another event.
+            for (number, line) in issue.cause.lines().enumerate() {
+                self.field(if number == 0 { "cause" } else { "" }, line, out);
+            }
+        }
         if issue.stale && !issue.is_closed() {
             self.field("stale", IssueEvent::STALE_NOTE, out);
         }

@@ -20,6 +20,12 @@ target = "alertname=Slow"
 match = "alertname=Night"
 start = "00:00"
 end = "00:00"
+[[integration]]
+name = "screen"
+sink = "console"
+[[integration.route]]
+match = "alertname=Down"
+group_by = ["team"]
 "#;
 const KEYS: &str = r#"
 text.summary = "[{{ labels.team }}{{ labels.missing }}] {{ summary }}"
@@ -56,5 +62,5 @@ async fn selected_alerts_reach_slack_as_text() {
     assert_contains(&site.succeed(&["explain", "Slow"]), &["inhibited by Down"]);
     assert!(!get(&agent.address(), "/metrics").await.body.contains("Down"));
     assert_contains(&get(&agent.address(), "/api/v2/alerts/groups").await.body, &["(none)"]);
-    agent.stop().await;
+    assert_contains(&agent.stop().await, &["cause     Labels: team=db\n              Down\n    runbook   https://"]);
 }
