@@ -212,9 +212,13 @@ struct Agent {
 impl Agent {
     /// Errors that a log held before the first start open no issue.
     async fn wait_until_reading(&self) {
+        self.wait_for_output("Ctrl-C").await;
+    }
+
+    async fn wait_for_output(&self, text: &str) {
         let began = Instant::now();
-        while !std::fs::read_to_string(&self.output).expect("readable").contains("Ctrl-C") {
-            assert!(began.elapsed() < TIME_LIMIT, "did not start");
+        while !std::fs::read_to_string(&self.output).expect("readable").contains(text) {
+            assert!(began.elapsed() < TIME_LIMIT, "did not print {text:?}");
             sleep(Duration::from_millis(20)).await;
         }
     }
@@ -312,11 +316,7 @@ async fn opens_a_state_folder_of_its_own() {
 async fn opens_state_folders_of_earlier_versions() {
     let mut count = 0;
     for entry in std::fs::read_dir(folder("state")).expect("readable") {
-        let site = Site { folder: TempDir::new().expect("created") };
-        copy(&entry.expect("readable").path(), site.folder.path(), &|from, to| {
-            let mut file = File::create(to.with_extension("")).expect("created");
-            std::io::copy(&mut GzDecoder::new(File::open(from).expect("opened")), &mut file).expect("unpacked");
-        });
+        let site = unpack(&entry.expect("readable").path());
         // The agent takes copies of log files for new files and would read their old lines again.
         for node in ["node-a", "node-b", "node-c", "node-d"] {
             std::fs::remove_file(site.path("logs").join(node).join("log20260725.json")).expect("removed");
@@ -325,4 +325,24 @@ async fn opens_state_folders_of_earlier_versions() {
         count += 1;
     }
     assert!(count > 0, "no state folder");
+}
+
+/// The folder has a delivered group of two alerts, one of which expires after the start, and a third, silenced alert.
+#[tokio::test]
+async fn continues_with_stored_alerts_groups_and_silences() {
+    let site = unpack(&folder("alerts"));
+    let agent = site.start();
+    agent.wait_for_output("UPDATED  warning      1 alert firing: alertname=Down").await;
+    agent.stop().await;
+    let output = std::fs::read_to_string(site.path("output")).expect("readable");
+    assert!(output.contains("- warning, instance=lasts") && !output.contains(" OPEN "), "{output}");
+}
+
+fn unpack(stored: &Path) -> Site {
+    let site = Site { folder: TempDir::new().expect("created") };
+    copy(stored, site.folder.path(), &|from, to| {
+        let mut file = File::create(to.with_extension("")).expect("created");
+        std::io::copy(&mut GzDecoder::new(File::open(from).expect("opened")), &mut file).expect("unpacked");
+    });
+    site
 }
