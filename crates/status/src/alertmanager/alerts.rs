@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use axum::http::Uri;
 use chrono::{DateTime, Utc};
 use serde::Serialize;
 use tidegate_event::{Event, IssueKey, Labels, Link, Name, time};
@@ -92,7 +93,7 @@ impl Alert {
         let mut annotations: BTreeMap<Name, Name> = key.annotations().clone().into();
         Self {
             labels: key.labels().clone(),
-            generator_url: annotations.remove(Link::SOURCE),
+            generator_url: annotations.remove(Link::SOURCE).filter(|url| is_web_address(url)),
             annotations,
             fingerprint: fingerprint(&key),
             starts_at: time::format(alert.starts_at),
@@ -125,6 +126,11 @@ impl Status {
         ];
         query.hides(self.state) || causes.iter().any(|(state, count)| *count > 0 && query.hides(state))
     }
+}
+
+/// An invalid address does not refuse an alert, but clients show it as a link.
+fn is_web_address(url: &str) -> bool {
+    url.is_ascii() && url.parse::<Uri>().is_ok_and(|uri| matches!(uri.scheme_str(), Some("http" | "https")))
 }
 
 /// Returns the same fingerprint as Prometheus: FNV-1a of the names and values, each followed by the byte 255.

@@ -51,7 +51,7 @@ impl Api {
         let alerts = json!([
             { "labels": { "alertname": "Down", "team": "" }, "endsAt": "0001-01-01T00:00:00Z", "annotations": null },
             { "labels": { "alertname": "Full", "team": "db" }, "generatorURL": "http://p/graph", "status": "firing" },
-            { "labels": { "alertname": "Slow", "team": "db" }, "startsAt": "2020-01-01T01:00:00.123456789+01:00" },
+            { "labels": { "alertname": "Slow", "team": "db" }, "startsAt": "2020-01-01T01:00:00.123456789+01:00", "generatorURL": "é" },
         ]);
         assert_eq!(self.call(SENDER, "POST", "alerts", &alerts).await.0, 200);
     }
@@ -67,6 +67,7 @@ async fn alerts_are_listed_filtered_and_grouped() {
         // The fingerprint that Alertmanager 0.25 returns for these labels.
         ("alerts?active=false", "/status/inhibitedBy", json!([["6accfd3d0992a914"]])),
         ("alerts?filter=team%3D%22db%22&filter=alertname!~S.*", "/generatorURL", json!(["http://p/graph"])),
+        ("alerts?active=false", "/generatorURL", json!([null])),
         ("alerts?receiver=op", "", json!([])),
         ("alerts/groups?receiver=op.", "/labels", json!([{}, { "team": "db" }])),
         ("alerts/groups", "/alerts/1/labels/alertname", json!([null, "Slow"])),
