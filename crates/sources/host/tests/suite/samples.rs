@@ -101,6 +101,8 @@ impl Subscriber for Warnings {
 #[tokio::test]
 async fn warns_once_of_logical_cores() {
     let warnings = Warnings::default();
+    // With only one subscriber, `tracing` disables the warning for all threads if another test reaches it first.
+    let _second = tracing::Dispatch::new(Warnings::default());
     let _guard = tracing::subscriber::set_default(warnings.clone());
     for (machine, expected) in [("bare", 0), ("vm", 1)] {
         let host = host(&fixture(machine)).build().expect("valid");
