@@ -4,7 +4,7 @@ use std::error::Error;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use axum::extract::ConnectInfo;
-use axum::http::header::{AUTHORIZATION, HOST, ORIGIN, RETRY_AFTER, WWW_AUTHENTICATE};
+use axum::http::header::{AUTHORIZATION, HOST, ORIGIN, WWW_AUTHENTICATE};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, StatusCode};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
@@ -72,7 +72,7 @@ pub(crate) async fn reveal(
     let name = area.name();
     tracing::error!(error = &*error as &dyn Error, "cannot read the token for {name}; rejecting the request");
     let reason = format!("tidegate cannot read its token for {name}; its log shows the cause");
-    Err(Refusal::new(StatusCode::SERVICE_UNAVAILABLE, reason).with_header(RETRY_AFTER, "5"))
+    Err(Refusal::temporary(reason))
 }
 
 fn check_token(area: Area, token: &str, headers: &HeaderMap) -> Result<(), Refusal> {

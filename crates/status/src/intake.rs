@@ -86,11 +86,6 @@ impl Intake {
         }
     }
 
-    /// Returns the response to a request that the client should repeat.
-    pub(crate) fn retry(reason: String) -> Refusal {
-        Refusal::new(StatusCode::SERVICE_UNAVAILABLE, reason).with_header(RETRY_AFTER, "5")
-    }
-
     async fn accept(&self, request: Request) -> Result<Response, Refusal> {
         let (body, _permit) = self.read(request, body::MAX_MIB).await?;
         let parsed = ParsedBody::parse(&body, self.notifications.clock.now());
@@ -113,7 +108,7 @@ impl Intake {
                 let reason = format!("{cause}; the notification may be stored. Send it again with the same id");
                 let id = all.first().map(|first| first.notification.id.as_str());
                 tracing::warn!(id, reason, "a notification was not acknowledged");
-                Err(Self::retry(reason))
+                Err(Refusal::temporary(reason))
             }
         }
     }

@@ -3,8 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::http::StatusCode;
-use axum::http::header::RETRY_AFTER;
 use axum::http::request::Parts;
 use chrono::{DateTime, Utc};
 use tidegate_base::{Clock, Revealed, Secret};
@@ -169,10 +167,10 @@ pub(crate) fn unavailable(error: &dyn std::error::Error) -> Refusal {
         reason = format!("{reason}: {cause}");
         next = cause.source();
     }
-    Refusal::new(StatusCode::SERVICE_UNAVAILABLE, reason).with_header(RETRY_AFTER, "5")
+    Refusal::temporary(reason)
 }
 
 fn late() -> Refusal {
     let reason = format!("the router does not respond within {} s; try again", TIMEOUT.as_secs());
-    Refusal::new(StatusCode::SERVICE_UNAVAILABLE, reason).with_header(RETRY_AFTER, "5")
+    Refusal::temporary(reason)
 }

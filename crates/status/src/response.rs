@@ -1,5 +1,5 @@
 use axum::extract::{FromRequestParts, Path};
-use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE, X_CONTENT_TYPE_OPTIONS};
+use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE, RETRY_AFTER, X_CONTENT_TYPE_OPTIONS};
 use axum::http::request::Parts;
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
@@ -69,6 +69,11 @@ pub(crate) struct Refusal {
 impl Refusal {
     pub(crate) fn new(code: StatusCode, reason: impl Into<String>) -> Self {
         Self::with_reasons(code, vec![reason.into()])
+    }
+
+    /// Creates the response to a request that the client should repeat.
+    pub(crate) fn temporary(reason: String) -> Self {
+        Self::new(StatusCode::SERVICE_UNAVAILABLE, reason).with_header(RETRY_AFTER, "5")
     }
 
     pub(crate) fn with_reasons(code: StatusCode, reasons: Vec<String>) -> Self {

@@ -48,7 +48,7 @@ pub(super) async fn accept(intake: &Intake, request: Request) -> Result<(), Refu
     let result = match (intake.durable(intake.handle.submit_alerts(alerts)).await, first_error) {
         (Ok(()), None) => Ok(()),
         (Ok(()), Some(error)) => Err(invalid(format!("{error} ({accepted} of {total} alerts were accepted)"))),
-        (Err(cause), _) => Err(Intake::retry(format!("{cause}; send the alerts again"))),
+        (Err(cause), _) => Err(Refusal::temporary(format!("{cause}; send the alerts again"))),
     };
     // Prometheus logs only the status code.
     result.inspect_err(|refusal| tracing::warn!(reason = refusal.reasons.concat(), "alerts were refused"))
