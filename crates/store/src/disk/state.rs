@@ -2,10 +2,12 @@
 
 mod backend;
 mod change_log;
+mod checkpoint;
 mod driver;
 mod error;
 mod file;
 mod format;
+mod pending;
 mod queue;
 mod record;
 mod store;

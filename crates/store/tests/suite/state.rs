@@ -1,5 +1,6 @@
 //! Tests of `DiskState`.
 
+mod checkpoints;
 mod damage;
 mod faults;
 mod files;

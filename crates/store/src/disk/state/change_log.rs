@@ -1,7 +1,7 @@
-//! The changes that are not in the state file yet.
+//! The log of the latest changes.
 //!
 //! A save appends its changes to this log, which takes one write and one sync. The state file gets them later, many in
-//! one transaction, and the log starts again.
+//! one transaction. A full log starts again.
 
 use std::io::{self, ErrorKind};
 use std::sync::Arc;
@@ -20,7 +20,9 @@ const FRAME_HEADER: usize = 8;
 /// Frames start at multiples of this.
 const ALIGNMENT: usize = 8;
 /// The size at which the log should start again.
-const FULL: u64 = 512 * 1024;
+const FULL: u64 = 8 * 1024 * 1024;
+/// The size of a new file, and the most memory that is kept for the next frame.
+const RESERVED: usize = 512 * 1024;
 
 #[derive(Debug)]
 pub(super) struct ChangeLog {
@@ -30,15 +32,17 @@ pub(super) struct ChangeLog {
     /// A random number in the state file. It is part of all checksums, so that frames of earlier runs are ignored.
     run: u64,
     end: u64,
+    /// The memory of the last frame.
+    buffer: Vec<u8>,
 }
 
 impl ChangeLog {
-    /// Reads the changes that are not in the state file, and makes them durable. `run`: the present run, by the state
+    /// Reads the changes, and makes them durable. `run`: the present run, by the state
     /// file.
     pub(super) fn open(files: Arc<dyn Files>, run: Option<u64>) -> Result<(Self, Vec<Change>), StoreError> {
         let path = files.path(NAME);
         let failed = |error| io_error(format!("reading {path}"), error);
-        let mut log = Self { files, file: None, run: run.unwrap_or_default(), end: 0 };
+        let mut log = Self { files, file: None, run: run.unwrap_or_default(), end: 0, buffer: Vec::new() };
         if run.is_none() {
             return Ok((log, Vec::new()));
         }
@@ -69,11 +73,15 @@ impl ChangeLog {
         self.file.is_none() || self.end >= FULL
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.end == 0
+    }
+
     /// Starts a new run. The state file must have its number, and all changes of the earlier runs.
     pub(super) fn restart(&mut self, run: u64) -> Result<(), StoreError> {
         let failed = |error| io_error(format!("writing {}", self.files.path(NAME)), error);
         // A very large change must not take the space for ever.
-        let file = self.file.take().filter(|_| self.end <= 4 * FULL);
+        let file = self.file.take().filter(|_| self.end <= 2 * FULL);
         let file = match file {
             Some(file) => file,
             None => self.create().map_err(failed)?,
@@ -82,10 +90,10 @@ impl ChangeLog {
         Ok(())
     }
 
-    /// Creates the file with its final size, so that changes can be saved on a full disk too.
+    /// Creates the file with reserved space, so that changes can be saved on a full disk too.
     fn create(&self) -> io::Result<Box<dyn File>> {
         let file = self.files.open(NAME, true)?;
-        file.allocate(FULL)?;
+        file.allocate(RESERVED as u64)?;
         file.sync_data()?;
         self.files.sync()?;
         Ok(file)
@@ -95,11 +103,14 @@ impl ChangeLog {
     pub(super) fn append<'a>(&mut self, changes: impl Iterator<Item = &'a Change>) -> Result<(), StoreError> {
         let failed = |error| io_error(format!("writing {}", self.files.path(NAME)), error);
         let file = self.file.take().ok_or_else(|| failed(ErrorKind::NotFound.into()))?;
-        let frame = frame(changes, self.run, self.end);
+        let frame = frame(std::mem::take(&mut self.buffer), changes, self.run, self.end);
         let written = file.write_at(&frame, self.end).and_then(|()| file.sync_data()).and_then(|()| file.verify());
         written.map_err(failed)?;
         self.end += (frame.len() - FRAME_HEADER) as u64;
         self.file = Some(file);
+        if frame.capacity() <= RESERVED {
+            self.buffer = frame;
+        }
         Ok(())
     }
 }
@@ -116,9 +127,10 @@ fn checksum(contents: &[u8], run: u64, at: u64) -> u32 {
     crc32c_append(crc32c_append(crc32c(&run.to_le_bytes()), &at.to_le_bytes()), contents)
 }
 
-/// Returns a frame with the end of the log after it.
-fn frame<'a>(changes: impl Iterator<Item = &'a Change>, run: u64, at: u64) -> Vec<u8> {
-    let mut frame = vec![0; FRAME_HEADER];
+/// Returns a frame with the end of the log after it, in the memory of `frame`.
+fn frame<'a>(mut frame: Vec<u8>, changes: impl Iterator<Item = &'a Change>, run: u64, at: u64) -> Vec<u8> {
+    frame.clear();
+    frame.resize(FRAME_HEADER, 0);
     changes.for_each(|change| encode(change, &mut frame));
     let contents = &frame[FRAME_HEADER..];
     // Saves are limited to a few megabytes, or are a single record, which has at most 3 GiB.
@@ -132,11 +144,14 @@ fn frame<'a>(changes: impl Iterator<Item = &'a Change>, run: u64, at: u64) -> Ve
 
 /// Returns the offset and the contents of the first valid frame at or after `at`.
 fn next_frame(bytes: &[u8], at: usize, run: u64) -> Option<(usize, &[u8])> {
+    let expected = at;
     let contents = |at: usize| {
         let length = u32::from_le_bytes(*bytes.get(at..)?.first_chunk()?) as usize;
         let sum = u32::from_le_bytes(*bytes.get(at + 4..)?.first_chunk()?);
         let contents = bytes.get(at + FRAME_HEADER..)?.get(..length).filter(|contents| !contents.is_empty())?;
-        (checksum(contents, run, at as u64) == sum).then_some((at, contents))
+        // Old frames have many bytes that look like a length. All their checksums would take seconds.
+        let is_plausible = at == expected || split_change(contents).is_some();
+        (is_plausible && checksum(contents, run, at as u64) == sum).then_some((at, contents))
     };
     if bytes.get(at..)?.starts_with(&[0; FRAME_HEADER]) {
         return None;
@@ -168,17 +183,30 @@ fn encode(Change { space, key, value }: &Change, bytes: &mut Vec<u8>) {
 
 /// Adds the changes of a frame; `None` if they are not in our format.
 fn decode(mut bytes: &[u8], changes: &mut Vec<Change>) -> Option<()> {
-    while let Some(([space, has_value], rest)) = bytes.split_first_chunk::<2>() {
-        let (key_length, rest) = rest.split_first_chunk::<4>()?;
-        let (value_length, rest) = rest.split_first_chunk::<4>()?;
-        let (key, rest) = rest.split_at_checked(u32::from_le_bytes(*key_length) as usize)?;
-        let (value, rest) = rest.split_at_checked(u32::from_le_bytes(*value_length) as usize)?;
-        let space = Space::ALL.into_iter().find(|known| number(*known) == *space)?;
-        let value = (*has_value == 1).then(|| Bytes::copy_from_slice(value));
-        changes.push(Change { space, key: String::from_utf8(key.to_vec()).ok()?, value });
+    while !bytes.is_empty() {
+        let ((space, key, value), rest) = split_change(bytes)?;
+        changes.push(Change {
+            space,
+            key: String::from_utf8(key.to_vec()).ok()?,
+            value: value.map(Bytes::copy_from_slice),
+        });
         bytes = rest;
     }
-    bytes.is_empty().then_some(())
+    Some(())
+}
+
+/// The space, key and value of a change.
+type Parts<'a> = (Space, &'a [u8], Option<&'a [u8]>);
+
+/// Returns the first change, and the bytes after it.
+fn split_change(bytes: &[u8]) -> Option<(Parts<'_>, &[u8])> {
+    let ([space, has_value], rest) = bytes.split_first_chunk::<2>()?;
+    let (key_length, rest) = rest.split_first_chunk::<4>()?;
+    let (value_length, rest) = rest.split_first_chunk::<4>()?;
+    let (key, rest) = rest.split_at_checked(u32::from_le_bytes(*key_length) as usize)?;
+    let (value, rest) = rest.split_at_checked(u32::from_le_bytes(*value_length) as usize)?;
+    let space = Space::ALL.into_iter().find(|known| number(*known) == *space)?;
+    Some(((space, key, (*has_value == 1).then_some(value)), rest))
 }
 
 #[cfg(test)]

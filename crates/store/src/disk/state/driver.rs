@@ -1,6 +1,6 @@
-use std::collections::BTreeMap;
 use std::fmt;
 use std::hash::{BuildHasher, RandomState};
+use std::mem::take;
 use std::ops::Bound;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -9,12 +9,17 @@ use bytes::Bytes;
 use redb::{Database, Error, ReadableDatabase};
 
 use super::change_log::ChangeLog;
-use super::error::guarded;
+use super::checkpoint::{Checkpoint, Checkpoints, Finished};
+use super::error::{discard, guarded};
 use super::file::StateFile;
-use super::format::{records, set_run, table};
+use super::format::{records, table};
+use super::pending::Pending;
 use super::queue::{Load, Loaded, Queue, Save, Work};
-use super::record::{decode, encode};
+use super::record::decode;
 use crate::{Change, Space, StoreError};
+
+/// The size of the pending changes at which a checkpoint starts.
+const CHECKPOINT_BYTES: usize = 1024 * 1024;
 
 /// A key and its value, which is `None` if it is damaged.
 type Stored = (Vec<u8>, Option<Bytes>);
@@ -23,11 +28,11 @@ type Stored = (Vec<u8>, Option<Bytes>);
 pub struct StateDriver {
     queue: Arc<Queue>,
     file: StateFile,
-    /// `None` after a failure, because redb does not continue after an I/O error.
+    /// `None` during a checkpoint, and after a failure, because redb does not continue after an I/O error.
     database: Option<Database>,
     log: ChangeLog,
-    /// The changes in the log, which are not in the state file yet.
-    changes: Vec<Change>,
+    pending: Pending,
+    checkpoints: Checkpoints,
     /// Locks the folder until the driver has finished.
     _lock: Box<dyn fmt::Debug + Send + Sync>,
 }
@@ -40,7 +45,9 @@ impl StateDriver {
         (log, changes): (ChangeLog, Vec<Change>),
         lock: Box<dyn fmt::Debug + Send + Sync>,
     ) -> Self {
-        Self { queue, file, database: Some(database), log, changes, _lock: lock }
+        let mut pending = Pending::default();
+        pending.add(changes);
+        Self { queue, file, database: Some(database), log, pending, checkpoints: Checkpoints::default(), _lock: lock }
     }
 
     /// Does one step: a load, or all waiting saves together. Returns whether there was anything to do.
@@ -48,18 +55,19 @@ impl StateDriver {
         match self.queue.take() {
             None => return false,
             Some(Work::Load(Load { space, prefix, reply })) => {
-                let loaded = self.with_database("reading", |database| load(database, space, &prefix));
+                let loaded = self.with_database("reading", |database, _| load(database, space, &prefix));
                 let loaded = loaded.map(|records| self.report_damage(space, records));
-                let _ = reply.send(loaded.map(|records| self.with_changes(records, space, &prefix)));
+                let _ = reply.send(loaded.map(|records| self.pending.apply(records, space, &prefix)));
             }
             Some(Work::Saves(saves)) => {
                 let result = self.save(&saves);
                 for Save { changes, reply } in saves {
-                    if result.is_ok() {
-                        self.changes.extend(changes);
-                    }
                     let _ = reply.send(result.clone());
+                    if result.is_ok() {
+                        self.pending.add(changes);
+                    }
                 }
+                self.start_checkpoint();
             }
         }
         true
@@ -68,7 +76,7 @@ impl StateDriver {
     /// Completes all requests and closes the file cleanly. Drop the driver instead to simulate a crash.
     pub fn close(mut self) {
         while self.turn() {}
-        if !self.changes.is_empty()
+        if !self.log.is_empty()
             && let Err(error) = self.move_changes()
         {
             tracing::warn!(error = &error as &dyn std::error::Error, "the last changes stay in the log of the state");
@@ -83,16 +91,17 @@ impl StateDriver {
     }
 
     /// Handles requests until the store is dropped.
-    pub(super) fn run(mut self) {
+    pub(super) fn run(mut self, checkpoints: Checkpoints) {
+        self.checkpoints = checkpoints;
         while self.turn() || self.queue.wait() {}
         self.close();
     }
 
     fn save(&mut self, saves: &[Save]) -> Result<(), StoreError> {
-        if self.database.is_some() && self.file.is_missing() {
+        if (self.database.is_some() || self.checkpoints.is_running()) && self.file.is_missing() {
             self.file.verify()?;
             // Without the file, the next start would ignore the log too.
-            let all = self.with_database("reading", |database| Ok(database.begin_read()?))?;
+            let all = self.with_database("reading", |database, _| Ok(database.begin_read()?))?;
             self.database = Some(self.file.create(Some(all))?);
             tracing::warn!(path = self.file.path(), "the state file was deleted and has been written again");
         }
@@ -109,52 +118,48 @@ impl StateDriver {
     /// Moves all changes from the log to the state file, and starts a new run of the log.
     fn move_changes(&mut self) -> Result<(), StoreError> {
         let run = RandomState::new().hash_one(());
-        let changes = std::mem::take(&mut self.changes);
-        let moved = self.with_database("writing", |database| write(database, &changes, run));
-        if moved.is_err() {
-            self.changes = changes;
-        }
-        moved?;
+        self.with_database("writing", |database, pending| pending.write(database, Some(run)))?;
+        self.pending = Pending::default();
         self.log.restart(run)
     }
 
-    /// Applies the changes in the log to records from the state file.
-    fn with_changes(&self, records: Loaded, space: Space, prefix: &str) -> Loaded {
-        let is_loaded = |change: &&Change| change.space == space && change.key.starts_with(prefix);
-        let mut changes = self.changes.iter().filter(is_loaded).peekable();
-        if changes.peek().is_none() {
-            return records;
+    /// Starts to write the pending changes to the state file, if there are enough and the file is not busy.
+    fn start_checkpoint(&mut self) {
+        let finished = self.checkpoints.poll();
+        self.finish_checkpoint(finished);
+        if let Some(database) = self.database.take_if(|_| self.pending.bytes() >= CHECKPOINT_BYTES) {
+            let checkpoint = Checkpoint { database, path: self.file.path(), changes: take(&mut self.pending) };
+            let finished = self.checkpoints.start(checkpoint);
+            self.finish_checkpoint(finished);
         }
-        let mut records: BTreeMap<String, Bytes> = records.into_iter().collect();
-        for Change { key, value, .. } in changes {
-            match value {
-                Some(value) => records.insert(key.clone(), value.clone()),
-                None => records.remove(key),
-            };
-        }
-        records.into_iter().collect()
     }
 
-    /// Runs `work` on the database. Reopens the file first if the previous operation failed.
+    fn finish_checkpoint(&mut self, finished: Option<Finished>) {
+        match finished {
+            Some(Ok(database)) => self.database = Some(database),
+            Some(Err(changes)) => self.pending.add_earlier(changes),
+            None => {}
+        }
+    }
+
+    /// Runs `work` on the database, after the running checkpoint. Reopens the file first if the previous operation failed.
     fn with_database<T>(
         &mut self,
         doing: &str,
-        work: impl FnOnce(&Database) -> Result<T, Error>,
+        work: impl FnOnce(&Database, &Pending) -> Result<T, Error>,
     ) -> Result<T, StoreError> {
+        let finished = self.checkpoints.wait();
+        self.finish_checkpoint(finished);
         let database = match self.database.take() {
             Some(database) => database,
             None => self.file.open()?,
         };
         let path = self.file.path();
-        let result = guarded(&path, doing, || work(&database));
+        let result = guarded(&path, doing, || work(&database, &self.pending));
         if result.is_ok() {
             self.database = Some(database);
         } else {
-            // Dropping a failed database may panic.
-            let _ = guarded(&path, "closing", || {
-                drop(database);
-                Ok(())
-            });
+            discard(database, &path);
         }
         result
     }
@@ -191,26 +196,6 @@ fn load(database: &Database, space: Space, prefix: &str) -> Result<Vec<Stored>, 
         found.push((key.to_vec(), decode(table(space), key, value.value())));
     }
     Ok(found)
-}
-
-/// Applies all changes in one transaction, which is durable afterwards. `run`: the next run of the log.
-fn write(database: &Database, changes: &[Change], run: u64) -> Result<(), Error> {
-    // The last change of each record, sorted, because that is much faster.
-    let last: BTreeMap<(Space, &str), Option<&Bytes>> =
-        changes.iter().map(|change| ((change.space, &*change.key), change.value.as_ref())).collect();
-    let transaction = database.begin_write()?;
-    set_run(&transaction, run)?;
-    for space in Space::ALL {
-        let mut records = transaction.open_table(records(space))?;
-        for ((_, key), value) in last.range((space, "")..).take_while(|((found, _), _)| *found == space) {
-            let key = key.as_bytes();
-            match value {
-                Some(value) => records.insert(key, &*encode(table(space), key, value))?,
-                None => records.remove(key)?,
-            };
-        }
-    }
-    Ok(transaction.commit()?)
 }
 
 impl Drop for StateDriver {

@@ -4,7 +4,7 @@ use std::any::Any;
 use std::io::ErrorKind;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use redb::Error;
+use redb::{Database, Error};
 
 use crate::disk::error::io_error;
 use crate::{StoreError, StoreErrorKind};
@@ -15,6 +15,14 @@ pub(super) fn guarded<T>(path: &str, doing: &str, work: impl FnOnce() -> Result<
         Ok(result) => result.map_err(|error| convert(path, doing, error)),
         Err(panic) => Err(damaged(path).with_source(Panicked(message(&*panic)))),
     }
+}
+
+/// Drops a database that has failed, which may panic.
+pub(super) fn discard(database: Database, path: &str) {
+    let _ = guarded(path, "closing", || {
+        drop(database);
+        Ok(())
+    });
 }
 
 fn convert(path: &str, doing: &str, error: Error) -> StoreError {

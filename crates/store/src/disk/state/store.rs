@@ -9,6 +9,7 @@ use redb::ReadableDatabase;
 use tokio::sync::oneshot;
 
 use super::change_log::ChangeLog;
+use super::checkpoint::Checkpoints;
 use super::driver::StateDriver;
 use super::error::guarded;
 use super::file::StateFile;
@@ -22,7 +23,7 @@ use crate::{Change, Space, StateStore, StoreError};
 /// A [`StateStore`] in a folder: the file `state.redb` of [redb](https://docs.rs/redb), and `state.log` with the changes
 /// that are not in it yet.
 ///
-/// A thread does all file operations. Saves are atomic; those that arrive while the disk is busy are written together.
+/// Two threads do all file operations. Saves are atomic; those that arrive while the disk is busy are written together.
 /// Dropping the store blocks until all requests are completed.
 ///
 /// ```
@@ -81,12 +82,14 @@ impl DiskState {
     /// Those of [`open`](Self::open).
     pub fn open_in(files: Arc<dyn Files>) -> Result<Self, StoreError> {
         let (mut state, driver) = Self::driven(files)?;
-        let thread = thread::Builder::new().name("tidegate-state".to_owned()).spawn(move || driver.run());
+        let thread = Checkpoints::with_thread().and_then(|checkpoints| {
+            thread::Builder::new().name("tidegate-state".to_owned()).spawn(move || driver.run(checkpoints))
+        });
         state.thread = Some(thread.map_err(|error| io_error("starting thread tidegate-state", error))?);
         Ok(state)
     }
 
-    /// Like [`open_in`](Self::open_in), but without a thread: all file operations happen in [`StateDriver::turn`]. For
+    /// Like [`open_in`](Self::open_in), but without threads: all file operations happen in [`StateDriver::turn`]. For
     /// simulations that control the order of events.
     ///
     /// # Errors

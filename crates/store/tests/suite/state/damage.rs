@@ -32,10 +32,9 @@ fn filled(is_closed: bool) -> Filled {
         if is_closed {
             continue;
         }
-        // With a full log, the next save moves all changes to the state file.
-        let (filler, none) = (vec![b'z'; 512 * 1024], Change::delete(Space::Lane, "none"));
-        state.save(&[Change::put(Space::Lane, "none", filler), none.clone()]).unwrap();
-        state.save(&[none]).unwrap();
+        // This is enough for a checkpoint, which writes all changes to the state file.
+        let (filler, none) = (vec![b'z'; 1024 * 1024], Change::delete(Space::Lane, "none"));
+        state.save(&[Change::put(Space::Lane, "none", filler), none]).unwrap();
     }
     if is_closed {
         state.driver.close();

@@ -14,7 +14,10 @@ fn killed_process() {
     let state = DiskState::open(dir).expect("the previous process was killed");
     let mut next = last(&state) + 1;
     loop {
-        let saves: Vec<_> = (next..next + 4).map(|number| [record(number), last_record(number)]).collect();
+        // With the padding, checkpoints are running too.
+        let padding = Change::put(Space::History, "padding", vec![0; 200_000]);
+        let saves: Vec<_> =
+            (next..next + 4).map(|number| [record(number), padding.clone(), last_record(number)]).collect();
         let results = block_on(join_all(saves.iter().map(|changes| state.save(changes))));
         for (saved, number) in results.into_iter().zip(next..) {
             saved.expect("no errors");
