@@ -10,6 +10,7 @@ use tidegate_event::{EventKind, Name};
 /// | [`kinds`](Profile::kinds) | all four |
 /// | [`batch`](Profile::batch) | 1 item |
 /// | [`batch_bytes`](Profile::batch_bytes) | 1 MiB |
+/// | [`has_separate_requests`](Profile::has_separate_requests) | no |
 /// | [`concurrency`](Profile::concurrency) | 1 |
 /// | [`rate`](Profile::rate) | none |
 /// | [`update_interval`](Profile::update_interval) | zero |
@@ -22,6 +23,7 @@ pub struct Profile {
     kinds: EventKinds,
     batch: usize,
     batch_bytes: usize,
+    has_separate_requests: bool,
     concurrency: usize,
     rate: Option<Rate>,
     update_interval: Duration,
@@ -39,6 +41,7 @@ impl Profile {
             kinds: EventKinds::ALL,
             batch: 1,
             batch_bytes: 1024 * 1024,
+            has_separate_requests: false,
             concurrency: 1,
             rate: None,
             update_interval: Duration::ZERO,
@@ -64,6 +67,13 @@ impl Profile {
     /// [`Event::size_bytes`](tidegate_event::Event::size_bytes). A single event may be larger.
     pub fn with_batch_bytes(mut self, bytes: usize) -> Self {
         self.batch_bytes = bytes.max(1);
+        self
+    }
+
+    /// Declares that each issue and notification in a batch takes a request of its own. The router then divides them among
+    /// the concurrent calls. With a [rate](Self::with_rate), it passes one per call.
+    pub fn with_separate_requests(mut self) -> Self {
+        self.has_separate_requests = true;
         self
     }
 
@@ -122,6 +132,11 @@ impl Profile {
     /// Returns the approximate maximum size of a batch.
     pub fn batch_bytes(&self) -> usize {
         self.batch_bytes
+    }
+
+    /// Returns whether each issue and notification in a batch takes a request of its own.
+    pub fn has_separate_requests(&self) -> bool {
+        self.has_separate_requests
     }
 
     /// Returns the maximum number of concurrent calls.

@@ -172,7 +172,7 @@ impl AlertLane {
             return Next::Wait(self.queue.first().map(|(at, ..)| *at));
         }
         let most = match gate.admission(now) {
-            Admission::Open => self.profile.batch(),
+            Admission::Open => self.batch_size(),
             Admission::HalfOpen => 1,
             Admission::Until(at) => return Next::Wait(Some(at)),
             Admission::Closed => return Next::Wait(None),
@@ -197,6 +197,15 @@ impl AlertLane {
         let batch = deliveries.iter().map(|(_, delivery)| delivery.clone()).collect();
         self.tickets.insert(ticket, deliveries);
         Next::Deliver(ticket, batch)
+    }
+
+    /// Returns the most events for the next call.
+    fn batch_size(&self) -> usize {
+        match (self.profile.has_separate_requests(), self.profile.rate()) {
+            (false, _) => self.profile.batch(),
+            (true, None) => self.queue.len().div_ceil(self.profile.concurrency()).min(self.profile.batch()),
+            (true, Some(_)) => 1,
+        }
     }
 
     fn prepare(&mut self, turn: Turn, now: DateTime<Utc>) -> Option<Delivery> {

@@ -97,6 +97,7 @@ impl WebhookConfig {
         let profile = Profile::new(address::destination(&uri))
             .with_batch(batch)
             .with_batch_bytes(bytes)
+            .with_separate_requests()
             .with_update_interval(self.update_interval.unwrap_or(UPDATE_INTERVAL))
             .with_deduplication();
         Ok(Webhook::new(profile, url, &uri, self.secret))
@@ -177,6 +178,7 @@ mod tests {
         let profile = sink.profile();
         assert_eq!((profile.update_interval(), profile.concurrency()), (UPDATE_INTERVAL, 1));
         assert_eq!((profile.batch(), profile.batch_bytes()), (100, 20_000));
+        assert!(profile.has_separate_requests(), "`rate` and `concurrency` apply to each issue");
         assert_eq!(profile.kinds().iter().collect::<Vec<_>>(), EventKind::ALL);
         assert_eq!((profile.deduplicates(), profile.keeps()), (true, Keeps::Messages));
         let (batch, batch_bytes, update_interval) = (Some(11), Some(12_345), Some(Duration::from_secs(7)));

@@ -16,6 +16,8 @@ use self::log::write_log;
 
 /// The end of a batch's body, after its items.
 const TAIL: &[u8] = b"]}}";
+/// The size that the bodies of most issues and notifications do not exceed.
+const EVENT_BYTES: usize = 1024;
 
 /// The content of one request: an event, or a batch of logs or metrics.
 #[derive(Debug)]
@@ -180,7 +182,9 @@ pub(crate) fn payloads(batch: &[Delivery], max_bytes: usize) -> Vec<Payload> {
         let position = open.unwrap_or(builders.len());
         if open.is_none() {
             let mut builder = PayloadBuilder::new(kind);
-            if kind != Kind::Event {
+            if kind == Kind::Event {
+                builder.reserve(1, EVENT_BYTES);
+            } else {
                 reserve(&mut builder);
             }
             builders.push(builder);

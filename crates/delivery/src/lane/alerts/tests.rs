@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
-use tidegate_event::{Event, EventKind, IssueEvent, IssueKey, Severity};
-use tidegate_sink::{Keeps, Outcome, Profile};
+use tidegate_event::{Event, EventKind, IssueEvent, IssueKey, Notification, Severity};
+use tidegate_sink::{Keeps, Outcome, Profile, Rate};
 use tidegate_store::Change;
 use tidegate_testkit::sample::{self, Episode};
 
@@ -203,4 +203,21 @@ fn a_replay_during_a_mute_does_not_send_the_end_of_an_unsent_issue() {
         fixture.mute(false, 0);
         assert!(fixture.next(0, at(4)).is_none(), "{keeps:?}");
     }
+}
+
+#[test]
+fn separate_requests_are_divided_among_the_calls_and_count_for_the_rate() {
+    let calls = |profile: Profile| {
+        let mut fixture = Fixture::new(&profile.with_batch(5).with_concurrency(4));
+        for number in 0..24 {
+            fixture.offer(&event(Notification::new(number.to_string(), "backup", "Done.", at(0))), 1, at(0));
+        }
+        std::iter::from_fn(|| fixture.next(1, at(0))).map(|sent| sent.batch.len()).collect::<Vec<_>>()
+    };
+    let (together, rate) = (Profile::new("hook"), Rate::new(2, Duration::from_secs(1)));
+    let separate = together.clone().with_separate_requests();
+    assert_eq!(calls(together.clone()), [5, 5, 5, 5]);
+    assert_eq!(calls(together.with_rate(rate)), [5, 5]);
+    assert_eq!(calls(separate.clone()), [5, 5, 4, 3]);
+    assert_eq!(calls(separate.with_rate(rate)), [1, 1]);
 }
