@@ -92,7 +92,9 @@ impl<'a> MakeWriter<'a> for Writer {
 
 impl Write for &Writer {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.screen.say(one_line(&String::from_utf8_lossy(bytes)));
+        // The lossy conversion is much slower.
+        let text = str::from_utf8(bytes).map_or_else(|_| String::from_utf8_lossy(bytes), Into::into);
+        self.screen.print(one_line(&text));
         Ok(bytes.len())
     }
 
@@ -104,7 +106,7 @@ impl Write for &Writer {
 /// Escapes `text`, except for the line break at its end.
 fn one_line(text: &str) -> String {
     let (line, end) = text.strip_suffix('\n').map_or((text, ""), |line| (line, "\n"));
-    format!("{}{end}", escape(line))
+    [&escape(line), end].concat()
 }
 
 #[cfg(test)]

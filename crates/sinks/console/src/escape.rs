@@ -6,6 +6,10 @@ use std::fmt::Write as _;
 /// Log records and notifications contain text from anywhere. Printed unescaped, it could move the cursor, forge lines
 /// or change the title of the terminal.
 pub fn escape(text: &str) -> Cow<'_, str> {
+    // Without an early exit, the compiler checks many bytes at once.
+    if text.bytes().fold(true, |is_plain, byte| is_plain & matches!(byte, b' '..=b'~')) {
+        return Cow::Borrowed(text);
+    }
     let Some(first) = text.find(needs_escape) else { return Cow::Borrowed(text) };
     let (plain, rest) = text.split_at(first);
     let mut escaped = String::with_capacity(text.len() + 16);

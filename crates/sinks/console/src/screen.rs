@@ -10,12 +10,14 @@ use tidegate_event::Name;
 use crate::Output;
 use crate::output::Terminal;
 
+mod messages;
 mod worker;
 
+use messages::Messages;
 use worker::{Job, Worker};
 pub(crate) use worker::{WriteError, Written};
 
-/// The most texts that wait to be written.
+/// The most texts that wait to be written. Consecutive messages are one text.
 const QUEUE: usize = 256;
 
 /// A terminal, file or pipe that several parts of a program share without breaking up each other's lines. Clones share
@@ -34,6 +36,8 @@ pub struct Screen {
 
 struct Inner {
     jobs: SyncSender<Job>,
+    /// The messages of the last job.
+    last: Mutex<Messages>,
     status: Arc<Mutex<Option<String>>>,
     name: Name,
     terminal: Option<Terminal>,
@@ -60,6 +64,7 @@ impl Screen {
         let status = Arc::new(Mutex::new(None));
         let inner = Inner {
             jobs,
+            last: Mutex::default(),
             status: status.clone(),
             name: events.name.clone(),
             terminal: events.terminal.clone(),
@@ -105,9 +110,17 @@ impl Screen {
     /// Prints a message of the program, unchanged. It must contain its own line breaks, and [`escape`](crate::escape)
     /// text from other sources.
     ///
-    /// Does not block. The message is lost if it cannot be written or 256 texts are waiting.
+    /// Does not block; call [`flush`](Self::flush) before the program ends. The message is lost if it cannot be written or
+    /// 256 texts are waiting. Consecutive messages count as one text, up to 32 KiB.
     pub fn print(&self, message: impl Into<String>) {
-        let _ = self.inner.jobs.try_send(Job::Message(message.into()));
+        let message = message.into();
+        let mut last = self.inner.last.lock().unwrap_or_else(PoisonError::into_inner);
+        if !last.add(&message) {
+            let messages = Messages::new(message);
+            if self.inner.jobs.try_send(Job::Messages(messages.clone())).is_ok() {
+                *last = messages;
+            }
+        }
     }
 
     /// The former name of [`print`](Self::print).
@@ -122,14 +135,14 @@ impl Screen {
         if self.shows_status() {
             *self.inner.status.lock().unwrap_or_else(PoisonError::into_inner) = line;
             // If the queue is full, the line is drawn with the next text.
-            let _ = self.inner.jobs.try_send(Job::Status);
+            let _ = self.send(Job::Status);
         }
     }
 
     /// Waits until all texts submitted so far are written or have failed.
     pub async fn flush(&self) {
         let (done, written) = oneshot::channel();
-        if self.inner.jobs.try_send(Job::Flush(done)).is_ok() {
+        if self.send(Job::Flush(done)).is_ok() {
             let _ = written.await;
         }
     }
@@ -154,11 +167,18 @@ impl Screen {
 
     async fn submit(&self, job: impl FnOnce(oneshot::Sender<Written>) -> Job) -> Written {
         let (done, written) = oneshot::channel();
-        match self.inner.jobs.try_send(job(done)) {
+        match self.send(job(done)) {
             Ok(()) => written.await.unwrap_or_else(|_| Written::nothing(WriteError::ThreadEnded)),
             Err(TrySendError::Full(_)) => Written::nothing(WriteError::QueueFull),
             Err(TrySendError::Disconnected(_)) => Written::nothing(WriteError::ThreadEnded),
         }
+    }
+
+    /// Queues a job. Later messages are written after it.
+    fn send(&self, job: Job) -> Result<(), TrySendError<Job>> {
+        let mut last = self.inner.last.lock().unwrap_or_else(PoisonError::into_inner);
+        *last = Messages::default();
+        self.inner.jobs.try_send(job)
     }
 }
 

@@ -5,10 +5,13 @@ use std::time::Duration;
 
 use futures::channel::oneshot;
 
+use super::messages::Messages;
 use crate::Output;
 
 /// The interval at which an idle thread checks whether the output is closed.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// How long a message waits for further ones. Waking this thread for each message costs more than formatting it.
+const LINGER: Duration = Duration::from_millis(10);
 
 /// Moves to the start of the line and clears it.
 const ERASE: &[u8] = b"\r\x1b[2K";
@@ -19,7 +22,7 @@ const WRAP: &str = "\x1b[?7h";
 /// A job of the output thread.
 pub(super) enum Job {
     Events(String, oneshot::Sender<Written>),
-    Message(String),
+    Messages(Messages),
     /// Checks whether the output for events is open.
     Probe(oneshot::Sender<Written>),
     /// Draws a changed status line.
@@ -68,6 +71,8 @@ pub(super) struct Worker {
     status: Arc<Mutex<Option<String>>>,
     /// Reports that the output for events is closed. `None` afterwards.
     closed: Option<oneshot::Sender<()>>,
+    /// The messages that wait for further ones.
+    held: Option<Messages>,
     /// Whether the cursor is at the end of a status line.
     is_status_drawn: bool,
     /// Whether the last event was cut off within a line.
@@ -81,12 +86,14 @@ impl Worker {
         status: Arc<Mutex<Option<String>>>,
         closed: oneshot::Sender<()>,
     ) -> Self {
-        Self { events, messages, status, closed: Some(closed), is_status_drawn: false, is_line_torn: false }
+        Self { events, messages, status, closed: Some(closed), held: None, is_status_drawn: false, is_line_torn: false }
     }
 
     pub(super) fn run(mut self, jobs: &Receiver<Job>) {
         loop {
-            match jobs.recv_timeout(CHECK_INTERVAL) {
+            let job = jobs.recv_timeout(if self.held.is_some() { LINGER } else { CHECK_INTERVAL });
+            self.write_messages();
+            match job {
                 Ok(job) => self.handle(job),
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => break,
@@ -109,12 +116,7 @@ impl Worker {
                 self.draw_status();
                 let _ = done.send(written);
             }
-            Job::Message(text) => {
-                // There is no output left to report an error to.
-                let _ = self.erase_status();
-                let _ = self.messages.write_all(text.as_bytes());
-                self.draw_status();
-            }
+            Job::Messages(messages) => self.held = Some(messages),
             Job::Probe(done) => {
                 let is_closed = (self.events.is_closed)() || self.closed.is_none();
                 let flushed = if is_closed { Err(ErrorKind::BrokenPipe.into()) } else { self.events.writer.flush() };
@@ -129,6 +131,14 @@ impl Worker {
                 let _ = done.send(());
             }
         }
+    }
+
+    fn write_messages(&mut self) {
+        let Some(messages) = self.held.take() else { return };
+        // There is no output left to report an error to.
+        let _ = self.erase_status();
+        let _ = self.messages.write_all(messages.take().as_bytes());
+        self.draw_status();
     }
 
     fn write_events(&mut self, text: &[u8]) -> Written {

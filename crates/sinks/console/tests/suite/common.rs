@@ -71,6 +71,12 @@ impl Memory {
         String::from_utf8(self.inner().text.clone()).expect("UTF-8")
     }
 
+    /// Blocks all writes during `work`.
+    pub(crate) fn while_locked(&self, work: impl FnOnce()) {
+        let _locked = self.inner();
+        work();
+    }
+
     /// Fails with `kind` after this number of bytes.
     pub(crate) fn fail_after(&self, bytes: usize, kind: ErrorKind) {
         self.inner().limit = Some((bytes, kind));

@@ -1,7 +1,11 @@
 //! Events, messages and the status line on one terminal.
 
+use std::io::{BufRead, BufReader};
+
+use futures::FutureExt;
 use futures::executor::block_on;
-use tidegate_sink_console::{Colour, Console, Screen};
+use tidegate_sink::Sink;
+use tidegate_sink_console::{Colour, Console, Output, Screen};
 use tidegate_testkit::sample;
 
 use crate::common::{Memory, deliver, delivery, screen, terminal};
@@ -66,4 +70,41 @@ fn the_last_clone_removes_the_status_line() {
         std::thread::yield_now();
     }
     panic!("still visible: {:?}", memory.text());
+}
+
+#[test]
+fn a_burst_of_messages_is_complete_and_in_order() {
+    let (screen, memory) = terminal(40);
+    let lines: Vec<String> = (0..20_000).map(|number| format!("message {number}\n")).collect();
+    // The output is blocked meanwhile.
+    memory.while_locked(|| lines.iter().for_each(|line| screen.print(line)));
+    block_on(screen.flush());
+    assert!(memory.text() == lines.concat());
+}
+
+#[test]
+fn a_message_does_not_overtake_an_event() {
+    let (screen, memory) = terminal(40);
+    let console = Console::new(screen.clone()).with_colour(Colour::Never);
+    let batch = [delivery(1, sample::log("third"))];
+    let mut delivering = console.deliver(&batch);
+    memory.while_locked(|| {
+        // The thread waits in the first message, so the second one stays in the queue.
+        screen.print("first\n");
+        screen.set_status(None);
+        screen.print("second\n");
+        assert!((&mut delivering).now_or_never().is_none());
+        screen.print("fourth\n");
+    });
+    let lines = flushed(&screen, &memory);
+    assert!(lines[2].contains("third"), "{lines:?}");
+    assert_eq!([&lines[0], &lines[1], &lines[3]], ["first", "second", "fourth"]);
+}
+
+#[test]
+fn a_single_message_is_written_without_a_flush() {
+    let (reader, writer) = std::io::pipe().expect("a pipe");
+    let screen = Screen::new(Output::nowhere(), Output::new("pipe", writer)).expect("a thread");
+    screen.print("Monitoring.\n");
+    assert_eq!(BufReader::new(reader).lines().next().expect("a line").expect("readable"), "Monitoring.");
 }
