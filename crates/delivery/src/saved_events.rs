@@ -90,8 +90,10 @@ pub(crate) async fn find_issue(state: &dyn StateStore, episode: EpisodeId) -> Re
 
 /// Returns the change that saves the last event of an episode.
 pub fn save_issue(issue: &IssueEvent) -> Change {
+    // Most issues fit.
+    let mut value = Vec::with_capacity(1024);
     // Plain data with string keys cannot fail to serialise.
-    let value = serde_json::to_vec(issue).unwrap_or_default();
+    let _ = serde_json::to_writer(&mut value, issue);
     Change::put(Space::Snapshot, format!("{ISSUES}{}", issue.episode), value)
 }
 

@@ -150,7 +150,8 @@ impl Ledger {
         if !matches!(finding.condition, Condition::Unknown { .. }) {
             self.symptoms.remove(&finding.key);
         }
-        if !self.open.contains_key(&finding.key) && self.has_open_cause(&finding.key) {
+        let is_open = self.open.contains_key(&finding.key);
+        if !is_open && self.has_open_cause(&finding.key) {
             if matches!(finding.condition, Condition::Met(_)) {
                 self.symptoms.insert(finding.key.clone(), finding);
             }
@@ -161,7 +162,7 @@ impl Ledger {
             self.add_logged_cause(&key, details);
         }
         match condition {
-            Condition::Met(details) if !self.open.contains_key(&key) => {
+            Condition::Met(details) if !is_open => {
                 let episode = EpisodeId::new(at, self.random.bytes());
                 let is_unstable =
                     self.is_steady && self.closed_at.get(&key).is_some_and(|closed| at - *closed < RETURNS_WITHIN);

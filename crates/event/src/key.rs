@@ -78,7 +78,7 @@ impl IssueKey {
     /// most 188 bytes, followed by `_h.` and the SHA-256 of the whole id.
     pub fn id(&self) -> String {
         let Resource { cluster, node, part } = &self.inner.resource;
-        let mut id = String::with_capacity(64);
+        let mut id = String::with_capacity(LONGEST.min(self.inner.kind.len() + self.inner.resource.text_bytes() + 64));
         escape(&mut id, &self.inner.kind);
         for (mark, name) in [("_c.", cluster), ("_n.", node), ("_p.", part)] {
             if let Some(name) = name {
@@ -117,8 +117,12 @@ fn digest(labels: &Labels) -> [u8; 16] {
 }
 
 fn escape(id: &mut String, name: &str) {
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'.' || byte == b'-';
+    if name.bytes().all(is_plain) {
+        return id.push_str(name);
+    }
     for byte in name.bytes() {
-        if byte.is_ascii_alphanumeric() || byte == b'.' || byte == b'-' {
+        if is_plain(byte) {
             id.push(char::from(byte));
         } else {
             push_hex(id, "_", &[byte], true);
@@ -141,7 +145,10 @@ fn shorten(id: &str) -> String {
 fn push_hex(text: &mut String, mark: &str, bytes: &[u8], upper: bool) {
     text.push_str(mark);
     let digits = if upper { b"0123456789ABCDEF" } else { b"0123456789abcdef" };
-    text.extend(bytes.iter().flat_map(|byte| [byte >> 4, byte & 15]).map(|half| char::from(digits[usize::from(half)])));
+    for byte in bytes {
+        text.push(char::from(digits[usize::from(byte >> 4)]));
+        text.push(char::from(digits[usize::from(byte & 15)]));
+    }
 }
 
 impl PartialEq for IssueKey {
@@ -183,29 +190,39 @@ impl fmt::Display for IssueKey {
     }
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Deserialize)]
 struct Wire {
     kind: Name,
     resource: Resource,
-    #[serde(default, skip_serializing_if = "Labels::is_empty")]
+    #[serde(default)]
     labels: Labels,
-    #[serde(default, skip_serializing_if = "Labels::is_empty")]
+    #[serde(default)]
     annotations: Labels,
-    // For readers that cannot compute the id. It is ignored when the key is read.
-    #[serde(skip_deserializing)]
+}
+
+#[derive(Serialize)]
+#[serde(rename = "Wire")]
+struct WireRef<'a> {
+    kind: &'a Name,
+    resource: &'a Resource,
+    #[serde(skip_serializing_if = "Labels::is_empty")]
+    labels: &'a Labels,
+    #[serde(skip_serializing_if = "Labels::is_empty")]
+    annotations: &'a Labels,
+    /// For readers that cannot compute the id. It is ignored when the key is read.
     id: String,
 }
 
 impl Serialize for IssueKey {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Inner { kind, resource, labels, annotations, .. } = (*self.inner).clone();
-        Wire { kind, resource, labels, annotations, id: self.id() }.serialize(serializer)
+        let Inner { kind, resource, labels, annotations, .. } = &*self.inner;
+        WireRef { kind, resource, labels, annotations, id: self.id() }.serialize(serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for IssueKey {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let Wire { kind, resource, labels, annotations, .. } = Wire::deserialize(deserializer)?;
+        let Wire { kind, resource, labels, annotations } = Wire::deserialize(deserializer)?;
         Ok(Self::new(kind, resource).with_labels(labels).with_annotations(annotations))
     }
 }
