@@ -8,6 +8,9 @@ use tidegate_sink::{SinkError, SinkErrorKind};
 
 use crate::Harmless;
 
+/// The number of headers of a usual request, with those that the client adds.
+const HEADERS: usize = 12;
+
 /// Builds a request to a service. [`build`](Call::build) reports invalid parts, without showing secrets.
 ///
 /// ```
@@ -41,7 +44,14 @@ impl Call {
         } else {
             format!("{}/{}", endpoint.trim_end_matches('/'), path.trim_start_matches('/'))
         };
-        Self { method, address, headers: HeaderMap::new(), body: Bytes::new(), harmless: false, fault: None }
+        Self {
+            method,
+            address,
+            headers: HeaderMap::with_capacity(HEADERS),
+            body: Bytes::new(),
+            harmless: false,
+            fault: None,
+        }
     }
 
     /// Creates a `GET` request.

@@ -1,15 +1,24 @@
 mod builder;
+mod connector;
 mod failure;
+mod request;
 
 use std::fmt;
 use std::net::IpAddr;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::{Bytes, BytesMut};
+use http::header::PROXY_AUTHORIZATION;
 use http::uri::Authority;
 use http::{Request, Response, Uri};
+use http_body_util::{BodyExt as _, Full};
+use hyper_util::client::legacy::Client;
+use hyper_util::client::proxy::matcher::Intercept;
 
 pub use self::builder::HttpTransportBuilder;
+use self::connector::Connector;
+use self::failure::Failure;
 use crate::{Transport, TransportError, TransportErrorKind};
 
 /// A [`Transport`] over the network: HTTP/1.1, and TLS with the certificate authorities that this machine trusts. Clones
@@ -35,8 +44,9 @@ use crate::{Transport, TransportError, TransportErrorKind};
 /// [`TooLarge`]: TransportErrorKind::TooLarge
 #[derive(Clone)]
 pub struct HttpTransport {
-    proxied: reqwest::Client,
-    direct: reqwest::Client,
+    client: Client<Connector, Full<Bytes>>,
+    connector: Connector,
+    timeout: Duration,
     answer_limit: usize,
     http_allowed: bool,
     has_authorities: bool,
@@ -65,7 +75,7 @@ impl HttpTransport {
             let context = "it must look like https://example.org/path";
             TransportError::new(TransportErrorKind::Invalid, context)
         };
-        self.client_for(&address.parse::<Uri>().map_err(invalid)?).map(drop)
+        self.check_uri(&address.parse::<Uri>().map_err(invalid)?)
     }
 
     /// Checks an `endpoint` to which the sink appends `path`.
@@ -83,8 +93,8 @@ impl HttpTransport {
         self.check(endpoint)
     }
 
-    /// Returns the client for `address`, or an error if requests to it are not allowed.
-    fn client_for(&self, address: &Uri) -> Result<&reqwest::Client, TransportError> {
+    /// Checks that requests to `address` are allowed.
+    fn check_uri(&self, address: &Uri) -> Result<(), TransportError> {
         let invalid = |context: String| TransportError::new(TransportErrorKind::Invalid, context);
         let Some(host) = address.host().filter(|host| !host.is_empty()) else {
             return Err(invalid("the address has no host; it must look like https://example.org/path".to_owned()));
@@ -92,50 +102,49 @@ impl HttpTransport {
         if address.authority().is_some_and(has_invalid_port) {
             return Err(invalid("the address has an invalid port; it must be 1 to 65535, or absent".to_owned()));
         }
-        let local = is_loopback(host);
         match address.scheme_str() {
-            Some("https") => {}
-            Some("http") if local || self.http_allowed => {}
-            Some("http") => {
-                return Err(invalid(format!(
-                    "plain http to {host} would expose secrets to the network; use https, or set `allow_http`"
-                )));
-            }
+            Some("https") => Ok(()),
+            Some("http") if self.http_allowed || is_loopback(host) => Ok(()),
+            Some("http") => Err(invalid(format!(
+                "plain http to {host} would expose secrets to the network; use https, or set `allow_http`"
+            ))),
             // The text is not shown: it may be a secret in the wrong setting.
-            _ => return Err(invalid("the address must begin with https://".to_owned())),
+            _ => Err(invalid("the address must begin with https://".to_owned())),
         }
-        Ok(if local { &self.direct } else { &self.proxied })
     }
 
-    async fn read(&self, mut response: reqwest::Response) -> Result<Response<Bytes>, reqwest::Error> {
-        let mut head = Response::new(());
-        *head.status_mut() = response.status();
-        *head.version_mut() = response.version();
-        *head.headers_mut() = std::mem::take(response.headers_mut());
+    /// Sends a request. Reads the response past the limit, so that the caller sees whether the body exceeds it.
+    async fn exchange(&self, request: Request<Bytes>) -> Result<Response<Bytes>, Failure> {
+        let (head, mut incoming) = self.client.request(request.map(Full::new)).await?.into_parts();
         let mut body = BytesMut::new();
-        // Reads past the limit, so that the caller sees whether the body exceeds it.
         while body.len() <= self.answer_limit
-            && let Some(chunk) = response.chunk().await?
+            && let Some(frame) = incoming.frame().await
         {
-            body.extend_from_slice(&chunk);
+            body.extend_from_slice(&frame?.into_data().unwrap_or_default());
         }
-        Ok(head.map(|()| body.freeze()))
+        Ok(Response::from_parts(head, body.freeze()))
     }
 }
 
 #[async_trait]
 impl Transport for HttpTransport {
-    async fn send(&self, request: Request<Bytes>) -> Result<Response<Bytes>, TransportError> {
-        let (parts, body) = request.into_parts();
-        let client = self.client_for(&parts.uri)?;
-        let peer = peer(&parts.uri);
-        let failed = |error: reqwest::Error| failure::classify(&error, &peer, self.has_authorities);
-        let request = client.request(parts.method, parts.uri.to_string()).headers(parts.headers).body(body);
-        let response = self.read(request.send().await.map_err(failed)?).await.map_err(failed)?;
+    async fn send(&self, mut request: Request<Bytes>) -> Result<Response<Bytes>, TransportError> {
+        let address = request.uri().clone();
+        self.check_uri(&address)?;
+        let failed = |failure: Failure| failure.into_error(&peer(&address), self.has_authorities);
+        request::prepare(&mut request).map_err(|error| failed(error.into()))?;
+        if let Some(credentials) =
+            self.connector.forwarding_proxy(request.uri()).as_ref().and_then(Intercept::basic_auth)
+        {
+            request.headers_mut().entry(PROXY_AUTHORIZATION).or_insert(credentials.clone());
+        }
+        let response = tokio::time::timeout(self.timeout, self.exchange(request)).await;
+        let response = response.unwrap_or(Err(Failure::Timeout)).map_err(failed)?;
         if response.body().len() <= self.answer_limit {
             Ok(response)
         } else if response.status().is_success() {
-            let context = format!("{peer} returned {} with more than {} bytes", response.status(), self.answer_limit);
+            let (peer, status) = (peer(&address), response.status());
+            let context = format!("{peer} returned {status} with more than {} bytes", self.answer_limit);
             Err(TransportError::new(TransportErrorKind::TooLarge, context))
         } else {
             Ok(response.map(|body| body.slice(..self.answer_limit)))

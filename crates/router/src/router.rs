@@ -10,6 +10,7 @@ use tidegate_detect::Detector;
 use tidegate_event::{Name, Resource};
 use tidegate_source::Source;
 use tidegate_store::{EventLog, MemoryLog, MemoryState, StateStore};
+use tokio::runtime;
 use tokio::sync::{mpsc, watch};
 
 use crate::engine::{Channels, Engine, SourceState};
@@ -46,6 +47,7 @@ pub struct RouterBuilder {
     grace: Duration,
     pub(crate) reserve: usize,
     pub(crate) has_steady_issues: bool,
+    pub(crate) sink_runtime: Option<runtime::Handle>,
 }
 
 impl Default for RouterBuilder {
@@ -66,6 +68,7 @@ impl Default for RouterBuilder {
             grace: Duration::from_secs(10),
             reserve: RESERVE_BYTES,
             has_steady_issues: true,
+            sink_runtime: None,
         }
     }
 }
@@ -200,6 +203,14 @@ impl RouterBuilder {
     /// Sets whether unstable issues [stay open](tidegate_detect::Ledger::set_steady_issues). Default: true.
     pub fn with_steady_issues(mut self, is_steady: bool) -> Self {
         self.has_steady_issues = is_steady;
+        self
+    }
+
+    /// Sets the runtime that calls the sinks and reads the log for them. Default: the runtime of the router.
+    ///
+    /// It must have time enabled, and run as long as the router.
+    pub fn with_sink_runtime(mut self, runtime: runtime::Handle) -> Self {
+        self.sink_runtime = Some(runtime);
         self
     }
 

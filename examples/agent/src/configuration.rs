@@ -20,6 +20,7 @@ use crate::readings::Readings;
 use crate::reload::{Listener, Reloader};
 use crate::scheduled_tests::{ScheduledTests, schedule};
 use crate::session::Session;
+use crate::sink_thread;
 use crate::stores::Stores;
 use crate::summary;
 
@@ -169,6 +170,9 @@ pub(crate) async fn build(
         plan.into_router().with_detector(gap_watch).with_detector(tests.detector()).with_steady_issues(is_steady);
     if let Some(readings) = readings {
         router = router.with_detector(readings);
+    }
+    if let Some(runtime) = sink_thread::runtime() {
+        router = router.with_sink_runtime(runtime);
     }
     let router = stores.attach(router).build().map_err(|error| Failure::failed(&error))?;
     let (mut server, mut listener) = (None, None);

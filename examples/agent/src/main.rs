@@ -34,6 +34,7 @@ mod run;
 mod scheduled_tests;
 mod session;
 mod simulate;
+mod sink_thread;
 mod state;
 mod status;
 mod status_line;
@@ -53,6 +54,10 @@ use tidegate::sinks::console::{Output, Screen};
 use crate::args::{Args, CloseArgs, Command, StateArgs};
 use crate::failure::Failure;
 use crate::query::Request;
+
+/// During a burst of alerts, the allocator of glibc takes a fifth of the CPU time.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
     let Args { command } = Args::parse();
@@ -131,6 +136,7 @@ async fn run(command: Command) -> ExitCode {
     screen.set_status(None);
     match result {
         Ok(message) => {
+            session::print_last(&errors, String::new()).await;
             session::print_last(&screen, message).await;
             ExitCode::SUCCESS
         }

@@ -1,16 +1,21 @@
 use std::fmt;
 use std::time::Duration;
 
+use hyper_util::client::legacy::Client;
+use hyper_util::client::proxy::matcher::Matcher;
+use hyper_util::rt::{TokioExecutor, TokioTimer};
 use tidegate_base::setting::{SettingError, SettingErrorKind};
 
-use super::HttpTransport;
+use super::connector::Connector;
+use super::{HttpTransport, has_invalid_port};
 use crate::{TransportError, TransportErrorKind, tls};
 
 /// The time after which idle connections are closed. See [`HttpTransport`] for the reason.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// The most idle connections per host. A lane sends a few requests at a time.
-const MAX_IDLE: usize = 4;
+/// The most idle connections per host: the highest `concurrency` of an integration. With fewer, each burst of requests
+/// would open new connections.
+const MAX_IDLE: usize = 256;
 
 /// The highest limit for the size of a response, in bytes.
 const MAX_RESPONSE_LIMIT: usize = 64 * 1024 * 1024;
@@ -110,15 +115,21 @@ impl HttpTransportBuilder {
             return invalid(format!("the response limit is {limit} bytes; it must be 1 to {MAX_RESPONSE_LIMIT}"));
         }
         let tls = tls::configure(&self.certificates, None)?;
-        let direct = build(self.client(tls.config.clone()).no_proxy())?;
-        let proxied = match &self.proxy {
-            Proxy::None => direct.clone(),
-            Proxy::Environment => build(self.client(tls.config))?,
-            Proxy::Address(address) => build(self.client(tls.config).proxy(proxy(address)?))?,
+        let proxies = match &self.proxy {
+            Proxy::None => Matcher::builder().build(),
+            Proxy::Environment => Matcher::from_env(),
+            Proxy::Address(address) => proxy(address)?,
         };
+        let connector = Connector::new(tls.config, proxies, self.connect_timeout.min(self.timeout * 2 / 3));
+        let client = Client::builder(TokioExecutor::new())
+            .pool_timer(TokioTimer::new())
+            .pool_idle_timeout(IDLE_TIMEOUT)
+            .pool_max_idle_per_host(MAX_IDLE)
+            .build(connector.clone());
         Ok(HttpTransport {
-            proxied,
-            direct,
+            client,
+            connector,
+            timeout: self.timeout,
             answer_limit: self.answer_limit,
             http_allowed: self.http_allowed,
             has_authorities: tls.has_authorities,
@@ -135,40 +146,22 @@ impl HttpTransportBuilder {
             SettingError::new(SettingErrorKind::Invalid, "timeout", "cannot set up the HTTP client").with_source(error)
         })
     }
-
-    fn client(&self, tls: rustls::ClientConfig) -> reqwest::ClientBuilder {
-        reqwest::Client::builder()
-            .user_agent(concat!("tidegate/", env!("CARGO_PKG_VERSION")))
-            .redirect(reqwest::redirect::Policy::none())
-            .retry(reqwest::retry::never())
-            .referer(false)
-            .timeout(self.timeout)
-            .connect_timeout(self.connect_timeout.min(self.timeout * 2 / 3))
-            .pool_idle_timeout(IDLE_TIMEOUT)
-            .pool_max_idle_per_host(MAX_IDLE)
-            .tls_backend_preconfigured(tls)
-    }
-}
-
-fn build(client: reqwest::ClientBuilder) -> Result<reqwest::Client, TransportError> {
-    let failed = |error: reqwest::Error| {
-        TransportError::new(TransportErrorKind::Invalid, "cannot set up the HTTP client")
-            .with_source(error.without_url())
-    };
-    client.build().map_err(failed)
 }
 
 /// The address may hold a password, so errors do not show it.
-fn proxy(address: &str) -> Result<reqwest::Proxy, TransportError> {
+fn proxy(address: &str) -> Result<Matcher, TransportError> {
     let invalid = || {
         let context = "the proxy address is invalid; it must look like http://host:port";
         TransportError::new(TransportErrorKind::Invalid, context)
     };
     let parsed: http::Uri = address.parse().map_err(|_| invalid())?;
-    if !matches!(parsed.scheme_str(), Some("http" | "https")) || parsed.host().is_none_or(str::is_empty) {
+    if !matches!(parsed.scheme_str(), Some("http" | "https"))
+        || parsed.host().is_none_or(str::is_empty)
+        || parsed.authority().is_some_and(has_invalid_port)
+    {
         return Err(invalid());
     }
-    reqwest::Proxy::all(address).map_err(|_| invalid())
+    Ok(Matcher::builder().all(address).build())
 }
 
 impl fmt::Debug for HttpTransportBuilder {

@@ -1,48 +1,60 @@
 use std::error::Error;
-use std::fmt;
+use std::io;
+
+use hyper_util::client::legacy;
 
 use crate::{TransportError, TransportErrorKind, tls};
 
-/// Converts an error of a request to `peer`. Drops the URL in it, which may be secret.
-pub(super) fn classify(error: &reqwest::Error, peer: &str, has_authorities: bool) -> TransportError {
-    let (kind, context) = if error.is_builder() {
-        (TransportErrorKind::Invalid, format!("the request to {peer} is invalid"))
-    } else if error.is_connect() {
-        match tls::failure(error) {
-            Some(rustls::Error::InvalidCertificate(_)) if has_authorities => {
-                (TransportErrorKind::Certificate, format!("the certificate of {peer} is not trusted"))
-            }
-            Some(rustls::Error::InvalidCertificate(_)) => {
-                let cause = "this machine has no certificate authorities (install ca-certificates)";
-                (TransportErrorKind::Certificate, format!("cannot verify the certificate of {peer}: {cause}"))
-            }
-            _ if error.is_timeout() => (TransportErrorKind::Unreachable, format!("no connection to {peer} in time")),
-            Some(_) => (TransportErrorKind::Unreachable, format!("the TLS handshake with {peer} failed")),
-            None => (TransportErrorKind::Unreachable, format!("no connection to {peer}")),
-        }
-    } else if error.is_timeout() {
-        (TransportErrorKind::TimedOut, format!("no complete response from {peer} in time"))
-    } else {
-        (TransportErrorKind::Interrupted, format!("no complete response from {peer}"))
-    };
-    TransportError::new(kind, context).with_source(Cause::of(error))
+/// The reason why a request has no complete response.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Failure {
+    #[error(transparent)]
+    Invalid(#[from] http::Error),
+    #[error(transparent)]
+    Request(#[from] legacy::Error),
+    #[error(transparent)]
+    Body(#[from] hyper::Error),
+    #[error("operation timed out")]
+    Timeout,
 }
 
-/// The message of the innermost error. The others only add that a request failed, and the outermost holds the URL.
-#[derive(Debug)]
+impl Failure {
+    /// Converts the failure of a request to `peer`.
+    pub(super) fn into_error(self, peer: &str, has_authorities: bool) -> TransportError {
+        let is_timeout = self
+            .causes()
+            .filter_map(|cause| cause.downcast_ref::<io::Error>())
+            .any(|cause| cause.kind() == io::ErrorKind::TimedOut);
+        let (kind, context) = match &self {
+            Self::Invalid(_) => (TransportErrorKind::Invalid, format!("the request to {peer} is invalid")),
+            Self::Request(error) if error.is_connect() => match tls::failure(error) {
+                Some(rustls::Error::InvalidCertificate(_)) if has_authorities => {
+                    (TransportErrorKind::Certificate, format!("the certificate of {peer} is not trusted"))
+                }
+                Some(rustls::Error::InvalidCertificate(_)) => {
+                    let cause = "this machine has no certificate authorities (install ca-certificates)";
+                    (TransportErrorKind::Certificate, format!("cannot verify the certificate of {peer}: {cause}"))
+                }
+                _ if is_timeout => (TransportErrorKind::Unreachable, format!("no connection to {peer} in time")),
+                Some(_) => (TransportErrorKind::Unreachable, format!("the TLS handshake with {peer} failed")),
+                None => (TransportErrorKind::Unreachable, format!("no connection to {peer}")),
+            },
+            Self::Request(_) | Self::Body(_) if !is_timeout => {
+                (TransportErrorKind::Interrupted, format!("no complete response from {peer}"))
+            }
+            _ => (TransportErrorKind::TimedOut, format!("no complete response from {peer} in time")),
+        };
+        let cause = self.causes().last().map(ToString::to_string).unwrap_or_default();
+        TransportError::new(kind, context).with_source(Cause(cause))
+    }
+
+    /// Returns this error and its sources.
+    fn causes(&self) -> impl Iterator<Item = &(dyn Error + 'static)> {
+        std::iter::successors(Some(self as &dyn Error), |&error| error.source())
+    }
+}
+
+/// The message of the innermost error. The others only add that a request failed.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
 struct Cause(String);
-
-impl Cause {
-    fn of(error: &reqwest::Error) -> Self {
-        let causes = std::iter::successors(error.source(), |&error| error.source());
-        Self(causes.last().map_or_else(|| "the address is invalid".to_owned(), ToString::to_string))
-    }
-}
-
-impl fmt::Display for Cause {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl Error for Cause {}

@@ -301,6 +301,8 @@ impl Drop for IntegrationState {
 impl Engine {
     /// Starts everything that the integrations can do now. Returns when something else is due.
     pub(super) fn act_integrations(&mut self, now: DateTime<Utc>) -> Wake {
+        // New tasks start in the entered runtime.
+        let _entered = self.sink_runtime.as_ref().map(tokio::runtime::Handle::enter);
         let (tasks, durable) = (&mut self.tasks, self.state.durable());
         let mut wake = None;
         for (name, integration) in &mut self.integrations {

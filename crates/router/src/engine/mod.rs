@@ -87,6 +87,7 @@ pub(crate) struct Engine {
     former_calls: BTreeMap<Name, usize>,
     /// The calls of sinks, and the reads of the bulk log.
     tasks: JoinSet<Done>,
+    sink_runtime: Option<tokio::runtime::Handle>,
     /// Deletes what is delivered from the bulk log.
     releases: JoinSet<()>,
     state: Writer<Changes>,

@@ -63,6 +63,7 @@ impl Engine {
             former: Former::default(),
             former_calls: BTreeMap::new(),
             tasks: JoinSet::new(),
+            sink_runtime: parts.sink_runtime,
             releases: JoinSet::new(),
             state: Writer::new(Store::State),
             bulk: Writer::new(Store::Bulk),

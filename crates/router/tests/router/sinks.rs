@@ -1,11 +1,11 @@
 use std::time::Duration;
 
 use tidegate_router::{Health, Integration, Policy, Subscription};
-use tidegate_sink::{EventKinds, Profile, SinkErrorKind};
+use tidegate_sink::{EventKinds, Profile, SinkErrorKind, sink_fn};
 use tidegate_store::Space;
 
 use crate::mock_sink::{MockSink, Response};
-use crate::world::{World, integration, run, settle, wait};
+use crate::world::{World, integration, issues_and_notifications, run, settle, wait};
 
 #[tokio::test(start_paused = true)]
 async fn a_sink_that_hangs_does_not_delay_another() {
@@ -141,4 +141,21 @@ async fn a_deleted_destination_gets_no_more_requests() {
     assert!(matches!(status.health, Health::Stopped { .. }), "{:?}", status.health);
     let leftover = router.stop().await;
     assert_eq!(leftover.integrations, [("ops".into(), 1, 0)]);
+}
+
+#[tokio::test]
+async fn sinks_are_called_in_the_sink_runtime() {
+    let other =
+        tokio::runtime::Builder::new_multi_thread().thread_name("sinks").enable_time().build().expect("a runtime");
+    let (threads, mut called) = tokio::sync::mpsc::unbounded_channel();
+    let sink = sink_fn("threads", move |_| {
+        threads.send(std::thread::current().name().map(str::to_owned)).expect("the test waits");
+        std::future::ready(Ok(()))
+    });
+    let (world, integration) = (World::new(), Integration::new("threads", sink, issues_and_notifications()));
+    let running = run(world.router().with_sink_runtime(other.handle().clone()).with_integration(integration)).await;
+    running.publish(world.level("a", 0.9)).await;
+    assert_eq!(called.recv().await.flatten().as_deref(), Some("sinks"));
+    assert!(running.stop().await.integrations.is_empty());
+    other.shutdown_background();
 }

@@ -18,7 +18,7 @@ use tokio::time::sleep;
 
 const ALERTS: usize = 20_000;
 const PER_REQUEST: usize = 100;
-const RUNS: usize = 5;
+const RUNS: usize = 15;
 const API: &str = "/api/v2/alerts";
 
 #[derive(Debug, Clone, Copy)]
@@ -163,12 +163,14 @@ async fn throughput(cases: [(Program, &str); 4]) {
             runs.push(measure(*program, path).await);
         }
     }
+    let mut first = None;
     for (program, path, mut runs) in all {
         runs.sort_by(|one, other| one.per_second.total_cmp(&other.per_second));
         let Run { per_second, p50, p99, kib_each } = runs[RUNS / 2];
         let range = format!("{:.0} to {:.0}", runs[0].per_second, runs[RUNS - 1].per_second);
+        let ratio = per_second / *first.get_or_insert(per_second);
         println!(
-            "{program:?} {path}: {per_second:.0}/s ({range}), p50 {p50:.1?}, p99 {p99:.1?}, {kib_each:.1} KiB each"
+            "{program:?} {path}: {per_second:.0}/s ({range}), {ratio:.2} times the first, p50 {p50:.1?}, p99 {p99:.1?}, {kib_each:.1} KiB each"
         );
     }
 }

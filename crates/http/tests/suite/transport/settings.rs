@@ -1,7 +1,8 @@
 use std::time::Duration;
 
+use futures::future::try_join_all;
 use tidegate_http::{HttpTransport, HttpTransportBuilder, Transport as _, TransportErrorKind};
-use tidegate_testkit::server::{Server, text};
+use tidegate_testkit::server::{Fault, Server, text};
 
 use super::{SECRET, builder, failed, message, send, server, transport, unknown_host};
 use crate::process::is_child;
@@ -21,7 +22,14 @@ fn rejects_invalid_settings() {
     assert!(rejected(builder().with_connect_timeout(zero)).starts_with("the connect timeout is zero"));
     assert!(rejected(builder().with_answer_limit(0)).starts_with("the response limit is 0 bytes"));
     assert!(rejected(builder().with_answer_limit(1 << 30)).starts_with("the response limit is 1073741824 bytes"));
-    for address in [SECRET, "", "ftp://a.example", "http://", &format!("{SECRET}://user:{SECRET}@a.example")] {
+    for address in [
+        SECRET,
+        "",
+        "ftp://a.example",
+        "http://",
+        "http://a.example:99999",
+        &format!("{SECRET}://user:{SECRET}@a.example"),
+    ] {
         assert!(rejected(builder().with_proxy(address)).starts_with("the proxy address is invalid"), "{address}");
     }
     assert!(rejected(builder().with_certificates("no certificate")).starts_with("there is no certificate"));
@@ -98,4 +106,35 @@ fn debug_output_hides_secrets() {
     let builder = HttpTransport::builder().with_proxy(format!("http://user:{SECRET}@127.0.0.1:1"));
     let shown = format!("{builder:?} {:?}", builder.clone().build().expect("a transport"));
     assert!(!shown.contains(SECRET), "{shown}");
+}
+
+#[tokio::test]
+async fn encodes_the_url_and_removes_its_credentials() {
+    for (before, after, path, authorization) in [
+        ("", "", "/", None),
+        ("@", "?a=/../b", "/?a=/../b", None),
+        ("user@", "/../a/./b/..\\.c//d/..", "/a/.c//", Some("Basic dXNlcjo=")),
+        ("a%40b:c%3Ad@e@", "/a/", "/a/", Some("Basic YUBiOmM6ZEBl")),
+        ("", "/é/{a}/%20?ü='1'&b={c}", "/%C3%A9/%7Ba%7D/%20?%C3%BC=%271%27&b={c}", None),
+    ] {
+        let proxy = server().await;
+        let transport = builder().with_http_allowed().with_proxy(proxy.url()).build().expect("a transport");
+        let request = http::Request::get(format!("http://{before}Desk.invalid{after}"));
+        transport.send(request.body(bytes::Bytes::new()).expect("a request")).await.expect("a response");
+        let received = &proxy.received()[0].request;
+        assert_eq!(received.uri().to_string(), format!("http://desk.invalid{path}"));
+        assert_eq!(received.headers()["host"], "desk.invalid");
+        assert_eq!(received.headers().get("authorization").map(|value| value.to_str().expect("ASCII")), authorization);
+    }
+}
+
+#[tokio::test]
+async fn keeps_the_connections_of_parallel_requests() {
+    let (server, transport) = (server().await.with_fault(Fault::Delay(Duration::from_millis(100))), transport());
+    let url = server.url();
+    for _ in 0..3 {
+        try_join_all((0..16).map(|_| send(&transport, &url))).await.expect("responses");
+    }
+    // A request can start before the last connections are idle again.
+    assert!(server.connections() < 24, "{} connections", server.connections());
 }

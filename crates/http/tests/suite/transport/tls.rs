@@ -5,18 +5,18 @@ use std::time::Duration;
 use rcgen::{CertifiedKey, generate_simple_self_signed};
 use tidegate_http::TransportErrorKind;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::task::JoinHandle;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::PrivatePkcs8KeyDer;
 
-use super::{builder, failed, send, server, transport};
+use super::{SECRET, builder, failed, send, server, transport};
 
-/// Starts a service with a self-signed certificate for `localhost`. Returns its address and the certificate as PEM.
-async fn service() -> (SocketAddr, String) {
-    let CertifiedKey { cert, signing_key } =
-        generate_simple_self_signed(["localhost".to_owned()]).expect("a certificate");
+/// Starts a service with a self-signed certificate for `host`. Returns its address and the certificate as PEM.
+async fn service_for(host: &str) -> (SocketAddr, String) {
+    let CertifiedKey { cert, signing_key } = generate_simple_self_signed([host.to_owned()]).expect("a certificate");
     let key = PrivatePkcs8KeyDer::from(signing_key.serialize_der()).into();
     let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
         .with_safe_default_protocol_versions()
@@ -40,7 +40,7 @@ async fn service() -> (SocketAddr, String) {
 
 #[tokio::test]
 async fn rejects_certificates_of_unknown_authorities() {
-    let (address, _) = service().await;
+    let (address, _) = service_for("localhost").await;
     let url = format!("https://localhost:{}", address.port());
     let message = failed(send(&transport(), &url).await, TransportErrorKind::Certificate);
     assert!(message.contains(&format!("localhost:{}", address.port())), "{message}");
@@ -49,7 +49,7 @@ async fn rejects_certificates_of_unknown_authorities() {
 
 #[tokio::test]
 async fn trusts_configured_authorities_for_their_host_names() {
-    let (address, pem) = service().await;
+    let (address, pem) = service_for("localhost").await;
     let transport = builder().with_certificates(pem).build().expect("a transport");
     let response = send(&transport, &format!("https://localhost:{}", address.port())).await.expect("a response");
     assert_eq!(response.status(), 204);
@@ -67,4 +67,36 @@ async fn failed_handshakes_are_unreachable() {
     let url = format!("https://{}", silent.local_addr().expect("an address"));
     let hasty = builder().with_connect_timeout(Duration::from_millis(100)).build().expect("a transport");
     failed(send(&hasty, &url).await, TransportErrorKind::Unreachable);
+}
+
+/// Starts a proxy that connects one client to `target`. Returns its address, and then the head of the client's request.
+async fn tunnel(target: SocketAddr) -> (SocketAddr, JoinHandle<String>) {
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+    let address = listener.local_addr().expect("an address");
+    let serve = async move {
+        let (mut client, mut head) = (listener.accept().await.expect("a client").0, String::new());
+        while !head.ends_with("\r\n\r\n") {
+            head.push(client.read_u8().await.expect("a request").into());
+        }
+        client.write_all(b"HTTP/1.1 200 OK\r\n\r\n").await.expect("sent");
+        let mut target = TcpStream::connect(target).await.expect("a connection");
+        let _ = tokio::io::copy_bidirectional(&mut client, &mut target).await;
+        head
+    };
+    (address, tokio::spawn(serve))
+}
+
+#[tokio::test]
+async fn verifies_the_service_behind_a_proxy() {
+    let (service, pem) = service_for("desk.invalid").await;
+    let through = |proxy| builder().with_certificates(&*pem).with_proxy(format!("http://user:pass@{proxy}")).build();
+    let (proxy, head) = tunnel(service).await;
+    let response = send(&through(proxy).expect("a transport"), "https://desk.invalid").await;
+    assert_eq!(response.expect("a response").status(), 204);
+    let head = head.await.expect("no panic");
+    assert!(head.starts_with("CONNECT desk.invalid:443 ") && head.contains(": Basic dXNlcjpwYXNz\r\n"), "{head}");
+    assert!(head.contains("user-agent: tidegate/") && !head.contains(SECRET), "{head}");
+
+    let (proxy, _) = tunnel(service).await;
+    failed(send(&through(proxy).expect("a transport"), "https://other.invalid").await, TransportErrorKind::Certificate);
 }
