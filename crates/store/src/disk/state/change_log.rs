@@ -21,8 +21,10 @@ const FRAME_HEADER: usize = 8;
 const ALIGNMENT: usize = 8;
 /// The size at which the log should start again.
 const FULL: u64 = 8 * 1024 * 1024;
-/// The size of a new file, and the most memory that is kept for the next frame.
-const RESERVED: usize = 512 * 1024;
+/// The space that is allocated after the end, so that changes can be saved on a full disk too.
+const RESERVED: u64 = 512 * 1024;
+/// The most memory that is kept for the next frame.
+const MAX_BUFFER: usize = 512 * 1024;
 
 #[derive(Debug)]
 pub(super) struct ChangeLog {
@@ -32,17 +34,27 @@ pub(super) struct ChangeLog {
     /// A random number in the state file. It is part of all checksums, so that frames of earlier runs are ignored.
     run: u64,
     end: u64,
+    /// The allocated size of the file.
+    length: u64,
+    must_restart: bool,
     /// The memory of the last frame.
     buffer: Vec<u8>,
 }
 
 impl ChangeLog {
-    /// Reads the changes, and makes them durable. `run`: the present run, by the state
-    /// file.
+    /// Reads the changes, and makes them durable. `run`: the current run, from the state file.
     pub(super) fn open(files: Arc<dyn Files>, run: Option<u64>) -> Result<(Self, Vec<Change>), StoreError> {
         let path = files.path(NAME);
         let failed = |error| io_error(format!("reading {path}"), error);
-        let mut log = Self { files, file: None, run: run.unwrap_or_default(), end: 0, buffer: Vec::new() };
+        let mut log = Self {
+            files,
+            file: None,
+            run: run.unwrap_or_default(),
+            end: 0,
+            length: 0,
+            must_restart: false,
+            buffer: Vec::new(),
+        };
         if run.is_none() {
             return Ok((log, Vec::new()));
         }
@@ -61,7 +73,7 @@ impl ChangeLog {
             decode(contents, &mut changes).ok_or_else(|| damaged(&path, found as u64, "unknown contents"))?;
             at = (found + FRAME_HEADER + contents.len()).next_multiple_of(ALIGNMENT);
         }
-        log.end = at as u64;
+        (log.end, log.length) = (at as u64, bytes.len() as u64);
         // A sync of the previous process may have failed.
         rewrite(&*file, 0..log.end).and_then(|()| file.sync_data()).map_err(failed)?;
         log.file = Some(file);
@@ -70,7 +82,12 @@ impl ChangeLog {
 
     /// Returns whether the log must [start again](Self::restart) before the next change.
     pub(super) fn is_full(&self) -> bool {
-        self.file.is_none() || self.end >= FULL
+        self.file.is_none() || self.must_restart || self.end >= FULL.min(self.length)
+    }
+
+    /// Makes the log full until it starts again.
+    pub(super) fn require_restart(&mut self) {
+        self.must_restart = true;
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -82,18 +99,17 @@ impl ChangeLog {
         let failed = |error| io_error(format!("writing {}", self.files.path(NAME)), error);
         // A very large change must not take the space for ever.
         let file = self.file.take().filter(|_| self.end <= 2 * FULL);
-        let file = match file {
-            Some(file) => file,
-            None => self.create().map_err(failed)?,
+        let (file, length) = match file {
+            Some(file) => (file, self.length),
+            None => (self.create().map_err(failed)?, RESERVED),
         };
-        (self.file, self.run, self.end) = (Some(file), run, 0);
+        (self.file, self.length, self.run, self.end, self.must_restart) = (Some(file), length, run, 0, false);
         Ok(())
     }
 
-    /// Creates the file with reserved space, so that changes can be saved on a full disk too.
     fn create(&self) -> io::Result<Box<dyn File>> {
         let file = self.files.open(NAME, true)?;
-        file.allocate(RESERVED as u64)?;
+        file.allocate(RESERVED)?;
         file.sync_data()?;
         self.files.sync()?;
         Ok(file)
@@ -107,8 +123,13 @@ impl ChangeLog {
         let written = file.write_at(&frame, self.end).and_then(|()| file.sync_data()).and_then(|()| file.verify());
         written.map_err(failed)?;
         self.end += (frame.len() - FRAME_HEADER) as u64;
+        // If the file cannot grow, the log starts again at its end.
+        let wanted = (self.end + 2 * RESERVED).min(FULL + RESERVED);
+        if self.length < wanted.min(self.end + RESERVED) && file.allocate(wanted).is_ok() {
+            self.length = wanted;
+        }
         self.file = Some(file);
-        if frame.capacity() <= RESERVED {
+        if frame.capacity() <= MAX_BUFFER {
             self.buffer = frame;
         }
         Ok(())

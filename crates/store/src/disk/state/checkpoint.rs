@@ -25,13 +25,16 @@ impl Checkpoint {
     fn write(self) -> Finished {
         let Self { database, path, changes } = self;
         let Err(error) = guarded(&path, "writing", || changes.write(&database, None)) else { return Ok(database) };
-        tracing::warn!(error = &error as &dyn std::error::Error, "the last changes stay in the log of the state");
+        tracing::warn!(
+            error = &error as &dyn std::error::Error,
+            "cannot write a checkpoint; the changes remain in state.log"
+        );
         discard(database, &path);
         Err(changes)
     }
 }
 
-/// Runs one checkpoint at a time. The default has no thread, and runs them in the caller's.
+/// Runs one checkpoint at a time. The default has no thread, and runs them in the calling thread.
 #[derive(Default)]
 pub(super) struct Checkpoints {
     thread: Option<(Sender<Checkpoint>, Receiver<Finished>)>,

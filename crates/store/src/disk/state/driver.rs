@@ -79,7 +79,10 @@ impl StateDriver {
         if !self.log.is_empty()
             && let Err(error) = self.move_changes()
         {
-            tracing::warn!(error = &error as &dyn std::error::Error, "the last changes stay in the log of the state");
+            tracing::warn!(
+                error = &error as &dyn std::error::Error,
+                "cannot write the state file; the last changes remain in state.log"
+            );
         }
         let Some(database) = self.database.take() else { return };
         if let Err(error) = guarded(&self.file.path(), "closing", || Ok(database.close()?)) {
@@ -98,6 +101,8 @@ impl StateDriver {
     }
 
     fn save(&mut self, saves: &[Save]) -> Result<(), StoreError> {
+        let finished = self.checkpoints.poll();
+        self.finish_checkpoint(finished);
         if (self.database.is_some() || self.checkpoints.is_running()) && self.file.is_missing() {
             self.file.verify()?;
             // Without the file, the next start would ignore the log too.
@@ -125,8 +130,6 @@ impl StateDriver {
 
     /// Starts to write the pending changes to the state file, if there are enough and the file is not busy.
     fn start_checkpoint(&mut self) {
-        let finished = self.checkpoints.poll();
-        self.finish_checkpoint(finished);
         if let Some(database) = self.database.take_if(|_| self.pending.bytes() >= CHECKPOINT_BYTES) {
             let checkpoint = Checkpoint { database, path: self.file.path(), changes: take(&mut self.pending) };
             let finished = self.checkpoints.start(checkpoint);
@@ -137,7 +140,11 @@ impl StateDriver {
     fn finish_checkpoint(&mut self, finished: Option<Finished>) {
         match finished {
             Some(Ok(database)) => self.database = Some(database),
-            Some(Err(changes)) => self.pending.add_earlier(changes),
+            Some(Err(changes)) => {
+                self.pending.add_earlier(changes);
+                // The next save then opens the file again, and reports it if the error persists.
+                self.log.require_restart();
+            }
             None => {}
         }
     }

@@ -77,3 +77,19 @@ impl Pending {
             .map(|((_, key), value)| (key.as_str(), value.as_ref()))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn earlier_changes_do_not_replace_later_ones() {
+        let put = |key: &str, value: &'static str| Change::put(Space::Key, key, value);
+        let (mut earlier, mut later) = (Pending::default(), Pending::default());
+        earlier.add(vec![put("a", "old"), put("b", "old"), put("c", "old"), Change::delete(Space::Key, "d")]);
+        later.add(vec![put("b", "new"), Change::delete(Space::Key, "c"), put("d", "new")]);
+        later.add_earlier(earlier);
+        let expected = [("a", "old"), ("b", "new"), ("d", "new")].map(|(key, value)| (key.to_owned(), value.into()));
+        assert_eq!(later.apply(Vec::new(), Space::Key, ""), expected);
+    }
+}

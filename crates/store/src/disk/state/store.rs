@@ -20,8 +20,8 @@ use crate::disk::error::io_error;
 use crate::disk::log::open_folder;
 use crate::{Change, Space, StateStore, StoreError};
 
-/// A [`StateStore`] in a folder: the file `state.redb` of [redb](https://docs.rs/redb), and `state.log` with the changes
-/// that are not in it yet.
+/// A [`StateStore`] in a folder: the file `state.redb` of [redb](https://docs.rs/redb), and `state.log` with the latest
+/// changes.
 ///
 /// Two threads do all file operations. Saves are atomic; those that arrive while the disk is busy are written together.
 /// Dropping the store blocks until all requests are completed.

@@ -6,13 +6,13 @@ use std::sync::Arc;
 use futures::executor::block_on;
 use tidegate_base::Random;
 use tidegate_store::disk::{DiskStep, Files, SimulatedDisk};
-use tidegate_store::{Change, DiskState, Space, StateStore};
+use tidegate_store::{Change, DiskState, Space, StateStore, StoreErrorKind};
 
 use super::{Records, SimulatedState, apply, changes};
 
 const KIB: usize = 1024;
 
-/// Creates random changes that count as `kib` more, and leave only small records.
+/// Creates random changes plus `kib` KiB of padding, which is deleted again.
 fn padded(random: &mut Random, kib: usize) -> Vec<Change> {
     let padding = [Change::put(Space::Lane, "padding", vec![0; kib * KIB]), Change::delete(Space::Lane, "padding")];
     padding.into_iter().chain(changes(random)).collect()
@@ -88,27 +88,43 @@ fn failed_checkpoints_in_the_background_lose_nothing() {
     }
 }
 
+/// Leaves no space for further or larger files.
+fn fill(disk: &SimulatedDisk) {
+    disk.set_capacity(disk.names().iter().map(|name| disk.contents(name).len() as u64).sum());
+}
+
 #[test]
-fn the_changes_of_a_failed_checkpoint_are_kept() {
+fn a_failed_checkpoint_is_reported_and_its_changes_are_kept() {
     let (disk, mut random) = (SimulatedDisk::seeded(1), Random::seeded(2));
     let (mut state, mut saved) = (SimulatedState::open(&disk).unwrap(), Records::new());
-    // The log grows to the size that the following saves need.
-    state
-        .save(&[Change::put(Space::Lane, "padding", vec![0; 8_192 * KIB]), Change::delete(Space::Lane, "padding")])
-        .unwrap();
-    state.save(&[Change::delete(Space::Lane, "padding")]).unwrap();
-    disk.set_capacity(disk.names().iter().map(|name| disk.contents(name).len() as u64).sum());
-    let large = vec![Change::put(Space::Key, "large", vec![1; 4_096 * KIB]), Change::put(Space::Key, "newer", "no")];
-    for changes in [large, vec![Change::put(Space::Key, "newer", "yes")], changes(&mut random)] {
-        state.save(&changes).expect("the log has room");
+    let (large, small) = ([Change::put(Space::Key, "large", vec![1; 4_096 * KIB])], changes(&mut random));
+    // The log has room for the large record after it has started again. The state file has none.
+    for changes in [padded(&mut random, 8_192), changes(&mut random)] {
+        state.save(&changes).unwrap();
         apply(&mut saved, &changes);
     }
-    assert!(disk.contents("state.redb").len() < 4_096 * KIB, "the state file has no room");
+    fill(&disk);
+    state.save(&large).unwrap();
+    apply(&mut saved, &large);
+    assert_eq!(state.save(&small).unwrap_err().kind(), StoreErrorKind::Full);
     assert!(state.records() == saved);
+
     disk.set_capacity(u64::MAX);
-    state.driver.close();
+    state.save(&small).unwrap();
+    apply(&mut saved, &small);
     disk.restart_after_power_loss();
     assert!(SimulatedState::open(&disk).unwrap().records() == saved);
+}
+
+#[test]
+fn saves_continue_in_the_reserved_space_of_a_full_disk() {
+    let (disk, mut random) = (SimulatedDisk::seeded(1), Random::seeded(4));
+    let mut state = SimulatedState::open(&disk).unwrap();
+    state.save(&padded(&mut random, 3_072)).unwrap();
+    fill(&disk);
+    for _ in 0..5 {
+        state.save(&padded(&mut random, 80)).expect("the log has room");
+    }
 }
 
 #[test]
