@@ -172,7 +172,7 @@ impl AlertLane {
             return Next::Wait(self.queue.first().map(|(at, ..)| *at));
         }
         let most = match gate.admission(now) {
-            Admission::Open => self.batch_size(),
+            Admission::Open => self.batch_size(now),
             Admission::HalfOpen => 1,
             Admission::Until(at) => return Next::Wait(Some(at)),
             Admission::Closed => return Next::Wait(None),
@@ -200,10 +200,12 @@ impl AlertLane {
     }
 
     /// Returns the most events for the next call.
-    fn batch_size(&self) -> usize {
+    fn batch_size(&self, now: DateTime<Utc>) -> usize {
+        let (batch, calls) = (self.profile.batch(), self.profile.concurrency());
+        let due = self.queue.iter().take_while(|(at, ..)| *at <= now);
         match (self.profile.has_separate_requests(), self.profile.rate()) {
-            (false, _) => self.profile.batch(),
-            (true, None) => self.queue.len().div_ceil(self.profile.concurrency()).min(self.profile.batch()),
+            (false, _) => batch,
+            (true, None) => due.take(batch.saturating_mul(calls)).count().div_ceil(calls),
             (true, Some(_)) => 1,
         }
     }

@@ -161,7 +161,9 @@ fn proxy(address: &str) -> Result<Matcher, TransportError> {
     {
         return Err(invalid());
     }
-    Ok(Matcher::builder().all(address).build())
+    // The matcher would end the password at its first `@`.
+    let extra = parsed.authority().map_or(0, |authority| authority.as_str().matches('@').count().saturating_sub(1));
+    Ok(Matcher::builder().all(address.replacen('@', "%40", extra)).build())
 }
 
 impl fmt::Debug for HttpTransportBuilder {

@@ -18,7 +18,7 @@ use hyper_util::client::proxy::matcher::{Intercept, Matcher};
 use tower_service::Service;
 
 use super::is_loopback;
-use super::request::TIDEGATE;
+use super::request::DEFAULT_USER_AGENT;
 
 /// The interval of TCP keepalive probes.
 const KEEPALIVE: Duration = Duration::from_secs(15);
@@ -44,6 +44,9 @@ impl Connector {
         tcp.set_nodelay(true);
         tcp.set_keepalive(Some(KEEPALIVE));
         tcp.set_keepalive_interval(Some(KEEPALIVE));
+        tcp.set_keepalive_retries(Some(3));
+        #[cfg(target_os = "linux")]
+        tcp.set_tcp_user_timeout(Some(2 * KEEPALIVE));
         // It is divided among the addresses of a host, so that a dead one leaves time for the next.
         tcp.set_connect_timeout(Some(timeout));
         Self(Arc::new(Settings { direct: (tcp, Arc::clone(&tls)).into(), tls, proxies, timeout }))
@@ -66,8 +69,8 @@ impl Connector {
         let Some(proxy) = self.proxy(&address) else {
             return Ok(Stream { io: Box::pin(direct.call(address).await?), is_forwarded: false });
         };
-        let tunnel =
-            Tunnel::new(proxy.uri().clone(), direct).with_headers(HeaderMap::from_iter([(USER_AGENT, TIDEGATE)]));
+        let tunnel = Tunnel::new(proxy.uri().clone(), direct)
+            .with_headers(HeaderMap::from_iter([(USER_AGENT, DEFAULT_USER_AGENT)]));
         let tunnel = proxy.basic_auth().cloned().into_iter().fold(tunnel, Tunnel::with_auth);
         let io = HttpsConnector::from((tunnel, Arc::clone(&self.0.tls))).call(address).await?;
         Ok(Stream { io: Box::pin(io), is_forwarded: false })

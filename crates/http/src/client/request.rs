@@ -8,7 +8,8 @@ use http::header::{ACCEPT, AUTHORIZATION, USER_AGENT};
 use http::{HeaderValue, Request, Uri};
 use percent_encoding::{AsciiSet, percent_decode_str, utf8_percent_encode};
 
-pub(super) const TIDEGATE: HeaderValue = HeaderValue::from_static(concat!("tidegate/", env!("CARGO_PKG_VERSION")));
+pub(super) const DEFAULT_USER_AGENT: HeaderValue =
+    HeaderValue::from_static(concat!("tidegate/", env!("CARGO_PKG_VERSION")));
 
 /// The characters that [`Uri`] accepts, but the URL standard encodes. Characters outside of ASCII are always encoded.
 const PATH: &AsciiSet = &AsciiSet::EMPTY.add(b'"').add(b'{').add(b'}');
@@ -19,7 +20,7 @@ pub(super) fn prepare(request: &mut Request<Bytes>) -> Result<(), http::Error> {
     if let Some(credentials) = basic_credentials(request.uri())? {
         request.headers_mut().entry(AUTHORIZATION).or_insert(credentials);
     }
-    request.headers_mut().entry(USER_AGENT).or_insert(TIDEGATE);
+    request.headers_mut().entry(USER_AGENT).or_insert(DEFAULT_USER_AGENT);
     request.headers_mut().entry(ACCEPT).or_insert(HeaderValue::from_static("*/*"));
     if let Some(address) = normalised(request.uri())? {
         *request.uri_mut() = address;
@@ -39,8 +40,7 @@ fn basic_credentials(address: &Uri) -> Result<Option<HeaderValue>, http::Error> 
     Ok(Some(value))
 }
 
-/// Returns the URL without credentials, with the host in lower case, and with a resolved and encoded path and query; `None` if it needs
-/// no change.
+/// Returns the URL in its standard form and without credentials; `None` if it needs no change.
 fn normalised(address: &Uri) -> Result<Option<Uri>, http::Error> {
     let (Some(scheme), Some(authority)) = (address.scheme_str(), address.authority()) else { return Ok(None) };
     let path = without_dots(address.path());

@@ -221,3 +221,14 @@ fn separate_requests_are_divided_among_the_calls_and_count_for_the_rate() {
     assert_eq!(calls(separate.clone()), [5, 5, 4, 3]);
     assert_eq!(calls(separate.with_rate(rate)), [1, 1]);
 }
+
+#[test]
+fn events_that_are_not_due_do_not_enlarge_a_call() {
+    let mut fixture = Fixture::new(&Profile::new("hook").with_batch(5).with_concurrency(4).with_separate_requests());
+    for number in 0..24 {
+        // The first four are due, and the others follow later.
+        let due = at(if number < 4 { 0 } else { 60 });
+        fixture.offer(&event(Notification::new(number.to_string(), "backup", "Done.", due)), 1, due);
+    }
+    assert_eq!(fixture.next(1, at(0)).map(|sent| sent.batch.len()), Some(1));
+}

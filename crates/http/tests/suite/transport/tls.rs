@@ -89,12 +89,12 @@ async fn tunnel(target: SocketAddr) -> (SocketAddr, JoinHandle<String>) {
 #[tokio::test]
 async fn verifies_the_service_behind_a_proxy() {
     let (service, pem) = service_for("desk.invalid").await;
-    let through = |proxy| builder().with_certificates(&*pem).with_proxy(format!("http://user:pass@{proxy}")).build();
+    let through = |proxy| builder().with_certificates(&*pem).with_proxy(format!("http://user:p@ss@{proxy}")).build();
     let (proxy, head) = tunnel(service).await;
     let response = send(&through(proxy).expect("a transport"), "https://desk.invalid").await;
     assert_eq!(response.expect("a response").status(), 204);
     let head = head.await.expect("no panic");
-    assert!(head.starts_with("CONNECT desk.invalid:443 ") && head.contains(": Basic dXNlcjpwYXNz\r\n"), "{head}");
+    assert!(head.starts_with("CONNECT desk.invalid:443 ") && head.contains(": Basic dXNlcjpwQHNz\r\n"), "{head}");
     assert!(head.contains("user-agent: tidegate/") && !head.contains(SECRET), "{head}");
 
     let (proxy, _) = tunnel(service).await;
