@@ -21,7 +21,7 @@ const FRAME_HEADER: usize = 8;
 const ALIGNMENT: usize = 8;
 /// The size at which the log should start again.
 const FULL: u64 = 8 * 1024 * 1024;
-/// The space that is allocated after the end, so that changes can be saved on a full disk too.
+/// The space that is allocated after the end, so that changes can be saved on a full disk too. It is renewed when half is used.
 const RESERVED: u64 = 512 * 1024;
 /// The most memory that is kept for the next frame.
 const MAX_BUFFER: usize = 512 * 1024;
@@ -124,8 +124,8 @@ impl ChangeLog {
         written.map_err(failed)?;
         self.end += (frame.len() - FRAME_HEADER) as u64;
         // If the file cannot grow, the log starts again at its end.
-        let wanted = (self.end + 2 * RESERVED).min(FULL + RESERVED);
-        if self.length < wanted.min(self.end + RESERVED) && file.allocate(wanted).is_ok() {
+        let wanted = self.end.min(FULL) + RESERVED;
+        if self.length + RESERVED / 2 < wanted && file.allocate(wanted).is_ok() {
             self.length = wanted;
         }
         self.file = Some(file);
