@@ -94,7 +94,7 @@ impl ClusterBuilder {
             let context = "cluster is empty; name one, or leave it out";
             return Err(SimulatedError::new(SimulatedErrorKind::Missing, context));
         }
-        listen(self.story.size()).and_then(|listeners| Cluster::new(self, listeners)).map_err(|error| {
+        listen(&self.story).and_then(|listeners| Cluster::new(self, listeners)).map_err(|error| {
             let context = format!("no free port for the simulated nodes: {error}");
             SimulatedError::new(SimulatedErrorKind::NoPort, context)
         })
@@ -111,11 +111,16 @@ impl fmt::Debug for ClusterBuilder {
 }
 
 /// Binds the preferred ports, or free ones if another simulation uses any of them.
-fn listen(count: usize) -> io::Result<Vec<TcpListener>> {
+///
+/// The nodes of a recording have their own names, and always get free ports. While all of them are down, another simulation
+/// would take the preferred ones.
+fn listen(story: &Story) -> io::Result<Vec<TcpListener>> {
     let bind = |port: u16| TcpListener::bind((Ipv4Addr::LOCALHOST, port));
-    let preferred: io::Result<_> = (PORT..).take(count).map(bind).collect();
-    let mut listeners =
-        preferred.or_else(|_| std::iter::repeat_n(0, count).map(bind).collect::<io::Result<Vec<_>>>())?;
+    let free = || std::iter::repeat_n(0, story.size()).map(bind).collect::<io::Result<Vec<_>>>();
+    let mut listeners = match story {
+        Story::Scenario(_) => (PORT..).take(story.size()).map(bind).collect::<io::Result<_>>().or_else(|_| free())?,
+        Story::Recording(_) => free()?,
+    };
     // Texts list nodes in the order of their names.
     listeners.sort_by_cached_key(|listener| listener.local_addr().map(|address| address.port()).ok());
     Ok(listeners)
