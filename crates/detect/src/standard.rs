@@ -62,11 +62,11 @@ impl Threshold {
     }
 
     /// Returns the settings of `disk-usage`: the used share of each volume. Opens after 2 minutes and at least 4
-    /// samples above 80 %, closes after 2 minutes below 80 %. Severity: warning, critical from 90 %.
+    /// samples above 80 %, closes at once below 80 %. Severity: warning, critical from 90 %.
     pub fn disk_usage() -> ThresholdBuilder {
         let measure = Measure::ratio("tidegate.disk_usage", "system.filesystem.used", "system.filesystem.size", "By");
         Self::builder("disk-usage", measure, Rule::consistently(0.80, Duration::from_mins(2)).with_samples(4))
-            .with_close(Rule::consistently(0.80, Duration::from_mins(2)))
+            .with_close(Rule::at_once(0.80))
             .with_critical(0.90)
             .with_wording(Usage { subject: disk, state: "full" })
             .with_remedy(

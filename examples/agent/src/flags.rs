@@ -249,18 +249,12 @@ mod tests {
     #[test]
     fn rules_follow_the_flags() {
         let table: [(&[&str], &str); 5] = [
-            (
-                &["--disk-limit", "95%"],
-                "disk-usage opens above 95 % for 2 min, critical from 95 %, closes below 95 % for 2 min",
-            ),
-            (
-                &["--disk-for", "0"],
-                "disk-usage opens above 80 % in 4 samples, critical from 90 %, closes below 80 % for 2 min",
-            ),
+            (&["--disk-limit", "95%"], "disk-usage opens above 95 % for 2 min, critical from 95 %, closes below 95 %"),
+            (&["--disk-for", "0"], "disk-usage opens above 80 % in 4 samples, critical from 90 %, closes below 80 %"),
             (
                 &["--disk-for", "2s", "--interval", "10s"],
                 "disk-usage opens above 80 % for 2 s (at least 30 s: 4 samples, one every 10 s), critical from 90 %, \
-                 closes below 80 % for 2 min",
+                 closes below 80 %",
             ),
             (
                 &["--memory-critical", "1", "--memory-close", "50%", "--memory-close-for", "0"],

@@ -74,7 +74,16 @@ fn missing_keys_keep_their_defaults() {
     // The duration keeps its default of two minutes; the limit for closing follows the limit for opening.
     assert_eq!(opened(&shares(&mut *disk, DISK, &samples)), Some((at(120), Severity::Warning)));
     let samples: Vec<_> = (13..=25).map(|n| (n * 10, 0.49)).collect();
-    assert_eq!(cleared(&shares(&mut *disk, DISK, &samples)), Some(at(250)));
+    assert_eq!(cleared(&shares(&mut *disk, DISK, &samples)), Some(at(130)));
+}
+
+#[test]
+fn disk_usage_closes_at_once_unless_close_has_a_duration() {
+    for (close, closed) in [("below = 0.7", 130), ("below = 0.7, for = \"1m\"", 190)] {
+        let mut disk = detector("disk-usage", &format!("[detector.disk-usage]\nclose = {{ {close} }}\n"));
+        let samples: Vec<_> = (0..=25).map(|n| (n * 10, if n <= 12 { 0.85 } else { 0.69 })).collect();
+        assert_eq!(cleared(&shares(&mut *disk, DISK, &samples)), Some(at(closed)), "{close}");
+    }
 }
 
 #[test]
@@ -215,7 +224,7 @@ fn rules_are_described_in_words() {
         "cluster-unavailable: opens after 2 faulty rounds of gossip, closes after 1 clean round",
         "core-load: opens above 2 per core, closes below 2 per core for 5 min",
         "disk-full-soon: opens if a disk will be full in less than 4 h, critical below 1 h, closes above 6 h for 10 min",
-        "disk-usage: opens above 80 % for 2 min, critical from 90 %, closes below 80 % for 2 min",
+        "disk-usage: opens above 80 % for 2 min, critical from 90 %, closes below 80 %",
         "gc-pause: opens above 0.7 s, closes below 0.7 s for 5 min",
         "license-expiry: opens 30 d before the date, critical from 7 d, closes with a later date",
         "log-truncation: opens when a node logs a truncation, closes after 10 min without one",

@@ -61,7 +61,7 @@ fn word(issue: &IssueEvent) -> &'static str {
 fn the_documented_issues_open_and_close_with_every_seed() {
     let table = [
         ("core-load", vec![("warning", 105), ("closed", 545)]),
-        ("disk-usage", vec![("warning", 300), ("critical", 430), ("closed", 730)]),
+        ("disk-usage", vec![("warning", 300), ("critical", 430), ("closed", 610)]),
         ("memory-usage", vec![("warning", 345), ("closed", 825)]),
     ];
     for (seed, offset) in (0..5).map(|seed| (u64::from(seed), seed * 4 % 15)) {

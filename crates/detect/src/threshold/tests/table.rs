@@ -97,9 +97,9 @@ fn disk_usage() {
             ),
             row("too long a gap", chain(&[steady(0, 100, 10, 0.81), steady(161, 270, 10, 0.81)]), &[]),
             row(
-                "below for two minutes closes",
+                "one sample below closes",
                 chain(&[steady(0, 120, 10, 0.81), vec![Ratio(130, 0.80)], steady(140, 260, 10, 0.79)]),
-                &["120 warning", "260 cleared"],
+                &["120 warning", "140 cleared"],
             ),
             row(
                 "critical from 90 %",

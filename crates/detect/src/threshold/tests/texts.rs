@@ -85,13 +85,9 @@ fn describes_disk_usage() {
             ),
             (
                 format!("Disk /var on {NODE} is 80.0 % full (limit 80 %)"),
-                "400.0 GiB of 500.0 GiB used (80.0 %, limit 80 %). The issue closes after 2 min below 80 %.",
+                "400.0 GiB of 500.0 GiB used (80.0 %, limit 80 %). The issue closes below 80 %.",
             ),
-            (
-                format!("Disk /var on {NODE} is 20.0 % full (limit 80 %)"),
-                "100.0 GiB of 500.0 GiB used (20.0 %, limit 80 %). The issue closes after 2 min below 80 %.",
-            ),
-            (String::new(), "100.0 GiB of 500.0 GiB used (20.0 %, limit 80 %). Below 80 % for 2 min."),
+            (String::new(), "100.0 GiB of 500.0 GiB used (20.0 %, limit 80 %)."),
         ],
     );
     let units: Vec<&str> = details(&findings[1]).evidence.iter().map(|reading| &*reading.unit).collect();
