@@ -63,7 +63,7 @@ impl DiskFullSoon {
     fn sample(&mut self, sample: &Sample, findings: &mut Vec<Finding>) {
         let is_used = *sample.name == *USED;
         if !is_used && *sample.name != *SIZE {
-            return;
+            return self.volumes.observe_list(&crate::list::VOLUMES, sample, findings);
         }
         let (at, value) = (sample.at.timestamp_millis(), sample.value());
         let verdict = self.volumes.update(&sample.resource, at, |volume, times| {

@@ -42,7 +42,8 @@
 //!
 //! # Missing data
 //! An issue never closes because of missing data. After a while without measurements its state is
-//! [unknown](Condition::Unknown), and the issue is marked as stale.
+//! [unknown](Condition::Unknown), and the issue is marked as stale. The issue of a deleted subject, such as a
+//! projection or a volume, closes when its source lists the subjects without it.
 //!
 //! # Your own detector
 //! To compare a metric with a limit, use [`Threshold::builder`] with a [`Measure`], and a [`Wording`] for custom alert
@@ -57,9 +58,11 @@ mod error;
 mod figure;
 mod leadership;
 mod ledger;
+mod list;
 mod log;
 mod pair;
 mod ratio;
+mod remedy;
 mod replication;
 mod scope;
 mod sequence;

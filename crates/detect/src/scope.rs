@@ -31,7 +31,7 @@ impl Scope {
 }
 
 /// Replaces each `{label}` in `template` by its value. As in Prometheus, an empty label is a missing one.
-fn fill(template: &str, sample: &Sample) -> Option<String> {
+pub(crate) fn fill(template: &str, sample: &Sample) -> Option<String> {
     let mut pieces = template.split('{');
     let mut text = pieces.next()?.to_owned();
     for piece in pieces {

@@ -1,16 +1,19 @@
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{Event, Name, Reading, Resource, Sample, Severity, Signal};
+use tidegate_event::{Event, Name, Resource, Sample, Severity, Signal};
 
 use crate::clock::to_ms;
 use crate::figure::{capitalized, duration};
+use crate::list::{self, List};
+use crate::remedy::{Remedy, Target};
 use crate::scope::Scope;
 use crate::tracker::Tracker;
 use crate::{Condition, DetectError, DetectErrorKind, Detector, Finding, IssueDetails};
-use consumer::{Consumer, Verdict};
+use consumer::{Consumer, Stall, Verdict};
 
 mod consumer;
+mod metrics;
 #[cfg(test)]
 mod tests;
 
@@ -20,10 +23,10 @@ const MAX_CONSUMERS: usize = 100_000;
 
 /// The detector of consumers that stand still although there is work: `projection-stalled` and `subscription-stalled`.
 ///
-/// - **Opens** after 10 minutes without progress. A [projection](Self::projection) has work if it is running and has
-///   not read the whole log. A persistent [subscription](Self::subscription) has work if its stream has grown since its
-///   last progress, because a checkpoint may stay a few events behind the end.
-/// - **Closes** with the next progress, or when a projection has read the whole log or is stopped.
+/// - **Opens** after 10 minutes without progress. A [projection](Self::projection) has work if it is running, and has not
+///   read the whole log or has buffered events or pending writes. A persistent [subscription](Self::subscription) has work
+///   if it has received an event since its last progress, because a checkpoint may stay a few events behind the end.
+/// - **Closes** with the next progress, when a projection has no more work or is stopped, or when the consumer is deleted.
 /// - **Missing data**: after a minute without measurements, the state is unknown, and the 10 minutes begin again.
 ///
 /// The issue belongs to the cluster, because only the leader measures.
@@ -43,7 +46,7 @@ pub struct StalledBuilder {
     severity: Severity,
     stale_after: Duration,
     source_interval: Option<Duration>,
-    remedy: Name,
+    remedy: Remedy,
 }
 
 /// A kind of consumer.
@@ -56,27 +59,37 @@ struct Subject {
     /// The part of the resource.
     part: &'static str,
     severity: Severity,
-    remedy: &'static str,
+    list: &'static List,
+    remedy: fn(&Target<'_>) -> String,
 }
 
 const PROJECTION: Subject = Subject {
     kind: "projection-stalled",
     noun: "projection",
     metrics: "kurrentdb.projection_",
-    part: "projection {projection}",
+    part: list::PROJECTION,
     severity: Severity::Warning,
-    remedy: "Look for errors of the projection in the leader's log, then restart it: curl -u admin -d '{}' \
-             https://NODE:2113/projection/NAME/command/disable, and the same with enable.",
+    list: &list::PROJECTIONS,
+    remedy: |target| {
+        let disable = target.post("/projection/{projection}/command/disable");
+        let enable = target.post("/projection/{projection}/command/enable");
+        format!("Look for errors of the projection in the leader's log, then restart it: {disable} && {enable}")
+    },
 };
 
 const SUBSCRIPTION: Subject = Subject {
     kind: "subscription-stalled",
     noun: "subscription",
     metrics: "kurrentdb.persistent_sub_",
-    part: "subscription {group_name} on {event_stream_id}",
+    part: list::SUBSCRIPTION,
     severity: Severity::Error,
-    remedy: "Check that a consumer is connected and acknowledges messages, and restart it: curl -u admin \
-             https://NODE:2113/subscriptions/STREAM/GROUP/info",
+    list: &list::SUBSCRIPTIONS,
+    remedy: |target| {
+        let info = target.url("/subscriptions/{event_stream_id}/{group_name}/info");
+        format!(
+            "Start the consumer, or restart it if it acknowledges no messages. To list the connections: curl -u admin {info}"
+        )
+    },
 };
 
 impl StalledBuilder {
@@ -87,7 +100,7 @@ impl StalledBuilder {
             severity: subject.severity,
             stale_after: STALE_AFTER,
             source_interval: None,
-            remedy: subject.remedy.into(),
+            remedy: Remedy::command(subject.remedy),
         }
     }
 
@@ -118,7 +131,7 @@ impl StalledBuilder {
 
     /// Sets the recommended action, as a sentence.
     pub fn with_remedy(mut self, remedy: impl Into<Name>) -> Self {
-        self.remedy = remedy.into();
+        self.remedy = Remedy::Text(remedy.into());
         self
     }
 
@@ -155,7 +168,9 @@ impl Stalled {
     }
 
     fn sample(&mut self, sample: &Sample, findings: &mut Vec<Finding>) {
-        let Some(metric) = consumer::metric(&sample.name) else { return };
+        let Some(metric) = metrics::index(&sample.name) else {
+            return self.consumers.observe_list(self.settings.subject.list, sample, findings);
+        };
         let Some(resource) = self.scope.resource(sample) else { return };
         let open_after = to_ms(self.settings.open_after);
         let verdict = self.consumers.update(&resource, sample.at.timestamp_millis(), |consumer, times| {
@@ -164,27 +179,26 @@ impl Stalled {
             verdict
         });
         let noun = self.settings.subject.noun;
-        let cleared = |cause| Condition::Cleared { cause, evidence: Vec::new() };
         let condition = match verdict {
             None | Some(Verdict::Same) => return,
-            Some(Verdict::Met { since, position, evidence }) => {
-                Condition::Met(self.details(&resource, since, &position, evidence))
-            }
-            Some(Verdict::Progress) => cleared(format!("The {noun} makes progress again.")),
-            Some(Verdict::Idle) => cleared(format!("The {noun} has no more work, or it was stopped.")),
+            Some(Verdict::Met(stall)) => Condition::Met(self.details(&resource, stall, sample)),
+            Some(Verdict::Progress) => Condition::cleared(format!("The {noun} makes progress again.")),
+            Some(Verdict::Stopped) => Condition::cleared(format!("The {noun} is no longer running.")),
+            Some(Verdict::Idle) => Condition::cleared(format!("The {noun} reports no waiting events.")),
         };
         findings.push(self.consumers.finding(&resource, condition, sample.at));
     }
 
-    fn details(&self, resource: &Resource, since: i64, position: &str, evidence: Vec<Reading>) -> IssueDetails {
-        let since = DateTime::from_timestamp_millis(since).unwrap_or_default();
-        let (noun, since) = (self.settings.subject.noun, tidegate_event::figure::time(since));
+    fn details(&self, resource: &Resource, stall: Stall, sample: &Sample) -> IssueDetails {
+        let noun = self.settings.subject.noun;
+        let since = tidegate_event::figure::time(DateTime::from_timestamp_millis(stall.since).unwrap_or_default());
+        let state = stall.state.map(|state| format!(" {state}")).unwrap_or_default();
         IssueDetails {
             severity: self.settings.severity,
             summary: format!("{} has stopped making progress", capitalized(&resource.to_string())),
-            cause: format!("The {noun} has made no progress since {since}, although there are more events. {position}"),
-            remedy: self.settings.remedy.clone(),
-            evidence,
+            cause: format!("The {noun} has made no progress since {since}, although there are more events.{state}"),
+            remedy: self.settings.remedy.text(sample),
+            evidence: stall.evidence,
         }
     }
 }
@@ -200,7 +214,7 @@ impl Detector for Stalled {
             Signal::Event(Event::Metric(sample)) if sample.name.starts_with(self.settings.subject.metrics) => {
                 self.sample(sample, findings);
             }
-            Signal::Event(Event::Metric(_)) => {}
+            Signal::Event(Event::Metric(sample)) => self.settings.remedy.observe(sample),
             other => self.consumers.observe(other, findings),
         }
     }

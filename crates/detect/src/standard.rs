@@ -4,6 +4,7 @@ use tidegate_event::Resource;
 use tidegate_event::figure::{bytes, number};
 
 use crate::figure::{decimal, disk, distinct, distinct_percent, on, percent};
+use crate::list;
 use crate::threshold::limits;
 use crate::{
     ClusterConsensus, Detector, DiskFullSoon, Figures, LogTruncation, Measure, ReplicationLag, Rule, Stalled,
@@ -11,6 +12,8 @@ use crate::{
 };
 
 mod kurrentdb;
+#[cfg(test)]
+mod tests;
 mod volume;
 
 /// How long a value must be below its limit to close an issue that opened at once. It is five times the period of the
@@ -69,10 +72,14 @@ impl Threshold {
             .with_close(Rule::at_once(0.80))
             .with_critical(0.90)
             .with_wording(Usage { subject: disk, state: "full" })
-            .with_remedy(
-                "Run du -xhd1 on the volume to find what grows. Delete what is not needed, or start a scavenge (POST \
-                 /admin/scavenge). Otherwise move to a larger disk. KurrentDB ends when less than 256 MiB are free.",
-            )
+            .with_list(&list::VOLUMES)
+            .with_command(|target| {
+                format!(
+                    "Run du -xhd1 {} on the node to find what grows. Delete what is not needed, or start a scavenge (POST \
+                     /admin/scavenge). Otherwise move to a larger disk. KurrentDB ends when less than 256 MiB are free.",
+                    target.part().as_deref().unwrap_or("/")
+                )
+            })
     }
 
     /// Returns the settings of `memory-usage`: the used share of the memory. Opens above 90 % at once, closes after 5
@@ -140,4 +147,9 @@ impl Wording for Usage {
     fn limit(&self, limit: f64) -> String {
         percent(limit)
     }
+}
+
+/// Makes one sentence without a full stop of a text that a source has reported, so that the cause stays short.
+fn clause(text: &str) -> String {
+    text.trim_end_matches(['.', ' ']).replace(". ", "; ")
 }

@@ -7,7 +7,9 @@ use tidegate_event::{Event, Name, Resource, Sample, Severity, Signal};
 
 use crate::clock::to_ms;
 use crate::figure::duration;
+use crate::list::List;
 use crate::pair::Quotient;
+use crate::remedy::Remedy;
 use crate::sequence::Rules;
 use crate::tracker::{Tracked, Tracker};
 use crate::{Condition, Detector, Finding, IssueDetails};
@@ -61,7 +63,9 @@ pub struct Threshold {
     critical: Option<f64>,
     stale_after: Duration,
     wording: Box<dyn Wording>,
-    remedy: Name,
+    remedy: Remedy,
+    /// The list that shows when a subject is gone.
+    list: Option<&'static List>,
     subject: String,
     series: Tracker<Series>,
     /// The common denominator of each cluster.
@@ -81,7 +85,13 @@ impl Threshold {
 
     #[inline]
     fn sample(&mut self, sample: &Sample, findings: &mut Vec<Finding>) {
-        let Some(part) = self.measure.part(sample) else { return };
+        let Some(part) = self.measure.part(sample) else {
+            self.remedy.observe(sample);
+            if let Some(list) = self.list {
+                self.series.observe_list(list, sample, findings);
+            }
+            return;
+        };
         if part == Part::Common {
             return self.common_denominator(sample, findings);
         }
@@ -92,6 +102,9 @@ impl Threshold {
             if part == Part::Reason {
                 series.state.explain(self.measure.reason(sample));
             }
+            if resource.node.is_none() {
+                series.state.set_reporter(sample.resource.node.as_ref());
+            }
             if let Some(denominator) = common {
                 series.state.pair.denominator(denominator, at);
             }
@@ -100,7 +113,7 @@ impl Threshold {
         });
         match measured {
             None | Some((Verdict::Same, _)) => {}
-            Some((verdict, quotient)) => self.report(verdict, quotient, &resource, sample.at, findings),
+            Some((verdict, quotient)) => self.report(verdict, quotient, &resource, sample, findings),
         }
     }
 
@@ -109,10 +122,9 @@ impl Threshold {
         let cluster = Resource { cluster: sample.resource.cluster.clone(), ..Resource::new() };
         let before = sample.at.timestamp_millis() - to_ms(self.stale_after) / 2;
         for resource in self.series.open_and_silent(&cluster, before) {
-            self.series.remove(&resource);
-            let cause = format!("The {} is no longer reported, because it is low.", self.subject);
-            let condition = Condition::Cleared { cause, evidence: Vec::new() };
-            findings.push(self.series.finding(&resource, condition, sample.at));
+            let low = format!("The {} is no longer reported; only high values are.", self.subject);
+            let cause = self.series.unlisted(&resource).unwrap_or(&low);
+            findings.push(self.series.close_gone(&resource, cause, sample.at));
         }
         self.common.insert(cluster.cluster, sample.value());
     }
@@ -123,34 +135,36 @@ impl Threshold {
         verdict: Verdict,
         quotient: Quotient,
         resource: &Resource,
-        at: DateTime<Utc>,
+        sample: &Sample,
         findings: &mut Vec<Finding>,
     ) {
         let state = self.series.get(resource).map(|series| &series.state);
         let reason = state.and_then(|state| state.reason.clone());
         let figures = self.figures(resource, quotient, reason.as_deref());
-        let (mut cause, limit) = (self.wording.cause(&figures), self.wording.limit(figures.close));
+        let limit = self.wording.limit(figures.close);
+        let note = match verdict {
+            Verdict::Cleared => self.close.closed(&limit, "samples"),
+            _ if figures.value > figures.open => self.began(resource),
+            _ => self.close.closes(&limit, "samples"),
+        };
+        let mut cause = self.wording.cause(&figures);
         if let Some(former) = state.and_then(|state| state.former_limit.as_deref())
             && (*former..figures.open).contains(&figures.value)
         {
+            // One sentence with the figures, so that the cause has two.
             let [from, to] = [*former, figures.open].map(|limit| self.wording.limit(limit));
-            cause = format!("The limit was raised from {from} to {to}. {cause}");
+            cause = format!("The limit was raised from {from} to {to}: {cause}");
         }
+        cause.push_str(&note);
+        let evidence = self.measure.evidence(quotient, figures.open);
         let condition = if verdict == Verdict::Cleared {
-            let cause = cause + &self.close.closed(&limit, "samples");
-            Condition::Cleared { cause, evidence: self.measure.evidence(quotient, figures.open) }
+            Condition::Cleared { cause, evidence }
         } else {
-            let is_over = figures.value > figures.open;
-            let closes = if is_over { self.began(resource) } else { self.close.closes(&limit, "samples") };
-            Condition::Met(IssueDetails {
-                severity: figures.severity,
-                summary: self.wording.summary(&figures),
-                cause: cause + &closes,
-                remedy: self.remedy.clone(),
-                evidence: self.measure.evidence(quotient, figures.passed()),
-            })
+            let summary = self.wording.summary(&figures);
+            let remedy = self.remedy.text(sample);
+            Condition::Met(IssueDetails { severity: figures.severity, summary, cause, remedy, evidence })
         };
-        findings.push(self.series.finding(resource, condition, at));
+        findings.push(self.series.finding(resource, condition, sample.at));
     }
 
     /// Returns a sentence on when the problem began, if the issue opened later, with a leading space.
@@ -158,7 +172,8 @@ impl Threshold {
         let held = self.rules.open.duration;
         let opened_at = self.series.get(resource).and_then(Tracked::opened_at).filter(|_| held > 0);
         let began = opened_at.and_then(|opened_at| DateTime::from_timestamp_millis(opened_at - held));
-        began.map(|began| format!(" It began at {}.", time(began))).unwrap_or_default()
+        // The problem may be older than the first measurement.
+        began.map(|began| format!(" It began at {} or earlier.", time(began))).unwrap_or_default()
     }
 
     fn figures<'a>(&self, resource: &'a Resource, quotient: Quotient, reason: Option<&'a str>) -> Figures<'a> {

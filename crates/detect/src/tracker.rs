@@ -8,7 +8,10 @@ use foldhash::fast::FixedState;
 use tidegate_event::{Event, IssueEvent, IssueKey, Name, Resource, Signal};
 
 use crate::clock::{NEXT_TICK, Order, TickClock, to_ms};
+use crate::list::Entries;
 use crate::{Condition, Finding};
+
+mod unlisted;
 
 /// How long a silent resource without an issue is kept, in milliseconds.
 const FORGET_AFTER: i64 = 3_600_000;
@@ -38,6 +41,8 @@ pub(crate) struct Tracker<T> {
     stale_after: i64,
     /// The time of the next check for silent resources.
     next_check: i64,
+    /// The entries of the list that is being received.
+    entries: Entries,
 }
 
 /// The state of a resource. Times are in milliseconds.
@@ -52,6 +57,8 @@ pub(crate) struct Tracked<T> {
     open: Option<i64>,
     /// The reported reason why the state is unknown.
     unknown: Option<Box<str>>,
+    /// The cause to close the issue with, if the source has listed its subjects without this one.
+    unlisted: Option<&'static str>,
 }
 
 /// The times of a measurement, in milliseconds.
@@ -75,6 +82,7 @@ impl<T: State> Tracker<T> {
             clock: TickClock::default(),
             stale_after: to_ms(stale_after),
             next_check: i64::MIN,
+            entries: Entries::default(),
         }
     }
 
@@ -206,6 +214,10 @@ impl<T: State> Tracker<T> {
         match signal {
             Signal::Event(Event::Issue(issue)) => self.resume(issue),
             Signal::Gap { resource, why } => {
+                // A source that fails to measure this very resource still has it.
+                if let Some(tracked) = self.resources.get_mut(resource) {
+                    tracked.unlisted = None;
+                }
                 for covered in self.covered(resource) {
                     self.mark_unknown(&covered, why, findings);
                 }
@@ -242,9 +254,9 @@ impl<T: State> Tracker<T> {
         findings.push(self.finding(resource, Condition::Unknown { why: why.to_owned() }, at));
     }
 
-    /// Sets the time, and reports silent resources as unknown with the reason `why`.
-    pub(crate) fn tick(&mut self, now: DateTime<Utc>, why: impl FnOnce() -> String, findings: &mut Vec<Finding>) {
-        let now = now.timestamp_millis();
+    /// Sets the time, and reports silent resources as unknown with the reason `why`, or closes them if they are unlisted.
+    pub(crate) fn tick(&mut self, at: DateTime<Utc>, why: impl FnOnce() -> String, findings: &mut Vec<Finding>) {
+        let now = at.timestamp_millis();
         let set_back = self.clock.set(now);
         if now <= self.next_check && !set_back {
             return;
@@ -253,7 +265,10 @@ impl<T: State> Tracker<T> {
         if !silent.is_empty() {
             let why = why();
             for resource in &silent {
-                self.mark_unknown(resource, &why, findings);
+                match self.unlisted(resource) {
+                    Some(cause) => findings.push(self.close_gone(resource, cause, at)),
+                    None => self.mark_unknown(resource, &why, findings),
+                }
             }
         }
     }
@@ -267,7 +282,7 @@ impl<T: State> Tracker<T> {
             // The clock may have been set back: silence then counts from now.
             tracked.received_at = tracked.received_at.min(now);
             let silence = now - tracked.received_at;
-            let is_active = tracked.is_active();
+            let is_active = tracked.is_active() || tracked.unlisted.is_some();
             if is_active && silence > self.stale_after {
                 silent.push(resource.clone());
             }
@@ -295,7 +310,9 @@ impl<T: State> Tracked<T> {
             Order::Next => {}
             Order::Reset => self.state.reset(),
         }
-        (self.last, self.received_at) = (Some(times.at), times.received_at);
+        self.last = Some(times.at);
+        self.received_at = times.received_at;
+        self.unlisted = None;
         true
     }
 

@@ -1,55 +1,25 @@
 use tidegate_event::figure::number;
 use tidegate_event::{IssueEvent, Reading};
 
+use super::metrics::{self, METRICS, Role, Values};
 use crate::figure::distinct_percent;
 use crate::tracker::{State, Tracked};
-
-/// What a metric shows about a consumer.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Role {
-    /// It grows with progress.
-    Position,
-    /// The end of the input. It grows with new work.
-    End,
-    /// The share of the input that was read. It grows with progress, and there is work until it is 1.
-    Share,
-    /// 0 if the consumer is stopped.
-    Running,
-}
-
-/// The metrics of all consumers, with the unit of their values. Each end follows the position that belongs to it.
-const METRICS: [(&str, Role, &str); 8] = [
-    ("kurrentdb.projection_events_processed_after_restart", Role::Position, "{event}"),
-    ("kurrentdb.projection_progress", Role::Share, "1"),
-    ("kurrentdb.projection_running", Role::Running, "1"),
-    // Some servers checkpoint only after many events, so deliveries are progress too.
-    ("kurrentdb.persistent_sub_items_processed", Role::Position, "{message}"),
-    ("kurrentdb.persistent_sub_checkpointed_event_number", Role::Position, "1"),
-    ("kurrentdb.persistent_sub_last_known_event_number", Role::End, "1"),
-    ("kurrentdb.persistent_sub_checkpointed_event_commit_position", Role::Position, "By"),
-    ("kurrentdb.persistent_sub_last_known_event_commit_position", Role::End, "By"),
-];
-
-/// Returns the index of a metric.
-pub(super) fn metric(name: &str) -> Option<usize> {
-    METRICS.iter().position(|(metric, ..)| *metric == name)
-}
 
 /// The state of a consumer. Times are in milliseconds.
 #[derive(Debug, Default)]
 pub(super) struct Consumer {
-    /// The last value of each metric.
-    values: [Option<f64>; METRICS.len()],
+    /// The last value of each metric before this round.
+    known: Values,
+    /// The values of this round.
+    current: Values,
     /// The time of the round of measurements that is being read.
     round: Option<i64>,
-    /// Whether this round shows progress.
-    has_moved: bool,
-    /// Whether a value has changed in this round.
-    has_changed: bool,
     /// Whether the input has grown since the last progress.
     has_input: bool,
     /// The first round with work and without progress.
     since: Option<i64>,
+    /// Whether the state was unknown since the last report.
+    was_unknown: bool,
 }
 
 /// The effect of a round.
@@ -58,23 +28,34 @@ pub(super) enum Verdict {
     /// No change.
     Same,
     /// The issue is open.
-    Met { since: i64, position: String, evidence: Vec<Reading> },
+    Met(Stall),
     /// The consumer makes progress again.
     Progress,
-    /// The consumer has no work, or is stopped.
+    /// The consumer is not running.
+    Stopped,
+    /// The consumer has no work.
     Idle,
+}
+
+/// The figures of a stalled consumer.
+#[derive(Debug, PartialEq)]
+pub(super) struct Stall {
+    pub(super) since: i64,
+    /// A sentence on how far the consumer is.
+    pub(super) state: Option<String>,
+    pub(super) evidence: Vec<Reading>,
 }
 
 impl State for Consumer {
     fn reset(&mut self) {
-        *self = Self { values: self.values, ..Self::default() };
+        *self = Self { known: self.known, ..Self::default() };
     }
 
     /// Takes the values from the evidence, so that progress during the restart closes the issue.
     fn resume(&mut self, issue: &IssueEvent) {
         for reading in &issue.evidence {
-            if let Some(index) = metric(&reading.name) {
-                self.values[index] = Some(reading.value);
+            if let Some(index) = metrics::index(&reading.name) {
+                self.known.0[index] = Some(reading.value);
             }
         }
     }
@@ -83,50 +64,92 @@ impl State for Consumer {
 impl Consumer {
     /// Adds a value that was measured at `at`. A value of an earlier round is ignored.
     pub(super) fn add(&mut self, metric: usize, value: f64, at: i64) {
-        if *self.round.get_or_insert(at) != at {
-            return;
-        }
-        let (last, role) = (self.values[metric].replace(value), METRICS[metric].1);
-        self.has_changed |= role != Role::Running && last != Some(value);
-        // Counters start again at 0 on a new leader. That is no progress.
-        if last.is_some_and(|last| value > last) {
-            match role {
-                Role::Position | Role::Share => self.has_moved = true,
-                Role::End => self.has_input = true,
-                Role::Running => {}
-            }
+        if *self.round.get_or_insert(at) == at {
+            self.current.0[metric] = Some(value);
         }
     }
 
-    /// Returns the last value of a role.
-    fn value(&self, role: Role) -> Option<f64> {
-        let values = METRICS.iter().zip(self.values);
-        values.filter(|((_, other, _), _)| *other == role).find_map(|(_, value)| value)
+    fn store_round(&mut self) {
+        let current = std::mem::take(&mut self.current);
+        for (known, current) in self.known.0.iter_mut().zip(current.0) {
+            *known = current.or(*known);
+        }
+    }
+
+    fn has_risen(&self, role: Role) -> bool {
+        self.known.get(role).zip(self.current.get(role)).is_some_and(|(known, current)| current > known)
+    }
+
+    fn has_fallen(&self, role: Role) -> bool {
+        self.known.get(role).zip(self.current.get(role)).is_some_and(|(known, current)| current < known)
+    }
+
+    fn has_changed(&self) -> bool {
+        let mut roles = METRICS.iter().map(|(_, role, _)| *role).filter(|role| *role != Role::Running);
+        roles.any(|role| self.current.get(role).is_some() && self.current.get(role) != self.known.get(role))
+    }
+
+    fn has_moved(&self) -> bool {
+        // Counters and queues start again at 0 on a new leader. That is no progress.
+        let has_drained = !self.has_fallen(Role::Processed) && self.has_fallen(Role::PendingWrites);
+        let has_only_checkpoint = self.current.get(Role::Processed).is_none();
+        [Role::Processed, Role::Position, Role::Share, Role::Checkpoint].into_iter().any(|role| self.has_risen(role))
+            || has_drained
+            || (has_only_checkpoint && self.has_risen(Role::AllCheckpoint))
+    }
+
+    /// Returns whether a new leader has already delivered events, which may include the new ones.
+    fn has_moved_on_new_leader(&self) -> bool {
+        self.has_fallen(Role::Processed) && self.current.get(Role::Processed) > Some(0.0)
+    }
+
+    /// Returns whether there was a backlog, and this round has no statistics to show what became of it.
+    fn lacks_statistics(&self) -> bool {
+        self.current.backlog().is_none() && self.known.backlog() > Some(0.0)
     }
 
     fn is_idle(&self) -> bool {
-        self.value(Role::Running) == Some(0.0) || self.value(Role::Share).is_some_and(|share| share >= 1.0)
+        let current = &self.current;
+        let has_backlog = current.backlog() > Some(0.0) || self.lacks_statistics();
+        let has_no_share = current.get(Role::Share) == Some(0.0) && current.share().is_none();
+        !has_backlog && (current.share() >= Some(1.0) || (has_no_share && current.backlog().is_some()))
     }
 
-    /// Returns whether there is work. The share is negative until the server knows it.
     fn has_work(&self) -> bool {
-        self.has_input || self.value(Role::Share).is_some_and(|share| (0.0..1.0).contains(&share))
+        self.has_input || self.current.backlog() > Some(0.0) || self.current.share().is_some_and(|share| share < 1.0)
+    }
+
+    /// Returns why the consumer is not stalled in this round.
+    fn recovery(&self) -> Option<Verdict> {
+        if self.has_moved() {
+            Some(Verdict::Progress)
+        } else if self.current.get(Role::Running) == Some(0.0) {
+            Some(Verdict::Stopped)
+        } else {
+            self.is_idle().then_some(Verdict::Idle)
+        }
     }
 
     /// Returns a sentence on how far the consumer is.
-    fn position(&self) -> String {
-        if let Some(share) = self.value(Role::Share) {
-            return format!("It has read {} of the log.", distinct_percent(share, &[1.0]));
+    fn describe(&self) -> Option<String> {
+        let current = &self.current;
+        if let Some(backlog) = current.backlog().filter(|backlog| *backlog > 0.0) {
+            return Some(format!("Events that wait to be processed or written: {}.", number(backlog)));
         }
-        let ends = METRICS.iter().enumerate().filter(|(_, (_, role, _))| *role == Role::End).map(|(index, _)| index);
-        let mut pairs = ends.filter_map(|end| Some((self.values[end - 1]?, self.values[end]?)));
-        pairs.next().map_or_else(String::new, |(position, end)| {
-            format!("Its checkpoint is at {}, the last event at {}.", number(position), number(end))
-        })
+        if let Some(share) = current.share() {
+            return (share < 1.0).then(|| format!("It has read {} of the log.", distinct_percent(share, &[1.0])));
+        }
+        if current.get(Role::Connections) == Some(0.0) {
+            return Some("No consumer is connected.".to_owned());
+        }
+        let checkpoint = current.get(Role::Checkpoint).or(current.get(Role::AllCheckpoint))?;
+        let end = current.get(Role::End).filter(|end| *end > checkpoint)?;
+        Some(format!("Its checkpoint is at {}, the last event at {}.", number(checkpoint), number(end)))
     }
 
     fn evidence(&self) -> Vec<Reading> {
-        let values = METRICS.iter().zip(self.values).filter(|((_, role, _), _)| *role != Role::Running);
+        let latest = self.current.0.into_iter().zip(self.known.0).map(|(current, known)| current.or(known));
+        let values = METRICS.iter().zip(latest).filter(|((_, role, _), _)| *role != Role::Running);
         values.filter_map(|((name, _, unit), value)| Some(Reading::new(*name, value?, *unit))).collect()
     }
 }
@@ -136,19 +159,28 @@ impl Tracked<Consumer> {
     /// metrics arrive in any order.
     pub(super) fn finish_round(&mut self, open_after: i64, next: i64) -> Verdict {
         let was_unknown = self.clear_unknown();
-        self.state.has_changed |= was_unknown;
+        self.state.was_unknown |= was_unknown;
         let Some(round) = self.state.round.replace(next) else { return Verdict::Same };
-        let has_moved = std::mem::take(&mut self.state.has_moved);
-        let has_changed = std::mem::take(&mut self.state.has_changed);
-        if has_moved || self.state.is_idle() {
-            (self.state.since, self.state.has_input) = (None, false);
-            if !self.is_open() {
-                return Verdict::Same;
-            }
+        let verdict = self.judge(open_after, round);
+        self.state.was_unknown = false;
+        self.state.store_round();
+        verdict
+    }
+
+    fn judge(&mut self, open_after: i64, round: i64) -> Verdict {
+        if let Some(recovery) = self.state.recovery() {
+            self.state.since = None;
+            self.state.has_input = false;
+            let was_open = self.is_open();
             self.close();
-            return if has_moved { Verdict::Progress } else { Verdict::Idle };
+            return if was_open { recovery } else { Verdict::Same };
         }
+        self.state.has_input |= self.state.has_risen(Role::End);
+        self.state.has_input &= !self.state.has_moved_on_new_leader();
         if !self.is_open() && !self.state.has_work() {
+            if !self.state.lacks_statistics() {
+                self.state.since = None;
+            }
             return Verdict::Same;
         }
         let since = *self.state.since.get_or_insert(round);
@@ -156,8 +188,9 @@ impl Tracked<Consumer> {
         if opens {
             self.open(round);
         }
-        if opens || (self.is_open() && has_changed) {
-            return Verdict::Met { since, position: self.state.position(), evidence: self.state.evidence() };
+        let is_new = self.state.was_unknown || self.state.has_changed();
+        if opens || (self.is_open() && is_new) {
+            return Verdict::Met(Stall { since, state: self.state.describe(), evidence: self.state.evidence() });
         }
         Verdict::Same
     }

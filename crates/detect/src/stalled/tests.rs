@@ -91,7 +91,7 @@ fn stalled_projection_closes_when_it_is_stopped() {
     let mut detector = projection_detector();
     projection(&mut detector, (0..12).map(|minute| Projection(minute, 1.0, 0.5, 1.0)));
     let closed = projection(&mut detector, (12..14).map(|minute| Projection(minute, 0.0, 0.5, 1.0)));
-    assert_eq!(closed.iter().map(cause).collect::<Vec<_>>(), ["The projection has no more work, or it was stopped."]);
+    assert_eq!(closed.iter().map(cause).collect::<Vec<_>>(), ["The projection is no longer running."]);
 }
 
 #[test]
@@ -152,4 +152,96 @@ fn rejects_invalid_settings() {
     let error = Stalled::projection().with_open_after(Duration::ZERO).build().expect_err("zero");
     assert_eq!(error.to_string(), "open.for is 0; it must be longer, such as 10 min");
     assert!(Stalled::subscription().with_stale_after(Duration::ZERO).build().is_err());
+}
+
+/// Observes one round each minute, with the values that `round` returns for it.
+fn play<const N: usize>(
+    detector: &mut Stalled,
+    minutes: std::ops::Range<i64>,
+    round: impl Fn(f64) -> [(&'static str, f64); N],
+) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for minute in minutes {
+        for (name, value) in round(minute as f64) {
+            let is_projection = name.starts_with("projection");
+            let labels = [(if is_projection { "projection" } else { "group_name" }, "x"), ("event_stream_id", "$all")];
+            detector.observe(&sample(name, labels, value, minute), &mut findings);
+        }
+    }
+    findings
+}
+
+fn filtered(checkpoint: f64, end: f64, delivered: f64, connections: f64) -> [(&'static str, f64); 4] {
+    [
+        ("persistent_sub_checkpointed_event_commit_position", checkpoint),
+        ("persistent_sub_last_known_event_commit_position", end),
+        ("persistent_sub_items_processed", delivered),
+        ("persistent_sub_connections", connections),
+    ]
+}
+
+#[test]
+fn checkpoint_of_a_filtered_subscription_hides_no_dead_consumer() {
+    let mut detector = subscription_detector();
+    assert_eq!(play(&mut detector, 0..30, |minute| filtered(minute * 100.0, 0.0, 7.0, 0.0)), [], "no event matches");
+    let opened = play(&mut detector, 30..42, |minute| filtered(minute * 100.0, 2_950.0, 7.0, 0.0));
+    assert_eq!(verdicts(&opened), ["2460 met"]);
+    assert!(cause(&opened[0]).ends_with("although there are more events. No consumer is connected."), "{opened:?}");
+    let closed = play(&mut detector, 42..44, |minute| filtered(minute * 100.0, 2_950.0, 8.0, 1.0));
+    assert_eq!(verdicts(&closed), ["2520 met", "2580 cleared"]);
+}
+
+#[test]
+fn deliveries_of_a_new_leader_are_no_stall() {
+    for (delivered, expected) in [(3.0, vec![]), (0.0, vec!["960 met"])] {
+        let mut detector = subscription_detector();
+        play(&mut detector, 0..5, |_| filtered(100.0, 100.0, 500.0, 1.0));
+        assert_eq!(verdicts(&play(&mut detector, 5..30, |_| filtered(100.0, 200.0, delivered, 1.0))), expected);
+    }
+}
+
+fn statistics(share: f64, position: f64, buffered: f64, pending: f64) -> [(&'static str, f64); 6] {
+    [
+        ("projection_running", 1.0),
+        ("projection_events_processed_after_restart", 500.0),
+        ("projection_progress", share),
+        ("projection_position", position),
+        ("projection_buffered_events", buffered),
+        ("projection_pending_writes", pending),
+    ]
+}
+
+#[test]
+fn projection_that_hangs_at_100_percent_opens_by_its_backlog() {
+    for (buffered, pending) in [(40.0, 0.0), (0.0, 40.0)] {
+        let mut detector = projection_detector();
+        let opened = play(&mut detector, 0..20, |_| statistics(1.0, 9.0, buffered, pending));
+        assert_eq!(verdicts(&opened), ["660 met"]);
+        assert!(cause(&opened[0]).ends_with("Events that wait to be processed or written: 40."), "{opened:?}");
+        let without_statistics = play(&mut detector, 20..30, |_| [("projection_progress", 1.0)]);
+        assert_eq!(without_statistics, [], "missing data closes nothing");
+        assert_eq!(verdicts(&play(&mut detector, 30..32, |_| statistics(1.0, 9.0, 0.0, 0.0))), ["1860 cleared"]);
+    }
+}
+
+#[test]
+fn projection_with_a_backlog_that_moves_is_quiet() {
+    assert_eq!(play(&mut projection_detector(), 0..60, |minute| statistics(1.0, minute, 40.0, 0.0)), []);
+    assert_eq!(play(&mut projection_detector(), 0..60, |minute| statistics(1.0, 9.0, 0.0, 900.0 - minute)), []);
+}
+
+#[test]
+fn idle_v2_projection_is_quiet_and_its_former_issue_closes() {
+    let v2 = |_| [("projection_running", 1.0), ("projection_progress", 0.0), ("projection_buffered_events", 0.0)];
+    assert_eq!(play(&mut projection_detector(), 0..60, v2), []);
+    assert_eq!(play(&mut projection_detector(), 0..60, |_| [("projection_progress", 0.0)]), [], "without statistics");
+
+    let mut detector = projection_detector();
+    let opened = play(&mut detector, 0..12, |_| statistics(0.0, 0.0, 0.0, 0.0));
+    assert_eq!(verdicts(&opened), ["660 met"], "a position shows that 0 % is measured");
+    let issue = open_issue("projection-stalled", opened[0].key.resource().clone(), details(&opened[0]).clone());
+    let mut restarted = projection_detector();
+    observe(&mut restarted, &issue.into());
+    let closed = play(&mut restarted, 20..22, v2);
+    assert_eq!(closed.iter().map(cause).collect::<Vec<_>>(), ["The projection reports no waiting events."]);
 }

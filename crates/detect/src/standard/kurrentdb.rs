@@ -6,8 +6,9 @@ use chrono::DateTime;
 use tidegate_event::figure::number;
 use tidegate_event::{Resource, Severity};
 
-use super::{CLOSE_AFTER, Usage};
+use super::{CLOSE_AFTER, Usage, clause};
 use crate::figure::{capitalized, decimal, distinct, on};
+use crate::list;
 use crate::threshold::limits;
 use crate::{Figures, Measure, Rule, Threshold, ThresholdBuilder, Wording};
 
@@ -23,15 +24,17 @@ impl Threshold {
     /// Returns the settings of `certificate-expiry`: the seconds since the certificate of a node expired, which are
     /// negative before. Opens 30 days before. Severity: warning, critical from 7 days before.
     pub fn certificate_expiry() -> ThresholdBuilder {
-        expiry("certificate-expiry", "kurrentdb.certificate.not_after", CERTIFICATE).with_remedy(
-            "Replace the node's certificate files, then load them without a restart: curl -u admin -d '{}' \
-             https://NODE:2113/admin/reloadconfig",
-        )
+        expiry("certificate-expiry", "kurrentdb.certificate.not_after", CERTIFICATE)
+            .with_list(&list::CERTIFICATE)
+            .with_command(|target| {
+                let reload = target.post("/admin/reloadconfig");
+                format!("Replace the node's certificate files, then load them without a restart: {reload}")
+            })
     }
 
     /// Returns the settings of `license-expiry`, which are those of `certificate-expiry` for the license of a node.
     pub fn license_expiry() -> ThresholdBuilder {
-        expiry("license-expiry", "kurrentdb.license.not_after", LICENSE).with_remedy(
+        expiry("license-expiry", "kurrentdb.license.not_after", LICENSE).with_list(&list::LICENSE).with_remedy(
             "Request a new license key from Kurrent, and set it as LicenseKey under Licensing on each node.",
         )
     }
@@ -45,7 +48,7 @@ impl Threshold {
             .with_severity(Severity::Error)
             .with_wording(NotMeasured)
             .with_subject("state of the measurements")
-            .with_remedy("Correct `credentials` of the source `kurrentdb`, then test them: tidegate check --probe")
+            .with_remedy("Fix the error named in the cause, then test the source: tidegate check --probe")
     }
 
     /// Returns the settings of `node-restarting`: the starts of each node in the last 15 minutes. Opens at 3, closes at 0.
@@ -66,32 +69,34 @@ impl Threshold {
         let measure = Measure::value("kurrentdb.projection_status", "1")
             .with_label("status", "Faulted")
             .with_reason("kurrentdb.projection_fault", "reason")
-            .with_part("projection {projection}")
+            .with_part(list::PROJECTION)
             .of_cluster();
         Self::builder("projection-faulted", measure, Rule::at_once(0.0))
             .with_severity(Severity::Error)
             .with_wording(Faulted)
             .with_subject("status of the projection")
-            .with_remedy(
-                "Correct the query of the projection, then start it: curl -u admin -d '{}' \
-                 https://NODE:2113/projection/NAME/command/enable",
-            )
+            .with_list(&list::PROJECTIONS)
+            .with_command(|target| {
+                let enable = target.post("/projection/{projection}/command/enable");
+                format!("Fix the error, such as one in the query, then start the projection: {enable}")
+            })
     }
 
     /// Returns the settings of `subscription-parked`: the parked messages of each persistent subscription. Opens after 10
     /// minutes with at least one, closes at 0. Severity: warning, critical from 100.
     pub fn subscription_parked() -> ThresholdBuilder {
         let measure = Measure::value("kurrentdb.persistent_sub_parked_messages", "{message}")
-            .with_part("subscription {group_name} on {event_stream_id}")
+            .with_part(list::SUBSCRIPTION)
             .of_cluster();
         Self::builder("subscription-parked", measure, Rule::consistently(0.0, Duration::from_mins(10)))
             .with_critical(100.0)
             .with_wording(Parked)
             .with_subject("number of parked messages")
-            .with_remedy(
-                "Find out in the log of the consumer why it did not process the messages, then replay them: curl -u admin \
-                 -d '{}' https://NODE:2113/subscriptions/STREAM/GROUP/replayParked",
-            )
+            .with_list(&list::SUBSCRIPTIONS)
+            .with_command(|target| {
+                let replay = target.post("/subscriptions/{event_stream_id}/{group_name}/replayParked");
+                format!("Find out in the log of the consumer why it did not process the messages, then replay them: {replay}")
+            })
     }
 
     /// Returns the settings of `gc-pause`: the longest recent pause of a node for garbage collection. Opens above 0.7 s at
@@ -108,11 +113,12 @@ impl Threshold {
     /// Returns the settings of `queue-delay`: the longest recent wait of a message in each queue of a node. Opens after 5
     /// minutes above 1 s, closes after 5 minutes below. Severity: warning.
     pub fn queue_delay() -> ThresholdBuilder {
-        let measure = Measure::value("kurrentdb.queue_queueing_duration_max_seconds", "s").with_part("queue {name}");
+        let measure = Measure::value("kurrentdb.queue_queueing_duration_max_seconds", "s").with_part(list::QUEUE);
         Self::builder("queue-delay", measure, Rule::consistently(1.0, Duration::from_mins(5)))
             .with_close(Rule::consistently(1.0, CLOSE_AFTER))
             .with_wording(Seconds { subject: "Delay", cause: "The longest recent wait in the queue was" })
             .with_subject("delay of the queue")
+            .with_list(&list::QUEUES)
             .with_remedy("Find the cause with top and iostat -x on the node: a slow disk, a busy CPU, or a client that reads a lot.")
     }
 
@@ -124,13 +130,14 @@ impl Threshold {
         let measure = Measure::ratio("tidegate.projection_state_usage", size, limit, "By")
             .with_common_denominator("bound", "LIMIT")
             .with_part("partition {partition} of projection {projection}")
-            .with_part("projection {projection}")
+            .with_part(list::PROJECTION)
             .of_cluster();
         Self::builder("projection-state-size", measure, Rule::at_once(0.5))
             .with_critical(0.9)
             .with_stale_after(Duration::from_mins(10))
             .with_wording(Usage { subject: state, state: "full" })
             .with_subject("state size of the projection")
+            .with_list(&list::PROJECTIONS)
             .with_remedy(
                 "Keep less data in the state: use partitionBy or foreachStream, or remove old entries in the query. To gain \
                  time, increase MaxProjectionStateSize.",
@@ -150,8 +157,8 @@ impl Wording for NotMeasured {
         if figures.value == 0.0 {
             return "Its metrics can be read again.".to_owned();
         }
-        let reason = figures.reason.map(|reason| format!(": {reason}")).unwrap_or_default();
-        format!("Its metrics cannot be read, so most problems of the node are not detected{reason}.")
+        let reason = figures.reason.map(|reason| format!(": {}", clause(reason))).unwrap_or_default();
+        format!("Its metrics cannot be read{reason}.")
     }
 }
 
@@ -186,11 +193,14 @@ struct Expiry {
     subject: &'static str,
     /// The format of the date.
     date: &'static str,
+    /// The words before a date in the past.
+    expired: &'static str,
 }
 
-const CERTIFICATE: Expiry = Expiry { subject: "certificate", date: "%Y-%m-%d %H:%M UTC" };
-/// The server reports the remaining time of a license to a hundredth of a day, so the time of the date varies.
-const LICENSE: Expiry = Expiry { subject: "license", date: "%Y-%m-%d" };
+const CERTIFICATE: Expiry = Expiry { subject: "certificate", date: "%Y-%m-%d %H:%M UTC", expired: "expired on" };
+/// The server reports the remaining time of a license to a hundredth of a day, so the time of the date varies. After
+/// that date it only reports that no time remains.
+const LICENSE: Expiry = Expiry { subject: "license", date: "%Y-%m-%d", expired: "expired on or before" };
 
 impl Wording for Expiry {
     fn summary(&self, figures: &Figures<'_>) -> String {
@@ -204,8 +214,8 @@ impl Wording for Expiry {
     fn cause(&self, figures: &Figures<'_>) -> String {
         #[expect(clippy::cast_possible_truncation, reason = "a date out of range is shown as 1970")]
         let date = DateTime::from_timestamp(figures.numerator as i64, 0).unwrap_or_default();
-        let verb = if figures.value >= 0.0 { "expired" } else { "expires" };
-        format!("The {} {verb} on {} ({}).", self.subject, date.format(self.date), limits(self, figures))
+        let verb = if figures.value >= 0.0 { self.expired } else { "expires on" };
+        format!("The {} {verb} {} ({}).", self.subject, date.format(self.date), limits(self, figures))
     }
 
     /// Formats the time until a date in whole days.
@@ -229,7 +239,7 @@ impl Wording for Faulted {
     fn cause(&self, figures: &Figures<'_>) -> String {
         match figures.reason {
             _ if figures.value == 0.0 => "The projection is no longer faulted.".to_owned(),
-            Some(reason) => format!("An error has stopped the projection: {reason}"),
+            Some(reason) => format!("An error has stopped the projection: {}.", clause(reason)),
             None => "An error has stopped the projection.".to_owned(),
         }
     }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use tidegate_event::Severity;
 
+use super::clause;
 use crate::figure::capitalized;
 use crate::{Figures, Measure, Rule, Threshold, ThresholdBuilder, Wording};
 
@@ -36,7 +37,7 @@ impl Wording for Missing {
     fn cause(&self, figures: &Figures<'_>) -> String {
         match figures.reason {
             _ if figures.value == 0.0 => "The volume is mounted.".to_owned(),
-            Some(reason) => format!("{}.", capitalized(reason)),
+            Some(reason) => format!("{}.", capitalized(&clause(reason))),
             None => "No filesystem is mounted at this path.".to_owned(),
         }
     }
@@ -79,7 +80,7 @@ mod tests {
         assert_eq!(verdicts(&opened), ["160 met"]);
         assert_eq!(details(&opened[0]).summary, "Volume /data on node a of cluster orders is not mounted");
         let expected = "No filesystem is mounted at /data; the path belongs to the filesystem at /. It began at \
-                        2023-11-14 22:15:00 UTC.";
+                        2023-11-14 22:15:00 UTC or earlier.";
         assert_eq!(cause(&opened[0]), expected);
 
         // After a restart, the issue is still open.

@@ -8,6 +8,8 @@ use super::wording::Plain;
 use super::{Measure, Rule, Threshold, Wording};
 use crate::clock::to_ms;
 use crate::figure::{decimal, duration};
+use crate::list::List;
+use crate::remedy::{Remedy, Target};
 use crate::sequence::Rules;
 use crate::tracker::Tracker;
 use crate::{DetectError, DetectErrorKind};
@@ -26,7 +28,8 @@ pub struct ThresholdBuilder {
     close: Rule,
     severity: Severity,
     critical: Option<f64>,
-    remedy: Name,
+    remedy: Remedy,
+    list: Option<&'static List>,
     subject: String,
     wording: Option<Box<dyn Wording>>,
     stale_after: Duration,
@@ -44,7 +47,8 @@ impl ThresholdBuilder {
             close: Rule::at_once(open.limit()),
             severity: Severity::Warning,
             critical: None,
-            remedy: "Find out why the value is so high.".into(),
+            remedy: Remedy::Text("Find out why the value is so high.".into()),
+            list: None,
             wording: None,
             stale_after: STALE_AFTER,
             source_interval: None,
@@ -80,7 +84,19 @@ impl ThresholdBuilder {
 
     /// Sets the recommended action, as a sentence.
     pub fn with_remedy(mut self, remedy: impl Into<Name>) -> Self {
-        self.remedy = remedy.into();
+        self.remedy = Remedy::Text(remedy.into());
+        self
+    }
+
+    /// Sets a recommended action that names the node or the subject.
+    pub(crate) fn with_command(mut self, write: fn(&Target<'_>) -> String) -> Self {
+        self.remedy = Remedy::command(write);
+        self
+    }
+
+    /// Sets the list that shows when a subject is gone.
+    pub(crate) fn with_list(mut self, list: &'static List) -> Self {
+        self.list = Some(list);
         self
     }
 
@@ -157,6 +173,7 @@ impl ThresholdBuilder {
             stale_after: self.stale_after,
             wording,
             remedy: self.remedy,
+            list: self.list,
             subject: self.subject,
             series: Tracker::new(self.kind, self.stale_after, self.max_series),
             common: BTreeMap::new(),

@@ -14,6 +14,8 @@ pub(super) struct Series {
     reported: Option<Box<Quotient>>,
     /// The reported reason for the value.
     pub(super) reason: Option<Name>,
+    /// The node that has reported the last value, for an issue of the cluster.
+    reporter: Option<Name>,
     /// The limit before the restart, for an issue that was open then. Boxed like `reported`.
     pub(super) former_limit: Option<Box<f64>>,
 }
@@ -23,6 +25,14 @@ impl Series {
     pub(super) fn explain(&mut self, reason: Option<Name>) {
         if self.reason != reason {
             (self.reason, self.reported) = (reason, None);
+        }
+    }
+
+    /// Sets the node that reports the value. A new one updates an open issue, because the remedy names it.
+    pub(super) fn set_reporter(&mut self, node: Option<&Name>) {
+        if self.reporter.as_ref() != node {
+            self.reporter = node.cloned();
+            self.reported = None;
         }
     }
 }

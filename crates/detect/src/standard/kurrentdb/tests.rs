@@ -78,7 +78,8 @@ fn projection_opens_at_once_with_its_reason_and_belongs_to_the_cluster() {
     assert_eq!(verdicts(&status("a", "Faulted", 1.0, 15)), ["15 met"]);
     assert_eq!(status("a", "Running", 0.0, 15), [], "another status");
     assert_eq!(status("a", "Faulted", 1.0, 30), [], "no change");
-    // Another leader reports it as running.
+    let moved = status("b", "Faulted", 1.0, 40);
+    assert!(details(&moved[0]).remedy.contains("https://b/projection/totals/"), "the new leader: {moved:?}");
     assert_eq!(verdicts(&status("b", "Faulted", 0.0, 45)), ["45 cleared"]);
 
     let reason = "projection=totals;reason=Cannot read property 'value' of undefined";
@@ -91,12 +92,12 @@ fn projection_opens_at_once_with_its_reason_and_belongs_to_the_cluster() {
         (&*details.summary, details.severity),
         ("Projection totals on cluster orders has faulted", Severity::Error)
     );
-    assert_eq!(cause, "An error has stopped the projection: Cannot read property 'value' of undefined");
+    assert_eq!(cause, "An error has stopped the projection: Cannot read property 'value' of undefined.");
 
     let other = "projection=totals;reason=Out of memory";
     measure(&mut detector, "kurrentdb.projection_fault", other, 1.0, 75);
     let updated = measure(&mut detector, "kurrentdb.projection_status", labels, 1.0, 75);
-    assert_eq!(self::cause(&updated[0]), "An error has stopped the projection: Out of memory");
+    assert_eq!(self::cause(&updated[0]), "An error has stopped the projection: Out of memory.");
     let closed = measure(&mut detector, "kurrentdb.projection_status", labels, 0.0, 90);
     assert_eq!(self::cause(&closed[0]), "The projection is no longer faulted.");
 }
@@ -112,7 +113,7 @@ fn parked_messages_open_after_ten_minutes_and_close_at_zero() {
     let opened: Vec<_> = (20..=30).flat_map(|minute| parked(7.0, minute)).collect();
     assert_eq!(verdicts(&opened), ["1800 met"]);
     assert_eq!(details(&opened[0]).summary, "Subscription billing on orders on cluster orders has 7 parked messages");
-    assert_eq!(cause(&opened[0]), "Parked messages: 7 (limit 0). It began at 2023-11-14 22:33:20 UTC.");
+    assert_eq!(cause(&opened[0]), "Parked messages: 7 (limit 0). It began at 2023-11-14 22:33:20 UTC or earlier.");
     assert_eq!(details(&parked(100.0, 31)[0]).severity, Severity::Critical);
     assert_eq!(verdicts(&parked(1.0, 32)), ["1920 met"]);
     let closed = parked(0.0, 33);

@@ -175,5 +175,5 @@ fn names_a_limit_that_was_raised() {
     let steps = [vec![show(issue), Tick(1_000)], steady(1_001, 1_301, 10, 0.88)].concat();
     let closed = MEMORY_USAGE.play(&mut MEMORY_USAGE.detector(), &steps).pop().expect("a finding");
     let Condition::Cleared { cause, .. } = closed.condition else { panic!("not closed") };
-    assert!(cause.starts_with("The limit was raised from 85 % to 90 %. "), "{cause}");
+    assert!(cause.starts_with("The limit was raised from 85 % to 90 %: "), "{cause}");
 }

@@ -76,12 +76,12 @@ fn describes_disk_usage() {
         &[
             (
                 format!("Disk /var on {NODE} is 82.5 % full (limit 80 %)"),
-                "412.5 GiB of 500.0 GiB used (82.5 %, limit 80 %). It began at 2023-11-14 22:13:20 UTC.",
+                "412.5 GiB of 500.0 GiB used (82.5 %, limit 80 %). It began at 2023-11-14 22:13:20 UTC or earlier.",
             ),
             (
                 format!("Disk /var on {NODE} is 92.0 % full (limit 80 %)"),
                 "460.0 GiB of 500.0 GiB used (92.0 %, limit 80 %, critical from 90 %). It began at 2023-11-14 \
-                 22:13:20 UTC.",
+                 22:13:20 UTC or earlier.",
             ),
             (
                 format!("Disk /var on {NODE} is 80.0 % full (limit 80 %)"),
@@ -92,7 +92,7 @@ fn describes_disk_usage() {
     );
     let units: Vec<&str> = details(&findings[1]).evidence.iter().map(|reading| &*reading.unit).collect();
     assert_eq!(units, ["1", "By", "By"]);
-    assert_eq!(details(&findings[1]).evidence[0].limit, Some(0.90), "the limit that is exceeded");
+    assert_eq!(details(&findings[1]).evidence[0].limit, Some(0.80), "the limit in the title");
 }
 
 #[test]

@@ -1,0 +1,131 @@
+//! Remedies with commands that name the real node and subject.
+
+use std::collections::BTreeSet;
+
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use tidegate_event::{Name, Resource, Sample};
+
+/// The metric that is 1 if a node is polled over TLS, and 0 otherwise.
+const TLS: &str = "kurrentdb.tls";
+/// The characters that are encoded in a segment of a path: all but the unreserved ones.
+const SEGMENT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+/// The most nodes without TLS that are remembered.
+const MAX_NODES: usize = 100_000;
+
+/// The recommended action of a detector.
+#[derive(Debug, Clone)]
+pub(crate) enum Remedy {
+    /// A text that is used as it is.
+    Text(Name),
+    /// A text that depends on the measurement.
+    Command {
+        write: fn(&Target<'_>) -> String,
+        /// The nodes that are polled without TLS.
+        plain_nodes: BTreeSet<Resource>,
+    },
+}
+
+/// The node and the subject of a measurement.
+pub(crate) struct Target<'a> {
+    sample: &'a Sample,
+    scheme: &'static str,
+}
+
+impl Remedy {
+    pub(crate) fn command(write: fn(&Target<'_>) -> String) -> Self {
+        Self::Command { write, plain_nodes: BTreeSet::new() }
+    }
+
+    /// Records the scheme of a node if `sample` reports it.
+    #[inline]
+    pub(crate) fn observe(&mut self, sample: &Sample) {
+        let Self::Command { plain_nodes, .. } = self else { return };
+        if *sample.name != *TLS {
+            return;
+        }
+        if sample.value() > 0.0 {
+            plain_nodes.remove(&sample.resource);
+        } else if plain_nodes.len() < MAX_NODES {
+            plain_nodes.insert(sample.resource.clone());
+        }
+    }
+
+    /// Returns the text for the issue that `sample` opens or updates.
+    pub(crate) fn text(&self, sample: &Sample) -> Name {
+        match self {
+            Self::Text(text) => text.clone(),
+            Self::Command { write, plain_nodes } => {
+                let scheme = if plain_nodes.contains(&sample.resource) { "http" } else { "https" };
+                write(&Target { sample, scheme }).into()
+            }
+        }
+    }
+}
+
+impl Target<'_> {
+    /// Returns the part of the resource, such as a mount point, as a word for a shell.
+    pub(crate) fn part(&self) -> Option<String> {
+        self.sample.resource.part.as_deref().map(shell_word)
+    }
+
+    /// Returns the command that posts to `path` on the node.
+    pub(crate) fn post(&self, path: &str) -> String {
+        format!("curl -u admin -d '{{}}' {}", self.url(path))
+    }
+
+    /// Returns the URL of `path` on the node, as a word for a shell. A segment such as `{projection}` stands for a label.
+    pub(crate) fn url(&self, path: &str) -> String {
+        let node = self.sample.resource.node.as_deref().unwrap_or("localhost:2113");
+        let segments: Vec<String> = path.split('/').map(|segment| self.segment(segment)).collect();
+        shell_word(&format!("{}://{node}{}", self.scheme, segments.join("/")))
+    }
+
+    fn segment(&self, segment: &str) -> String {
+        let label = segment.strip_prefix('{').and_then(|rest| rest.strip_suffix('}'));
+        let value = label.and_then(|label| self.sample.labels.value(label));
+        utf8_percent_encode(value.map_or(segment, |value| value), SEGMENT).to_string()
+    }
+}
+
+/// Quotes `text` if a shell would interpret it.
+fn shell_word(text: &str) -> String {
+    if text.chars().all(|letter| letter.is_ascii_alphanumeric() || "%-./:_".contains(letter)) {
+        return text.to_owned();
+    }
+    format!("'{}'", text.replace('\'', r"'\''"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_util::{at, node};
+
+    fn sample(name: &str, resource: Resource, value: f64) -> Sample {
+        Sample::new(name, resource, value, "1", at(0)).expect("finite")
+    }
+
+    #[test]
+    fn commands_are_safe_in_a_url_and_in_a_shell() {
+        let remedy = Remedy::command(|target| target.url("/projection/{projection}/state"));
+        for (address, projection, expected) in [
+            ("a:2113", "$by_category", "https://a:2113/projection/%24by_category/state"),
+            ("a:2113", "a/b c?'`ü", "https://a:2113/projection/a%2Fb%20c%3F%27%60%C3%BC/state"),
+            ("[::1]:2113", "totals", "'https://[::1]:2113/projection/totals/state'"),
+            ("it's", "{projection}", r"'https://it'\''s/projection/%7Bprojection%7D/state'"),
+        ] {
+            let sample =
+                sample("x", node(address), 1.0).with_labels([("projection", projection)].into_iter().collect());
+            assert_eq!(&*remedy.text(&sample), expected);
+        }
+    }
+
+    #[test]
+    fn commands_have_the_scheme_of_their_node() {
+        let mut remedy = Remedy::command(|target| target.url("/info"));
+        let texts = |remedy: &Remedy| ["a", "b"].map(|name| remedy.text(&sample("x", node(name), 1.0)).to_string());
+        remedy.observe(&sample(TLS, node("a"), 0.0));
+        assert_eq!(texts(&remedy), ["http://a/info", "https://b/info"]);
+        remedy.observe(&sample(TLS, node("a"), 1.0));
+        assert_eq!(texts(&remedy), ["https://a/info", "https://b/info"]);
+    }
+}

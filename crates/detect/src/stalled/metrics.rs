@@ -1,0 +1,68 @@
+//! The metrics of projections and persistent subscriptions.
+
+/// What a metric shows about a consumer. A consumer has at most one metric of each role.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Role {
+    /// The processed or delivered events. A new leader counts from 0.
+    Processed,
+    /// How far a projection has read.
+    Position,
+    /// The share of the log that a projection has read. It is negative until the server has computed it.
+    Share,
+    /// 0 if a projection is not running.
+    Running,
+    /// The events that a projection has read, but not processed.
+    Buffered,
+    /// The events that a projection has emitted, but not written.
+    PendingWrites,
+    /// The checkpoint of a subscription to a stream.
+    Checkpoint,
+    /// The checkpoint of a subscription to `$all`. The server also advances it over events that the filter excludes, even
+    /// without a consumer.
+    AllCheckpoint,
+    /// The last event for a subscription.
+    End,
+    Connections,
+}
+
+/// The metrics of all consumers, with the unit of their values.
+pub(super) const METRICS: [(&str, Role, &str); 12] = [
+    ("kurrentdb.projection_events_processed_after_restart", Role::Processed, "{event}"),
+    ("kurrentdb.projection_progress", Role::Share, "1"),
+    ("kurrentdb.projection_running", Role::Running, "1"),
+    ("kurrentdb.projection_position", Role::Position, "1"),
+    ("kurrentdb.projection_buffered_events", Role::Buffered, "{event}"),
+    ("kurrentdb.projection_pending_writes", Role::PendingWrites, "{event}"),
+    ("kurrentdb.persistent_sub_items_processed", Role::Processed, "{message}"),
+    ("kurrentdb.persistent_sub_checkpointed_event_number", Role::Checkpoint, "1"),
+    ("kurrentdb.persistent_sub_last_known_event_number", Role::End, "1"),
+    ("kurrentdb.persistent_sub_checkpointed_event_commit_position", Role::AllCheckpoint, "By"),
+    ("kurrentdb.persistent_sub_last_known_event_commit_position", Role::End, "By"),
+    ("kurrentdb.persistent_sub_connections", Role::Connections, "{connection}"),
+];
+
+/// Returns the index of a metric in [`METRICS`].
+pub(super) fn index(name: &str) -> Option<usize> {
+    METRICS.iter().position(|(metric, ..)| *metric == name)
+}
+
+/// A value of each metric.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Values(pub(super) [Option<f64>; METRICS.len()]);
+
+impl Values {
+    pub(super) fn get(&self, role: Role) -> Option<f64> {
+        METRICS.iter().zip(self.0).filter(|((_, other, _), _)| *other == role).find_map(|(_, value)| value)
+    }
+
+    /// Returns the events that wait in a projection; `None` if the source has not read its statistics.
+    pub(super) fn backlog(&self) -> Option<f64> {
+        [Role::Buffered, Role::PendingWrites].into_iter().filter_map(|role| self.get(role)).reduce(|a, b| a + b)
+    }
+
+    /// Returns the share of the log that a projection has read, if the server measures it. Projections of the engine V2
+    /// always report 0, and no position.
+    pub(super) fn share(&self) -> Option<f64> {
+        self.get(Role::Share).filter(|share| *share > 0.0 || (*share == 0.0 && self.get(Role::Position).is_some()))
+    }
+}

@@ -1,0 +1,55 @@
+//! Closes the issues of subjects that their source no longer lists.
+
+use chrono::{DateTime, Utc};
+use tidegate_event::{Resource, Sample};
+
+use super::{State, Tracker};
+use crate::list::List;
+use crate::{Condition, Finding};
+
+impl<T: State> Tracker<T> {
+    /// Processes `sample` if it belongs to `list`.
+    ///
+    /// The issue of a missing entry closes once it has not been measured for `stale_after` since the list. A new leader
+    /// may still be loading its projections, and another source may measure other volumes of the same node.
+    #[inline]
+    pub(crate) fn observe_list(&mut self, list: &List, sample: &Sample, findings: &mut Vec<Finding>) {
+        if list.has(sample) {
+            self.read_list(list, sample, findings);
+        }
+    }
+
+    #[cold]
+    fn read_list(&mut self, list: &List, sample: &Sample, findings: &mut Vec<Finding>) {
+        let Some(entries) = list.read(&mut self.entries, sample) else { return };
+        let cause = list.cause(sample);
+        if list.entry.is_none() {
+            if self.get(&sample.resource).is_some_and(super::Tracked::is_open) {
+                findings.push(self.close_gone(&sample.resource, cause, sample.at));
+            }
+            return;
+        }
+        let received_at = self.times(sample.at.timestamp_millis()).received_at;
+        for (resource, tracked) in &mut self.resources {
+            if !tracked.is_open() || !list.applies_to(sample, resource) {
+                continue;
+            }
+            if entries.includes(resource) {
+                tracked.unlisted = None;
+            } else if tracked.unlisted.replace(cause).is_none() {
+                tracked.received_at = received_at;
+            }
+        }
+    }
+
+    /// Returns the cause to close the issue of `resource` with, if it is missing in the last list.
+    pub(crate) fn unlisted(&self, resource: &Resource) -> Option<&'static str> {
+        self.get(resource)?.unlisted
+    }
+
+    /// Removes a resource that no longer exists. Returns the finding that closes its issue.
+    pub(crate) fn close_gone(&mut self, resource: &Resource, cause: &str, at: DateTime<Utc>) -> Finding {
+        self.remove(resource);
+        self.finding(resource, Condition::cleared(cause), at)
+    }
+}
