@@ -57,6 +57,8 @@ async fn the_source_has_views_and_the_standard_samples_of_each_node() {
     }
     let expected = [
         "system.cpu.physical.count",
+        "system.filesystem.count",
+        "system.filesystem.listed of /var/lib/kurrentdb",
         "system.filesystem.size of /var/lib/kurrentdb",
         "system.filesystem.used of /var/lib/kurrentdb",
         "system.load.15m",

@@ -13,6 +13,7 @@ use crate::host::Inner;
 use crate::kernel_files::Measured;
 use crate::memory::{self, Memory};
 use crate::mounts::{self, Mount};
+use crate::volume_selection::read_only_points;
 
 /// Measures repeatedly, and reports volumes that have disappeared since the measurement before.
 pub(crate) struct Meter {
@@ -20,6 +21,8 @@ pub(crate) struct Meter {
     known_volumes: BTreeSet<Name>,
     /// The configured volumes that were not mounted at the measurement before.
     missing_volumes: BTreeSet<Name>,
+    /// The list of volumes that was sent last.
+    listed_volumes: Option<BTreeSet<Name>>,
 }
 
 struct KernelValues {
@@ -31,7 +34,7 @@ struct KernelValues {
 
 impl Meter {
     pub(crate) fn new(host: Arc<Inner>) -> Self {
-        Self { host, known_volumes: BTreeSet::new(), missing_volumes: BTreeSet::new() }
+        Self { host, known_volumes: BTreeSet::new(), missing_volumes: BTreeSet::new(), listed_volumes: None }
     }
 
     pub(crate) async fn measure(&mut self) -> Result<Vec<Signal>, SourceError> {
@@ -44,8 +47,13 @@ impl Meter {
         signals.add_cores(values.cores);
         signals.add_load(values.load);
         signals.add_memory(values.memory);
+        // The kernel makes a volume read-only after an error. That is no recovery, so it stays in the list.
+        let mounts = values.mounts.as_ref().ok().filter(|_| self.host.volumes.is_empty());
+        let read_only = mounts.map(|mounts| read_only_points(mounts)).unwrap_or_default();
         match self.host.measure_volumes(values.mounts).await {
             Ok(volumes) => {
+                let mounted = volumes.iter().filter(|(volume, _)| volume.is_mounted != Some(false));
+                let listed = mounted.map(|(volume, _)| volume.name.clone()).chain(read_only).collect();
                 let names: BTreeSet<Name> = volumes.iter().map(|(volume, _)| volume.name.clone()).collect();
                 for name in self.known_volumes.difference(&names) {
                     signals.add_gap(name.clone(), format!("{name} is no longer mounted, or read-only"));
@@ -69,6 +77,10 @@ impl Meter {
                             signals.add_space(&volume.name, space);
                         }
                     }
+                }
+                if self.listed_volumes.as_ref() != Some(&listed) {
+                    signals.add_list(&listed);
+                    self.listed_volumes = Some(listed);
                 }
             }
             Err(reason) => {
@@ -153,6 +165,14 @@ impl Signals<'_> {
             }
             Err(reason) => self.add_gap(volume.clone(), reason),
         }
+    }
+
+    /// Reports which volumes exist, so that the issues of the others close.
+    fn add_list(&mut self, volumes: &BTreeSet<Name>) {
+        for volume in volumes {
+            self.add_sample("system.filesystem.listed", Some(volume), 1.0, "1");
+        }
+        self.add_sample("system.filesystem.count", None, volumes.len() as f64, "1");
     }
 
     /// Reports whether a configured volume is missing, and the reason.

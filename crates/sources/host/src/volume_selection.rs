@@ -93,6 +93,12 @@ pub(crate) fn remove_volumes_on_root_disk(volumes: &mut Vec<(MonitoredVolume, Me
     volumes.retain(|(volume, space)| &*volume.name == "/" || !space.as_ref().is_ok_and(is_same));
 }
 
+/// Returns the mount points that would be monitored if they were not read-only.
+pub(crate) fn read_only_points(mounts: &[Mount]) -> Vec<Name> {
+    let is_excluded = |mount: &&Mount| mount.read_only && is_local(&Mount { read_only: false, ..(*mount).clone() });
+    mounts.iter().filter(is_excluded).map(|mount| mount.point.to_string_lossy().into()).collect()
+}
+
 fn is_local(mount: &Mount) -> bool {
     let kind = mount.kind.as_str();
     // The kernel's mark for a mount whose folder was removed: it cannot be reached.

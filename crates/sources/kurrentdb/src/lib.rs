@@ -67,6 +67,7 @@
 mod address;
 mod builder;
 mod client;
+mod consumers;
 mod cursor;
 mod error;
 #[cfg(feature = "fuzzing")]
@@ -75,6 +76,7 @@ pub mod fuzzing;
 mod gossip;
 mod gossip_polling;
 mod license;
+mod list;
 pub mod metrics;
 mod metrics_polling;
 mod node;

@@ -3,10 +3,12 @@
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
+use http::StatusCode;
 use serde_json::Value;
-use tidegate_event::{Resource, Sample, SampleKind};
+use tidegate_event::{Sample, SampleKind};
 use tokio::time::Instant;
 
+use crate::list::Origin;
 use crate::node::Node;
 use crate::node_client::{Endpoint, NodeClient};
 
@@ -17,6 +19,8 @@ const LICENSE: Endpoint = Endpoint {
     limit: 64 << 10,
     not_found: "the node has no licence",
 };
+/// The sample for a node without an expiry date. Its value is 0.
+const EXPIRES: &str = "kurrentdb.license.expires";
 /// Servers report a licence without an expiry date as one until the year 9999.
 const LONGEST: TimeDelta = TimeDelta::days(36_500);
 
@@ -33,21 +37,23 @@ impl LicensePoller {
         Self { interval, next: Instant::now(), not_after: None }
     }
 
-    /// Returns the expiry date as a sample if it is time to read it, and the node has a licence with a date.
-    pub(crate) async fn poll(
-        &mut self,
-        client: &NodeClient,
-        node: &Node,
-        resource: &Resource,
-        at: DateTime<Utc>,
-    ) -> Option<Sample> {
+    /// Returns the expiry date as a sample if it is time to read it, or a sample that states why there is none.
+    pub(crate) async fn poll(&mut self, client: &NodeClient, node: &Node, origin: Origin<'_>) -> Option<Sample> {
         let now = Instant::now();
         if now < self.next {
             return None;
         }
         self.next = now + self.interval;
-        let license = client.get_json(node, &LICENSE).await?;
-        let remaining = remaining(&license).filter(|remaining| *remaining < LONGEST)?;
+        let response = client.get(node, &LICENSE, true).await.ok()?;
+        match read(response.status, &response.body)? {
+            License::Expires(remaining) => self.date(remaining, origin),
+            License::Perpetual => origin.gauge(EXPIRES, &[("reason", "perpetual")], 0.0),
+            License::None => origin.gauge(EXPIRES, &[("reason", "none")], 0.0),
+        }
+    }
+
+    fn date(&mut self, remaining: TimeDelta, origin: Origin<'_>) -> Option<Sample> {
+        let Origin { resource, at } = origin;
         // The server reports no date for a licence that has expired, but that 0 days remain.
         let known = self.not_after.filter(|known| remaining.is_zero() && *known < at);
         let not_after = known.unwrap_or(at + remaining);
@@ -58,12 +64,40 @@ impl LicensePoller {
     }
 }
 
+/// The licence of a node.
+enum License {
+    /// It expires after this time.
+    Expires(TimeDelta),
+    Perpetual,
+    /// The node has no key.
+    None,
+}
+
+/// Reads a response. Returns `None` for a key that is invalid or could not be validated, which is no recovery.
+fn read(status: StatusCode, body: &[u8]) -> Option<License> {
+    // If the node has a key, the body of a 404 has the error.
+    if status == StatusCode::NOT_FOUND && body.is_empty() {
+        return Some(License::None);
+    }
+    let license: Value = serde_json::from_slice(body).ok().filter(|_| status == StatusCode::OK)?;
+    let remaining = remaining(&license)?;
+    if remaining < LONGEST {
+        return Some(License::Expires(remaining));
+    }
+    // For a key that it cannot validate, the server grants itself a substitute without an expiry date.
+    let is_invalid = license["isValid"].as_str().is_some_and(|valid| valid.eq_ignore_ascii_case("false"));
+    let is_substitute = license["notes"].as_str().is_some_and(|notes| notes.contains("could not be validated"));
+    (!is_invalid && !is_substitute).then_some(License::Perpetual)
+}
+
 /// Returns the remaining time of the licence, to a hundredth of a day; `None` if there is no licence.
 fn remaining(license: &Value) -> Option<TimeDelta> {
-    // A number with two decimals in the notation of the server's language, such as `1,234.50` or `1.234,50`.
+    // A number with two decimals in the notation of the server's language, such as `1,234.50` or `1.234,50`. Early
+    // versions report whole days.
     let days = license["daysRemaining"].as_str()?;
-    let hundredths: i64 = days.chars().filter(char::is_ascii_digit).collect::<String>().parse().ok()?;
-    TimeDelta::try_seconds(hundredths.checked_mul(864)?)
+    let seconds = if days.bytes().all(|byte| byte.is_ascii_digit()) { 86_400 } else { 864 };
+    let digits: i64 = days.chars().filter(char::is_ascii_digit).collect::<String>().parse().ok()?;
+    TimeDelta::try_seconds(digits.checked_mul(seconds)?)
 }
 
 #[cfg(test)]
@@ -74,7 +108,7 @@ mod tests {
 
     #[test]
     fn reads_the_remaining_days_in_any_notation() {
-        for (days, hours) in [("0.00", 0), ("30.50", 732), ("1,234.50", 29_628), ("1.234,50", 29_628)] {
+        for (days, hours) in [("0.00", 0), ("30", 720), ("30.50", 732), ("1,234.50", 29_628), ("1.234,50", 29_628)] {
             let license = json!({ "isExpired": "false", "daysRemaining": days, "isTrial": "false" });
             assert_eq!(remaining(&license), Some(TimeDelta::hours(hours)), "{days}");
         }

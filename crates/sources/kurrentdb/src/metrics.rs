@@ -85,6 +85,8 @@ mod scrape;
 mod standard_samples;
 mod statuses;
 
+pub(crate) use names::is_of_leader;
+
 pub use error::{MetricsError, MetricsErrorKind};
 pub use missing::{Figure, MissingFigure};
 pub use options::ReaderOptions;

@@ -10,12 +10,13 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::client::Response;
 use crate::license::LicensePoller;
-use crate::metrics::{Figure, MissingFigure, Reader, ReaderOptions, Scrape};
+use crate::list::{self, List, Origin};
+use crate::metrics::{Figure, MissingFigure, Reader, ReaderOptions, Scrape, is_of_leader};
 use crate::node::Node;
 use crate::node_client::{Endpoint, NodeClient};
-use crate::projections::REASON_LIMIT;
+use crate::projections::{Projections, REASON_LIMIT};
+use crate::subscriptions::Subscriptions;
 use crate::version::Versions;
-use crate::{projections, subscriptions};
 
 /// The longest time limit of a request. A shorter interval reduces it.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(10);
@@ -72,6 +73,12 @@ pub(crate) struct MetricsPoller {
     client: Arc<NodeClient>,
     versions: Arc<Versions>,
     license: LicensePoller,
+    /// The consumers, while the node is the leader.
+    leader: Option<(Projections, Subscriptions)>,
+    volumes: List,
+    queues: List,
+    /// Whether it still has to be reported that the node has no certificate.
+    must_report_plain: bool,
     /// The missing figures that were already reported as gaps.
     reported_missing: Vec<Figure>,
     has_warned: bool,
@@ -98,6 +105,10 @@ impl MetricsPoller {
             next: now,
             following: now + settings.interval.mul_f64(if phase < 0.5 { phase + 1.0 } else { phase }),
             license: LicensePoller::new(settings.license_interval),
+            leader: None,
+            must_report_plain: node.is_plain,
+            volumes: List::new(&list::VOLUMES),
+            queues: List::new(&list::QUEUES),
             node,
             client,
             versions,
@@ -123,6 +134,7 @@ impl MetricsPoller {
         // That a node does not respond is an issue of its cluster.
         if self.has_responded {
             signals.extend(self.missing(reason, at));
+            signals.extend(self.no_certificate(at));
         }
         let now = Instant::now();
         while self.following <= now {
@@ -135,13 +147,36 @@ impl MetricsPoller {
     async fn measure(&mut self, at: DateTime<Utc>) -> Result<Vec<Signal>, String> {
         let scrape = self.scrape(at).await?;
         self.warn_of_skipped(&scrape);
+        if self.is_leader(&scrape) {
+            self.leader.get_or_insert_with(|| (Projections::new(), Subscriptions::new()));
+        } else {
+            self.leader = None;
+        }
+        let is_whole = is_whole(&scrape);
         let Scrape { mut samples, missing, .. } = scrape;
-        projections::complete(&mut samples, &self.client, &self.node).await;
-        subscriptions::clear_deleted(&mut samples, &self.client, &self.node).await;
-        samples.extend(self.license.poll(&self.client, &self.node, &self.resource, at).await);
         let mut signals = self.new_gaps(&missing);
-        signals.extend(samples.into_iter().map(Signal::from));
+        let origin = Origin { resource: &self.resource, at };
+        if is_whole {
+            self.volumes.add_measured(&mut samples, origin);
+            self.queues.add_measured(&mut samples, origin);
+        }
+        if let Some((projections, subscriptions)) = &mut self.leader {
+            projections.complete(&mut samples, &self.reader, &self.client, &self.node, origin).await;
+            subscriptions.complete(&mut samples, &self.client, &self.node, origin).await;
+        }
+        samples.extend(self.license.poll(&self.client, &self.node, origin).await);
+        // It comes first, because the commands in remedies have the scheme.
+        let tls = origin.gauge("kurrentdb.tls", &[], f64::from(u8::from(!self.node.is_plain)));
+        signals.extend(tls.into_iter().chain(samples).map(Signal::from));
         Ok(signals)
+    }
+
+    /// Returns whether the node is the leader. One that reports no role counts as the leader once it reports consumers.
+    fn is_leader(&self, scrape: &Scrape) -> bool {
+        match scrape.role() {
+            Some(role) => &**role == "Leader",
+            None => self.leader.is_some() || scrape.samples.iter().any(|sample| is_of_leader(&sample.name)),
+        }
     }
 
     /// Requests the metrics once.
@@ -173,7 +208,7 @@ impl MetricsPoller {
 
     /// Logs a warning if part of the response was skipped, once until a response is complete again.
     fn warn_of_skipped(&mut self, scrape: &Scrape) {
-        let is_incomplete = scrape.faults > 0 || scrape.over > 0 || scrape.is_cut;
+        let is_incomplete = !is_whole(scrape);
         if is_incomplete && !self.has_warned {
             tracing::warn!(
                 resource = %self.resource,
@@ -198,6 +233,14 @@ impl MetricsPoller {
         reason.into_iter().chain(sample("kurrentdb.metrics_missing", value)).map(Signal::from)
     }
 
+    /// Returns the sample that closes `certificate-expiry`, once, if the node responds without TLS.
+    fn no_certificate(&mut self, at: DateTime<Utc>) -> Option<Signal> {
+        if !std::mem::take(&mut self.must_report_plain) {
+            return None;
+        }
+        Origin { resource: &self.resource, at }.gauge("kurrentdb.certificate.count", &[], 0.0).map(Signal::from)
+    }
+
     /// Returns a gap of the part `metrics`, since the node's gossip and log may still be available.
     fn gap(&mut self, reason: &str) -> Signal {
         // Missing figures are reported again once the node responds.
@@ -205,4 +248,9 @@ impl MetricsPoller {
         let why = format!("cannot read /metrics: {reason}");
         Signal::Gap { resource: self.resource.clone().with_part("metrics"), why }
     }
+}
+
+/// Returns whether no part of the response was skipped.
+fn is_whole(scrape: &Scrape) -> bool {
+    scrape.faults == 0 && scrape.over == 0 && !scrape.is_cut
 }

@@ -5,6 +5,9 @@ use std::time::Duration;
 use super::figures::number;
 use super::json::LAST_COMMIT;
 
+/// The response of `/subscriptions`, without the figures.
+pub(super) const SUBSCRIPTIONS: &str =
+    r#"[{"eventStreamId":"orders","groupName":"billing"},{"eventStreamId":"$all","groupName":"audit \"eu\""}]"#;
 /// The number of new events in the stream `orders` per second.
 const EVENTS: f64 = 12.5;
 /// The number of events that the subscription has not checkpointed yet.

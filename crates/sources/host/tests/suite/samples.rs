@@ -47,7 +47,7 @@ async fn physical_machine_has_all_samples() {
         assert_eq!(measured.value(&format!("system.filesystem.size {volume}")), Some(900.0 * 4096.0), "as in `df`");
         assert_eq!(measured.units[&format!("system.filesystem.size {volume}")], "By");
     }
-    assert_eq!(measured.samples.len(), expected.len() + 2 * volumes.len());
+    assert_eq!(measured.samples.len(), expected.len() + 3 * volumes.len() + 1, "with the list of volumes");
 }
 
 #[tokio::test]
@@ -58,7 +58,8 @@ async fn samples_share_their_time_and_node() {
         let Signal::Event(Event::Metric(sample)) = signal else { panic!("a sample: {signal:?}") };
         assert_eq!(sample.at, DateTime::UNIX_EPOCH);
         assert_eq!(Resource { part: None, ..sample.resource.clone() }, node);
-        assert_eq!(sample.resource.part.is_some(), sample.name.starts_with("system.filesystem."), "{}", sample.name);
+        let is_of_volume = sample.name.starts_with("system.filesystem.") && &*sample.name != "system.filesystem.count";
+        assert_eq!(sample.resource.part.is_some(), is_of_volume, "{}", sample.name);
     }
 }
 

@@ -226,3 +226,34 @@ async fn lists_the_monitored_volumes() {
     let configured = list(host(&fixture("bare")).with_volumes(["/run", "/srv/index/a"])).await;
     assert_eq!(configured, ["/run tmpfs", reason]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn lists_the_mounted_volumes_at_first_and_after_each_change() {
+    for configured in [&[][..], &["/", "/boot/efi", "/mnt/cold storage", "/srv/index"]] {
+        let machine = copy("bare");
+        let mut builder = host(machine.path());
+        if !configured.is_empty() {
+            builder = builder.with_volumes(configured.iter().copied());
+        }
+        let mut stream = builder.build().expect("valid").open(None).await.expect("opened");
+        let mut next = async || Measurement::new(&stream.next().await.expect("no end").expect("readable").signals);
+        let first = next().await;
+        assert_eq!(first.value("system.filesystem.listed /mnt/cold storage"), Some(1.0));
+        let count = first.value("system.filesystem.count").expect("a list");
+
+        let mountinfo = machine.path().join("proc/self/mountinfo");
+        let lines = fs::read_to_string(&mountinfo).expect("a fixture");
+        let read_only = |line: &str| if line.contains("cold") { line.replace(" rw", " ro") } else { line.to_owned() };
+        fs::write(&mountinfo, lines.lines().map(read_only).collect::<Vec<_>>().join("\n")).expect("written");
+        let remounted = next().await;
+        assert_eq!(remounted.volumes().contains(&"/mnt/cold storage"), !configured.is_empty());
+        assert_eq!(remounted.value("system.filesystem.count"), None, "a read-only volume still exists");
+
+        let fewer: Vec<&str> = lines.lines().filter(|line| !line.contains("cold")).collect();
+        fs::write(&mountinfo, fewer.join("\n")).expect("written");
+        let unmounted = next().await;
+        assert_eq!(unmounted.value("system.filesystem.listed /mnt/cold storage"), None);
+        assert_eq!(unmounted.value("system.filesystem.count"), Some(count - 1.0));
+        assert_eq!(next().await.value("system.filesystem.count"), None);
+    }
+}

@@ -3,7 +3,7 @@ use std::collections::HashMap;
 
 use chrono::{DateTime, Utc};
 use tidegate_event::{Name, Sample};
-use tidegate_exposition::{Format, Limits, Sample as ServerSample, Samples};
+use tidegate_exposition::{Format, Limits, Part, Sample as ServerSample, Samples};
 
 use super::filter::Filter;
 use super::inputs;
@@ -44,6 +44,11 @@ impl Reader {
     pub fn missing_figures(&self) -> Vec<MissingFigure> {
         let is_missing = self.options.is_standard && self.options.physical_cores.is_none();
         is_missing.then(missing_cores).into_iter().collect()
+    }
+
+    /// Returns whether the filter includes the metric `name`.
+    pub(crate) fn includes(&self, name: &str) -> bool {
+        self.filter.includes(name, Part::Value)
     }
 
     /// Returns the figures that detectors need, but the filter leaves out.

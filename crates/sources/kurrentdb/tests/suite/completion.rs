@@ -112,18 +112,22 @@ async fn reports_the_expiry_date_of_the_licence_every_hour() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn deleted_subscriptions_have_no_parked_messages() {
-    let parked = |stream: &str, group: &str, count: u32| {
-        let labels = format!("event_stream_id=\"{stream}\",group_name=\"{group}\"");
-        format!("kurrentdb_persistent_sub_parked_messages{{{labels}}} {count}\n")
+async fn statistics_add_the_position_and_the_waiting_events() {
+    let progress = |name: &str| format!("kurrentdb_projection_progress{{projection=\"{name}\"}} 1\n");
+    let statistics = r#"{"projections":[
+        {"name":"v1","position":"C:12/P:11","bufferedEvents":3,
+         "writePendingEventsBeforeCheckpoint":4,"writePendingEventsAfterCheckpoint":5},
+        {"name":"v2","position":"","bufferedEvents":0}
+    ]}"#;
+    let node =
+        node([("/metrics", progress("v1") + &progress("v2")), ("/projections/any", statistics.to_owned())]).await;
+    let builder = KurrentDb::builder("orders").with_nodes([node.url()]).without_gossip();
+    let builder = builder.with_exclude(["*_buffered_events"]);
+    let found = samples(Intakes::open(builder).await.next().await.signals);
+    let line = |sample: &Sample| {
+        let name = sample.name.strip_prefix("kurrentdb.projection_")?;
+        let projection = sample.labels.value("projection").filter(|_| !["progress", "listed"].contains(&name))?;
+        Some(format!("{projection} {name} {}", sample.value()))
     };
-    let metrics = parked("orders", "billing", 7) + &parked("orders", "old", 5) + &parked("$all", "billing", 0);
-    let existing =
-        r#"[{"eventStreamId":"orders","groupName":"billing"},{"eventStreamId":"$all","groupName":"billing"}]"#;
-    for (path, expected) in [("/subscriptions", [7.0, 0.0, 0.0]), ("/none", [7.0, 5.0, 0.0])] {
-        let node = node([("/metrics", metrics.clone()), (path, existing.to_owned())]).await;
-        let samples = samples(open(&node, ManualClock::new()).await.next().await.signals);
-        let parked = samples.iter().filter(|sample| sample.name.ends_with("parked_messages"));
-        assert_eq!(parked.map(Sample::value).collect::<Vec<_>>(), expected, "{samples:?}");
-    }
+    assert_eq!(found.iter().filter_map(line).collect::<Vec<_>>(), ["v1 position 12", "v1 pending_writes 9"]);
 }

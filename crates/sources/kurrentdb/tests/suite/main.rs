@@ -2,6 +2,7 @@
 
 mod builder;
 mod completion;
+mod deletion;
 mod gossip_polling;
 mod metrics;
 mod metrics_polling;

@@ -1,0 +1,105 @@
+//! Reports which projections, subscriptions, queues and volumes exist, so that the issues of the others close.
+
+use std::collections::BTreeSet;
+
+use chrono::{DateTime, Utc};
+use tidegate_event::{Name, Resource, Sample, SampleKind};
+
+/// The identity of a subject: the values of its labels, or its part if it has no labels.
+pub(crate) type Key = Vec<Name>;
+
+/// The names of a kind of list. It has one sample for each subject, and then one with their number.
+pub(crate) struct Names {
+    pub(crate) entry: &'static str,
+    pub(crate) count: &'static str,
+    /// The beginning of the names of the subjects' metrics.
+    pub(crate) metrics: &'static str,
+    pub(crate) labels: &'static [&'static str],
+}
+
+pub(crate) const VOLUMES: Names = Names {
+    entry: "system.filesystem.listed",
+    count: "system.filesystem.count",
+    metrics: "system.filesystem.",
+    labels: &[],
+};
+
+pub(crate) const QUEUES: Names = Names {
+    entry: "kurrentdb.queue_listed",
+    count: "kurrentdb.queue_count",
+    metrics: "kurrentdb.queue_queueing_duration_max_seconds",
+    labels: &["name"],
+};
+
+/// The node and the time of a measurement.
+#[derive(Clone, Copy)]
+pub(crate) struct Origin<'a> {
+    pub(crate) resource: &'a Resource,
+    pub(crate) at: DateTime<Utc>,
+}
+
+/// A list that is sent at first, and then after each change.
+pub(crate) struct List {
+    pub(crate) names: &'static Names,
+    sent: Option<BTreeSet<Key>>,
+}
+
+impl Origin<'_> {
+    /// Returns a gauge without a unit; `None` if the value is not finite.
+    pub(crate) fn gauge(self, name: &str, labels: &[(&str, &str)], value: f64) -> Option<Sample> {
+        let sample = Sample::new(name, self.resource.clone(), value, "1", self.at).ok()?;
+        Some(sample.with_labels(labels.iter().copied().collect()).with_kind(SampleKind::Gauge))
+    }
+}
+
+impl Names {
+    /// Returns the subject of `sample`, if it is of this kind.
+    pub(crate) fn key(&self, sample: &Sample) -> Option<Key> {
+        if !sample.name.starts_with(self.metrics) {
+            return None;
+        }
+        if self.labels.is_empty() {
+            return Some(vec![sample.resource.part.clone()?]);
+        }
+        self.labels.iter().map(|label| sample.labels.value(label).cloned()).collect()
+    }
+
+    fn entry(&self, key: &Key, origin: Origin<'_>) -> Option<Sample> {
+        let labels: Vec<_> = self.labels.iter().copied().zip(key.iter().map(|value| &**value)).collect();
+        let mut entry = origin.gauge(self.entry, &labels, 1.0)?;
+        if labels.is_empty() {
+            entry.resource.part = key.first().cloned();
+        }
+        Some(entry)
+    }
+}
+
+impl List {
+    pub(crate) fn new(names: &'static Names) -> Self {
+        Self { names, sent: None }
+    }
+
+    /// Returns the samples of the list, unless it was sent already. `labels` are those of the count.
+    pub(crate) fn update(&mut self, keys: BTreeSet<Key>, labels: &[(&str, &str)], origin: Origin<'_>) -> Vec<Sample> {
+        if self.sent.as_ref() == Some(&keys) {
+            return Vec::new();
+        }
+        let entries = keys.iter().filter_map(|key| self.names.entry(key, origin));
+        let samples = entries.chain(origin.gauge(self.names.count, labels, keys.len() as f64)).collect();
+        self.sent = Some(keys);
+        samples
+    }
+
+    /// Adds the list of the subjects that have samples. If none has, the metric is missing and there is no list.
+    pub(crate) fn add_measured(&mut self, samples: &mut Vec<Sample>, origin: Origin<'_>) {
+        let keys: BTreeSet<Key> = samples.iter().filter_map(|sample| self.names.key(sample)).collect();
+        if !keys.is_empty() {
+            samples.extend(self.update(keys, &[], origin));
+        }
+    }
+
+    /// Makes the next update send the list even if it has not changed.
+    pub(crate) fn resend(&mut self) {
+        self.sent = None;
+    }
+}
