@@ -479,7 +479,7 @@ pub(crate) struct RuleArgs {
     /// Disk: close the issue below this share [default: --disk-limit]
     #[arg(long, value_name = "SHARE", value_parser = parse_limit)]
     pub(crate) disk_close: Option<f64>,
-    /// Disk: after at least this long below it [default: 2m]
+    /// Disk: after at least this long below it [default: 0s]
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub(crate) disk_close_for: Option<Duration>,
 
