@@ -1,129 +1,90 @@
-use std::collections::BTreeSet;
-use std::fmt::Write as _;
-use std::time::Duration;
+use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{ClusterViews, Name, Resource, Severity, Signal};
+use tidegate_event::{ClusterViews, Event, Name, Resource, Sample, Severity, Signal};
 
 use crate::figure::duration;
-use crate::tracker::Tracker;
-use crate::{Condition, DetectError, DetectErrorKind, Detector, Finding, IssueDetails};
+use crate::tracker::{State, Tracked, Tracker};
+use crate::{Condition, Detector, Finding, IssueDetails};
+use alert::Alerts;
+pub use builder::ClusterConsensusBuilder;
 pub use check::ConsensusCheck;
-use rounds::{Rounds, Verdict};
+use fault::NodeFault;
+use links::Links;
+use streak::Streak;
+use timing::Timing;
+pub(crate) use words::host;
 
+mod alert;
+mod availability;
+mod builder;
 mod check;
 mod difference;
 mod fault;
-mod outage;
-mod rounds;
-mod summary;
+mod links;
+mod node_faults;
+mod responses;
+mod streak;
 #[cfg(test)]
 mod tests;
+mod timing;
+mod words;
 
-/// After this time without gossip, the state is unknown: three rounds at the usual two a minute, with some margin.
-const STALE_AFTER: Duration = Duration::from_secs(100);
-/// The maximum number of clusters. An agent monitors a few dozen.
+/// The maximum numbers of clusters, and of nodes with a fault. An agent monitors a few dozen clusters.
 const MAX_CLUSTERS: usize = 10_000;
+const MAX_SUBJECTS: usize = 100_000;
+/// The metric with the number of starts of a node in the last 15 minutes.
+const STARTS_METRIC: &str = "kurrentdb.recent_starts";
+/// From this number of recent starts, a node is in a crash loop. It is the default limit of `node-restarting`.
+const CRASH_LOOP: u32 = 3;
 
 /// The `cluster-consensus` detector: checks that the nodes of a cluster agree on its members and their states.
 ///
-/// A round of gossip is bad if
-/// - a node does not respond, or does not list itself,
-/// - the views of the nodes differ,
-/// - the number of live leaders is not one,
-/// - a member is dead, missing, without a leader, shutting down, or changing its state.
+/// A fault of one node is an issue of that node:
+/// - it cannot be read, or others list it as dead,
+/// - it is cut off from some or all other nodes,
+/// - it has no leader, does not list itself, or stays in a state that should last for seconds.
 ///
-/// Members that are catching up and different versions are mentioned, but are no problem. A cluster of one node is bad
-/// only if the node does not respond or is not the leader. A round without nodes is ignored.
+/// If no node has a fault, the cluster has an issue for different views, several leaders or a wrong number of voting
+/// members. Members that are catching up and different versions are no problem. A round without nodes is ignored.
 ///
-/// The issue opens after two rounds in a row with the same problem (the source repeats a bad round within seconds) and
-/// closes after a good one. After 100 s without gossip the state is unknown, and counting starts again.
+/// An issue opens after two rounds in a row with a fault, and closes after a round without one. After 100 s without
+/// gossip the state is unknown, and counting starts again.
 ///
-/// [`availability`](Self::availability) returns a second detector, `cluster-unavailable`. Its rounds are bad if the
-/// cluster accepts no writes: no node responds, there is no leader with a majority of the voting members, or there are
-/// several.
+/// A source that polls more often while something is wrong sends the samples [`CONFIRM_METRIC`](Self::CONFIRM_METRIC) and
+/// [`INTERVAL_METRIC`](Self::INTERVAL_METRIC) before its rounds. A fault must then last as long as it would with regular
+/// rounds, and ends after [`ROUNDS_TO_RECOVER`](Self::ROUNDS_TO_RECOVER) rounds without it.
+///
+/// [`availability`](Self::availability) returns a second detector, `cluster-unavailable`. Its rounds are bad if no node can
+/// be read, there is no leader with a majority of the voting members, or there are several.
 #[derive(Debug)]
 pub struct ClusterConsensus {
     settings: ClusterConsensusBuilder,
-    clusters: Tracker<Rounds>,
+    clusters: Tracker<History>,
+    /// The nodes and clusters with a recent fault or an open issue.
+    subjects: Tracker<Streak>,
 }
 
-/// The settings of a [`ClusterConsensus`] detector.
-#[derive(Debug, Clone)]
-#[must_use]
-pub struct ClusterConsensusBuilder {
-    kind: &'static str,
-    open_rounds: u32,
-    close_rounds: u32,
-    severity: Severity,
-    stale_after: Duration,
-    source_interval: Option<Duration>,
-    remedy: Name,
+/// The data of a cluster that lasts for more than a round.
+#[derive(Debug, Default)]
+struct History {
+    timing: Timing,
+    links: Links,
+    /// The number of recent starts of each node that has any.
+    starts: BTreeMap<Name, u32>,
 }
 
-impl ClusterConsensusBuilder {
-    /// Sets how many consecutive bad rounds open the issue. Default: 2, to ignore changes that take a few seconds.
-    pub fn with_open_rounds(mut self, rounds: u32) -> Self {
-        self.open_rounds = rounds;
-        self
+impl State for History {
+    fn reset(&mut self) {
+        self.links = Links::default();
     }
+}
 
-    /// Sets how many consecutive good rounds close the issue. Default: 1.
-    pub fn with_close_rounds(mut self, rounds: u32) -> Self {
-        self.close_rounds = rounds;
-        self
-    }
-
-    /// Sets the severity. Default: [`Severity::Error`], and [`Severity::Critical`] for `cluster-unavailable`.
-    pub fn with_severity(mut self, severity: Severity) -> Self {
-        self.severity = severity;
-        self
-    }
-
-    /// Sets after how long without gossip the state is unknown. Default: 100 s.
-    pub fn with_stale_after(mut self, stale_after: Duration) -> Self {
-        self.stale_after = stale_after;
-        self
-    }
-
-    /// Sets the polling interval of the source. [`build`](Self::build) then checks that `stale_after` is at least three
-    /// times as long.
-    pub fn with_source_interval(mut self, interval: Duration) -> Self {
-        self.source_interval = Some(interval);
-        self
-    }
-
-    /// Sets the recommended action, as a sentence.
-    pub fn with_remedy(mut self, remedy: impl Into<Name>) -> Self {
-        self.remedy = remedy.into();
-        self
-    }
-
-    /// Returns the number of bad rounds in a row after which an issue opens.
-    pub fn open_rounds(&self) -> u32 {
-        self.open_rounds
-    }
-
-    /// Returns the number of clean rounds in a row after which an issue closes.
-    pub fn close_rounds(&self) -> u32 {
-        self.close_rounds
-    }
-
-    /// Creates the detector.
-    ///
-    /// # Errors
-    /// If a number of rounds or `stale_after` is zero, or `stale_after` is less than three times the polling interval.
-    pub fn build(self) -> Result<ClusterConsensus, DetectError> {
-        for (field, rounds) in [("open.rounds", self.open_rounds), ("close.rounds", self.close_rounds)] {
-            if rounds == 0 {
-                let context = format!("{field} is 0; it must be at least 1");
-                return Err(DetectError::new(DetectErrorKind::Missing, context));
-            }
-        }
-        crate::threshold::check_stale_after(self.stale_after, self.source_interval)?;
-        let clusters = Tracker::new(self.kind, self.stale_after, MAX_CLUSTERS);
-        Ok(ClusterConsensus { settings: self, clusters })
-    }
+/// The result of a round for a node or a cluster.
+enum Verdict {
+    Bad(IssueDetails),
+    /// There is no fault, with the observation as a sentence.
+    Good(String),
 }
 
 impl ClusterConsensus {
@@ -131,102 +92,163 @@ impl ClusterConsensus {
     pub const KIND: &'static str = "cluster-consensus";
     /// The kind of issue of [`availability`](Self::availability).
     pub const UNAVAILABLE: &'static str = "cluster-unavailable";
+    /// The metric of a cluster with the seconds between its regular rounds.
+    pub const INTERVAL_METRIC: &'static str = "tidegate.gossip.interval";
+    /// The metric of a cluster with the seconds after which a second round confirms a fault.
+    pub const CONFIRM_METRIC: &'static str = "tidegate.gossip.confirm";
+    /// The number of good rounds in a row after which a source can return to its regular interval.
+    pub const ROUNDS_TO_RECOVER: u32 = 2;
 
     /// Returns the default settings of the detector `cluster-unavailable`.
     pub fn availability() -> ClusterConsensusBuilder {
-        let remedy = "Start the nodes that are down (systemctl start kurrentdb): writes need more than half of the voting \
-                      members. If they run, check the network between them.";
-        ClusterConsensusBuilder {
-            kind: Self::UNAVAILABLE,
-            severity: Severity::Critical,
-            remedy: remedy.into(),
-            ..Self::builder()
-        }
+        ClusterConsensusBuilder::new(Self::UNAVAILABLE, Severity::Critical)
     }
 
     /// Returns the default settings.
     pub fn builder() -> ClusterConsensusBuilder {
-        ClusterConsensusBuilder {
-            kind: Self::KIND,
-            open_rounds: 2,
-            close_rounds: 1,
-            severity: Severity::Error,
-            stale_after: STALE_AFTER,
-            source_interval: None,
-            remedy:
-                "Check that every node is running (systemctl status kurrentdb), then the network between the nodes and \
-                     their certificates. Each node shows its view at /gossip."
-                    .into(),
+        ClusterConsensusBuilder::new(Self::KIND, Severity::Error)
+    }
+
+    fn new(settings: ClusterConsensusBuilder) -> Self {
+        Self {
+            clusters: Tracker::new(settings.kind, settings.stale_after, MAX_CLUSTERS),
+            subjects: Tracker::new(settings.kind, settings.stale_after, MAX_SUBJECTS),
+            settings,
         }
     }
 
     fn round(&mut self, views: &ClusterViews, findings: &mut Vec<Finding>) {
-        if views.nodes.is_empty() {
-            return;
-        }
-        let (resource, at) = (&views.resource, views.at.timestamp_millis());
-        let (open_rounds, close_rounds) = (self.settings.open_rounds, self.settings.close_rounds);
-        let is_availability = self.is_availability();
-        let result = self.clusters.update(resource, at, |cluster, times| {
-            cluster.advance(times).then(|| {
-                let check = ConsensusCheck::of(views);
-                let subjects = match check.outage() {
-                    _ if !is_availability => check.subjects(),
-                    Some(_) => BTreeSet::from([Name::default()]),
-                    None => BTreeSet::new(),
-                };
-                (cluster.round(&check, subjects, open_rounds, close_rounds, at), check)
-            })
+        let cluster = &views.resource;
+        let checked = self.clusters.update(cluster, views.at.timestamp_millis(), |tracked, times| {
+            if !tracked.advance(times) {
+                return None;
+            }
+            tracked.clear_unknown();
+            let history = &mut tracked.state;
+            let mut check = ConsensusCheck::after(views, &mut history.links);
+            history.name_crash_loops(&mut check);
+            Some((check, history.timing))
         });
-        let Some((verdict, check)) = result else { return };
-        let condition = match verdict {
-            Verdict::Same => return,
-            Verdict::Met => self.met(&check, resource),
-            Verdict::Cleared => Condition::Cleared { cause: check.cause(), evidence: check.evidence() },
-        };
-        findings.push(self.clusters.finding(resource, condition, views.at));
-    }
-
-    fn is_availability(&self) -> bool {
-        self.settings.kind == Self::UNAVAILABLE
-    }
-
-    fn met(&self, check: &ConsensusCheck, resource: &Resource) -> Condition {
-        let mut cause = check.cause();
-        let is_over = if self.is_availability() { check.outage().is_none() } else { !check.is_bad() };
-        if is_over {
-            // Writing to a String cannot fail.
-            let _ = write!(cause, " The issue closes after {} such rounds in a row.", self.settings.close_rounds);
+        let Some((check, timing)) = checked else { return };
+        for (subject, verdict) in self.verdicts(cluster, &check) {
+            let condition = match verdict {
+                Verdict::Bad(details) => self.add_bad(&subject, views.at, timing).then_some(Condition::Met(details)),
+                Verdict::Good(cause) => {
+                    let closes = self.add_good(&subject, views.at, timing);
+                    closes.then(|| Condition::Cleared { cause, evidence: check.evidence() })
+                }
+            };
+            findings.extend(condition.map(|condition| self.subjects.finding(&subject, condition, views.at)));
         }
-        Condition::Met(IssueDetails {
-            severity: self.settings.severity,
-            summary: capitalized(&self.summary(check, resource)),
-            cause,
-            remedy: self.settings.remedy.clone(),
-            evidence: check.evidence(),
-        })
     }
 
-    fn summary(&self, check: &ConsensusCheck, resource: &Resource) -> String {
-        let cluster = if resource.is_empty() { "the cluster".to_owned() } else { resource.to_string() };
-        let state = match check.outage() {
-            Some(outage) => format!("{cluster} {outage}"),
-            None => format!("{cluster} has a leader and accepts writes"),
-        };
-        if self.is_availability() {
-            return state;
+    /// Returns the results for the subjects with a fault now, and for those that had one.
+    fn verdicts(&self, cluster: &Resource, check: &ConsensusCheck) -> BTreeMap<Resource, Verdict> {
+        let alerts = Alerts { check, cluster, severity: self.settings.severity, remedy: self.settings.remedy.as_ref() };
+        if self.settings.kind == Self::UNAVAILABLE {
+            let verdict = match check.availability.leader() {
+                Some(_) => Verdict::Good(check.availability.cause()),
+                None => Verdict::Bad(alerts.of_outage()),
+            };
+            return BTreeMap::from([(cluster.clone(), verdict)]);
         }
-        format!(
-            "{}; {state}",
-            check.headline().unwrap_or_else(|| "the nodes agree again, not yet confirmed".to_owned())
-        )
+        let mut verdicts = BTreeMap::new();
+        for (node, fault) in &check.node_faults {
+            verdicts.insert(cluster.clone().with_node(node.clone()), Verdict::Bad(alerts.of_node(node, fault)));
+        }
+        let mut has_missing = false;
+        for subject in self.subjects.resources().filter(|subject| subject.cluster == cluster.cluster) {
+            let Some(node) = subject.node.as_ref().filter(|node| !check.node_faults.contains_key(*node)) else {
+                continue;
+            };
+            let verdict = match check.recovery(node) {
+                Some(cause) => Verdict::Good(cause),
+                // The other nodes drop a dead member from their views after 30 minutes.
+                None if check.is_incomplete() => Verdict::Bad(alerts.of_node(node, &NodeFault::Missing)),
+                None => continue,
+            };
+            has_missing |= matches!(verdict, Verdict::Bad(_));
+            verdicts.insert(subject.clone(), verdict);
+        }
+        let is_open = self.subjects.get(cluster).is_some_and(Tracked::is_open);
+        let verdict = match check.node_faults.first_key_value() {
+            // The fault of a node hides whether the views agree, so an open issue of the cluster stays open.
+            Some((node, fault)) if is_open => Verdict::Bad(alerts.of_node(node, fault)),
+            _ => match alerts.of_cluster().filter(|_| is_open || !has_missing) {
+                Some(details) => Verdict::Bad(details),
+                None => Verdict::Good(check.cause()),
+            },
+        };
+        verdicts.insert(cluster.clone(), verdict);
+        verdicts
+    }
+
+    /// Counts a round with a fault. Returns whether the subject has an issue.
+    fn add_bad(&mut self, subject: &Resource, at: DateTime<Utc>, timing: Timing) -> bool {
+        let span = timing.to_open(self.settings.open_rounds);
+        let is_open = self.subjects.update(subject, at.timestamp_millis(), |tracked, times| {
+            tracked.advance(times);
+            tracked.clear_unknown();
+            if tracked.state.add_bad(times.at, span) && !tracked.is_open() {
+                tracked.open(times.at);
+            }
+            Some(tracked.is_open())
+        });
+        is_open.unwrap_or(false)
+    }
+
+    /// Counts a round without a fault. Returns whether the issue of the subject closes.
+    fn add_good(&mut self, subject: &Resource, at: DateTime<Utc>, timing: Timing) -> bool {
+        let span = timing.to_close(self.settings.close_rounds);
+        let ended = self.subjects.update_existing(subject, at.timestamp_millis(), |tracked, times| {
+            tracked.advance(times);
+            let is_healthy = tracked.state.add_good(times.at, span);
+            let is_open = tracked.is_open();
+            let has_ended = if is_open { is_healthy } else { tracked.state.good_rounds() >= timing.rounds_to_end() };
+            has_ended.then_some(is_open)
+        });
+        if ended.is_some() {
+            self.subjects.remove(subject);
+        }
+        ended.unwrap_or(false)
+    }
+
+    fn add_timing(&mut self, sample: &Sample) {
+        self.clusters.update(&sample.resource, sample.at.timestamp_millis(), |tracked, _| {
+            tracked.state.timing.observe(sample);
+            Some(())
+        });
+    }
+
+    /// Records the recent starts of a node. A new start gives it the time of a restart again, except in a crash loop.
+    fn add_starts(&mut self, sample: &Sample) {
+        let Some(node) = &sample.resource.node else { return };
+        let cluster = Resource { node: None, ..sample.resource.clone() };
+        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a count; the cast saturates")]
+        let starts = sample.value() as u32;
+        let at = sample.at.timestamp_millis();
+        let before = self.clusters.update(&cluster, at, |tracked, _| match starts {
+            0 => tracked.state.starts.remove(node),
+            _ => tracked.state.starts.insert(node.clone(), starts),
+        });
+        if starts > before.unwrap_or(0) && starts < CRASH_LOOP {
+            self.subjects.update_existing(&sample.resource, at, |tracked, _| {
+                tracked.state.reset();
+                Some(())
+            });
+        }
     }
 }
 
-/// Returns the text with an upper-case first letter.
-fn capitalized(text: &str) -> String {
-    let mut letters = text.chars();
-    letters.next().map_or_else(String::new, |first| first.to_uppercase().chain(letters).collect())
+impl History {
+    /// Replaces the faults of nodes in a crash loop, which change every few seconds.
+    fn name_crash_loops(&self, check: &mut ConsensusCheck) {
+        for (node, fault) in &mut check.node_faults {
+            if let Some(starts) = self.starts.get(node).copied().filter(|starts| *starts >= CRASH_LOOP) {
+                *fault = NodeFault::Restarting { starts };
+            }
+        }
+    }
 }
 
 impl Detector for ClusterConsensus {
@@ -237,13 +259,27 @@ impl Detector for ClusterConsensus {
     #[inline]
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
         match signal {
-            Signal::Views(views) => self.round(views, findings),
-            other => self.clusters.observe(other, findings),
+            Signal::Views(views) if !views.nodes.is_empty() => self.round(views, findings),
+            Signal::Event(Event::Metric(sample)) => match &*sample.name {
+                Self::INTERVAL_METRIC | Self::CONFIRM_METRIC => self.add_timing(sample),
+                STARTS_METRIC => self.add_starts(sample),
+                _ => {}
+            },
+            Signal::Event(Event::Issue(_)) => self.subjects.observe(signal, findings),
+            // The gap of a node concerns other measurements: its gossip is part of each round.
+            Signal::Gap { resource, .. } if resource.node.is_none() => self.subjects.observe(signal, findings),
+            Signal::Retired { .. } | Signal::Restored { .. } => {
+                self.clusters.observe(signal, findings);
+                self.subjects.observe(signal, findings);
+            }
+            Signal::Event(_) | Signal::Views(_) | Signal::Gap { .. } => {}
         }
     }
 
     fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>) {
         let why = || format!("No gossip has been received for {}.", duration(self.settings.stale_after));
-        self.clusters.tick(now, why, findings);
+        self.subjects.tick(now, why, findings);
+        // The tick only removes old clusters. Their issues are among the subjects.
+        self.clusters.tick(now, String::new, &mut Vec::new());
     }
 }

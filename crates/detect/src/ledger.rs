@@ -7,14 +7,16 @@ use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Resource};
 
 use crate::ledger::content::Content;
 use crate::ledger::entry::Entry;
-use crate::{ClusterConsensus, Condition, Finding, IssueDetails, LogTruncation, NodeFatal};
+use crate::{ClusterConsensus, Condition, Finding};
 
 mod content;
 mod entry;
+mod logged_cause;
 #[cfg(test)]
 mod properties;
 #[cfg(test)]
 mod tests;
+mod title;
 
 /// The minimum time between updates of an episode that only change the measured values.
 const UPDATE_INTERVAL: Duration = Duration::from_mins(5);
@@ -24,12 +26,6 @@ const MAX_RETIRED: usize = 100_000;
 const CLOSED: usize = 4_096;
 /// An issue that opens again within this time is unstable.
 const RETURNS_WITHIN: TimeDelta = TimeDelta::hours(1);
-/// Kinds of issues that are symptoms of another kind on the same resource.
-const SYMPTOMS: [(&str, &str); 1] = [(ClusterConsensus::KIND, ClusterConsensus::UNAVAILABLE)];
-/// Kinds of issues that show that a node is down, but not why.
-const OUTAGES: [&str; 3] = [ClusterConsensus::KIND, ClusterConsensus::UNAVAILABLE, "node-restarting"];
-/// Kinds of issues with the reason why a node has stopped, from its log.
-const LOGGED_CAUSES: [&str; 2] = [NodeFatal::KIND, LogTruncation::KIND];
 
 /// Turns findings into issue events: it opens an episode, updates it and closes it.
 ///
@@ -44,7 +40,11 @@ const LOGGED_CAUSES: [&str; 2] = [NodeFatal::KIND, LogTruncation::KIND];
 ///   closes only after 15 minutes without the problem.
 /// - [`Unknown`](Condition::Unknown) marks the issue as stale, at once. It stays open.
 /// - The issue of a node that is down contains the cause that the node has logged.
-/// - While a cluster is unavailable, no `cluster-consensus` issue opens. If the problem outlasts it, the issue opens then.
+/// - While a cluster is unavailable, no `cluster-consensus` issue of it or its nodes opens. The detector repeats its finding
+///   in each round, so a fault that outlasts the outage opens its issue then.
+/// - For the kinds of issue that tidegate detects itself, a closed event names the former problem, such as `Fault of node
+///   n1`, instead of the summary that was true while it was open. A summary that changes in more than its numbers is sent
+///   after at most 30 s.
 /// - Findings on a [retired](Ledger::retire) resource are ignored.
 ///
 /// Times are truncated to milliseconds, and never decrease within an episode. Equal findings and seeds give equal
@@ -57,8 +57,6 @@ pub struct Ledger {
     open: BTreeMap<IssueKey, Entry>,
     retired: BTreeMap<Resource, String>,
     closed: Closed,
-    /// The findings of symptoms whose cause has an open issue.
-    symptoms: BTreeMap<IssueKey, Finding>,
     /// When issues closed in the last hour.
     closed_at: BTreeMap<IssueKey, DateTime<Utc>>,
 }
@@ -73,7 +71,6 @@ impl Ledger {
             open: BTreeMap::new(),
             retired: BTreeMap::new(),
             closed: Closed::default(),
-            symptoms: BTreeMap::new(),
             closed_at: BTreeMap::new(),
         }
     }
@@ -139,7 +136,12 @@ impl Ledger {
     /// Returns whether issues of this kind can be symptoms of another one. Apply their findings last, so that the cause is
     /// known.
     pub fn is_symptom(kind: &str) -> bool {
-        SYMPTOMS.iter().any(|(symptom, _)| *symptom == kind)
+        kind == ClusterConsensus::KIND
+    }
+
+    /// Returns whether the problem of an open issue is gone. The issue stays open for a while, in case it returns.
+    pub fn is_recovering(issue: &IssueEvent) -> bool {
+        !issue.is_closed() && issue.cause.ends_with(content::GONE)
     }
 
     /// Processes a finding. Returns the resulting event, if there is one now.
@@ -147,19 +149,14 @@ impl Ledger {
         if self.is_retired(finding.key.resource()) {
             return None;
         }
-        if !matches!(finding.condition, Condition::Unknown { .. }) {
-            self.symptoms.remove(&finding.key);
-        }
         let is_open = self.open.contains_key(&finding.key);
         if !is_open && self.has_open_cause(&finding.key) {
-            if matches!(finding.condition, Condition::Met(_)) {
-                self.symptoms.insert(finding.key.clone(), finding);
-            }
             return None;
         }
         let Finding { key, mut condition, at } = finding;
         if let Condition::Met(details) = &mut condition {
-            self.add_logged_cause(&key, details);
+            let current = self.open.values().filter(|entry| entry.gone.is_none()).map(|entry| &entry.last);
+            logged_cause::add(&key, details, current);
         }
         match condition {
             Condition::Met(details) if !is_open => {
@@ -207,37 +204,17 @@ impl Ledger {
         };
         let keys: Vec<IssueKey> =
             self.open.iter().filter(|(_, entry)| due(entry)).map(|(key, _)| key.clone()).collect();
-        let outlasting: Vec<IssueKey> = self.symptoms.keys().filter(|key| !self.has_open_cause(key)).cloned().collect();
-        let symptoms: Vec<Finding> = outlasting.iter().filter_map(|key| self.symptoms.remove(key)).collect();
-        let mut events: Vec<IssueEvent> = keys.iter().filter_map(|key| self.emit_due(key, now)).collect();
-        events.extend(symptoms.into_iter().filter_map(|finding| self.apply(finding)));
-        events
+        keys.iter().filter_map(|key| self.emit_due(key, now)).collect()
     }
 
-    /// Returns whether there is an open issue for the cause of `symptom`.
+    /// Returns whether `symptom` is a fault in a cluster that is unavailable.
     fn has_open_cause(&self, symptom: &IssueKey) -> bool {
-        let causes = SYMPTOMS.iter().filter(|(kind, _)| **kind == **symptom.kind());
-        causes
-            .map(|(_, cause)| IssueKey::new(*cause, symptom.resource().clone()))
-            .any(|key| self.open.get(&key).is_some_and(|entry| entry.gone.is_none()))
-    }
-
-    /// Adds the cause that a node has logged to the issue of an outage that names the node.
-    fn add_logged_cause(&self, outage: &IssueKey, details: &mut IssueDetails) {
-        if !OUTAGES.contains(&&**outage.kind()) {
-            return;
+        if !Self::is_symptom(symptom.kind()) {
+            return false;
         }
-        let current = self.open.values().filter(|entry| entry.gone.is_none()).map(|entry| &entry.last);
-        let explains = |logged: &&IssueEvent| {
-            let resource = logged.key.resource();
-            let is_named = |node: &Name| details.summary.contains(&**node) || details.cause.contains(&**node);
-            LOGGED_CAUSES.contains(&&**logged.key.kind())
-                && outage.resource().covers(resource)
-                && resource.node.as_ref().is_some_and(is_named)
-        };
-        if let Some(logged) = current.filter(explains).max_by_key(|logged| logged.at) {
-            details.cause = format!("{} {}: {}", details.cause, logged.summary, logged.cause);
-        }
+        let cluster = Resource { node: None, ..symptom.resource().clone() };
+        let outage = self.open.get(&IssueKey::new(ClusterConsensus::UNAVAILABLE, cluster));
+        outage.is_some_and(|entry| entry.gone.is_none())
     }
 
     fn emit_due(&mut self, key: &IssueKey, now: DateTime<Utc>) -> Option<IssueEvent> {

@@ -98,6 +98,11 @@ impl<T: State> Tracker<T> {
         self.resources.is_empty() && self.by_node.is_empty()
     }
 
+    /// Returns all resources, in no order.
+    pub(crate) fn resources(&self) -> impl Iterator<Item = &Resource> {
+        self.resources.keys()
+    }
+
     pub(crate) fn get(&self, resource: &Resource) -> Option<&Tracked<T>> {
         self.resources.get(resource)
     }

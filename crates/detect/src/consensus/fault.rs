@@ -1,175 +1,215 @@
-use std::fmt;
+//! The faults that a round of gossip can show, and their texts.
 
-use tidegate_event::{Name, ViewErrorKind};
+use tidegate_event::{Name, ViewError, ViewErrorKind};
 
-/// One problem that a round of gossip shows.
+use super::words::{host, list, with_verb};
+
+/// A problem of one node.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Fault {
-    /// There is more than one leader.
-    Leaders(Vec<(Name, Reporters)>),
-    NoLeader(Reporters),
-    /// Only some nodes see a leader; these do not.
-    LeaderUnseen(Reporters),
-    /// A node could not be queried.
-    Query {
-        node: Name,
-        kind: ViewErrorKind,
-        message: String,
+pub(super) enum NodeFault {
+    /// Its gossip cannot be read. The other nodes may list it as dead or as alive.
+    Unreadable {
+        error: ViewError,
+        dead_for: Vec<Name>,
+        alive_for: Vec<Name>,
+        /// Whether there is no connection, and the other nodes have none either.
+        is_down: bool,
     },
+    /// These nodes list it as dead.
     Dead {
-        member: Name,
-        reporters: Reporters,
+        reporters: Vec<Name>,
     },
+    /// It is no longer listed, and the cluster has too few voting members.
+    Missing,
+    /// It and all other nodes that respond list each other as dead.
+    CutOff {
+        others: Vec<Name>,
+    },
+    /// It and some other nodes list each other as dead.
+    BrokenLink {
+        others: Vec<Name>,
+        reached: Vec<Name>,
+    },
+    /// It is in a state that should last for seconds only.
+    Unsettled {
+        state: Name,
+    },
+    /// Its view does not have the leader of the cluster.
+    Leaderless {
+        state: Name,
+    },
+    /// It is the leader in its own view, which has no majority.
+    FalseLeader,
+    NotInOwnView,
+    SeedsOnly,
+    /// It has a fault, after this number of recent starts.
+    Restarting {
+        starts: u32,
+    },
+}
+
+/// A problem that belongs to no single node.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum ClusterFault {
+    Leaders(Vec<Name>),
     /// The number of voting members is not the expected one.
     Voters {
         found: usize,
-        expected: u32,
-        missing: Vec<Name>,
-        reporters: Reporters,
+        expected: usize,
+        reporters: Vec<Name>,
     },
-    /// A member is in a state that should last for seconds only.
-    Unsettled {
-        member: Name,
-        state: Name,
-        reporters: Reporters,
-    },
-    NotInOwnView(Name),
-    SeedsOnly(Name),
+    /// The nodes that report the same view, for each view, and the first difference.
     Differ {
-        /// The nodes that report the same view, for each view.
         groups: Vec<Vec<Name>>,
-        /// The differences that no other fault names.
-        details: Vec<String>,
-    },
-    /// The only node of its cluster is not the leader.
-    AloneAndNotLeading {
-        node: Name,
-        state: Name,
+        difference: Option<String>,
     },
 }
 
-/// The nodes that report a fault.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Reporters {
-    pub(super) nodes: Vec<Name>,
-    /// Whether they are all nodes that responded, and more than one.
-    pub(super) all: bool,
-}
-
-impl Fault {
-    /// Returns the nodes that the fault is about. An empty name stands for the whole cluster.
-    pub(super) fn subjects(&self) -> Vec<Name> {
+impl NodeFault {
+    /// Describes the fault in a few words.
+    pub(super) fn headline(&self, node: &Name) -> String {
         match self {
-            Self::Query { node, .. }
-            | Self::NotInOwnView(node)
-            | Self::SeedsOnly(node)
-            | Self::AloneAndNotLeading { node, .. } => vec![node.clone()],
-            Self::Dead { member, .. } | Self::Unsettled { member, .. } => vec![member.clone()],
-            Self::LeaderUnseen(reporters) => reporters.nodes.clone(),
-            // A node that has just started does not list the others yet.
-            Self::Voters { missing, reporters, .. } if !missing.is_empty() => {
-                if reporters.all {
-                    missing.clone()
-                } else {
-                    reporters.nodes.clone()
-                }
-            }
-            Self::Leaders(_) | Self::NoLeader(_) | Self::Voters { .. } | Self::Differ { .. } => vec![Name::default()],
+            Self::Unreadable { is_down: true, .. } => format!("node {node} is down"),
+            Self::Unreadable { error, .. } => format!("node {node} {}", failure(error.kind)),
+            Self::Dead { .. } => format!("node {node} is listed as dead"),
+            Self::Missing => format!("node {node} is missing"),
+            Self::CutOff { .. } => format!("node {node} is cut off from the others"),
+            Self::BrokenLink { others, .. } => match others.as_slice() {
+                [other] => format!("nodes {} and {} do not reach each other", node.min(other), node.max(other)),
+                _ => format!("node {node} does not reach {}", list(others)),
+            },
+            Self::Unsettled { state } => format!("node {node} is stuck in state {state}"),
+            Self::Leaderless { .. } => format!("node {node} does not see the leader"),
+            Self::FalseLeader => format!("node {node} acts as a second leader"),
+            Self::NotInOwnView => format!("node {node} does not list itself"),
+            Self::SeedsOnly => format!("node {node} has found no other member"),
+            Self::Restarting { .. } => format!("node {node} keeps restarting"),
         }
     }
 
-    /// Returns the fault in a few words, for the summary.
+    /// Describes the observations in one sentence.
+    pub(super) fn cause(&self, node: &Name) -> String {
+        match self {
+            Self::Unreadable { error, dead_for, alive_for, .. } => {
+                let others = match (dead_for.as_slice(), alive_for.as_slice()) {
+                    ([], []) => String::new(),
+                    ([], alive_for) => format!("; {} it as alive", with_verb(alive_for, "list")),
+                    (dead_for, _) => format!("; {} it as dead", with_verb(dead_for, "list")),
+                };
+                format!("Cannot read {node}: {}{others}.", error.message.trim_end_matches('.'))
+            }
+            Self::Dead { reporters } => format!("{} {node} as dead.", with_verb(reporters, "list")),
+            Self::Missing => format!("No node lists {node} any more, and the cluster has too few voting members."),
+            Self::CutOff { others } => {
+                format!("{node} responds, but lists {} as dead, and they list it as dead.", list(others))
+            }
+            Self::BrokenLink { others, reached } => {
+                let reached =
+                    if reached.is_empty() { String::new() } else { format!("; it reaches {}", list(reached)) };
+                format!("{node} responds, but it and {} list each other as dead{reached}.", list(others))
+            }
+            Self::Unsettled { state } => format!("{node} is in state {state}, which usually lasts for seconds."),
+            Self::Leaderless { state } => format!("{node} is in state {state}, but follows no leader with a majority."),
+            Self::FalseLeader => format!("{node} lists itself as leader, but the majority follows another node."),
+            Self::NotInOwnView => format!("The gossip of {node} has no entry for the node itself."),
+            Self::SeedsOnly => format!("The gossip of {node} lists only seeds."),
+            Self::Restarting { starts } => format!("{node} has started {starts} times in the last 15 minutes."),
+        }
+    }
+
+    /// Returns the next step.
+    pub(super) fn remedy(&self, node: &Name) -> String {
+        let machine = host(node);
+        match self {
+            Self::Unreadable { error, .. } => failure_remedy(error.kind, std::slice::from_ref(node)),
+            Self::Dead { .. } | Self::Missing => failure_remedy(ViewErrorKind::Refused, std::slice::from_ref(node)),
+            Self::CutOff { others } | Self::BrokenLink { others, .. } => format!(
+                "Check the network between {node} and {}, also the replication port, and their certificates.",
+                list(others)
+            ),
+            Self::SeedsOnly | Self::NotInOwnView => {
+                format!("On {machine}, check GossipSeed or ClusterDns, and the address that the node advertises.")
+            }
+            Self::Unsettled { .. } | Self::Leaderless { .. } | Self::FalseLeader | Self::Restarting { .. } => {
+                format!("Read the errors on {machine}: journalctl -u kurrentdb -p err -n 50")
+            }
+        }
+    }
+}
+
+impl ClusterFault {
+    /// Describes the fault in a few words.
     pub(super) fn headline(&self) -> String {
         match self {
-            Self::Leaders(leaders) => format!("{} leaders", number(leaders.len())),
-            Self::NoLeader(_) => "no leader".to_owned(),
-            Self::LeaderUnseen(_) => "some nodes see no leader".to_owned(),
-            Self::Query { node, kind, .. } => format!("node {node} {}", failure(*kind)),
-            Self::Dead { member, .. } => format!("member {member} is dead"),
-            Self::Voters { found, expected, .. } if (*found as u64) < u64::from(*expected) => {
-                "a member is missing".to_owned()
-            }
-            Self::Voters { .. } => "more members than expected".to_owned(),
-            Self::Unsettled { member, state, .. } => format!("member {member} is {state}"),
-            Self::NotInOwnView(node) => format!("node {node} does not list itself"),
-            Self::SeedsOnly(node) => format!("node {node} has found no other member"),
-            Self::Differ { .. } => "the views differ".to_owned(),
-            Self::AloneAndNotLeading { node, .. } => format!("node {node} is not the leader"),
+            Self::Voters { found, expected, .. } if found < expected => "a member is missing".to_owned(),
+            Self::Voters { .. } => "there are more members than expected".to_owned(),
+            Self::Leaders(_) | Self::Differ { .. } => "the nodes disagree".to_owned(),
         }
     }
-}
 
-/// Writes the fault as a sentence, for the cause.
-impl fmt::Display for Fault {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    /// Describes the observations in one sentence.
+    pub(super) fn cause(&self) -> String {
         match self {
-            Self::Leaders(leaders) => {
-                let each: Vec<String> =
-                    leaders.iter().map(|(leader, reporters)| format!("{leader} ({reporters})")).collect();
-                write!(f, "The cluster has {} leaders: {}.", number(leaders.len()), each.join(" and "))
+            Self::Leaders(leaders) => format!("{} are each listed as leader.", list(leaders)),
+            Self::Voters { found, expected, reporters } => {
+                let members = if *found == 1 { "member" } else { "members" };
+                format!("{} {found} voting {members} instead of {expected}.", with_verb(reporters, "list"))
             }
-            Self::NoLeader(reporters) | Self::LeaderUnseen(reporters) => {
-                write!(f, "There is no leader {reporters}.")
-            }
-            Self::Query { node, kind, message } => write!(f, "Node {node} {}: {message}.", failure(*kind)),
-            Self::Dead { member, reporters } => write!(f, "Member {member} is dead {reporters}."),
-            Self::Voters { found, expected, missing, reporters } => {
-                let noun = if *found == 1 { "member" } else { "members" };
-                write!(f, "{found} voting {noun} instead of {expected} {reporters}")?;
-                if missing.is_empty() { f.write_str(".") } else { write!(f, "; missing: {}.", list(missing)) }
-            }
-            Self::Unsettled { member, state, reporters } => {
-                write!(f, "Member {member} is in state {state} {reporters}.")
-            }
-            Self::NotInOwnView(node) => write!(f, "Node {node} does not list itself as a member."),
-            Self::SeedsOnly(node) => write!(f, "Node {node} has found no other member yet; it lists only seeds."),
-            Self::Differ { groups, details } => {
+            Self::Differ { difference: Some(difference), .. } => format!("The views differ: {difference}."),
+            Self::Differ { groups, difference: None } => {
                 let each: Vec<String> = groups.iter().map(|group| format!("one from {}", list(group))).collect();
-                write!(f, "There are {} different views: {}.", number(groups.len()), each.join(", "))?;
-                details.iter().try_for_each(|detail| write!(f, " {detail}."))
+                format!("There are {} different views: {}.", groups.len(), each.join(", "))
             }
-            Self::AloneAndNotLeading { node, state } => {
-                write!(f, "Node {node} is the only node of its cluster but not the leader: its state is {state}.")
+        }
+    }
+
+    /// Returns the next step.
+    pub(super) fn remedy(&self) -> &'static str {
+        match self {
+            Self::Voters { .. } => {
+                "Check that every node runs. If the size of the cluster has changed, set `expected_nodes` of the source."
+            }
+            Self::Leaders(_) | Self::Differ { .. } => {
+                "Check the network between the nodes. The status page shows the view of each node."
             }
         }
     }
 }
 
-fn failure(kind: ViewErrorKind) -> &'static str {
+/// Returns whether a node that fails in this way has sent nothing, so that it may be down.
+pub(super) fn is_silent(kind: ViewErrorKind) -> bool {
+    matches!(kind, ViewErrorKind::Refused | ViewErrorKind::TimedOut)
+}
+
+/// Describes a failed request, with the node as the subject.
+pub(super) fn failure(kind: ViewErrorKind) -> &'static str {
     match kind {
-        ViewErrorKind::Refused => "is down",
-        ViewErrorKind::TimedOut => "did not respond in time",
-        ViewErrorKind::Tls => "cannot be reached over TLS",
-        ViewErrorKind::Unauthorized => "rejected the credentials",
-        ViewErrorKind::Unavailable => "reports that it is unavailable",
-        ViewErrorKind::Malformed => "returned an invalid response",
+        ViewErrorKind::Refused | ViewErrorKind::TimedOut => "does not respond",
+        ViewErrorKind::Tls => "fails the TLS handshake",
+        ViewErrorKind::Unauthorized => "requires valid credentials",
+        ViewErrorKind::Unavailable => "responds with an error",
+        ViewErrorKind::Malformed => "returns an invalid response",
         ViewErrorKind::ForeignCluster => "belongs to another cluster",
-        _ => "could not be queried",
+        _ => "cannot be read",
     }
 }
 
-impl fmt::Display for Reporters {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.all {
-            return f.write_str("according to every node that responded");
+/// Returns the next step for nodes whose requests fail.
+pub(super) fn failure_remedy(kind: ViewErrorKind, nodes: &[Name]) -> String {
+    let mut machines: Vec<Name> = nodes.iter().map(|node| host(node).into()).collect();
+    machines.dedup();
+    let machines = list(&machines);
+    match kind {
+        ViewErrorKind::Tls => format!("Check the certificate of {}, and `ca_file` of the source.", list(nodes)),
+        ViewErrorKind::Unauthorized => {
+            "Correct `credentials` of the source, then run tidegate check --probe.".to_owned()
         }
-        write!(f, "according to {}", list(&self.nodes))
-    }
-}
-
-/// Joins names: `a, b and c`.
-pub(super) fn list(names: &[Name]) -> String {
-    match names {
-        [] => "none".to_owned(),
-        [one] => one.to_string(),
-        [first @ .., last] => format!("{} and {last}", first.join(", ")),
-    }
-}
-
-fn number(count: usize) -> String {
-    match count {
-        2 => "two".to_owned(),
-        3 => "three".to_owned(),
-        _ => count.to_string(),
+        ViewErrorKind::Malformed | ViewErrorKind::ForeignCluster => {
+            format!("Check which program listens at {}, and correct `nodes` of the source.", list(nodes))
+        }
+        ViewErrorKind::Unavailable => format!("Read the errors on {machines}: journalctl -u kurrentdb -p err -n 50"),
+        _ => {
+            format!("On {machines}, run systemctl status kurrentdb. Start it if it has stopped, or check the network.")
+        }
     }
 }

@@ -1,10 +1,13 @@
 //! Rounds of gossip for the detector.
 
+use std::time::Duration;
+
 use tidegate_event::{Detail, Member, MemberRole, NodeView, View, ViewError, ViewErrorKind};
 
 use super::*;
-use crate::test_util::{at, cluster, details, gap, observe, open_issue, restored, retired, tick, verdicts};
+use crate::test_util::{at, cluster, details, gap, node, observe, open_issue, restored, retired, tick, verdicts};
 
+mod frequent;
 mod life;
 mod situations;
 
@@ -53,7 +56,24 @@ fn healthy() -> Vec<NodeView> {
 }
 
 fn broken() -> Vec<NodeView> {
-    agree(&["a Leader", "b Follower", "c -Follower"])
+    down(&["c"])
+}
+
+/// Returns the responses while some followers are down.
+fn down(stopped: &[&str]) -> Vec<NodeView> {
+    let state = |member: &&str| match member.split_once(' ') {
+        Some((name, state)) if stopped.contains(&name) => format!("{name} -{state}"),
+        _ => (*member).to_owned(),
+    };
+    let members: Vec<String> = THREE.iter().map(state).collect();
+    let members: Vec<&str> = members.iter().map(String::as_str).collect();
+    ["a", "b", "c"]
+        .map(|name| if stopped.contains(&name) { refused(name) } else { response(name, 1, &members) })
+        .to_vec()
+}
+
+fn refused(node: &str) -> NodeView {
+    failure(node, ViewErrorKind::Refused, "connection refused")
 }
 
 fn round(seconds: i64, expected: Option<u32>, nodes: Vec<NodeView>) -> Signal {
@@ -64,10 +84,8 @@ fn detector() -> ClusterConsensus {
     ClusterConsensus::builder().build().expect("valid")
 }
 
-/// Returns the issue after two equal rounds.
-fn evaluate(expected: Option<u32>, nodes: &[NodeView]) -> Option<IssueDetails> {
-    let mut detector = detector();
+/// Returns the findings after two equal rounds.
+fn evaluate(mut detector: ClusterConsensus, expected: Option<u32>, nodes: &[NodeView]) -> Vec<Finding> {
     assert_eq!(observe(&mut detector, &round(0, expected, nodes.to_vec())), [], "one round is not enough");
-    let finding = observe(&mut detector, &round(6, expected, nodes.to_vec())).pop()?;
-    Some(details(&finding).clone())
+    observe(&mut detector, &round(6, expected, nodes.to_vec()))
 }

@@ -3,6 +3,7 @@ use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Labels, Name, Reading, Sev
 
 use crate::IssueDetails;
 use crate::ledger::entry::Entry;
+use crate::ledger::title;
 
 /// The ends of the causes of unstable issues. The ledger recognises them after a restart.
 pub(super) const UNSTABLE: &str =
@@ -48,7 +49,9 @@ impl Content {
 
     /// Returns the content while the problem is gone and may return.
     pub(super) fn gone(entry: &Entry, cause: &str) -> Self {
-        Self { cause: format!("{cause}{GONE}"), stale: false, ..Self::latest(entry) }
+        let latest = Self::latest(entry);
+        let summary = title::of(&entry.last.key).map_or(latest.summary, |title| format!("Recovered: {title}"));
+        Self { summary, cause: format!("{cause}{GONE}"), stale: false, ..latest }
     }
 
     /// Returns the latest content, marked as stale.

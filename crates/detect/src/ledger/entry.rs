@@ -2,11 +2,14 @@ use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::{IssueEvent, IssueState, Severity};
 
 use crate::ledger::content::{self, Content};
+use crate::ledger::title;
 
 /// How long the severity must be lower before an issue shows it. Otherwise each rise would notify again.
 const LOWER_AFTER: TimeDelta = TimeDelta::minutes(10);
 /// How long the problem must be gone before an unstable issue closes.
 const GONE_FOR: TimeDelta = TimeDelta::minutes(15);
+/// The minimum time until an update whose summary describes another problem. The old one is no longer true.
+const REWORDED_INTERVAL: TimeDelta = TimeDelta::seconds(30);
 
 /// An open episode.
 #[derive(Debug, Clone)]
@@ -51,11 +54,22 @@ impl Entry {
     /// Returns whether the last event is long enough ago. The difference counts in both directions, so that updates
     /// continue after the clock was set back.
     pub(super) fn is_due(&self, now: DateTime<Utc>, interval: TimeDelta) -> bool {
+        let interval = if self.is_reworded() { interval.min(REWORDED_INTERVAL) } else { interval };
         now.signed_duration_since(self.emitted_at).abs() >= interval
     }
 
+    /// Returns whether the delayed update describes another problem than the last event.
+    fn is_reworded(&self) -> bool {
+        let Some(pending) = self.pending.as_ref().filter(|_| title::is_known(&self.last.key)) else { return false };
+        let old = self.last.summary.chars().filter(|letter| letter.is_alphabetic());
+        let new = pending.summary.chars().filter(|letter| letter.is_alphabetic());
+        !old.eq(new)
+    }
+
     pub(super) fn closing(&self, cause: String, at: DateTime<Utc>) -> IssueEvent {
-        let content = Content { cause, stale: false, ..Content::latest(self) };
+        let latest = Content::latest(self);
+        let summary = title::of(&self.last.key).unwrap_or(latest.summary);
+        let content = Content { summary, cause, stale: false, ..latest };
         IssueEvent { state: IssueState::Closed, ..content.into_next(&self.last, at) }
     }
 }

@@ -3,8 +3,8 @@
 use tidegate_event::{IssueState, Reading, Severity};
 
 use super::*;
-use crate::IssueDetails;
 use crate::test_util::{at, cluster, node};
+use crate::{IssueDetails, NodeFatal};
 
 fn key(name: &str) -> IssueKey {
     IssueKey::new("core-load", node(name))
@@ -52,7 +52,10 @@ fn opens_updates_and_closes_an_episode() {
     let closed = ledger.apply(cleared("a", 301)).expect("closes");
     assert_eq!((closed.sequence, closed.state, closed.episode), (3, IssueState::Closed, opened.episode));
     assert_eq!((closed.opened_at, closed.at), (at(0), at(301)));
-    assert_eq!((closed.severity, closed.summary.as_str()), (Severity::Warning, "Load over 2.0 a core"));
+    assert_eq!(
+        (closed.severity, closed.summary.as_str()),
+        (Severity::Warning, "High load on node a of cluster orders")
+    );
     assert_eq!((closed.cause.as_str(), closed.evidence[0].value), ("Load 1.", 1.0));
     assert_eq!(ledger.open().count(), 0);
     let again = ledger.apply(met("a", 2.5, 302)).expect("opens again");
@@ -112,26 +115,54 @@ fn severity_rises_at_once_and_falls_after_ten_minutes() {
 }
 
 #[test]
-fn symptom_opens_only_if_it_outlasts_its_cause() {
-    let of = |kind: &str, seconds: i64, is_met: bool| {
-        let finding = if is_met { met("a", 2.5, seconds) } else { cleared("a", seconds) };
-        Finding { key: IssueKey::new(kind, node("a")), ..finding }
+fn fault_of_a_node_opens_only_if_it_outlasts_the_outage_of_its_cluster() {
+    let outage = IssueKey::new("cluster-unavailable", cluster());
+    let fault = |resource: Resource, seconds| Finding {
+        key: IssueKey::new("cluster-consensus", resource),
+        ..met("a", 2.5, seconds)
     };
-    // The detectors may report the recovery in any order.
-    for (outlasts, symptom_first) in [(false, true), (false, false), (true, false)] {
+    let mut ledger = ledger();
+    ledger.apply(Finding { key: outage.clone(), ..met("a", 2.5, 0) }).expect("opens");
+    assert_eq!(ledger.apply(fault(node("a"), 0)), None);
+    assert_eq!(ledger.apply(fault(cluster(), 0)), None);
+    assert!(ledger.apply(fault(node("a").with_cluster("other"), 0)).is_some());
+    ledger.apply(Finding { key: outage, ..cleared("a", 61) }).expect("closes");
+    assert_eq!(ledger.tick(at(62)), [], "the findings during the outage are old");
+    assert!(ledger.apply(fault(node("a"), 64)).is_some());
+}
+
+fn summarized(kind: &str, summary: &str, seconds: i64) -> Finding {
+    let condition = Condition::Met(IssueDetails::new(Severity::Error, summary));
+    Finding::new(IssueKey::new(kind, node("a")), condition, at(seconds))
+}
+
+#[test]
+fn ended_problem_is_not_described_as_present() {
+    for (kind, recovering, closed) in [
+        ("cluster-consensus", "Recovered: Fault of node a of cluster orders", "Fault of node a of cluster orders"),
+        ("kind-of-a-user", "Node a is down", "Node a is down"),
+    ] {
+        let clear = |seconds| Finding { key: IssueKey::new(kind, node("a")), ..cleared("a", seconds) };
         let mut ledger = ledger();
-        ledger.apply(of("cluster-unavailable", 0, true)).expect("opens");
-        assert_eq!(ledger.apply(of("cluster-consensus", 0, true)), None);
-        assert_eq!(ledger.tick(at(60)), []);
-        if symptom_first {
-            assert_eq!(ledger.apply(of("cluster-consensus", 61, false)), None);
-        }
-        ledger.apply(of("cluster-unavailable", 61, false)).expect("closes");
-        if !outlasts {
-            assert_eq!(ledger.apply(of("cluster-consensus", 61, false)), None);
-        }
-        let kinds: Vec<String> = ledger.tick(at(62)).iter().map(|event| event.key.kind().to_string()).collect();
-        assert_eq!(kinds, if outlasts { vec!["cluster-consensus"] } else { vec![] });
+        ledger.apply(summarized(kind, "Node a is down", 0)).expect("opens");
+        assert_eq!(ledger.apply(clear(10)).expect("closes").summary, closed);
+        let again = ledger.apply(summarized(kind, "Node a is down", 20)).expect("opens");
+        assert!(!Ledger::is_recovering(&again));
+        let gone = ledger.apply(clear(30)).expect("an update");
+        assert_eq!(gone.summary, recovering);
+        assert!(Ledger::is_recovering(&gone));
+        assert_eq!(ledger.tick(at(930))[0].summary, closed);
+    }
+}
+
+#[test]
+fn another_problem_is_sent_sooner_than_other_numbers() {
+    for (summary, due) in [("Node a is down, 2 are alive", 300), ("Node a is cut off, 1 are alive", 30)] {
+        let mut ledger = ledger();
+        ledger.apply(summarized("cluster-consensus", "Node a is down, 1 are alive", 0)).expect("opens");
+        assert_eq!(ledger.apply(summarized("cluster-consensus", summary, 3)), None);
+        assert_eq!(ledger.tick(at(due - 1)), []);
+        assert_eq!(ledger.tick(at(due))[0].summary, summary);
     }
 }
 

@@ -28,9 +28,8 @@ fn cluster_gap() -> Step {
     Step::Signal(gap(cluster()))
 }
 
-fn issue_from_before() -> Step {
-    let details = evaluate(Some(3), &broken()).expect("bad");
-    Step::Signal(open_issue("cluster-consensus", cluster(), details).into())
+fn issue_from_before(resource: Resource) -> Step {
+    Step::Signal(open_issue("cluster-consensus", resource, IssueDetails::new(Severity::Error, "Down")).into())
 }
 
 fn check(rows: Vec<(&str, Vec<Step>, &[&str])>) {
@@ -44,7 +43,7 @@ fn opens_after_two_bad_rounds_and_closes_after_a_good_one() {
     check(vec![
         ("one bad round", vec![Bad(0), Clean(6), Bad(36), Clean(42)], &[]),
         ("two in a row", vec![Bad(0), Bad(6)], &["6 met"]),
-        ("unchanged", vec![Bad(0), Bad(6), Bad(36), Bad(66)], &["6 met"]),
+        ("each round is a finding", vec![Bad(0), Bad(6), Bad(36)], &["6 met", "36 met"]),
         ("a good round", vec![Bad(0), Bad(6), Clean(36)], &["6 met", "36 cleared"]),
         ("opens again", vec![Bad(0), Bad(6), Clean(36), Bad(66), Bad(72)], &["6 met", "36 cleared", "72 met"]),
         ("the longest gap", vec![Bad(0), Bad(100)], &["100 met"]),
@@ -58,7 +57,7 @@ fn opens_after_two_bad_rounds_and_closes_after_a_good_one() {
 
 #[test]
 fn missing_rounds_make_the_state_unknown() {
-    let node_gap = || Step::Signal(gap(cluster().with_node("a")));
+    let node_gap = || Step::Signal(gap(node("c")));
     check(vec![
         ("the longest silence", vec![Bad(0), Bad(6), Tick(106)], &["6 met"]),
         ("silent", vec![Bad(0), Bad(6), Tick(107), Tick(108), Tick(99_999)], &["6 met", "107 unknown"]),
@@ -86,42 +85,68 @@ fn retired_and_restored_clusters_start_again() {
 
 #[test]
 fn issue_from_before_a_restart_closes_only_after_a_good_round() {
-    check(vec![
-        ("silent", vec![issue_from_before(), Tick(500), Tick(600), Tick(601)], &["601 unknown"]),
-        ("still bad", vec![issue_from_before(), Tick(500), Bad(501), Bad(531)], &["501 met"]),
-        ("good", vec![issue_from_before(), Clean(501)], &["501 cleared"]),
-    ]);
+    // Earlier versions opened the issue for the cluster.
+    for resource in [node("c"), cluster()] {
+        let before = || issue_from_before(resource.clone());
+        check(vec![
+            ("silent", vec![before(), Tick(500), Tick(600), Tick(601)], &["601 unknown"]),
+            ("still bad", vec![before(), Tick(500), Bad(501)], &["501 met"]),
+            ("good", vec![before(), Clean(501)], &["501 cleared"]),
+        ]);
+    }
 }
 
 #[test]
-fn reports_another_problem_once() {
+fn each_node_has_an_issue_of_its_own() {
+    let five = |stopped: &[&str]| {
+        let members = ["a Leader", "b Follower", "c Follower", "d Follower", "e Follower"];
+        let poll = |name| if stopped.contains(&name) { refused(name) } else { response(name, 1, &members) };
+        ["a", "b", "c", "d", "e"].map(poll).to_vec()
+    };
     let mut detector = detector();
-    play(&mut detector, vec![Bad(0), Bad(6)]);
-    let other = agree(&["a Follower", "b Follower", "c -Follower"]);
-    assert_eq!(observe(&mut detector, &round(36, Some(3), other.clone())).len(), 1);
-    assert_eq!(observe(&mut detector, &round(66, Some(3), other)), []);
+    let mut play = |second, stopped: &[&str]| {
+        let findings = observe(&mut detector, &round(second, Some(5), five(stopped)));
+        let nodes = findings.iter().map(|finding| finding.key.resource().node.clone().expect("a node"));
+        nodes.zip(verdicts(&findings)).map(|(node, verdict)| format!("{node} {verdict}")).collect::<Vec<_>>()
+    };
+    assert_eq!(play(0, &["d"]), [""; 0]);
+    assert_eq!(play(30, &["d", "e"]), ["d 30 met"]);
+    assert_eq!(play(60, &["d", "e"]), ["d 60 met", "e 60 met"]);
+    assert_eq!(play(90, &["e"]), ["d 90 cleared", "e 90 met"]);
+}
+
+#[test]
+fn issue_of_a_node_that_is_no_longer_listed_closes_once_it_is_replaced() {
+    let polled = |members: &[&str]| vec![response("a", 1, members), response("b", 1, members)];
+    let mut detector = detector();
+    play(&mut detector, vec![issue_from_before(node("c"))]);
+    assert_eq!(observe(&mut detector, &round(0, Some(3), vec![refused("a"), refused("b")])), [], "not observed");
+    for second in [30, 60] {
+        let findings = observe(&mut detector, &round(second, Some(3), polled(&THREE[..2])));
+        let summaries: Vec<&str> = findings.iter().map(|finding| &*details(finding).summary).collect();
+        assert_eq!(summaries, ["Node c is missing; cluster orders has a leader and accepts writes"]);
+    }
+    let findings = observe(&mut detector, &round(90, Some(3), polled(&["a Leader", "b Follower", "d Follower"])));
+    assert_eq!(verdicts(&findings), ["90 cleared"]);
+    assert_eq!(crate::test_util::cause(&findings[0]), "The cluster has all its voting members, and no longer lists c.");
 }
 
 #[test]
 fn ignores_the_order_of_the_responses() {
-    let mut detector = detector();
-    play(&mut detector, vec![Bad(0), Bad(6)]);
     let mut reversed = broken();
     reversed.reverse();
-    assert_eq!(observe(&mut detector, &round(36, Some(3), reversed)), []);
+    assert_eq!(evaluate(detector(), Some(3), &reversed), evaluate(detector(), Some(3), &broken()));
 }
 
 #[test]
 fn settings_change_the_rounds_severity_and_remedy() {
     let builder = ClusterConsensus::builder().with_open_rounds(3).with_close_rounds(2);
-    let mut detector = builder.with_severity(Severity::Error).with_remedy("Look.").build().expect("valid");
-    assert_eq!(play(&mut detector, vec![Bad(0), Bad(6), Bad(36)]), ["36 met"]);
-    let first = observe(&mut detector, &round(66, Some(3), healthy()));
+    let mut detector = builder.with_severity(Severity::Warning).with_remedy("Look.").build().expect("valid");
+    assert_eq!(play(&mut detector, vec![Bad(0), Bad(6)]), [""; 0]);
+    let first = observe(&mut detector, &round(36, Some(3), broken()));
     let details = details(&first[0]);
-    assert_eq!((details.severity, &*details.remedy), (Severity::Error, "Look."));
-    let cause = "All 3 nodes report the same view; the leader is a. The issue closes after 2 such rounds in a row.";
-    assert_eq!(details.cause, cause);
-    assert_eq!(play(&mut detector, vec![Bad(96), Clean(126)]), ["96 met", "126 met"], "counts again");
+    assert_eq!((details.severity, &*details.remedy), (Severity::Warning, "Look."));
+    assert_eq!(play(&mut detector, vec![Clean(66), Bad(96), Clean(126)]), ["96 met"], "counts again");
     assert_eq!(play(&mut detector, vec![Clean(156)]), ["156 cleared"]);
 }
 
@@ -131,8 +156,7 @@ fn explains_why_the_issue_closed() {
     play(&mut detector, vec![Bad(0), Bad(6)]);
     let findings = observe(&mut detector, &round(36, Some(3), agree(&["a Leader", "b Follower", "c Clone"])));
     let Condition::Cleared { cause, evidence } = &findings[0].condition else { panic!("not cleared") };
-    let expected = "All 3 nodes report the same view; the leader is a. \
-                    c is catching up; this is normal and can take hours.";
+    let expected = "c is in state Clone; the leader is a.";
     assert_eq!(cause, expected);
     assert_eq!(evidence.len(), 5);
 }
@@ -140,8 +164,8 @@ fn explains_why_the_issue_closed() {
 #[test]
 fn explains_why_the_state_is_unknown() {
     let mut detector = detector();
-    observe(&mut detector, &round(0, None, healthy()));
-    let findings = tick(&mut detector, 101);
+    play(&mut detector, vec![Bad(0), Bad(6)]);
+    let findings = tick(&mut detector, 107);
     let why = "No gossip has been received for 100 s.".to_owned();
     assert_eq!(findings[0].condition, Condition::Unknown { why });
 }
@@ -154,7 +178,7 @@ fn forgets_silent_clusters_without_an_issue() {
     play(&mut detector, vec![Tick(3_601)]);
     assert_eq!(detector.clusters.len(), 0);
     play(&mut detector, vec![Bad(4_000), Bad(4_006), Tick(99_999)]);
-    assert_eq!(detector.clusters.len(), 1);
+    assert_eq!(detector.subjects.len(), 1);
 }
 
 #[test]

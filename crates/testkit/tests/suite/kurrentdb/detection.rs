@@ -24,7 +24,7 @@ struct Poller<'a> {
     cluster: &'a Cluster,
     detector: ClusterConsensus,
     start: DateTime<Utc>,
-    /// With the cause.
+    /// With the summary.
     opened: Vec<(TimeDelta, String)>,
     closed: Vec<TimeDelta>,
     bad_rounds: usize,
@@ -69,7 +69,7 @@ impl<'a> Poller<'a> {
             let at = self.cluster.now() - self.start;
             match finding.condition {
                 Condition::Met(symptom) if self.opened.len() == self.closed.len() => {
-                    self.opened.push((at, symptom.cause));
+                    self.opened.push((at, symptom.summary));
                 }
                 Condition::Cleared { .. } => self.closed.push(at),
                 _ => {}
@@ -190,10 +190,10 @@ fn each_kind_of_failing_node_opens_one_issue_that_names_it() {
     type Fault = fn(&Cluster);
     let faults: [(&str, Fault); 5] = [
         ("is down", |cluster| cluster.kill(2)),
-        ("did not respond in time", |cluster| cluster.hang(2)),
-        ("did not respond in time", |cluster| cluster.slow(2, Duration::from_secs(8))),
-        ("did not respond in time", |cluster| cluster.block(2)),
-        ("reports that it is unavailable", |cluster| cluster.unavailable(2)),
+        ("does not respond", |cluster| cluster.hang(2)),
+        ("does not respond", |cluster| cluster.slow(2, Duration::from_secs(8))),
+        ("does not respond", |cluster| cluster.block(2)),
+        ("responds with an error", |cluster| cluster.unavailable(2)),
     ];
     for (error, fault) in faults {
         let cluster = Cluster::builder().build();
@@ -207,8 +207,8 @@ fn each_kind_of_failing_node_opens_one_issue_that_names_it() {
             _ => {}
         });
         assert_eq!((poller.opened.len(), poller.closed.len()), (1, 1), "{error}: {:?}", poller.opened);
-        let (at, cause) = &poller.opened[0];
+        let (at, summary) = &poller.opened[0];
         assert!(*at <= TimeDelta::seconds(140), "{at}");
-        assert!(cause.contains(error) && cause.contains("node2.kdb.example.net:2113"), "{error}: {cause}");
+        assert!(summary.contains(error) && summary.contains("node2.kdb.example.net:2113"), "{error}: {summary}");
     }
 }

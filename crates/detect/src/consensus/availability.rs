@@ -1,0 +1,147 @@
+//! Whether a cluster accepts writes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tidegate_event::{Name, ViewError, ViewErrorKind};
+
+use super::fault::{failure, failure_remedy, is_silent};
+use super::responses::{Response, Responses};
+use super::words::{list, with_verb};
+use crate::figure::capitalized;
+
+/// The most different errors in a cause.
+const MAX_ERRORS: usize = 3;
+
+/// The state of a cluster as a whole, as far as a round shows it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Availability {
+    /// One leader has a majority of the voting members.
+    Leader(Name),
+    /// No node could be read.
+    Unknown(Vec<(Name, ViewError)>),
+    NoLeader(NoLeader),
+    Leaders(Vec<Name>),
+}
+
+/// A round in which no view has a leader with a majority.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct NoLeader {
+    /// The most live voting members in a view.
+    alive: usize,
+    needed: usize,
+    reporters: Vec<Name>,
+    failed: Vec<(Name, ViewError)>,
+    /// False if the nodes that were not read may be running, and are enough for a majority of their own.
+    is_certain: bool,
+}
+
+impl Availability {
+    /// Evaluates a round. `expected`: the number of voting members, if known.
+    ///
+    /// A leader counts if a view with a majority of live voters lists it, and its own view does too: a leader that is cut
+    /// off still considers itself the leader for some seconds.
+    pub(super) fn of(responses: &Responses<'_>, expected: Option<usize>) -> Self {
+        let failed = || responses.failed.iter().map(|(node, error)| ((*node).clone(), (*error).clone())).collect();
+        if responses.all.is_empty() {
+            return Self::Unknown(failed());
+        }
+        let voters = expected.or(responses.all.iter().map(Response::voters).max()).unwrap_or_default();
+        let needed = voters / 2 + 1;
+        let has_majority = |response: &&Response<'_>| response.live_voters() >= needed;
+        let is_confirmed = |leader: &&Name| {
+            let own = responses.all.iter().find(|response| response.own == *leader);
+            own.is_none_or(|own| has_majority(&own) && own.leaders().any(|name| name == *leader))
+        };
+        let leaders: BTreeSet<&Name> = responses.all.iter().filter(has_majority).flat_map(Response::leaders).collect();
+        let leaders: Vec<Name> = leaders.into_iter().filter(is_confirmed).cloned().collect();
+        let silent = responses.failed.iter().filter(|(_, error)| is_silent(error.kind)).count();
+        match leaders.as_slice() {
+            [] => Self::NoLeader(NoLeader {
+                alive: responses.all.iter().map(Response::live_voters).max().unwrap_or_default(),
+                needed,
+                reporters: responses.all.iter().map(|response| response.node.clone()).collect(),
+                failed: failed(),
+                is_certain: voters.saturating_sub(responses.all.len() + silent) < needed,
+            }),
+            [leader] => Self::Leader(leader.clone()),
+            _ => Self::Leaders(leaders),
+        }
+    }
+
+    /// Returns the leader, if the cluster accepts writes.
+    pub(super) fn leader(&self) -> Option<&Name> {
+        match self {
+            Self::Leader(leader) => Some(leader),
+            _ => None,
+        }
+    }
+
+    /// Describes the state in a few words. `cluster`: such as `cluster orders`.
+    pub(super) fn headline(&self, cluster: &str) -> String {
+        match self {
+            Self::Leader(_) => format!("{cluster} has a leader and accepts writes"),
+            Self::Unknown(failed) => match common_kind(failed) {
+                _ if failed.iter().all(|(_, error)| is_silent(error.kind)) => format!("no node of {cluster} responds"),
+                Some(kind) => format!("no node of {cluster} can be read: each {}", failure(kind)),
+                None => format!("no node of {cluster} can be read"),
+            },
+            Self::NoLeader(round) if !round.is_certain => {
+                format!("{cluster} may accept no writes: the nodes that can be read have no leader")
+            }
+            Self::NoLeader(NoLeader { alive, needed, .. }) if alive < needed => {
+                let members = if *alive == 1 { "member is" } else { "members are" };
+                format!("{cluster} accepts no writes: {alive} voting {members} alive, {needed} needed")
+            }
+            Self::NoLeader(_) => format!("{cluster} accepts no writes: it has no leader"),
+            Self::Leaders(leaders) => format!("{cluster} has {} leaders: {}", leaders.len(), list(leaders)),
+        }
+    }
+
+    /// Describes the observations in one or two sentences.
+    pub(super) fn cause(&self) -> String {
+        match self {
+            Self::Leader(leader) => format!("The leader is {leader}, with a majority of the voting members."),
+            Self::Unknown(failed) => format!("{} It is unknown whether the cluster accepts writes.", errors(failed)),
+            Self::NoLeader(NoLeader { reporters, failed, .. }) => {
+                let reporters = with_verb(reporters, "list");
+                let no_leader = format!("{reporters} no leader with a majority of the voting members.");
+                if failed.is_empty() { no_leader } else { format!("{} {no_leader}", errors(failed)) }
+            }
+            Self::Leaders(leaders) => format!("{} are each listed as leader with a majority.", list(leaders)),
+        }
+    }
+
+    /// Returns the next step if the cluster is unavailable.
+    pub(super) fn remedy(&self) -> String {
+        let failed = match self {
+            Self::Unknown(failed) | Self::NoLeader(NoLeader { failed, .. }) => failed.as_slice(),
+            Self::Leader(_) | Self::Leaders(_) => &[],
+        };
+        let nodes_with = |has_kind: &dyn Fn(ViewErrorKind) -> bool| -> Vec<Name> {
+            failed.iter().filter(|(_, error)| has_kind(error.kind)).map(|(node, _)| node.clone()).collect()
+        };
+        // A node that does not respond at all is the more likely cause of an outage.
+        let silent = nodes_with(&is_silent);
+        match failed.first() {
+            Some(_) if !silent.is_empty() => failure_remedy(ViewErrorKind::Refused, &silent),
+            Some((_, first)) => failure_remedy(first.kind, &nodes_with(&|kind| kind == first.kind)),
+            None => "Check that more than half of the voting members run, and the network between them.".to_owned(),
+        }
+    }
+}
+
+fn common_kind(failed: &[(Name, ViewError)]) -> Option<ViewErrorKind> {
+    let kind = failed.first()?.1.kind;
+    failed.iter().all(|(_, error)| error.kind == kind).then_some(kind)
+}
+
+/// Lists the errors in one sentence, each with its nodes.
+fn errors(failed: &[(Name, ViewError)]) -> String {
+    let mut by_message: BTreeMap<&str, Vec<Name>> = BTreeMap::new();
+    for (node, error) in failed {
+        by_message.entry(error.message.trim_end_matches('.')).or_default().push(node.clone());
+    }
+    let clause = |(message, nodes): (&&str, &Vec<Name>)| format!("cannot read {}: {message}", list(nodes));
+    let clauses: Vec<String> = by_message.iter().take(MAX_ERRORS).map(clause).collect();
+    format!("{}.", capitalized(&clauses.join("; ")))
+}

@@ -1,0 +1,39 @@
+//! Finds broken links between nodes, over several rounds.
+
+use std::collections::BTreeMap;
+
+use tidegate_event::{ClusterViews, Name};
+
+use super::responses::Responses;
+
+/// How long a report counts, in milliseconds. Behind a broken link, a node lists the other one as alive for up to 7 s
+/// at a time, because a third node passes on its gossip.
+const WINDOW: i64 = 30_000;
+
+/// The recent reports of nodes that list another node as dead, although both respond.
+#[derive(Debug, Default)]
+pub(super) struct Links {
+    /// The time of the last report, by the reporting and the reported node.
+    reports: BTreeMap<(Name, Name), i64>,
+}
+
+impl Links {
+    /// Adds the reports of a round, and forgets old ones.
+    pub(super) fn add(&mut self, views: &ClusterViews) {
+        let at = views.at.timestamp_millis();
+        self.reports.retain(|_, reported_at| (at - *reported_at).abs() <= WINDOW);
+        let responses = Responses::of(views);
+        for reporter in &responses.all {
+            for other in responses.all.iter().filter(|other| reporter.lists_as_dead(other.own)) {
+                self.reports.insert((reporter.node.clone(), other.node.clone()), at);
+            }
+        }
+    }
+
+    /// Returns whether two nodes have each listed the other as dead.
+    pub(super) fn is_broken(&self, a: &Name, b: &Name) -> bool {
+        let has_reported =
+            |reporter: &Name, other: &Name| self.reports.contains_key(&(reporter.clone(), other.clone()));
+        a != b && has_reported(a, b) && has_reported(b, a)
+    }
+}

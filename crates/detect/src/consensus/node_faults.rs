@@ -1,0 +1,136 @@
+//! Assigns the problems of a round to nodes, so that one failure is the fault of one node.
+
+use std::collections::BTreeMap;
+
+use tidegate_event::{Member, MemberRole, Name, View, ViewErrorKind};
+
+use super::fault::NodeFault;
+use super::links::Links;
+use super::responses::{Response, Responses, reported};
+
+/// The faults of a round, by node.
+pub(super) type NodeFaults = BTreeMap<Name, NodeFault>;
+
+/// Returns the faults of the nodes. `leader`: the leader of the cluster, if it has exactly one.
+///
+/// The reports of a node with a fault of its own count against no other node: a node that is cut off lists all others
+/// as dead.
+pub(super) fn node_faults(responses: &Responses<'_>, leader: Option<&Name>, links: &Links) -> NodeFaults {
+    let mut faults = NodeFaults::new();
+    let mut witnesses = Vec::new();
+    for response in &responses.all {
+        match own_fault(response, leader) {
+            Some(fault) => {
+                let link = link_fault(response.node, responses, links);
+                faults.insert(response.node.clone(), link.unwrap_or(fault));
+            }
+            None => witnesses.push(*response),
+        }
+    }
+    add_reported(&mut faults, &witnesses, responses, leader, links);
+    if witnesses.is_empty() {
+        witnesses.clone_from(&responses.all);
+    }
+    add_unreadable(&mut faults, &witnesses, responses);
+    add_unpolled(&mut faults, &witnesses, responses);
+    faults
+}
+
+/// Returns the fault that the view of a node shows about the node itself.
+fn own_fault(response: &Response<'_>, leader: Option<&Name>) -> Option<NodeFault> {
+    if has_only_seeds(response.view) {
+        return Some(NodeFault::SeedsOnly);
+    }
+    // A single node often lists itself under another name.
+    let only = response.view.members.first().filter(|_| response.view.members.len() == 1);
+    let Some(own) = response.view.own_member().or(only) else { return Some(NodeFault::NotInOwnView) };
+    let state = own.state.clone();
+    if !is_settled(own) {
+        return Some(NodeFault::Unsettled { state });
+    }
+    let sees_leader = response.leaders().any(|seen| leader.is_none_or(|leader| leader == seen));
+    match own.role {
+        _ if sees_leader => None,
+        MemberRole::Leader if leader.is_some() => Some(NodeFault::FalseLeader),
+        _ => Some(NodeFault::Leaderless { state }),
+    }
+}
+
+/// Returns the fault of a node with broken links.
+fn link_fault(node: &Name, responses: &Responses<'_>, links: &Links) -> Option<NodeFault> {
+    let peers = responses.all.iter().map(|response| response.node.clone()).filter(|peer| peer != node);
+    let (others, reached): (Vec<Name>, Vec<Name>) = peers.partition(|peer| links.is_broken(node, peer));
+    match others.len() {
+        0 => None,
+        2.. if reached.is_empty() => Some(NodeFault::CutOff { others }),
+        _ => Some(NodeFault::BrokenLink { others, reached }),
+    }
+}
+
+/// Adds the nodes that look healthy to themselves, but are listed as dead.
+fn add_reported(
+    faults: &mut NodeFaults,
+    witnesses: &[Response<'_>],
+    responses: &Responses<'_>,
+    leader: Option<&Name>,
+    links: &Links,
+) {
+    // A broken link belongs to the same one of its ends in every round, and not to the leader.
+    let rank = |response: &&Response<'_>| (Some(response.own) != leader, response.node.clone());
+    for subject in witnesses {
+        let reporters = listing_as_dead(witnesses, subject.own);
+        if reporters.is_empty() {
+            continue;
+        }
+        let ends = witnesses.iter().filter(|other| links.is_broken(subject.node, other.node));
+        let end = ends.chain([subject]).max_by_key(rank).unwrap_or(subject);
+        let fault = link_fault(end.node, responses, links).unwrap_or(NodeFault::Dead { reporters });
+        faults.insert(end.node.clone(), fault);
+    }
+}
+
+fn add_unreadable(faults: &mut NodeFaults, witnesses: &[Response<'_>], responses: &Responses<'_>) {
+    let alive = reported(witnesses, |member| member.alive);
+    let has_unpolled = alive.keys().any(|member| !responses.is_polled(member));
+    for (node, error) in &responses.failed {
+        let dead_for = listing_as_dead(witnesses, node);
+        let alive_for = alive.get(*node).cloned().unwrap_or_default();
+        // A node that no view lists may be a member under another name.
+        let is_confirmed = !dead_for.is_empty() || (!witnesses.is_empty() && !has_unpolled);
+        let is_down = error.kind == ViewErrorKind::Refused && alive_for.is_empty() && is_confirmed;
+        faults.insert((*node).clone(), NodeFault::Unreadable { error: (*error).clone(), dead_for, alive_for, is_down });
+    }
+}
+
+/// Adds the members that only the views of other nodes describe.
+fn add_unpolled(faults: &mut NodeFaults, witnesses: &[Response<'_>], responses: &Responses<'_>) {
+    let members = witnesses.iter().flat_map(|witness| &witness.view.members);
+    for member in members.filter(|member| member.alive && !is_settled(member)) {
+        let is_alone = witnesses.iter().all(|witness| witness.view.members.len() == 1);
+        if !is_alone && !responses.is_polled(&member.node) {
+            faults.insert(member.node.clone(), NodeFault::Unsettled { state: member.state.clone() });
+        }
+    }
+    let dead = reported(witnesses, |member| !member.alive && !responses.is_polled(&member.node));
+    // Until a polled node has responded once, the views list it under the address that it advertises.
+    let unmatched = responses.failed.iter().filter(|(node, _)| !responses.is_listed(node)).count();
+    if dead.len() > unmatched {
+        faults.extend(dead.into_iter().map(|(member, reporters)| (member.clone(), NodeFault::Dead { reporters })));
+    }
+}
+
+fn listing_as_dead(witnesses: &[Response<'_>], member: &Name) -> Vec<Name> {
+    witnesses.iter().filter(|witness| witness.lists_as_dead(member)).map(|witness| witness.node.clone()).collect()
+}
+
+/// Returns whether a node has found no other member. Next to other members, seeds are only other addresses of the same
+/// nodes.
+fn has_only_seeds(view: &View) -> bool {
+    let is_own = |member: &Member| Some(&member.node) == view.own.as_ref();
+    let is_leading = view.own_member().is_some_and(|own| own.role == MemberRole::Leader);
+    view.members.is_empty() || (view.seeds > 0 && view.members.iter().all(is_own) && !is_leading)
+}
+
+fn is_settled(member: &Member) -> bool {
+    matches!(member.role, MemberRole::Leader | MemberRole::Follower | MemberRole::CatchingUp)
+}

@@ -1,0 +1,85 @@
+//! Rounds that follow each other within seconds while something is wrong.
+
+use super::*;
+
+/// Plays one round every 3 s, with the samples of the KurrentDB source. Returns the findings.
+fn play(detector: &mut ClusterConsensus, rounds: impl IntoIterator<Item = Vec<NodeView>>) -> Vec<Finding> {
+    play_from(detector, 0, rounds)
+}
+
+fn play_from(
+    detector: &mut ClusterConsensus,
+    start: i64,
+    rounds: impl IntoIterator<Item = Vec<NodeView>>,
+) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for (second, nodes) in (start..).step_by(3).zip(rounds) {
+        for (name, value) in [(ClusterConsensus::INTERVAL_METRIC, 30.0), (ClusterConsensus::CONFIRM_METRIC, 15.0)] {
+            detector
+                .observe(&Sample::new(name, cluster(), value, "s", at(second)).expect("finite").into(), &mut findings);
+        }
+        detector.observe(&round(second, Some(3), nodes), &mut findings);
+    }
+    findings
+}
+
+/// Returns a bad round for each `x`, and a good one for each `.`.
+fn pattern(text: &str) -> impl Iterator<Item = Vec<NodeView>> {
+    text.chars().map(|round| if round == 'x' { broken() } else { healthy() })
+}
+
+#[test]
+fn fault_must_last_for_the_time_of_a_restart_and_may_flicker() {
+    for (rounds, expected) in [
+        ("xxxxx..", &[][..]),
+        ("xxxxxx..", &["15 met", "21 cleared"]),
+        ("xx.x.x.x..", &["15 met", "21 met", "27 cleared"]),
+        ("xxx..xxx", &[]),
+    ] {
+        assert_eq!(verdicts(&play(&mut detector(), pattern(rounds))), expected, "{rounds}");
+    }
+}
+
+#[test]
+fn configured_rounds_take_as_long_as_regular_ones() {
+    for (rounds, opens, closes) in [(1, 0, 93), (2, 15, 120), (3, 30, 147), (4, 57, 177)] {
+        let builder = ClusterConsensus::builder().with_open_rounds(rounds).with_close_rounds(rounds);
+        let findings = play(&mut builder.build().expect("valid"), pattern(&("x".repeat(30) + &".".repeat(40))));
+        let verdicts = verdicts(&findings);
+        assert_eq!(verdicts.first(), Some(&format!("{opens} met")));
+        assert_eq!(verdicts.last(), Some(&format!("{closes} cleared")));
+    }
+}
+
+#[test]
+fn broken_link_is_named_although_the_last_round_shows_only_one_end() {
+    let link = |leader_sees: &str| {
+        vec![
+            response("a", 1, &["a Leader", leader_sees, "c Follower"]),
+            response("b", 2, &["a -Leader", "b PreReplica", "c Follower"]),
+            response("c", 3, &["a Leader", "b -PreReplica", "c Follower"]),
+        ]
+    };
+    let rounds = ["b PreReplica", "b -PreReplica"].into_iter().chain(["b PreReplica"; 4]).map(link);
+    let findings = play(&mut detector(), rounds);
+    assert_eq!(findings.iter().map(|finding| finding.key.resource()).collect::<Vec<_>>(), [&node("b")]);
+    let expected = "Nodes a and b do not reach each other; cluster orders has a leader and accepts writes";
+    assert_eq!(details(&findings[0]).summary, expected);
+}
+
+#[test]
+fn each_start_gets_the_time_of_a_restart_until_it_is_a_crash_loop() {
+    let mut detector = detector();
+    let mut findings = play(&mut detector, pattern("xxxx"));
+    for (starts, second) in [(1.0, 12), (2.0, 24), (3.0, 36)] {
+        assert_eq!(findings, []);
+        observe(&mut detector, &Sample::new(STARTS_METRIC, node("c"), starts, "1", at(second)).expect("finite").into());
+        findings = play_from(&mut detector, second, pattern("xxxx"));
+    }
+    assert_eq!(verdicts(&findings)[0], "39 met");
+    assert_eq!(
+        details(&findings[0]).summary,
+        "Node c keeps restarting; cluster orders has a leader and accepts writes"
+    );
+    assert_eq!(details(&findings[0]).cause, "c has started 3 times in the last 15 minutes.");
+}

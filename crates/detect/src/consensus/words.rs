@@ -1,0 +1,32 @@
+//! Names and lists in the texts of alerts.
+
+use tidegate_event::Name;
+
+/// The most names in a list, so that an alert fits on a phone.
+const MAX_NAMES: usize = 5;
+
+/// Joins names: `a, b and c`.
+pub(super) fn list(names: &[Name]) -> String {
+    match names {
+        [] => "none".to_owned(),
+        [one] => one.to_string(),
+        _ if names.len() > MAX_NAMES => {
+            format!("{} and {} more", names[..MAX_NAMES].join(", "), names.len() - MAX_NAMES)
+        }
+        [first @ .., last] => format!("{} and {last}", first.join(", ")),
+    }
+}
+
+/// Returns the names with a verb that takes an `s` in the singular: `a lists`, `a and b list`.
+pub(super) fn with_verb(names: &[Name], verb: &str) -> String {
+    let ending = if names.len() == 1 { "s" } else { "" };
+    format!("{} {verb}{ending}", list(names))
+}
+
+/// Returns the host of `host:port`.
+pub(crate) fn host(node: &str) -> &str {
+    match node.rsplit_once(':') {
+        Some((host, port)) if port.parse::<u16>().is_ok() => host,
+        _ => node,
+    }
+}

@@ -1,0 +1,35 @@
+//! Adds the reason that a node has logged to the issue that shows that it is down.
+
+use tidegate_event::{IssueEvent, IssueKey, Name, Resource};
+
+use crate::consensus::host;
+use crate::{ClusterConsensus, IssueDetails, LogTruncation, NodeFatal};
+
+/// Kinds of issues that show that a node is down, but not why.
+const OUTAGES: [&str; 3] = [ClusterConsensus::KIND, ClusterConsensus::UNAVAILABLE, "node-restarting"];
+/// Kinds of issues with the reason why a node has stopped, from its log.
+const LOGGED_CAUSES: [&str; 2] = [NodeFatal::KIND, LogTruncation::KIND];
+
+/// Adds one sentence from the latest of the `open` issues that explains `outage`.
+pub(super) fn add<'a>(outage: &IssueKey, details: &mut IssueDetails, open: impl Iterator<Item = &'a IssueEvent>) {
+    if !OUTAGES.contains(&&**outage.kind()) {
+        return;
+    }
+    let logged = open.filter(|issue| LOGGED_CAUSES.contains(&&**issue.key.kind()));
+    let explaining = logged.filter(|issue| concerns(outage.resource(), details, issue.key.resource()));
+    let Some(logged) = explaining.max_by_key(|logged| logged.at) else { return };
+    let reason = logged.cause.split(". ").next().unwrap_or_default().trim_end_matches('.');
+    // The cause of a stale issue only describes the missing data.
+    details.cause = if logged.stale {
+        format!("{} {}.", details.cause, logged.summary)
+    } else {
+        format!("{} {}: {reason}.", details.cause, logged.summary)
+    };
+}
+
+/// Returns whether an outage concerns the node of a log. A log source may name it without its port.
+fn concerns(outage: &Resource, details: &IssueDetails, log: &Resource) -> bool {
+    let Some(logger) = &log.node else { return false };
+    let is_same = |node: &Name| node == logger || host(node) == &**logger;
+    outage.cluster == log.cluster && outage.node.as_ref().map_or_else(|| details.cause.contains(&**logger), is_same)
+}
