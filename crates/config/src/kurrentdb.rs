@@ -173,9 +173,9 @@ fn configured(source: KurrentDb) -> ConfiguredSource {
     let mut configured = ConfiguredSource::new(source.clone()).with_kurrentdb(source.clone());
     configured = configured.with_resources(resources).with_notes(notes);
     let probed = source.clone();
-    configured = configured.with_probe(move || {
+    configured = configured.with_inspection(move || {
         let source = probed.clone();
-        async move { source.probe().await }
+        async move { source.inspect().await }
     });
     if let Some(interval) = rounds {
         configured = configured.with_round_interval(interval);

@@ -3,7 +3,7 @@ use std::pin::Pin;
 use std::time::Duration;
 
 use tidegate_event::Resource;
-use tidegate_source::{Source, SourceError};
+use tidegate_source::{Inspection, Source, SourceError};
 
 /// A source with its settings that other components need.
 pub struct ConfiguredSource {
@@ -22,7 +22,7 @@ pub struct ConfiguredSource {
 }
 
 type Details = Box<dyn Fn() -> Pin<Box<dyn Future<Output = Result<String, SourceError>> + Send>> + Send + Sync>;
-type Probe = Box<dyn Fn() -> Pin<Box<dyn Future<Output = Vec<String>> + Send>> + Send + Sync>;
+type Probe = Box<dyn Fn() -> Pin<Box<dyn Future<Output = Inspection> + Send>> + Send + Sync>;
 type Yielding = Box<dyn FnOnce(&[Resource]) -> ConfiguredSource + Send + Sync>;
 
 impl ConfiguredSource {
@@ -114,19 +114,39 @@ impl ConfiguredSource {
 
     /// Sets a function that queries the monitored system and returns notes for the operator, such as figures it does
     /// not report, one sentence each.
-    pub fn with_probe<F>(mut self, probe: impl Fn() -> F + Send + Sync + 'static) -> Self
+    pub fn with_probe<F>(self, probe: impl Fn() -> F + Send + Sync + 'static) -> Self
     where
         F: Future<Output = Vec<String>> + Send + 'static,
     {
-        self.probe = Some(Box::new(move || Box::pin(probe())));
+        self.with_inspection(move || {
+            let notes = probe();
+            async move {
+                let mut inspection = Inspection::default();
+                inspection.notes = notes.await;
+                inspection
+            }
+        })
+    }
+
+    /// Like [`with_probe`](Self::with_probe), for a function that also returns failures. They fail `check --probe`.
+    pub fn with_inspection<F>(mut self, inspect: impl Fn() -> F + Send + Sync + 'static) -> Self
+    where
+        F: Future<Output = Inspection> + Send + 'static,
+    {
+        self.probe = Some(Box::new(move || Box::pin(inspect())));
         self
     }
 
-    /// Queries the monitored system, and returns new notes for the operator; `None` if the source cannot do this.
+    /// Queries the monitored system, and returns its failures and new notes; `None` if the source cannot do this.
+    pub async fn inspect(&self) -> Option<Inspection> {
+        let mut inspection = self.probe.as_ref()?().await;
+        inspection.notes.retain(|note| !self.notes.contains(note));
+        Some(inspection)
+    }
+
+    /// Returns the failures and the notes of [`inspect`](Self::inspect) in one list.
     pub async fn probe(&self) -> Option<Vec<String>> {
-        let mut notes = self.probe.as_ref()?().await;
-        notes.retain(|note| !self.notes.contains(note));
-        Some(notes)
+        self.inspect().await.map(Inspection::into_sentences)
     }
 
     /// Rebuilds the source if other sources measure some of its nodes on their own machines.

@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use chrono::{DateTime, TimeDelta, Utc};
 use futures::channel::mpsc;
 use futures::stream::{self, BoxStream};
-use futures::{FutureExt, StreamExt};
+use futures::{FutureExt, StreamExt, TryStreamExt};
 use tidegate_base::{Clock, Random};
 use tidegate_detect::Detector;
 use tidegate_event::{ControlPlaneEvent, Cursor, LogRecord, Name, Notification, Resource, Sample, Signal, time};
@@ -273,7 +273,12 @@ impl Source for Cluster {
             drop(listening);
         };
         let names = Names::new(&inner.addresses, &inner.names);
-        let intakes = intakes.map(move |intake| intake.map(|intake| names.replace(Intake { cursor: None, ..intake })));
+        let story = inner.story.clone();
+        let convert = move |mut intake: Intake| {
+            intake.signals.retain(|signal| story.includes(signal));
+            names.replace(Intake { cursor: None, ..intake })
+        };
+        let intakes = intakes.map_ok(convert);
         Ok(stream::select(intakes.take_until(ended.boxed()), notifications.map(Ok)).boxed())
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_base::Random;
-use tidegate_event::Name;
+use tidegate_event::{Event, Name, Signal};
 use tidegate_source_kurrentdb::KurrentDbBuilder;
 use tidegate_testkit::kurrentdb::Cluster;
 
@@ -90,8 +90,18 @@ impl Story {
                 .with_physical_memory(MEMORY)
                 .with_include(METRICS),
             // Recorded nodes may not respond for some seconds of simulated time.
-            Self::Recording(_) => source.without_metrics().with_paced_timeouts(),
+            Self::Recording(_) => source.with_paced_timeouts(),
         }
+    }
+
+    /// Returns whether a signal of the source is part of the story. A recording has no metrics, but the source requests
+    /// them, because a failed request starts a round of gossip.
+    pub(crate) fn includes(&self, signal: &Signal) -> bool {
+        let is_missing_metrics = match signal {
+            Signal::Event(Event::Metric(sample)) => sample.name.starts_with("kurrentdb.metrics_missing"),
+            other => matches!(other, Signal::Gap { .. }),
+        };
+        !(is_missing_metrics && matches!(self, Self::Recording(_)))
     }
 
     /// Creates the nodes. Their clocks start at `now` and move at `speed`.

@@ -35,12 +35,14 @@
 
 mod ack;
 mod error;
+mod inspection;
 mod source;
 
 /// The former name of [`NotAcknowledged`].
 pub use ack::NotAcknowledged as NotTaken;
 pub use ack::{Ack, AckReceiver, NotAcknowledged};
 pub use error::{SourceError, SourceErrorKind};
+pub use inspection::Inspection;
 pub use source::{Intake, Source};
 
 /// The former name of [`AckReceiver`].

@@ -39,21 +39,28 @@ pub(crate) async fn run(args: CheckArgs, screen: &Screen) -> Result<String, Fail
     screen.say(text);
     let integrations = configuration.integrations();
     let probing = async {
+        let mut failed = Vec::new();
         for source in plan.sources() {
-            probe_source(source, screen).await;
+            if !probe_source(source, screen).await {
+                failed.push(source.source().name());
+            }
         }
-        let mut failed = 0_usize;
+        let mut failed_integrations = 0_usize;
         for integration in &integrations {
-            failed += usize::from(!probe(integration, screen).await);
+            failed_integrations += usize::from(!probe(integration, screen).await);
         }
-        failed
+        let mut failures: Vec<String> = failed.iter().map(|name| format!("source {}", escape(name))).collect();
+        if failed_integrations > 0 {
+            failures.push(format!("{failed_integrations} of {} integrations", integrations.len()));
+        }
+        failures
     };
     let mut stop = Stop::listen()?;
     match or_stopped(probing, stop.signal()).await {
-        Ok(0) => Ok(warnings),
-        Ok(failed) => {
+        Ok(failures) if failures.is_empty() => Ok(warnings),
+        Ok(failures) => {
             screen.say(warnings);
-            Err(Failure::Failed(format!("{failed} of {} integrations failed the check", integrations.len())))
+            Err(Failure::Failed(format!("{} failed the check", failures.join(" and "))))
         }
         Err(signal) => Err(Failure::Failed(format!("stopped by {signal}"))),
     }
@@ -67,16 +74,20 @@ async fn left_open(configuration: &Configuration) -> String {
     answer.ok().and_then(Result::ok).unwrap_or_default()
 }
 
-/// Prints the figures that the systems monitored by a source do not report.
-async fn probe_source(source: &ConfiguredSource, screen: &Screen) {
-    let Some(notes) = source.probe().await else { return };
+/// Queries the system that a source monitors and prints the result. Returns whether it can be read.
+async fn probe_source(source: &ConfiguredSource, screen: &Screen) -> bool {
+    let Some(inspection) = source.inspect().await else { return true };
     screen.say(format!("{}:\n", source.source().name()));
-    if notes.is_empty() {
-        screen.say("  ok           the metrics that the detectors need\n");
+    if inspection.failures.is_empty() && inspection.notes.is_empty() {
+        screen.say("  ok           all requests succeed\n");
     }
-    for note in notes {
-        screen.say(format!("  not measured {}\n", escape(&note)));
+    for failure in &inspection.failures {
+        screen.say(format!("  FAILED       {}\n", escape(failure)));
     }
+    for note in &inspection.notes {
+        screen.say(format!("  not measured {}\n", escape(note)));
+    }
+    inspection.failures.is_empty()
 }
 
 /// Checks the credentials of an integration and prints the result. Returns whether they are valid.

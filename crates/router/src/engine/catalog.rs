@@ -25,18 +25,19 @@ impl Catalog {
     /// The key of its only record.
     pub(super) const KEY: &str = "catalog";
 
-    /// Returns whether the configuration covered `resource` at the last start, and does not do so now. A volume is also lost if
-    /// only other volumes of its node are named now.
+    /// Returns whether the configuration covered `resource` at the last start, and does not do so now. A node is also lost
+    /// if only other nodes of its cluster are named now, and a volume if only other volumes of its node are.
     pub(super) fn has_lost(&self, resource: &Resource, watched: &BTreeSet<Resource>) -> bool {
-        let named = |names: &BTreeSet<Resource>| names.iter().any(|name| name.covers(resource));
-        let named_part =
-            |names: &BTreeSet<Resource>| names.iter().any(|name| name.part.is_some() && name.covers(resource));
-        let has_others = || {
-            let is_sibling = |name: &&Resource| (&name.cluster, &name.node) == (&resource.cluster, &resource.node);
-            watched.iter().filter(is_sibling).any(|name| name.part.is_some())
+        // Whether the names of a level, such as those with a node, covered the resource and no longer do.
+        let was_dropped = |is_of_level: fn(&Resource) -> bool| {
+            let covers = |name: &Resource| is_of_level(name) && name.covers(resource);
+            self.watched.iter().any(covers) && !watched.iter().any(covers)
         };
-        let is_lost = named(&self.watched) && !named(watched);
-        is_lost || (named_part(&self.watched) && !named_part(watched) && has_others())
+        let nodes = || watched.iter().filter(|name| name.cluster == resource.cluster && name.node.is_some());
+        let has_other_volumes = || nodes().any(|name| name.node == resource.node && name.part.is_some());
+        was_dropped(|_| true)
+            || (was_dropped(|name| name.node.is_some()) && nodes().next().is_some())
+            || (was_dropped(|name| name.part.is_some()) && has_other_volumes())
     }
 }
 
@@ -54,6 +55,16 @@ mod tests {
         assert!(catalog.has_lost(&node("b").with_part("/data"), &now));
         assert!(!catalog.has_lost(&node("a").with_part("/data"), &now));
         assert!(!catalog.has_lost(&node("discovered"), &now));
+    }
+
+    #[test]
+    fn node_is_lost_although_its_cluster_is_still_configured() {
+        let cluster = Resource::new().with_cluster("orders");
+        let node = |name: &str| cluster.clone().with_node(name);
+        let catalog = Catalog { watched: [cluster.clone(), node("a"), node("b")].into(), ..Catalog::default() };
+        let now = BTreeSet::from([cluster.clone(), node("a")]);
+        let resources = [cluster.clone(), node("a"), node("b").with_part("/data"), node("discovered")];
+        assert_eq!(resources.map(|resource| catalog.has_lost(&resource, &now)), [false, false, true, false]);
     }
 
     #[test]

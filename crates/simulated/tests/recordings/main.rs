@@ -6,10 +6,13 @@
 //! ```text
 //! RECORDING=partition cargo test -p tidegate-simulated --test recordings -- --nocapture
 //! ```
+//!
+//! `RECORDING=all` prints the delays of all recordings.
 
 #[path = "../shared/monitor.rs"]
 mod monitor;
 
+use std::ops::Range;
 use std::time::Duration;
 
 use monitor::{Issue, Monitor, TokioClock};
@@ -20,45 +23,100 @@ use tidegate_simulated::{Cluster, Recording};
 /// The nodes to poll, by the last part of their address.
 type Nodes = &'static [u8];
 const VOTERS: Nodes = &[11, 12, 13];
-/// The kind of an issue and its highest severity.
-type Expected<'a> = (&'a str, Severity);
 
-/// The issues that must open in each recording, and those that may open, depending on when the nodes are polled.
-const EXPECTED: [(&str, Nodes, &[Expected<'_>], &[Expected<'_>]); 12] = [
-    ("broken-link", VOTERS, &[NODE], &[]),
-    ("certificate-expired", VOTERS, &[NODE, CERTIFICATE], &[]),
-    ("crash-loop", VOTERS, &[RESTARTING], &[NODE]),
-    // It lasts 40 s. Confirmed after up to 45 s: the next poll, and 15 s more.
-    ("leader-frozen", VOTERS, &[], &[NODE]),
-    ("leader-resigns", VOTERS, &[], &[]),
-    ("no-quorum", VOTERS, &[NODE, CLUSTER], &[]),
-    ("partition", VOTERS, &[NODE], &[]),
-    ("power-failure", VOTERS, &[NODE], &[CLUSTER]),
-    ("replica-removed", VOTERS, &[], &[]),
-    ("replica-removed", &[11, 12, 13, 14], &[NODE], &[]),
-    ("rolling-restart", VOTERS, &[], &[]),
-    ("truncation", VOTERS, &[NODE], &[]),
-];
-const CERTIFICATE: Expected<'_> = ("certificate-expiry", Severity::Critical);
-const CLUSTER: Expected<'_> = ("cluster-unavailable", Severity::Critical);
-const NODE: Expected<'_> = ("cluster-consensus", Severity::Error);
-const RESTARTING: Expected<'_> = ("node-restarting", Severity::Error);
+/// An issue of a recording.
+struct Expected {
+    kind: &'static str,
+    /// The last part of the node's address; `None` for the cluster.
+    node: Option<u8>,
+    /// A part of the first summary.
+    summary: &'static str,
+    /// When its cause begins and ends, in seconds.
+    cause: Range<f64>,
+}
+
+/// The seconds in which an issue must open after its cause has begun, and close after it has ended. Partitions show in the
+/// gossip only after 3 s.
+const SOON: f64 = 48.0;
+
+fn node(node: u8, summary: &'static str, cause: Range<f64>) -> Expected {
+    Expected { kind: "cluster-consensus", node: Some(node), summary, cause }
+}
+
+fn outage(summary: &'static str, cause: Range<f64>) -> Expected {
+    Expected { kind: "cluster-unavailable", node: None, summary, cause }
+}
+
+/// Returns the recordings with all the issues that must open, in order.
+fn recordings() -> Vec<(&'static str, Nodes, Vec<Expected>)> {
+    let forever = f64::INFINITY;
+    let cut_off = "is cut off from the others; cluster simulated has a leader and accepts writes";
+    let restarting = Expected { kind: "node-restarting", ..node(13, "", 1.6..forever) };
+    vec![
+        (
+            "broken-link",
+            VOTERS,
+            vec![node(12, "10.20.0.11:2113 and 10.20.0.12:2113 do not reach each other", 1.5..68.3)],
+        ),
+        ("certificate-expired", VOTERS, vec![node(11, "is down", 102.2..201.1)]),
+        // Integrations hold back the second issue.
+        ("crash-loop", VOTERS, vec![restarting, node(13, "keeps restarting", 26.0..109.1)]),
+        ("leader-frozen", VOTERS, vec![node(11, "does not respond; cluster simulated has a leader", 2.0..43.1)]),
+        ("leader-resigns", VOTERS, vec![]),
+        ("no-quorum", VOTERS, vec![node(13, "is down", 2.0..200.3), outage("accepts no writes", 72.1..158.0)]),
+        // An issue that returns stays open for 15 minutes.
+        ("partition", VOTERS, vec![node(12, cut_off, 2.0..72.3), node(12, cut_off, 102.8..forever)]),
+        ("power-failure", VOTERS, vec![outage("No node", 1.7..44.1), node(13, "is down", 44.1..95.8)]),
+        ("replica-removed", VOTERS, vec![]),
+        ("replica-removed", &[11, 12, 13, 14], vec![node(14, "", 1.6..forever)]),
+        ("rolling-restart", VOTERS, vec![]),
+        ("truncation", VOTERS, vec![node(13, "is down", 5.1..95.1)]),
+    ]
+}
+
+impl Expected {
+    fn matches(&self, issue: &Issue) -> bool {
+        let node = self.node.map_or_else(String::new, |node| format!("node 10.20.0.{node}:2113 of "));
+        let severity = if self.node.is_some() { Severity::Error } else { Severity::Critical };
+        issue.kind == self.kind
+            && issue.resource == format!("{node}cluster simulated")
+            && issue.severity == severity
+            && issue.text.split(" | ").next().is_some_and(|summary| summary.contains(self.summary))
+            && issue.opened <= self.cause.start + SOON
+            && issue.closed.map_or(self.cause.end.is_infinite(), |closed| (closed - self.cause.end).abs() <= SOON)
+    }
+}
 
 #[tokio::test(start_paused = true)]
 async fn exactly_the_expected_issues_open() {
     let selected = std::env::var("RECORDING").ok();
-    let is_selected = |name: &str| selected.as_ref().is_none_or(|selected| selected == name);
+    let is_selected = |name: &str| selected.as_ref().is_none_or(|selected| selected == name || selected == "all");
     let mut errors = Vec::new();
-    for (name, nodes, required, possible) in EXPECTED.into_iter().filter(|(name, ..)| is_selected(name)) {
-        // All 360 replays take some seconds.
-        for (offset, issues) in replay(name, nodes, if selected.is_some() { 1 } else { 4 }).await {
-            if selected.is_some() {
-                println!("{name}, {} nodes, offset {offset}:{}", nodes.len(), list(&issues));
+    for (name, nodes, expected) in recordings().into_iter().filter(|(name, ..)| is_selected(name)) {
+        // All 360 replays take a minute.
+        let mut replays = replay(name, nodes, if selected.is_some() { 1 } else { 4 }).await;
+        let mut right = 0;
+        for (offset, issues) in &mut replays {
+            let report = format!("{name}, {} nodes, offset {offset}:{}", nodes.len(), list(issues));
+            let certificates = issues.extract_if(.., |issue| issue.kind == "certificate-expiry").count();
+            let is_right = issues.len() == expected.len()
+                && expected.iter().zip(issues).all(|(expected, issue)| expected.matches(issue))
+                && (certificates > 0) == (name == "certificate-expired");
+            right += usize::from(is_right);
+            if selected.as_deref() == Some(name) {
+                println!("{report}");
             }
-            let opened: Vec<Expected<'_>> = issues.iter().map(|issue| (&*issue.kind, issue.severity)).collect();
-            let is_expected = |issue| required.contains(issue) || possible.contains(issue);
-            if !opened.iter().all(is_expected) || !required.iter().all(|issue| opened.contains(issue)) {
-                errors.push(format!("{name}, {} nodes, offset {offset}:{}", nodes.len(), list(&issues)));
+            errors.extend((!is_right).then_some(report));
+        }
+        println!("{name}, {} nodes: {right} of {} right", nodes.len(), replays.len());
+        for (index, expected) in expected.iter().enumerate() {
+            let opened = replays.iter().filter_map(|(_, issues)| issues.get(index));
+            let mut delays: Vec<f64> = opened.map(|issue| issue.opened - expected.cause.start).collect();
+            delays.sort_by(f64::total_cmp);
+            let (Some(median), Some(longest)) = (delays.get(delays.len() / 2), delays.last()) else { continue };
+            println!("  {} after {median:.0} s (median), {longest:.0} s at most", expected.kind);
+            if expected.kind == "cluster-unavailable" && *median > 20.0 {
+                errors.push(format!("{name}: the outage is reported after {median:.0} s"));
             }
         }
     }
@@ -70,7 +128,14 @@ async fn exactly_the_expected_issues_open() {
 async fn replay(name: &str, nodes: Nodes, step: usize) -> Vec<(u32, Vec<Issue>)> {
     let path = format!("{}/tests/recordings/data/{name}.jsonl", env!("CARGO_MANIFEST_DIR"));
     let text = std::fs::read_to_string(&path).expect(&path);
-    let lines: Vec<Value> = text.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
+    let mut lines: Vec<Value> = text.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
+    if name == "crash-loop" {
+        // The recording has no response of this node from before its first crash.
+        let mut healthy = lines.iter().find(|line| line["gossip"].is_object()).expect("a response").clone();
+        healthy["node"] = json!("10.20.0.13");
+        healthy["gossip"]["serverIp"] = json!("10.20.0.13");
+        lines.insert(0, healthy);
+    }
     let mut replays = Vec::new();
     for offset in (0..30).step_by(step) {
         let recording = Recording::parse(&delay(&lines, nodes, offset)).expect("valid");

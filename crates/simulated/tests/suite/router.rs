@@ -78,13 +78,11 @@ async fn each_issue_opens_and_closes_in_one_message() {
         ("core-load", format!("node {} of cluster orders", names[0]), "on 4 physical cores".to_owned()),
         ("disk-usage", format!("/var/lib/kurrentdb on node {} of cluster orders", names[1]), String::new()),
         ("memory-usage", format!("node {} of cluster orders", names[2]), "of 16.0 GiB used (9".to_owned()),
-        ("cluster-consensus", "cluster orders".to_owned(), format!("There is no leader according to {}.", names[2])),
         (
             "cluster-consensus",
-            "cluster orders".to_owned(),
-            format!("Member {} is dead according to {first} and {second}.", names[2]),
+            format!("node {} of cluster orders", names[2]),
+            format!("lists {first} and {second} as dead"),
         ),
-        ("cluster-consensus", "cluster orders".to_owned(), format!("Member {} is in state PreReplica", names[2])),
     ] {
         let issue = issues.iter().find(|issue| **issue.key.kind() == *kind).expect("an issue of each kind");
         assert_eq!(issue.key.resource().to_string(), resource);

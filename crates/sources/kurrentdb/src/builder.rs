@@ -8,7 +8,8 @@ use tidegate_base::{Clock, Secret, SystemClock};
 use tidegate_event::{Name, Resource};
 
 use crate::client::{Credentials, TlsSettings};
-use crate::gossip_polling::{GossipSettings, NODE_LIMIT};
+use crate::gossip::{Intervals, NODE_LIMIT};
+use crate::gossip_polling::GossipSettings;
 use crate::metrics_polling::{MetricsSettings, TIMEOUT};
 use crate::node::Node;
 use crate::node_client::{NodeClient, is_exposed};
@@ -17,8 +18,6 @@ use crate::{Connections, KurrentDb, KurrentDbError, KurrentDbErrorKind};
 
 /// The polling interval of Kurrent Cloud.
 const GOSSIP_INTERVAL: Duration = Duration::from_secs(30);
-/// How long the start of a node counts in the metric `kurrentdb.recent_starts`.
-const START_WINDOW: Duration = Duration::from_mins(15);
 /// Longer than a rolling restart takes a node away: up to 11 s with a small database.
 const CONFIRM: Duration = Duration::from_secs(15);
 const METRICS_INTERVAL: Duration = Duration::from_secs(15);
@@ -130,7 +129,7 @@ impl KurrentDbBuilder {
         self
     }
 
-    /// Sets the delay after which another round confirms a bad one. Default: 15 s, in which a node restarts, or half of
+    /// Sets how long a fault must last to be reported. Default: 15 s, in which a node restarts, or half of
     /// a gossip interval below 30 s.
     pub fn with_confirm(mut self, confirm: Duration) -> Self {
         self.confirm = Some(confirm);
@@ -234,9 +233,11 @@ impl KurrentDbBuilder {
         let gossip = self.gossip_interval.map(|interval| GossipSettings {
             cluster: cluster.clone(),
             nodes: nodes.clone(),
-            interval: paced(interval),
-            start_window: paced(START_WINDOW),
-            confirm: paced(self.confirm.unwrap_or(CONFIRM.min(interval / 2))),
+            intervals: Intervals {
+                regular: interval,
+                confirm: self.confirm.unwrap_or(CONFIRM.min(interval / 2)),
+                pace,
+            },
             expected_voters: self.expected_nodes,
             discover: self.discover,
         });

@@ -1,22 +1,34 @@
-use tidegate_event::Cursor;
+use std::collections::BTreeSet;
 
-/// The learned size of the cluster, kept over a restart while the same nodes are configured.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct LearnedSize {
-    pub(crate) voters: u32,
-    /// A hash of the configured nodes.
-    pub(crate) nodes: u64,
+use tidegate_event::{Cursor, Name};
+
+/// The facts about a cluster that the source keeps over a restart.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Learned {
+    /// The expected number of voting members.
+    pub(crate) voters: Option<u32>,
+    /// The nodes found by gossip. Their issues must close if they leave while the source is closed.
+    pub(crate) discovered: BTreeSet<Name>,
 }
 
-impl LearnedSize {
-    /// Parses a cursor; `None` if it is not one of this source.
-    pub(crate) fn parse(cursor: &Cursor) -> Option<Self> {
-        let (voters, nodes) = cursor.as_str().strip_prefix("voters=")?.split_once(" nodes=")?;
-        Some(Self { voters: voters.parse().ok()?, nodes: u64::from_str_radix(nodes, 16).ok()? })
+impl Learned {
+    /// Parses a cursor; `None` if it is not one of this source. The size counts only for the same configured nodes, whose
+    /// hash is `nodes`.
+    pub(crate) fn parse(cursor: &Cursor, nodes: u64) -> Option<Self> {
+        let (voters, rest) = cursor.as_str().strip_prefix("voters=")?.split_once(" nodes=")?;
+        let (hash, discovered) = rest.split_once(" discovered=").unwrap_or((rest, ""));
+        let voters: u32 = voters.parse().ok()?;
+        let has_same_nodes = u64::from_str_radix(hash, 16).ok()? == nodes;
+        Some(Self {
+            voters: Some(voters).filter(|voters| *voters > 0 && has_same_nodes),
+            discovered: discovered.split_terminator(',').map(Name::from).collect(),
+        })
     }
 
-    pub(crate) fn to_cursor(self) -> Cursor {
-        Cursor::new(format!("voters={} nodes={:x}", self.voters, self.nodes))
+    pub(crate) fn to_cursor(&self, nodes: u64) -> Cursor {
+        let size = format!("voters={} nodes={nodes:x}", self.voters.unwrap_or(0));
+        let discovered: Vec<&str> = self.discovered.iter().map(|name| &**name).collect();
+        Cursor::new(if discovered.is_empty() { size } else { format!("{size} discovered={}", discovered.join(",")) })
     }
 }
 
@@ -26,10 +38,14 @@ mod tests {
 
     #[test]
     fn parses_only_its_own_cursors() {
-        let size = LearnedSize { voters: 3, nodes: 0xfeed };
-        assert_eq!(LearnedSize::parse(&size.to_cursor()), Some(size));
+        let size = Learned { voters: Some(3), discovered: BTreeSet::new() };
+        assert_eq!(size.to_cursor(0xfeed).as_str(), "voters=3 nodes=feed");
+        let discovered = Learned { voters: None, discovered: ["a:1".into(), "[::1]:2".into()].into() };
+        for learned in [size, discovered] {
+            assert_eq!(Learned::parse(&learned.to_cursor(0xfeed), 0xfeed), Some(learned));
+        }
         for text in ["", "3", "voters=3", "voters=x nodes=1", "voters=3 nodes=x"] {
-            assert_eq!(LearnedSize::parse(&Cursor::new(text)), None, "{text}");
+            assert_eq!(Learned::parse(&Cursor::new(text), 1), None, "{text}");
         }
     }
 }

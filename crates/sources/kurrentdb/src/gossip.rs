@@ -6,6 +6,8 @@ mod own_cluster;
 mod recording;
 mod request;
 mod response;
+mod schedule;
+mod targets;
 #[cfg(test)]
 mod tests;
 
@@ -15,3 +17,5 @@ pub use recording::{GossipError, GossipErrorKind, GossipResponse};
 pub(crate) use request::PolledNode;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) use response::Gossip;
+pub(crate) use schedule::{Intervals, Schedule};
+pub(crate) use targets::{NODE_LIMIT, Targets};

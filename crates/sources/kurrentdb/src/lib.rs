@@ -23,15 +23,16 @@
 //!
 //! # Gossip
 //! In each round (every 30 s), the source requests the gossip of all nodes at the same time, with a time limit of 5 s.
-//! The detector `cluster-consensus` evaluates the resulting [views](tidegate_event::Signal::Views). After the first
-//! round that is bad [by the detector's rules](tidegate_detect::ConsensusCheck), another round follows after
-//! [`confirm`](KurrentDbBuilder::with_confirm) (15 s), the time in which a node restarts.
+//! The detector `cluster-consensus` evaluates the resulting [views](tidegate_event::Signal::Views). After a round that is
+//! bad [by the detector's rules](tidegate_detect::ConsensusCheck), a round follows every 3 s until two in a row are good.
+//! The detector reports a fault that lasts for [`confirm`](KurrentDbBuilder::with_confirm) (15 s), the time in which a
+//! node restarts. A request for metrics that fails, or takes more than 3 s, starts a round at once.
 //!
 //! - **Equal views** have the same members with the same process, state, liveness, type, epoch, priority, address and
 //!   version. The comparison ignores times and positions, the order of members, the case of IDs and hosts, fields that
 //!   a version of KurrentDB omits, and placeholders for seeds, which are only counted.
 //! - **Names**: a member has the address under which it is polled, once it has responded. Until then it has the address
-//!   that it advertises to clients.
+//!   that it advertises to clients. An address that leads to any node, such as a Kubernetes Service, names none.
 //! - **Other clusters**: gossip contains no cluster ID. Responses belong to one cluster if they share a process or an
 //!   epoch, directly, through others or with earlier rounds. A response that shares nothing belongs to another cluster
 //!   if it has a leader, or an epoch with the same number and another ID.
@@ -39,7 +40,7 @@
 //!   with credentials. A `Retry-After` of up to 6 s is honoured once until the node responds.
 //! - **Expected size**: the number of voters is [configured](KurrentDbBuilder::with_expected_nodes) or the largest one
 //!   seen in three consecutive healthy rounds. The cursor keeps it while the configured nodes stay the same.
-//! - **Certificates**: in each round, a new TLS connection to each node reads the expiry date of its certificate, even
+//! - **Certificates**: in each regular round, a new TLS connection to each node reads the expiry date of its certificate, even
 //!   if it has expired. The sample `kurrentdb.certificate.not_after` has the date in seconds since 1970.
 //!
 //! # Metrics
@@ -88,6 +89,7 @@ mod source;
 mod starts;
 mod subscriptions;
 mod version;
+mod watchdog;
 
 pub use builder::KurrentDbBuilder;
 pub use client::Connections;

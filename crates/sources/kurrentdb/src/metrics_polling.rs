@@ -17,6 +17,7 @@ use crate::node_client::{Endpoint, NodeClient};
 use crate::projections::{Projections, REASON_LIMIT};
 use crate::subscriptions::Subscriptions;
 use crate::version::Versions;
+use crate::watchdog::Watchdog;
 
 /// The longest time limit of a request. A shorter interval reduces it.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(10);
@@ -65,6 +66,7 @@ pub(crate) struct MetricsPoller {
     node: Node,
     resource: Resource,
     pub(crate) reader: Reader,
+    pub(crate) watchdog: Watchdog,
     interval: Duration,
     endpoint: Endpoint,
     next: Instant,
@@ -77,8 +79,6 @@ pub(crate) struct MetricsPoller {
     leader: Option<(Projections, Subscriptions)>,
     volumes: List,
     queues: List,
-    /// Whether it still has to be reported that the node has no certificate.
-    must_report_plain: bool,
     /// The missing figures that were already reported as gaps.
     reported_missing: Vec<Figure>,
     has_warned: bool,
@@ -100,13 +100,13 @@ impl MetricsPoller {
         Self {
             resource: settings.resource(&node),
             reader: settings.reader(&node),
+            watchdog: Watchdog::default(),
             interval: settings.interval,
             endpoint: Endpoint { timeout: settings.timeout, ..METRICS },
             next: now,
             following: now + settings.interval.mul_f64(if phase < 0.5 { phase + 1.0 } else { phase }),
             license: LicensePoller::new(settings.license_interval),
             leader: None,
-            must_report_plain: node.is_plain,
             volumes: List::new(&list::VOLUMES),
             queues: List::new(&list::QUEUES),
             node,
@@ -134,7 +134,6 @@ impl MetricsPoller {
         // That a node does not respond is an issue of its cluster.
         if self.has_responded {
             signals.extend(self.missing(reason, at));
-            signals.extend(self.no_certificate(at));
         }
         let now = Instant::now();
         while self.following <= now {
@@ -189,7 +188,8 @@ impl MetricsPoller {
     }
 
     async fn request(&mut self) -> Result<Response, String> {
-        let response = self.client.get(&self.node, &self.endpoint, true).await.map_err(|error| error.to_string())?;
+        let request = self.client.get(&self.node, &self.endpoint, true);
+        let response = self.watchdog.watch(request, self.client.pace).await.map_err(|error| error.to_string())?;
         self.has_responded = true;
         if response.status == http::StatusCode::OK {
             return Ok(response);
@@ -231,14 +231,6 @@ impl MetricsPoller {
             Some(sample("kurrentdb.metrics_missing_reason", 1.0)?.with_labels(labels))
         });
         reason.into_iter().chain(sample("kurrentdb.metrics_missing", value)).map(Signal::from)
-    }
-
-    /// Returns the sample that closes `certificate-expiry`, once, if the node responds without TLS.
-    fn no_certificate(&mut self, at: DateTime<Utc>) -> Option<Signal> {
-        if !std::mem::take(&mut self.must_report_plain) {
-            return None;
-        }
-        Origin { resource: &self.resource, at }.gauge("kurrentdb.certificate.count", &[], 0.0).map(Signal::from)
     }
 
     /// Returns a gap of the part `metrics`, since the node's gossip and log may still be available.

@@ -3,14 +3,16 @@ use std::sync::Arc;
 
 use tidegate_event::{Cursor, Name, Signal};
 use tidegate_source::{Intake, SourceError, SourceErrorKind};
+use tokio::sync::Notify;
 use tokio::task::{AbortHandle, Id, JoinSet};
 
-use crate::cursor::LearnedSize;
+use crate::cursor::Learned;
 use crate::gossip_polling::{GossipPoller, GossipRound};
 use crate::metrics_polling::MetricsPoller;
 use crate::node::Node;
 use crate::source::Inner;
 use crate::version::Versions;
+use crate::watchdog::Watchdog;
 
 /// Polls the gossip of a cluster and the metrics of its nodes while the source is open.
 ///
@@ -19,7 +21,9 @@ use crate::version::Versions;
 pub(crate) struct Poller {
     inner: Arc<Inner>,
     tasks: JoinSet<Polled>,
-    learned_voters: Option<u32>,
+    learned: Learned,
+    /// Starts a round of gossip at once.
+    trigger: Arc<Notify>,
     versions: Arc<Versions>,
     /// The task for each node's metrics. A node that is removed and discovered again gets a new task, and the result of
     /// the old one is ignored.
@@ -33,32 +37,42 @@ enum Polled {
 }
 
 impl Poller {
-    pub(crate) fn start(inner: Arc<Inner>, from: Option<&Cursor>) -> Self {
-        let size = from.and_then(LearnedSize::parse).filter(|size| size.nodes == inner.nodes_hash());
-        let learned_voters = size.map(|size| size.voters);
-        let (versions, metrics_tasks) = (Arc::default(), BTreeMap::new());
-        let mut poller = Self { inner, tasks: JoinSet::new(), learned_voters, versions, metrics_tasks };
-        if let Some(settings) = poller.inner.gossip.clone() {
-            let (client, phase) = (Arc::clone(&poller.inner.client), poller.inner.phase());
+    pub(crate) fn start(inner: &Arc<Inner>, from: Option<&Cursor>) -> Self {
+        let mut poller = Self {
+            learned: from.and_then(|cursor| Learned::parse(cursor, inner.nodes_hash())).unwrap_or_default(),
+            inner: Arc::clone(inner),
+            tasks: JoinSet::new(),
+            trigger: Arc::default(),
+            versions: Arc::default(),
+            metrics_tasks: BTreeMap::new(),
+        };
+        if let Some(settings) = inner.gossip.clone() {
+            let client = Arc::clone(&inner.client);
             let versions = Arc::clone(&poller.versions);
-            poller.poll_gossip(Box::new(GossipPoller::new(settings, client, versions, learned_voters, phase)));
+            let trigger = Arc::clone(&poller.trigger);
+            let gossip = GossipPoller::new(settings, client, versions, poller.learned.clone(), inner.phase(), trigger);
+            poller.poll_gossip(Box::new(gossip));
         } else {
-            poller.add_metrics([]);
+            poller.measure(inner.nodes.clone());
         }
         poller
     }
 
-    /// Starts to poll the metrics of the configured nodes and of `discovered`, unless they are polled already.
-    fn add_metrics(&mut self, discovered: impl IntoIterator<Item = Node>) {
+    /// Polls the metrics of exactly these nodes from now on.
+    fn measure(&mut self, nodes: Vec<Node>) {
         let inner = Arc::clone(&self.inner);
         let Some(settings) = &inner.metrics else { return };
-        let nodes: Vec<Node> = inner.nodes.iter().cloned().chain(discovered).collect();
+        for (_, task) in self.metrics_tasks.extract_if(.., |name, _| nodes.iter().all(|node| node.name != *name)) {
+            task.abort();
+        }
         let count = nodes.len() as f64;
         for (index, node) in nodes.into_iter().enumerate() {
             if !self.metrics_tasks.contains_key(&node.name) {
                 let phase = (inner.phase() + index as f64 / count).fract();
                 let (client, versions) = (Arc::clone(&inner.client), Arc::clone(&self.versions));
-                self.poll_metrics(Box::new(MetricsPoller::new(settings, node, client, versions, phase)));
+                let mut metrics = MetricsPoller::new(settings, node, client, versions, phase);
+                metrics.watchdog = Watchdog::new(Arc::clone(&self.trigger));
+                self.poll_metrics(Box::new(metrics));
             }
         }
     }
@@ -108,21 +122,14 @@ impl Poller {
     }
 
     fn finish_round(&mut self, round: GossipRound) -> Intake {
-        for name in &round.removed {
-            if let Some(task) = self.metrics_tasks.remove(name) {
-                task.abort();
-            }
-        }
         // The versions of the nodes decide the meaning of some metrics, so these follow the first round.
-        self.add_metrics(round.added);
+        self.measure(round.nodes);
         let intake = Intake::new(round.signals);
-        match round.learned_voters {
-            // Each cursor costs a write to the disk, so only changes are sent.
-            Some(voters) if self.learned_voters != round.learned_voters => {
-                self.learned_voters = round.learned_voters;
-                intake.with_cursor(LearnedSize { voters, nodes: self.inner.nodes_hash() }.to_cursor())
-            }
-            _ => intake,
+        // Each cursor costs a write to the disk, so only changes are sent.
+        if self.learned == round.learned {
+            return intake;
         }
+        self.learned = round.learned;
+        intake.with_cursor(self.learned.to_cursor(self.inner.nodes_hash()))
     }
 }

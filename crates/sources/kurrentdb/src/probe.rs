@@ -1,8 +1,9 @@
-//! Finds the figures that detectors need, but the nodes do not report.
+//! Finds the nodes that cannot be read, and the figures that detectors need but the nodes do not report.
 
 use std::sync::Arc;
 
 use futures::future::join_all;
+use tidegate_source::Inspection;
 
 use crate::gossip::PolledNode;
 use crate::metrics::{Figure, MissingFigure};
@@ -14,31 +15,42 @@ use crate::source::Inner;
 use crate::subscriptions::SUBSCRIPTIONS;
 use crate::version::Versions;
 
-/// Requests the metrics of each configured node once. Returns a sentence for each missing figure, and for each node
-/// without metrics.
-pub(crate) async fn probe(inner: &Inner) -> Vec<String> {
-    let Some(settings) = &inner.metrics else { return Vec::new() };
-    let probe = async |node: &Node| {
-        let resource = settings.resource(node);
-        match missing_figures(settings, node, &inner.client).await {
-            Ok(missing) => missing.into_iter().map(|missing| format!("{missing} ({resource})")).collect(),
-            Err(reason) => vec![format!("cannot read /metrics: {reason} ({resource})")],
+/// Requests the gossip and the metrics of each configured node once.
+pub(crate) async fn inspect(inner: &Inner) -> Inspection {
+    let results = join_all(inner.nodes.iter().map(|node| inspect_node(inner, node))).await;
+    let mut inspection = Inspection::default();
+    for (node, result) in inner.nodes.iter().zip(results) {
+        let resource = inner.cluster.clone().with_node(node.name.clone());
+        match result {
+            Ok(missing) => inspection.notes.extend(missing.iter().map(|missing| format!("{missing} ({resource})"))),
+            Err(failure) => inspection.failures.push(format!("{failure} ({resource})")),
         }
-    };
-    join_all(inner.nodes.iter().map(probe)).await.concat()
+    }
+    inspection
+}
+
+async fn inspect_node(inner: &Inner, node: &Node) -> Result<Vec<MissingFigure>, String> {
+    let versions = Arc::new(Versions::default());
+    match PolledNode::new(node.clone()).poll(&inner.client).await {
+        Ok(gossip) => {
+            if let Some(version) = gossip.own_version() {
+                versions.set(node.name.clone(), version.into());
+            }
+        }
+        Err(error) if inner.gossip.is_some() => return Err(format!("cannot read /gossip: {error}")),
+        Err(_) => {}
+    }
+    let Some(settings) = &inner.metrics else { return Ok(Vec::new()) };
+    let missing = missing_figures(settings, node, &inner.client, versions).await;
+    missing.map_err(|reason| format!("cannot read /metrics: {reason}"))
 }
 
 async fn missing_figures(
     settings: &MetricsSettings,
     node: &Node,
     client: &Arc<NodeClient>,
+    versions: Arc<Versions>,
 ) -> Result<Vec<MissingFigure>, String> {
-    let versions = Arc::new(Versions::default());
-    if let Ok(gossip) = PolledNode::new(node.clone()).poll(client).await
-        && let Some(version) = gossip.own_version()
-    {
-        versions.set(node.name.clone(), version.into());
-    }
     let mut poller = MetricsPoller::new(settings, node.clone(), Arc::clone(client), versions, 0.0);
     let scrape = poller.scrape(client.clock.now()).await?;
     let mut missing = poller.reader.missing_inputs(&scrape);

@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use futures::StreamExt;
 use futures::stream::{self, BoxStream};
 use tidegate_event::{Cursor, Name, Resource};
-use tidegate_source::{Intake, Source, SourceError};
+use tidegate_source::{Inspection, Intake, Source, SourceError};
 
 use crate::gossip::responses;
 use crate::gossip_polling::GossipSettings;
@@ -15,12 +15,12 @@ use crate::metrics_polling::MetricsSettings;
 use crate::node::Node;
 use crate::node_client::NodeClient;
 use crate::poller::Poller;
-use crate::probe::probe;
+use crate::probe::inspect;
 use crate::{GossipResponse, KurrentDbBuilder};
 
 /// A source that polls the gossip and the metrics of a KurrentDB cluster. Cheap to clone.
 ///
-/// Its cursor holds the learned size of the cluster. It ignores acks: a lost round or measurement is replaced by the
+/// Its cursor holds the learned size of the cluster and the discovered nodes. It ignores acks: a lost round or measurement is replaced by the
 /// next one.
 #[derive(Clone)]
 pub struct KurrentDb {
@@ -62,7 +62,7 @@ impl KurrentDb {
 
     /// Returns the time between two rounds of gossip; `None` if gossip is disabled.
     pub fn gossip_interval(&self) -> Option<Duration> {
-        self.inner.gossip.as_ref().map(|settings| settings.interval)
+        self.inner.gossip.as_ref().map(|settings| settings.intervals.real(settings.intervals.regular))
     }
 
     /// Returns the time between two requests for a node's metrics; `None` if metrics are disabled.
@@ -93,10 +93,15 @@ impl KurrentDb {
         self.inner.nodes.iter().flat_map(of_node).chain(excluded).collect()
     }
 
-    /// Polls each configured node once. Returns a sentence for each figure that detectors need, but that a node does
-    /// not report because of its version or configuration, and for each node whose metrics cannot be read.
+    /// Polls each configured node once. A failure is a node whose gossip or metrics cannot be read. A note is a figure that
+    /// detectors need, but that a node does not report because of its version or configuration.
+    pub async fn inspect(&self) -> Inspection {
+        inspect(&self.inner).await
+    }
+
+    /// Returns the failures and the notes of [`inspect`](Self::inspect) in one list.
     pub async fn probe(&self) -> Vec<String> {
-        probe(&self.inner).await
+        self.inspect().await.into_sentences()
     }
 
     /// Requests the gossip of each configured node at `interval`, without end. Unlike a round of gossip, a node that does
@@ -139,7 +144,7 @@ impl Source for KurrentDb {
     }
 
     async fn open(&self, from: Option<Cursor>) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError> {
-        let poller = Poller::start(Arc::clone(&self.inner), from.as_ref());
+        let poller = Poller::start(&self.inner, from.as_ref());
         Ok(stream::unfold(poller, async |mut poller| poller.next().await.map(|intake| (intake, poller))).boxed())
     }
 }

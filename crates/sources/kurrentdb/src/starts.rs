@@ -18,18 +18,24 @@ pub(crate) struct Starts {
     members: BTreeMap<Name, Vec<(DateTime<Utc>, Name)>>,
     /// The members with recent starts in the last round.
     reported: BTreeSet<Name>,
+    /// The members that have been observed for less than the window, with the time of their first round. They may have an
+    /// issue from before the source was opened.
+    new: BTreeMap<Name, DateTime<Utc>>,
 }
 
 impl Starts {
     pub(crate) fn new(window: Duration) -> Self {
         let window = TimeDelta::from_std(window).unwrap_or(TimeDelta::MAX);
-        Self { window, members: BTreeMap::new(), reported: BTreeSet::new() }
+        Self { window, members: BTreeMap::new(), reported: BTreeSet::new(), new: BTreeMap::new() }
     }
 
     /// Returns the members that have started recently, with the number of their starts, and once those for
-    /// which it is 0 again.
+    /// which it is 0 for a whole window. Without a response, the numbers are unknown.
     pub(crate) fn of_round(&mut self, views: &ClusterViews) -> Vec<(Name, usize)> {
         let responded: Vec<&View> = views.nodes.iter().filter_map(|node| node.view.as_ref().ok()).collect();
+        if responded.is_empty() {
+            return Vec::new();
+        }
         // The other nodes list a dead member with its last instance, so a start counts even if the node was never reached.
         for member in responded.iter().flat_map(|view| &view.members) {
             let Some(instance) = member.detail("instance") else { continue };
@@ -38,6 +44,7 @@ impl Starts {
                 let first = (views.at - self.window, instance.clone());
                 let known = self.take_former(member).unwrap_or_else(|| vec![first]);
                 self.members.insert(member.node.clone(), known);
+                self.new.insert(member.node.clone(), views.at);
             }
             let Some(known) = self.members.get_mut(&member.node) else { continue };
             if !known.iter().any(|(_, known)| known == instance) {
@@ -47,6 +54,8 @@ impl Starts {
                 known.remove(0);
             }
         }
+        let observed = self.new.extract_if(.., |_, since| views.at - *since >= self.window);
+        self.reported.extend(observed.map(|(member, _)| member));
         let starts = |instances: &[(DateTime<Utc>, Name)]| {
             instances.iter().filter(|(since, _)| views.at - *since < self.window).count()
         };
@@ -100,6 +109,13 @@ mod tests {
             starts.of_round(&round(second, "a", instance, true)).first().map(|(_, starts)| *starts)
         });
         assert_eq!(counts, [None, None, Some(1), Some(1), Some(2), Some(2), Some(1), Some(0), None]);
+    }
+
+    #[test]
+    fn reports_no_starts_once_after_the_first_fifteen_minutes() {
+        let mut starts = Starts::new(Duration::from_mins(15));
+        let counts = [0, 870, 900, 930].map(|second| starts.of_round(&round(second, "a", "1", true)));
+        assert_eq!(counts, [vec![], vec![], vec![("a".into(), 0)], vec![]]);
     }
 
     #[test]

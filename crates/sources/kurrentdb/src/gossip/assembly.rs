@@ -35,6 +35,8 @@ pub(crate) struct ViewAssembler {
     own_cluster: OwnCluster,
     /// The names of the polled nodes, by the address that they advertise to clients.
     names: BTreeMap<Address, Name>,
+    /// The polled addresses at which different members have responded.
+    shared: BTreeSet<Name>,
 }
 
 impl ViewAssembler {
@@ -47,6 +49,7 @@ impl ViewAssembler {
             steady: (0, 0),
             own_cluster: OwnCluster::default(),
             names: BTreeMap::new(),
+            shared: BTreeSet::new(),
         }
     }
 
@@ -69,6 +72,7 @@ impl ViewAssembler {
         self.forget_removed(&mut responses);
         let comparison = Comparison::new(successes(&responses));
         self.learn_names(&comparison, &responses);
+        self.name_responders(&mut responses);
         let members = client_addresses(&comparison, &responses);
         let mut distinct = Vec::new();
         let mut view = |gossip: &Gossip| {
@@ -118,13 +122,32 @@ impl ViewAssembler {
     /// Learns the client addresses of the polled nodes, so that every view uses the configured names.
     fn learn_names(&mut self, comparison: &Comparison, responses: &[NodeGossip]) {
         for (node, response) in responses {
-            let Ok(Gossip { server: Some(server), .. }) = response else { continue };
-            if !comparison.is_unique(server) {
+            let Ok(Gossip { server: Some(server), members, .. }) = response else { continue };
+            if !comparison.is_unique(server) || self.shared.contains(node) {
+                continue;
+            }
+            let has_name = |member: &GossipMember| self.names.get(&member.client) == Some(node);
+            if members.iter().any(|member| member.alive && member.client != *server && has_name(member)) {
+                tracing::warn!(cluster = %self.cluster, address = %node,
+                    "different nodes respond at this address; list each node in `nodes`, or set `discover = true`");
+                self.shared.insert(node.clone());
+                self.forget(node);
                 continue;
             }
             // The node may advertise another address than before.
             self.names.retain(|client, name| name != node || client == server);
             self.names.entry(server.clone()).or_insert_with(|| node.clone());
+        }
+    }
+
+    /// Names the responses at shared addresses after the members that have sent them.
+    fn name_responders(&self, responses: &mut [NodeGossip]) {
+        for (node, response) in responses.iter_mut().filter(|(node, _)| self.shared.contains(node)) {
+            if let Ok(Gossip { server: Some(server), .. }) = response
+                && !self.is_polled(server)
+            {
+                *node = server.to_string().into();
+            }
         }
     }
 
@@ -173,7 +196,7 @@ fn successes(responses: &[NodeGossip]) -> impl Iterator<Item = &Gossip> + Clone 
 }
 
 /// Counts the voting members in `view`, including dead ones.
-fn count_voters(view: &View) -> u32 {
+pub(super) fn count_voters(view: &View) -> u32 {
     let voters = view.members.iter().filter(|member| !member.read_only).count();
     u32::try_from(voters).unwrap_or(u32::MAX)
 }

@@ -74,6 +74,12 @@ impl GossipMember {
 }
 
 impl Gossip {
+    /// Returns the entry of the responding node; `None` if it is missing, or several members advertise its address.
+    pub(crate) fn own_member(&self) -> Option<&GossipMember> {
+        let mut own = self.members.iter().filter(|member| Some(&member.client) == self.server.as_ref());
+        own.next().filter(|_| own.next().is_none())
+    }
+
     /// # Errors
     /// The field with the problem, the value found and the expected one.
     pub(crate) fn parse(body: &[u8]) -> Result<Self, String> {

@@ -67,11 +67,20 @@ impl Pipeline {
         findings
     }
 
-    /// Runs two rounds with the same responses and returns the issue that opens, if any.
-    fn issue_after_two_rounds(&mut self, responses: impl Fn() -> Vec<NodeGossip>) -> Option<IssueDetails> {
+    /// Runs two rounds with the same responses and returns the issues that open.
+    fn issues_after_two_rounds(&mut self, responses: impl Fn() -> Vec<NodeGossip>) -> Vec<IssueDetails> {
         assert_eq!(self.round(responses()), [], "one round is not enough");
-        let finding = self.round(responses()).pop()?;
-        let Condition::Met(issue) = finding.condition else { panic!("not met: {finding:?}") };
-        Some(issue)
+        let details = |finding: Finding| match finding.condition {
+            Condition::Met(details) => details,
+            other => panic!("not met: {other:?}"),
+        };
+        self.round(responses()).into_iter().map(details).collect()
+    }
+
+    /// Like [`Self::issues_after_two_rounds`], for at most one issue.
+    fn issue_after_two_rounds(&mut self, responses: impl Fn() -> Vec<NodeGossip>) -> Option<IssueDetails> {
+        let mut issues = self.issues_after_two_rounds(responses);
+        assert!(issues.len() <= 1, "{issues:?}");
+        issues.pop()
     }
 }

@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 use http::Response;
 use tidegate_base::{Clock as _, Random};
-use tidegate_detect::{Condition, Detector, Finding, IssueDetails, Ledger, standard};
+use tidegate_detect::{Condition, Detector, Finding, IssueDetails, Ledger, Threshold, standard};
 use tidegate_event::{IssueEvent, IssueKey, Resource, Severity, Signal};
 use tidegate_source_kurrentdb::KurrentDb;
 use tidegate_testkit::ManualClock;
 use tidegate_testkit::server::{Server, text};
 
-use super::{Intakes, Pages, json, seconds};
+use super::{Intakes, Pages, ThreeNodes, json, seconds};
 
 const LEADER: &str = "kurrentdb_statuses{name=\"Node\",status=\"Leader\"} 1\n";
 const SYSTEM: &str = r#"{"name":"$streams","status":"Running"}"#;
@@ -250,10 +250,16 @@ async fn license_expiry_closes_without_a_key_or_a_date_but_not_with_an_invalid_k
 
 #[tokio::test(start_paused = true)]
 async fn certificate_expiry_closes_when_the_node_responds_without_tls() {
-    let mut scene = Scene::start().await;
-    let node = Resource::new().with_cluster("orders").with_node(scene.server.address().to_string());
+    let nodes = ThreeNodes::start().await;
+    let node = Resource::new().with_cluster("orders").with_node(nodes.servers[0].address().to_string());
     let expired = Condition::Met(IssueDetails::new(Severity::Critical, "Expired"));
-    scene.ledger.apply(Finding::new(IssueKey::new("certificate-expiry", node), expired, scene.clock.now()));
-    scene.restart_agent().await;
-    assert_eq!(Vec::from_iter(scene.run(1, others).await), ["certificate-expiry: The node is now polled without TLS."]);
+    let expired = Finding::new(IssueKey::new("certificate-expiry", node), expired, ManualClock::new().now());
+    let open = Ledger::new(Random::seeded(1)).apply(expired).expect("opens");
+    let mut detector = Threshold::certificate_expiry().build().expect("valid");
+    let mut findings = Vec::new();
+    for signal in [open.into()].into_iter().chain(nodes.open().await.next().await.signals) {
+        detector.observe(&signal, &mut findings);
+    }
+    let conditions: Vec<Condition> = findings.into_iter().map(|finding| finding.condition).collect();
+    assert_eq!(conditions, [Condition::cleared("The node is now polled without TLS.")]);
 }

@@ -6,7 +6,7 @@ use tidegate_base::Secret;
 use tidegate_event::{ClusterViews, ViewError, ViewErrorKind};
 use tidegate_source_kurrentdb::KurrentDb;
 use tidegate_testkit::server::{Fault, Point, Server, text};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 use super::{HEALTHY, Intakes, ThreeNodes, json, seconds};
 
@@ -41,7 +41,7 @@ async fn polls_a_healthy_cluster_every_thirty_seconds() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn confirms_the_first_bad_round_after_fifteen_seconds() {
+async fn polls_every_three_seconds_until_two_rounds_are_good() {
     let nodes = ThreeNodes::start().await;
     let mut intakes = nodes.open().await;
     let _ = intakes.views().await;
@@ -49,17 +49,28 @@ async fn confirms_the_first_bad_round_after_fifteen_seconds() {
     nodes.set_gossip(&PARTITION);
     let _ = intakes.views().await;
     let first_bad = Instant::now();
-    for expected in [15, 30, 60] {
+    for expected in (3..=63).step_by(3) {
         let _ = intakes.views().await;
-        assert_eq!(first_bad.elapsed().as_secs(), expected, "one confirming round, then regular ones");
+        assert_eq!((first_bad.elapsed().as_millis() + 500) / 1_000, expected);
     }
     nodes.set_gossip(&HEALTHY);
+    for expected in [66, 69, 90, 120] {
+        let _ = intakes.views().await;
+        assert_eq!((first_bad.elapsed().as_millis() + 500) / 1_000, expected);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_the_first_failed_request_for_metrics_starts_a_round() {
+    let nodes = ThreeNodes::start().await;
+    nodes.set_all("/metrics", &text(200, "# EOF\n"));
+    let builder = nodes.builder().with_metrics_interval(seconds(15)).with_gossip_interval(seconds(600));
+    let mut intakes = Intakes::open(builder).await;
     let _ = intakes.views().await;
-    nodes.set_gossip(&PARTITION);
-    let _ = intakes.views().await;
-    let bad_again = Instant::now();
-    let _ = intakes.views().await;
-    assert_eq!(bad_again.elapsed().as_secs(), 15, "another one after a healthy round");
+    assert!(timeout(seconds(60), intakes.views()).await.is_err(), "no more rounds for a healthy cluster");
+    nodes.pages[1].set("/metrics", text(503, ""));
+    timeout(seconds(16), intakes.views()).await.expect("a round after the next request for metrics");
+    assert!(timeout(seconds(60), intakes.views()).await.is_err(), "the gossip is healthy");
 }
 
 /// Returns the error of the first node if it sends `response`.

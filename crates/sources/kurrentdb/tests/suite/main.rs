@@ -1,5 +1,6 @@
 //! Tests of the KurrentDB source with simulated nodes on local ports.
 
+mod addresses;
 mod builder;
 mod completion;
 mod deletion;

@@ -291,10 +291,11 @@ async fn removed_and_rediscovered_node_is_polled_once_per_interval() {
     let nodes = ThreeNodes::start().await;
     nodes.set_all("/metrics", &text(200, BODY));
     let builder = nodes.builder().with_nodes([nodes.servers[0].url(), nodes.servers[1].url()]).with_discover(true);
-    let mut intakes = Intakes::open(builder.with_metrics_interval(seconds(60))).await;
+    // With three expected nodes, it would count as missing and stay.
+    let mut intakes = Intakes::open(builder.with_expected_nodes(2).with_metrics_interval(seconds(60))).await;
     let start = Instant::now();
     while intakes.views().await.nodes.len() < 3 || start.elapsed() < seconds(90) {}
-    // The node leaves in a regular round and is back 15 s later, before the next request for its metrics.
+    // The node leaves and is back a round later, before the next request for its metrics.
     nodes.set_gossip(&["dead-node-removed.node1", "dead-node-removed.node2", "dead-node-removed.node1"]);
     nodes.pages[2].set("/gossip", text(503, ""));
     let _ = intakes.views().await;

@@ -72,6 +72,20 @@ async fn version_with_wrong_values_is_known_from_gossip() {
     }
 }
 
+#[tokio::test(start_paused = true)]
+async fn unreadable_gossip_or_metrics_are_failures() {
+    for path in ["/gossip", "/metrics"] {
+        let (server, pages) = leader("24.10.14", "v24.10-leader", &["gc_pause"]).await;
+        let source = KurrentDb::builder("orders").with_nodes([server.url()]).with_physical_cores(4).build();
+        let source = source.expect("valid");
+        let inspection = source.inspect().await;
+        assert_eq!((inspection.failures.len(), inspection.notes.len()), (0, 1));
+        pages.set(path, text(401, ""));
+        let failures = source.inspect().await.failures;
+        assert!(matches!(&*failures, [one] if one.starts_with(&format!("cannot read {path}: 401"))), "{failures:?}");
+    }
+}
+
 #[test]
 fn excluded_metrics_are_known_without_a_request() {
     let builder = || KurrentDb::builder("orders").with_nodes(["https://a", "https://b"]).with_physical_cores(4);

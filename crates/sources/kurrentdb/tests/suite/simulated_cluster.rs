@@ -113,7 +113,7 @@ async fn lasting_failures_open_an_issue_within_fifty_seconds_that_closes_after_r
     scene.cluster.kill(2);
     let found = scene.run(50).await;
     assert!(found.first().is_some_and(|first| first.contains("is down") || first.contains("leader")), "{found:?}");
-    assert!(found.concat().contains("is dead"), "{found:?}");
+    assert!(found.concat().contains("list it as dead"), "{found:?}");
     scene.cluster.start(2);
     assert_eq!(scene.run(90).await.last().map(String::as_str), Some("closed"));
 
@@ -126,7 +126,7 @@ async fn lasting_failures_open_an_issue_within_fifty_seconds_that_closes_after_r
     scene.gaps.clear();
     scene.cluster.unavailable(1);
     let found = scene.run(50).await;
-    assert!(found.concat().contains("reports that it is unavailable: 503"), "{found:?}");
+    assert!(found.iter().any(|line| line.contains("responds with an error") && line.contains("503")), "{found:?}");
     assert!(scene.gaps.iter().any(|why| why.starts_with("cannot read /metrics: 503")), "{:?}", scene.gaps);
 }
 
@@ -152,18 +152,9 @@ async fn partition_of_a_minute_opens_and_closes_one_issue() {
     let (isolated, mut others) = (name(isolated), others.map(name));
     others.sort();
     let [a, b] = others;
-    let mut dead = [
-        format!("Member {isolated} is dead according to {a} and {b}."),
-        format!("Member {a} is dead according to {isolated}."),
-        format!("Member {b} is dead according to {isolated}."),
-    ];
-    dead.sort();
     let expected = format!(
         "open: Node {isolated} is cut off from the others; cluster orders has a leader and accepts writes | \
-         There is no leader according to {isolated}. {} \
-         Member {isolated} is in state PreReplica according to {isolated}. \
-         There are two different views: one from {a} and {b}, one from {isolated}.",
-        dead.join(" ")
+         {isolated} responds, but lists {a} and {b} as dead, and they list it as dead."
     );
     assert_eq!(cause, expected);
 }

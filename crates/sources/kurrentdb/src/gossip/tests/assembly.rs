@@ -63,7 +63,7 @@ fn growing_cluster_has_no_unexpected_members() {
         all
     };
     let issue = with_learned_size().issue_after_two_rounds(half).expect("bad");
-    assert!(issue.summary.starts_with("The views differ"), "{}", issue.summary);
+    assert!(issue.summary.starts_with("The nodes disagree"), "{}", issue.summary);
 }
 
 #[test]

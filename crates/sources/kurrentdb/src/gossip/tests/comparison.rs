@@ -80,7 +80,7 @@ fn each_compared_field_matters() {
         };
         let issue = Pipeline::new(None).issue_after_two_rounds(changed);
         let cause = issue.map(|issue| issue.cause).unwrap_or_default();
-        assert!(cause.contains("different views"), "{field}: {cause}");
+        assert!(["views", "as dead"].iter().any(|part| cause.contains(part)), "{field}: {cause}");
     }
 }
 

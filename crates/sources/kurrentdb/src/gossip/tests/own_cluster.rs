@@ -63,7 +63,7 @@ fn halves_of_a_split_cluster_belong_together() {
     };
     assert_eq!(foreign(&mut pipeline, halves()), NONE);
     let issue = pipeline.issue_after_two_rounds(halves).expect("bad");
-    assert!(issue.summary.starts_with("Two leaders"), "{}", issue.summary);
+    assert!(issue.summary.starts_with("Node node3.kdb.example.net:2113 acts as a second leader"), "{}", issue.summary);
 }
 
 #[test]

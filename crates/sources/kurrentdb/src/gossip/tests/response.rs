@@ -80,8 +80,5 @@ fn unknown_state_that_lasts_is_named_in_the_issue() {
         all
     };
     let cause = Pipeline::new(Some(3)).issue_after_two_rounds(hibernating).expect("bad").cause;
-    assert_eq!(
-        cause,
-        "Member node3.kdb.example.net:2113 is in state Hibernating according to every node that responded."
-    );
+    assert_eq!(cause, "node3.kdb.example.net:2113 is in state Hibernating, which usually lasts for seconds.");
 }
