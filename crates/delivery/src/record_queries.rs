@@ -10,7 +10,7 @@ use tidegate_sink::{Delivery, DeliveryId};
 use tidegate_store::{Change, EventLog, Position, Space};
 
 use crate::error::store_error;
-use crate::lane::{ISSUES, NOTIFICATIONS, Step, Subject, batch_key, read_episode};
+use crate::lane::{Delivered, ISSUES, NOTIFICATIONS, Step, Subject, Waiting, batch_key, read_episode};
 use crate::logs::{end_of, look_through};
 use crate::migrate::{BOOK, Converted, NOTE};
 use crate::notifications::NotificationRecord;
@@ -160,13 +160,30 @@ impl Records {
     /// # Errors
     /// When the store cannot be read.
     pub async fn is_in_digest(&self, integration: &str, event: &Event) -> Result<bool, RouterError> {
-        let Some(subject) = Subject::of(event) else { return Ok(false) };
+        Ok(self.episode(integration, event).await?.is_some_and(|(delivered, _)| delivered.in_digest))
+    }
+
+    /// Returns whether an integration holds back an issue that it has never sent: because of a mute, because another alert
+    /// covers the same incident, or because the problem has ended during such a hold.
+    ///
+    /// # Errors
+    /// When the store cannot be read.
+    pub async fn is_held(&self, integration: &str, event: &Event) -> Result<bool, RouterError> {
+        let episode = self.episode(integration, event).await?;
+        Ok(episode.is_some_and(|(delivered, waiting)| waiting.is_some() && !delivered.is_seen))
+    }
+
+    async fn episode(
+        &self,
+        integration: &str,
+        event: &Event,
+    ) -> Result<Option<(Delivered, Option<Waiting>)>, RouterError> {
+        let Some(subject) = Subject::of(event) else { return Ok(None) };
         let key = format!("{integration}/{}", subject.record(Step::of(event).episode));
         let failed = |error| store_error("cannot read the deliveries", error);
         let records = self.state().load(Space::Key, &key).await.map_err(failed)?;
-        let Some((key, bytes)) = records.first() else { return Ok(false) };
-        let (delivered, _) = read_episode(key, bytes, &Arc::new(event.clone())).map_err(failed)?;
-        Ok(delivered.in_digest)
+        let Some((key, bytes)) = records.first() else { return Ok(None) };
+        read_episode(key, bytes, &Arc::new(event.clone())).map(Some).map_err(failed)
     }
 
     /// Returns the last revisions of up to 65,536 notifications, newest first.

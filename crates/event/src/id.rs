@@ -18,6 +18,12 @@ impl EpisodeId {
         Self(uuid::Builder::from_unix_timestamp_millis(milliseconds, &random).into_uuid())
     }
 
+    /// Returns when the episode opened; `None` for a UUID without a time.
+    pub fn opened_at(&self) -> Option<DateTime<Utc>> {
+        let (seconds, nanoseconds) = self.0.get_timestamp()?.to_unix();
+        DateTime::from_timestamp(i64::try_from(seconds).ok()?, nanoseconds)
+    }
+
     /// Returns the UUID.
     pub fn as_uuid(&self) -> &Uuid {
         &self.0

@@ -15,6 +15,7 @@ const METRICS: [&str; 5] = [
 /// The limits for the memory: about 60 MB if all are reached, and 5 kB for a usual node.
 const MAX_NODES: usize = 5_000;
 const MAX_SERIES: usize = 16;
+const MAX_MEMBERS: usize = 32;
 const MAX_POINTS: usize = 30;
 /// The time between two points of a history.
 const STEP: TimeDelta = TimeDelta::minutes(2);
@@ -40,6 +41,8 @@ pub struct NodeStatus {
     pub at: DateTime<Utc>,
     /// The node's own entry in its gossip; `None` without gossip.
     pub member: Option<Member>,
+    /// All members in the node's gossip, as it sees them.
+    pub view: Vec<Member>,
     /// The error, if the last request for gossip failed.
     pub error: Option<String>,
     /// The latest value of each metric: load, memory, disks, the longest pause, the longest delay of a queue.
@@ -50,6 +53,7 @@ pub struct NodeStatus {
 struct Node {
     at: DateTime<Utc>,
     member: Option<Member>,
+    view: Vec<Member>,
     error: Option<String>,
     /// By the index of the metric in [`METRICS`], and the part of the node.
     series: BTreeMap<(usize, Option<Name>), Series>,
@@ -78,6 +82,7 @@ impl Readings {
             resource: resource.clone(),
             at: node.at,
             member: node.member.clone(),
+            view: node.view.clone(),
             error: node.error.clone(),
             samples: node.series.values().map(|series| series.last.clone()).collect(),
         })
@@ -120,10 +125,11 @@ impl Readings {
         for view in &views.nodes {
             let resource = Resource { node: Some(view.node.clone()), ..views.resource.clone() };
             let Some(node) = entry(&mut nodes, resource, views.at) else { continue };
-            (node.member, node.error) = match &view.view {
-                Ok(view) => (view.own_member().cloned(), None),
-                Err(error) => (None, Some(error.message.clone())),
-            };
+            let gossip = view.view.as_ref().ok();
+            node.member = gossip.and_then(|gossip| gossip.own_member().cloned());
+            node.view =
+                gossip.map(|gossip| gossip.members.iter().take(MAX_MEMBERS).cloned().collect()).unwrap_or_default();
+            node.error = view.view.as_ref().err().map(|error| error.message.clone());
         }
     }
 

@@ -6,7 +6,7 @@ use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
 use tidegate::event::{EpisodeId, Event, IssueEvent, Name, figure};
-use tidegate::router::{About, Attempt, History};
+use tidegate::router::{About, Attempt, History, Records};
 use tidegate::sinks::console::{Screen, escape};
 
 use crate::args::ExplainArgs;
@@ -78,6 +78,7 @@ async fn issue(tools: &Tools, query: &str) -> Result<String, String> {
         episode.write(&mut text, *id);
         if let Some(last) = episode.events.last() {
             text.push_str(&mutes.explain(&last.key));
+            text.push_str(&holds(tools, records, last).await?);
             text.push_str(&recipients(tools, &Event::from(last.clone())));
         }
         text.push('\n');
@@ -144,6 +145,20 @@ impl Episode<'_> {
             }
         }
     }
+}
+
+/// Lists the integrations that hold back an issue.
+async fn holds(tools: &Tools, records: &Records, issue: &IssueEvent) -> Result<String, String> {
+    let event = Event::from(issue.clone());
+    let mut text = String::new();
+    for integration in &tools.integrations {
+        if records.is_held(integration.name(), &event).await.map_err(|error| chain(&error))? {
+            let reasons = "a mute or another alert about the same incident covers it, or the problem has ended";
+            // Writing to a String cannot fail.
+            let _ = writeln!(text, "  not sent to {}: {reasons}", escape(integration.name()));
+        }
+    }
+    Ok(text)
 }
 
 /// Lists the integrations that would receive `event` if it were new, and the rule that excludes each other one. Without a

@@ -1,4 +1,5 @@
 mod digest;
+mod duplicates;
 mod mutes;
 mod offer;
 mod restore;
@@ -10,7 +11,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use slab::Slab;
-use tidegate_event::{EpisodeId, Event, Name};
+use tidegate_event::{EpisodeId, Event, IssueKey, Name};
 use tidegate_sink::{Delivery, DeliveryId, DeliveryNamespace, Profile};
 use tidegate_store::{Change, Position, Space};
 
@@ -72,6 +73,8 @@ pub struct AlertLane {
     /// The mutes in effect.
     mutes: Vec<MuteMatcher>,
     inhibitions: Inhibitions,
+    /// The issues that are held as duplicates, with the end of the hold once the other alert has closed.
+    duplicates: BTreeMap<IssueKey, Option<DateTime<Utc>>>,
     given_up: u64,
 
     /// The entries and the names of the records that must be saved or deleted.
@@ -99,6 +102,7 @@ impl AlertLane {
             new_sent: VecDeque::new(),
             mutes: Vec::new(),
             inhibitions: Inhibitions::default(),
+            duplicates: BTreeMap::new(),
             given_up: 0,
             changed: BTreeSet::new(),
             deleted: Vec::new(),
@@ -140,6 +144,9 @@ impl AlertLane {
     fn remove(&mut self, id: usize) {
         let entry = self.entries.remove(id);
         self.index.remove(&entry.subject);
+        if let Subject::Issue(issue) = &entry.subject {
+            self.duplicates.remove(issue);
+        }
         self.deleted.extend(entry.episodes.iter().map(|episode| entry.subject.record(episode.id)));
         if let Some((at, order)) = entry.turn {
             self.queue.remove(&(at, order, id));

@@ -4,7 +4,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_event::{EpisodeId, Event, Severity};
+use tidegate_event::{EpisodeId, Event, IssueEvent, Severity};
 use tidegate_sink::Receipt;
 use tidegate_store::{Change, Space, StoreError};
 
@@ -147,6 +147,16 @@ impl Entry {
             !step.closes && delivered.accepted.is_none() && [0, step.order].contains(&delivered.order)
         };
         matches!(self.subject, Subject::Issue(_)) && self.head().is_some_and(is_first)
+    }
+
+    /// Returns the latest event of an open issue that the destination has not seen.
+    pub(super) fn unsent_issue(&self) -> Option<&IssueEvent> {
+        let episode = self.episodes.last().filter(|episode| !episode.delivered.is_seen)?;
+        let is_in_flight = self.in_flight.as_ref().is_some_and(|waiting| waiting.step().episode == episode.id);
+        match &*episode.pending.as_ref()?.event {
+            Event::Issue(issue) if !issue.is_closed() && !is_in_flight => Some(issue),
+            _ => None,
+        }
     }
 
     /// Returns whether it is about an alert with labels, or a group.

@@ -6,6 +6,7 @@ mod alerts;
 mod build;
 mod dead_letters;
 mod digest;
+mod duplicates;
 mod failing_detectors;
 mod feed;
 mod handle;

@@ -28,12 +28,22 @@ pub(crate) struct Node {
     /// The state in the cluster, such as `Leader`.
     pub(crate) state: Option<Name>,
     pub(crate) version: Option<Name>,
+    /// The other members, as its gossip lists them.
+    pub(crate) sees: Vec<Peer>,
     /// The error of the last request for gossip.
     pub(crate) error: Option<String>,
     /// The time of the last data.
     #[serde(with = "time")]
     pub(crate) at: DateTime<Utc>,
     pub(crate) readings: Vec<Sample>,
+}
+
+/// A member in the gossip of another node.
+#[derive(Debug, Serialize)]
+pub(crate) struct Peer {
+    pub(crate) name: Name,
+    pub(crate) state: Name,
+    pub(crate) alive: bool,
 }
 
 /// The number of open issues, and the highest severity.
@@ -70,9 +80,14 @@ fn open_issues(snapshot: &Snapshot) -> BTreeMap<Resource, Open> {
 
 impl Node {
     fn new(status: NodeStatus, open: &BTreeMap<Resource, Open>) -> Self {
-        let NodeStatus { resource, at, member, error, samples, .. } = status;
+        let NodeStatus { resource, at, member, view, error, samples, .. } = status;
         let (open_issues, severity) = open.get(&resource).copied().unwrap_or_default();
+        let others = view.into_iter().filter(|other| Some(other) != member.as_ref());
+        let mut sees: Vec<Peer> =
+            others.map(|other| Peer { name: other.node, state: other.state, alive: other.alive }).collect();
+        sees.sort_by(|a, b| a.name.cmp(&b.name));
         Self {
+            sees,
             open_issues,
             severity,
             state: member.as_ref().map(|member| member.state.clone()),

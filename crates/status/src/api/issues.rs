@@ -18,6 +18,9 @@ pub(crate) struct Issue {
     pub(crate) deliveries: Vec<Delivery>,
 }
 
+/// The reason for a hold without a mute.
+const HELD: &str = "another alert covers the same incident, or the problem has ended";
+
 /// An issue with its history.
 #[derive(Debug, Serialize)]
 pub(crate) struct IssueHistory {
@@ -220,6 +223,9 @@ async fn delivery(
             _ if records.is_in_digest(integration.name(), event).await? => (DeliveryState::Digest, None, None),
             (_, Some(mute)) => (DeliveryState::Muted, None, Some(mute)),
             _ if is_grouped => (DeliveryState::Grouped, None, None),
+            _ if records.is_held(integration.name(), event).await? => {
+                (DeliveryState::Muted, None, Some(HELD.to_owned()))
+            }
             _ => (DeliveryState::Waiting, None, None),
         }
     };

@@ -1,6 +1,7 @@
 //! Holds back the opens and updates of muted issues.
 
 use chrono::{DateTime, Utc};
+use tidegate_detect::Ledger;
 use tidegate_event::IssueKey;
 
 use super::AlertLane;
@@ -22,24 +23,38 @@ impl AlertLane {
     }
 
     fn apply_mutes(&mut self, now: DateTime<Utc>) {
-        let has_changed = |id: &usize| self.entries[*id].is_muted != self.is_muted(&self.entries[*id].subject);
-        let changed: Vec<usize> = self.entries.iter().map(|(id, _)| id).filter(has_changed).collect();
-        for id in changed {
-            let entry = &mut self.entries[id];
-            entry.is_muted = !entry.is_muted;
-            if entry.head().is_some() {
-                (entry.saved_with, entry.was_muted) = (None, !entry.is_muted);
-                if entry.has_labels() && entry.has_new_issue() && !entry.is_muted {
-                    // An inhibited alert often ends shortly after its source.
-                    entry.not_before = entry.not_before.max(Some(later(now, self.policy.group_wait)));
-                }
-                self.changed(id, now);
-            }
+        let ids: Vec<usize> = self.entries.iter().map(|(id, _)| id).collect();
+        for id in ids {
+            self.check_hold(id, now);
         }
     }
 
+    /// Holds back or releases an entry.
+    pub(super) fn check_hold(&mut self, id: usize, now: DateTime<Utc>) {
+        self.check_duplicate(id, now);
+        let entry = &self.entries[id];
+        // Nobody needs a page for a problem that has ended while it was held.
+        let stays_held = (entry.is_muted || entry.was_muted) && entry.unsent_issue().is_some_and(Ledger::is_recovering);
+        let is_muted = stays_held || self.is_muted(&entry.subject);
+        if is_muted == entry.is_muted {
+            return;
+        }
+        let entry = &mut self.entries[id];
+        entry.is_muted = is_muted;
+        if entry.head().is_none() {
+            return;
+        }
+        entry.saved_with = None;
+        entry.was_muted = !is_muted;
+        if entry.has_labels() && entry.has_new_issue() && !is_muted {
+            // An inhibited alert often ends shortly after its source.
+            entry.not_before = entry.not_before.max(Some(later(now, self.policy.group_wait)));
+        }
+        self.changed(id, now);
+    }
+
     pub(super) fn is_muted(&self, subject: &Subject) -> bool {
-        matches!(subject, Subject::Issue(issue) if self.mutes_issue(issue))
+        matches!(subject, Subject::Issue(issue) if self.mutes_issue(issue) || self.duplicates.contains_key(issue))
     }
 
     /// Returns whether a mute or an inhibition applies to an issue.

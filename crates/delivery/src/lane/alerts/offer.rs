@@ -147,7 +147,12 @@ impl AlertLane {
         entry.saved_with = None;
         let episode = entry.episode_or_new(waiting.step().episode);
         waiting.salt = waiting.salt.max(episode.pending.as_ref().map_or(0, |known| known.salt));
+        let closes = waiting.step().closes;
         episode.pending = Some(waiting);
+        // The close of an issue that was held must find it held, so that it is dropped.
+        if !closes {
+            self.check_hold(id, now);
+        }
         self.update(id, now);
     }
 
@@ -168,8 +173,10 @@ impl AlertLane {
         dropped.len()
     }
 
-    /// Forgets old delivered notifications, and limits the memory for waiting events. Returns the dead letters.
+    /// Releases duplicates, forgets old delivered notifications, and limits the memory for waiting events. Returns the
+    /// dead letters.
     pub fn clean_up(&mut self, now: DateTime<Utc>) -> Vec<Change> {
+        self.check_duplicates(now);
         while let Some((at, id)) = self.idle.first().copied()
             && (now - at > REVISABLE || self.idle.len() > MAX_REVISABLE)
         {

@@ -1,0 +1,79 @@
+//! Holds back an issue while the destination has an alert of another kind about the same incident.
+//!
+//! Each lane decides for itself, so that an issue that is muted or filtered out hides no other.
+
+use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Severity};
+
+use super::AlertLane;
+use crate::lane::entry::{Entry, Waiting};
+use crate::lane::subject::Subject;
+
+/// Kinds of issues that one incident opens on the same resource.
+struct Incident {
+    kinds: &'static [&'static str],
+    /// The longest time between their starts. A disk that has been 82 % full for weeks can still fill up suddenly.
+    within: TimeDelta,
+}
+
+const INCIDENTS: [Incident; 2] = [
+    // The forecast looks four hours ahead.
+    Incident { kinds: &["disk-full-soon", "disk-usage"], within: TimeDelta::hours(4) },
+    Incident { kinds: &["cluster-consensus", RESTARTING, "node-fatal"], within: TimeDelta::minutes(30) },
+];
+const RESTARTING: &str = "node-restarting";
+/// How long `node-restarting` stays open after the last start, with a margin. Until then it is no news.
+const RESTARTING_OUTLASTS: TimeDelta = TimeDelta::minutes(16);
+
+impl AlertLane {
+    /// Releases the duplicates that no other alert covers any more.
+    pub(super) fn check_duplicates(&mut self, now: DateTime<Utc>) {
+        let entry_of = |issue: &IssueKey| self.index.get(&Subject::Issue(issue.clone())).copied();
+        let ids: Vec<usize> = self.duplicates.keys().filter_map(entry_of).collect();
+        for id in ids {
+            self.check_hold(id, now);
+        }
+    }
+
+    /// Records whether an entry is a duplicate.
+    pub(super) fn check_duplicate(&mut self, id: usize, now: DateTime<Utc>) {
+        let entry = &self.entries[id];
+        let Subject::Issue(key) = &entry.subject else { return };
+        if entry.unsent_issue().is_some_and(|issue| self.is_covered(issue)) {
+            self.duplicates.insert(key.clone(), None);
+        } else if let Some(end) = self.duplicates.get_mut(key) {
+            let delay = if **key.kind() == *RESTARTING { RESTARTING_OUTLASTS } else { TimeDelta::zero() };
+            if *end.get_or_insert(now + delay) <= now {
+                self.duplicates.remove(key);
+            }
+        }
+    }
+
+    /// Returns whether the destination has or gets another alert about the incident, of at least the same severity.
+    fn is_covered(&self, issue: &IssueEvent) -> bool {
+        let kind = &**issue.key.kind();
+        let Some(incident) = INCIDENTS.iter().find(|incident| incident.kinds.contains(&kind)) else { return false };
+        let covers = |other: &&str| {
+            let key = IssueKey::new(*other, issue.key.resource().clone());
+            let alert = self.index.get(&Subject::Issue(key)).and_then(|id| open_alert(&self.entries[*id]));
+            alert.is_some_and(|(episode, severity)| {
+                let is_recent = episode.opened_at().is_some_and(|at| (issue.opened_at - at).abs() <= incident.within);
+                is_recent && severity >= issue.severity
+            })
+        };
+        issue.key.labels().is_empty() && incident.kinds.iter().filter(|other| **other != kind).any(covers)
+    }
+}
+
+/// Returns the episode and severity of the open alert that the destination has, or is about to get.
+fn open_alert(entry: &Entry) -> Option<(EpisodeId, Severity)> {
+    let episode = entry.episodes.last()?;
+    let pending = episode.pending.as_ref().map(Waiting::step);
+    let in_flight = entry.in_flight.as_ref().map(Waiting::step).filter(|step| step.episode == episode.id);
+    if pending.iter().chain(&in_flight).any(|step| step.closes) {
+        return None;
+    }
+    let sent = pending.filter(|_| !entry.is_muted).or(in_flight).map(|step| step.severity);
+    let accepted = episode.delivered.accepted.map(|(severity, _)| severity);
+    Some((episode.id, sent.max(accepted)?))
+}
