@@ -21,6 +21,8 @@ use tempfile::TempDir;
 use tidegate_testkit::server::{self, Server};
 use tokio::time::{Instant, sleep};
 
+mod upgrade;
+
 const TIME_LIMIT: Duration = Duration::from_mins(1);
 
 fn folder(name: &str) -> PathBuf {
@@ -51,8 +53,9 @@ fn accepts_every_command_and_flag() {
 }
 
 /// The secrets that the configuration files expect in files and environment variables.
-const SECRET_FILES: [(&str, &str); 9] = [
+const SECRET_FILES: [(&str, &str); 11] = [
     ("aws-secret", "0123456789/0123456789+0123456789"),
+    ("heartbeat-url", "https://ping.example/1"),
     ("intake-token", "s3cret"),
     ("jsm-key", "eb243592-faa2-4ba2-a551-1afdf565c889"),
     ("logs-key", "0123456789/0123456789+0123456789"),
@@ -60,13 +63,17 @@ const SECRET_FILES: [(&str, &str); 9] = [
     ("pagerduty-key", "0123456789abcdef0123456789abcdef"),
     ("slack-token", "xoxb-1"),
     ("slack-webhook", "https://hooks.slack.com/services/T0/B0/x"),
+    ("status-token", "s3cret"),
     ("webhook-secret", "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3"),
 ];
-const VARIABLES: [(&str, &str); 5] = [
+const VARIABLES: [(&str, &str); 8] = [
     ("AWS_ACCESS_KEY_ID", "AKIA0123456789ABCDEF"),
     ("KURRENTDB_PASSWORD", "changeit"),
     ("LOGS_KEY_ID", "AKIA0123456789ABCDEF"),
+    ("OPSGENIE_KEY", "eb243592-faa2-4ba2-a551-1afdf565c889"),
+    ("PAGERDUTY_KEY", "0123456789abcdef0123456789abcdef"),
     ("SLACK_TOKEN", "xoxb-1"),
+    ("TIDEGATE_INTAKE", "s3cret"),
     ("WEBHOOK_SECRET", "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3"),
 ];
 
@@ -77,15 +84,16 @@ fn accepts_every_configuration_file() {
         std::fs::write(scratch.path().join(name), secret).expect("written");
     }
     let mut count = 0;
-    for entry in std::fs::read_dir(folder("configurations")).expect("readable") {
-        let source = entry.expect("readable").path();
+    let entries = ["configurations", "configurations/455b484"].map(|name| folder(name).read_dir().expect("readable"));
+    let paths = entries.into_iter().flatten().map(|entry| entry.expect("readable").path());
+    for source in paths.filter(|path| path.is_file()) {
         let file = scratch.path().join(source.file_name().expect("a file"));
         std::fs::copy(&source, &file).expect("copied");
         let output = tidegate().args(["check", "--config"]).arg(&file).envs(VARIABLES).output().expect("started");
         assert!(output.status.success(), "{}\n{}", source.display(), text(&output));
         count += 1;
     }
-    assert!(count >= 18, "{count} files");
+    assert!(count >= 72, "{count} files");
 }
 
 /// A mock of PagerDuty that refuses events of `node-d`, and all events while it is down.
@@ -198,8 +206,9 @@ impl Site {
         Agent { process: command.spawn().expect("started"), output: self.path("output") }
     }
 
-    fn dead_letters(&self) -> String {
-        let output = tidegate().args(["dead", "list", "--config"]).arg(self.path("tidegate.toml")).output();
+    /// Runs a command with the configuration file, and returns its output.
+    fn run(&self, args: &[&str]) -> String {
+        let output = tidegate().args(args).arg("--config").arg(self.path("tidegate.toml")).output();
         text(&output.expect("started"))
     }
 }
@@ -270,7 +279,7 @@ async fn write_state() -> Site {
 
 /// Checks that today's program continues with the state of `site`.
 async fn check_state(site: &Site) {
-    let letters = site.dead_letters();
+    let letters = site.run(&["dead", "list"]);
     assert!(letters.contains("node-d") && letters.contains("Event object is invalid"), "{letters}");
 
     let pagerduty = PagerDuty::start().await;

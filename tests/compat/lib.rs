@@ -1,6 +1,7 @@
 //! Programs written for earlier versions of tidegate. They must compile unchanged and pass their tests.
 //!
-//! `programs/` has the examples of commit 20c5704. Only the names of their crates differ.
+//! `programs/` has the examples of commit 20c5704, and `programs/455b484/` those of that commit. Only the names of their
+//! crates differ.
 #![allow(
     clippy::all,
     clippy::pedantic,
@@ -11,6 +12,8 @@
     unused_imports
 )]
 
+#[path = "programs/455b484/mod.rs"]
+pub mod commit_455b484;
 #[path = "programs/custom-detector/src/lib.rs"]
 pub mod custom_detector;
 #[path = "programs/custom-detector/src/main.rs"]
