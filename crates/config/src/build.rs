@@ -25,10 +25,11 @@ pub(crate) use self::alerts::ALERTMANAGER;
 pub(crate) use self::integration::kinds_schema;
 
 /// The top-level keys.
-const KEYS: [&str; 11] = [
+const KEYS: [&str; 12] = [
     "state_dir",
     "journal_size",
     "bulk_size",
+    "guide_url",
     "status",
     "intake",
     "heartbeat",
@@ -55,7 +56,8 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
     let builder = Builder { report: &report, registry, root };
     builder.check_keys();
     let storage = storage::read(&report, root);
-    let (status, status_token) = builder.status();
+    let status = builder.status();
+    let guide = builder.guide_url().or(status.guide);
     let intake_token = builder.intake_token();
     let heartbeat = builder.heartbeat();
     let mut alerts = None;
@@ -78,8 +80,9 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
         mutes,
         alerts,
         inhibit_rules,
-        status,
-        status_token,
+        guide,
+        status: status.address,
+        status_token: status.token,
         intake_token,
         heartbeat,
         storage,

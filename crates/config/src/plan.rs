@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use tidegate_base::Secret;
 use tidegate_detect::Detector;
+use tidegate_event::Guide;
 use tidegate_router::{AlertSettings, InhibitRule, Integration, MuteWindow, Router, RouterBuilder};
 
 use crate::ConfiguredSource;
@@ -22,6 +23,7 @@ pub struct Plan {
     pub(crate) mutes: Vec<MuteWindow>,
     pub(crate) alerts: Option<AlertSettings>,
     pub(crate) inhibit_rules: Vec<InhibitRule>,
+    pub(crate) guide: Option<Guide>,
     pub(crate) status: Option<SocketAddr>,
     pub(crate) status_token: Option<Secret>,
     pub(crate) intake_token: Option<Secret>,
@@ -152,6 +154,12 @@ impl Plan {
         self
     }
 
+    /// Sets the location of the guide, unless the file has `guide_url` or `status.external_url`. Default: none.
+    pub fn with_default_guide(mut self, guide: Guide) -> Self {
+        self.guide.get_or_insert(guide);
+        self
+    }
+
     /// Adds integrations, such as those of another file.
     pub fn with_integrations(mut self, integrations: impl IntoIterator<Item = PlannedIntegration>) -> Self {
         self.integrations.extend(integrations);
@@ -183,6 +191,7 @@ impl Plan {
     pub fn into_router(self) -> RouterBuilder {
         let router = Router::builder().with_detectors(self.detectors).with_mute_windows(self.mutes);
         let router = router.with_alert_settings(self.alerts.unwrap_or_default()).with_inhibit_rules(self.inhibit_rules);
+        let router = self.guide.into_iter().fold(router, RouterBuilder::with_guide);
         let router =
             self.sources.into_iter().fold(router, |router, one| router.with_polled_source(one.source, one.resources));
         self.integrations.into_iter().fold(router, |router, one| router.with_integration(one.integration))

@@ -2,32 +2,12 @@
 
 use std::path::Path;
 
-use chrono::DateTime;
 use tidegate_detect::{NodeFatal, ScavengeFailed, standard};
-use tidegate_event::{EpisodeId, IssueEvent, IssueKey, IssueState, Resource, Severity};
+use tidegate_event::{Guide, IssueKey, Resource};
 
 /// The kinds of issue that the router and the agent raise about tidegate itself.
 const OWN_KINDS: [&str; 6] =
     ["detector-failing", "issue-digest", "sink-unavailable", "source-unavailable", "store-failing", "test-failed"];
-
-fn guide_url(kind: &str) -> Option<String> {
-    let at = DateTime::UNIX_EPOCH;
-    let issue = IssueEvent {
-        key: IssueKey::new(kind, Resource::new()),
-        episode: EpisodeId::new(at, [0; 10]),
-        sequence: 0,
-        state: IssueState::Open,
-        severity: Severity::Warning,
-        summary: String::new(),
-        cause: String::new(),
-        remedy: "".into(),
-        evidence: Vec::new(),
-        stale: false,
-        opened_at: at,
-        at,
-    };
-    issue.guide_url()
-}
 
 #[test]
 fn manual_has_a_section_for_each_kind_of_issue() {
@@ -44,6 +24,6 @@ fn manual_has_a_section_for_each_kind_of_issue() {
 
     assert_eq!(sections, kinds);
     for kind in kinds {
-        assert!(guide_url(kind).is_some_and(|url| url.ends_with(&format!("/docs/issues.md#{kind}"))), "{kind}");
+        assert!(Guide::explains(&IssueKey::new(kind, Resource::new())), "{kind}");
     }
 }

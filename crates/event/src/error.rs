@@ -27,4 +27,7 @@ pub enum EventErrorKind {
     /// A text is not a valid JSON object.
     #[error("not a valid JSON object")]
     NotAnObject,
+    /// A text is not a valid URL for a link.
+    #[error("invalid URL")]
+    InvalidUrl,
 }

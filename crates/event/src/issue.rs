@@ -3,41 +3,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::{EpisodeId, IssueKey, Name, Severity, time};
 
-/// The page of the manual that has a section for each kind of issue.
-const GUIDE: &str = "https://github.com/tidegate/tidegate/blob/main/docs/issues.md";
-/// The kinds of issue that the page explains: those of the detectors, the router and the agent.
-const GUIDE_KINDS: [&str; 29] = [
-    "core-load",
-    "disk-usage",
-    "memory-usage",
-    "cluster-unavailable",
-    "cluster-consensus",
-    "replication-lag",
-    "disk-full-soon",
-    "volume-missing",
-    "not-measured",
-    "node-restarting",
-    "scavenge-failed",
-    "node-fatal",
-    "certificate-expiry",
-    "license-expiry",
-    "projection-faulted",
-    "projection-stalled",
-    "subscription-parked",
-    "subscription-stalled",
-    "log-truncation",
-    "unstable-leadership",
-    "gc-pause",
-    "queue-delay",
-    "projection-state-size",
-    "detector-failing",
-    "issue-digest",
-    "sink-unavailable",
-    "source-unavailable",
-    "store-failing",
-    "test-failed",
-];
-
 /// A change of an issue. An episode has one or more [`Open`](IssueState::Open) events, then one
 /// [`Closed`](IssueState::Closed).
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -145,13 +110,6 @@ impl IssueEvent {
     /// Returns whether this is the last event of its episode.
     pub fn is_closed(&self) -> bool {
         self.state == IssueState::Closed
-    }
-
-    /// Returns the address of the manual's section on this kind of issue, or `None` for a kind that tidegate does not
-    /// detect itself.
-    pub fn guide_url(&self) -> Option<String> {
-        let kind = self.key.kind();
-        (self.key.labels().is_empty() && GUIDE_KINDS.contains(&&**kind)).then(|| format!("{GUIDE}#{kind}"))
     }
 
     pub(crate) fn text_bytes(&self) -> usize {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::{Labels, Name, Resource};
+use crate::{Guide, Labels, Name, Resource};
 
 /// The maximum length of an id: PagerDuty's `dedup_key` is the shortest field that holds it (255, Events API v2).
 const LONGEST: usize = 255;
@@ -25,6 +25,8 @@ struct Inner {
     /// The digest of the labels; zero without any.
     digest: [u8; 16],
     annotations: Labels,
+    /// Not part of the identity, and not stored. `IssueEvent` cannot hold it: programs create that with all its fields.
+    guide: Option<Guide>,
 }
 
 impl IssueKey {
@@ -46,6 +48,15 @@ impl IssueKey {
             Arc::make_mut(&mut self.inner).annotations = annotations;
         }
         self
+    }
+
+    pub(crate) fn with_guide(mut self, guide: Guide) -> Self {
+        Arc::make_mut(&mut self.inner).guide = Some(guide);
+        self
+    }
+
+    pub(crate) fn guide(&self) -> Option<&Guide> {
+        self.inner.guide.as_ref()
     }
 
     /// Returns the labels. The issues of detectors have none.

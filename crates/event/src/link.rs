@@ -19,7 +19,7 @@ impl Link {
     /// The annotation with the address of the rule or query that has produced an alert.
     pub const SOURCE: &str = "generatorURL";
 
-    fn new(title: &'static str, address: &str) -> Option<Self> {
+    pub(crate) fn new(title: &'static str, address: &str) -> Option<Self> {
         let (scheme, rest) = address.trim().split_once("://")?;
         let scheme = ["http", "https"].into_iter().find(|known| known.eq_ignore_ascii_case(scheme))?;
         let mut url = format!("{scheme}://");

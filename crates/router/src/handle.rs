@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tidegate_delivery::{load_notification, validate_name};
 use tidegate_detect::{Condition, IssueDetails};
-use tidegate_event::{Event, IssueKey, Name, Notification, Resource, Signal};
+use tidegate_event::{Event, Guide, IssueKey, Name, Notification, Resource, Signal};
 use tidegate_source::{Ack, Intake};
 use tidegate_store::StateStore;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -58,6 +58,7 @@ pub struct Handle {
     pub(crate) readings: Readings,
     /// The kinds of issues of the detectors and the router.
     pub(crate) detected: Arc<BTreeSet<Name>>,
+    pub(crate) guide: Option<Guide>,
 }
 
 impl Handle {
@@ -235,6 +236,11 @@ impl Handle {
     /// When the router has stopped.
     pub async fn integrations(&self) -> Result<Vec<Integration>, RouterError> {
         self.ask(Request::Integrations).await
+    }
+
+    /// Returns the [location of the guide](crate::RouterBuilder::with_guide).
+    pub fn guide(&self) -> Option<&Guide> {
+        self.guide.as_ref()
     }
 
     /// Returns the latest readings of the monitored nodes.

@@ -7,7 +7,7 @@ use std::time::Duration;
 use tidegate_base::{Clock, Random, SystemClock};
 use tidegate_delivery::validate_name;
 use tidegate_detect::Detector;
-use tidegate_event::{Name, Resource};
+use tidegate_event::{Guide, Name, Resource};
 use tidegate_source::Source;
 use tidegate_store::{EventLog, MemoryLog, MemoryState, StateStore};
 use tokio::runtime;
@@ -37,6 +37,7 @@ pub struct RouterBuilder {
     pub(crate) mute_windows: Vec<MuteWindow>,
     pub(crate) alerts: AlertSettings,
     pub(crate) inhibit_rules: Vec<InhibitRule>,
+    pub(crate) guide: Option<Guide>,
     /// The journal of state of format 1.
     pub(crate) journal: Option<Arc<dyn EventLog>>,
     pub(crate) bulk: Arc<dyn EventLog>,
@@ -59,6 +60,7 @@ impl Default for RouterBuilder {
             mute_windows: Vec::new(),
             alerts: AlertSettings::default(),
             inhibit_rules: Vec::new(),
+            guide: None,
             journal: None,
             bulk: Arc::new(MemoryLog::bounded(BULK_BYTES)),
             state: Arc::new(MemoryState::new()),
@@ -143,6 +145,14 @@ impl RouterBuilder {
     /// Adds rules by which alerts mute other alerts.
     pub fn with_inhibit_rules(mut self, rules: impl IntoIterator<Item = InhibitRule>) -> Self {
         self.inhibit_rules.extend(rules);
+        self
+    }
+
+    /// Sets the location of the guide, to which alerts refer. Default: none, so they have no such link or command.
+    ///
+    /// It is not stored, so it also applies to the next events of issues that were open before the start.
+    pub fn with_guide(mut self, guide: Guide) -> Self {
+        self.guide = Some(guide);
         self
     }
 
@@ -231,7 +241,8 @@ impl RouterBuilder {
         let (stop, stopping) = watch::channel(false);
         let (state, readings) = (Arc::downgrade(&self.state), self.readings.clone());
         let started = Arc::default();
-        let handle = Handle { intake_queue, requests: sender, stop, started, state, readings, detected };
+        let guide = self.guide.clone();
+        let handle = Handle { intake_queue, requests: sender, stop, started, state, readings, detected, guide };
         Ok(Router { parts: self, handle, channels: Channels { inbox, requests, stopping } })
     }
 }

@@ -24,7 +24,8 @@
 //! # Status page
 //! With [`Status::with_page`], the server shows open issues, their deliveries, clusters, integrations, dead letters and
 //! notifications at `/`, and returns the same data as JSON under `/api/v1/`. Both can mute issues.
-//! `/api/v1/openapi.json` describes the API.
+//! `/api/v1/openapi.json` describes the API. `/guide` explains each kind of issue, and needs no login; to link to it in
+//! alerts, use [`RouterBuilder::with_guide`](tidegate_router::RouterBuilder::with_guide).
 //!
 //! Without a token, only loopback connections are accepted, as for notifications. With a token, browsers log in with a
 //! form, and API clients send it as bearer token. Changes that a page of another website requests are rejected.

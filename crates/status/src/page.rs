@@ -89,6 +89,12 @@ struct NotificationsPage {
 }
 
 #[derive(Template)]
+#[template(path = "guide.html")]
+struct GuidePage {
+    layout: Layout,
+}
+
+#[derive(Template)]
 #[template(path = "error.html")]
 struct ErrorPage {
     layout: Layout,
@@ -111,6 +117,8 @@ pub(crate) fn service<S: Clone + Send + Sync + 'static>(monitor: Arc<Monitor>) -
         .route("/mutes/new", get(mutes::form))
         .route("/mutes/{id}/end", post(mutes::end).get(async || see("/")))
         .route_layer(from_fn_with_state(Arc::clone(&monitor), guard))
+        // The guide is the same in every installation and holds no data, so readers of an alert need no login.
+        .route("/guide", get(guide))
         .route("/login", post(login::log_in).get(async || see("/")))
         .route("/logout", post(login::log_out))
         .route("/style.css", get(async move || asset("text/css; charset=utf-8", style)))
@@ -226,4 +234,8 @@ async fn delete(State(monitor): Shared, Id(id): Id) -> Html {
 async fn notifications(State(monitor): Shared, uri: Uri) -> Html {
     let notifications = notifications::list(&monitor, Paging::parse(&uri)?.with_limit(ITEMS)).await?;
     Ok(html(&NotificationsPage { layout: Layout::new(&monitor, "Notifications"), notifications }))
+}
+
+async fn guide(State(monitor): Shared) -> Response {
+    html(&GuidePage { layout: Layout::new(&monitor, "Guide") })
 }

@@ -71,7 +71,7 @@ impl<'a> Context<'a> {
             node: node.as_deref().unwrap_or_default(),
             part: part.as_deref().unwrap_or_default(),
             id: issue.key.id(),
-            guide: issue.guide_url().unwrap_or_default(),
+            guide: issue.guide_url().or_else(|| issue.guide_command()).unwrap_or_default(),
             opened_at: issue.opened_at.to_rfc3339(),
             readings: issue.evidence.iter().map(reading).collect(),
         }

@@ -23,7 +23,7 @@
 //! | `state` | `open` or `closed` |
 //! | `cluster`, `node`, `part` | the affected resource; empty if it has none |
 //! | `id` | the ID of the issue, the same in each episode |
-//! | `guide` | the address of the manual's section on this issue; empty for your own detectors |
+//! | `guide` | the URL of the [guide](tidegate_event::Guide)'s section on this issue, or the command that prints it; empty without either |
 //! | `opened_at` | the time in RFC 3339 |
 //! | `readings` | the measured values, each with `name`, `value`, `limit` and `unit` |
 //!

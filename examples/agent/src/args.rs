@@ -123,6 +123,13 @@ pub(crate) enum Command {
     ///
     /// Also lists the integrations that would receive the event, and for each other one the rule that excludes it.
     Explain(ExplainArgs),
+    /// Print what an alert means and how to fix its cause
+    ///
+    /// For example: tidegate guide disk-usage. The status page has the same text at /guide.
+    Guide {
+        /// The kind of issue [default: print general instructions and list the kinds]
+        kind: Option<String>,
+    },
     /// Apply a changed configuration file to the running agent
     ///
     /// Prints the changes. If the file has errors, they are printed too, and the agent continues with its previous
@@ -248,6 +255,7 @@ impl Command {
             Self::Close(_) => "close",
             Self::Mute(_) => "mute",
             Self::Explain(_) => "explain",
+            Self::Guide { .. } => "guide",
             Self::Reload(_) => "reload",
             Self::Repair(_) => "repair",
             Self::Init(_) => "init",

@@ -13,6 +13,7 @@ use crate::changes;
 use crate::failure::Failure;
 use crate::flags;
 use crate::gaps::GapWatch;
+use crate::guide;
 use crate::heartbeat::Heartbeat;
 use crate::integrations::{Created, Integrations};
 use crate::query::Tools;
@@ -81,14 +82,15 @@ impl Configuration {
             let message = format!("the API has created an integration {name} too; give the one in {file} another name");
             return Err(Failure::Failed(message));
         }
-        let plan = plan.with_integrations(created.integrations.clone());
+        let plan = plan.with_integrations(created.integrations.clone()).with_default_guide(guide::command());
         let file = ConfigFile { path: path.to_owned(), config, integrations, created };
         Ok(Self { file: Some(file), plan })
     }
 
     /// Builds the default configuration with the given flags.
     pub(crate) fn from_flags(args: &RunArgs, screen: &Screen) -> Result<Self, Failure> {
-        Ok(Self { file: None, plan: flags::build(args, &registry(screen))? })
+        let plan = flags::build(args, &registry(screen))?.with_default_guide(guide::command());
+        Ok(Self { file: None, plan })
     }
 
     /// Returns the name of the file, for messages.

@@ -16,6 +16,7 @@ mod feed;
 mod file_watch;
 mod flags;
 mod gaps;
+mod guide;
 mod heartbeat;
 mod import;
 mod init;
@@ -84,6 +85,7 @@ fn screens(command: &Command) -> io::Result<(Screen, Screen)> {
             | Command::Repair(_)
             | Command::Init(_)
             | Command::Import(_)
+            | Command::Guide { .. }
             | Command::Schema
     ) {
         // Their output is a report, which people save or read with a pager.
@@ -121,6 +123,7 @@ async fn run(command: Command) -> ExitCode {
             Command::Replay(args) => query::run(&args.state, Request::Replay((&args).into()), &screen).await,
             Command::Mute(args) => mute::run(args, &screen).await,
             Command::Explain(args) => explain::run(args, &screen).await,
+            Command::Guide { kind } => guide::run(kind.as_deref()),
             Command::Reload(state) => query::run(&state, Request::Reload, &screen).await,
             Command::Repair(args) => repair::run(&args, &screen),
             Command::Init(args) => init::run(args, &screen),

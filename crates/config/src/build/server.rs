@@ -1,18 +1,29 @@
-//! `[status]` and `[intake]`: the HTTP server, and who can use it.
+//! `[status]` and `[intake]`: the HTTP server and its tokens. Also `guide_url`, which replaces its page `/guide`.
 
 use std::net::SocketAddr;
 
 use serde::Deserialize;
 use tidegate_base::Secret;
+use tidegate_event::Guide;
 
 use super::Builder;
 use crate::report::Problem;
-use crate::{ConfigErrorKind, SecretConfig, Section};
+use crate::{ConfigErrorKind, Refused, SecretConfig, Section};
 
 #[derive(Deserialize)]
 struct StatusKeys {
     listen: String,
     token: Option<SecretConfig>,
+    external_url: Option<String>,
+}
+
+/// The settings of `[status]`.
+#[derive(Default)]
+pub(super) struct Status {
+    pub(super) address: Option<SocketAddr>,
+    pub(super) token: Option<Secret>,
+    /// The page `/guide` at `external_url`.
+    pub(super) guide: Option<Guide>,
 }
 
 #[derive(Deserialize)]
@@ -21,17 +32,26 @@ struct IntakeKeys {
 }
 
 impl Builder<'_> {
-    /// Returns the address of the server, and the token of the status page.
-    pub(super) fn status(&self) -> (Option<SocketAddr>, Option<Secret>) {
-        let Some(node) = self.root.get("status") else { return (None, None) };
+    pub(super) fn status(&self) -> Status {
+        let Some(node) = self.root.get("status") else { return Status::default() };
         let section = Section::new(self.report, node, &[], "`status`");
-        let Ok(keys) = section.parse::<StatusKeys>() else { return (None, None) };
+        let Ok(keys) = section.parse::<StatusKeys>() else { return Status::default() };
         let address = keys.listen.parse();
         if address.is_err() {
             let message = "`listen` is not an address; use an IP address and a port, such as \"127.0.0.1:2115\"";
             section.refuse_at("listen", message);
         }
-        (address.ok(), keys.token.map(|token| checked(&section, token)))
+        Status {
+            address: address.ok(),
+            token: keys.token.map(|token| checked(&section, token)),
+            guide: keys.external_url.and_then(|url| guide_at(&section, &url).ok()),
+        }
+    }
+
+    pub(super) fn guide_url(&self) -> Option<Guide> {
+        let section = Section::new(self.report, self.root.get("guide_url")?, &[], "`guide_url`");
+        let url = section.value::<String>("guide_url")?;
+        Guide::page(&url).map_err(|error| section.refuse(error)).ok()
     }
 
     pub(super) fn intake_token(&self) -> Option<Secret> {
@@ -43,6 +63,15 @@ impl Builder<'_> {
         }
         Some(checked(&section, section.parse::<IntakeKeys>().ok()?.token?))
     }
+}
+
+/// Returns the location of `/guide` on the status page at `url`.
+fn guide_at(section: &Section<'_>, url: &str) -> Result<Guide, Refused> {
+    if url.contains('?') {
+        return Err(section.refuse_at("external_url", "invalid URL: links add a path to it; remove the query"));
+    }
+    let url = url.trim().trim_end_matches('/');
+    Guide::page(&format!("{url}/guide")).map_err(|error| section.refuse_at("external_url", error))
 }
 
 /// Rejects a token that cannot be part of an HTTP header. An unreadable one is already recorded.

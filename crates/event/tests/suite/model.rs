@@ -2,8 +2,8 @@
 
 use chrono::{DateTime, TimeZone, Utc};
 use tidegate_event::{
-    ClusterViews, Cursor, EpisodeId, Event, EventError, IssueEvent, IssueKey, Labels, LogLevel, LogRecord,
-    Notification, Resource, Sample, Severity, Signal,
+    ClusterViews, Cursor, EpisodeId, Event, EventError, EventErrorKind, Guide, IssueEvent, IssueKey, Labels, LogLevel,
+    LogRecord, Notification, Resource, Sample, Severity, Signal,
 };
 
 fn resource(names: [&'static str; 3]) -> Resource {
@@ -29,11 +29,30 @@ fn issue(kind: &str, at: DateTime<Utc>) -> IssueEvent {
 }
 
 #[test]
-fn guide_url_exists_for_the_kinds_that_tidegate_detects() {
-    let url = |kind| issue(kind, DateTime::UNIX_EPOCH).guide_url();
-    let expected = "https://github.com/tidegate/tidegate/blob/main/docs/issues.md#disk-usage";
-    assert_eq!(url("disk-usage").as_deref(), Some(expected));
-    assert_eq!([url("queue-length"), url("")], [None, None]);
+fn issue_refers_to_the_guide_only_if_it_has_a_location_and_a_section() {
+    let page = Guide::page(" HTTPS://a.example/é?b ").expect("valid");
+    let command = Guide::command("tidegate guide");
+    let references = |issue: IssueEvent| [issue.guide_url(), issue.guide_command()].map(Option::unwrap_or_default);
+    let disk = issue("disk-usage", DateTime::UNIX_EPOCH);
+    assert_eq!(references(disk.clone()), ["", ""]);
+    assert_eq!(references(disk.clone().with_guide(page.clone())), ["https://a.example/%C3%A9?b#disk-usage", ""]);
+    assert_eq!(references(disk.clone().with_guide(command.clone())), ["", "tidegate guide disk-usage"]);
+
+    let alert = IssueEvent { key: disk.key.clone().with_labels([("a", "b")].into_iter().collect()), ..disk.clone() };
+    for guide in [page, command] {
+        assert_eq!(references(issue("queue-length", DateTime::UNIX_EPOCH).with_guide(guide.clone())), ["", ""]);
+        assert_eq!(references(alert.clone().with_guide(guide.clone())), ["", ""]);
+        assert_eq!(serde_json::to_string(&disk.clone().with_guide(guide)).ok(), serde_json::to_string(&disk).ok());
+    }
+}
+
+#[test]
+fn guide_page_needs_a_web_address_without_credentials_and_fragment() {
+    let long = format!("https://a.example/{}", "é".repeat(100));
+    let invalid = ["", "a.example", "ftp://a.example", "https:///guide", "https://a b", "http://u:p@a", "http://a/#b"];
+    for url in invalid.into_iter().chain([long.as_str()]) {
+        assert_eq!(Guide::page(url).map_err(|error| error.kind()), Err(EventErrorKind::InvalidUrl), "{url}");
+    }
 }
 
 #[test]

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use chrono::TimeDelta;
 use http::Request;
 use serde_json::{Map, Value, json};
-use tidegate_event::{EpisodeId, IssueEvent, IssueKey, IssueState, Reading, Resource, Severity};
+use tidegate_event::{EpisodeId, Guide, IssueEvent, IssueKey, IssueState, Reading, Resource, Severity};
 use tidegate_testkit::sample;
 
 /// How the requests of a sink are written to files.
@@ -47,7 +47,7 @@ impl Golden {
 /// Returns an open issue about a full disk.
 pub(crate) fn disk(cause: &str) -> IssueEvent {
     let node = Resource::new().with_cluster("orders").with_node("10.0.0.1:2113");
-    IssueEvent {
+    let issue = IssueEvent {
         key: IssueKey::new("disk-usage", node.with_part("/var")),
         episode: EpisodeId::new(sample::at(), [7; 10]),
         sequence: 1,
@@ -63,7 +63,8 @@ pub(crate) fn disk(cause: &str) -> IssueEvent {
         stale: false,
         opened_at: sample::at(),
         at: sample::at(),
-    }
+    };
+    issue.with_guide(Guide::page("https://tidegate.example.com/guide").expect("valid"))
 }
 
 #[allow(dead_code, reason = "not every sink sends updates")]

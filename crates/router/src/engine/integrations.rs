@@ -9,7 +9,7 @@ use tidegate_delivery::{
     Action, AlertLane, BatchLane, Gate, Health, Integration, Next, READ_BYTES, Replayed, Retention, Ticket, Unsaved,
     sooner,
 };
-use tidegate_event::Name;
+use tidegate_event::{Event, Guide, IssueEvent, Name};
 use tidegate_sink::{Delivery, Outcome, Probe, SinkError};
 use tidegate_store::{Change, Chunk, EventLog, Position, StoreError};
 use tokio::task::{AbortHandle, JoinError, JoinSet};
@@ -157,11 +157,18 @@ impl IntegrationState {
     }
 
     /// Sends issues and notifications. Returns when more is due.
-    fn send_alerts(&mut self, tasks: &mut Tasks, durable: u64, unsaved: Unsaved, now: DateTime<Utc>) -> Wake {
+    fn send_alerts(
+        &mut self,
+        tasks: &mut Tasks,
+        guide: Option<&Guide>,
+        durable: u64,
+        unsaved: Unsaved,
+        now: DateTime<Utc>,
+    ) -> Wake {
         let unsaved = if self.saved_with > durable { Unsaved::Wait } else { unsaved };
         loop {
             match self.alerts.next(&mut self.gate, durable, unsaved, now) {
-                Next::Deliver(ticket, batch) => self.deliver(tasks, Lane::Alerts, ticket, batch),
+                Next::Deliver(ticket, batch) => self.deliver(tasks, Lane::Alerts, ticket, with_guide(batch, guide)),
                 Next::Wait(wake) => return wake,
             }
         }
@@ -298,6 +305,19 @@ impl Drop for IntegrationState {
     }
 }
 
+/// Adds the location of the guide to the issues that it explains. Other events are not copied.
+fn with_guide(mut batch: Vec<Delivery>, guide: Option<&Guide>) -> Vec<Delivery> {
+    let Some(guide) = guide else { return batch };
+    for delivery in &mut batch {
+        if let Event::Issue(issue) = &*delivery.event
+            && Guide::explains(&issue.key)
+        {
+            delivery.event = Arc::new(IssueEvent::clone(issue).with_guide(guide.clone()).into());
+        }
+    }
+    batch
+}
+
 impl Engine {
     /// Starts everything that the integrations can do now. Returns when something else is due.
     pub(super) fn act_integrations(&mut self, now: DateTime<Utc>) -> Wake {
@@ -310,7 +330,7 @@ impl Engine {
             if self.former_calls.contains_key(name) {
                 continue;
             }
-            wake = sooner(wake, integration.send_alerts(tasks, durable, self.unsaved, now));
+            wake = sooner(wake, integration.send_alerts(tasks, self.guide.as_ref(), durable, self.unsaved, now));
             wake = sooner(wake, integration.send_lines(tasks, &mut self.state, now));
             integration.read_lines(tasks, &self.stores.bulk);
             if !self.is_stopping {

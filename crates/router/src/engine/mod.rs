@@ -32,7 +32,7 @@ use futures_util::FutureExt;
 use tidegate_base::Random;
 use tidegate_delivery::{BatchLane, Former, Inhibitions, Notifications, Unsaved, end_of, later};
 use tidegate_detect::{Condition, Detector, Finding, Ledger, Ratios};
-use tidegate_event::{IssueKey, Name};
+use tidegate_event::{Guide, IssueKey, Name};
 use tidegate_store::{Append, Position};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
@@ -74,6 +74,7 @@ pub(crate) struct Engine {
     closed: Closed,
     sources: Vec<SourceState>,
     integrations: BTreeMap<Name, IntegrationState>,
+    guide: Option<Guide>,
     mutes: Mutes,
     alerts: Alerts,
     groups: Groups,

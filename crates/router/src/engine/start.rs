@@ -54,6 +54,7 @@ impl Engine {
             closed: VecDeque::new(),
             sources: parts.sources,
             integrations: BTreeMap::new(),
+            guide: parts.guide,
             mutes: Mutes::new(mutes, parts.mute_windows),
             alerts: Alerts::new(parts.alerts),
             groups: Groups::default(),

@@ -26,7 +26,7 @@
 //! | `type` | issues, notifications | `issue` or `notification` |
 //! | `kind`, `state`, `cause`, `remedy`, `evidence`, `stale`, `opened_at`, `issue`, `episode`, `sequence` | issues | as in the event; `issue` is the ID of its key |
 //! | `links` | issues | the addresses of the runbook and the source of an alert. Optional |
-//! | `guide_url` | issues | the [manual's section](tidegate_event::IssueEvent::guide_url) on the kind of issue. Optional |
+//! | `guide_url` | issues | the [guide's section](tidegate_event::IssueEvent::guide_url) on the kind of issue. Optional |
 //! | `kind`, `notification`, `revision` | notifications | as in the event |
 //! | `cluster`, `node`, `part` | all | the resource |
 //! | `id` | all | the [`DeliveryId`](tidegate_sink::DeliveryId), the same for every attempt |

@@ -65,6 +65,9 @@ impl Text {
         if !issue.remedy.is_empty() && !issue.is_closed() {
             self.field("remedy", &issue.remedy, out);
         }
+        if let Some(command) = issue.guide_command().filter(|_| !issue.is_closed()) {
+            self.field("guide", &command, out);
+        }
         for link in issue.links().iter().filter(|_| !issue.is_closed()) {
             self.field(&link.title.to_lowercase(), &link.url, out);
         }

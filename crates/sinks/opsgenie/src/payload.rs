@@ -49,8 +49,9 @@ pub(crate) fn message(issue: &IssueEvent) -> String {
 pub(crate) fn description(issue: &IssueEvent) -> String {
     let resource = issue.key.resource();
     let resource = if resource.is_empty() { String::new() } else { line(&resource.to_string(), RESOURCE) + "\n" };
-    let links: Vec<String> = issue.links().iter().map(|link| format!("{}: {}", link.title, link.url)).collect();
-    let links = links.join("\n");
+    let command = issue.guide_command().map(|command| format!("Guide: run `{command}`"));
+    let links = issue.links().into_iter().map(|link| format!("{}: {}", link.title, link.url));
+    let links = command.into_iter().chain(links).collect::<Vec<_>>().join("\n");
     paragraphs([
         cut(&issue.cause, CAUSE - links.len()),
         if issue.stale { IssueEvent::STALE_NOTE.to_owned() } else { String::new() },

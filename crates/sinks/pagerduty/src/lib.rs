@@ -30,7 +30,7 @@
 //! | `severity` | `critical`, `error`, `warning` or `info` |
 //! | `source`, `component`, `group` | the node, the part (such as a volume), the cluster |
 //! | `class` | the kind of issue |
-//! | `custom_details` | cause, remedy, measured values with their limits, resource, start time, episode and number of the event |
+//! | `custom_details` | cause, remedy, the [command for the guide](tidegate_event::IssueEvent::guide_command), measured values with their limits, resource, start time, episode and number of the event |
 //! | `links` | the [configured links](PagerDutyBuilder::with_link), and the [guide](tidegate_event::IssueEvent::guide_url) to the kind of issue |
 //!
 //! A repeated `trigger` joins the open alert, so a retry after a lost response does no harm and no receipt is needed. An

@@ -93,6 +93,7 @@ fn details(issue: &IssueEvent) -> Map<String, Value> {
     let mut details = present([
         ("cause", cut(&issue.cause, LONG)),
         ("remedy", cut(&issue.remedy, LONG)),
+        ("guide", issue.guide_command().unwrap_or_default()),
         ("measured", readings(issue)),
         ("where", if resource.is_empty() { String::new() } else { line(&resource.to_string(), RESOURCE) }),
         ("since", figure::since(issue.opened_at, issue.at)),

@@ -138,6 +138,8 @@ impl Message {
         let links =
             issue.links().into_iter().map(|link| format!("<{}|{}> · ", link.url.replace('&', "&amp;"), link.title));
         let links: String = links.filter(|link| link.len() <= limits.link).collect();
+        let guide = issue.guide_command().map(|command| format!("Guide: `{}` · ", line(&command, NAME)));
+        let guide = guide.unwrap_or_default();
         let (sequence, episode) = (issue.sequence, issue.episode);
         Self {
             colour: if closed { GREEN } else { colour(issue.severity) },
@@ -149,7 +151,7 @@ impl Message {
                 ("What to do", if closed { String::new() } else { escape(&issue.remedy, limits.long) }),
                 ("Measured", readings(issue, limits.readings)),
             ]),
-            footer: format!("{links}{kind} · {severity} · {changed} · event {sequence} · episode {episode}"),
+            footer: format!("{guide}{links}{kind} · {severity} · {changed} · event {sequence} · episode {episode}"),
             summary: if summary.is_empty() { kind } else { summary },
         }
     }

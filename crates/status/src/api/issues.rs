@@ -1,6 +1,6 @@
 use chrono::{DateTime, Utc};
 use serde::Serialize;
-use tidegate_event::{EpisodeId, Event, IssueEvent, IssueState, Name, Severity, time};
+use tidegate_event::{EpisodeId, Event, Guide, IssueEvent, IssueState, Name, Severity, time};
 use tidegate_router::{About, Attempt, Inhibitions, Integration, Mute, Records, RouterError};
 
 use super::paging::{Page, Paging};
@@ -13,7 +13,7 @@ use crate::response::Refusal;
 pub(crate) struct Issue {
     #[serde(flatten)]
     pub(crate) event: IssueEvent,
-    /// The manual's section on this kind of issue.
+    /// The URL of the guide's section on this kind of issue, as in alerts.
     pub(crate) guide: Option<String>,
     pub(crate) deliveries: Vec<Delivery>,
 }
@@ -123,7 +123,7 @@ pub(crate) async fn open(monitor: &Monitor, paging: Paging) -> Result<Page<Issue
     let page = paging.select(issues, |issue| position(issue)).map(IssueEvent::clone);
     let events = page.items.iter().cloned().map(Event::from).collect();
     let mut deliveries = deliveries(monitor, events).await?.into_iter();
-    Ok(page.map(|event| Issue::new(event, deliveries.next().unwrap_or_default())))
+    Ok(page.map(|event| Issue::new(event, deliveries.next().unwrap_or_default(), monitor.handle.guide())))
 }
 
 fn position(issue: &IssueEvent) -> String {
@@ -141,6 +141,7 @@ pub(crate) async fn find(monitor: &Monitor, episode: &str) -> Result<Option<Issu
     let Some(episode) = deserialize_id::<EpisodeId>(episode) else { return Ok(None) };
     let (integrations, mutes) = (monitor.integrations().await?, active_mutes(monitor).await?);
     let inhibitions = monitor.snapshot().await?.inhibitions.clone();
+    let guide = monitor.handle.guide().cloned();
     let found = monitor.read(async move |records| {
         let Some(event) = records.issue(episode).await? else { return Ok(None) };
         let (mut deliveries, mut attempts) = (Vec::new(), Vec::new());
@@ -150,7 +151,7 @@ pub(crate) async fn find(monitor: &Monitor, episode: &str) -> Result<Option<Issu
             attempts.extend(made.into_iter().filter_map(|attempt| IssueAttempt::new(integration.name(), attempt)));
         }
         attempts.sort_by_key(|attempt| attempt.at);
-        Ok(Some((Issue::new(event, deliveries), attempts)))
+        Ok(Some((Issue::new(event, deliveries, guide.as_ref()), attempts)))
     });
     Ok(found.await?.map(|(issue, attempts)| {
         let values = values(monitor, &issue.event);
@@ -166,8 +167,8 @@ pub(crate) fn values(monitor: &Monitor, issue: &IssueEvent) -> Vec<Value> {
 }
 
 impl Issue {
-    fn new(event: IssueEvent, deliveries: Vec<Delivery>) -> Self {
-        Self { guide: event.guide_url(), event, deliveries }
+    fn new(event: IssueEvent, deliveries: Vec<Delivery>, guide: Option<&Guide>) -> Self {
+        Self { guide: guide.and_then(|guide| guide.url(&event.key)), event, deliveries }
     }
 }
 

@@ -13,11 +13,12 @@ pub(super) struct Layout {
 
 impl Layout {
     /// The pages in the menu, with their paths.
-    pub(super) const PAGES: [(&'static str, &'static str); 4] = [
+    pub(super) const PAGES: [(&'static str, &'static str); 5] = [
         ("Issues", "/"),
         ("Clusters", "/clusters"),
         ("Integrations", "/integrations"),
         ("Notifications", "/notifications"),
+        ("Guide", "/guide"),
     ];
 
     pub(super) fn new(monitor: &Monitor, title: &'static str) -> Self {

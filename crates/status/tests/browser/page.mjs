@@ -95,7 +95,7 @@ for (const [name, options] of Object.entries(looks)) {
     await page.context().addInitScript(axe);
     const issue = await page.locator("article h2 a").first().getAttribute("href");
     const form = await page.locator("a[href^='/mutes/new']").first().getAttribute("href");
-    const paths = ["/", issue, form, "/clusters", "/integrations", "/notifications", "/issues/unknown"];
+    const paths = ["/", issue, form, "/clusters", "/integrations", "/notifications", "/guide", "/issues/unknown"];
     for (const address of [...paths.map((path) => INCIDENT + path), WITH_TOKEN]) {
       await page.goto(address);
       const { violations } = await page.evaluate(() => globalThis.axe.run());

@@ -6,6 +6,7 @@ mod all_components;
 mod check;
 #[path = "../common/mod.rs"]
 mod common;
+mod guide;
 mod heartbeat;
 mod import;
 mod init;

@@ -1,6 +1,6 @@
 use chrono::TimeDelta;
 use serde_json::{Value, json};
-use tidegate_event::{LogFlag, LogLevel, LogRecord, Resource};
+use tidegate_event::{Guide, LogFlag, LogLevel, LogRecord, Resource};
 use tidegate_sink::{Delivery, Sink};
 use tidegate_testkit::sample::{self, Episode};
 
@@ -66,7 +66,7 @@ async fn omits_missing_fields() {
 
 #[tokio::test]
 async fn issues_and_notifications_are_events() {
-    let issue = Episode::new("disk-usage").open();
+    let issue = Episode::new("disk-usage").open().with_guide(Guide::page("https://a.example/guide").expect("valid"));
     let (issue_delivery, notification) =
         (sample::delivery(issue.clone()), sample::delivery(sample::notification("n-1")));
     let mut events = events(&[issue_delivery.clone(), notification.clone()]).await;
@@ -82,7 +82,8 @@ async fn issues_and_notifications_are_events() {
     let expected = json!(["warning", "issue", "open", "disk-usage", 1, false, "orders", "10.0.0.2:2113"]);
     assert_eq!(Value::from(names.map(|name| event[name].clone()).to_vec()), expected);
     assert_eq!((&event["issue"], &event["episode"]), (&issue.key.id().into(), &issue.episode.to_string().into()));
-    assert_eq!(event["guide_url"].as_str(), issue.guide_url().as_deref());
+    assert_eq!(event["guide_url"], "https://a.example/guide#disk-usage");
+    assert_eq!(event.get("links"), None);
     assert_eq!(event["evidence"], serde_json::to_value(&issue.evidence).expect("JSON"));
     assert_eq!(event["id"], issue_delivery.id.to_string());
 }

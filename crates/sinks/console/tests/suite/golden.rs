@@ -4,14 +4,22 @@ use std::path::Path;
 
 use chrono::TimeDelta;
 use tidegate_event::{
-    Event, Fields, IssueEvent, IssueKey, IssueState, LogFlag, LogLevel, LogRecord, Notification, Resource, Sample,
-    Severity,
+    Event, Fields, Guide, IssueEvent, IssueKey, IssueState, LogFlag, LogLevel, LogRecord, Notification, Resource,
+    Sample, Severity,
 };
 use tidegate_sink::{Delivery, Outcome};
 use tidegate_sink_console::{Colour, Console};
 use tidegate_testkit::sample;
 
-use crate::common::{deliver, delivery, issue, node, screen, update};
+use crate::common::{self, deliver, delivery, node, screen, update};
+
+fn guide() -> Guide {
+    Guide::command("tidegate guide")
+}
+
+fn issue() -> IssueEvent {
+    common::issue().with_guide(guide())
+}
 
 /// An episode from open to closed, and an event of each other form.
 fn events() -> Vec<Delivery> {
@@ -33,7 +41,7 @@ fn events() -> Vec<Delivery> {
         update(delivery(1, IssueEvent { severity: Severity::Critical, ..later(90, 2) })),
         update(delivery(2, IssueEvent { stale: true, ..later(150, 3) })),
         update(delivery(3, IssueEvent { state: IssueState::Closed, ..later(7_500, 4) })),
-        delivery(4, other),
+        delivery(4, other.with_guide(guide())),
         delivery(5, failure.with_severity(Severity::Error).with_revision(2).with_resource(node())),
         delivery(6, Notification::new("n-2", "backup", "Done", sample::at())),
         delivery(

@@ -1,4 +1,4 @@
-use tidegate_event::{IssueKey, IssueState, Reading, Resource};
+use tidegate_event::{Guide, IssueKey, IssueState, Reading, Resource};
 use tidegate_testkit::sample::{self, Episode};
 
 use super::*;
@@ -21,8 +21,11 @@ fn texts_keep_the_documented_limits() {
     let longest = longest();
     let key = IssueKey::new("disk-usage", longest.key.resource().clone());
     let with_guide = IssueEvent { key, ..longest.clone() };
+    let with_command = with_guide.clone().with_guide(Guide::command("tidegate guide"));
+    assert!(description(&with_command).contains("\n\nGuide: run `tidegate guide disk-usage`\n\n"));
+    let with_guide = with_guide.with_guide(Guide::page(&format!("https://{}", "a".repeat(492))).expect("valid"));
     assert!(description(&with_guide).contains("\n\nGuide: https://"));
-    for issue in [longest, with_guide] {
+    for issue in [longest, with_command, with_guide] {
         let body = create(&issue);
         let text = |name: &str| width(body[name].as_str().unwrap_or_default());
         for (name, limit) in

@@ -1,4 +1,4 @@
-use tidegate_event::IssueKey;
+use tidegate_event::{Guide, IssueKey};
 use tidegate_testkit::sample::{self, Episode};
 
 use super::*;
@@ -57,11 +57,19 @@ fn marks_cut_texts() {
 fn guide_is_the_last_of_at_most_20_links() {
     let count = |configured: usize| {
         let links = vec![Link::new("https://a.example"); configured];
-        let links = body(&Episode::new("disk-usage").open(), &links, Detail::Full)["links"].clone();
+        let issue = sample::issue().with_guide(Guide::page("https://a.example/guide").expect("valid"));
+        let links = body(&issue, &links, Detail::Full)["links"].clone();
         let last = links.as_array().and_then(|links| Some((links.len(), links.last()?["text"] == "Guide")));
         last.expect("links")
     };
     assert_eq!([0, 19, 20].map(count), [(1, true), (20, true), (20, false)]);
+}
+
+#[test]
+fn command_for_the_guide_is_a_detail_and_no_link() {
+    let body = body(&sample::issue().with_guide(Guide::command("tidegate guide")), &[], Detail::Full);
+    assert_eq!(body["payload"]["custom_details"]["guide"], "tidegate guide disk-usage");
+    assert_eq!(body.get("links"), None);
 }
 
 #[test]

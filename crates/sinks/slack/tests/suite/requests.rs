@@ -1,6 +1,6 @@
 //! Complete requests, compared with the files in `tests/golden`.
 
-use tidegate_event::{Event, IssueEvent, IssueState, Notification, Resource, Severity};
+use tidegate_event::{Event, Guide, IssueEvent, IssueState, Notification, Resource, Severity};
 use tidegate_http::{Dialect, ProbeStep};
 use tidegate_testkit::sample;
 
@@ -12,6 +12,14 @@ const GOLDEN: Golden =
 
 fn disk() -> IssueEvent {
     golden::disk("412.3 GiB of 500.0 GiB used (82.5 %, limit 80 %); a < b && c > d, <!channel>.")
+}
+
+#[test]
+fn footer_names_the_command_for_the_guide() {
+    let issue = disk().with_guide(Guide::command("tidegate guide"));
+    let request = request(&bot(), &sample::delivery(issue), &[]);
+    let body = String::from_utf8_lossy(request.body());
+    assert!(body.contains("\"Guide: `tidegate guide disk-usage` · disk-usage · warning"), "{body}");
 }
 
 #[test]

@@ -72,3 +72,13 @@ async fn pages_of_other_websites_cannot_change_anything() {
         }
     }
 }
+
+#[tokio::test]
+async fn guide_needs_no_login() {
+    for page in [StatusPage::new(), StatusPage::new().with_token(Secret::literal("s3cret"))] {
+        let site = Site::with(page).await;
+        let response = request(site.address, "GET /guide", "host: a.example\r\nvia: 1.1 a.example\r\n", "").await;
+        assert!(response.code == 200 && response.body.contains(r#"<h2 id="disk-usage">"#), "{response:?}");
+        assert!(!response.body.contains("Log out") && !response.body.contains(r#"id="live""#), "{response:?}");
+    }
+}

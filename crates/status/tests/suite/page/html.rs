@@ -10,9 +10,14 @@ async fn pages_show_names_and_responses_as_text() {
     assert_eq!(site.json("/api/v1/issues?cluster=billing").await["total"], 0);
     let episode = issues["items"][0]["episode"].as_str().expect("an episode");
     let escaped = "&#60;script&#62;a &#38; &#34;b&#34;&#60;/script&#62;";
+    let guide = r#"<a href="/guide#memory-usage">Guide</a>"#;
+    assert!(issues["items"][0]["guide"].is_null(), "{issues}");
     for (path, expected) in [
-        ("/", vec![escaped, "1 open issue", "92 % (limit 90 %)", "rejected", "not sent"]),
-        (&format!("/issues/{episode}"), vec![escaped, "&#60;i&#62;channel_not_found", "no connection to down.example"]),
+        ("/", vec![escaped, "1 open issue", guide, "92 % (limit 90 %)", "rejected", "not sent"]),
+        (
+            &format!("/issues/{episode}"),
+            vec![escaped, guide, "&#60;i&#62;channel_not_found", "no connection to down.example"],
+        ),
         ("/clusters", vec![escaped, "orders", "92 %"]),
         ("/integrations", vec!["Dead letters", "&#60;i&#62;channel_not_found", "failing"]),
         ("/notifications", vec!["Backup &#60;b&#62;taken"]),

@@ -1,0 +1,131 @@
+use std::sync::Arc;
+
+use crate::{EventError, EventErrorKind, IssueEvent, IssueKey, Link, text};
+
+/// The longest URL in bytes. It must fit into the footer of a Slack message, next to two other links.
+const LONGEST_URL: usize = 500;
+/// The longest command in characters.
+const LONGEST_COMMAND: usize = 100;
+
+/// The kinds of issue that the guide explains: those of the detectors, the router and the agent.
+const KINDS: [&str; 29] = [
+    "core-load",
+    "disk-usage",
+    "memory-usage",
+    "cluster-unavailable",
+    "cluster-consensus",
+    "replication-lag",
+    "disk-full-soon",
+    "volume-missing",
+    "not-measured",
+    "node-restarting",
+    "scavenge-failed",
+    "node-fatal",
+    "certificate-expiry",
+    "license-expiry",
+    "projection-faulted",
+    "projection-stalled",
+    "subscription-parked",
+    "subscription-stalled",
+    "log-truncation",
+    "unstable-leadership",
+    "gc-pause",
+    "queue-delay",
+    "projection-state-size",
+    "detector-failing",
+    "issue-digest",
+    "sink-unavailable",
+    "source-unavailable",
+    "store-failing",
+    "test-failed",
+];
+
+/// The location of the guide, which has a section for each kind of issue that tidegate detects. Cheap to clone.
+///
+/// ```
+/// use tidegate_event::{Guide, IssueKey, Resource};
+///
+/// let guide = Guide::page("https://tidegate.example.com/guide")?;
+/// let url = guide.url(&IssueKey::new("disk-usage", Resource::new()));
+/// assert_eq!(url.as_deref(), Some("https://tidegate.example.com/guide#disk-usage"));
+/// # Ok::<(), tidegate_event::EventError>(())
+/// ```
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Guide(Arc<Location>);
+
+#[derive(Debug, PartialEq, Eq)]
+enum Location {
+    Page(String),
+    Command(String),
+}
+
+impl Guide {
+    /// Creates the location of a web page. Links to it end with `#` and the kind of issue.
+    ///
+    /// # Errors
+    /// If `url` is not an HTTP or HTTPS URL, has credentials or a fragment, or is longer than 500 bytes.
+    pub fn page(url: &str) -> Result<Self, EventError> {
+        let invalid = |reason: &str| EventError::new(EventErrorKind::InvalidUrl, reason.to_owned());
+        let too_long = || invalid(&format!("it is longer than {LONGEST_URL} bytes"));
+        let no_host = || invalid("it must start with http:// or https:// and a host name");
+        if url.len() > LONGEST_URL {
+            return Err(too_long());
+        }
+        let (_, rest) = url.trim().split_once("://").ok_or_else(no_host)?;
+        let host = rest.split(['/', '?']).next().unwrap_or_default();
+        if host.is_empty() || host.contains(char::is_whitespace) {
+            return Err(no_host());
+        }
+        if host.contains('@') {
+            return Err(invalid("every alert would show its user name and password; remove them"));
+        }
+        if url.contains('#') {
+            return Err(invalid("links end with `#` and the kind of issue; remove the fragment"));
+        }
+        let Link { url, .. } = Link::new("Guide", url).ok_or_else(no_host)?;
+        // Percent-encoding makes it longer.
+        if url.len() > LONGEST_URL {
+            return Err(too_long());
+        }
+        Ok(Self(Arc::new(Location::Page(url))))
+    }
+
+    /// Creates the location of a command that takes the kind of issue as its last argument, such as `tidegate guide`.
+    ///
+    /// The command is cut to one line of 100 characters.
+    pub fn command(command: &str) -> Self {
+        Self(Arc::new(Location::Command(text::line(command, LONGEST_COMMAND))))
+    }
+
+    /// Returns whether the guide has a section on this issue. It has none on alerts of Prometheus and on custom kinds.
+    pub fn explains(key: &IssueKey) -> bool {
+        key.labels().is_empty() && KINDS.contains(&&**key.kind())
+    }
+
+    /// Returns the URL of the section on this issue, if the guide is a page and [explains](Self::explains) the issue.
+    pub fn url(&self, key: &IssueKey) -> Option<String> {
+        let Location::Page(url) = &*self.0 else { return None };
+        Self::explains(key).then(|| format!("{url}#{}", key.kind()))
+    }
+}
+
+impl IssueEvent {
+    /// Sets the location of the guide. The router does this for each delivery; it is not part of the JSON form.
+    pub fn with_guide(mut self, guide: Guide) -> Self {
+        self.key = self.key.with_guide(guide);
+        self
+    }
+
+    /// Returns the URL of the guide's section on this issue, if the [guide](Self::with_guide) is a page that
+    /// [explains](Guide::explains) it.
+    pub fn guide_url(&self) -> Option<String> {
+        self.key.guide()?.url(&self.key)
+    }
+
+    /// Returns the command that prints the guide's section on this issue, such as `tidegate guide disk-usage`, if the
+    /// [guide](Self::with_guide) is a command that [explains](Guide::explains) it.
+    pub fn guide_command(&self) -> Option<String> {
+        let Location::Command(command) = &*self.key.guide()?.0 else { return None };
+        Guide::explains(&self.key).then(|| format!("{command} {}", self.key.kind()))
+    }
+}
