@@ -3,6 +3,8 @@
 use std::error::Error;
 use std::io;
 
+use tidegate_base::error::describe;
+
 /// Iterates over `error` and its causes. An `io::Error` does not return the error that it wraps from `source`.
 pub(crate) fn chain<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn Error + 'static)> {
     std::iter::successors(Some(error), |&error| match error.downcast_ref::<io::Error>() {
@@ -18,5 +20,5 @@ pub(crate) fn find<'a, E: Error + 'static>(error: &'a (dyn Error + 'static)) -> 
 
 /// Returns the message of the innermost error. Those around it only repeat that something failed.
 pub(crate) fn innermost(error: &(dyn Error + 'static)) -> String {
-    chain(error).last().map(ToString::to_string).unwrap_or_default()
+    chain(error).last().map(describe).unwrap_or_default()
 }

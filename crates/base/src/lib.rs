@@ -1,4 +1,5 @@
-//! Types shared by all tidegate crates: [`Clock`], [`Secret`], [`Random`] and helpers for [settings](setting).
+//! Types shared by all tidegate crates: [`Clock`], [`Secret`], [`Random`] and helpers for [settings](setting) and
+//! [errors](error).
 //!
 //! Detectors, lanes and the router never read the machine's clock or entropy directly. They use the [`Clock`] and the
 //! [`Random`] they are given, so a test can script any schedule and repeat a failing one.
@@ -22,6 +23,7 @@
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod clock;
+pub mod error;
 mod path;
 mod random;
 mod secret;

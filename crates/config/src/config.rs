@@ -97,7 +97,7 @@ fn read(path: &Path) -> Result<String, String> {
         std::io::ErrorKind::PermissionDenied => {
             "permission denied; allow this user to read the file, or run the command as a user who can".to_owned()
         }
-        _ => error.to_string(),
+        _ => tidegate_base::error::describe(&error),
     };
     if std::fs::metadata(path).map_err(describe)?.is_dir() {
         return Err("it is a folder; name a file in it".to_owned());

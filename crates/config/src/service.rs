@@ -2,6 +2,7 @@
 
 use std::error::Error;
 
+use tidegate_base::error::describe;
 use tidegate_base::setting::{SettingError, SettingErrorKind};
 
 use crate::{Refused, Section};
@@ -13,8 +14,7 @@ pub(crate) fn refuse_setting(section: &Section<'_>, error: &SettingError) -> Ref
 
 /// Reports an error with its cause, at `key` or at the header of the section.
 pub(crate) fn refuse(section: &Section<'_>, error: &dyn Error, key: Option<&str>) -> Refused {
-    let cause = error.source().map(|cause| format!(": {cause}")).unwrap_or_default();
-    let reason = format!("{error}{cause}");
+    let reason = describe(error);
     match key {
         Some(key) => section.refuse_at(key, reason),
         None => section.refuse(reason),

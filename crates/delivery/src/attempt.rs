@@ -1,12 +1,10 @@
-use std::error::Error as _;
-
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
+use tidegate_base::error::describe_as;
 use tidegate_event::{EpisodeId, Event, IssueKey, IssueState, Severity, time};
 use tidegate_sink::{Outcome, Receipt, SinkError};
 use tidegate_store::{Change, Space};
 
-use crate::error::chain;
 use crate::record::Record;
 
 /// How many attempts are kept for each integration and episode.
@@ -116,10 +114,7 @@ impl Attempt {
 
 /// Returns the message of an error with its causes, without its kind.
 fn words(error: &SinkError) -> String {
-    match error.source() {
-        Some(cause) => format!("{}: {}", error.context(), chain(cause)),
-        None => error.context().to_owned(),
-    }
+    describe_as(error.context(), error)
 }
 
 fn shortened(words: &str, most: usize) -> String {

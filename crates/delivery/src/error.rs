@@ -71,14 +71,7 @@ impl RouterError {
 
 /// Returns an error with its causes on one line.
 pub fn chain(error: &dyn Error) -> String {
-    let mut text = error.to_string();
-    let mut source = error.source();
-    while let Some(cause) = source {
-        text.push_str(": ");
-        text.push_str(&cause.to_string());
-        source = cause.source();
-    }
-    text
+    tidegate_base::error::describe(error)
 }
 
 /// Converts the error of a store.

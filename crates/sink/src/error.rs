@@ -1,7 +1,8 @@
 use std::error::Error;
-use std::fmt::Write as _;
 use std::sync::Arc;
 use std::time::Duration;
+
+use tidegate_base::error::describe_as;
 
 /// A failed delivery. The kind decides when the router retries.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -132,15 +133,7 @@ impl SinkError {
 
     /// Formats the error with all its causes and its kind on one line.
     pub fn words(&self) -> String {
-        let mut words = self.context.clone();
-        let mut next = self.source();
-        while let Some(cause) = next {
-            // Writing to a String cannot fail.
-            let _ = write!(words, ": {cause}");
-            next = cause.source();
-        }
-        let _ = write!(words, " ({})", self.kind);
-        words
+        format!("{} ({})", describe_as(&self.context, self), self.kind)
     }
 }
 

@@ -41,6 +41,11 @@ impl SourceError {
         self
     }
 
+    /// Returns the operation that failed.
+    pub fn context(&self) -> &str {
+        &self.context
+    }
+
     /// Returns the kind of failure.
     pub fn kind(&self) -> SourceErrorKind {
         self.kind

@@ -161,13 +161,7 @@ async fn in_time<T>(response: impl Future<Output = Result<T, RouterError>>) -> R
 }
 
 pub(crate) fn unavailable(error: &dyn std::error::Error) -> Refusal {
-    let mut reason = error.to_string();
-    let mut next = error.source();
-    while let Some(cause) = next {
-        reason = format!("{reason}: {cause}");
-        next = cause.source();
-    }
-    Refusal::temporary(reason)
+    Refusal::temporary(tidegate_base::error::describe(error))
 }
 
 fn late() -> Refusal {

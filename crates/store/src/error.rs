@@ -50,6 +50,11 @@ impl StoreError {
         self
     }
 
+    /// Returns the operation that failed.
+    pub fn context(&self) -> &str {
+        &self.context
+    }
+
     /// Returns the kind of error.
     pub fn kind(&self) -> StoreErrorKind {
         self.kind

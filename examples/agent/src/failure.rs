@@ -1,11 +1,12 @@
 //! The errors that end the program, with their messages and exit codes.
 
 use std::error::Error;
-use std::fmt::{self, Write as _};
+use std::fmt;
 use std::process::ExitCode;
 
 use clap::CommandFactory;
 use clap::error::ErrorKind;
+use tidegate::base::error::describe;
 use tidegate::config::ConfigErrors;
 use tidegate::sinks::console::escape;
 
@@ -75,12 +76,5 @@ fn usage(subcommand: &str, message: &str) -> String {
 
 /// Formats an error with all its causes on one line.
 pub(crate) fn chain(error: &dyn Error) -> String {
-    let mut text = error.to_string();
-    let mut next = error.source();
-    while let Some(cause) = next {
-        // Writing to a String cannot fail.
-        let _ = write!(text, ": {cause}");
-        next = cause.source();
-    }
-    escape(&text).into_owned()
+    escape(&describe(error)).into_owned()
 }

@@ -4,6 +4,7 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
+use tidegate::base::error::describe;
 use tidegate::base::{Clock, SystemClock};
 use tidegate::config::{self, Plan};
 use tidegate::event::{EventKind, Name};
@@ -100,9 +101,9 @@ impl Heartbeat {
     }
 
     async fn send(&self) -> Result<(), String> {
-        let url = self.settings.url().reveal().map_err(|error| error.to_string())?;
-        let request = Call::get(&url, "").build().map_err(|error| error.to_string())?;
-        let response = self.transport.send(request).await.map_err(|error| error.to_string())?;
+        let url = self.settings.url().reveal().map_err(|error| describe(&error))?;
+        let request = Call::get(&url, "").build().map_err(|error| describe(&error))?;
+        let response = self.transport.send(request).await.map_err(|error| describe(&error))?;
         let status = response.status();
         if status.is_success() { Ok(()) } else { Err(format!("the heartbeat URL returned {status}")) }
     }

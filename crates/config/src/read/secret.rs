@@ -88,7 +88,7 @@ fn read_external<'a, V: Visitor<'a>>(
         Err(error) => {
             // The cause of a missing secret adds nothing.
             let cause = std::error::Error::source(&error).filter(|_| error.kind() != SecretErrorKind::Missing);
-            let cause = cause.map(|cause| format!(": {cause}"));
+            let cause = cause.map(|cause| format!(": {}", tidegate_base::error::describe(cause)));
             Some(format!("{error}{}", cause.unwrap_or_default()))
         }
     });

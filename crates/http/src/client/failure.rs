@@ -2,8 +2,9 @@ use std::error::Error;
 use std::io;
 
 use hyper_util::client::legacy;
+use tidegate_base::error::root_cause;
 
-use crate::{TransportError, TransportErrorKind, tls};
+use crate::{TransportError, TransportErrorKind as Kind, tls};
 
 /// The reason why a request has no complete response.
 #[derive(Debug, thiserror::Error)]
@@ -25,27 +26,27 @@ impl Failure {
             .causes()
             .filter_map(|cause| cause.downcast_ref::<io::Error>())
             .any(|cause| cause.kind() == io::ErrorKind::TimedOut);
-        let (kind, context) = match &self {
-            Self::Invalid(_) => (TransportErrorKind::Invalid, format!("the request to {peer} is invalid")),
+        let with_cause =
+            |kind, context: String| TransportError::new(kind, context).with_source(Cause(root_cause(&self)));
+        match &self {
+            Self::Invalid(_) => with_cause(Kind::Invalid, format!("the request to {peer} is invalid")),
             Self::Request(error) if error.is_connect() => match tls::failure(error) {
                 Some(rustls::Error::InvalidCertificate(_)) if has_authorities => {
-                    (TransportErrorKind::Certificate, format!("the certificate of {peer} is not trusted"))
+                    with_cause(Kind::Certificate, format!("the certificate of {peer} is not trusted"))
                 }
                 Some(rustls::Error::InvalidCertificate(_)) => {
                     let cause = "this machine has no certificate authorities (install ca-certificates)";
-                    (TransportErrorKind::Certificate, format!("cannot verify the certificate of {peer}: {cause}"))
+                    TransportError::new(Kind::Certificate, format!("cannot verify the certificate of {peer}: {cause}"))
                 }
-                _ if is_timeout => (TransportErrorKind::Unreachable, format!("no connection to {peer} in time")),
-                Some(_) => (TransportErrorKind::Unreachable, format!("the TLS handshake with {peer} failed")),
-                None => (TransportErrorKind::Unreachable, format!("no connection to {peer}")),
+                _ if is_timeout => TransportError::new(Kind::Unreachable, format!("no connection to {peer} in time")),
+                Some(_) => with_cause(Kind::Unreachable, format!("the TLS handshake with {peer} failed")),
+                None => with_cause(Kind::Unreachable, format!("no connection to {peer}")),
             },
             Self::Request(_) | Self::Body(_) if !is_timeout => {
-                (TransportErrorKind::Interrupted, format!("no complete response from {peer}"))
+                with_cause(Kind::Interrupted, format!("no complete response from {peer}"))
             }
-            _ => (TransportErrorKind::TimedOut, format!("no complete response from {peer} in time")),
-        };
-        let cause = self.causes().last().map(ToString::to_string).unwrap_or_default();
-        TransportError::new(kind, context).with_source(Cause(cause))
+            _ => TransportError::new(Kind::TimedOut, format!("no complete response from {peer} in time")),
+        }
     }
 
     /// Returns this error and its sources.

@@ -9,6 +9,7 @@ mod catalog;
 mod changes;
 mod detectors;
 mod digest;
+mod error_text;
 mod group_text;
 mod groups;
 mod intake;

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_delivery::chain;
 use tidegate_detect::{Condition, IssueDetails};
 use tidegate_event::{Cursor, IssueKey, Name, Resource, Severity};
 use tidegate_source::{Source, SourceError};
@@ -11,6 +10,7 @@ use tidegate_store::Change;
 use tokio::sync::watch;
 
 use super::Engine;
+use super::error_text::error_text;
 use crate::SOURCE_UNAVAILABLE;
 
 /// How long a source must work after a failure until its issue closes.
@@ -73,7 +73,7 @@ impl Engine {
     pub(super) fn source_failed(&mut self, source: usize, error: &SourceError) {
         let now = self.now();
         let Some(source) = self.sources.get_mut(source).filter(|source| !*source.resting.borrow()) else { return };
-        let why = chain(error);
+        let why = error_text(error.context(), error);
         tracing::warn!(source = %source.name, why, "the source is unavailable; trying again with backoff");
         (source.opened_at, source.has_issue) = (None, true);
         let since = source.unavailable.as_ref().map_or(now, |(since, _)| *since);

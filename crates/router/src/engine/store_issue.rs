@@ -3,11 +3,11 @@
 use std::fmt;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_delivery::chain;
 use tidegate_detect::{Condition, IssueDetails};
 use tidegate_event::{IssueKey, Resource, Severity};
 use tidegate_store::{StoreError, StoreErrorKind};
 
+use super::error_text::error_text;
 use crate::STORE_FAILING;
 
 /// How long a store must fail or not respond until the issue opens.
@@ -42,7 +42,7 @@ pub(super) struct Trouble {
 
 impl Trouble {
     pub(super) fn new(store: Store, error: &StoreError, since: DateTime<Utc>) -> Self {
-        Self { store, since, kind: Some(error.kind()), why: chain(error) }
+        Self { store, since, kind: Some(error.kind()), why: error_text(error.context(), error) }
     }
 
     pub(super) fn late(store: Store, since: DateTime<Utc>) -> Self {

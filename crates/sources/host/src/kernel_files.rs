@@ -65,7 +65,7 @@ pub(crate) fn read_if_exists(path: &Path) -> Measured<Option<String>> {
 }
 
 fn unreadable(path: &Path, error: &io::Error) -> String {
-    format!("cannot read {}: {error}", path.display())
+    format!("cannot read {}: {}", path.display(), tidegate_base::error::describe(error))
 }
 
 /// Returns the reason for a file with unexpected content. Quotes at most 40 characters of it.

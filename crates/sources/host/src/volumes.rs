@@ -91,7 +91,9 @@ impl FilesystemQueries {
                 Err(format!("the {} filesystem at {point} reports a size of 0", mount.kind))
             }
             Ok(space) => Ok(space),
-            Err(error) => Err(format!("cannot read the disk space of {point}: {error}")),
+            Err(error) => {
+                Err(format!("cannot read the disk space of {point}: {}", tidegate_base::error::describe(&error)))
+            }
         }
     }
 

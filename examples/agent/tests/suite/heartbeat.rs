@@ -120,7 +120,7 @@ async fn failed_test_message_opens_an_issue_in_the_other_integrations() {
     })
     .await;
     let saved = std::fs::read_to_string(site.path("state/last-tests.json")).expect("readable");
-    assert_contains(&saved, &["\"failures\":2", "Connection refused"]);
+    assert_contains(&saved, &["\"failures\":2", "connection refused"]);
     let mode = std::fs::metadata(site.path("state/last-tests.json")).expect("readable").permissions().mode();
     assert_eq!(mode & 0o777, 0o600);
 

@@ -22,7 +22,7 @@ async fn records_the_nodes_of_a_configuration_and_replays_them() {
     let address = nodes.address(3);
     process.read_log_until(&format!("{address}: 127.0.0.1:"));
     cluster.kill(3);
-    process.read_log_until(&format!("{address}: Connection refused"));
+    process.read_log_until(&format!("{address}: connection refused"));
     process.signal(Signal::INT);
     let Ended { code, stderr, .. } = process.wait();
     assert_eq!(code, Some(0), "{stderr}");
@@ -70,5 +70,5 @@ fn errors_name_the_next_step() {
     assert!(!site.path("a.jsonl").exists(), "nothing was recorded");
     let Ended { code, stderr, .. } = run(&["record", file, &port.url(), "--for", "300ms"]);
     assert_eq!(code, Some(0), "{stderr}");
-    assert_contains(&stderr, &["Connection refused", "Recorded 1 response to "]);
+    assert_contains(&stderr, &["connection refused", "Recorded 1 response to "]);
 }

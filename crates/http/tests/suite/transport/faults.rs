@@ -39,10 +39,11 @@ async fn failed_connections_are_unreachable() {
     let closed = ClosedPort::new();
     let message = failed(send(&transport(), &closed.url()).await, TransportErrorKind::Unreachable);
     let address = closed.url().replace("http://", "");
-    assert!(message.starts_with(&format!("no connection to {address}: Connection refused")), "{message}");
+    assert_eq!(message, format!("no connection to {address}: connection refused"));
 
     let transport = super::builder().with_http_allowed().build().expect("a transport");
-    failed(send(&transport, &unknown_host()).await, TransportErrorKind::Unreachable);
+    let message = failed(send(&transport, &unknown_host()).await, TransportErrorKind::Unreachable);
+    assert!(message.ends_with(": the host name does not resolve"), "{message}");
 }
 
 /// Uses a listener with a full backlog, which ignores further connections.
@@ -62,7 +63,7 @@ async fn connection_timeouts_are_unreachable() {
     for builder in [super::builder().with_connect_timeout(short), super::builder().with_timeout(short)] {
         let transport = builder.build().expect("a transport");
         let message = failed(send(&transport, &format!("http://{address}")).await, TransportErrorKind::Unreachable);
-        assert!(message.starts_with(&format!("no connection to {address} in time")), "{message}");
+        assert_eq!(message, format!("no connection to {address} in time"));
     }
 }
 
@@ -76,6 +77,7 @@ async fn closed_connections_are_interrupted_and_not_retried() {
             let request = post_to(&server.url(), &"x".repeat(8 << 20));
             let message = failed(transport().send(request).await, TransportErrorKind::Interrupted);
             assert!(message.starts_with("no complete response from 127.0.0.1:"), "{fault:?}: {message}");
+            assert!(!message.contains("os error") && message.matches(": ").count() == 1, "{fault:?}: {message}");
             assert_eq!(server.connections(), 1, "{fault:?}: sent again");
         }
     }

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use tidegate_base::Secret;
+use tidegate_base::error::describe;
 use tidegate_http::tls::{self, Identity};
 
 use super::Client;
@@ -59,7 +60,7 @@ impl TlsSettings {
             (Some(certificate), Some(key)) => {
                 let certificates = read("client_certificate", certificate)?;
                 let key = Secret::from_file(key.clone()).reveal();
-                let key = key.map_err(|error| file_error("client_key", error.to_string()))?;
+                let key = key.map_err(|error| file_error("client_key", describe(&error)))?;
                 let identity = Identity { certificates: &certificates, key: key.as_bytes() };
                 tls::configure(&authorities, Some(identity))
                     .map_err(|error| invalid("client_certificate", Some(certificate), &error))?
@@ -76,7 +77,8 @@ fn file_error(key: &'static str, message: String) -> KurrentDbError {
 }
 
 fn read(key: &'static str, path: &Path) -> Result<Vec<u8>, KurrentDbError> {
-    read_limited(path).map_err(|error| file_error(key, format!("{key} {} cannot be read: {error}", path.display())))
+    read_limited(path)
+        .map_err(|error| file_error(key, format!("{key} {} cannot be read: {}", path.display(), describe(&error))))
 }
 
 fn read_limited(path: &Path) -> io::Result<Vec<u8>> {

@@ -3,6 +3,7 @@ use std::fmt;
 use std::time::Duration;
 
 use rustls::{AlertDescription, CertificateError};
+use tidegate_base::error::root_cause;
 use tidegate_http::tls;
 
 /// The reason why there is no response, for alerts. It contains neither the node's name nor a secret.
@@ -40,7 +41,7 @@ impl RequestError {
         if let Some(error) = tls::failure(error) {
             return Self::new(RequestErrorKind::Tls, tls_message(error, has_authorities));
         }
-        let cause = innermost(error);
+        let cause = root_cause(error);
         let (kind, message) = match (error.is_connect(), error.is_timeout()) {
             (true, true) => {
                 let seconds = connect_timeout.as_secs_f64();
@@ -54,10 +55,10 @@ impl RequestError {
                 (RequestErrorKind::TimedOut, format!("no complete response within {} s", timeout.as_secs_f64()))
             }
             (false, false) if error.is_builder() => (RequestErrorKind::Connection, format!("invalid request: {cause}")),
-            (false, false) => (
-                RequestErrorKind::Closed,
-                format!("the connection was closed before the response was complete: {cause}"),
-            ),
+            (false, false) if is_not_http(error) => (RequestErrorKind::Closed, "the response is not HTTP".to_owned()),
+            (false, false) => {
+                (RequestErrorKind::Closed, "the connection was closed before the response was complete".to_owned())
+            }
         };
         Self::new(kind, message)
     }
@@ -97,19 +98,19 @@ fn certificate_message(error: &CertificateError) -> String {
         }
         CertificateError::Expired | CertificateError::ExpiredContext { .. } => "expired",
         CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => "not valid yet",
-        CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
-            "issued for another name than the one in the URL"
+        CertificateError::NotValidForName => "issued for another name than the one in the URL",
+        CertificateError::NotValidForNameContext { presented, .. } => {
+            &format!("issued for another name than the one in the URL: {}", presented.join(", "))
         }
         CertificateError::Revoked => "revoked",
-        _ => "not trusted",
+        other => &format!("not trusted: {other}"),
     };
-    format!("the node's certificate is {problem} ({error})")
+    format!("the node's certificate is {problem}")
 }
 
-/// Returns the message of the innermost error; the outer ones only add that a request failed.
-fn innermost(error: &reqwest::Error) -> String {
-    let chain = std::iter::successors(error.source(), |&error| error.source());
-    chain.last().map_or_else(|| "invalid address".to_owned(), ToString::to_string)
+fn is_not_http(error: &reqwest::Error) -> bool {
+    let causes = std::iter::successors(error.source(), |&error| error.source());
+    causes.filter_map(|cause| cause.downcast_ref::<hyper::Error>()).any(hyper::Error::is_parse)
 }
 
 impl fmt::Display for RequestError {

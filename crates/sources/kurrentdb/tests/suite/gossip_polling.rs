@@ -141,14 +141,16 @@ async fn timeouts_and_failed_connections_have_distinct_errors() {
     for point in [Point::Request, Point::HalfBody] {
         let error = error_for_fault(Fault::Close(point)).await;
         assert_eq!(error.kind, ViewErrorKind::Refused, "{error}");
-        assert!(error.message.starts_with("the connection was closed before the response was complete: "), "{error}");
+        assert_eq!(error.message, "the connection was closed before the response was complete");
     }
+    assert_eq!(error_for_fault(Fault::Garbage).await.message, "the response is not HTTP");
     let server = Server::start(|_| text(503, "")).await;
     let free_port = std::net::TcpListener::bind("127.0.0.1:0").expect("a port").local_addr().expect("an address");
     let nodes = [server.url(), format!("http://{free_port}")];
     let builder = KurrentDb::builder("orders").with_nodes(nodes).without_metrics();
     let error = Intakes::open(builder).await.view(1).await.expect_err("an error");
     assert_eq!(error.kind, ViewErrorKind::Refused);
+    assert_eq!(error.message, "connection refused");
     assert!(error.message.contains("refused"), "{error}");
 }
 

@@ -7,6 +7,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use tidegate_base::error::describe;
+
 use super::content::EDGE;
 use super::cursor::FilePosition;
 use super::file_id::{Inode, Stamp};
@@ -112,7 +114,7 @@ impl Follower {
             }
         }
         if let Some((path, error)) = problem {
-            self.report_problem(&path, &format!("may have unread lines, but cannot be read: {error}"));
+            self.report_problem(&path, &format!("may have unread lines, but cannot be read: {}", describe(&error)));
         }
         None
     }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
+use tidegate_base::error::describe;
 use tidegate_event::{Cursor, Signal};
 use tidegate_source::SourceError;
 
@@ -204,7 +205,7 @@ impl Follower {
                 file.failed_since.get_or_insert(now.since_start);
                 let path = PathBuf::from(&file.position.path);
                 if was_open {
-                    self.report_problem(&path, &format!("cannot be read: {error}"));
+                    self.report_problem(&path, &format!("cannot be read: {}", describe(&error)));
                 } else {
                     self.report_open_error(&path, error);
                 }

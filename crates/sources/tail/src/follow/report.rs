@@ -5,6 +5,7 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
+use tidegate_base::error::describe;
 use tidegate_event::Signal;
 use tidegate_source::{SourceError, SourceErrorKind};
 
@@ -46,9 +47,9 @@ impl Follower {
     }
 
     pub(super) fn report_open_error(&mut self, path: &Path, error: io::Error) {
-        self.report_problem(path, &format!("cannot be opened: {error}"));
+        self.report_problem(path, &format!("cannot be opened: {}", describe(&error)));
         if error.kind() == io::ErrorKind::PermissionDenied {
-            let context = format!("opening {}: tidegate has no permission to read it", path.display());
+            let context = format!("cannot open {}", path.display());
             self.denied = Some(SourceError::new(SourceErrorKind::Unauthorized, context).with_source(error));
         }
     }
