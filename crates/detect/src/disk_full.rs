@@ -83,6 +83,7 @@ impl DiskFullSoon {
         let condition = match verdict {
             Verdict::Same => return,
             Verdict::Met(estimate) => alert::met(&self.settings, &sample.resource, estimate),
+            Verdict::NoTrend => alert::no_trend(),
             Verdict::Cleared(estimate) => alert::cleared(&self.settings, estimate),
         };
         findings.push(self.volumes.finding(&sample.resource, condition, sample.at));

@@ -2,7 +2,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{ClusterViews, MemberRole, Name, Reading, Resource, Severity, Signal};
+use tidegate_event::figure::time;
+use tidegate_event::{ClusterViews, MemberRole, Name, Reading, Severity, Signal, View};
 
 use crate::clock::to_ms;
 use crate::figure::duration;
@@ -15,12 +16,14 @@ mod tests;
 /// Three rounds of gossip at the usual two a minute, with some margin.
 const STALE_AFTER: Duration = Duration::from_secs(100);
 const MAX_CLUSTERS: usize = 10_000;
+/// The most leaders that an alert names.
+const MAX_NAMED: usize = 5;
 
 /// The `unstable-leadership` detector: finds clusters whose leader changes again and again.
 ///
 /// Each change interrupts writes for some seconds and starts projections and persistent subscriptions again. Only another
-/// node counts as a change, not another election of the same one. Rounds of gossip without a leader, or with several,
-/// are ignored.
+/// node counts as a change, not another election of the same one. Rounds of gossip without a leader, with several,
+/// or with one that reports another state itself, are ignored.
 ///
 /// - **Opens** after 3 changes within 15 minutes. **Closes** after 15 minutes without one.
 /// - **Missing data**: after 100 s without gossip, the state is unknown, and the 15 minutes for closing begin again.
@@ -45,7 +48,8 @@ pub struct UnstableLeadershipBuilder {
 /// The leaders of a cluster. Times are in milliseconds.
 #[derive(Debug, Default)]
 struct Leadership {
-    leader: Option<Name>,
+    /// The leader, and when it was last seen.
+    leader: Option<(Name, i64)>,
     /// The recent changes, each with its time and the former leader.
     changes: Vec<(i64, Name)>,
     /// The last change, or the first round after missing data.
@@ -70,7 +74,9 @@ impl Tracked<Leadership> {
         let was_unknown = self.clear_unknown();
         let state = &mut self.state;
         state.changes.retain(|(change, _)| at - change < within);
-        let former = state.leader.replace(leader.clone()).filter(|former| former != leader);
+        // After a long gap, the change may be older than `within`.
+        let recent = state.leader.replace((leader.clone(), at)).filter(|(_, seen)| at - seen < within);
+        let former = recent.map(|(former, _)| former).filter(|former| former != leader);
         let has_changed = former.is_some();
         if let Some(former) = former {
             state.changes.push((at, former));
@@ -178,27 +184,32 @@ impl UnstableLeadership {
         });
         let condition = match verdict {
             None => return,
-            Some(Verdict::Met { changes, leaders }) => Condition::Met(self.details(&views.resource, changes, &leaders)),
+            Some(Verdict::Met { changes, leaders }) => Condition::Met(self.details(views, changes, &leaders)),
             Some(Verdict::Cleared { leader }) => {
-                let cause = format!("{leader} has been the leader for {}.", duration(settings.within));
+                let cause =
+                    format!("The leader is {leader}, and no change was seen for {}.", duration(settings.within));
                 Condition::Cleared { cause, evidence: Vec::new() }
             }
         };
         findings.push(self.clusters.finding(&views.resource, condition, views.at));
     }
 
-    fn details(&self, resource: &Resource, changes: usize, leaders: &[Name]) -> IssueDetails {
-        let (within, limit) = (duration(self.settings.within), self.settings.changes);
+    fn details(&self, views: &ClusterViews, changes: usize, leaders: &[Name]) -> IssueDetails {
+        let within = duration(self.settings.within);
+        let limit = self.settings.changes;
+        let omitted = leaders.len().saturating_sub(MAX_NAMED);
+        let leaders = format!("{}{}", if omitted > 0 { "…, " } else { "" }, leaders[omitted..].join(", "));
+        // The alert is not updated when a change becomes older than `within`, so the text names its time.
         let cause = match changes {
-            0 => format!("{} leads now. The issue closes after {within} without a change.", leaders.join(", ")),
+            0 => format!("The leader is {leaders}. The issue closes after {within} without a change."),
             _ => format!(
-                "Changes of the leader within {within}: {changes} (limit {limit}). Leaders: {}.",
-                leaders.join(", ")
+                "Changes of the leader in the {within} up to {}: {changes} (limit {limit}). Leaders: {leaders}.",
+                time(views.at)
             ),
         };
         IssueDetails {
             severity: self.settings.severity,
-            summary: format!("The leader of {resource} changes again and again"),
+            summary: format!("The leader of {} changes again and again", views.resource),
             cause,
             remedy: self.settings.remedy.clone(),
             evidence: vec![
@@ -208,12 +219,17 @@ impl UnstableLeadership {
     }
 }
 
-/// Returns the leader if the nodes see exactly one.
+/// Returns the leader if the nodes see exactly one, and it does not report another state itself.
 fn leader(views: &ClusterViews) -> Option<&Name> {
-    let members = views.nodes.iter().filter_map(|node| node.view.as_ref().ok()).flat_map(|view| &view.members);
+    let responses = || views.nodes.iter().filter_map(|node| node.view.as_ref().ok());
+    let members = responses().flat_map(|view| &view.members);
     let leaders: BTreeSet<&Name> =
         members.filter(|member| member.alive && member.role == MemberRole::Leader).map(|member| &member.node).collect();
-    if leaders.len() == 1 { leaders.into_iter().next() } else { None }
+    let leader = leaders.first().copied().filter(|_| leaders.len() == 1)?;
+    // Entries about other nodes are seconds old, which matters when rounds are seconds apart.
+    let mut own = responses().filter_map(View::own_member);
+    let has_resigned = own.any(|member| member.node == *leader && member.role != MemberRole::Leader);
+    (!has_resigned).then_some(leader)
 }
 
 impl Detector for UnstableLeadership {
@@ -230,7 +246,8 @@ impl Detector for UnstableLeadership {
     }
 
     fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>) {
-        let why = || format!("No leader has been seen for {}.", duration(self.settings.stale_after));
+        let why =
+            || format!("No round of gossip has shown exactly one leader for {}.", duration(self.settings.stale_after));
         self.clusters.tick(now, why, findings);
     }
 }

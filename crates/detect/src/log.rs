@@ -54,10 +54,16 @@ impl State for LoggedIssue {
     }
 
     fn resume(&mut self, issue: &IssueEvent) {
+        // The cause of a stale issue is about missing data. It would be false at the next sign of the node.
+        let cause = if issue.stale {
+            format!("The node first logged this at {}.", figure::time(issue.opened_at))
+        } else {
+            issue.cause.clone()
+        };
         self.details = Some(IssueDetails {
             severity: issue.severity,
             summary: issue.summary.clone(),
-            cause: issue.cause.clone(),
+            cause,
             remedy: issue.remedy.clone(),
             evidence: issue.evidence.clone(),
         });
@@ -70,7 +76,8 @@ impl LoggedIssue {
     fn count(&mut self, at: i64) -> Vec<Reading> {
         self.lines += 1.0;
         self.is_retried = false;
-        (self.quiet_since, self.last) = ([Some(at), None], Some(at));
+        self.quiet_since = [Some(at), None];
+        self.last = Some(at);
         vec![Reading::new("log.lines", self.lines, "{line}")]
     }
 

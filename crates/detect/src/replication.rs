@@ -4,6 +4,7 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tidegate_event::{ClusterViews, Member, MemberRole, Name, Signal};
 
+use crate::clock::to_ms;
 use crate::figure::duration;
 use crate::sequence::Rules;
 use crate::tracker::{Times, Tracked, Tracker};
@@ -13,6 +14,7 @@ use follower::{Follower, Lag, Verdict};
 
 mod alert;
 mod builder;
+mod departure;
 mod follower;
 #[cfg(test)]
 mod tests;
@@ -28,7 +30,8 @@ pub use builder::ReplicationLagBuilder;
 /// - **Opens** after 10 minutes with more than 64 MiB in every round. A member that is catching up may take hours, so
 ///   it is an issue only if its lag has not shrunk by at least 1/64 of the limit (1 MiB) for 10 minutes. The same applies
 ///   to read-only replicas, because their state does not show whether they are catching up.
-/// - **Closes** after two rounds and one minute below 64 MiB, or when the node becomes the leader.
+/// - **Closes** after two rounds and one minute below 64 MiB, or when the node becomes the leader. It also closes when
+///   the node has not been measured for 100 s and is no longer polled, or no longer a member in the leader's gossip.
 /// - **Missing data**: a round counts only if the node responded and exactly one leader reports its position. After 100
 ///   s without such a round, the state is unknown, and counting starts again.
 #[derive(Debug)]
@@ -72,6 +75,16 @@ impl ReplicationLag {
         }
     }
 
+    /// Closes the issues of nodes that have left the cluster.
+    fn close_departed(&mut self, views: &ClusterViews, findings: &mut Vec<Finding>) {
+        let silent_since = views.at.timestamp_millis() - to_ms(self.settings.stale_after());
+        for resource in self.nodes.open_and_silent(&views.resource, silent_since) {
+            let Some(cause) = resource.node.as_ref().and_then(|node| departure::cause(node, views)) else { continue };
+            self.nodes.remove(&resource);
+            findings.push(self.nodes.finding(&resource, Condition::cleared(cause), views.at));
+        }
+    }
+
     fn node(&mut self, nodes: &Nodes<'_>, lag: Lag, at: DateTime<Utc>, findings: &mut Vec<Finding>) {
         let (resource, ms) = (nodes.resource, at.timestamp_millis());
         let round =
@@ -99,7 +112,10 @@ impl Detector for ReplicationLag {
     #[inline]
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
         match signal {
-            Signal::Views(views) => self.round(views, findings),
+            Signal::Views(views) => {
+                self.round(views, findings);
+                self.close_departed(views, findings);
+            }
             other => self.nodes.observe(other, findings),
         }
     }
@@ -107,7 +123,10 @@ impl Detector for ReplicationLag {
     fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>) {
         let why = || {
             let silent = duration(self.settings.stale_after());
-            format!("The replication lag has not been measured for {silent}: the node or its leader did not respond.")
+            format!(
+                "The replication lag has not been measured for {silent}. It requires the log positions of the node and of \
+                 exactly one leader."
+            )
         };
         self.nodes.tick(now, why, findings);
     }

@@ -244,7 +244,9 @@ impl<T: State> Tracker<T> {
         let open = Some(issue.opened_at.timestamp_millis());
         let mut state = T::default();
         state.resume(issue);
-        *self.add_always(issue.key.resource()) = Tracked { state, received_at, open, ..Tracked::default() };
+        // The next measurement then replaces the text about missing data.
+        let unknown = issue.stale.then(|| issue.cause.as_str().into());
+        *self.add_always(issue.key.resource()) = Tracked { state, received_at, open, unknown, last: None };
         self.next_check = i64::MIN;
     }
 

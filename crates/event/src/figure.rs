@@ -28,7 +28,12 @@ pub fn reading(reading: &Reading) -> String {
         return scale.alone(value);
     };
     let shown = decimals(value, decimals_beside(value, &[limit]).unwrap_or(DECIMALS));
-    format!("{} (limit {})", scale.with_unit(&shown), scale.with_unit(&number(limit)))
+    let limit = match reading.limit {
+        // 64 MiB, and not 0.0625 GiB.
+        Some(small) if &*reading.unit == "By" && limit.abs() < 1.0 => bytes(small),
+        _ => scale.with_unit(&number(limit)),
+    };
+    format!("{} (limit {limit})", scale.with_unit(&shown))
 }
 
 /// Formats a number of bytes in the largest unit that fits: `412.3 GiB`.
@@ -179,6 +184,7 @@ mod tests {
             ("odd", 2.0, None, "{", "2 {"),
             ("drift", -0.000_4, Some(0.0), "s", "-0.0004 s (limit 0 s)"),
             ("free", 512.0, Some(1024.0), "By", "512 B (limit 1024 B)"),
+            ("lag", 3_221_225_472.0, Some(67_108_864.0), "By", "3 GiB (limit 64.0 MiB)"),
             ("free", 100.0, None, "By", "100 B"),
             ("free", 1_048_575.0, None, "By", "1.0 MiB"),
             ("size", 536_870_912_000.0, None, "By", "500.0 GiB"),

@@ -2,10 +2,11 @@ use std::time::Duration;
 
 use chrono::TimeDelta;
 use tidegate_event::figure::{bytes, span};
-use tidegate_event::{Reading, Resource, Severity};
+use tidegate_event::{Name, Reading, Resource, Severity};
 
 use super::volume::Estimate;
-use super::{DiskFullSoonBuilder, FULL};
+use super::{CHUNK, DiskFullSoonBuilder};
+use crate::command::{scavenge, shell_word, the_node};
 use crate::figure::{disk, duration};
 use crate::{Condition, IssueDetails};
 
@@ -25,6 +26,7 @@ pub(super) fn met(settings: &DiskFullSoonBuilder, resource: &Resource, estimate:
     let disk = disk(resource);
     let summary = match forecast(estimate) {
         Forecast::Full => format!("{disk} is full"),
+        Forecast::AlmostFull => format!("{disk} is almost full"),
         Forecast::Steady => format!("{disk} is no longer filling"),
         Forecast::FullIn(left) => format!("{disk} will be full in {left} (limit {open})"),
     };
@@ -39,9 +41,26 @@ pub(super) fn met(settings: &DiskFullSoonBuilder, resource: &Resource, estimate:
         severity: estimate.severity,
         summary,
         cause: cause + &closes,
-        remedy: settings.remedy().clone(),
-        evidence: evidence(estimate, critical.unwrap_or(settings.open())),
+        remedy: settings.remedy().unwrap_or_else(|| remedy(resource)),
+        evidence: evidence(estimate, settings.open()),
     })
+}
+
+fn remedy(resource: &Resource) -> Name {
+    let volume = resource.part.as_ref().map(|volume| format!(" {}", shell_word(volume))).unwrap_or_default();
+    let remedy = format!(
+        "Find what fills the disk on {} (du -xhd1{volume}) and stop it: KurrentDB ends when less than 256 MiB are free. To \
+         free space, remove unneeded data, move to a larger disk, or start a scavenge while there is room for it: {}",
+        the_node(resource),
+        scavenge(resource)
+    );
+    remedy.into()
+}
+
+/// Returns the state of an open issue whose measurements are too few after missing data.
+pub(super) fn no_trend() -> Condition {
+    let why = "The disk usage is measured again, but there are not enough measurements for a forecast yet.";
+    Condition::Unknown { why: why.to_owned() }
 }
 
 pub(super) fn cleared(settings: &DiskFullSoonBuilder, estimate: &Estimate) -> Condition {
@@ -57,7 +76,9 @@ fn held(settings: &DiskFullSoonBuilder, preposition: &str) -> String {
 }
 
 enum Forecast {
+    /// Less than [`CHUNK`] is free.
     Full,
+    AlmostFull,
     /// The volume does not fill.
     Steady,
     FullIn(String),
@@ -66,7 +87,8 @@ enum Forecast {
 fn forecast(estimate: &Estimate) -> Forecast {
     match estimate.left {
         left if left.is_finite() => Forecast::FullIn(time_left(left)),
-        _ if estimate.is_full() => Forecast::Full,
+        _ if estimate.size - estimate.used < CHUNK => Forecast::Full,
+        _ if estimate.is_full() => Forecast::AlmostFull,
         _ => Forecast::Steady,
     }
 }
@@ -75,10 +97,8 @@ fn forecast(estimate: &Estimate) -> Forecast {
 fn measured(estimate: &Estimate, limits: &str) -> String {
     let space = format!("{} of {} used", bytes(estimate.used), bytes(estimate.size));
     match forecast(estimate) {
-        Forecast::Full if estimate.used < estimate.size * FULL => {
-            format!("The next chunk of KurrentDB (256 MiB) does not fit on the disk: {space}.")
-        }
-        Forecast::Full => format!("The disk is full: {space}."),
+        Forecast::Full => format!("Less than 256 MiB are free: {space}."),
+        Forecast::AlmostFull => format!("The disk is almost full: {space}."),
         Forecast::Steady => format!("The disk is no longer filling: {space}."),
         Forecast::FullIn(left) => {
             let rate = bytes(estimate.line.rate * HOUR);

@@ -27,7 +27,7 @@ pub struct DiskFullSoonBuilder {
     stale_after: Duration,
     source_interval: Option<Duration>,
     max_volumes: usize,
-    remedy: Name,
+    remedy: Option<Name>,
 }
 
 impl DiskFullSoonBuilder {
@@ -46,11 +46,7 @@ impl DiskFullSoonBuilder {
             stale_after: STALE_AFTER,
             source_interval: None,
             max_volumes: MAX_VOLUMES,
-            remedy:
-                "Find what is filling the disk (du -xhd1) and stop it: KurrentDB ends when less than 256 MiB are free. To \
-                     free space, remove unneeded data, start a scavenge (POST /admin/scavenge) while there is room for it, \
-                     or move to a larger disk."
-                    .into(),
+            remedy: None,
         }
     }
 
@@ -141,7 +137,7 @@ impl DiskFullSoonBuilder {
 
     /// Sets the recommended action, as a sentence.
     pub fn with_remedy(mut self, remedy: impl Into<Name>) -> Self {
-        self.remedy = remedy.into();
+        self.remedy = Some(remedy.into());
         self
     }
 
@@ -185,8 +181,8 @@ impl DiskFullSoonBuilder {
         self.stale_after
     }
 
-    pub(super) fn remedy(&self) -> &Name {
-        &self.remedy
+    pub(super) fn remedy(&self) -> Option<Name> {
+        self.remedy.clone()
     }
 
     /// Creates the detector.

@@ -53,6 +53,8 @@ pub(super) enum Verdict {
     /// No change.
     Same,
     Met(Estimate),
+    /// The issue is open, and the measurements after missing data are too few for a line.
+    NoTrend,
     Cleared(Estimate),
 }
 
@@ -83,12 +85,15 @@ impl Tracked<Volume> {
     #[inline]
     pub(super) fn measure(&mut self, rules: &Rules, space: Quotient, at: i64) -> Verdict {
         let was_unknown = self.clear_unknown();
-        if self.state.points.add(at, space.numerator, rules.each, rules.window) {
-            self.evaluate(rules, space, at)
-        } else {
-            // After missing data, the last prediction is valid again.
-            let again = self.state.reported.as_deref().filter(|_| was_unknown);
-            again.map_or(Verdict::Same, |reported| Verdict::Met(*reported))
+        let is_new_point = self.state.points.add(at, space.numerator, rules.each, rules.window);
+        let verdict = if is_new_point { self.evaluate(rules, space, at) } else { Verdict::Same };
+        if verdict != Verdict::Same || !was_unknown || !self.is_open() {
+            return verdict;
+        }
+        // A gap that ends before the next point leaves the line valid, but not the used space.
+        match self.state.reported.as_deref() {
+            Some(reported) => self.met(Estimate::new(rules, reported.line, space)),
+            None => Verdict::NoTrend,
         }
     }
 
@@ -99,7 +104,10 @@ impl Tracked<Volume> {
         if !is_open && space.value <= rules.min_used {
             return Verdict::Same;
         }
-        let Some(recent) = state.points.recent(rules.min_data) else { return Verdict::Same };
+        let Some(recent) = state.points.recent(rules.min_data) else {
+            state.reported = None;
+            return Verdict::Same;
+        };
         let recent = Estimate::new(rules, recent, space);
         let recovering = recent.left > rules.close.limit && !recent.is_full();
         let trend = || state.points.trend(rules.min_data, rules.min_fit);

@@ -54,7 +54,7 @@ fn closes_after_fifteen_minutes_without_a_change() {
     let closed = play(&mut detector, &calm);
     assert_eq!(
         (&verdicts(&closed)[..], cause(&closed[0])),
-        (&["1080 cleared".to_owned()][..], "b has been the leader for 15 min.")
+        (&["1080 cleared".to_owned()][..], "The leader is b, and no change was seen for 15 min.")
     );
 }
 
@@ -82,7 +82,12 @@ fn issue_from_before_a_restart_closes() {
 fn describes_the_leaders() {
     let opened = play(&mut detector(), &rounds(0, "a|b|a|c"));
     assert_eq!(details(&opened[0]).summary, "The leader of cluster orders changes again and again");
-    assert_eq!(cause(&opened[0]), "Changes of the leader within 15 min: 3 (limit 3). Leaders: a, b, a, c.");
+    assert_eq!(
+        cause(&opened[0]),
+        "Changes of the leader in the 15 min up to 2023-11-14 22:16:20 UTC: 3 (limit 3). Leaders: a, b, a, c."
+    );
+    let many = play(&mut detector(), &rounds(0, "a|b|c|d|e|f|g"));
+    assert!(cause(&many[3]).ends_with("6 (limit 3). Leaders: …, c, d, e, f, g."), "{many:?}");
 }
 
 #[test]
@@ -90,4 +95,38 @@ fn rejects_invalid_settings() {
     let error = UnstableLeadership::builder().with_open(0, Duration::from_mins(1)).build().expect_err("zero");
     assert_eq!(error.to_string(), "open.changes is 0; it must be above 0");
     assert!(UnstableLeadership::builder().with_open(2, Duration::ZERO).build().is_err());
+}
+
+#[test]
+fn change_during_a_long_gap_is_not_recent() {
+    assert_eq!(play(&mut detector(), &[(0, "a"), (30, "b"), (31, "a"), (32, "b")]), []);
+}
+
+/// Creates a round in which the node `a` reports `role` for itself, and `b` reports `leader`.
+fn round_at(second: i64, role: MemberRole, leader: &str) -> Signal {
+    let Signal::Views(mut views) = round(0, &[leader]) else { panic!("a round") };
+    let own = views.nodes[0].view.as_mut().expect("a view");
+    own.own = Some("a".into());
+    own.members = vec![Member { node: "a".into(), role, ..own.members[0].clone() }];
+    Signal::Views(ClusterViews { at: at(second), ..views })
+}
+
+#[test]
+fn rounds_seconds_apart_count_only_real_changes() {
+    let mut detector = detector();
+    let mut findings = Vec::new();
+    detector.observe(&round_at(0, MemberRole::Leader, "a"), &mut findings);
+    for second in (3..60).step_by(3) {
+        let leader = if second % 2 == 0 { "a" } else { "b" };
+        detector.observe(&round_at(second, MemberRole::Follower, leader), &mut findings);
+    }
+    assert_eq!(findings, [], "old entries about a former leader");
+    for second in (60..1_200).step_by(3) {
+        let signal = match second {
+            60 => round_at(second, MemberRole::Leader, "a"),
+            _ => round_at(second, MemberRole::Follower, "b"),
+        };
+        detector.observe(&signal, &mut findings);
+    }
+    assert_eq!(verdicts(&findings), ["63 met", "963 cleared"]);
 }

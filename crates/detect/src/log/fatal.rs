@@ -13,7 +13,7 @@ const EXIT: &str = "Exiting with exit code: ";
 ///
 /// - **Opens** with a log line of level Fatal, or when the process ends with an exit code other than 0. Most of these
 ///   errors end the process, but not all.
-/// - **Closes** when the node has been running for 10 minutes without another such line. Its log, its up time and its
+/// - **Closes** when the node is running, 10 minutes after the last such line. Its log, its up time and its
 ///   gossip show that it is running. If it crashes at each start, the issue stays open. A silent node may be down, so
 ///   silence never closes the issue. After missing data or a restart of tidegate, the 10 minutes begin again.
 /// - **Unknown** after 5 minutes without a sign of the node.
@@ -38,10 +38,12 @@ impl NodeFatal {
 
     /// Returns the default settings.
     pub fn builder() -> NodeFatalBuilder {
-        let settings = Settings::new(
-            "Check whether the node is running again (systemctl status kurrentdb). Then read the exception and the log \
-             lines before it.",
-        );
+        let settings = Settings::new(|node| {
+            format!(
+                "Check whether {node} is running again (systemctl status kurrentdb). Then read the exception and the log \
+                 lines before it."
+            )
+        });
         NodeFatalBuilder { settings }
     }
 }
@@ -61,11 +63,13 @@ fn explain(record: &LogRecord) -> &'static str {
         record.message.contains(part) || record.exception.as_ref().is_some_and(|exception| exception.contains(part))
     };
     if text("the disk was full") {
-        "The disk has no room for the next chunk of the database (256 MiB). The node logged a fatal error"
+        "The disk was full, and the node logged a fatal error"
     } else if text("Aborting certificate loading") {
-        "The node does not start because its certificate is invalid or has expired. It logged a fatal error"
+        "The node could not verify its certificate, and logged a fatal error"
     } else if text("acquire exclusive lock on DB") {
-        "The node was started while its former process was still running. It logged a fatal error"
+        "The database was locked by another process, and the node logged a fatal error"
+    } else if record.message.starts_with(EXIT) {
+        "The node ended with an error"
     } else {
         "The node logged a fatal error"
     }

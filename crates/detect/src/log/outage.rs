@@ -1,11 +1,12 @@
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_event::figure::span;
+use tidegate_event::figure::{span, time};
 use tidegate_event::{ClusterViews, Event, LogRecord, Name, Resource, Severity, Signal, View};
 
 use super::{Clock, LoggedIssue, MAX_NODES, quote};
 use crate::clock::to_ms;
+use crate::command::the_node;
 use crate::figure::{duration, on};
 use crate::tracker::Tracker;
 use crate::{Condition, DetectError, DetectErrorKind, Finding, IssueDetails};
@@ -14,7 +15,7 @@ use crate::{Condition, DetectError, DetectErrorKind, Finding, IssueDetails};
 macro_rules! outage_detector {
     ($detector:ident, $builder:ident, $subject:literal, $problem:path) => {
         impl $builder {
-            /// Sets how long the node must run without another such line to close the issue. Default: 10 minutes.
+            /// Sets the time without another such line after which the issue of a running node closes. Default: 10 minutes.
             pub fn with_quiet(mut self, quiet: Duration) -> Self {
                 self.settings.quiet = quiet;
                 self
@@ -34,11 +35,11 @@ macro_rules! outage_detector {
 
             /// Sets the recommended action, as a sentence.
             pub fn with_remedy(mut self, remedy: impl Into<Name>) -> Self {
-                self.settings.remedy = remedy.into();
+                self.settings.remedy = Some(remedy.into());
                 self
             }
 
-            /// Returns how long the node must run without another such line to close the issue.
+            /// Returns the time without another such line after which the issue of a running node closes.
             pub fn quiet(&self) -> Duration {
                 self.settings.quiet
             }
@@ -70,13 +71,11 @@ macro_rules! outage_detector {
 }
 pub(super) use outage_detector;
 
-/// The start of the sentence on a node without any sign.
-const SILENT: &str = "There has been no sign of the node for ";
 /// A metric that every running node reports.
 const UP_TIME: &str = "kurrentdb.proc_up_time_seconds";
 
-/// Issues that a log line opens because a node has stopped, or will. They close when the node has run for some time
-/// without another such line.
+/// Issues that a log line opens because a node has stopped, or will. They close at a sign that the node is running,
+/// after some time without another such line.
 #[derive(Debug)]
 pub(super) struct Outages {
     settings: Settings,
@@ -87,12 +86,14 @@ pub(super) struct Outages {
 
 #[derive(Debug, Clone)]
 pub(super) struct Settings {
-    /// How long a node must run without another line to close the issue.
+    /// The time without another line after which the issue of a running node closes.
     pub(super) quiet: Duration,
     /// After how long without a sign of the node the state is unknown.
     pub(super) stale_after: Duration,
     pub(super) severity: Option<Severity>,
-    pub(super) remedy: Name,
+    pub(super) remedy: Option<Name>,
+    /// Creates the default remedy from the words for the node.
+    default_remedy: fn(&str) -> String,
 }
 
 /// A line that opens an issue.
@@ -108,9 +109,10 @@ pub(super) struct Problem {
 }
 
 impl Settings {
-    pub(super) fn new(remedy: &str) -> Self {
-        let (quiet, stale_after) = (Duration::from_mins(10), Duration::from_mins(5));
-        Self { quiet, stale_after, severity: None, remedy: remedy.into() }
+    pub(super) fn new(default_remedy: fn(&str) -> String) -> Self {
+        let quiet = Duration::from_mins(10);
+        let stale_after = Duration::from_mins(5);
+        Self { quiet, stale_after, severity: None, remedy: None, default_remedy }
     }
 
     pub(super) fn build(self, kind: &str, subject: &'static str) -> Result<Outages, DetectError> {
@@ -150,12 +152,12 @@ impl Outages {
     }
 
     fn open(&mut self, record: &LogRecord, problem: Problem, findings: &mut Vec<Finding>) {
-        let Settings { severity, remedy, .. } = self.settings.clone();
+        let Settings { severity, remedy, default_remedy, .. } = self.settings.clone();
         let details = |evidence| IssueDetails {
             severity: severity.unwrap_or(problem.severity),
             summary: format!("{}{}", problem.summary, on(&record.resource)),
             cause: format!("{} {}", problem.cause, quote(record)),
-            remedy,
+            remedy: remedy.unwrap_or_else(|| default_remedy(&the_node(&record.resource)).into()),
             evidence,
         };
         self.nodes.failure(record, problem.repeats, details, findings);
@@ -176,14 +178,14 @@ impl Outages {
         let resolved = |issue: &mut LoggedIssue| {
             let quiet = issue.quiet(clock, at.timestamp_millis());
             let quiet = (quiet >= enough).then(|| span(TimeDelta::milliseconds(quiet)))?;
-            Some(format!("The node has been running for {quiet} without another {subject}."))
+            Some(format!("No other {subject} was seen for {quiet}, and the node was running at {}.", time(at)))
         };
         self.nodes.other_sign(resource, at, resolved, findings);
     }
 
     /// Reports silent nodes. Their issues keep the logged cause: the node may be silent because of it.
     pub(super) fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>) {
-        let why = || format!("{SILENT}{}. It may be down.", duration(self.settings.stale_after));
+        let why = || format!("There has been no sign of the node for {}.", duration(self.settings.stale_after));
         let earlier = findings.len();
         self.nodes.tick(now, why, findings);
         for finding in &mut findings[earlier..] {
@@ -191,9 +193,7 @@ impl Outages {
             if let Condition::Unknown { why } = &mut finding.condition
                 && let Some(details) = node.and_then(|node| node.state.details.as_ref())
             {
-                // After a restart, the cause may already end like this.
-                let cause = details.cause.split(SILENT).next().unwrap_or_default().trim_end();
-                *why = format!("{cause} {why}");
+                *why = format!("{} {why}", details.cause);
             }
         }
     }

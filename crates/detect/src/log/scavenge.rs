@@ -1,9 +1,10 @@
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{Event, LogRecord, Name, Severity, Signal};
+use tidegate_event::{Event, LogRecord, Name, Resource, Severity, Signal};
 
 use super::{LoggedIssue, MAX_NODES, quote};
+use crate::command::{scavenge, the_node};
 use crate::figure::on;
 use crate::tracker::Tracker;
 use crate::{Detector, Finding, IssueDetails};
@@ -35,7 +36,7 @@ const STOPPED: [&str; 1] = ["SCAVENGING: Scavenge Stopped"];
 #[derive(Debug)]
 pub struct ScavengeFailed {
     severity: Severity,
-    remedy: Name,
+    remedy: Option<Name>,
     pub(super) nodes: Tracker<LoggedIssue>,
 }
 
@@ -43,9 +44,7 @@ impl Default for ScavengeFailed {
     fn default() -> Self {
         Self {
             severity: Severity::Warning,
-            remedy: "Read the exception in the node's log. Make sure that the disk has room for a copy of the largest \
-                     chunk, then start the scavenge again (POST /admin/scavenge); it resumes where it stopped."
-                .into(),
+            remedy: None,
             // Silence has no meaning here.
             nodes: Tracker::new(Self::KIND, Duration::MAX, MAX_NODES),
         }
@@ -69,7 +68,7 @@ impl ScavengeFailed {
 
     /// Sets the recommended action, as a sentence.
     pub fn with_remedy(mut self, remedy: impl Into<Name>) -> Self {
-        self.remedy = remedy.into();
+        self.remedy = Some(remedy.into());
         self
     }
 
@@ -77,7 +76,8 @@ impl ScavengeFailed {
         let is_one_of = |messages: &[&str]| messages.iter().any(|start| record.message.starts_with(start));
         let at = record.at.timestamp_millis();
         if is_one_of(&FAILED) {
-            let (severity, remedy) = (self.severity, self.remedy.clone());
+            let severity = self.severity;
+            let remedy = self.remedy.clone().unwrap_or_else(|| remedy(&record.resource));
             let details = |evidence| IssueDetails {
                 severity,
                 summary: format!("Scavenge failed{}", on(&record.resource)),
@@ -99,6 +99,16 @@ impl ScavengeFailed {
         };
         self.nodes.other_sign(&record.resource, record.at, resolved, findings);
     }
+}
+
+fn remedy(resource: &Resource) -> Name {
+    let remedy = format!(
+        "Read the exception in the log of {}, and make sure that the disk has room for a copy of the largest chunk. Then \
+         start the scavenge again, which resumes where it stopped: {}",
+        the_node(resource),
+        scavenge(resource)
+    );
+    remedy.into()
 }
 
 impl Detector for ScavengeFailed {

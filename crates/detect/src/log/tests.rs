@@ -178,7 +178,11 @@ fn describes_a_fatal_error() {
          'System.OutOfMemoryException' was thrown."
     );
     assert_eq!((details.severity, details.evidence.len()), (Severity::Critical, 1));
-    assert_eq!(cause(&findings[1]), "The node has been running for 10 min without another fatal error.");
+    assert_eq!(
+        cause(&findings[1]),
+        "No other fatal error was seen for 10 min, and the node was running at 2023-11-14 22:23:20 UTC."
+    );
+    assert!(details.remedy.starts_with("Check whether node a is running"), "{}", details.remedy);
 }
 
 #[test]
@@ -345,15 +349,9 @@ fn truncation(steps: &[Step]) -> Vec<Finding> {
 #[test]
 fn explains_why_a_real_node_ended() {
     for (file, cause_start) in [
-        (
-            "disk-full",
-            "The disk has no room for the next chunk of the database (256 MiB). The node logged a fatal error",
-        ),
-        ("lock", "The node was started while its former process was still running. It logged a fatal error"),
-        (
-            "certificate-expired",
-            "The node does not start because its certificate is invalid or has expired. It logged a fatal error",
-        ),
+        ("disk-full", "The disk was full, and the node logged a fatal error"),
+        ("lock", "The database was locked by another process, and the node logged a fatal error"),
+        ("certificate-expired", "The node could not verify its certificate, and logged a fatal error"),
     ] {
         let findings = play(&mut NodeFatal::builder().build().expect("valid"), &recorded(file));
         assert_eq!(verdicts(&findings), ["0 met"], "{file}");
@@ -374,7 +372,7 @@ fn real_truncation_is_an_error() {
     assert_eq!(verdicts(&findings), ["0 met"]);
     let details = details(&findings[0]);
     assert_eq!((&*details.summary, details.severity), ("Log truncation on node a of cluster orders", Severity::Error));
-    let start = "The node has events that its leader never received. It deletes them and stops. It logged this at 2023";
+    let start = "The node must delete events that its leader does not have, as it logged at 2023";
     assert!(details.cause.starts_with(start), "{}", details.cause);
 }
 
@@ -436,13 +434,17 @@ fn issue_of_a_silent_node_keeps_the_logged_cause() {
                   'System.OutOfMemoryException' was thrown.";
     let mut detector = NodeFatal::builder().build().expect("valid");
     let findings = play(&mut detector, &[Tick(0), Fatal(0), Tick(301)]);
-    let expected = format!("{logged} There has been no sign of the node for 5 min. It may be down.");
+    let expected = format!("{logged} There has been no sign of the node for 5 min.");
     assert_eq!(cause(&findings[1]), expected);
-    // The same after a restart.
-    let mut detector = NodeFatal::builder().build().expect("valid");
-    let opened = IssueDetails { cause: expected.clone(), ..details(&findings[0]).clone() };
-    let issue = open_issue(NodeFatal::KIND, node("a"), opened);
-    detector.observe(&Signal::from(Event::from(issue)), &mut Vec::new());
-    let findings = play(&mut detector, &[Tick(400), Tick(701)]);
-    assert_eq!(findings.iter().map(cause).collect::<Vec<_>>(), [expected]);
+}
+
+#[test]
+fn stale_issue_from_before_a_restart_keeps_its_text_until_a_sign_of_the_node() {
+    let silent = "The node logged a fatal error. There has been no sign of the node for 5 min. It may be down.";
+    let opened = IssueDetails::new(Severity::Critical, "Fatal error").with_cause(silent);
+    let issue = IssueEvent { stale: true, ..open_issue(NodeFatal::KIND, node("a"), opened) };
+    let steps = [Step::Signal(issue.into()), Tick(400), Tick(701), Line(800, "x"), Line(1_400, "x")];
+    let findings = play(&mut NodeFatal::builder().build().expect("valid"), &steps);
+    assert_eq!(verdicts(&findings), ["800 met", "1400 cleared"]);
+    assert_eq!(cause(&findings[0]), "The node first logged this at 2023-11-14 22:13:20 UTC.");
 }

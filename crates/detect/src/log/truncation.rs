@@ -12,7 +12,7 @@ use crate::{DetectError, Detector, Finding};
 /// ends with exit code 0 and truncates its log at the next start.
 ///
 /// - **Opens** when a node logs that a truncation is needed.
-/// - **Closes** when the node has been running for 10 minutes without another truncation, like
+/// - **Closes** when the node is running, 10 minutes after the last truncation, like
 ///   [`NodeFatal`](crate::NodeFatal).
 /// - **Severity**: error, critical if committed events may be lost.
 #[derive(Debug)]
@@ -35,20 +35,22 @@ impl LogTruncation {
 
     /// Returns the default settings.
     pub fn builder() -> LogTruncationBuilder {
-        let settings = Settings::new(
-            "Start the node until it stays up (systemctl start kurrentdb): it truncates its log at the first start and \
-             ends again. To keep the deleted events, copy its data folder before.",
-        );
+        let settings = Settings::new(|node| {
+            format!(
+                "Start {node} until it stays up (systemctl start kurrentdb): it truncates its log at the first start and \
+                 ends again. To keep the deleted events, copy its data folder before."
+            )
+        });
         LogTruncationBuilder { settings }
     }
 }
 
 fn problem(record: &LogRecord) -> Option<Problem> {
     let (severity, summary, cause) = if record.message.contains("TRUNCATE EPOCH WITH COMMITTED RECORDS") {
-        let cause = "The node deletes events that were committed and that its leader does not have. It logged this";
+        let cause = "The node must delete committed events that its leader does not have, as it logged";
         (Severity::Critical, "Truncation of committed events", cause)
     } else if record.message.contains("TRUNCATION IS NEEDED") {
-        let cause = "The node has events that its leader never received. It deletes them and stops. It logged this";
+        let cause = "The node must delete events that its leader does not have, as it logged";
         (Severity::Error, "Log truncation", cause)
     } else {
         return None;

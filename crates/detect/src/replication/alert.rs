@@ -4,9 +4,11 @@ use tidegate_event::{Member, MemberRole, Name, Reading, Resource};
 
 use super::ReplicationLagBuilder;
 use super::follower::{Behind, Lag};
+use crate::command::the_node;
 use crate::figure::{capitalized, distinct_bytes};
 use crate::{Condition, IssueDetails};
 
+const LEADS: &str = "The node is now the leader.";
 const HOUR: f64 = 3_600_000.0;
 /// How long a lag must have lasted for its growth rate to mean anything, in milliseconds.
 const RATE_AFTER: i64 = 60_000;
@@ -22,29 +24,43 @@ pub(super) struct Nodes<'a> {
 impl Nodes<'_> {
     pub(super) fn met(&self, settings: &ReplicationLagBuilder, lag: Lag, behind: Option<Behind>) -> IssueDetails {
         let limit = bytes(settings.open().limit());
-        let since = match behind {
+        let course = match behind {
             None => settings.close().closes(&bytes(settings.close().limit()), "rounds"),
-            Some(Behind { held, .. }) if held < 1_000 => String::new(),
-            Some(Behind { held, .. }) => {
-                let what = if lag.catching_up { "has not shrunk" } else { "has been over the limit" };
-                format!(" The lag {what} for {}.", span(TimeDelta::milliseconds(held)))
-            }
+            Some(behind) => course(lag, behind),
         };
-        let growth = behind.and_then(|behind| growth(lag, behind));
-        let growth = growth.map_or_else(String::new, |rate| format!(" It grows by {}/h.", bytes(rate)));
-        let (node, lagging) = (capitalized(&self.resource.to_string()), distinct_bytes(lag.bytes(), &limits(settings)));
+        let node = capitalized(&self.resource.to_string());
+        let summary = if lag.leads {
+            format!("{node} has no replication lag: it is now the leader")
+        } else {
+            format!("{node} is {} behind its leader (limit {limit})", distinct_bytes(lag.bytes(), &limits(settings)))
+        };
+        let cause = if lag.leads {
+            format!("{LEADS}{course}")
+        } else {
+            format!("{} (limit {limit}).{course}", self.is_behind(settings, lag))
+        };
         IssueDetails {
             severity: settings.severity(),
-            summary: format!("{node} is {lagging} behind its leader (limit {limit})"),
-            cause: format!("{} (limit {limit}).{since}{growth}", self.is_behind(settings, lag)),
-            remedy: settings.remedy().clone(),
+            summary,
+            cause,
+            remedy: settings.remedy().unwrap_or_else(|| self.remedy()),
             evidence: evidence(lag, settings.open().limit()),
         }
     }
 
+    fn remedy(&self) -> Name {
+        let remedy = format!(
+            "Check the log of {} for replication errors, and compare its disk (iostat -x 1 5) and network with those of \
+             leader {}. Keep the other nodes running until it has caught up.",
+            the_node(self.resource),
+            self.leader
+        );
+        remedy.into()
+    }
+
     pub(super) fn cleared(&self, settings: &ReplicationLagBuilder, lag: Lag) -> Condition {
         let cause = if lag.leads {
-            "The node is now the leader.".to_owned()
+            LEADS.to_owned()
         } else {
             let closed = settings.close().closed(&bytes(settings.close().limit()), "rounds");
             format!("{}.{closed}", self.is_behind(settings, lag))
@@ -66,6 +82,18 @@ impl Nodes<'_> {
 
 fn limits(settings: &ReplicationLagBuilder) -> [f64; 2] {
     [settings.open().limit(), settings.close().limit()]
+}
+
+/// Returns a sentence on how long the lag has lasted and how it grows, with a leading space; empty if it is new.
+fn course(lag: Lag, behind: Behind) -> String {
+    if behind.held < 1_000 {
+        return String::new();
+    }
+    let is_stuck = lag.catching_up && lag.bytes() >= behind.then;
+    let state = if is_stuck { "has not shrunk" } else { "has been over the limit" };
+    let held = span(TimeDelta::milliseconds(behind.held));
+    let growth = growth(lag, behind).map(|rate| format!(" and has grown by {}/h", bytes(rate))).unwrap_or_default();
+    format!(" The lag {state} for {held}{growth}.")
 }
 
 /// Returns the growth of the lag in bytes per hour, if it grows.

@@ -17,7 +17,7 @@ pub struct ReplicationLagBuilder {
     severity: Severity,
     stale_after: Duration,
     source_interval: Option<Duration>,
-    remedy: Name,
+    remedy: Option<Name>,
 }
 
 impl ReplicationLagBuilder {
@@ -28,10 +28,7 @@ impl ReplicationLagBuilder {
             severity: Severity::Warning,
             stale_after: STALE_AFTER,
             source_interval: None,
-            remedy:
-                "Check the node's log for replication errors, and compare its disk (iostat -x) and network with the \
-                     leader's. Keep the other nodes running until it has caught up."
-                    .into(),
+            remedy: None,
         }
     }
 
@@ -69,7 +66,7 @@ impl ReplicationLagBuilder {
 
     /// Sets the recommended action, as a sentence.
     pub fn with_remedy(mut self, remedy: impl Into<Name>) -> Self {
-        self.remedy = remedy.into();
+        self.remedy = Some(remedy.into());
         self
     }
 
@@ -91,8 +88,16 @@ impl ReplicationLagBuilder {
         self.stale_after
     }
 
-    pub(super) fn remedy(&self) -> &Name {
-        &self.remedy
+    pub(super) fn remedy(&self) -> Option<Name> {
+        self.remedy.clone()
+    }
+
+    /// Returns a rule whose rounds take as long as at the polling interval. The source polls faster while a cluster has a
+    /// fault. Half an interval is left for rounds that begin late.
+    fn in_time(&self, rule: Rule) -> Rule {
+        let interval = self.source_interval.unwrap_or_default();
+        let rounds = interval.saturating_mul(rule.samples().saturating_sub(1)).saturating_sub(interval / 2);
+        rule.with_duration(rule.duration().max(rounds))
     }
 
     /// Creates the detector.
@@ -111,7 +116,7 @@ impl ReplicationLagBuilder {
             return Err(DetectError::new(DetectErrorKind::Contradiction, context));
         }
         crate::threshold::check_stale_after(self.stale_after, self.source_interval)?;
-        let rules = Rules::new(self.open, self.close);
+        let rules = Rules::new(self.in_time(self.open), self.in_time(self.close));
         let nodes = Tracker::new(ReplicationLag::KIND, self.stale_after, MAX_NODES);
         Ok(ReplicationLag { settings: self, rules, nodes })
     }

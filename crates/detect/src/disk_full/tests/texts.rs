@@ -22,6 +22,8 @@ fn describes_a_filling_volume() {
     );
     let evidence: Vec<_> = warning.evidence.iter().map(tidegate_event::figure::reading).collect();
     assert_eq!(evidence, ["2.6 h (limit 4 h)", "100 GiB/h", "740.0 GiB", "1000.0 GiB"]);
+    assert_eq!(critical.evidence[0].limit, Some(4.0), "the limit of the title");
+    assert!(warning.remedy.contains("on node a (du -xhd1 /data)"), "{}", warning.remedy);
 }
 
 #[test]
@@ -42,7 +44,9 @@ fn describes_a_volume_that_recovers_or_is_full() {
     let full = fill(&mut detector(), 0, 600, |minute| ramp(minute).min(100.0));
     let full = details(full.last().expect("some"));
     assert_eq!(full.summary, format!("Disk {place} is full"));
-    assert_eq!(full.cause, "The disk is full: 1000.0 GiB of 1000.0 GiB used.");
+    assert_eq!(full.cause, "Less than 256 MiB are free: 1000.0 GiB of 1000.0 GiB used.");
+    let almost = fill(&mut detector(), 0, 600, |minute| ramp(minute).min(98.5));
+    assert_eq!(details(almost.last().expect("some")).summary, format!("Disk {place} is almost full"));
 }
 
 #[test]
@@ -60,10 +64,7 @@ fn small_volume_is_full_when_the_next_chunk_does_not_fit() {
     }
     let last = details(findings.last().expect("some"));
     assert_eq!((last.severity, last.summary.ends_with(" is full")), (Severity::Critical, true), "{}", last.summary);
-    assert_eq!(
-        last.cause,
-        "The next chunk of KurrentDB (256 MiB) does not fit on the disk: 774.0 MiB of 1.0 GiB used."
-    );
+    assert_eq!(last.cause, "Less than 256 MiB are free: 774.0 MiB of 1.0 GiB used.");
 }
 
 #[test]
@@ -73,4 +74,18 @@ fn describes_missing_measurements() {
     let findings = tick(&mut detector, 61);
     let why = "The disk usage has not been measured for 60 s.";
     assert_eq!(findings.iter().map(cause).collect::<Vec<_>>(), [why]);
+}
+
+#[test]
+fn old_measurements_are_not_reported_after_missing_data() {
+    let after_gap = |second| {
+        let mut detector = detector();
+        fill(&mut detector, 0, 121, ramp);
+        observe(&mut detector, &gap(cluster()));
+        measure(&mut detector, "a", second, 95.0)
+    };
+    let short = after_gap(121 * 60);
+    assert!(cause(&short[0]).contains("950.0 GiB of 1000.0 GiB used"), "{short:?}");
+    let long = after_gap(600 * 60);
+    assert!(cause(&long[0]).starts_with("The disk usage is measured again, but"), "{long:?}");
 }

@@ -227,3 +227,30 @@ fn rejects_invalid_settings() {
         assert_eq!(builder.build().expect_err(text).to_string(), text);
     }
 }
+
+#[test]
+fn closes_when_the_node_has_left_the_cluster() {
+    let without = |second| Step::Signal(round(second, vec![response("a", "Leader", FAR)]));
+    // The leader's other member is `z`.
+    let no_member = |second| {
+        Step::Signal(round(second, vec![response("a", "Leader", FAR), failure("b"), response("z", "Follower", FAR)]))
+    };
+    let down = |second| Step::Signal(round(second, vec![response("a", "Leader", FAR), failure("b"), failure("z")]));
+    check(vec![
+        ("not polled", then(each(630, 900, without)), &["600 met", "720 cleared"]),
+        ("no member", then(each(630, 900, no_member)), &["600 met", "720 cleared"]),
+        ("perhaps a member with another name", then(each(630, 900, down)), &["600 met"]),
+        ("after a restart", [vec![issue_from_before(), Tick(0)], each(0, 300, without)].concat(), &["120 cleared"]),
+    ]);
+}
+
+#[test]
+fn fast_rounds_neither_open_nor_close_earlier() {
+    let fast = |from: i64, to: i64, mib| (from..=to).step_by(3).map(|second| Lag(second, mib)).collect::<Vec<_>>();
+    assert_eq!(verdicts(&[fast(0, 600, 65), fast(603, 900, 1)].concat()), ["600 met", "663 cleared"]);
+    let three_rounds = Rule::at_once((64 * MIB) as f64).with_samples(3);
+    let builder = ReplicationLag::builder().with_open(three_rounds).with_source_interval(Duration::from_secs(30));
+    let opens = |steps: Vec<Step>| changes(&play(&mut builder.clone().build().expect("valid"), &steps));
+    assert_eq!(opens(each(0, 300, |second| Lag(second, 65))), ["60 met"]);
+    assert_eq!(opens(fast(0, 300, 65)), ["45 met"]);
+}

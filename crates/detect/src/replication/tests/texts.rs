@@ -12,8 +12,8 @@ fn describes_a_follower() {
         causes,
         [
             "The node is 3.2 GiB behind leader a (limit 64.0 MiB). The lag has been over the limit for 10 min.",
-            "The node is 4.0 GiB behind leader a (limit 64.0 MiB). The lag has been over the limit for 10 min 30 s. It grows \
-             by 4.6 GiB/h.",
+            "The node is 4.0 GiB behind leader a (limit 64.0 MiB). The lag has been over the limit for 10 min 30 s and has \
+             grown by 4.6 GiB/h.",
             "The node is 10.0 MiB behind leader a (limit 64.0 MiB). The issue closes after 60 s below 64.0 MiB.",
             "The node is 64.0 MiB behind leader a (limit 64.0 MiB). The issue closes after 60 s below 64.0 MiB.",
             "The node is 1.0 MiB behind leader a (limit 64.0 MiB). The issue closes after 60 s below 64.0 MiB.",
@@ -23,8 +23,9 @@ fn describes_a_follower() {
     let details = details(&findings[0]);
     assert_eq!(details.summary, "Node b of cluster orders is 3.2 GiB behind its leader (limit 64.0 MiB)");
     assert_eq!(details.severity, Severity::Warning);
+    assert!(details.remedy.contains("log of node b") && details.remedy.contains("leader a"), "{}", details.remedy);
     let evidence: Vec<_> = details.evidence.iter().map(tidegate_event::figure::reading).collect();
-    assert_eq!(evidence, ["3.2 GiB (limit 0.0625 GiB)", "100.0 GiB", "96.8 GiB"]);
+    assert_eq!(evidence, ["3.2 GiB (limit 64.0 MiB)", "100.0 GiB", "96.8 GiB"]);
 }
 
 #[test]
@@ -47,12 +48,16 @@ fn describes_a_new_leader() {
     let leads =
         |second| Step::Signal(round(second, vec![response("a", "Follower", FAR), response("b", "Leader", FAR)]));
     let steps = [each(0, 600, |second| Lag(second, 65)), vec![leads(630), leads(690)]].concat();
-    assert_eq!(play(&mut detector(), &steps).last().map(cause), Some("The node is now the leader."));
+    let findings = play(&mut detector(), &steps);
+    let [.., leading, closed] = &findings[..] else { panic!("two") };
+    assert_eq!(details(leading).summary, "Node b of cluster orders has no replication lag: it is now the leader");
+    assert_eq!(cause(closed), "The node is now the leader.");
 }
 
 #[test]
 fn describes_missing_measurements() {
     let findings = play(&mut detector(), &[Lag(0, 1), Tick(101)]);
-    let why = "The replication lag has not been measured for 100 s: the node or its leader did not respond.";
+    let why = "The replication lag has not been measured for 100 s. It requires the log positions of the node and of \
+               exactly one leader.";
     assert_eq!(findings.iter().map(cause).collect::<Vec<_>>(), [why]);
 }
