@@ -9,6 +9,7 @@ use tidegate_event::text::nearest;
 use tidegate_router::AlertSettings;
 
 use crate::document::Document;
+use crate::log_sources::limit_to_sources;
 use crate::report::{Problem, Report};
 use crate::section::Intervals;
 use crate::tree::{Node, Span, Table, Value};
@@ -255,7 +256,7 @@ impl<'a> Builder<'a> {
             let enabled = section.common::<bool>("enabled").unwrap_or(true);
             let detector = (entry.build)(&section);
             section.finish();
-            detectors.extend(detector.ok().filter(|_| enabled));
+            detectors.extend(detector.ok().filter(|_| enabled).map(|detector| limit_to_sources(detector, sources)));
             rules.insert(kind.clone(), section.rule.take());
         }
         (detectors, rules)

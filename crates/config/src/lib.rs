@@ -186,6 +186,7 @@ mod habits;
 mod host;
 #[cfg(feature = "source-kurrentdb")]
 mod kurrentdb;
+mod log_sources;
 #[cfg(feature = "sink-opsgenie")]
 mod opsgenie;
 #[cfg(feature = "sink-pagerduty")]

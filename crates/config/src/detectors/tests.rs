@@ -1,6 +1,9 @@
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_detect::{Condition, Detector, Finding, NodeFatal, ScavengeFailed};
-use tidegate_event::{ClusterViews, Member, MemberRole, Name, NodeView, Resource, Sample, Severity, Signal, View};
+use tidegate_event::{
+    ClusterViews, EpisodeId, IssueEvent, IssueKey, Member, MemberRole, Name, NodeView, Resource, Sample, Severity,
+    Signal, View,
+};
 use tidegate_sink_console::{Output, Screen};
 
 use crate::{Config, Plan, Registry};
@@ -297,4 +300,26 @@ fn stalled_keys_configure_the_detector() {
     let rounds: Vec<_> = (0..5).map(|minute| (minute, 0.5)).collect();
     let findings = measures(&mut *stalled, "projection_progress", &[("projection", "totals")], &rounds);
     assert_eq!(opened(&findings), Some((at(180), Severity::Warning)));
+}
+
+#[test]
+fn issues_from_logs_close_when_their_source_is_removed() {
+    let tail = |node: &str| format!("[[source]]\ntype = \"tail\"\npath = \"/var/log/kurrentdb\"\n{node}\n");
+    for kind in [NodeFatal::KIND, ScavengeFailed::KIND, "log-truncation"] {
+        let key = IssueKey::new(kind, Resource::new().with_node("a"));
+        let issue = IssueEvent::new(key, EpisodeId::new(at(0), [0; 10]), Severity::Error, "Failed", at(0));
+        for (source, closes) in [
+            (tail("node = \"a\""), false),
+            (tail(""), false),
+            (tail("node = \"b\""), true),
+            ("[[source]]\ntype = \"host\"\nnode = \"a\"\n".to_owned(), true),
+        ] {
+            let mut detector = detector(kind, &format!("{source}[detector.{kind}]\n"));
+            let mut findings = Vec::new();
+            detector.observe(&issue.clone().into(), &mut findings);
+            detector.tick(at(1), &mut findings);
+            let is_closed = findings.iter().any(|finding| matches!(finding.condition, Condition::Cleared { .. }));
+            assert_eq!(is_closed, closes, "{kind}: {source}");
+        }
+    }
 }
