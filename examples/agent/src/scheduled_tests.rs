@@ -1,6 +1,6 @@
 //! Scheduled test messages (`test_every`): they find a broken integration before an incident does.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -111,7 +111,7 @@ impl ScheduledTests {
 
     /// Returns a detector that opens an issue when the test of an integration fails.
     pub(crate) fn detector(&self) -> impl Detector + use<> {
-        TestWatch { tests: self.clone(), open: BTreeSet::new() }
+        TestWatch { tests: self.clone(), open: BTreeMap::new() }
     }
 
     fn lock(&self) -> MutexGuard<'_, Shared> {
@@ -155,8 +155,8 @@ impl Shared {
 /// Opens an issue when a test fails twice in a row, and closes it when the test passes or is not scheduled any more.
 struct TestWatch {
     tests: ScheduledTests,
-    /// The integrations with an open issue.
-    open: BTreeSet<String>,
+    /// The integrations with an open issue, and the reported error; `None` for an issue from before the start.
+    open: BTreeMap<String, Option<String>>,
 }
 
 impl Detector for TestWatch {
@@ -167,7 +167,7 @@ impl Detector for TestWatch {
     fn observe(&mut self, signal: &Signal, _findings: &mut Vec<Finding>) {
         // The open issues at the start.
         if let Signal::Event(Event::Issue(issue)) = signal {
-            self.open.extend(issue.key.resource().part.as_ref().map(ToString::to_string));
+            self.open.extend(issue.key.resource().part.as_ref().map(|name| (name.to_string(), None)));
         }
     }
 
@@ -178,17 +178,19 @@ impl Detector for TestWatch {
             let key = IssueKey::new(TEST_FAILED, Resource::new().with_part(name));
             findings.push(Finding { key, condition, at: now });
         };
-        self.open.retain(|name| {
-            let is_failing = failing.contains_key(name);
-            if !is_failing {
-                let cause =
-                    format!("The test message to integration {name} was delivered, or is not scheduled any more.");
-                add(name, Condition::Cleared { cause, evidence: Vec::new() });
-            }
-            is_failing
+        self.open.retain(|name, _| {
+            let cause = match shared.last.get(name) {
+                _ if failing.contains_key(name) => return true,
+                Some(last) if last.failures == 0 && !last.error.is_empty() => "accepted its scheduled test message",
+                Some(_) => "has no record of repeated failures of its test message",
+                None => "has no scheduled test message any more",
+            };
+            add(name, Condition::cleared(format!("Integration {name} {cause}.")));
+            false
         });
         for (name, last) in failing {
-            if self.open.insert(name.clone()) {
+            let error = Some(last.error.clone());
+            if self.open.insert(name.clone(), error.clone()) != Some(error) {
                 add(name, Condition::Met(failed(name, &last.error)));
             }
         }
@@ -202,5 +204,45 @@ fn failed(name: &str, error: &str) -> IssueDetails {
         cause: format!("Integration {name} did not accept its scheduled test message: {error}."),
         remedy: format!("Run `tidegate test {name}`, and correct the error that it prints.").into(),
         evidence: Vec::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::counter::Counter;
+
+    #[test]
+    fn the_issue_has_the_last_error_and_closes_with_the_reason() {
+        let integration = Counter::new().integration();
+        let name = integration.name().clone();
+        let tests = ScheduledTests::new(None, vec![(integration, TimeDelta::days(1))]);
+        let mut detector = tests.detector();
+        let mut cause = || {
+            let mut findings = Vec::new();
+            detector.tick(DateTime::UNIX_EPOCH, &mut findings);
+            findings.pop().map(|finding| match finding.condition {
+                Condition::Met(IssueDetails { cause, .. }) | Condition::Cleared { cause, .. } => cause,
+                Condition::Unknown { why } => why,
+            })
+        };
+        let record =
+            |result: Result<(), &str>| tests.lock().record(&name, result.map_err(Into::into), DateTime::UNIX_EPOCH);
+        let ends_with = |cause: Option<String>, end: &str| {
+            assert!(cause.as_ref().is_some_and(|cause| cause.ends_with(end)), "{cause:?}");
+        };
+        record(Err("refused"));
+        record(Err("refused"));
+        ends_with(cause(), ": refused.");
+        assert_eq!(cause(), None);
+        record(Err("revoked"));
+        ends_with(cause(), ": revoked.");
+        record(Ok(()));
+        ends_with(cause(), "accepted its scheduled test message.");
+        record(Err("refused"));
+        record(Err("refused"));
+        ends_with(cause(), ": refused.");
+        tests.replace(Vec::new());
+        ends_with(cause(), "has no scheduled test message any more.");
     }
 }

@@ -4,10 +4,13 @@ use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use tidegate_detect::{Condition, Detector, Finding, IssueDetails};
-use tidegate_event::{Event, IssueEvent, IssueKey, Name, Resource, Severity, Signal};
+use tidegate_event::{Event, IssueEvent, IssueKey, Name, Resource, Severity, Signal, text};
 
 use super::Engine;
 use crate::DETECTOR_FAILING;
+
+/// The maximum length of the message of a panic in an alert.
+const MAX_MESSAGE: usize = 300;
 
 /// Calls each detector. Drops those that panic, so that the others go on, and returns their kinds and messages.
 fn call_each(
@@ -59,9 +62,10 @@ impl Engine {
             severity: Severity::Error,
             summary: format!("Detector {kind} is disabled"),
             cause: format!(
-                "Detector {kind} has failed with a panic: {why}. It detects no issues until the next start."
+                "Detector {kind} has failed with a panic: {}. It detects no issues until the next start.",
+                text::line(why, MAX_MESSAGE).trim_end_matches('.')
             ),
-            remedy: "Correct the detector, then restart the program. All other detectors work.".into(),
+            remedy: format!("Report the panic to the author of detector {kind}, then restart the program.").into(),
             evidence: Vec::new(),
         };
         self.findings.push(Finding { key: issue_key(kind), condition: Condition::Met(details), at });

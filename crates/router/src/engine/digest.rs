@@ -42,7 +42,10 @@ fn details<'a>(issues: impl Iterator<Item = &'a IssueEvent>) -> IssueDetails {
     }
     IssueDetails {
         severity: issues.first().map_or(Severity::Info, |issue| issue.severity),
-        summary: format!("{} more issues are open", issues.len()),
+        summary: match issues.len() {
+            1 => "1 more issue is open".to_owned(),
+            count => format!("{count} more issues are open"),
+        },
         cause: format!("Many issues opened at once. These have no message of their own:\n{}", lines.join("\n")),
         remedy: "Look for a common cause first, such as the network or a shared disk.".into(),
         evidence: Vec::new(),

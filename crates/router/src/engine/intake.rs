@@ -94,7 +94,7 @@ impl Engine {
                     source.has_ended = true;
                     tracing::info!(source = %source.name, "the source has ended");
                 }
-                self.source_recovered(source, "works again");
+                self.source_recovered(source, "has ended");
             }
         }
         if lines.events.is_empty() {

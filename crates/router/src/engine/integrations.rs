@@ -72,8 +72,8 @@ pub(super) struct IntegrationState {
     pub(super) has_answered: bool,
     pub(super) results: Results,
     last_health: Discriminant<Health>,
-    /// The last finding about it: whether it is unavailable, and how.
-    pub(super) reported: Option<(bool, Discriminant<Health>)>,
+    /// Its health at the last finding about it.
+    pub(super) reported: Option<Health>,
 }
 
 impl IntegrationState {

@@ -1,7 +1,5 @@
 //! The issue for an integration that is unavailable.
 
-use std::mem::discriminant;
-
 use chrono::{DateTime, Utc};
 use tidegate_detect::{Condition, Finding, IssueDetails};
 use tidegate_event::{IssueKey, Name, Resource, Severity};
@@ -17,16 +15,17 @@ impl Engine {
             let is_unavailable = integration.gate.is_unavailable(now);
             let has_worked = integration.has_answered || integration.is_idle();
             let works_again = health == Health::Working && has_worked;
-            let report = Some((is_unavailable, discriminant(&health)));
-            if integration.reported == report || !(is_unavailable || works_again) {
+            if integration.reported.as_ref() == Some(&health) || !(is_unavailable || works_again) {
                 continue;
             }
-            integration.reported = report;
             let condition = if is_unavailable {
                 Condition::Met(unavailable(name, &health))
-            } else {
+            } else if integration.has_answered {
                 Condition::cleared(format!("Integration {name} works again."))
+            } else {
+                Condition::cleared(format!("Integration {name} has no current error and nothing to send."))
             };
+            integration.reported = Some(health);
             self.findings.push(Finding { key: issue_key(name), condition, at: now });
         }
         self.apply_findings();
@@ -52,14 +51,16 @@ fn unavailable(name: &Name, health: &Health) -> IssueDetails {
             "Check that the service works and can be reached from here. tidegate keeps the events and tries again.",
         ),
         Health::Paused { since, why } => (
-            format!("Integration {name} is paused since {}: {why}.", minute(since)),
+            format!("Integration {name} has been paused since {}: {why}.", minute(since)),
             "Correct its credentials or destination. tidegate keeps the events and tries again once a minute.",
         ),
         Health::Stopped { since, why } => (
-            format!("Integration {name} is stopped since {}: {why}.", minute(since)),
+            format!("Integration {name} has been stopped since {}: {why}.", minute(since)),
             "The receiver no longer accepts events. Change or remove the integration.",
         ),
     };
     let summary = format!("Integration {name} does not deliver");
+    // The name has only characters that are safe in a shell.
+    let remedy = format!("{remedy} To test it, run: tidegate test {name}");
     IssueDetails { severity: Severity::Error, summary, cause, remedy: remedy.into(), evidence: Vec::new() }
 }

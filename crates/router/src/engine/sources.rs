@@ -82,9 +82,12 @@ impl Engine {
             severity: Severity::Error,
             summary: format!("Source {} is unavailable", source.name),
             cause: format!("Source {} cannot be read: {why}.", source.name),
-            remedy: "Check that the monitored system runs, can be reached from here, and accepts the credentials. \
-                tidegate tries again by itself."
-                .into(),
+            remedy: format!(
+                "Check that the system or the files of source {} exist, and that tidegate has access to them. It tries \
+                 again by itself.",
+                source.name
+            )
+            .into(),
             evidence: Vec::new(),
         };
         let key = source.issue_key();

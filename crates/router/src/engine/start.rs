@@ -223,7 +223,10 @@ impl Engine {
                 (self.integrations.keys().any(|name| issue_keys(name).contains(&issue.key)), "integration")
             }
             SOURCE_UNAVAILABLE => (self.sources.iter().any(|source| source.issue_key() == issue.key), "source"),
-            DETECTOR_FAILING => return Some("The detector was started again.".to_owned()),
+            DETECTOR_FAILING if self.detectors.iter().any(|one| Some(one.kind()) == resource.part.as_deref()) => {
+                return Some("The detector was started again.".to_owned());
+            }
+            DETECTOR_FAILING => (false, "detector"),
             kind if self.detectors.iter().all(|detector| detector.kind() != kind) => {
                 if self.catalog.raised.contains(kind) {
                     return None;

@@ -1,5 +1,6 @@
 //! The issue for a failing store.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use chrono::{DateTime, TimeDelta, Utc};
@@ -73,7 +74,10 @@ pub(super) fn condition(
     now: DateTime<Utc>,
 ) -> Option<Condition> {
     troubles.retain(|trouble| trouble.is_failure(now));
-    let lasting: Vec<Trouble> = troubles.iter().filter(|trouble| trouble.has_lasted(now)).cloned().collect();
+    // Each integration that reads a store has its own error. The first one stands for all.
+    let mut stores = BTreeSet::new();
+    let lasting = troubles.iter().filter(|trouble| trouble.has_lasted(now) && stores.insert(trouble.store));
+    let lasting: Vec<Trouble> = lasting.cloned().collect();
     if lasting.is_empty() && troubles.is_empty() && is_open {
         let since = *well_since.get_or_insert(now);
         return ((now - since).abs() >= STEADY).then(|| Condition::cleared("All stores accept writes again."));
@@ -118,5 +122,21 @@ fn remedy(kinds: &[StoreErrorKind]) -> &'static str {
         "Check that the state folder is writable for tidegate. It then continues by itself."
     } else {
         "Check the disk of the state folder. tidegate continues by itself; no acknowledged event is lost."
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_cause_has_one_sentence_for_each_store() {
+        let since = DateTime::UNIX_EPOCH;
+        let troubles = vec![Trouble::late(Store::Bulk, since); 5];
+        let Some(Condition::Met(details)) = condition(troubles, false, &mut None, since + LASTING) else {
+            panic!("met")
+        };
+        assert_eq!(details.summary, "The store for logs and metrics fails");
+        assert_eq!(details.cause, "The store for logs and metrics has not responded since 1970-01-01 00:00 UTC.");
     }
 }

@@ -54,3 +54,20 @@ async fn detector_that_panics_is_disabled_and_reported() {
     let open = router.open().await;
     assert!(open.len() == 3 && !open.iter().any(|issue| issue.starts_with("detector-failing")), "{open:?}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_issue_of_a_failed_detector_that_was_removed_closes_with_that_cause() {
+    let world = World::new();
+    let sink = MockSink::new("ops");
+    let builder = || world.router().with_integration(integration("ops", &sink));
+    let router = run(builder().with_detector(Fragile)).await;
+    router.publish(world.notification("n", 0)).await;
+    wait(1).await;
+    router.crash().await;
+    let router = run(builder()).await;
+    wait(1).await;
+    assert_eq!(router.open().await, Vec::<String>::new());
+    let last = sink.calls().pop().expect("a call");
+    let tidegate_event::Event::Issue(issue) = &*last.batch[0].event else { panic!("an issue") };
+    assert_eq!(issue.cause, "The detector is not configured any more.");
+}

@@ -39,7 +39,7 @@ async fn an_invalid_key_is_reported_at_once_to_all_other_integrations() {
     assert_eq!(ops.accepted(), ["sink-unavailable pager open"]);
     let issue = router.handle.snapshot().await.expect("the router runs").issues.remove(0);
     assert_eq!(issue.severity, Severity::Error);
-    assert!(issue.cause.contains("pager is paused since 2026-11-24") && issue.cause.contains("unauthorized"));
+    assert!(issue.cause.contains("pager has been paused since 2026-11-24") && issue.cause.contains("unauthorized"));
     pager.always(Response::Accept);
     wait(62).await;
     assert_eq!(ops.accepted(), ["sink-unavailable pager open", "sink-unavailable pager closed"]);
