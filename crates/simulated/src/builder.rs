@@ -14,8 +14,6 @@ const DEFAULT_SPEED: f64 = 24.0;
 const MIN_SPEED: f64 = 0.1;
 /// At a higher speed, the response times of a busy machine would open issues.
 const MAX_SPEED: f64 = 120.0;
-/// The preferred port of the first node. The others use the next ones.
-const PORT: u16 = 21_131;
 const SEED: u64 = 2_113;
 
 /// A builder for a [`Cluster`].
@@ -76,8 +74,9 @@ impl ClusterBuilder {
         self
     }
 
-    /// Creates the cluster. Its nodes listen on 127.0.0.1 on the ports 21131, 21132 and so on, or on free ports if one of
-    /// these is in use.
+    /// Creates the cluster. Its nodes listen on free ports of 127.0.0.1.
+    ///
+    /// Start the router within 5 seconds. Otherwise, the texts of the last alerts may have times in the future.
     ///
     /// # Errors
     /// If the speed is out of range, the name of the cluster is empty, or no port is free.
@@ -110,17 +109,10 @@ impl fmt::Debug for ClusterBuilder {
     }
 }
 
-/// Binds the preferred ports, or free ones if another simulation uses any of them.
-///
-/// The nodes of a recording have their own names, and always get free ports. While all of them are down, another simulation
-/// would take the preferred ones.
+/// Binds a free port for each node.
 fn listen(story: &Story) -> io::Result<Vec<TcpListener>> {
-    let bind = |port: u16| TcpListener::bind((Ipv4Addr::LOCALHOST, port));
-    let free = || std::iter::repeat_n(0, story.size()).map(bind).collect::<io::Result<Vec<_>>>();
-    let mut listeners = match story {
-        Story::Scenario(_) => (PORT..).take(story.size()).map(bind).collect::<io::Result<_>>().or_else(|_| free())?,
-        Story::Recording(_) => free()?,
-    };
+    let bind = |_| TcpListener::bind((Ipv4Addr::LOCALHOST, 0));
+    let mut listeners = (0..story.size()).map(bind).collect::<io::Result<Vec<_>>>()?;
     // Texts list nodes in the order of their names.
     listeners.sort_by_cached_key(|listener| listener.local_addr().map(|address| address.port()).ok());
     Ok(listeners)

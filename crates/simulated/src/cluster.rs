@@ -76,8 +76,8 @@ impl Cluster {
         let inner = Inner {
             cluster: Resource::new().with_cluster(cluster),
             names: story.names(&addresses),
+            scale: Scale::new(clock.now(), speed, story.duration()),
             story,
-            scale: Scale { origin: time::truncate(clock.now()), speed },
             clock,
             random,
             listeners: Mutex::new(Some(listeners)),
@@ -207,6 +207,12 @@ impl Inner {
                 let date = self.scale.simulated_time(now).checked_add_signed(after)?;
                 Sample::new(metric, self.node(node), date.timestamp() as f64, "s", now).ok().map(Signal::from)
             }
+            Report::Volume { node, is_missing } => {
+                let volume = self.node(node).with_part("/backup");
+                let value = f64::from(u8::from(is_missing));
+                Sample::new("system.filesystem.missing", volume, value, "1", now).ok().map(Signal::from)
+            }
+            Report::Log { node, line } => Some(self.log(node, line)),
         }
     }
 
@@ -254,7 +260,8 @@ impl Source for Cluster {
     ) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError> {
         let inner = &self.inner;
         let fail = |context: &str| SourceError::new(SourceErrorKind::Misconfigured, context);
-        let nodes = inner.story.start(inner.clock.now(), inner.scale.speed, inner.random.clone());
+        let nodes =
+            inner.story.start(inner.scale.simulated_time(inner.clock.now()), inner.scale.speed, inner.random.clone());
         let cluster = nodes.cluster().clone();
         let listening = inner
             .listen(&cluster)

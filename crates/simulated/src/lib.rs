@@ -35,11 +35,14 @@
 //! the source and the detectors ([`Hurried`]) use simulated time, so "for 5 minutes" takes 12.5 s. The integrations use
 //! real time: rate limits, `Retry-After` and update intervals of real services stay valid.
 //!
+//! Simulated time begins in the past and ends before the present, so the texts of alerts have no times in the future.
+//!
 //! If the program is suspended, the scenario is suspended too.
 //!
 //! # Scenarios
 //! The default one is the [overview](Scenario::overview). Each [other](Scenario::all) opens and closes a single kind of
-//! issue, such as `gc-pause`.
+//! issue, such as `gc-pause`. `node-fatal` and `scavenge-failed` need their detectors, which are not among the standard
+//! ones. `issue-digest` opens twelve issues, for an integration with a limit of ten new ones a minute.
 //!
 //! The overview with the standard detectors and the default speed, give or take half a simulated minute:
 //!

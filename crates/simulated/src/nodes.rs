@@ -35,6 +35,7 @@ pub(crate) struct Nodes {
     /// The next second to simulate.
     next: u32,
     reports: Vec<Report>,
+    repeated: Option<Report>,
     /// The number of log lines of each node that were returned.
     logged: [usize; 3],
 }
@@ -51,8 +52,16 @@ impl Nodes {
         for (node, plot) in (1..).zip(scenario.plots) {
             cluster.set_load(node, plot.tasks.at(0));
         }
-        let (elapsed, reports, logged) = (Duration::ZERO, Vec::new(), [0; 3]);
-        let mut nodes = Self { scenario, cluster, random, elapsed, next: 0, reports, logged };
+        let mut nodes = Self {
+            scenario,
+            cluster,
+            random,
+            elapsed: Duration::ZERO,
+            next: 0,
+            reports: Vec::new(),
+            repeated: None,
+            logged: [0; 3],
+        };
         nodes.advance(Duration::ZERO);
         nodes
     }
@@ -68,9 +77,11 @@ impl Nodes {
             match change {
                 Change::Cluster(change) => change(&self.cluster),
                 Change::Report(report) => self.reports.push(*report),
+                Change::Repeat(report) => self.repeated = Some(*report),
             }
         }
         if second.is_multiple_of(CHANGE_INTERVAL) {
+            self.reports.extend(self.repeated);
             for (node, Plot { tasks, memory, disk }) in (1..).zip(self.scenario.plots) {
                 let tasks = self.vary(tasks.at(second), TASKS_JITTER);
                 let memory = self.vary(memory.at(second), MEMORY_JITTER);

@@ -12,7 +12,7 @@ use crate::cluster::{Inner, Position};
 pub struct Scene {
     /// Its start in simulated time.
     pub at: Duration,
-    /// A short description without a full stop: `The disk of 127.0.0.1:21132 fills`.
+    /// A short description without a full stop: `The disk of 127.0.0.1:40113 fills`.
     pub title: Name,
 }
 

@@ -10,6 +10,7 @@ use tidegate_testkit::kurrentdb::Cluster;
 use crate::Scene;
 
 mod issues;
+mod machines;
 mod overview;
 
 /// The interval at which the figures of the machines change.
@@ -38,6 +39,8 @@ pub(crate) enum Change {
     /// A change of the cluster.
     Cluster(fn(&Cluster)),
     Report(Report),
+    /// A measurement that is repeated until the next one of this kind.
+    Repeat(Report),
 }
 
 /// A signal that does not come from the KurrentDB source.
@@ -47,6 +50,10 @@ pub(crate) enum Report {
     ProvisionFailed,
     /// The date that `metric` reports for a node is this long after now.
     Expiry { metric: &'static str, node: usize, after: TimeDelta },
+    /// The state of a volume, as the host source reports it.
+    Volume { node: usize, is_missing: bool },
+    /// A line in the log file of a node.
+    Log { node: usize, line: &'static str },
 }
 
 /// The figures of a node.
@@ -72,7 +79,7 @@ impl Scenario {
 
     /// Returns all scenarios. The overview is the first.
     pub fn all() -> impl Iterator<Item = Self> {
-        std::iter::once(Self::overview()).chain(issues::ISSUES)
+        std::iter::once(Self::overview()).chain(issues::ISSUES).chain(machines::MACHINES)
     }
 
     /// Returns the name: `overview`, or the kind of the issue, such as `gc-pause`.

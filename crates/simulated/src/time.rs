@@ -3,8 +3,10 @@ use std::time::Duration;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::time;
 
-/// The scale between real and simulated time. Both are equal at `origin`, which is arbitrary but must stay the same for
-/// a cluster: detectors only compare times.
+/// The real time in which a cluster is expected to start after it was built.
+const START: Duration = Duration::from_secs(5);
+
+/// The scale between real and simulated time. Both are equal at `origin`, which must stay the same for a cluster.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Scale {
     pub(crate) origin: DateTime<Utc>,
@@ -13,6 +15,18 @@ pub(crate) struct Scale {
 }
 
 impl Scale {
+    /// Returns a scale whose simulated time is not ahead of the real time, during a story that starts soon after `now`.
+    /// Detectors write simulated times into their texts.
+    pub(crate) fn new(now: DateTime<Utc>, speed: f64, story: Duration) -> Self {
+        let scale = Self { origin: time::truncate(now), speed };
+        if speed <= 1.0 {
+            return scale;
+        }
+        // Faster time begins in the past, and reaches the real time after the end.
+        let length = TimeDelta::from_std(scale.to_real(story).saturating_add(START)).unwrap_or(TimeDelta::MAX);
+        Self { origin: time::truncate(add(scale.origin, length, 1.0)), speed }
+    }
+
     pub(crate) fn simulated_time(self, real: DateTime<Utc>) -> DateTime<Utc> {
         add(self.origin, real - self.origin, self.speed)
     }
@@ -68,6 +82,17 @@ mod tests {
         assert_eq!((scale.simulated_time(at(1_000)), scale.simulated_time(at(-1_000))), (at(24_000), at(-24_000)));
         assert_eq!(scale.to_real(Duration::from_mins(2)), Duration::from_secs(5));
         assert_eq!(scale.to_simulated(Duration::from_secs(5)), Duration::from_mins(2));
+    }
+
+    #[test]
+    fn simulated_time_is_never_in_the_future() {
+        let story = Duration::from_mins(15);
+        for speed in [0.1, 1.0, 24.0, 120.0] {
+            let scale = Scale::new(at(0), speed, story);
+            for now in [at(0), at(4_000) + scale.to_real(story)] {
+                assert!(scale.simulated_time(now) <= now, "{now} at {speed}");
+            }
+        }
     }
 
     #[test]

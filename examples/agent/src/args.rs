@@ -13,13 +13,14 @@ use clap::builder::{PathBufValueParser, PossibleValuesParser, TypedValueParser};
 use clap::{Parser, Subcommand, ValueEnum};
 use tidegate::base::{expand_home, parse_duration, parse_share};
 use tidegate::event::Severity;
-use tidegate::simulated::Scenario;
 
 pub(crate) use self::import::ImportArgs;
 pub(crate) use self::init::{InitArgs, SinkKind};
 pub(crate) use self::mute::{MuteArgs, MuteCommand, NewMuteArgs};
 use crate::flags::{parse_limit, parse_load};
 use crate::replay::parse_since;
+
+use crate::simulate::Simulation;
 
 /// The configuration file that the commands use by default.
 pub(crate) const DEFAULT_FILE: &str = "tidegate.toml";
@@ -333,7 +334,7 @@ fn severity() -> impl TypedValueParser<Value = Severity> {
 pub(crate) struct SimulateArgs {
     /// What to play: the overview, or a single kind of issue
     #[arg(value_name = "SCENARIO", default_value = "overview", value_parser = scenario())]
-    pub(crate) scenario: Scenario,
+    pub(crate) scenario: Simulation,
     /// Replay this file of "tidegate record" instead
     #[arg(long, value_name = "FILE", conflicts_with = "scenario")]
     pub(crate) recording: Option<PathBuf>,
@@ -373,9 +374,9 @@ pub(crate) struct RecordArgs {
     pub(crate) force: bool,
 }
 
-fn scenario() -> impl TypedValueParser<Value = Scenario> {
-    let find = |name: String| Scenario::all().find(|scenario| scenario.name() == name).unwrap_or_default();
-    PossibleValuesParser::new(Scenario::all().map(|scenario| scenario.name())).map(find)
+fn scenario() -> impl TypedValueParser<Value = Simulation> {
+    let find = |name: String| Simulation::all().find(|simulation| simulation.name() == name).unwrap_or_default();
+    PossibleValuesParser::new(Simulation::all().map(Simulation::name)).map(find)
 }
 
 /// Plays 15 minutes in 37.5 seconds.

@@ -1,12 +1,15 @@
-//! `tidegate simulate`: plays a simulated cluster with faults.
+//! `tidegate simulate`: plays a simulated cluster with faults, or a fault of tidegate itself.
 
+use std::cell::Cell;
 use std::fmt::Write as _;
 use std::path::Path;
 use std::time::Duration;
 
-use tidegate::event::{Name, Resource};
-use tidegate::router::{Handle, Health, Integration, IntegrationStatus, Snapshot};
-use tidegate::simulated::{Cluster, Progress, Recording};
+use tidegate::config::Plan;
+use tidegate::detect::{Detector, NodeFatal, ScavengeFailed};
+use tidegate::event::{IssueEvent, Name, Resource};
+use tidegate::router::{Handle, Health, ISSUE_DIGEST, Integration, IntegrationStatus, RouterBuilder, Snapshot};
+use tidegate::simulated::{Cluster, Recording, Scenario};
 use tidegate::sinks::console::{Screen, escape};
 use tokio::time::{Instant, sleep};
 
@@ -19,6 +22,10 @@ use crate::session::{End, Session};
 use crate::status_line;
 use crate::stop::Stop;
 use crate::summary;
+use fault::{Component, Fault};
+
+mod failing;
+mod fault;
 
 /// The interval for checking the progress.
 const POLL: Duration = Duration::from_millis(100);
@@ -28,45 +35,78 @@ const GRACE: Duration = Duration::from_secs(30);
 const SHORT_GRACE: Duration = Duration::from_secs(3);
 /// The reason to stop after a complete simulation.
 const COMPLETED: &str = "the end of the simulation";
+/// The limit of new issues a minute in the scenario `issue-digest`: the default of Slack, PagerDuty and Opsgenie.
+const DIGEST_LIMIT: usize = 10;
+
+/// A scenario of the command.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Simulation {
+    Cluster(Scenario),
+    /// A fault of tidegate itself.
+    Fault(Fault),
+}
+
+impl Simulation {
+    pub(crate) fn all() -> impl Iterator<Item = Self> {
+        Scenario::all().map(Self::Cluster).chain(Fault::ALL.map(Self::Fault))
+    }
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Cluster(scenario) => scenario.name(),
+            Self::Fault(fault) => fault.kind(),
+        }
+    }
+}
+
+impl Default for Simulation {
+    fn default() -> Self {
+        Self::Cluster(Scenario::overview())
+    }
+}
 
 /// Plays the simulation to its end and returns a summary.
 pub(crate) async fn run(args: SimulateArgs, screen: &Screen) -> Result<String, Failure> {
     let mut stop = Stop::listen()?;
+    let counter = Counter::new();
+    let end = match args.scenario {
+        Simulation::Cluster(scenario) => play_cluster(scenario, &args, &counter, screen, &mut stop).await?,
+        Simulation::Fault(fault) => play_fault(fault, &args, &counter, screen, &mut stop).await?,
+    };
+    result(&end, &counter, args.recording.is_some())
+}
+
+async fn play_cluster(
+    scenario: Scenario,
+    args: &SimulateArgs,
+    counter: &Counter,
+    screen: &Screen,
+    stop: &mut Stop,
+) -> Result<End, Failure> {
     let builder = match &args.recording {
         Some(path) => {
             let recording = Recording::read(path).map_err(|error| Failure::Usage(format!("--recording: {error}")))?;
             Cluster::builder().with_recording(recording)
         }
-        None => Cluster::builder().with_scenario(args.scenario),
+        None => Cluster::builder().with_scenario(scenario),
     };
     let cluster = builder.with_speed(args.speed).build();
     let cluster = cluster.map_err(|error| Failure::Usage(format!("--{error}")))?;
-    let configuration = match &args.config {
-        Some(path) => Configuration::read(path, screen)?,
-        None => Configuration::from_flags(&RunArgs::default(), screen)?,
-    };
-    let name = escape(&configuration.name()).into_owned();
-    let plan = configuration.plan.without_sources().map_detectors(|detector| Box::new(cluster.hurry(detector)));
-    // The simulated cluster is not among the `cluster_ids` of a file.
-    let for_all_clusters = |one: &Integration| one.subscription().clone().with_clusters::<Name>([]);
-    let plan = plan.map_integrations(|one| one.clone().with_subscription(for_all_clusters(&one)));
+    let (mut plan, components) = read_plan(args, screen)?;
     let mut text = opening(&cluster, args.recording.as_deref());
-    let _ =
-        write!(text, "Detectors and integrations of {name}, for all clusters:\n{}", summary::components(&plan, false));
-    for planned in plan.integrations().iter().filter(|planned| planned.integration().subscription().is_muted()) {
-        // Writing to a String cannot fail.
-        let _ = writeln!(text, "warning: {} is muted and receives nothing", planned.integration().name());
+    if scenario.name() == ISSUE_DIGEST {
+        let limit = |one: &Integration| one.policy().clone().with_new_issues_per_minute(DIGEST_LIMIT);
+        plan = plan.map_integrations(|one| one.clone().with_policy(limit(&one)));
+        let _ = writeln!(text, "In this scenario, each integration has a limit of {DIGEST_LIMIT} new issues a minute.");
     }
-    text.push_str("Press Ctrl-C to stop; open issues are closed first.\n\n");
+    let detectors = cluster.hurry_all(log_detector(scenario, &plan));
+    let router = plan.map_detectors(|detector| Box::new(cluster.hurry(detector))).into_router();
+    let router = router.with_detectors(detectors).with_source_watching(cluster.clone(), cluster.resources());
+    let session = session(router, counter)?;
+    screen.say(text + &components);
 
-    let counter = Counter::new();
-    let router = plan.into_router().with_source_watching(cluster.clone(), cluster.resources());
-    // `finish_deliveries` has already waited.
-    let router = router.with_integration(counter.integration()).with_grace(SHORT_GRACE);
-    let router = router.build().map_err(|error| Failure::failed(&error))?;
-    screen.say(text);
-
-    let (handle, progress) = (router.handle(), cluster.progress());
+    let handle = session.router.handle();
+    let progress = cluster.progress();
     let task = async {
         let bar = || progress.now().map(|moment| bar(moment.elapsed, moment.total));
         tokio::select! {
@@ -74,11 +114,86 @@ pub(crate) async fn run(args: SimulateArgs, screen: &Screen) -> Result<String, F
             reason = print_scenes(&cluster, &handle, screen) => reason,
         }
     };
-    let (gaps, deleted) = (Gaps::default(), Vec::new());
-    let session = Session { router, gaps, server: None, listener: None, heartbeat: None, tools: None, deleted };
-    let before_stop = async |handle: &Handle| finish(handle, &cluster, &progress, screen).await;
-    let end = session.run(screen, &mut stop, task, before_stop).await?;
-    result(&end, &counter, args.recording.is_some())
+    let before_stop = async |handle: &Handle| {
+        let is_over = progress.now().is_some_and(|moment| moment.is_over());
+        let whole = cluster.resources().into_iter().next().unwrap_or_default();
+        finish(handle, whole, is_over, screen).await;
+    };
+    session.run(screen, stop, task, before_stop).await
+}
+
+async fn play_fault(
+    fault: Fault,
+    args: &SimulateArgs,
+    counter: &Counter,
+    screen: &Screen,
+    stop: &mut Stop,
+) -> Result<End, Failure> {
+    let (plan, components) = read_plan(args, screen)?;
+    let component = Component::new(fault);
+    let session = session(component.add_to(plan.into_router()), counter)?;
+    let version = env!("CARGO_PKG_VERSION");
+    screen.say(format!("tidegate {version} simulates a fault of its own, in real time.\n{components}"));
+
+    let handle = session.router.handle();
+    let is_over = Cell::new(false);
+    let task = async {
+        component.play(&handle, screen).await;
+        is_over.set(true);
+        COMPLETED
+    };
+    let before_stop = async |handle: &Handle| {
+        // A store that fails would hold back the close.
+        component.repair();
+        finish(handle, component.resource(), is_over.get(), screen).await;
+    };
+    session.run(screen, stop, task, before_stop).await
+}
+
+/// Returns the detectors and integrations of the configuration, and their description.
+fn read_plan(args: &SimulateArgs, screen: &Screen) -> Result<(Plan, String), Failure> {
+    let configuration = match &args.config {
+        Some(path) => Configuration::read(path, screen)?,
+        None => Configuration::from_flags(&RunArgs::default(), screen)?,
+    };
+    let name = escape(&configuration.name()).into_owned();
+    // The simulated cluster is not among the `cluster_ids` of a file.
+    let for_all_clusters = |one: &Integration| one.subscription().clone().with_clusters::<Name>([]);
+    let plan = configuration.plan.without_sources();
+    let plan = plan.map_integrations(|one| one.clone().with_subscription(for_all_clusters(&one)));
+    let mut text =
+        format!("Detectors and integrations of {name}, for all clusters:\n{}", summary::components(&plan, false));
+    for planned in plan.integrations().iter().filter(|planned| planned.integration().subscription().is_muted()) {
+        // Writing to a String cannot fail.
+        let _ = writeln!(text, "warning: {} is muted and receives nothing", planned.integration().name());
+    }
+    text.push_str("Press Ctrl-C to stop; open issues are closed first.\n\n");
+    Ok((plan, text))
+}
+
+/// Returns the detector of a scenario if it is inactive only because the configuration has no source for log files.
+fn log_detector(scenario: Scenario, plan: &Plan) -> Option<Box<dyn Detector>> {
+    match scenario.name() {
+        kind if plan.is_configured(kind) || plan.detectors().any(|active| active == kind) => None,
+        NodeFatal::KIND => Some(Box::new(NodeFatal::builder().build().ok()?)),
+        ScavengeFailed::KIND => Some(Box::new(ScavengeFailed::new())),
+        _ => None,
+    }
+}
+
+fn session(router: RouterBuilder, counter: &Counter) -> Result<Session, Failure> {
+    // `finish_deliveries` has already waited.
+    let router = router.with_integration(counter.integration()).with_grace(SHORT_GRACE);
+    let router = router.build().map_err(|error| Failure::failed(&error))?;
+    Ok(Session {
+        router,
+        gaps: Gaps::default(),
+        server: None,
+        listener: None,
+        heartbeat: None,
+        tools: None,
+        deleted: Vec::new(),
+    })
 }
 
 fn opening(cluster: &Cluster, recording: Option<&Path>) -> String {
@@ -127,20 +242,20 @@ async fn print_scenes(cluster: &Cluster, handle: &Handle, screen: &Screen) -> &'
     }
 }
 
-/// Closes open issues, so that none stays open in a service, and waits for deliveries.
-async fn finish(handle: &Handle, cluster: &Cluster, progress: &Progress, screen: &Screen) {
-    let is_over = progress.now().is_some_and(|moment| moment.is_over());
+/// Closes the open issues of the `simulated` resource, so that none stays open in a service, and waits for deliveries.
+async fn finish(handle: &Handle, simulated: Resource, is_over: bool, screen: &Screen) {
     let grace = if is_over { GRACE } else { SHORT_GRACE };
     if is_over {
         finish_deliveries(handle, grace, screen).await;
     }
     let has_issues = handle.snapshot().await.is_ok_and(|snapshot| !snapshot.issues.is_empty());
     if has_issues || !is_over {
-        // Retiring the cluster also ignores its signals that are still on the way.
-        let all = Resource { node: None, part: None, ..cluster.resources().into_iter().next().unwrap_or_default() };
-        // Fails only if the router has stopped.
         let why = if is_over { "The simulation has ended." } else { "The simulation was stopped." };
-        let _ = handle.retire(all, why).await;
+        // Retiring also ignores the signals that are still on the way. It fails only if the router has stopped.
+        let _ = handle.retire(simulated, why).await;
+        // A digest closes at the next tick after its last issue.
+        let is_digest = |issue: &IssueEvent| **issue.key.kind() == *ISSUE_DIGEST;
+        wait(handle, SHORT_GRACE, |snapshot| !snapshot.issues.iter().any(is_digest)).await;
         finish_deliveries(handle, grace, screen).await;
     }
 }
@@ -187,7 +302,7 @@ fn result(end: &End, counter: &Counter, is_recording: bool) -> Result<String, Fa
     let mut text = format!("{issues} opened and {closed} closed; {notifications}.\n");
     let integrations = end.snapshot.iter().flat_map(|snapshot| &snapshot.integrations);
     let (mut sent, mut rejected, mut is_known) = (0, 0, false);
-    for one in integrations.filter(|one| !counter::is_counter(&one.name)) {
+    for one in integrations.filter(|one| !counter::is_counter(&one.name) && *one.name != *failing::NAME) {
         (sent, rejected, is_known) = (sent + one.delivered, rejected + one.rejected, true);
         // Writing to a String cannot fail.
         let _ = writeln!(text, "  {:<13} sent {}, rejected {}", escape(&one.name), one.delivered, one.rejected);
@@ -215,7 +330,7 @@ fn result(end: &End, counter: &Counter, is_recording: bool) -> Result<String, Fa
 mod tests {
     use std::collections::BTreeMap;
 
-    use tidegate::event::{Event, IssueEvent, IssueState};
+    use tidegate::event::{Event, IssueState};
     use tidegate::router::Leftover;
     use tidegate::sink::{Delivery, DeliveryId, Sink};
     use tidegate_testkit::sample;

@@ -13,12 +13,12 @@ use crate::Cluster;
 /// The observations of a [`Recorder`], with their simulated times in milliseconds since the start.
 type Records = Arc<Mutex<Vec<(&'static str, i64)>>>;
 
-/// A detector that records all times and returns them as findings.
-struct Recorder(Records);
+/// A detector that records all times since a simulated start, and returns them as findings.
+struct Recorder(Records, DateTime<Utc>);
 
 impl Recorder {
     fn record(&self, name: &'static str, at: DateTime<Utc>, findings: &mut Vec<Finding>) {
-        let since = (at - start()).num_milliseconds();
+        let since = (at - self.1).num_milliseconds();
         self.0.lock().expect("no panic").push((name, since));
         let condition = Condition::Unknown { why: name.to_owned() };
         findings.push(Finding { key: IssueKey::new("recorder", Resource::new()), condition, at });
@@ -59,7 +59,8 @@ fn at(millis: i64) -> DateTime<Utc> {
 fn recorder() -> (Hurried<Box<dyn Detector>>, Cluster, Records) {
     let records = Records::default();
     let cluster = Cluster::builder().with_speed(2.0).with_clock(ManualClock::new()).build().expect("valid");
-    let boxed: Box<dyn Detector> = Box::new(Recorder(Arc::clone(&records)));
+    let began = cluster.progress().cluster.scale.simulated_time(start());
+    let boxed: Box<dyn Detector> = Box::new(Recorder(Arc::clone(&records), began));
     (cluster.hurry(boxed), cluster, records)
 }
 

@@ -1,4 +1,4 @@
-//! A scenario for each kind of issue that the overview does not contain. The times are those of the default settings.
+//! A scenario for each kind of issue of KurrentDB. The times are those of the default settings.
 
 use std::time::Duration;
 
@@ -8,13 +8,19 @@ use tidegate_testkit::kurrentdb::Cluster;
 use super::{Change, Curve, Plot, Report, Scenario};
 
 /// A healthy machine.
-const STEADY: Plot = Plot { tasks: Curve(&[(0, 1.4)]), memory: Curve(&[(0, 0.68)]), disk: Curve(&[(0, 0.61)]) };
-const HEALTHY: &str = "All three nodes are healthy";
+pub(super) const STEADY: Plot =
+    Plot { tasks: Curve(&[(0, 1.4)]), memory: Curve(&[(0, 0.68)]), disk: Curve(&[(0, 0.61)]) };
+pub(super) const HEALTHY: &str = "All three nodes are healthy";
 const CERTIFICATE: &str = "kurrentdb.certificate.not_after";
 const LICENSE: &str = "kurrentdb.license.not_after";
 const MIB: u64 = 1 << 20;
+// Log lines get the current time when they are played.
+const FATAL: &str = r#"{"@t":"2026-01-01T00:00:00Z","@l":"Fatal","@mt":"Unexpected error in StorageWriterService. Terminating the process...","@x":"System.IO.IOException: Input/output error","SourceContext":"KurrentDB.Core.Services.Storage.StorageWriterService"}"#;
+const SCAVENGE_FAILED: &str = r#"{"@t":"2026-01-01T00:00:00Z","@l":"Error","@mt":"SCAVENGING: Scavenge Failed. Total time taken: 00:00:07.","@x":"System.IO.IOException: No space left on device"}"#;
+const SCAVENGE_COMPLETED: &str =
+    r#"{"@t":"2026-01-01T00:00:00Z","@l":"Debug","@mt":"SCAVENGING: Scavenge Completed. Total time taken: 00:01:30."}"#;
 
-const fn scenario(
+pub(super) const fn scenario(
     name: &'static str,
     length: u32,
     scenes: &'static [(u32, &'static str)],
@@ -28,7 +34,7 @@ const fn expiry(metric: &'static str, node: usize, days: i64) -> Change {
 }
 
 /// Each ends about a minute after the issue has closed.
-pub(super) const ISSUES: [Scenario; 13] = [
+pub(super) const ISSUES: [Scenario; 18] = [
     scenario(
         "certificate-expiry",
         360,
@@ -162,6 +168,53 @@ pub(super) const ISSUES: [Scenario; 13] = [
         &[
             (30, Change::Cluster(|cluster| cluster.set_queue_delay(2, Duration::from_millis(3_200)))),
             (420, Change::Cluster(|cluster| cluster.set_queue_delay(2, Duration::from_millis(60)))),
+        ],
+    ),
+    scenario(
+        "cluster-consensus",
+        420,
+        &[(0, HEALTHY), (60, "{3} stops"), (270, "{3} starts again")],
+        &[(60, Change::Cluster(|cluster| cluster.kill(3))), (270, Change::Cluster(|cluster| cluster.start(3)))],
+    ),
+    scenario(
+        "replication-lag",
+        1_050,
+        &[(0, HEALTHY), (30, "{3} receives no more events from its leader"), (840, "{3} catches up")],
+        &[
+            (0, Change::Cluster(|cluster| cluster.set_write_rate(2e6))),
+            (30, Change::Cluster(|cluster| cluster.stall(3))),
+            (840, Change::Cluster(|cluster| cluster.recover(3))),
+        ],
+    ),
+    scenario(
+        "not-measured",
+        570,
+        &[
+            (0, HEALTHY),
+            (30, "The user of tidegate may no longer read the metrics"),
+            (480, "The permission is restored"),
+        ],
+        &[
+            (30, Change::Cluster(|cluster| cluster.forbid("/metrics"))),
+            (480, Change::Cluster(|cluster| cluster.permit("/metrics"))),
+        ],
+    ),
+    scenario(
+        "node-fatal",
+        780,
+        &[(0, HEALTHY), (60, "{3} ends with a fatal error and starts again"), (90, "{3} must run for 10 minutes")],
+        &[
+            (60, Change::Report(Report::Log { node: 3, line: FATAL })),
+            (60, Change::Cluster(|cluster| cluster.restart(3))),
+        ],
+    ),
+    scenario(
+        "scavenge-failed",
+        360,
+        &[(0, HEALTHY), (60, "A scavenge fails on {2}"), (270, "The next scavenge completes")],
+        &[
+            (60, Change::Report(Report::Log { node: 2, line: SCAVENGE_FAILED })),
+            (270, Change::Report(Report::Log { node: 2, line: SCAVENGE_COMPLETED })),
         ],
     ),
 ];

@@ -3,6 +3,9 @@
 use std::fmt::Write as _;
 use std::time::Duration;
 
+use chrono::NaiveDateTime;
+use tidegate_detect::{NodeFatal, ScavengeFailed};
+use tidegate_event::IssueEvent;
 use tidegate_simulated::{Cluster, Scenario};
 
 use crate::monitor::{Monitor, TokioClock};
@@ -14,11 +17,23 @@ const TEXTS: &str = "tests/suite/scenarios.txt";
 async fn play(scenario: Scenario) -> String {
     let clock = TokioClock::new();
     let cluster = Cluster::builder().with_scenario(scenario).with_clock(clock).build().expect("valid settings");
-    let detectors = cluster.hurry_all(tidegate_detect::standard());
+    let mut detectors = tidegate_detect::standard();
+    detectors.push(Box::new(NodeFatal::builder().build().expect("valid settings")));
+    detectors.push(Box::new(ScavengeFailed::new()));
+    let detectors = cluster.hurry_all(detectors);
     let mut monitor = Monitor::open(cluster.clone(), detectors, clock).await;
     monitor.run_until(clock.started + cluster.duration() + Duration::from_secs(1)).await;
 
+    monitor.events.iter().for_each(assert_no_future_times);
     let mut text = format!("{}\n", scenario.name());
+    if scenario.name() == "issue-digest" {
+        let closed = monitor.events.iter().filter(|event| event.is_closed()).count();
+        return format!("{text}  {closed} issues opened and closed\n");
+    }
+    assert!(
+        monitor.events.iter().any(|event| **event.key.kind() == *scenario.name()),
+        "{scenario:?} opens no such issue"
+    );
     for first in monitor.events.iter().filter(|event| event.sequence == 1) {
         let last = monitor.events.iter().rfind(|event| event.episode == first.episode && event.is_closed());
         let closing = last.map_or("never", |last| &last.cause);
@@ -28,6 +43,14 @@ async fn play(scenario: Scenario) -> String {
     }
     let names = (1..).zip(cluster.addresses());
     names.fold(text, |text, (number, address)| text.replace(&address.to_string(), &format!("node{number}")))
+}
+
+/// Checks the times with seconds in the cause. Expiry dates have none.
+fn assert_no_future_times(event: &IssueEvent) {
+    let texts = event.cause.char_indices().map(|(index, _)| &event.cause[index..]);
+    for (time, _) in texts.filter_map(|text| NaiveDateTime::parse_and_remainder(text, "%Y-%m-%d %H:%M:%S UTC").ok()) {
+        assert!(time.and_utc() <= event.at, "at {}: {}", event.at, event.cause);
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -129,6 +129,11 @@ impl Cluster {
         self.world().settings.forbidden.push(path.to_owned());
     }
 
+    /// Restores the permission that [`forbid`](Self::forbid) has removed.
+    pub fn permit(&self, path: &str) {
+        self.world().settings.forbidden.retain(|forbidden| forbidden != path);
+    }
+
     /// Lets all requests of clients to a node fail with 503 and a `Retry-After` of 5 s. Other nodes are not affected.
     pub fn unavailable(&self, node: usize) {
         self.with(node, |node| node.faults.trouble = Some(Trouble::Unavailable));

@@ -91,6 +91,53 @@ fn plays_a_single_kind_of_issue() {
     assert_contains(&stderr, &["overview, certificate-expiry"]);
 }
 
+#[test]
+fn each_kind_of_issue_in_the_guide_has_a_scenario() {
+    let Ended { stderr, .. } = run(&["simulate", "unknown"]);
+    let names: Vec<&str> = stderr.split([' ', ',', ']']).collect();
+    let kinds: Vec<&str> =
+        include_str!("../../../../docs/issues.md").lines().filter_map(|line| line.strip_prefix("## ")).collect();
+    assert!(kinds.len() > 25, "{kinds:?}");
+    assert!(kinds.iter().all(|kind| names.contains(kind)), "{kinds:?}: {stderr}");
+}
+
+/// Returns the states of the events of one kind of issue.
+fn states(stdout: &str, kind: &str) -> Vec<Value> {
+    let events = stdout.lines().map(|line| serde_json::from_str::<Value>(line).expect("JSON"));
+    let mut states: Vec<Value> =
+        events.filter(|event| event["key"]["kind"] == kind).map(|event| event["state"].clone()).collect();
+    states.dedup();
+    states
+}
+
+#[test]
+fn plays_faults_of_tidegate_and_issues_from_logs_at_the_same_time() {
+    let site = Site::new(CONSOLE);
+    let config = site.path("tidegate.toml");
+    let start =
+        |kind| Process::start(&["simulate", kind, "--config", config.to_str().expect("UTF-8"), "--speed", "60"]);
+    let kinds = ["sink-unavailable", "test-failed", "detector-failing", "scavenge-failed", "issue-digest"];
+    for (kind, process) in kinds.into_iter().zip(kinds.map(start)) {
+        let Ended { code, stdout, stderr } = process.wait();
+        assert_eq!(code, Some(0), "{kind}: {stderr}");
+        assert_eq!(states(&stdout, kind), ["open", "closed"], "{kind}: {stdout}");
+    }
+}
+
+/// These take 30 s and more until they close by themselves.
+#[test]
+fn a_signal_closes_the_issue_of_a_failing_source_or_store() {
+    let site = Site::new(CONSOLE);
+    let config = site.path("tidegate.toml");
+    for kind in ["source-unavailable", "store-failing"] {
+        let mut process = Process::start(&["simulate", kind, "--config", config.to_str().expect("UTF-8")]);
+        assert_eq!(process.read_json()["key"]["kind"], kind);
+        process.signal(Signal::INT);
+        let Ended { stdout, stderr, .. } = process.wait();
+        assert_eq!(states(&stdout, kind).last(), Some(&"closed".into()), "{stdout}{stderr}");
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn nodes_respond_and_a_signal_closes_open_issues() {
     let site = Site::new(CONSOLE);

@@ -1,0 +1,125 @@
+//! The faults of tidegate itself. The router detects them in real time, because it shares its clock with real services.
+
+use std::time::Duration;
+
+use chrono::TimeDelta;
+use tidegate::base::{Clock, SystemClock};
+use tidegate::config::TEST_FAILED;
+use tidegate::event::{IssueKey, LogRecord, Resource};
+use tidegate::router::{DETECTOR_FAILING, Handle, RouterBuilder, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING};
+use tidegate::sinks::console::Screen;
+use tidegate::store::MemoryLog;
+use tokio::time::sleep;
+
+use super::failing::{Failing, NAME};
+use super::wait;
+use crate::scheduled_tests::ScheduledTests;
+
+/// How long the issue stays open before the repair, so that integrations can deliver it.
+const OPEN: Duration = Duration::from_secs(5);
+/// The longest wait for the issue to open or close. A source must work for a minute.
+const LONGEST: Duration = Duration::from_mins(2);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Fault {
+    Source,
+    Sink,
+    Test,
+    Detector,
+    Store,
+}
+
+impl Fault {
+    pub(super) const ALL: [Self; 5] = [Self::Source, Self::Sink, Self::Test, Self::Detector, Self::Store];
+
+    /// Returns the kind of issue.
+    pub(super) fn kind(self) -> &'static str {
+        match self {
+            Self::Source => SOURCE_UNAVAILABLE,
+            Self::Sink => SINK_UNAVAILABLE,
+            Self::Test => TEST_FAILED,
+            Self::Detector => DETECTOR_FAILING,
+            Self::Store => STORE_FAILING,
+        }
+    }
+
+    /// Returns the titles of the failure and of the repair.
+    fn scenes(self) -> [&'static str; 2] {
+        match self {
+            Self::Source => ["A source may not read its file", "It has the permission, and must work for a minute"],
+            Self::Sink => ["A service rejects the token of an integration", "The token is replaced"],
+            Self::Test => ["A service rejects the scheduled test messages", "The token is replaced"],
+            Self::Detector => ["A detector panics", "Only a restart enables it again, so the simulation ends"],
+            Self::Store => ["The disk of the state folder is full; the issue opens after 10 s", "Space is freed"],
+        }
+    }
+}
+
+/// The simulated component that has the fault.
+pub(super) struct Component {
+    fault: Fault,
+    failing: Failing,
+    tests: ScheduledTests,
+}
+
+impl Component {
+    /// Creates the component, which is broken from the start.
+    pub(super) fn new(fault: Fault) -> Self {
+        let failing = Failing::default();
+        failing.set_broken(true);
+        let schedule = (fault == Fault::Test).then(|| (failing.integration(), TimeDelta::seconds(1)));
+        Self { fault, failing, tests: ScheduledTests::new(None, schedule.into_iter().collect()) }
+    }
+
+    pub(super) fn add_to(&self, router: RouterBuilder) -> RouterBuilder {
+        match self.fault {
+            Fault::Source => router.with_source(self.failing.clone()),
+            Fault::Sink => router.with_integration(self.failing.integration()),
+            Fault::Test => router.with_detector(self.tests.detector()),
+            Fault::Detector => router.with_detector(self.failing.clone()),
+            Fault::Store => router.with_storage(MemoryLog::new(), self.failing.clone()),
+        }
+    }
+
+    /// Returns the resource of the issue.
+    pub(super) fn resource(&self) -> Resource {
+        Resource::new().with_part(if self.fault == Fault::Store { "stores" } else { NAME })
+    }
+
+    pub(super) fn repair(&self) {
+        self.failing.set_broken(false);
+    }
+
+    /// Waits for the issue, repairs the component, and waits until the issue has closed.
+    pub(super) async fn play(&self, handle: &Handle, screen: &Screen) {
+        tokio::select! {
+            () = self.play_scenes(handle, screen) => {}
+            never = self.tests.clone().run() => match never {},
+        }
+    }
+
+    async fn play_scenes(&self, handle: &Handle, screen: &Screen) {
+        let [failure, repair] = self.fault.scenes();
+        screen.say(format!("-- {failure}\n"));
+        if self.fault == Fault::Sink {
+            let record = LogRecord::new(self.resource(), "A simulated log line.", SystemClock::new().now());
+            // Requests fail only if the router has stopped.
+            let _ = handle.publish([record]).await;
+        }
+        self.wait_until_open(handle, true).await;
+        sleep(OPEN).await;
+        screen.say(format!("-- {repair}\n"));
+        self.repair();
+        if self.fault == Fault::Sink {
+            let _ = handle.replace(self.failing.integration()).await;
+        }
+        if self.fault != Fault::Detector {
+            self.wait_until_open(handle, false).await;
+        }
+    }
+
+    async fn wait_until_open(&self, handle: &Handle, is_open: bool) {
+        let key = IssueKey::new(self.fault.kind(), self.resource());
+        wait(handle, LONGEST, |snapshot| snapshot.issues.iter().any(|issue| issue.key == key) == is_open).await;
+    }
+}
