@@ -63,6 +63,7 @@ impl DiskFullSoon {
     fn sample(&mut self, sample: &Sample, findings: &mut Vec<Finding>) {
         let is_used = *sample.name == *USED;
         if !is_used && *sample.name != *SIZE {
+            self.settings.remedy.observe(sample);
             return self.volumes.observe_list(&crate::list::VOLUMES, sample, findings);
         }
         let (at, value) = (sample.at.timestamp_millis(), sample.value());

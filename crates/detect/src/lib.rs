@@ -51,7 +51,6 @@
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod clock;
-mod command;
 mod consensus;
 mod detector;
 mod disk_full;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use tidegate_event::{Name, Resource, Sample};
+use tidegate_event::{Labels, Name, Resource, Sample};
 
 /// The metric that is 1 if a node is polled over TLS, and 0 otherwise.
 const TLS: &str = "kurrentdb.tls";
@@ -27,7 +27,8 @@ pub(crate) enum Remedy {
 
 /// The node and the subject of a measurement.
 pub(crate) struct Target<'a> {
-    sample: &'a Sample,
+    resource: &'a Resource,
+    labels: Option<&'a Labels>,
     scheme: &'static str,
 }
 
@@ -52,20 +53,42 @@ impl Remedy {
 
     /// Returns the text for the issue that `sample` opens or updates.
     pub(crate) fn text(&self, sample: &Sample) -> Name {
+        self.write(&sample.resource, Some(&sample.labels))
+    }
+
+    /// Returns the text for an issue of `resource` that does not come from a sample.
+    pub(crate) fn text_for(&self, resource: &Resource) -> Name {
+        self.write(resource, None)
+    }
+
+    fn write(&self, resource: &Resource, labels: Option<&Labels>) -> Name {
         match self {
             Self::Text(text) => text.clone(),
             Self::Command { write, plain_nodes } => {
-                let scheme = if plain_nodes.contains(&sample.resource) { "http" } else { "https" };
-                write(&Target { sample, scheme }).into()
+                let node = Resource { part: None, ..resource.clone() };
+                let scheme = if plain_nodes.contains(&node) { "http" } else { "https" };
+                write(&Target { resource, labels, scheme }).into()
             }
         }
     }
 }
 
 impl Target<'_> {
+    /// Returns the node for a sentence: `node 10.0.0.1:2113`, or `the node` if it has no name.
+    pub(crate) fn node(&self) -> String {
+        self.resource.node.as_ref().map_or_else(|| "the node".to_owned(), |node| format!("node {node}"))
+    }
+
+    /// Returns the command that starts a scavenge, or only the request if the name of the node has no port, as that of a
+    /// machine.
+    pub(crate) fn scavenge(&self) -> String {
+        let port = self.resource.node.as_ref().and_then(|node| node.rsplit_once(':')?.1.parse::<u16>().ok());
+        if port.is_some() { self.post("/admin/scavenge") } else { "POST /admin/scavenge".to_owned() }
+    }
+
     /// Returns the part of the resource, such as a mount point, as a word for a shell.
     pub(crate) fn part(&self) -> Option<String> {
-        self.sample.resource.part.as_deref().map(shell_word)
+        self.resource.part.as_deref().map(shell_word)
     }
 
     /// Returns the command that posts to `path` on the node.
@@ -75,14 +98,14 @@ impl Target<'_> {
 
     /// Returns the URL of `path` on the node, as a word for a shell. A segment such as `{projection}` stands for a label.
     pub(crate) fn url(&self, path: &str) -> String {
-        let node = self.sample.resource.node.as_deref().unwrap_or("localhost:2113");
+        let node = self.resource.node.as_deref().unwrap_or("localhost:2113");
         let segments: Vec<String> = path.split('/').map(|segment| self.segment(segment)).collect();
         shell_word(&format!("{}://{node}{}", self.scheme, segments.join("/")))
     }
 
     fn segment(&self, segment: &str) -> String {
         let label = segment.strip_prefix('{').and_then(|rest| rest.strip_suffix('}'));
-        let value = label.and_then(|label| self.sample.labels.value(label));
+        let value = label.and_then(|label| self.labels?.value(label));
         utf8_percent_encode(value.map_or(segment, |value| value), SEGMENT).to_string()
     }
 }
@@ -117,6 +140,15 @@ mod tests {
                 sample("x", node(address), 1.0).with_labels([("projection", projection)].into_iter().collect());
             assert_eq!(&*remedy.text(&sample), expected);
         }
+    }
+
+    #[test]
+    fn a_scavenge_needs_the_address_of_the_node() {
+        let mut remedy = Remedy::command(|target| format!("Run {}", target.scavenge()));
+        remedy.observe(&sample(TLS, node("a:2113"), 0.0));
+        let volume = node("a:2113").with_part("/data");
+        assert_eq!(&*remedy.text_for(&volume), "Run curl -u admin -d '{}' http://a:2113/admin/scavenge");
+        assert_eq!(&*remedy.text_for(&node("a")), "Run POST /admin/scavenge");
     }
 
     #[test]

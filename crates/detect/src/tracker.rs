@@ -246,7 +246,7 @@ impl<T: State> Tracker<T> {
         state.resume(issue);
         // The next measurement then replaces the text about missing data.
         let unknown = issue.stale.then(|| issue.cause.as_str().into());
-        *self.add_always(issue.key.resource()) = Tracked { state, received_at, open, unknown, last: None };
+        *self.add_always(issue.key.resource()) = Tracked { state, received_at, open, unknown, ..Tracked::default() };
         self.next_check = i64::MIN;
     }
 

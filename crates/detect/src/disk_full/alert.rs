@@ -2,12 +2,12 @@ use std::time::Duration;
 
 use chrono::TimeDelta;
 use tidegate_event::figure::{bytes, span};
-use tidegate_event::{Name, Reading, Resource, Severity};
+use tidegate_event::{Reading, Resource, Severity};
 
 use super::volume::Estimate;
 use super::{CHUNK, DiskFullSoonBuilder};
-use crate::command::{scavenge, shell_word, the_node};
 use crate::figure::{disk, duration};
+use crate::remedy::Target;
 use crate::{Condition, IssueDetails};
 
 const MINUTE: f64 = 60_000.0;
@@ -41,20 +41,19 @@ pub(super) fn met(settings: &DiskFullSoonBuilder, resource: &Resource, estimate:
         severity: estimate.severity,
         summary,
         cause: cause + &closes,
-        remedy: settings.remedy().unwrap_or_else(|| remedy(resource)),
+        remedy: settings.remedy.text_for(resource),
         evidence: evidence(estimate, settings.open()),
     })
 }
 
-fn remedy(resource: &Resource) -> Name {
-    let volume = resource.part.as_ref().map(|volume| format!(" {}", shell_word(volume))).unwrap_or_default();
-    let remedy = format!(
+pub(super) fn remedy(target: &Target<'_>) -> String {
+    let volume = target.part().map(|volume| format!(" {volume}")).unwrap_or_default();
+    format!(
         "Find what fills the disk on {} (du -xhd1{volume}) and stop it: KurrentDB ends when less than 256 MiB are free. To \
          free space, remove unneeded data, move to a larger disk, or start a scavenge while there is room for it: {}",
-        the_node(resource),
-        scavenge(resource)
-    );
-    remedy.into()
+        target.node(),
+        target.scavenge()
+    )
 }
 
 /// Returns the state of an open issue whose measurements are too few after missing data.

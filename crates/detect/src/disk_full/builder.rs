@@ -6,6 +6,7 @@ use super::volume::Rules;
 use super::{DiskFullSoon, MAX_VOLUMES, MAX_WINDOW_RATIO, POINTS_PER_LINE, STALE_AFTER};
 use crate::clock::to_ms;
 use crate::figure::duration;
+use crate::remedy::Remedy;
 use crate::sequence::CompiledRule;
 use crate::tracker::Tracker;
 use crate::{DetectError, DetectErrorKind, Rule};
@@ -27,7 +28,7 @@ pub struct DiskFullSoonBuilder {
     stale_after: Duration,
     source_interval: Option<Duration>,
     max_volumes: usize,
-    remedy: Option<Name>,
+    pub(super) remedy: Remedy,
 }
 
 impl DiskFullSoonBuilder {
@@ -46,7 +47,7 @@ impl DiskFullSoonBuilder {
             stale_after: STALE_AFTER,
             source_interval: None,
             max_volumes: MAX_VOLUMES,
-            remedy: None,
+            remedy: Remedy::command(super::alert::remedy),
         }
     }
 
@@ -137,7 +138,7 @@ impl DiskFullSoonBuilder {
 
     /// Sets the recommended action, as a sentence.
     pub fn with_remedy(mut self, remedy: impl Into<Name>) -> Self {
-        self.remedy = Some(remedy.into());
+        self.remedy = Remedy::Text(remedy.into());
         self
     }
 
@@ -179,10 +180,6 @@ impl DiskFullSoonBuilder {
 
     pub(super) fn stale_after(&self) -> Duration {
         self.stale_after
-    }
-
-    pub(super) fn remedy(&self) -> Option<Name> {
-        self.remedy.clone()
     }
 
     /// Creates the detector.

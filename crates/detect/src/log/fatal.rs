@@ -38,7 +38,8 @@ impl NodeFatal {
 
     /// Returns the default settings.
     pub fn builder() -> NodeFatalBuilder {
-        let settings = Settings::new(|node| {
+        let settings = Settings::new(|target| {
+            let node = target.node();
             format!(
                 "Check whether {node} is running again (systemctl status kurrentdb). Then read the exception and the log \
                  lines before it."

@@ -2,12 +2,12 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::figure::{span, time};
-use tidegate_event::{ClusterViews, Event, LogRecord, Name, Resource, Severity, Signal, View};
+use tidegate_event::{ClusterViews, Event, LogRecord, Resource, Severity, Signal, View};
 
 use super::{Clock, LoggedIssue, MAX_NODES, quote};
 use crate::clock::to_ms;
-use crate::command::the_node;
 use crate::figure::{duration, on};
+use crate::remedy::{Remedy, Target};
 use crate::tracker::Tracker;
 use crate::{Condition, DetectError, DetectErrorKind, Finding, IssueDetails};
 
@@ -35,7 +35,7 @@ macro_rules! outage_detector {
 
             /// Sets the recommended action, as a sentence.
             pub fn with_remedy(mut self, remedy: impl Into<Name>) -> Self {
-                self.settings.remedy = Some(remedy.into());
+                self.settings.remedy = crate::remedy::Remedy::Text(remedy.into());
                 self
             }
 
@@ -91,9 +91,7 @@ pub(super) struct Settings {
     /// After how long without a sign of the node the state is unknown.
     pub(super) stale_after: Duration,
     pub(super) severity: Option<Severity>,
-    pub(super) remedy: Option<Name>,
-    /// Creates the default remedy from the words for the node.
-    default_remedy: fn(&str) -> String,
+    pub(super) remedy: Remedy,
 }
 
 /// A line that opens an issue.
@@ -109,10 +107,10 @@ pub(super) struct Problem {
 }
 
 impl Settings {
-    pub(super) fn new(default_remedy: fn(&str) -> String) -> Self {
+    pub(super) fn new(remedy: fn(&Target<'_>) -> String) -> Self {
         let quiet = Duration::from_mins(10);
         let stale_after = Duration::from_mins(5);
-        Self { quiet, stale_after, severity: None, remedy: None, default_remedy }
+        Self { quiet, stale_after, severity: None, remedy: Remedy::command(remedy) }
     }
 
     pub(super) fn build(self, kind: &str, subject: &'static str) -> Result<Outages, DetectError> {
@@ -152,12 +150,12 @@ impl Outages {
     }
 
     fn open(&mut self, record: &LogRecord, problem: Problem, findings: &mut Vec<Finding>) {
-        let Settings { severity, remedy, default_remedy, .. } = self.settings.clone();
+        let Settings { severity, remedy, .. } = self.settings.clone();
         let details = |evidence| IssueDetails {
             severity: severity.unwrap_or(problem.severity),
             summary: format!("{}{}", problem.summary, on(&record.resource)),
             cause: format!("{} {}", problem.cause, quote(record)),
-            remedy: remedy.unwrap_or_else(|| default_remedy(&the_node(&record.resource)).into()),
+            remedy: remedy.text_for(&record.resource),
             evidence,
         };
         self.nodes.failure(record, problem.repeats, details, findings);

@@ -1,11 +1,11 @@
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{Event, LogRecord, Name, Resource, Severity, Signal};
+use tidegate_event::{Event, LogRecord, Name, Severity, Signal};
 
 use super::{LoggedIssue, MAX_NODES, quote};
-use crate::command::{scavenge, the_node};
 use crate::figure::on;
+use crate::remedy::{Remedy, Target};
 use crate::tracker::Tracker;
 use crate::{Detector, Finding, IssueDetails};
 
@@ -36,7 +36,7 @@ const STOPPED: [&str; 1] = ["SCAVENGING: Scavenge Stopped"];
 #[derive(Debug)]
 pub struct ScavengeFailed {
     severity: Severity,
-    remedy: Option<Name>,
+    remedy: Remedy,
     pub(super) nodes: Tracker<LoggedIssue>,
 }
 
@@ -44,7 +44,7 @@ impl Default for ScavengeFailed {
     fn default() -> Self {
         Self {
             severity: Severity::Warning,
-            remedy: None,
+            remedy: Remedy::command(remedy),
             // Silence has no meaning here.
             nodes: Tracker::new(Self::KIND, Duration::MAX, MAX_NODES),
         }
@@ -68,7 +68,7 @@ impl ScavengeFailed {
 
     /// Sets the recommended action, as a sentence.
     pub fn with_remedy(mut self, remedy: impl Into<Name>) -> Self {
-        self.remedy = Some(remedy.into());
+        self.remedy = Remedy::Text(remedy.into());
         self
     }
 
@@ -77,7 +77,7 @@ impl ScavengeFailed {
         let at = record.at.timestamp_millis();
         if is_one_of(&FAILED) {
             let severity = self.severity;
-            let remedy = self.remedy.clone().unwrap_or_else(|| remedy(&record.resource));
+            let remedy = self.remedy.text_for(&record.resource);
             let details = |evidence| IssueDetails {
                 severity,
                 summary: format!("Scavenge failed{}", on(&record.resource)),
@@ -101,14 +101,13 @@ impl ScavengeFailed {
     }
 }
 
-fn remedy(resource: &Resource) -> Name {
-    let remedy = format!(
+fn remedy(target: &Target<'_>) -> String {
+    format!(
         "Read the exception in the log of {}, and make sure that the disk has room for a copy of the largest chunk. Then \
          start the scavenge again, which resumes where it stopped: {}",
-        the_node(resource),
-        scavenge(resource)
-    );
-    remedy.into()
+        target.node(),
+        target.scavenge()
+    )
 }
 
 impl Detector for ScavengeFailed {
@@ -120,6 +119,7 @@ impl Detector for ScavengeFailed {
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
         match signal {
             Signal::Event(Event::Log(record)) => self.line(record, findings),
+            Signal::Event(Event::Metric(sample)) => self.remedy.observe(sample),
             other => self.nodes.observe(other, findings),
         }
     }

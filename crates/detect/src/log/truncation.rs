@@ -35,7 +35,8 @@ impl LogTruncation {
 
     /// Returns the default settings.
     pub fn builder() -> LogTruncationBuilder {
-        let settings = Settings::new(|node| {
+        let settings = Settings::new(|target| {
+            let node = target.node();
             format!(
                 "Start {node} until it stays up (systemctl start kurrentdb): it truncates its log at the first start and \
                  ends again. To keep the deleted events, copy its data folder before."

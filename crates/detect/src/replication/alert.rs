@@ -4,8 +4,8 @@ use tidegate_event::{Member, MemberRole, Name, Reading, Resource};
 
 use super::ReplicationLagBuilder;
 use super::follower::{Behind, Lag};
-use crate::command::the_node;
 use crate::figure::{capitalized, distinct_bytes};
+use crate::remedy::Target;
 use crate::{Condition, IssueDetails};
 
 const LEADS: &str = "The node is now the leader.";
@@ -43,19 +43,9 @@ impl Nodes<'_> {
             severity: settings.severity(),
             summary,
             cause,
-            remedy: settings.remedy().unwrap_or_else(|| self.remedy()),
+            remedy: settings.remedy.text_for(self.resource),
             evidence: evidence(lag, settings.open().limit()),
         }
-    }
-
-    fn remedy(&self) -> Name {
-        let remedy = format!(
-            "Check the log of {} for replication errors, and compare its disk (iostat -x 1 5) and network with those of \
-             leader {}. Keep the other nodes running until it has caught up.",
-            the_node(self.resource),
-            self.leader
-        );
-        remedy.into()
     }
 
     pub(super) fn cleared(&self, settings: &ReplicationLagBuilder, lag: Lag) -> Condition {
@@ -78,6 +68,14 @@ impl Nodes<'_> {
         };
         format!("The node is {state}{} behind leader {}", distinct_bytes(lag.bytes(), &limits(settings)), self.leader)
     }
+}
+
+pub(super) fn remedy(target: &Target<'_>) -> String {
+    format!(
+        "Check the log of {} for replication errors, and compare its disk (iostat -x 1 5) and network with the leader's. \
+         Keep the other nodes running until it has caught up.",
+        target.node()
+    )
 }
 
 fn limits(settings: &ReplicationLagBuilder) -> [f64; 2] {

@@ -4,6 +4,7 @@ use tidegate_event::figure::bytes;
 use tidegate_event::{Name, Severity};
 
 use super::{CLOSE_AFTER, CLOSE_ROUNDS, LIMIT, MAX_NODES, OPEN_AFTER, ReplicationLag, STALE_AFTER};
+use crate::remedy::Remedy;
 use crate::sequence::Rules;
 use crate::tracker::Tracker;
 use crate::{DetectError, DetectErrorKind, Rule};
@@ -17,7 +18,7 @@ pub struct ReplicationLagBuilder {
     severity: Severity,
     stale_after: Duration,
     source_interval: Option<Duration>,
-    remedy: Option<Name>,
+    pub(super) remedy: Remedy,
 }
 
 impl ReplicationLagBuilder {
@@ -28,7 +29,7 @@ impl ReplicationLagBuilder {
             severity: Severity::Warning,
             stale_after: STALE_AFTER,
             source_interval: None,
-            remedy: None,
+            remedy: Remedy::command(super::alert::remedy),
         }
     }
 
@@ -66,7 +67,7 @@ impl ReplicationLagBuilder {
 
     /// Sets the recommended action, as a sentence.
     pub fn with_remedy(mut self, remedy: impl Into<Name>) -> Self {
-        self.remedy = Some(remedy.into());
+        self.remedy = Remedy::Text(remedy.into());
         self
     }
 
@@ -86,10 +87,6 @@ impl ReplicationLagBuilder {
 
     pub(super) fn stale_after(&self) -> Duration {
         self.stale_after
-    }
-
-    pub(super) fn remedy(&self) -> Option<Name> {
-        self.remedy.clone()
     }
 
     /// Returns a rule whose rounds take as long as at the polling interval. The source polls faster while a cluster has a

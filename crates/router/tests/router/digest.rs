@@ -52,3 +52,16 @@ async fn many_issues_are_ten_messages_and_a_digest_that_closes_last() {
     assert!(router.handle.snapshot().await.expect("the router runs").issues.is_empty());
     router.crash().await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_digest_of_a_removed_integration_closes() {
+    let world = World::new();
+    let router = run(world.router().with_integration(limited(&MockSink::new("ops")))).await;
+    publish(&router, &world, 0..11, 0.9).await;
+    wait(5).await;
+    let issues = router.handle.snapshot().await.expect("the router runs").issues;
+    assert!(issues.iter().any(|issue| issue.summary == "1 more issue is open"), "{issues:?}");
+    router.handle.remove("ops").await.expect("the router runs");
+    wait(1).await;
+    assert_eq!(router.open().await.len(), 11, "without the digest");
+}

@@ -23,7 +23,7 @@ fn describes_a_follower() {
     let details = details(&findings[0]);
     assert_eq!(details.summary, "Node b of cluster orders is 3.2 GiB behind its leader (limit 64.0 MiB)");
     assert_eq!(details.severity, Severity::Warning);
-    assert!(details.remedy.contains("log of node b") && details.remedy.contains("leader a"), "{}", details.remedy);
+    assert!(details.remedy.contains("log of node b"), "{}", details.remedy);
     let evidence: Vec<_> = details.evidence.iter().map(tidegate_event::figure::reading).collect();
     assert_eq!(evidence, ["3.2 GiB (limit 64.0 MiB)", "100.0 GiB", "96.8 GiB"]);
 }
