@@ -104,10 +104,14 @@ impl ConsensusCheck {
             reading("tidegate.consensus.nodes_asked", self.queried, "{node}"),
             reading("tidegate.consensus.nodes_answered", self.responded, "{node}"),
         ];
-        // Without a view, these numbers are unknown, not zero.
-        if self.responded > 0 {
+        // An alert lists only unusual values. Without a view, they are unknown.
+        if self.distinct_views > 1 {
             evidence.push(reading("tidegate.consensus.distinct_views", self.distinct_views, "{view}").with_limit(1.0));
+        }
+        if self.responded > 0 && self.leaders != 1 {
             evidence.push(reading("tidegate.consensus.leaders", self.leaders, "{node}").with_limit(1.0));
+        }
+        if self.catching_up > 0 {
             evidence.push(reading("tidegate.consensus.members_catching_up", self.catching_up, "{node}"));
         }
         evidence

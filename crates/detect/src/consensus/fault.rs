@@ -124,7 +124,7 @@ impl NodeFault {
             Self::Unreadable { error, .. } => failure_remedy(error.kind, std::slice::from_ref(node)),
             Self::Dead { .. } | Self::Missing => failure_remedy(ViewErrorKind::Refused, std::slice::from_ref(node)),
             Self::CutOff { others } | Self::BrokenLink { others, .. } => format!(
-                "Check the network between {node} and {}, also the replication port, and their certificates.",
+                "Check the network from {node} to {}, also the replication port, and their certificates.",
                 list(others)
             ),
             Self::SeedsOnly | Self::NotInOwnView => {

@@ -53,15 +53,16 @@ fn check_describes_a_valid_file() {
 }
 
 #[test]
-fn probe_lists_the_values_that_nodes_do_not_report() {
+fn probe_fails_if_a_node_cannot_be_read() {
     let free_port = std::net::TcpListener::bind("127.0.0.1:0").expect("a port").local_addr().expect("an address");
     let site = Site::new(&format!(
         "[[source]]\ntype = \"kurrentdb\"\ncluster = \"orders\"\nnodes = [\"http://{free_port}\"]\nphysical_cores = 4\n\n\
          [[integration]]\nname = \"ops\"\nsink = \"console\"\n",
     ));
-    let Ended { code, stdout, .. } = site.run(&["check", "--probe"]);
-    assert_eq!(code, Some(0), "{stdout}");
-    assert_contains(&stdout, &["\nkurrentdb:\n  not measured cannot read /metrics: ", "of cluster orders)\n"]);
+    let Ended { code, stdout, stderr } = site.run(&["check", "--probe"]);
+    assert_eq!(code, Some(1), "{stdout}");
+    assert_contains(&stdout, &["\nkurrentdb:\n  FAILED       cannot read /gossip: connection refused (node "]);
+    assert_contains(&stderr, &["source kurrentdb failed the check"]);
 }
 
 #[test]

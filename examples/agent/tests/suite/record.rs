@@ -37,7 +37,7 @@ async fn records_the_nodes_of_a_configuration_and_replays_them() {
 
     let Ended { code, stdout, stderr } = site.run(&["simulate", "--recording", file, "--speed", "60"]);
     assert_eq!(code, Some(0), "{stderr}");
-    assert_contains(&stdout, &[&format!("Node 10.0.0.1:{} is down", address.port())]);
+    assert_contains(&stdout, &[&format!("Cannot read 10.0.0.1:{}: connection refused", address.port())]);
     assert_contains(&stderr, &["the nodes 10.0.0.1:", "--  1:30  The recording begins\n", " opened and "]);
 }
 

@@ -158,7 +158,7 @@ fn explains_why_the_issue_closed() {
     let Condition::Cleared { cause, evidence } = &findings[0].condition else { panic!("not cleared") };
     let expected = "c is in state Clone; the leader is a.";
     assert_eq!(cause, expected);
-    assert_eq!(evidence.len(), 5);
+    assert_eq!(evidence.len(), 3);
 }
 
 #[test]
