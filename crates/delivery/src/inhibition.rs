@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use tidegate_event::{IssueEvent, IssueKey, Name};
+use tidegate_event::{IssueEvent, IssueKey, Labels, Name, Origin};
 
-use crate::{Matchers, is_alert};
+use crate::Matchers;
+use crate::mute::is_about_tidegate;
 
 /// Mutes the target alerts while a source alert is open, such as the warnings about a node that is down.
 ///
@@ -15,12 +16,13 @@ pub struct InhibitRule {
     source: Matchers,
     target: Matchers,
     equal: Vec<Name>,
+    own_issues: bool,
 }
 
 impl InhibitRule {
     /// Creates a rule.
     pub fn new(source: Matchers, target: Matchers) -> Self {
-        Self { source, target, equal: Vec::new() }
+        Self { source, target, equal: Vec::new(), own_issues: false }
     }
 
     /// Sets the labels that must be equal in both alerts, or missing in both.
@@ -28,13 +30,30 @@ impl InhibitRule {
         self.equal = labels.into_iter().map(Into::into).collect();
         self
     }
+
+    /// Sets whether tidegate's own issues can be sources and targets too. Default: false.
+    pub fn with_own_issues(mut self, covers: bool) -> Self {
+        self.own_issues = covers;
+        self
+    }
+
+    fn covers(&self, issue: &IssueKey) -> bool {
+        issue.origin() == Origin::Alert || (self.own_issues && issue.origin() == Origin::Own)
+    }
+
+    fn is_target(&self, issue: &IssueKey, labels: &Labels) -> bool {
+        self.covers(issue)
+            && self.target.matches(labels)
+            && (!is_about_tidegate(issue) || self.target.names(issue.kind()))
+    }
 }
 
 /// The sources that have the same effect.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-struct Scope {
-    rule: usize,
-    equal: Vec<Option<Name>>,
+pub(crate) struct Scope {
+    pub(crate) rule: usize,
+    /// The values of the rule's `equal` labels.
+    pub(crate) equal: Vec<Option<Name>>,
     /// Whether the sources match the target too.
     are_targets: bool,
 }
@@ -43,7 +62,14 @@ struct Scope {
 #[derive(Debug, Clone, Default)]
 pub struct Inhibitions {
     rules: Arc<[InhibitRule]>,
-    sources: Arc<BTreeMap<Scope, BTreeSet<IssueKey>>>,
+    sources: Arc<Sources>,
+}
+
+#[derive(Debug, Clone, Default)]
+struct Sources {
+    by_scope: BTreeMap<Scope, BTreeSet<IssueKey>>,
+    /// The scopes of each source. Those of an own issue change with its severity.
+    scopes: BTreeMap<IssueKey, Vec<Scope>>,
 }
 
 impl Inhibitions {
@@ -54,38 +80,71 @@ impl Inhibitions {
 
     /// Records an event. Returns whether that can mute or unmute other alerts.
     pub fn observe(&mut self, issue: &IssueEvent) -> bool {
-        let (mut has_changed, labels) = (false, issue.key.labels());
-        for (number, rule) in self.rules.iter().enumerate() {
-            if !is_alert(&issue.key) || !rule.source.matches(labels) {
-                continue;
-            }
-            let scope = self.scope(number, &issue.key, rule.target.matches(labels));
-            let sources = Arc::make_mut(&mut self.sources);
-            let scopes = sources.len();
-            if !issue.is_closed() {
-                sources.entry(scope).or_default().insert(issue.key.clone());
-            } else if sources.get_mut(&scope).is_some_and(|keys| keys.remove(&issue.key) && keys.is_empty()) {
-                sources.remove(&scope);
-            }
-            has_changed |= sources.len() != scopes;
-        }
-        has_changed
+        !self.update(issue).is_empty()
     }
 
-    /// Returns an open alert that mutes `alert`.
-    pub fn source_of(&self, alert: &IssueKey) -> Option<&IssueKey> {
-        if self.sources.is_empty() || !is_alert(alert) {
-            return None;
+    /// Records an event. Returns the scopes that have got their first source or lost their last.
+    pub(crate) fn update(&mut self, issue: &IssueEvent) -> Vec<Scope> {
+        let scopes = self.scopes_of(issue);
+        if self.sources.scopes.get(&issue.key).map_or(&[][..], Vec::as_slice) == scopes {
+            return Vec::new();
         }
-        let mut rules = self.rules.iter().enumerate().filter(|(_, rule)| rule.target.matches(alert.labels()));
-        rules.find_map(|(number, rule)| {
-            let find = |are_targets| self.sources.get(&self.scope(number, alert, are_targets))?.first();
-            find(false).or_else(|| find(true).filter(|_| !rule.source.matches(alert.labels())))
+        let sources = Arc::make_mut(&mut self.sources);
+        let mut changed = Vec::new();
+        for scope in sources.scopes.remove(&issue.key).unwrap_or_default() {
+            if sources.by_scope.get_mut(&scope).is_some_and(|keys| keys.remove(&issue.key) && keys.is_empty()) {
+                sources.by_scope.remove(&scope);
+                changed.push(scope);
+            }
+        }
+        for scope in &scopes {
+            let keys = sources.by_scope.entry(scope.clone()).or_default();
+            changed.extend(keys.is_empty().then(|| scope.clone()));
+            keys.insert(issue.key.clone());
+        }
+        if !scopes.is_empty() {
+            sources.scopes.insert(issue.key.clone(), scopes);
+        }
+        changed
+    }
+
+    /// Returns the scopes in which an issue is a source.
+    fn scopes_of(&self, issue: &IssueEvent) -> Vec<Scope> {
+        if issue.is_closed() || self.rules.is_empty() {
+            return Vec::new();
+        }
+        let labels = issue.label_view();
+        let rules = self.rules.iter().enumerate();
+        let matching = rules.filter(|(_, rule)| rule.covers(&issue.key) && rule.source.matches(&labels));
+        matching.map(|(number, rule)| self.scope(number, &labels, rule.target.matches(&labels))).collect()
+    }
+
+    /// Returns an open alert that mutes `alert`. For an own issue, use [`Holds`](crate::Holds), which has its severity.
+    pub fn source_of(&self, alert: &IssueKey) -> Option<&IssueKey> {
+        self.inhibitor(alert, &alert.label_view(None))
+    }
+
+    /// Returns an open issue that mutes the issue with this view as labels.
+    pub(crate) fn inhibitor(&self, issue: &IssueKey, labels: &Labels) -> Option<&IssueKey> {
+        let has_sources = |rule: usize| {
+            let first = Scope { rule, equal: Vec::new(), are_targets: false };
+            self.sources.by_scope.range(first..).next().is_some_and(|(scope, _)| scope.rule == rule)
+        };
+        let rules = self.rules.iter().enumerate();
+        let mut matching = rules.filter(|(number, rule)| has_sources(*number) && rule.is_target(issue, labels));
+        matching.find_map(|(number, rule)| {
+            let find = |are_targets| self.sources.by_scope.get(&self.scope(number, labels, are_targets))?.first();
+            find(false).or_else(|| find(true).filter(|_| !rule.source.matches(labels)))
         })
     }
 
-    fn scope(&self, rule: usize, alert: &IssueKey, are_targets: bool) -> Scope {
-        let equal = self.rules[rule].equal.iter().map(|name| alert.labels().value(name).cloned()).collect();
+    /// Returns the `equal` labels of each rule.
+    pub(crate) fn equal_labels(&self) -> impl Iterator<Item = &[Name]> {
+        self.rules.iter().map(|rule| rule.equal.as_slice())
+    }
+
+    fn scope(&self, rule: usize, labels: &Labels, are_targets: bool) -> Scope {
+        let equal = self.rules[rule].equal.iter().map(|name| labels.value(name).cloned()).collect();
         Scope { rule, equal, are_targets }
     }
 }

@@ -1,10 +1,10 @@
 use std::fmt;
 use std::sync::Arc;
 
-use tidegate_event::{Event, EventKind, Name};
+use tidegate_event::{Event, EventKind, Name, Origin};
 use tidegate_sink::{EventKinds, Sink};
 
-use crate::{Policy, RouterError, RouterErrorKind, Subscription};
+use crate::{Policy, RouterError, RouterErrorKind, Subscription, integration_of_group};
 
 /// A sink with its name, subscription and policy.
 #[derive(Clone)]
@@ -56,6 +56,13 @@ impl Integration {
 
     /// Returns the rule that excludes `event`, or `None` if the integration would receive it as a new event.
     pub fn excludes(&self, event: &Event) -> Option<&'static str> {
+        if let Event::Issue(issue) = event
+            && issue.key.origin() == Origin::Group
+            && !self.has_route_of(&issue.key)
+            && integration_of_group(&issue.key) != Some(&self.name)
+        {
+            return Some("it is a group of another integration");
+        }
         let is_supported = self.sink.profile().kinds().contains(event.kind());
         let excluded = self.subscription.explain(&self.name, event);
         excluded.or_else(|| (!is_supported).then_some("its sink does not accept such events"))

@@ -21,6 +21,7 @@ mod mute;
 mod mute_window;
 mod new_mute;
 mod notifications;
+mod pipeline;
 mod policy;
 mod record;
 mod record_queries;
@@ -28,6 +29,7 @@ mod records;
 mod replay;
 mod retention;
 mod route;
+mod route_settings;
 mod saved_events;
 mod saved_lanes;
 mod subscription;
@@ -48,18 +50,20 @@ pub use mute::{Mute, MuteMatcher};
 pub use mute_window::{MuteSchedule, MuteWindow};
 pub use new_mute::NewMute;
 pub use notifications::{Notifications, load_notification};
+pub use pipeline::{Hold, Holds, Selection};
 pub use policy::Policy;
 pub use record::Record;
 pub use records::{DeadLetters, History, KeptLetter, Records};
 pub use replay::{Replay, ReplayPlan, Replayed};
 pub use retention::Retention;
 pub use route::{Route, alert_key, integration_of_group, is_alert};
+pub use route_settings::{RouteSettings, Timing};
 pub use saved_events::{Events, SavedEvents, SourcePosition, forget_issue, save_issue};
 pub use saved_lanes::{SavedLanes, deletions};
 pub use subscription::Subscription;
 
 /// The kind of the issue that lists the alerts of a [group](Route::with_group_by).
-pub const ALERT_GROUP: &str = "alert-group";
+pub const ALERT_GROUP: &str = tidegate_event::Origin::GROUP_KIND;
 /// The kind of the issue for a detector that has panicked.
 pub const DETECTOR_FAILING: &str = "detector-failing";
 /// The kind of the issue that lists other issues, if many open at once.

@@ -159,6 +159,12 @@ impl Matchers {
     pub fn matches(&self, labels: &Labels) -> bool {
         self.0.iter().all(|matcher| matcher.matches(labels.value(&matcher.name).map_or("", |value| value)))
     }
+
+    /// Returns whether a matcher names this kind of issue, and does not merely match it with many others.
+    pub(crate) fn names(&self, kind: &str) -> bool {
+        let names = |matcher: &Matcher| !matcher.operator.is_negated() && matcher.value.contains(kind);
+        self.0.iter().any(|matcher| &*matcher.name == "alertname" && names(matcher))
+    }
 }
 
 impl FromIterator<Matcher> for Matchers {

@@ -4,13 +4,13 @@ use std::fmt;
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_event::{IssueKey, Name, Resource, figure, text, time};
+use tidegate_event::{IssueKey, Labels, Name, Origin, Resource, figure, text, time};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
 use crate::error::store_error;
 use crate::record::Record;
 use crate::records::Records;
-use crate::{RouterError, RouterErrorKind, Selector, is_alert, validate_name};
+use crate::{DETECTOR_FAILING, RouterError, RouterErrorKind, SINK_UNAVAILABLE, STORE_FAILING, Selector, validate_name};
 
 /// The start of the record names.
 const MUTES: &str = "mute/";
@@ -33,9 +33,12 @@ pub struct MuteMatcher {
     /// The name of the integration.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub integration: Option<Name>,
-    /// The labels of alerts. Issues without labels do not match.
+    /// The conditions for the [labels](tidegate_event::IssueEvent::label_view).
     #[serde(default, skip_serializing_if = "Selector::is_empty")]
     pub labels: Selector,
+    /// Whether `labels` can match tidegate's own issues too. A silence of Alertmanager's API covers only alerts.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub own_issues: bool,
 }
 
 impl MuteMatcher {
@@ -68,6 +71,12 @@ impl MuteMatcher {
         self
     }
 
+    /// Sets whether the conditions for labels can match tidegate's own issues too. Default: false.
+    pub fn with_own_issues(mut self, covers: bool) -> Self {
+        self.own_issues = covers;
+        self
+    }
+
     /// Returns whether there are no criteria.
     pub fn is_empty(&self) -> bool {
         self.kind.is_none() && self.resource.is_empty() && self.integration.is_none() && self.labels.is_empty()
@@ -75,15 +84,26 @@ impl MuteMatcher {
 
     /// Returns whether `integration` does not receive this issue.
     pub fn matches(&self, issue: &IssueKey, integration: &str) -> bool {
-        self.matches_issue(issue) && self.integration.as_deref().is_none_or(|name| name == integration)
+        self.holds(issue, &issue.label_view(None), Some(integration))
     }
 
     /// Returns whether some integration does not receive this issue.
     pub fn matches_issue(&self, issue: &IssueKey) -> bool {
+        self.holds(issue, &issue.label_view(None), None)
+    }
+
+    /// Returns whether the issue with this [view as labels](tidegate_event::IssueEvent::label_view) is muted for
+    /// `integration`, or without one for any.
+    ///
+    /// An issue that shows that alerts may be lost, such as `store-failing`, matches only if its kind is named.
+    pub fn holds(&self, issue: &IssueKey, labels: &Labels, integration: Option<&str>) -> bool {
+        let sees_labels = issue.origin() == Origin::Alert || (self.own_issues && issue.origin() == Origin::Own);
         !self.is_empty()
             && self.kind.as_ref().is_none_or(|kind| kind == issue.kind())
+            && self.integration.as_deref().zip(integration).is_none_or(|(muted, name)| muted == name)
             && (self.resource.is_empty() || self.resource.covers(issue.resource()))
-            && (self.labels.is_empty() || (is_alert(issue) && self.labels.matches(issue.labels())))
+            && (self.labels.is_empty() || (sees_labels && self.labels.matches(labels)))
+            && (!is_about_tidegate(issue) || self.kind.is_some() || self.labels.matchers.names(issue.kind()))
     }
 
     /// Returns a note for the user if the cluster or node is none of the monitored `nodes`, such as after a typo.
@@ -92,6 +112,12 @@ impl MuteMatcher {
         let is_known = named.is_empty() || nodes.iter().any(|node| named.covers(node));
         (!is_known).then_some("no monitored node matches; use the names of the cluster and node in the alerts")
     }
+}
+
+/// Returns whether an issue shows that tidegate itself may lose alerts.
+pub(crate) fn is_about_tidegate(issue: &IssueKey) -> bool {
+    issue.origin() == Origin::Own
+        && [STORE_FAILING, SINK_UNAVAILABLE, DETECTOR_FAILING, "test-failed"].contains(&&**issue.kind())
 }
 
 /// Writes the matcher for people: `disk-usage on node n3, for ops-slack`.

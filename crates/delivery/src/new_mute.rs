@@ -80,6 +80,7 @@ impl NewMute {
         }
         let resource = Resource { cluster: self.cluster, node: self.node, part: self.part };
         let matcher = MuteMatcher {
+            own_issues: true,
             kind: self.kind,
             resource,
             integration: self.integration,

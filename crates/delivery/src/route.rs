@@ -1,68 +1,52 @@
-//! Routes, which select and group the alerts of an integration by their labels.
+//! Routes, which select the issues of an integration by their labels.
 
-use tidegate_event::{Event, IssueKey, Labels, Name, Resource};
+use tidegate_event::{IssueKey, Labels, Name, Origin, Resource};
 
-use crate::{ALERT_GROUP, Selector};
+use crate::{ALERT_GROUP, RouteSettings, Selector};
 
-/// The label of a group with the name of its integration.
-const INTEGRATION: &str = "__integration__";
+/// The label with the name of the integration, in the groups of earlier versions.
+pub(crate) const INTEGRATION: &str = "__integration__";
 
-/// Selects issues and notifications by their labels, and can group alerts.
-///
-/// Events without labels of their own have `alertname` (the kind), `severity`, `cluster` and `instance` (the node). They are
-/// never grouped.
+/// Selects issues and notifications by their [labels](tidegate_event::IssueEvent::label_view), and has the
+/// [settings](RouteSettings) for these issues.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Route {
     selector: Selector,
-    group_by: Option<Vec<Name>>,
+    settings: RouteSettings,
 }
 
 impl Route {
-    /// Creates a route that sends each alert on its own.
+    /// Creates a route with the settings of its integration.
     pub fn new(selector: Selector) -> Self {
-        Self { selector, group_by: None }
+        Self { selector, settings: RouteSettings::new() }
     }
 
     /// Sends alerts with the same values of these labels as one issue. Without labels, all alerts are one group.
     pub fn with_group_by(mut self, labels: impl IntoIterator<Item = impl Into<Name>>) -> Self {
-        self.group_by = Some(labels.into_iter().map(Into::into).collect());
+        self.settings = self.settings.with_group_by(labels);
         self
     }
 
-    /// Returns the first of `routes` that selects an issue or a notification.
-    pub(crate) fn find<'a>(routes: &'a [Self], event: &Event) -> Option<&'a Self> {
-        routes.first()?;
-        let labels = labels_of(event);
-        routes.iter().find(|route| route.selector.matches(&labels))
+    /// Replaces the settings.
+    pub fn with_settings(mut self, settings: RouteSettings) -> Self {
+        self.settings = settings;
+        self
     }
 
-    /// Returns the labels that an alert shares with its group; `None` if it is sent on its own.
-    pub(crate) fn group_labels(&self, alert: &IssueKey) -> Option<Labels> {
-        let names = self.group_by.as_ref().filter(|_| is_alert(alert))?;
-        Some(names.iter().filter_map(|name| Some((name.clone(), alert.labels().value(name)?.clone()))).collect())
+    /// Returns the conditions for labels.
+    pub fn selector(&self) -> &Selector {
+        &self.selector
     }
-}
 
-fn labels_of(event: &Event) -> Labels {
-    let (kind, severity) = match event {
-        Event::Issue(issue) if is_alert(&issue.key) => return issue.key.labels().clone(),
-        Event::Issue(issue) => (issue.key.kind(), issue.severity),
-        Event::Notification(notification) => (&notification.kind, notification.severity),
-        Event::Log(_) | Event::Metric(_) => return Labels::new(),
-    };
-    let Resource { cluster, node, .. } = event.resource().clone();
-    let labels = [
-        ("alertname", Some(kind.clone())),
-        ("severity", Some(severity.as_str().into())),
-        ("cluster", cluster),
-        ("instance", node),
-    ];
-    labels.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
+    /// Returns the settings.
+    pub fn settings(&self) -> &RouteSettings {
+        &self.settings
+    }
 }
 
 /// Returns whether an issue has labels and is not a group.
 pub fn is_alert(issue: &IssueKey) -> bool {
-    !issue.labels().is_empty() && integration_of_group(issue).is_none()
+    issue.origin() == Origin::Alert
 }
 
 /// Returns the key of an alert. Its resource has the labels `cluster`, `instance` and `job`.
@@ -79,5 +63,5 @@ pub(crate) fn group_key(integration: &Name, labels: &Labels) -> IssueKey {
 
 /// Returns the only integration that receives a group; `None` for other issues.
 pub fn integration_of_group(issue: &IssueKey) -> Option<&Name> {
-    (**issue.kind() == *ALERT_GROUP).then(|| issue.labels().value(INTEGRATION))?
+    (issue.origin() == Origin::Group).then(|| issue.labels().value(INTEGRATION))?
 }

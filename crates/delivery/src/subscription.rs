@@ -1,9 +1,11 @@
 use std::collections::BTreeSet;
 
-use tidegate_event::{Event, EventKind, Labels, LogLevel, LogRecord, Name, Severity};
+use tidegate_event::{Event, EventKind, IssueEvent, Labels, LogLevel, LogRecord, Name, Origin, Resource, Severity};
 use tidegate_sink::EventKinds;
 
-use crate::{DETECTOR_FAILING, ISSUE_DIGEST, Route, SINK_UNAVAILABLE, STORE_FAILING, integration_of_group};
+use crate::{
+    DETECTOR_FAILING, ISSUE_DIGEST, Policy, Route, RouteSettings, SINK_UNAVAILABLE, STORE_FAILING, integration_of_group,
+};
 
 /// Selects the events that an integration receives.
 ///
@@ -23,6 +25,7 @@ pub struct Subscription {
     min_severity: Severity,
     min_level: Option<LogLevel>,
     routes: Vec<Route>,
+    route_defaults: RouteSettings,
     muted: bool,
 }
 
@@ -35,6 +38,7 @@ impl Subscription {
             min_severity: Severity::Info,
             min_level: None,
             routes: Vec::new(),
+            route_defaults: RouteSettings::new(),
             muted: false,
         }
     }
@@ -59,7 +63,7 @@ impl Subscription {
     }
 
     /// Adds a route. With routes, only the issues and notifications that one of them selects are sent. The first one that
-    /// selects an alert decides about its group.
+    /// selects an alert decides about its group and its times.
     pub fn with_route(mut self, route: Route) -> Self {
         self.routes.push(route);
         self
@@ -70,14 +74,21 @@ impl Subscription {
         &self.routes
     }
 
+    /// Sets the settings for the routes that lack them, and for an integration without routes.
+    pub fn with_route_defaults(mut self, defaults: RouteSettings) -> Self {
+        self.route_defaults = defaults;
+        self
+    }
+
+    /// Returns the settings for the routes that lack them.
+    pub fn route_defaults(&self) -> &RouteSettings {
+        &self.route_defaults
+    }
+
     /// Returns the labels of the group in which `event` is sent; `None` if it is sent on its own or filtered out.
     pub fn group_labels(&self, event: &Event) -> Option<Labels> {
         let Event::Issue(issue) = event else { return None };
-        let refusal = self.refuse_alert(issue.severity).or_else(|| self.refuse_cluster(event));
-        if refusal.is_some() || !self.kinds.contains(EventKind::Issue) {
-            return None;
-        }
-        Route::find(&self.routes, event)?.group_labels(&issue.key)
+        self.select("", &Policy::new(), issue).ok().filter(|_| issue.key.origin() != Origin::Group)?.group
     }
 
     /// Suppresses new issues and all notifications while `muted`. Closings of delivered issues are still sent. When the
@@ -126,30 +137,38 @@ impl Subscription {
     /// Returns the reason why an event of a subscribed kind is filtered out.
     fn refusal(&self, integration: &str, event: &Event) -> Option<&'static str> {
         match event {
-            Event::Issue(issue) => {
-                if let Some(owner) = integration_of_group(&issue.key) {
-                    return (**owner != *integration).then_some("it is a group of another integration");
-                }
-                let is_own = issue.key.resource().part.as_deref() == Some(integration);
-                match &**issue.key.kind() {
-                    ISSUE_DIGEST => (!is_own).then_some("it lists the issues of another integration"),
-                    SINK_UNAVAILABLE if is_own => Some("an integration does not receive alerts about itself"),
-                    // Failures of detectors, integrations and stores concern all clusters.
-                    DETECTOR_FAILING | SINK_UNAVAILABLE | STORE_FAILING => {
-                        self.refuse_alert(issue.severity).or_else(|| self.refuse_route(event))
-                    }
-                    _ => self
-                        .refuse_alert(issue.severity)
-                        .or_else(|| self.refuse_cluster(event))
-                        .or_else(|| self.refuse_route(event)),
-                }
+            Event::Issue(issue) if issue.key.origin() == Origin::Group => {
+                let is_other = integration_of_group(&issue.key).is_some_and(|owner| **owner != *integration);
+                is_other.then_some("it is a group of another integration")
             }
+            Event::Issue(issue) if **issue.key.kind() == *ISSUE_DIGEST => {
+                let is_other = issue.key.resource().part.as_deref() != Some(integration);
+                is_other.then_some("it lists the issues of another integration")
+            }
+            Event::Issue(issue) => match self.select(integration, &Policy::new(), issue) {
+                Ok(selection) => selection.group.map(|_| "it is listed in a group instead"),
+                Err(rule) => Some(rule),
+            },
             Event::Notification(notification) => self
                 .refuse_alert(notification.severity)
-                .or_else(|| self.refuse_cluster(event))
-                .or_else(|| self.refuse_route(event)),
-            Event::Log(record) => self.refuse_level(record).or_else(|| self.refuse_cluster(event)),
-            Event::Metric(_) => self.refuse_cluster(event),
+                .or_else(|| self.refuse_cluster(&notification.resource))
+                .or_else(|| self.refuse_route(&notification.label_view())),
+            Event::Log(record) => self.refuse_level(record).or_else(|| self.refuse_cluster(&record.resource)),
+            Event::Metric(sample) => self.refuse_cluster(&sample.resource),
+        }
+    }
+
+    /// Returns the filter that excludes an issue, before the routes.
+    pub(crate) fn refuse_issue(&self, integration: &str, issue: &IssueEvent) -> Option<&'static str> {
+        let resource = issue.key.resource();
+        match &**issue.key.kind() {
+            _ if !self.kinds.contains(EventKind::Issue) => Some("issues are not among its sources"),
+            SINK_UNAVAILABLE if resource.part.as_deref() == Some(integration) => {
+                Some("an integration does not receive alerts about itself")
+            }
+            // Failures of detectors, integrations and stores concern all clusters.
+            DETECTOR_FAILING | SINK_UNAVAILABLE | STORE_FAILING => self.refuse_alert(issue.severity),
+            _ => self.refuse_alert(issue.severity).or_else(|| self.refuse_cluster(resource)),
         }
     }
 
@@ -159,14 +178,9 @@ impl Subscription {
         self.muted.then_some("the integration is muted").or(below)
     }
 
-    fn refuse_route(&self, event: &Event) -> Option<&'static str> {
-        match (Route::find(&self.routes, event), event) {
-            (Some(route), Event::Issue(issue)) => {
-                route.group_labels(&issue.key).map(|_| "it is listed in a group instead")
-            }
-            (Some(_), _) => None,
-            (None, _) => (!self.routes.is_empty()).then_some("no route matches its labels"),
-        }
+    fn refuse_route(&self, labels: &Labels) -> Option<&'static str> {
+        let has_route = self.routes.is_empty() || self.routes.iter().any(|route| route.selector().matches(labels));
+        (!has_route).then_some("no route matches its labels")
     }
 
     fn refuse_level(&self, record: &LogRecord) -> Option<&'static str> {
@@ -174,8 +188,8 @@ impl Subscription {
         below.then_some("its level is below min_level")
     }
 
-    fn refuse_cluster(&self, event: &Event) -> Option<&'static str> {
-        let cluster = event.resource().cluster.as_ref();
+    fn refuse_cluster(&self, resource: &Resource) -> Option<&'static str> {
+        let cluster = resource.cluster.as_ref();
         let taken = self.clusters.is_empty() || cluster.is_some_and(|cluster| self.clusters.contains(cluster));
         (!taken).then_some("its cluster is not among cluster_ids")
     }

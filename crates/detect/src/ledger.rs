@@ -3,7 +3,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
-use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Resource};
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Origin, Resource};
 
 use crate::ledger::content::Content;
 use crate::ledger::entry::Entry;
@@ -169,7 +169,7 @@ impl Ledger {
             Condition::Met(details) => {
                 let entry = self.open.get_mut(&key)?;
                 let (is_back, content) = (entry.gone.take().is_some(), Content::of(&key, details, entry.is_unstable));
-                let is_steady = self.is_steady && key.labels().is_empty();
+                let is_steady = self.is_steady && key.origin() == Origin::Own;
                 let content = if is_steady { entry.with_steady_severity(content, at) } else { content };
                 self.update(&key, content, is_back, at)
             }

@@ -1,6 +1,6 @@
 use std::sync::Arc;
 
-use crate::{EventError, EventErrorKind, IssueEvent, IssueKey, Link, text};
+use crate::{EventError, EventErrorKind, IssueEvent, IssueKey, Link, Origin, text};
 
 /// The longest URL in bytes. It must fit into the footer of a Slack message, next to two other links.
 const LONGEST_URL: usize = 500;
@@ -99,7 +99,7 @@ impl Guide {
 
     /// Returns whether the guide has a section on this issue. It has none on alerts of Prometheus and on custom kinds.
     pub fn explains(key: &IssueKey) -> bool {
-        key.labels().is_empty() && KINDS.contains(&&**key.kind())
+        key.origin() == Origin::Own && KINDS.contains(&&**key.kind())
     }
 
     /// Returns the URL of the section on this issue, if the guide is a page and [explains](Self::explains) the issue.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::{Guide, Labels, Name, Resource};
+use crate::{GroupContent, Guide, Labels, Name, Notice, Resource};
 
 /// The maximum length of an id: PagerDuty's `dedup_key` is the shortest field that holds it (255, Events API v2).
 const LONGEST: usize = 255;
@@ -25,8 +25,11 @@ struct Inner {
     /// The digest of the labels; zero without any.
     digest: [u8; 16],
     annotations: Labels,
-    /// Not part of the identity, and not stored. `IssueEvent` cannot hold it: programs create that with all its fields.
+    // `IssueEvent` cannot hold the following fields, because programs create it with all its fields. They are not part of
+    // the identity, and only the group is stored.
+    group: Option<Arc<GroupContent>>,
     guide: Option<Guide>,
+    notice: Option<Notice>,
 }
 
 impl IssueKey {
@@ -48,6 +51,26 @@ impl IssueKey {
             Arc::make_mut(&mut self.inner).annotations = annotations;
         }
         self
+    }
+
+    /// Sets the alerts of a group. They are not part of the identity.
+    pub fn with_group(mut self, content: GroupContent) -> Self {
+        Arc::make_mut(&mut self.inner).group = Some(Arc::new(content));
+        self
+    }
+
+    /// Returns the alerts of a group; `None` for other issues.
+    pub fn group(&self) -> Option<&GroupContent> {
+        self.inner.group.as_deref()
+    }
+
+    pub(crate) fn with_notice(mut self, notice: Notice) -> Self {
+        Arc::make_mut(&mut self.inner).notice = Some(notice);
+        self
+    }
+
+    pub(crate) fn notice(&self) -> Option<Notice> {
+        self.inner.notice
     }
 
     pub(crate) fn with_guide(mut self, guide: Guide) -> Self {
@@ -106,7 +129,8 @@ impl IssueKey {
     /// Returns the bytes of its names, without regard to sharing.
     pub(crate) fn text_bytes(&self) -> usize {
         let Inner { kind, resource, labels, annotations, .. } = &*self.inner;
-        kind.len() + resource.text_bytes() + labels.text_bytes() + annotations.text_bytes()
+        let group = self.group().map_or(0, GroupContent::text_bytes);
+        kind.len() + resource.text_bytes() + labels.text_bytes() + annotations.text_bytes() + group
     }
 
     fn identity(&self) -> (&Name, &Resource, &[u8; 16]) {
@@ -209,6 +233,8 @@ struct Wire {
     labels: Labels,
     #[serde(default)]
     annotations: Labels,
+    #[serde(default)]
+    group: Option<GroupContent>,
 }
 
 #[derive(Serialize)]
@@ -220,6 +246,8 @@ struct WireRef<'a> {
     labels: &'a Labels,
     #[serde(skip_serializing_if = "Labels::is_empty")]
     annotations: &'a Labels,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    group: Option<&'a GroupContent>,
     /// For readers that cannot compute the id. It is ignored when the key is read.
     id: String,
 }
@@ -227,13 +255,14 @@ struct WireRef<'a> {
 impl Serialize for IssueKey {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let Inner { kind, resource, labels, annotations, .. } = &*self.inner;
-        WireRef { kind, resource, labels, annotations, id: self.id() }.serialize(serializer)
+        WireRef { kind, resource, labels, annotations, group: self.group(), id: self.id() }.serialize(serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for IssueKey {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let Wire { kind, resource, labels, annotations } = Wire::deserialize(deserializer)?;
-        Ok(Self::new(kind, resource).with_labels(labels).with_annotations(annotations))
+        let Wire { kind, resource, labels, annotations, group } = Wire::deserialize(deserializer)?;
+        let key = Self::new(kind, resource).with_labels(labels).with_annotations(annotations);
+        Ok(group.into_iter().fold(key, Self::with_group))
     }
 }

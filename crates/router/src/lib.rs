@@ -93,9 +93,10 @@ pub use status::{AlertStatus, IntegrationStatus, Leftover, Snapshot, SourceStatu
 pub use test_messages::{TestError, send_test};
 pub use tidegate_delivery::{
     ALERT_GROUP, About, Action, Attempt, BatchLane, DETECTOR_FAILING, DeadLetter, DeadLetters, Gate, Health, History,
-    ISSUE_DIGEST, InhibitRule, Inhibitions, Integration, KeptLetter, Matcher, MatcherError, Matchers, Mute,
-    MuteMatcher, MuteSchedule, MuteWindow, NewMute, Operator, Policy, Records, ReplayPlan, Route, RouterError,
-    RouterErrorKind, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING, Selector, Subscription, Ticket,
+    Hold, Holds, ISSUE_DIGEST, InhibitRule, Inhibitions, Integration, KeptLetter, Matcher, MatcherError, Matchers,
+    Mute, MuteMatcher, MuteSchedule, MuteWindow, NewMute, Operator, Policy, Records, ReplayPlan, Route, RouteSettings,
+    RouterError, RouterErrorKind, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING, Selection, Selector,
+    Subscription, Ticket, Timing,
 };
 #[allow(deprecated)]
 pub use tidegate_delivery::{IssueLane, Openings};

@@ -1,7 +1,7 @@
 use chrono::{DateTime, Utc};
 use tidegate_event::{IssueEvent, Name, Resource};
 
-use crate::{Calls, Health, Inhibitions, Mute};
+use crate::{Calls, Health, Holds, Inhibitions, Mute};
 
 /// The state of a router.
 #[derive(Debug, Clone)]
@@ -26,6 +26,14 @@ pub struct Snapshot {
     pub bulk_bytes: Option<u64>,
     /// The number of invalid signals, such as issue events from a source.
     pub refused: u64,
+}
+
+impl Snapshot {
+    /// Returns the holds at `now`, which explain why an issue is not sent.
+    pub fn holds(&self, now: DateTime<Utc>) -> Holds {
+        let active = self.mutes.iter().filter(|mute| mute.is_active(now));
+        Holds::new(active.cloned().collect(), self.inhibitions.clone())
+    }
 }
 
 /// An open [`Alert`](crate::Alert).

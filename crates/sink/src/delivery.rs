@@ -51,6 +51,12 @@ impl Delivery {
         let previous = self.prior.as_ref().and_then(|receipt| receipt.read::<Previous>().ok());
         !issue.is_closed() && previous.is_some_and(|previous| previous.severity < issue.severity)
     }
+
+    /// Returns whether an event of an open alert must notify people: it [raises the severity](Self::raises_severity), or
+    /// has a [notice](tidegate_event::IssueEvent::notice). Other events only edit the alert.
+    pub fn must_notify(&self) -> bool {
+        self.raises_severity() || matches!(&*self.event, Event::Issue(issue) if issue.notice().is_some())
+    }
 }
 
 /// The identifier of a delivery: a UUID that is the same for every attempt, even after a crash. Receivers can use it to

@@ -17,6 +17,7 @@ use tidegate_event::{EventKind, Name};
 /// | [`linger`](Profile::linger) | 1 s |
 /// | [`deduplicates`](Profile::deduplicates) | no |
 /// | [`keeps`](Profile::keeps) | [`Keeps::Messages`] |
+/// | [`can_edit`](Profile::can_edit) | yes |
 #[derive(Debug, Clone, PartialEq)]
 pub struct Profile {
     destination: Name,
@@ -30,6 +31,7 @@ pub struct Profile {
     linger: Duration,
     deduplicates: bool,
     keeps: Keeps,
+    can_edit: bool,
 }
 
 impl Profile {
@@ -48,6 +50,7 @@ impl Profile {
             linger: Duration::from_secs(1),
             deduplicates: false,
             keeps: Keeps::Messages,
+            can_edit: true,
         }
     }
 
@@ -112,6 +115,18 @@ impl Profile {
     pub fn with_keeps(mut self, keeps: Keeps) -> Self {
         self.keeps = keeps;
         self
+    }
+
+    /// Declares that every delivery is a new message for people. The router then leaves out the updates that only change
+    /// texts or values.
+    pub fn without_edits(mut self) -> Self {
+        self.can_edit = false;
+        self
+    }
+
+    /// Returns whether the service accepts an update without notifying people.
+    pub fn can_edit(&self) -> bool {
+        self.can_edit
     }
 
     /// Returns the name of the target. It contains no secret.

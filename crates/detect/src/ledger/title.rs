@@ -1,6 +1,6 @@
 //! The titles of issues whose problem has ended. They name the problem, and claim nothing about the present.
 
-use tidegate_event::IssueKey;
+use tidegate_event::{IssueKey, Origin};
 
 /// The text before the resource, for each kind of issue that tidegate detects itself.
 const TITLES: [(&str, &str); 29] = [
@@ -52,7 +52,7 @@ pub(super) fn of(key: &IssueKey) -> Option<String> {
 }
 
 fn start(key: &IssueKey) -> Option<&'static str> {
-    if !key.labels().is_empty() {
+    if key.origin() != Origin::Own {
         return None;
     }
     TITLES.iter().find(|(kind, _)| **kind == **key.kind()).map(|(_, start)| *start)

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use anstyle::Style;
 use chrono::{DateTime, Utc};
 use tidegate_event::{
-    Event, IssueEvent, LogLevel, LogRecord, Notification, Reading, Resource, Sample, Severity, figure,
+    Event, IssueEvent, LogLevel, LogRecord, Notification, Origin, Reading, Resource, Sample, Severity, figure,
 };
 
 use crate::colour::Palette;
@@ -51,7 +51,7 @@ impl Text {
         if !issue.key.resource().is_empty() && !issue.summary.contains(&resource) {
             self.field("where", &resource, out);
         }
-        if issue.key.labels().is_empty() {
+        if issue.key.origin() == Origin::Own {
             self.field("cause", &issue.cause, out);
         } else {
             // Alerts and groups have lists. The indentation keeps a line from passing for another event.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use tidegate_event::IssueEvent;
+use tidegate_event::{IssueEvent, Origin};
 use tidegate_router::{Calls, Health, IntegrationStatus};
 
 use super::text::{Kind, Text};
@@ -11,7 +11,7 @@ use super::text::{Kind, Text};
 pub(super) fn issues(text: &mut Text, issues: &[IssueEvent]) {
     let (mut open, mut stale) = (BTreeMap::<_, usize>::new(), BTreeMap::<_, usize>::new());
     // A rule on these metrics would count its own alert, and never end.
-    for issue in issues.iter().filter(|issue| issue.key.labels().is_empty()) {
+    for issue in issues.iter().filter(|issue| issue.key.origin() == Origin::Own) {
         *open.entry((&**issue.key.kind(), issue.severity)).or_default() += 1;
         *stale.entry(&**issue.key.kind()).or_default() += usize::from(issue.stale);
     }

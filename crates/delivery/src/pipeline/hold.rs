@@ -1,0 +1,53 @@
+//! Step 2: why an issue is held back.
+
+use std::fmt;
+
+use tidegate_event::{IssueEvent, IssueKey};
+
+use crate::{Inhibitions, Mute};
+
+/// The reason why an integration does not receive an issue for now.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Hold<'a> {
+    /// A mute, a silence or a maintenance window.
+    Mute(&'a Mute),
+    /// This open issue inhibits it.
+    Inhibited(&'a IssueKey),
+}
+
+/// The mutes in effect, and the open issues that inhibit others.
+#[derive(Debug, Clone, Default)]
+pub struct Holds {
+    pub(super) mutes: Vec<Mute>,
+    pub(super) inhibitions: Inhibitions,
+}
+
+impl Holds {
+    /// Creates the holds of the active `mutes`, with the earliest end first, and of `inhibitions`.
+    pub fn new(mutes: Vec<Mute>, inhibitions: Inhibitions) -> Self {
+        Self { mutes, inhibitions }
+    }
+
+    /// Returns why `integration` does not receive an issue: the mute that lasts longest, or else an inhibition.
+    pub fn reason(&self, issue: &IssueEvent, integration: &str) -> Option<Hold<'_>> {
+        let labels = issue.label_view();
+        let mute = self.mutes.iter().rfind(|mute| mute.matcher.holds(&issue.key, &labels, Some(integration)));
+        mute.map(Hold::Mute).or_else(|| self.inhibitions.inhibitor(&issue.key, &labels).map(Hold::Inhibited))
+    }
+
+    /// Returns the open issues that inhibit others.
+    pub fn inhibitions(&self) -> &Inhibitions {
+        &self.inhibitions
+    }
+}
+
+/// Writes the reason for people: `until 2026-11-24 05:00:00 UTC, by anna`, or `inhibited by NodeDown at node a`.
+impl fmt::Display for Hold<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Mute(mute) => f.write_str(&mute.describe()),
+            Self::Inhibited(source) => write!(f, "inhibited by {source}"),
+        }
+    }
+}

@@ -1,0 +1,100 @@
+//! Step 1: whether an integration receives an issue, and by which route.
+
+use std::fmt::Write as _;
+use std::time::Duration;
+
+use tidegate_event::{EventKind, IssueEvent, IssueKey, Labels, Name, Origin};
+
+use crate::lane::digest;
+use crate::mute::is_about_tidegate;
+use crate::{ALERT_GROUP, Integration, Policy, Route, Subscription, Timing, alert_key};
+
+/// The label of a group with the digest of its destination and route.
+const GROUP: &str = "__group__";
+
+/// How an integration receives an issue.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Selection {
+    /// The index of the first route that matches; `None` for an integration without routes.
+    pub route: Option<usize>,
+    /// The values of `group_by`; `None` if the issue is sent on its own.
+    pub group: Option<Labels>,
+    /// The times of its messages.
+    pub timing: Timing,
+}
+
+impl Integration {
+    /// Returns how the integration would receive a new issue.
+    ///
+    /// # Errors
+    /// The rule that excludes the issue, as text for people.
+    pub fn select(&self, issue: &IssueEvent) -> Result<Selection, &'static str> {
+        let selection = self.subscription().select(self.name(), self.policy(), issue)?;
+        let is_supported = self.sink().profile().kinds().contains(EventKind::Issue);
+        is_supported.then_some(selection).ok_or("its sink does not accept such events")
+    }
+
+    /// Returns the key of the group of a selected issue; `None` if it is sent on its own.
+    ///
+    /// It depends on the destination, on the matchers and the `group_by` of the route, and on the values. The name of the
+    /// integration and the position of the route can change.
+    pub fn group_key(&self, selection: &Selection) -> Option<IssueKey> {
+        Some(group_key(selection.group.as_ref()?, &self.route_id(selection.route)))
+    }
+
+    /// Returns whether a group belongs to one of the routes.
+    pub(crate) fn has_route_of(&self, group: &IssueKey) -> bool {
+        let Some(id) = group.labels().value(GROUP) else { return false };
+        let routes = (0..self.subscription().routes().len()).map(Some).chain([None]);
+        routes.into_iter().any(|route| self.route_id(route) == *id)
+    }
+
+    pub(super) fn route_id(&self, route: Option<usize>) -> Name {
+        let subscription = self.subscription();
+        let all = Route::default();
+        let route = route.and_then(|route| subscription.routes().get(route)).unwrap_or(&all);
+        let mut names = route.settings().group_by(subscription.route_defaults()).unwrap_or_default().to_vec();
+        names.sort();
+        let mut text = format!("{}\n{}", self.sink().profile().destination(), route.selector());
+        for name in names {
+            // Writing to a String cannot fail.
+            let _ = write!(text, "\n{name}");
+        }
+        format!("{:016x}", digest(&text) >> 64).into()
+    }
+}
+
+pub(super) fn group_key(values: &Labels, route_id: &Name) -> IssueKey {
+    let values = values.iter().map(|(name, value)| (name.clone(), value.clone()));
+    alert_key(ALERT_GROUP.into(), values.chain([(GROUP.into(), route_id.clone())]).collect())
+}
+
+impl Subscription {
+    /// Applies the filters, then the routes.
+    pub(crate) fn select(&self, name: &str, policy: &Policy, issue: &IssueEvent) -> Result<Selection, &'static str> {
+        if let Some(rule) = self.refuse_issue(name, issue) {
+            return Err(rule);
+        }
+        let selection = self.route(policy, issue);
+        let has_route = selection.route.is_some() || self.routes().is_empty();
+        has_route.then_some(selection).ok_or("no route matches its labels")
+    }
+
+    /// Returns the settings of the first route that matches, or else the defaults.
+    pub(crate) fn route(&self, policy: &Policy, issue: &IssueEvent) -> Selection {
+        let labels = issue.label_view();
+        let route = self.routes().iter().position(|route| route.selector().matches(&labels));
+        let defaults = self.route_defaults();
+        let settings = route.and_then(|route| self.routes().get(route)).map_or(defaults, Route::settings);
+        let mut timing = settings.timing(defaults, policy.group_wait);
+        if issue.key.origin() == Origin::Own && (is_about_tidegate(&issue.key) || !settings.covers_own_issues(defaults))
+        {
+            timing.group_wait = Duration::ZERO;
+            return Selection { route, group: None, timing };
+        }
+        let value = |name: &Name| Some((name.clone(), labels.value(name)?.clone()));
+        let group = settings.group_by(defaults).map(|names| names.iter().filter_map(value).collect());
+        Selection { route, group, timing }
+    }
+}

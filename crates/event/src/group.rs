@@ -1,0 +1,91 @@
+//! The alerts of a group, and the reasons to notify about an open alert again.
+
+use chrono::{DateTime, Utc};
+use serde::{Deserialize, Serialize};
+
+use crate::{IssueEvent, IssueState, Labels, Severity, time};
+
+/// The content of a group, for templates and webhooks. The annotations of the group's key are those that its alerts share.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct GroupContent {
+    /// The labels that its alerts share.
+    pub labels: Labels,
+    /// The number of open alerts that are not held.
+    pub firing: usize,
+    /// The most severe open alerts, then those that have closed last. A large group lists only some of its alerts.
+    pub alerts: Vec<GroupedAlert>,
+}
+
+/// An alert in a group.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct GroupedAlert {
+    /// The [view as labels](IssueEvent::label_view).
+    pub labels: Labels,
+    /// The annotations.
+    pub annotations: Labels,
+    /// Whether it is open or closed.
+    pub state: IssueState,
+    /// The severity.
+    pub severity: Severity,
+    /// One line that names the problem.
+    pub summary: String,
+    /// When it began.
+    #[serde(with = "time")]
+    pub starts_at: DateTime<Utc>,
+    /// When it closed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ends_at: Option<DateTime<Utc>>,
+}
+
+/// The reason why an event of an open alert must notify people although its severity is no higher.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum Notice {
+    /// An alert has joined the group.
+    NewAlert,
+    /// The `repeat_interval` has passed.
+    Reminder,
+}
+
+impl GroupContent {
+    /// Creates the content of a group with `firing` open alerts.
+    pub fn new(labels: Labels, firing: usize, alerts: Vec<GroupedAlert>) -> Self {
+        Self { labels, firing, alerts }
+    }
+
+    pub(crate) fn text_bytes(&self) -> usize {
+        let bytes = |alert: &GroupedAlert| {
+            size_of::<GroupedAlert>() + alert.labels.text_bytes() + alert.annotations.text_bytes() + alert.summary.len()
+        };
+        self.labels.text_bytes() + self.alerts.iter().map(bytes).sum::<usize>()
+    }
+}
+
+impl From<&IssueEvent> for GroupedAlert {
+    fn from(issue: &IssueEvent) -> Self {
+        Self {
+            labels: issue.label_view(),
+            annotations: issue.key.annotations().clone(),
+            state: issue.state,
+            severity: issue.severity,
+            summary: issue.summary.clone(),
+            starts_at: issue.opened_at,
+            ends_at: issue.is_closed().then_some(issue.at),
+        }
+    }
+}
+
+impl IssueEvent {
+    /// Sets the reason to notify. The router does this for a delivery; it is not part of the JSON form.
+    pub fn with_notice(mut self, notice: Notice) -> Self {
+        self.key = self.key.with_notice(notice);
+        self
+    }
+
+    /// Returns the reason why this event must notify people, if it is not the first or a more severe one.
+    pub fn notice(&self) -> Option<Notice> {
+        self.key.notice()
+    }
+}
