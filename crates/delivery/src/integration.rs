@@ -1,9 +1,10 @@
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use tidegate_event::{Event, EventKind, Name, Origin};
 use tidegate_sink::{EventKinds, Sink};
 
+use crate::pipeline::route_ids;
 use crate::{Policy, RouterError, RouterErrorKind, Subscription, integration_of_group};
 
 /// A sink with its name, subscription and policy.
@@ -13,13 +14,21 @@ pub struct Integration {
     sink: Arc<dyn Sink>,
     subscription: Subscription,
     policy: Policy,
+    /// The part of the keys of groups for each route, computed on first use.
+    route_ids: OnceLock<Arc<[Name]>>,
 }
 
 impl Integration {
     /// Creates an integration with the default policy. Its delivery state is stored under `name`, so keep the name when
     /// you change other settings.
     pub fn new(name: impl Into<Name>, sink: impl Sink + 'static, subscription: Subscription) -> Self {
-        Self { name: name.into(), sink: Arc::new(sink), subscription, policy: Policy::new() }
+        Self {
+            name: name.into(),
+            sink: Arc::new(sink),
+            subscription,
+            policy: Policy::new(),
+            route_ids: OnceLock::new(),
+        }
     }
 
     /// Sets the policy.
@@ -31,6 +40,7 @@ impl Integration {
     /// Sets the subscription.
     pub fn with_subscription(mut self, subscription: Subscription) -> Self {
         self.subscription = subscription;
+        self.route_ids = OnceLock::new();
         self
     }
 
@@ -68,6 +78,10 @@ impl Integration {
         excluded.or_else(|| (!is_supported).then_some("its sink does not accept such events"))
     }
 
+    pub(crate) fn route_ids(&self) -> &[Name] {
+        self.route_ids.get_or_init(|| route_ids(self.sink.profile().destination(), &self.subscription).into())
+    }
+
     /// Returns the selected kinds that the sink supports.
     pub(crate) fn event_kinds(&self) -> EventKinds {
         self.subscription.kinds().intersection(self.sink.profile().kinds())
@@ -103,7 +117,7 @@ impl fmt::Debug for Integration {
             .field("destination", self.sink.profile().destination())
             .field("subscription", &self.subscription)
             .field("policy", &self.policy)
-            .finish()
+            .finish_non_exhaustive()
     }
 }
 

@@ -50,7 +50,7 @@ pub use mute::{Mute, MuteMatcher};
 pub use mute_window::{MuteSchedule, MuteWindow};
 pub use new_mute::NewMute;
 pub use notifications::{Notifications, load_notification};
-pub use pipeline::{Hold, Holds, Selection};
+pub use pipeline::{Effects, Hold, Holds, Pipeline, Recipient, RecipientState, SavedGroups, Selection, is_group};
 pub use policy::Policy;
 pub use record::Record;
 pub use records::{DeadLetters, History, KeptLetter, Records};

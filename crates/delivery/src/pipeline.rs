@@ -1,7 +1,171 @@
-//! Decides who is notified, and when.
+//! Decides who is notified, and when: select, hold, group, decide, queue.
+//!
+//! Each step is a function of the present state. An event only marks the issues and groups to look at again, so a restart,
+//! a reload or a failed request leads to the same result.
 
+mod decide;
+mod group;
+mod group_text;
+mod groups;
 mod hold;
+mod listings;
+mod members;
+mod recipient;
+mod releases;
+mod saved;
 mod select;
+mod targets;
 
+use std::collections::BTreeSet;
+use std::mem::take;
+use std::sync::Arc;
+
+use chrono::{DateTime, Utc};
+use tidegate_base::Random;
+use tidegate_detect::Ledger;
+use tidegate_event::{Event, IssueEvent, IssueKey, Origin};
+use tidegate_store::Change;
+
+pub(crate) use decide::{Action, Decision, Limits, Received, Situation, decide, first_due, was_due};
 pub use hold::{Hold, Holds};
+pub use recipient::{Recipient, RecipientState};
+pub use saved::SavedGroups;
 pub use select::Selection;
+pub(crate) use select::route_ids;
+
+use crate::{InhibitRule, Inhibitions, Mute, sooner};
+use targets::Targets;
+
+/// The part of the decision that all integrations share: the holds, and the issues to look at again.
+#[derive(Debug)]
+pub struct Pipeline {
+    holds: Holds,
+    targets: Targets,
+    /// The events of issues since the last run, in order.
+    events: Vec<Arc<Event>>,
+    /// The open issues whose route or hold may have changed.
+    marked: BTreeSet<IssueKey>,
+    random: Random,
+}
+
+/// The results of a run. They belong into the same save as the events that caused them.
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct Effects {
+    /// The new events of groups.
+    pub events: Vec<IssueEvent>,
+    /// The changes of other records.
+    pub changes: Vec<Change>,
+    /// When the next run is due.
+    pub wake: Option<DateTime<Utc>>,
+}
+
+impl Pipeline {
+    /// Creates the pipeline with the issues that are open in `ledger`. `random` generates the episodes of groups.
+    pub fn new(rules: Vec<InhibitRule>, ledger: &Ledger, random: Random) -> Self {
+        let inhibitions = Inhibitions::new(rules);
+        let mut pipeline = Self {
+            targets: Targets::new(&inhibitions),
+            holds: Holds::new(Vec::new(), inhibitions),
+            events: Vec::new(),
+            marked: BTreeSet::new(),
+            random,
+        };
+        for issue in ledger.open() {
+            pipeline.index(issue);
+        }
+        pipeline
+    }
+
+    /// Brings the lanes of `recipients` up to date. `durable`: the number of the last save that has ended.
+    pub fn run(
+        &mut self,
+        recipients: &mut [Recipient<'_>],
+        ledger: &Ledger,
+        durable: u64,
+        now: DateTime<Utc>,
+    ) -> Effects {
+        let mut effects = Effects::default();
+        let events = self.take_changed(recipients, ledger, now);
+        for recipient in recipients {
+            for (event, issue) in events.iter().filter_map(|event| Some((event, as_issue(event)?))) {
+                let Some(path) = recipient.select(issue) else { continue };
+                let is_held = recipient.hold(&self.holds, issue, &path, now, &mut effects);
+                recipient.group(event, &path, is_held, now, &mut effects);
+            }
+            recipient.decide_groups(&self.holds, &mut self.random, durable, now, &mut effects);
+            effects.wake = sooner(effects.wake, recipient.wake());
+        }
+        effects
+    }
+
+    /// Adds an event of an issue for the next run.
+    pub fn observe(&mut self, issue: IssueEvent) {
+        self.index(&issue);
+        self.events.push(Arc::new(issue.into()));
+    }
+
+    /// Sets the mutes in effect, with the earliest end first.
+    pub fn set_mutes(&mut self, mutes: Vec<Mute>, ledger: &Ledger) {
+        let before = std::mem::replace(&mut self.holds.mutes, mutes);
+        let now = &self.holds.mutes;
+        let lacks = |mutes: &[Mute], mute: &Mute| mutes.iter().all(|other| other.matcher != mute.matcher);
+        let ended = before.iter().filter(|mute| lacks(now, mute));
+        let changed: Vec<&Mute> = now.iter().filter(|mute| lacks(&before, mute)).chain(ended).collect();
+        if changed.iter().any(|mute| hold::is_for_groups(mute)) {
+            return self.mark_all(ledger);
+        }
+        for issue in ledger.open().take_while(|_| !changed.is_empty()) {
+            let labels = issue.label_view();
+            if changed.iter().any(|mute| mute.matcher.holds(&issue.key, &labels, None)) {
+                self.marked.insert(issue.key.clone());
+            }
+        }
+    }
+
+    /// Includes all open issues in the next run, because an integration is new or has changed.
+    pub fn mark_all(&mut self, ledger: &Ledger) {
+        self.marked.extend(ledger.open().map(|issue| issue.key.clone()));
+    }
+
+    /// Returns the holds in effect.
+    pub fn holds(&self) -> &Holds {
+        &self.holds
+    }
+
+    /// Records an issue as a source and as a target of inhibitions, and marks the issues that it may inhibit or release.
+    fn index(&mut self, issue: &IssueEvent) {
+        self.targets.update(issue);
+        for scope in self.holds.inhibitions.update(issue) {
+            self.marked.extend(self.targets.of(&scope).cloned());
+        }
+    }
+
+    /// Returns the new events, then the last event of each marked issue.
+    fn take_changed(
+        &mut self,
+        recipients: &mut [Recipient<'_>],
+        ledger: &Ledger,
+        now: DateTime<Utc>,
+    ) -> Vec<Arc<Event>> {
+        for recipient in recipients {
+            self.marked.extend(recipient.take_marked(now));
+        }
+        let mut events = take(&mut self.events);
+        let marked = take(&mut self.marked);
+        events.extend(marked.iter().filter_map(|key| ledger.find(key)).map(|issue| Arc::new(issue.clone().into())));
+        events
+    }
+}
+
+/// Returns whether an issue stands for several others in one integration: a group of alerts, or the digest.
+pub fn is_group(issue: &IssueKey) -> bool {
+    issue.origin() == Origin::Group || **issue.kind() == *crate::ISSUE_DIGEST
+}
+
+fn as_issue(event: &Event) -> Option<&IssueEvent> {
+    match event {
+        Event::Issue(issue) => Some(issue),
+        _ => None,
+    }
+}

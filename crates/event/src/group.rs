@@ -37,6 +37,9 @@ pub struct GroupedAlert {
     /// When it closed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ends_at: Option<DateTime<Utc>>,
+    /// Whether it closed only because its sender no longer reported it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub expired: bool,
 }
 
 /// The reason why an event of an open alert must notify people although its severity is no higher.
@@ -73,6 +76,7 @@ impl From<&IssueEvent> for GroupedAlert {
             summary: issue.summary.clone(),
             starts_at: issue.opened_at,
             ends_at: issue.is_closed().then_some(issue.at),
+            expired: false,
         }
     }
 }

@@ -1,8 +1,11 @@
+mod deprecated;
 mod digest;
 mod duplicates;
-mod mutes;
+mod holds;
 mod offer;
+mod pipeline;
 mod restore;
+mod schedule;
 mod settle;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
@@ -11,20 +14,23 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use slab::Slab;
-use tidegate_event::{EpisodeId, Event, IssueKey, Name};
+use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Name, Notice};
 use tidegate_sink::{Delivery, DeliveryId, DeliveryNamespace, Profile};
 use tidegate_store::{Change, Position, Space};
 
 use super::again::Again;
 use super::entry::{Entry, Waiting};
+use super::queue::Queue;
 use super::record::{LaneRecord, alerts_key};
 use super::subject::Subject;
-use super::{Admission, Gate, Ticket, later};
+use super::{Admission, Gate, Ticket, later, sooner};
 use crate::record::Record;
-use crate::{Inhibitions, Integration, MuteMatcher, Policy, Subscription};
+use crate::{Integration, Policy, Subscription};
+use deprecated::OwnHolds;
+pub(crate) use pipeline::Progress;
 
-/// The time and order of a place in the queue, and the entry.
-type Turn = (DateTime<Utc>, u64, usize);
+/// How long a call with several requests should take at most. A more severe event waits for its end.
+const LONGEST_CALL: Duration = Duration::from_millis(100);
 
 /// The next step of a lane.
 #[derive(Debug)]
@@ -59,20 +65,25 @@ pub struct AlertLane {
     entries: Slab<Entry>,
     index: HashMap<Subject, usize, foldhash::fast::FixedState>,
     /// The entries with an event to send.
-    queue: BTreeSet<Turn>,
+    queue: Queue,
     turns: u64,
+    /// The delivered issues that wait for a reminder.
+    reminders: BTreeSet<(DateTime<Utc>, usize)>,
+    /// The duration of the last request, if a call has several.
+    request_time: Duration,
     /// Notifications without an event to send, oldest first. Some have been sent again since.
     idle: BTreeSet<(DateTime<Utc>, usize)>,
-    tickets: BTreeMap<Ticket, Vec<(usize, Delivery)>>,
+    tickets: BTreeMap<Ticket, Call>,
     next_ticket: u64,
     /// The dead letters that are delivered again.
     again: Again,
     /// The episodes in the digest, and when the new issues of the last minute were sent.
     digest: BTreeSet<EpisodeId>,
     new_sent: VecDeque<DateTime<Utc>>,
-    /// The mutes in effect.
-    mutes: Vec<MuteMatcher>,
-    inhibitions: Inhibitions,
+    /// The issues that were moved into the digest, and the groups whose delivery has ended, for the pipeline.
+    digested: Vec<IssueKey>,
+    settled_groups: BTreeSet<IssueKey>,
+    own_holds: OwnHolds,
     /// The issues that are held as duplicates, with the end of the hold once the other alert has closed.
     duplicates: BTreeMap<IssueKey, Option<DateTime<Utc>>>,
     given_up: u64,
@@ -80,6 +91,15 @@ pub struct AlertLane {
     /// The entries and the names of the records that must be saved or deleted.
     changed: BTreeSet<usize>,
     deleted: Vec<String>,
+    must_save: bool,
+}
+
+/// A running call of the sink.
+#[derive(Debug)]
+struct Call {
+    began: DateTime<Utc>,
+    /// With their entries.
+    deliveries: Vec<(usize, Delivery)>,
 }
 
 impl AlertLane {
@@ -92,7 +112,9 @@ impl AlertLane {
             policy: policy.clone(),
             entries: Slab::new(),
             index: HashMap::default(),
-            queue: BTreeSet::new(),
+            queue: Queue::default(),
+            reminders: BTreeSet::new(),
+            request_time: Duration::ZERO,
             turns: 0,
             idle: BTreeSet::new(),
             tickets: BTreeMap::new(),
@@ -100,8 +122,10 @@ impl AlertLane {
             again: Again::default(),
             digest: BTreeSet::new(),
             new_sent: VecDeque::new(),
-            mutes: Vec::new(),
-            inhibitions: Inhibitions::default(),
+            digested: Vec::new(),
+            settled_groups: BTreeSet::new(),
+            own_holds: OwnHolds::default(),
+            must_save: false,
             duplicates: BTreeMap::new(),
             given_up: 0,
             changed: BTreeSet::new(),
@@ -126,7 +150,7 @@ impl AlertLane {
         if let Some(id) = self.index.get(&subject) {
             return *id;
         }
-        let is_muted = self.is_muted(&subject);
+        let is_muted = self.holds_back(&subject);
         let id = self.entries.insert(Entry { is_muted, ..Entry::new(subject.clone()) });
         self.index.insert(subject, id);
         id
@@ -148,35 +172,22 @@ impl AlertLane {
             self.duplicates.remove(issue);
         }
         self.deleted.extend(entry.episodes.iter().map(|episode| entry.subject.record(episode.id)));
-        if let Some((at, order)) = entry.turn {
-            self.queue.remove(&(at, order, id));
+        if let Some(turn) = &entry.turn {
+            self.queue.remove(turn);
+        }
+        if let Some(at) = entry.reminder_at {
+            self.reminders.remove(&(at, id));
         }
         self.changed.remove(&id);
     }
 
-    /// Puts an entry at its place in the queue.
-    fn schedule(&mut self, id: usize, now: DateTime<Utc>) {
-        let update_interval = self.policy.update_interval.unwrap_or(self.profile.update_interval());
-        let entry = &mut self.entries[id];
-        let before = entry.turn.take();
-        if let Some((at, order)) = before {
-            self.queue.remove(&(at, order, id));
-        }
-        if let Some(due) = entry.due(now, update_interval, self.policy.group_wait) {
-            self.turns += 1;
-            // An entry that is due already keeps its place.
-            let kept = before.filter(|(at, _)| *at <= now && due <= now);
-            let (at, order) = *entry.turn.insert(kept.unwrap_or((due, self.turns)));
-            self.queue.insert((at, order, id));
-        } else if let Some(since) = entry.idle_since() {
-            self.idle.insert((since, id));
-        }
-    }
-
     /// Returns the next step. Events are sent once the save with their number is durable.
     pub fn next(&mut self, gate: &mut Gate, durable: u64, unsaved: Unsaved, now: DateTime<Utc>) -> Next {
-        if self.queue.first().is_none_or(|(at, ..)| *at > now) {
-            return Next::Wait(self.queue.first().map(|(at, ..)| *at));
+        self.queue_reminders(now);
+        let reminder = self.reminders.first().map(|(at, _)| *at);
+        let first = self.queue.first_due();
+        if first.is_none_or(|at| at > now) {
+            return Next::Wait(sooner(first, reminder));
         }
         let most = match gate.admission(now) {
             Admission::Open => self.batch_size(now),
@@ -190,49 +201,64 @@ impl AlertLane {
                 || (unsaved != Unsaved::Wait && entry.has_new_issue() && !entry.was_muted)
                 || (unsaved == Unsaved::SendLastWord && entry.is_about_store())
         };
-        let due = self.queue.iter().take_while(|(at, ..)| *at <= now);
-        let picked: Vec<Turn> = due.filter(|(.., id)| may_go(&self.entries[*id])).take(most).copied().collect();
+        let turns = std::iter::from_fn(|| self.queue.pop(now, |id| may_go(&self.entries[id])));
+        let picked: Vec<usize> = turns.take(most).map(|turn| turn.entry).collect();
         if picked.is_empty() {
-            let later = self.queue.range((now, u64::MAX, usize::MAX)..).next();
-            return Next::Wait(later.map(|(at, ..)| *at));
+            return Next::Wait(sooner(self.queue.next_due(now), reminder));
         }
         let deliveries: Vec<(usize, Delivery)> =
-            picked.into_iter().filter_map(|turn| Some((turn.2, self.prepare(turn, now)?))).collect();
+            picked.into_iter().filter_map(|id| Some((id, self.prepare(id, now)?))).collect();
         gate.started(now);
         let ticket = Ticket(self.next_ticket);
         self.next_ticket += 1;
         let batch = deliveries.iter().map(|(_, delivery)| delivery.clone()).collect();
-        self.tickets.insert(ticket, deliveries);
+        self.tickets.insert(ticket, Call { began: now, deliveries });
         Next::Deliver(ticket, batch)
     }
 
     /// Returns the most events for the next call.
     fn batch_size(&self, now: DateTime<Utc>) -> usize {
         let (batch, calls) = (self.profile.batch(), self.profile.concurrency());
-        let due = self.queue.iter().take_while(|(at, ..)| *at <= now);
         match (self.profile.has_separate_requests(), self.profile.rate()) {
             (false, _) => batch,
-            (true, None) => due.take(batch.saturating_mul(calls)).count().div_ceil(calls),
             (true, Some(_)) => 1,
+            (true, None) => {
+                let in_time = LONGEST_CALL.as_micros().checked_div(self.request_time.as_micros());
+                let batch =
+                    in_time.and_then(|count| usize::try_from(count).ok()).map_or(batch, |count| count.clamp(1, batch));
+                self.queue.due(now).take(batch.saturating_mul(calls)).count().div_ceil(calls)
+            }
         }
     }
 
-    fn prepare(&mut self, turn: Turn, now: DateTime<Utc>) -> Option<Delivery> {
-        self.queue.remove(&turn);
-        self.count_new(turn.2, now);
-        let entry = &mut self.entries[turn.2];
+    fn prepare(&mut self, id: usize, now: DateTime<Utc>) -> Option<Delivery> {
+        self.count_new(id, now);
+        let limits = self.limits();
+        let entry = &mut self.entries[id];
+        let action = entry.decision(limits, now)?.action;
         let episode = entry.episodes.iter_mut().find(|episode| episode.pending.is_some())?;
         let waiting = episode.pending.take()?;
+        episode.action = Some(action);
         let delivered = &mut episode.delivered;
         delivered.order = delivered.order.max(waiting.step().order);
         delivered.attempts = delivered.attempts.wrapping_add(1);
+        let mut identity = identity(&waiting);
+        let mut event = Arc::clone(&waiting.event);
+        if let (Some(notice), Event::Issue(issue)) = (action.notice(), &*waiting.event) {
+            event = Arc::new(IssueEvent::clone(issue).with_notice(notice).into());
+            // A reminder repeats an event. The time of the last notification is the same after a crash.
+            if let Some(received) = delivered.received().filter(|_| notice == Notice::Reminder) {
+                identity = format!("{identity}/reminder/{}", received.notified_at.timestamp_millis());
+            }
+        }
         let delivery = Delivery {
-            id: self.ids.of(identity(&waiting)),
-            event: Arc::clone(&waiting.event),
+            id: self.ids.of(identity),
+            event,
             prior: delivered.receipt.clone(),
             maybe_applied: delivered.is_seen,
         };
-        (entry.in_flight, entry.was_muted) = (Some(waiting), false);
+        entry.in_flight = Some(waiting);
+        entry.was_muted = false;
         Some(delivery)
     }
 
@@ -277,13 +303,13 @@ impl AlertLane {
 
     /// Returns the number of issues and notifications that wait or are being sent.
     pub fn waiting(&self) -> usize {
-        self.queue.len() + self.tickets.values().map(Vec::len).sum::<usize>()
+        self.queue.len() + self.tickets.values().map(|call| call.deliveries.len()).sum::<usize>()
     }
 
     /// Returns the size of the waiting events in memory.
     pub fn waiting_bytes(&self) -> usize {
-        let in_flight = self.tickets.values().flatten().map(|(id, _)| *id);
-        let ids = self.queue.iter().map(|(.., id)| *id).chain(in_flight);
+        let in_flight = self.tickets.values().flat_map(|call| &call.deliveries).map(|(id, _)| *id);
+        let ids = self.queue.iter().map(|turn| turn.entry).chain(in_flight);
         ids.filter_map(|id| self.entries.get(id)).map(Entry::waiting_bytes).sum()
     }
 
@@ -300,7 +326,7 @@ impl AlertLane {
 
     /// Returns whether everything was delivered, except for updates that wait for their interval.
     pub fn is_flushed(&self, now: DateTime<Utc>) -> bool {
-        self.tickets.is_empty() && self.queue.first().is_none_or(|(at, ..)| *at > later(now, Duration::from_secs(30)))
+        self.tickets.is_empty() && self.queue.first_due().is_none_or(|at| at > later(now, Duration::from_secs(30)))
     }
 }
 

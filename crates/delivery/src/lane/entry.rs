@@ -1,17 +1,18 @@
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_event::{EpisodeId, Event, IssueEvent, Severity};
+use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Severity};
 use tidegate_sink::Receipt;
 use tidegate_store::{Change, Space, StoreError};
 
 use super::later;
+use super::queue::{Turn, rank};
 use super::subject::{Step, Subject};
-use crate::STORE_FAILING;
+use crate::pipeline::{Action, Decision, Limits, Received, Situation, decide, first_due, is_group};
 use crate::record::Record;
+use crate::{STORE_FAILING, Timing};
 
 /// An event that waits for delivery.
 #[derive(Debug, Clone)]
@@ -37,6 +38,12 @@ pub(crate) struct Delivered {
     /// The severity and time of the last accepted event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) accepted: Option<(Severity, DateTime<Utc>)>,
+    /// The order of that event; 0 in the records of earlier versions.
+    #[serde(default)]
+    pub(crate) accepted_order: u64,
+    /// The time of the last accepted event that was more than an edit, if edits have followed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) notified_at: Option<DateTime<Utc>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) receipt: Option<Receipt>,
     /// The number of attempts, for the history.
@@ -46,6 +53,13 @@ pub(crate) struct Delivered {
     pub(crate) in_digest: bool,
 }
 
+impl Delivered {
+    pub(super) fn received(&self) -> Option<Received> {
+        let (severity, at) = self.accepted?;
+        Some(Received { severity, at, notified_at: self.notified_at.unwrap_or(at) })
+    }
+}
+
 /// An episode that passed the filter. A notification has one episode.
 #[derive(Debug)]
 pub(super) struct Episode {
@@ -53,6 +67,12 @@ pub(super) struct Episode {
     /// The latest event that was not delivered.
     pub(super) pending: Option<Waiting>,
     pub(super) delivered: Delivered,
+    /// The latest event of an open issue with a `repeat_interval`.
+    pub(super) latest: Option<Arc<Event>>,
+    /// The action of the event in flight. For a group, also that of the event that waits.
+    pub(super) action: Option<Action>,
+    /// When the last event was rejected, unless one was accepted since.
+    pub(super) rejected_at: Option<DateTime<Utc>>,
 }
 
 /// The record of an episode. The event that waits is not in it, because all integrations share its record.
@@ -80,7 +100,10 @@ pub(super) struct Entry {
     /// Oldest first. An episode is removed when its close was delivered.
     pub(super) episodes: Vec<Episode>,
     pub(super) in_flight: Option<Waiting>,
-    /// Whether the issue is muted. Then only closes are sent.
+    pub(super) timing: Timing,
+    /// Whether the pipeline holds the issue.
+    pub(super) has_hold: bool,
+    /// Whether the pipeline or the lane holds the issue. Then only closes are sent.
     pub(super) is_muted: bool,
     /// Whether the record may still show a muted event. It must be saved before that event is sent.
     pub(super) was_muted: bool,
@@ -88,8 +111,8 @@ pub(super) struct Entry {
     pub(super) saved_with: Option<u64>,
     pub(super) failures: u32,
     pub(super) not_before: Option<DateTime<Utc>>,
-    /// The time and order of its place in the queue.
-    pub(super) turn: Option<(DateTime<Utc>, u64)>,
+    pub(super) turn: Option<Turn>,
+    pub(super) reminder_at: Option<DateTime<Utc>>,
 }
 
 impl Entry {
@@ -98,6 +121,9 @@ impl Entry {
             subject,
             episodes: Vec::new(),
             in_flight: None,
+            timing: Timing::default(),
+            has_hold: false,
+            reminder_at: None,
             is_muted: false,
             was_muted: false,
             saved_with: None,
@@ -112,7 +138,14 @@ impl Entry {
         let index = self.episodes.iter().position(|episode| episode.id == id).unwrap_or_else(|| {
             // Nearly all entries have one.
             self.episodes.reserve_exact(1);
-            self.episodes.push(Episode { id, pending: None, delivered: Delivered::default() });
+            self.episodes.push(Episode {
+                id,
+                pending: None,
+                delivered: Delivered::default(),
+                latest: None,
+                action: None,
+                rejected_at: None,
+            });
             self.episodes.len() - 1
         });
         &mut self.episodes[index]
@@ -159,9 +192,21 @@ impl Entry {
         }
     }
 
-    /// Returns whether it is about an alert with labels, or a group.
-    pub(super) fn has_labels(&self) -> bool {
-        matches!(&self.subject, Subject::Issue(key) if !key.labels().is_empty())
+    pub(super) fn issue(&self) -> Option<&IssueKey> {
+        match &self.subject {
+            Subject::Issue(key) => Some(key),
+            Subject::Notification(_) => None,
+        }
+    }
+
+    pub(super) fn is_group(&self) -> bool {
+        self.issue().is_some_and(is_group)
+    }
+
+    /// Returns the rank in the queue. A close that a new episode waits for has the rank of that.
+    pub(super) fn rank(&self) -> usize {
+        let steps = self.episodes.iter().filter_map(|episode| Some(episode.pending.as_ref()?.step()));
+        steps.filter(|step| !step.closes).map(|step| rank(step.severity)).max().unwrap_or(0)
     }
 
     /// Returns whether it is about the issue for a failing store.
@@ -169,28 +214,86 @@ impl Entry {
         matches!(&self.subject, Subject::Issue(key) if **key.kind() == *STORE_FAILING)
     }
 
-    /// Returns when the next event can be sent; `None` if there is none, one is in flight, or it is muted.
-    pub(super) fn due(
-        &self,
-        now: DateTime<Utc>,
-        update_interval: Duration,
-        group_wait: Duration,
-    ) -> Option<DateTime<Utc>> {
-        let (episode, waiting) = self.head().filter(|_| self.in_flight.is_none())?;
-        if self.is_muted && !waiting.step().closes {
+    /// Returns when the next event can be sent; `None` if there is none, one is in flight, or it need not be sent.
+    pub(super) fn due(&self, limits: Limits, now: DateTime<Utc>) -> Option<DateTime<Utc>> {
+        let decision = self.decision(limits, now).filter(|_| self.in_flight.is_none())?;
+        // A new issue takes its turn behind those that wait already.
+        let due = if decision.action == Action::Open { decision.at.max(now) } else { decision.at };
+        Some(self.not_before.map_or(due, |not_before| due.max(not_before)))
+    }
+
+    /// Decides on the event that waits.
+    pub(super) fn decision(&self, limits: Limits, now: DateTime<Utc>) -> Option<Decision> {
+        let (episode, waiting) = self.head()?;
+        let at_once = |action| Some(Decision { action, at: now });
+        let Event::Issue(issue) = &*waiting.event else { return at_once(Action::Open) };
+        if self.is_muted && !issue.is_closed() {
             return None;
         }
-        let step = waiting.step();
-        let is_update = matches!(self.subject, Subject::Issue(_)) && !step.closes && waiting.salt == 0;
-        let due = match (episode.delivered.accepted, &*waiting.event) {
-            // An event that raises the severity does not wait.
-            (Some((severity, at)), _) if is_update && step.severity <= severity => later(at, update_interval),
-            (None, Event::Issue(issue)) if is_update && self.has_labels() => {
-                later(issue.opened_at.min(now), group_wait).max(now)
-            }
-            _ => now,
+        // A close does not wait if the issue has returned too late to continue the alert.
+        if issue.is_closed() && (waiting.salt != 0 || self.is_group() || self.episodes.len() > 1) {
+            return at_once(Action::Close);
+        }
+        if waiting.salt != 0 {
+            return at_once(Action::Edit);
+        }
+        // The pipeline queues the event of a group when it is due.
+        if let Some(action) = episode.action.filter(|_| self.is_group()) {
+            return at_once(action);
+        }
+        let situation = if issue.is_closed() { Situation::Ended(issue.at) } else { self.situation(issue, true, now) };
+        decide(episode.delivered.received(), situation, &self.timing, limits, now)
+    }
+
+    fn situation(&self, issue: &IssueEvent, has_changed: bool, now: DateTime<Utc>) -> Situation {
+        let first_due = first_due(issue, &self.timing, now);
+        Situation::Open { severity: issue.severity, first_due, has_new_member: false, has_changed }
+    }
+
+    /// Returns when the reminder of an issue without a waiting event is due.
+    pub(super) fn next_reminder(&self, limits: Limits, now: DateTime<Utc>) -> Option<DateTime<Utc>> {
+        let episode = self.episodes.last().filter(|_| self.is_idle() && !self.is_muted)?;
+        let Event::Issue(issue) = &**episode.latest.as_ref()? else { return None };
+        // After a rejection, the next attempt is the next reminder.
+        let rejected = episode.rejected_at.map(|at| Received { severity: issue.severity, at, notified_at: at });
+        let received = rejected.or(episode.delivered.received())?;
+        let situation = self.situation(issue, false, now);
+        decide(Some(received), situation, &self.timing, limits, now).map(|decision| decision.at)
+    }
+
+    /// Keeps the latest event of an episode if reminders need it.
+    pub(super) fn keep_for_reminders(&mut self, event: &Arc<Event>) {
+        let step = Step::of(event);
+        let is_needed = self.timing.repeat_interval.is_some() && !step.closes && !self.is_group();
+        if let Some(episode) = self.episodes.iter_mut().find(|episode| episode.id == step.episode) {
+            episode.latest = is_needed.then(|| Arc::clone(event));
+        }
+    }
+
+    /// Lets a new episode continue the alert of the last one, whose close waits for `group_interval`. Returns that episode.
+    pub(super) fn continue_alert(&mut self, next: Step, now: DateTime<Utc>) -> Option<EpisodeId> {
+        let interval = self.timing.group_interval.filter(|_| !next.closes && !self.is_group())?;
+        let [last] = self.episodes.as_mut_slice() else { return None };
+        let Event::Issue(closed) = &*last.pending.as_ref()?.event else { return None };
+        let is_waiting = closed.is_closed() && last.delivered.order < u64::from(closed.sequence);
+        let is_in_time = last.delivered.accepted.is_some() && now < later(closed.at, interval);
+        if last.id == next.episode || !is_waiting || !is_in_time || self.in_flight.is_some() {
+            return None;
+        }
+        last.pending = None;
+        last.delivered.order = next.order;
+        Some(std::mem::replace(&mut last.id, next.episode))
+    }
+
+    /// Removes the closed episodes whose close is `needless`, and returns them. A close that was requested again stays.
+    pub(super) fn remove_closed(&mut self, is_needless: impl Fn(&IssueEvent, &Delivered) -> bool) -> Vec<Episode> {
+        let in_flight = self.in_flight.as_ref().map(|waiting| waiting.step().episode);
+        let is_over = |episode: &mut Episode| {
+            let Some(Waiting { event, salt: 0 }) = &episode.pending else { return false };
+            let Event::Issue(issue) = &**event else { return false };
+            issue.is_closed() && in_flight != Some(episode.id) && is_needless(issue, &episode.delivered)
         };
-        Some(self.not_before.map_or(due, |not_before| due.max(not_before)))
+        self.episodes.extract_if(.., is_over).collect()
     }
 
     /// Removes the episodes that closed before the destination saw them, and returns them.

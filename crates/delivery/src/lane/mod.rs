@@ -13,6 +13,7 @@ mod fixture;
 mod gate;
 mod issue_lane;
 mod outcomes;
+mod queue;
 mod record;
 mod subject;
 
@@ -22,6 +23,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_sink::Delivery;
 use tidegate_store::Change;
 
+pub(crate) use alerts::Progress;
 pub use alerts::{AlertLane, Next, Unsaved};
 pub use batch::BatchLane;
 pub use dead::DeadLetter;

@@ -144,7 +144,7 @@ impl KeyRecord {
                     .filter(|(known, _)| known == destination)
                     .map(|(_, receipt)| receipt.clone()),
                 attempts: told.attempts,
-                in_digest: false,
+                ..Delivered::default()
             };
             match episodes.iter_mut().find(|(episode, ..)| *episode == told.episode) {
                 Some((_, known, _)) => *known = delivered,

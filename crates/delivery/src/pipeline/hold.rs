@@ -4,7 +4,7 @@ use std::fmt;
 
 use tidegate_event::{IssueEvent, IssueKey};
 
-use crate::{Inhibitions, Mute};
+use crate::{ALERT_GROUP, ISSUE_DIGEST, Inhibitions, Mute};
 
 /// The reason why an integration does not receive an issue for now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -36,10 +36,20 @@ impl Holds {
         mute.map(Hold::Mute).or_else(|| self.inhibitions.inhibitor(&issue.key, &labels).map(Hold::Inhibited))
     }
 
+    /// Returns whether a mute of the kind `alert-group` holds the members of a group.
+    pub(super) fn mutes_group(&self, group: &IssueKey, integration: &str) -> bool {
+        self.mutes.iter().any(|mute| is_for_groups(mute) && mute.matcher.matches(group, integration))
+    }
+
     /// Returns the open issues that inhibit others.
     pub fn inhibitions(&self) -> &Inhibitions {
         &self.inhibitions
     }
+}
+
+/// Returns whether a mute names the kind of a group, or that of the digest.
+pub(super) fn is_for_groups(mute: &Mute) -> bool {
+    matches!(mute.matcher.kind.as_deref(), Some(ALERT_GROUP | ISSUE_DIGEST))
 }
 
 /// Writes the reason for people: `until 2026-11-24 05:00:00 UTC, by anna`, or `inhibited by NodeDown at node a`.

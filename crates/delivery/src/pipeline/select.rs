@@ -1,13 +1,12 @@
 //! Step 1: whether an integration receives an issue, and by which route.
 
-use std::fmt::Write as _;
 use std::time::Duration;
 
-use tidegate_event::{EventKind, IssueEvent, IssueKey, Labels, Name, Origin};
+use tidegate_event::{EventKind, IssueEvent, IssueKey, Labels, Name, Origin, Resource};
 
 use crate::lane::digest;
 use crate::mute::is_about_tidegate;
-use crate::{ALERT_GROUP, Integration, Policy, Route, Subscription, Timing, alert_key};
+use crate::{ALERT_GROUP, ISSUE_DIGEST, Integration, Policy, Route, Subscription, Timing, alert_key};
 
 /// The label of a group with the digest of its destination and route.
 const GROUP: &str = "__group__";
@@ -43,29 +42,35 @@ impl Integration {
         Some(group_key(selection.group.as_ref()?, &self.route_id(selection.route)))
     }
 
-    /// Returns whether a group belongs to one of the routes.
-    pub(crate) fn has_route_of(&self, group: &IssueKey) -> bool {
-        let Some(id) = group.labels().value(GROUP) else { return false };
-        let routes = (0..self.subscription().routes().len()).map(Some).chain([None]);
-        routes.into_iter().any(|route| self.route_id(route) == *id)
+    /// Returns the key of the digest: the group of the issues beyond `new_issues_per_minute`.
+    pub(super) fn digest_key(&self) -> IssueKey {
+        IssueKey::new(ISSUE_DIGEST, Resource::new().with_part(self.name().clone()))
     }
 
-    pub(super) fn route_id(&self, route: Option<usize>) -> Name {
-        let subscription = self.subscription();
-        let all = Route::default();
-        let route = route.and_then(|route| subscription.routes().get(route)).unwrap_or(&all);
-        let mut names = route.settings().group_by(subscription.route_defaults()).unwrap_or_default().to_vec();
-        names.sort();
-        let mut text = format!("{}\n{}", self.sink().profile().destination(), route.selector());
-        for name in names {
-            // Writing to a String cannot fail.
-            let _ = write!(text, "\n{name}");
-        }
-        format!("{:016x}", digest(&text) >> 64).into()
+    /// Returns whether a group belongs to one of the routes.
+    pub(crate) fn has_route_of(&self, group: &IssueKey) -> bool {
+        group.labels().value(GROUP).is_some_and(|id| self.route_ids().contains(id))
+    }
+
+    fn route_id(&self, route: Option<usize>) -> Name {
+        // The last one is for an integration without routes.
+        let ids = self.route_ids();
+        route.and_then(|route| ids.get(route)).or(ids.last()).cloned().unwrap_or_default()
     }
 }
 
-pub(super) fn group_key(values: &Labels, route_id: &Name) -> IssueKey {
+/// Returns the digest of the destination and of each route, then that for no route.
+pub(crate) fn route_ids(destination: &str, subscription: &Subscription) -> Vec<Name> {
+    let id = |route: &Route| {
+        let mut names = route.settings().group_by(subscription.route_defaults()).unwrap_or_default().to_vec();
+        names.sort();
+        let text = format!("{destination}\n{}\n{}", route.selector(), names.join("\n"));
+        Name::from(format!("{:016x}", digest(&text) >> 64))
+    };
+    subscription.routes().iter().chain([&Route::default()]).map(id).collect()
+}
+
+fn group_key(values: &Labels, route_id: &Name) -> IssueKey {
     let values = values.iter().map(|(name, value)| (name.clone(), value.clone()));
     alert_key(ALERT_GROUP.into(), values.chain([(GROUP.into(), route_id.clone())]).collect())
 }

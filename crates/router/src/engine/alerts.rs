@@ -99,7 +99,6 @@ impl Engine {
             self.alerts.known.insert(name.trim_start_matches(ALERTS).to_owned(), known);
         }
         for issue in self.ledger.open().filter(|issue| !issue.key.labels().is_empty()) {
-            self.inhibitions.observe(issue);
             if let Some(known) = self.alerts.known.get_mut(&issue.key.id()) {
                 known.open = Some(issue.key.clone());
             }

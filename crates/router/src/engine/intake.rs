@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_delivery::{SourcePosition, forget_issue, is_alert, issue_changed, save_issue};
+use tidegate_delivery::{SourcePosition, forget_issue, issue_changed, save_issue};
 use tidegate_detect::{Condition, Ledger};
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Name, Notification, Resource, Sample, Signal};
 use tidegate_source::{Ack, Intake};
@@ -235,18 +235,20 @@ impl Engine {
         }
     }
 
-    /// Saves issue events and offers them to the integrations.
+    /// Saves issue events and passes them to the pipeline.
     pub(super) fn emit(&mut self, events: impl IntoIterator<Item = IssueEvent>) {
         for event in events {
-            issue_changed(&event);
-            self.state.next().add([save_issue(&event)]);
-            if event.is_closed() {
-                self.closed.push_back((event.at, event.episode, event.key.clone()));
-            }
-            self.has_new_inhibitions |= self.inhibitions.observe(&event);
-            let (is_alert, event) = (is_alert(&event.key), Arc::new(Event::from(event)));
-            self.offer(&event);
-            self.groups.events.extend(is_alert.then_some(event));
+            self.save_event(&event);
+            self.pipeline.observe(event);
+        }
+    }
+
+    /// Saves an event of an issue or a group.
+    pub(super) fn save_event(&mut self, event: &IssueEvent) {
+        issue_changed(event);
+        self.state.next().add([save_issue(event)]);
+        if event.is_closed() {
+            self.closed.push_back((event.at, event.episode, event.key.clone()));
         }
     }
 

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_delivery::{
-    Action, AlertLane, BatchLane, Gate, Health, Integration, Next, READ_BYTES, Replayed, Retention, Ticket, Unsaved,
-    sooner,
+    Action, AlertLane, BatchLane, Gate, Health, Integration, Next, READ_BYTES, Recipient, RecipientState, Replayed,
+    Retention, Ticket, Unsaved, sooner,
 };
 use tidegate_event::{Event, Guide, IssueEvent, Name};
 use tidegate_sink::{Delivery, Outcome, Probe, SinkError};
@@ -60,6 +60,7 @@ pub(super) struct IntegrationState {
     saved_with: u64,
     pub(super) gate: Gate,
     pub(super) alerts: AlertLane,
+    pub(super) pipeline: RecipientState,
     pub(super) batch: Option<BatchLane>,
     pub(super) retention: Retention,
     reading: Option<AbortHandle>,
@@ -82,6 +83,7 @@ impl IntegrationState {
         (settings, saved_with): (u64, u64),
         gate: Gate,
         alerts: AlertLane,
+        pipeline: RecipientState,
         batch: Option<BatchLane>,
         retention: Retention,
     ) -> Self {
@@ -92,6 +94,7 @@ impl IntegrationState {
             saved_with,
             gate,
             alerts,
+            pipeline,
             batch,
             retention,
             reading: None,
@@ -113,6 +116,10 @@ impl IntegrationState {
         self.batch.iter_mut().for_each(|batch| batch.configure(&integration));
         self.gate = gate.replacing(&self.gate);
         self.integration = integration;
+    }
+
+    pub(super) fn recipient(&mut self) -> Recipient<'_> {
+        Recipient::new(&self.integration, &mut self.alerts, &mut self.pipeline)
     }
 
     pub(super) fn is_idle(&self) -> bool {

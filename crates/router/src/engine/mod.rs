@@ -8,10 +8,7 @@ mod alerts;
 mod catalog;
 mod changes;
 mod detectors;
-mod digest;
 mod error_text;
-mod group_text;
-mod groups;
 mod intake;
 mod integrations;
 mod mutes;
@@ -31,7 +28,9 @@ use std::time::Duration;
 use chrono::{DateTime, TimeDelta, Utc};
 use futures_util::FutureExt;
 use tidegate_base::Random;
-use tidegate_delivery::{BatchLane, Former, Inhibitions, Notifications, Unsaved, end_of, later};
+use tidegate_delivery::{
+    BatchLane, Effects, Former, Notifications, Pipeline, Recipient, Unsaved, end_of, later, sooner,
+};
 use tidegate_detect::{Condition, Detector, Finding, Ledger, Ratios};
 use tidegate_event::{Guide, IssueKey, Name};
 use tidegate_store::{Append, Position};
@@ -43,7 +42,6 @@ use self::alerts::Alerts;
 pub(crate) use self::alerts::MAX_ALERTS;
 use self::catalog::Catalog;
 use self::changes::Changes;
-use self::groups::Groups;
 use self::intake::{Closed, Lines};
 use self::integrations::{Done, IntegrationState};
 use self::mutes::Mutes;
@@ -78,10 +76,7 @@ pub(crate) struct Engine {
     guide: Option<Guide>,
     mutes: Mutes,
     alerts: Alerts,
-    groups: Groups,
-    inhibitions: Inhibitions,
-    /// Whether the lanes have older inhibitions.
-    has_new_inhibitions: bool,
+    pipeline: Pipeline,
     /// The number of the last settings of an integration.
     settings: u64,
     former: Former,
@@ -228,14 +223,37 @@ impl Engine {
 
     /// Starts all writes and deliveries that are possible now. Returns when something else is due.
     fn act(&mut self) -> Instant {
-        // Before the write, so that they are saved with the alerts that have changed them.
-        self.apply_inhibitions();
-        self.update_groups();
+        // Before the write, so that its results are saved with the issues that have caused them.
+        let next_run = self.run_pipeline();
         self.write();
         let now = self.now();
-        let wake = self.act_integrations(now).map(|at| Instant::now() + (at - now).to_std().unwrap_or_default());
+        let wake = sooner(next_run, self.act_integrations(now))
+            .map(|at| Instant::now() + (at - now).to_std().unwrap_or_default());
         let hour = Instant::now() + Duration::from_hours(1);
         [wake, self.state.ready_at(), self.bulk.ready_at()].into_iter().flatten().fold(hour, Instant::min)
+    }
+
+    /// Decides what each integration sends. Returns when to do so again.
+    fn run_pipeline(&mut self) -> Option<DateTime<Utc>> {
+        let now = self.now();
+        let mut recipients: Vec<Recipient<'_>> =
+            self.integrations.values_mut().map(IntegrationState::recipient).collect();
+        let effects = self.pipeline.run(&mut recipients, &self.ledger, self.state.durable(), now);
+        for integration in self.integrations.values_mut() {
+            if integration.alerts.take_save_request() {
+                self.state.next().request();
+            }
+        }
+        let wake = effects.wake;
+        self.save_effects(effects);
+        wake
+    }
+
+    fn save_effects(&mut self, effects: Effects) {
+        for event in &effects.events {
+            self.save_event(event);
+        }
+        self.state.next().add(effects.changes);
     }
 
     /// Starts the next write of each store.
@@ -272,6 +290,8 @@ impl Engine {
         if let Some((changes, _)) = self.state.settle(result) {
             self.unsaved = Unsaved::Wait;
             self.write_lines(changes.lines);
+            // The saved events go out before the pipeline replaces them by later ones.
+            self.act_integrations(self.now());
         }
     }
 
@@ -295,7 +315,6 @@ impl Engine {
             self.check_sources(now);
             self.check_integrations(now);
             self.check_alerts(now);
-            self.check_digests(now);
         } else {
             self.alerts.postpone(now);
         }

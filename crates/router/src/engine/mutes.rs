@@ -7,7 +7,7 @@ use tidegate_delivery::{mute_ended, mute_started};
 use tidegate_event::Name;
 
 use super::Engine;
-use crate::{Mute, MuteMatcher, MuteWindow, RouterError, RouterErrorKind};
+use crate::{Mute, MuteWindow, RouterError, RouterErrorKind};
 
 #[derive(Default)]
 pub(super) struct Mutes {
@@ -30,11 +30,6 @@ impl Mutes {
         let mut mutes: Vec<Mute> = self.saved.values().cloned().chain(windows).collect();
         mutes.sort_by_key(|mute| mute.end);
         mutes
-    }
-
-    /// Returns the matchers of the mutes that the integrations apply.
-    pub(super) fn matchers(&self) -> Vec<MuteMatcher> {
-        self.applied.iter().map(|mute| mute.matcher.clone()).collect()
     }
 
     /// Checks that an ID does not belong to a window.
@@ -86,22 +81,6 @@ impl Engine {
         let is_in = |mutes: &[Mute], mute: &Mute| mutes.iter().any(|other| other.id == mute.id);
         self.mutes.applied.iter().filter(|mute| !is_in(&before, mute)).for_each(mute_started);
         before.iter().filter(|mute| !is_in(&self.mutes.applied, mute)).for_each(mute_ended);
-        for integration in self.integrations.values_mut() {
-            integration.alerts.set_mutes(self.mutes.matchers(), now);
-        }
-        self.groups.must_check_all = true;
-        self.state.next().request();
-    }
-
-    /// Updates the integrations if other alerts are inhibited than before.
-    pub(super) fn apply_inhibitions(&mut self) {
-        if !std::mem::take(&mut self.has_new_inhibitions) {
-            return;
-        }
-        let now = self.now();
-        for integration in self.integrations.values_mut() {
-            integration.alerts.set_inhibitions(self.inhibitions.clone(), now);
-        }
-        self.groups.must_check_all = true;
+        self.pipeline.set_mutes(self.mutes.applied.clone(), &self.ledger);
     }
 }

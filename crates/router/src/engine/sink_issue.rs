@@ -4,7 +4,7 @@ use chrono::{DateTime, Utc};
 use tidegate_detect::{Condition, Finding, IssueDetails};
 use tidegate_event::{IssueKey, Name, Resource, Severity};
 
-use super::{Engine, digest};
+use super::Engine;
 use crate::{Health, SINK_UNAVAILABLE};
 
 impl Engine {
@@ -32,13 +32,8 @@ impl Engine {
     }
 }
 
-/// Returns the keys of all issues about an integration.
-pub(super) fn issue_keys(name: &Name) -> [IssueKey; 2] {
-    [issue_key(name), digest::key(name)]
-}
-
 /// Returns the key of the issue of an unavailable integration.
-fn issue_key(name: &Name) -> IssueKey {
+pub(super) fn issue_key(name: &Name) -> IssueKey {
     IssueKey::new(SINK_UNAVAILABLE, Resource::new().with_part(name.clone()))
 }
 

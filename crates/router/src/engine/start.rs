@@ -2,8 +2,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use chrono::DateTime;
 use tidegate_delivery::{
-    BatchLane, Events, Former, Gate, Inhibitions, Integration, Mute, Notifications, Record, RouterError, SavedEvents,
-    SavedLanes, Unsaved, integration_of_group, migrate, store_error as failed,
+    BatchLane, Events, Former, Gate, Integration, Mute, Pipeline, Record, RouterError, SavedEvents, SavedGroups,
+    SavedLanes, Unsaved, is_group, migrate, store_error as failed,
 };
 use tidegate_detect::{Ledger, Ratios};
 use tidegate_event::{Cursor, Event, IssueEvent, Name, Resource};
@@ -12,16 +12,15 @@ use tokio::task::JoinSet;
 
 use super::alerts::Alerts;
 use super::catalog::Catalog;
-use super::groups::Groups;
 use super::integrations::IntegrationState;
 use super::mutes::Mutes;
 use super::pace::Pace;
-use super::sink_issue::issue_keys;
+use super::sink_issue::issue_key;
 use super::store_issue::Store;
 use super::writer::Writer;
 use super::{Engine, SourceState};
 use crate::stores::{Stores, number_of};
-use crate::{DETECTOR_FAILING, ISSUE_DIGEST, RouterBuilder, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING};
+use crate::{DETECTOR_FAILING, RouterBuilder, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING};
 
 impl Engine {
     /// Restores the saved state and adds the integrations.
@@ -41,7 +40,17 @@ impl Engine {
         let mutes = Mute::load(&*stores.state).await.map_err(|error| failed("cannot read the mutes", error))?;
         let mut ledger = Ledger::new(random.fork());
         ledger.set_steady_issues(parts.has_steady_issues);
+        let mut saved =
+            SavedEvents::load(&*stores.state).await.map_err(|error| failed("cannot read the open issues", error))?;
+        let issues = saved.events.values().filter_map(|event| match &**event {
+            Event::Issue(issue) if !issue.is_closed() && !is_group(&issue.key) => Some((**issue).clone()),
+            _ => None,
+        });
+        ledger.restore(issues);
+        let groups = SavedGroups::load(&*stores.state, &saved.events).await;
+        let mut groups = groups.map_err(|error| failed("cannot read the groups", error))?;
         let mut engine = Self {
+            pipeline: Pipeline::new(parts.inhibit_rules, &ledger, random.fork()),
             ledger,
             random,
             stores,
@@ -49,7 +58,7 @@ impl Engine {
             ratios: Ratios::standard(),
             readings: parts.readings,
             findings: Vec::new(),
-            notifications: Notifications::default(),
+            notifications: std::mem::take(&mut saved.notifications),
             catalog: catalog.map_err(|error| failed("cannot read the catalog", error))?.unwrap_or_default(),
             closed: VecDeque::new(),
             sources: parts.sources,
@@ -57,9 +66,6 @@ impl Engine {
             guide: parts.guide,
             mutes: Mutes::new(mutes, parts.mute_windows),
             alerts: Alerts::new(parts.alerts),
-            groups: Groups::default(),
-            inhibitions: Inhibitions::new(parts.inhibit_rules),
-            has_new_inhibitions: false,
             settings: 0,
             former: Former::default(),
             former_calls: BTreeMap::new(),
@@ -78,7 +84,8 @@ impl Engine {
             refused: 0,
             is_stopping: false,
         };
-        let events = engine.restore_state().await.map_err(|error| failed("cannot read the open issues", error))?;
+        engine.restore_state(&saved).await.map_err(|error| failed("cannot read the open issues", error))?;
+        let events = saved.events;
         let mut changes = Vec::new();
         let former = Former::find(&*engine.stores.state, &integrations, &events, &mut changes).await;
         engine.former = former.map_err(|error| failed("cannot read old integrations", error))?;
@@ -86,8 +93,10 @@ impl Engine {
         engine.check_mutes();
         for integration in integrations {
             let context = format!("cannot read the deliveries of the integration `{}`", integration.name());
-            engine.add_integration(integration, &events).await.map_err(|error| failed(context, error))?;
+            engine.add_integration(integration, &events, &mut groups).await.map_err(|error| failed(context, error))?;
         }
+        let abandoned = groups.finish(&mut engine.random, engine.stores.clock.now());
+        engine.save_effects(abandoned);
         let names: Vec<Name> = engine.integrations.keys().cloned().collect();
         for name in &names {
             if let Err(error) = engine.start_replay(name).await {
@@ -99,17 +108,13 @@ impl Engine {
         Ok(engine)
     }
 
-    /// Restores issues, notifications and the positions of the sources. Returns the last events.
-    async fn restore_state(&mut self) -> Result<Events, StoreError> {
-        let mut saved = SavedEvents::load(&*self.stores.state).await?;
-        self.notifications = std::mem::take(&mut saved.notifications);
+    /// Restores the closed issues, the positions of the sources, the retired resources and the alerts.
+    async fn restore_state(&mut self, saved: &SavedEvents) -> Result<(), StoreError> {
         for event in saved.events.values() {
-            match &**event {
-                Event::Issue(issue) if issue.is_closed() => {
-                    self.closed.push_back((issue.at, issue.episode, issue.key.clone()));
-                }
-                Event::Issue(issue) => self.ledger.restore([(**issue).clone()]),
-                Event::Notification(_) | Event::Log(_) | Event::Metric(_) => {}
+            if let Event::Issue(issue) = &**event
+                && issue.is_closed()
+            {
+                self.closed.push_back((issue.at, issue.episode, issue.key.clone()));
             }
         }
         for (name, position) in saved.positions()? {
@@ -123,9 +128,7 @@ impl Engine {
             let events = self.ledger.retire(&resource, &why, self.stores.clock.now());
             self.emit(events);
         }
-        self.restore_alerts().await?;
-        self.restore_groups(&saved.events).await?;
-        Ok(saved.events)
+        self.restore_alerts().await
     }
 
     /// Restores a position, unless a later one is known. The state and the bulk log have one each.
@@ -141,6 +144,7 @@ impl Engine {
         &mut self,
         integration: Integration,
         events: &Events,
+        groups: &mut SavedGroups,
     ) -> Result<(), StoreError> {
         let now = self.now();
         let name = integration.name().clone();
@@ -148,28 +152,29 @@ impl Engine {
         let prefix = format!("{name}/");
         let is_changing = self.state.unsaved().any(|changes| changes.concern(&prefix));
         let (state, former, mut changes) = (&*self.stores.state, &mut self.former, Vec::new());
-        let SavedLanes { mut alerts, retention, letters, is_known, is_moved } =
+        let SavedLanes { alerts, retention, letters, is_known, is_moved } =
             SavedLanes::load(state, &integration, events, former, is_changing, now, &mut changes).await?;
         let batch = BatchLane::load(state, self.stores.numbered_bulk(), &integration, &mut changes).await?;
         self.state.next().add(changes);
-        alerts.set_mutes(self.mutes.matchers(), now);
-        alerts.set_inhibitions(self.inhibitions.clone(), now);
+        let pipeline = groups.claim(&integration, &alerts, is_known, &self.ledger);
         self.settings += 1;
         // Nothing is sent to another destination before that is saved. After a crash, it would be the old one again.
         let saved_with = if is_moved { self.state.number() } else { 0 };
         let gate = Gate::new(integration.sink().profile(), integration.policy(), self.random.fork());
         let version = (self.settings, saved_with);
-        let integration = IntegrationState::new(integration, version, gate, alerts, batch, retention);
-        if let Some(before) = self.integrations.insert(name.clone(), integration) {
-            self.retire_integration(&before);
+        let integration = IntegrationState::new(integration, version, gate, alerts, pipeline, batch, retention);
+        if let Some(mut before) = self.integrations.insert(name.clone(), integration) {
+            self.retire_integration(&mut before);
         }
-        self.reconcile(&name, is_known);
+        self.reconcile();
         self.offer_letters(&name, letters);
         Ok(())
     }
 
     /// Deletes the deliveries of an integration that is removed or gets another destination. Its calls end by themselves.
-    pub(super) fn retire_integration(&mut self, before: &IntegrationState) {
+    pub(super) fn retire_integration(&mut self, before: &mut IntegrationState) {
+        let closed = before.pipeline.close_groups(&mut self.random, self.stores.clock.now());
+        self.save_effects(closed);
         self.state.next().add(before.alerts.deletions());
         let calls = before.gate.in_flight();
         if calls > 0 {
@@ -177,14 +182,9 @@ impl Engine {
         }
     }
 
-    /// Offers the open issues that the integration does not have yet. `may_know`: its destination may have received them
-    /// from a router that could not save.
-    pub(super) fn reconcile(&mut self, name: &str, may_know: bool) {
-        let now = self.now();
-        if let Some(integration) = self.integrations.get_mut(name) {
-            integration.alerts.reconcile(self.ledger.open(), may_know, now);
-        }
-        self.groups.must_check_all = true;
+    /// Lets a new or changed integration receive the open issues that it does not have yet.
+    pub(super) fn reconcile(&mut self) {
+        self.pipeline.mark_all(&self.ledger);
         self.state.next().request();
     }
 
@@ -217,11 +217,9 @@ impl Engine {
     fn orphaned(&self, issue: &IssueEvent) -> Option<String> {
         let (kind, resource) = (&**issue.key.kind(), issue.key.resource());
         let (is_known, what) = match kind {
-            _ if self.alerts.contains(&issue.key) || integration_of_group(&issue.key).is_some() => return None,
+            _ if self.alerts.contains(&issue.key) => return None,
             STORE_FAILING => return None,
-            SINK_UNAVAILABLE | ISSUE_DIGEST => {
-                (self.integrations.keys().any(|name| issue_keys(name).contains(&issue.key)), "integration")
-            }
+            SINK_UNAVAILABLE => (self.integrations.keys().any(|name| issue_key(name) == issue.key), "integration"),
             SOURCE_UNAVAILABLE => (self.sources.iter().any(|source| source.issue_key() == issue.key), "source"),
             DETECTOR_FAILING if self.detectors.iter().any(|one| Some(one.kind()) == resource.part.as_deref()) => {
                 return Some("The detector was started again.".to_owned());

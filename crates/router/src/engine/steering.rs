@@ -6,13 +6,13 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tidegate_delivery::{
     BatchLane, DeadLetter, Gate, Integration, Record, Replay, Replayed, RouterError, RouterErrorKind, SavedEvents,
-    deletions, store_error as failed,
+    SavedGroups, deletions, is_group, store_error as failed,
 };
 use tidegate_event::{Event, IssueEvent, Name, Resource};
 use tidegate_store::{Change, Space, StoreError, StoreErrorKind};
 
 use super::integrations::{IntegrationState, What};
-use super::sink_issue::issue_keys;
+use super::sink_issue::issue_key;
 use super::{Engine, Trouble};
 use crate::handle::{Command, Request};
 use crate::status::{IntegrationStatus, Snapshot, SourceStatus};
@@ -77,7 +77,7 @@ impl Engine {
         let saved =
             if self.former.is_empty() { Ok(SavedEvents::default()) } else { in_time(SavedEvents::load(&*state)).await };
         let saved = saved.map_err(|error| unchanged(&name, error))?;
-        let added = in_time(self.add_integration(integration, &saved.events)).await;
+        let added = in_time(self.add_integration(integration, &saved.events, &mut SavedGroups::default())).await;
         added.map_err(|error| unchanged(&name, error))
     }
 
@@ -100,8 +100,11 @@ impl Engine {
         let gate = Gate::new(integration.sink().profile(), integration.policy(), self.random.fork());
         self.settings += 1;
         let (settings, now) = (self.settings, self.now());
-        self.integration(&name)?.configure(integration, settings, gate, now);
-        self.reconcile(&name, false);
+        if let Some(state) = self.integrations.get_mut(&name) {
+            state.pipeline.configure(&integration, &self.ledger);
+            state.configure(integration, settings, gate, now);
+        }
+        self.reconcile();
         Ok(())
     }
 
@@ -110,22 +113,19 @@ impl Engine {
         self.integration(name)?;
         let state = Arc::clone(&self.stores.state);
         let changes = in_time(deletions(&*state, name)).await.map_err(|error| unchanged(name, error))?;
-        if let Some(removed) = self.integrations.remove(name) {
-            self.retire_integration(&removed);
+        if let Some(mut removed) = self.integrations.remove(name) {
+            self.retire_integration(&mut removed);
         }
         self.state.next().add(changes);
-        self.review_groups();
         let now = self.now();
-        for key in issue_keys(name) {
-            let event = self.ledger.close(&key, "The integration is not configured any more.", now);
-            self.emit(event);
-        }
+        let event = self.ledger.close(&issue_key(name), "The integration is not configured any more.", now);
+        self.emit(event);
         Ok(())
     }
 
     /// Sends all open issues to an integration as new deliveries.
     fn retell(&mut self, name: &Name) -> Result<(), RouterError> {
-        let open: Vec<Arc<Event>> = self.ledger.open().map(|issue| Arc::new(Event::from(issue.clone()))).collect();
+        let open: Vec<Arc<Event>> = self.open_issues().map(|issue| Arc::new(Event::from(issue.clone()))).collect();
         let salt = self.random.below(u64::MAX) | 1;
         self.integration(name)?;
         self.offer_again(name, &open, salt);
@@ -136,10 +136,22 @@ impl Engine {
         let now = self.now();
         if let Some(integration) = self.integrations.get_mut(name) {
             for event in events {
-                integration.alerts.offer_again(event, salt, now);
+                // The key of a group does not name its integration.
+                let is_foreign = matches!(&**event, Event::Issue(issue) if is_group(&issue.key)
+                    && !integration.alerts.has_issue(&issue.key, issue.episode)
+                    && (!issue.is_closed() || integration.integration.excludes(event).is_some()));
+                if !is_foreign {
+                    integration.alerts.offer_again(event, salt, now);
+                }
             }
         }
-        self.state.next().request();
+        // The lane has not seen the holds of the issues that it did not have.
+        self.reconcile();
+    }
+
+    /// Returns the last events of the open issues and groups.
+    fn open_issues(&self) -> impl Iterator<Item = &IssueEvent> {
+        self.ledger.open().chain(self.integrations.values().flat_map(|state| state.pipeline.open_groups()))
     }
 
     /// Delivers the dead letters again whose retry was requested.
@@ -194,9 +206,12 @@ impl Engine {
     pub(super) fn replay(&mut self, name: &Name, replayed: Replayed) {
         let Replayed { request, mut events, lines, letters } = replayed;
         // The issues may have changed since.
-        let is_final = |issue: &IssueEvent| issue.is_closed() && self.ledger.find(&issue.key).is_none();
+        let is_final = |issue: &IssueEvent| {
+            let is_open_group = is_group(&issue.key) && self.open_issues().any(|open| open.key == issue.key);
+            issue.is_closed() && self.ledger.find(&issue.key).is_none() && !is_open_group
+        };
         events.retain(|event| !matches!(&**event, Event::Issue(issue) if !is_final(issue)));
-        let open = self.ledger.open().filter(|issue| issue.at >= request.since);
+        let open = self.open_issues().filter(|issue| issue.at >= request.since);
         events.extend(open.map(|issue| Arc::new(Event::from(issue.clone()))));
         tracing::info!(integration = %name, events = events.len(), "sending issues and notifications again");
         let Some(integration) = self.integrations.get_mut(name) else { return };
@@ -219,13 +234,15 @@ impl Engine {
 
     fn snapshot(&self) -> Snapshot {
         let now = self.now();
+        let mut issues: Vec<IssueEvent> = self.open_issues().cloned().collect();
+        issues.sort_by(|a, b| a.key.cmp(&b.key));
         Snapshot {
-            issues: self.ledger.open().cloned().collect(),
+            issues,
             retired: self.retired(),
             sources: self.sources.iter().map(source_status).collect(),
             integrations: self.integrations.iter().map(integration_status).collect(),
             mutes: self.mutes.list(now),
-            inhibitions: self.inhibitions.clone(),
+            inhibitions: self.pipeline.holds().inhibitions().clone(),
             store_failing: self.failure(now).map(|trouble| trouble.why),
             bulk_bytes: self.stores.bulk.size_bytes(),
             refused: self.refused,

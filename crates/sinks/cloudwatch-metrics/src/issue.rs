@@ -3,7 +3,7 @@
 use aws_sdk_cloudwatch::types::StandardUnit;
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_event::{IssueEvent, Origin};
+use tidegate_event::IssueEvent;
 use tidegate_sink::{Delivery, Receipt};
 
 use crate::name::{MAX_NAME, valid};
@@ -43,7 +43,7 @@ pub(crate) fn piece(
     let until = minutes.iter().copied().chain(prior.map(|prior| prior.until)).max().unwrap_or(now);
     let receipt = if issue.is_closed() { None } else { Receipt::new(&LastOpen { until }).ok() };
     // Alerts with the same resource would otherwise close each other.
-    let id = (issue.key.origin() != Origin::Own).then(|| issue.key.id());
+    let id = (issue.key.origin() != tidegate_event::Origin::Own).then(|| issue.key.id());
     let metric = |seconds| Metric {
         name: valid(&format!("issue.{}", issue.key.kind()), MAX_NAME).into_owned(),
         // With one label, there are never too many.

@@ -4,12 +4,12 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_event::EpisodeId;
+use tidegate_event::{EpisodeId, Origin};
 
 use super::AlertLane;
-use crate::ISSUE_DIGEST;
 use crate::lane::entry::Entry;
 use crate::lane::subject::{Step, Subject};
+use crate::pipeline::is_group;
 
 impl AlertLane {
     /// Returns the episodes in the digest.
@@ -28,7 +28,7 @@ impl AlertLane {
     pub(super) fn limit_new(&mut self, now: DateTime<Utc>) {
         let Some(limit) = self.policy.new_issues_per_minute else { return };
         while self.new_sent.pop_front_if(|at| (now - *at).abs() >= TimeDelta::minutes(1)).is_some() {}
-        let due = self.queue.iter().take_while(|(at, ..)| *at <= now).map(|(.., id)| *id);
+        let due = self.queue.due(now).map(|turn| turn.entry);
         let mut new: Vec<usize> = due.filter(|id| is_new(&self.entries[*id])).collect();
         let room = limit.saturating_sub(self.new_sent.len());
         if new.len() <= room {
@@ -41,6 +41,7 @@ impl AlertLane {
             };
             (episode.delivered.in_digest, episode.pending) = (true, None);
             self.digest.insert(episode.id);
+            self.digested.extend(self.entries[id].issue().cloned());
             self.changed(id, now);
         }
     }
@@ -61,10 +62,8 @@ impl AlertLane {
 
 /// Returns whether the next event of an entry is the first one of an issue, and was not attempted yet.
 fn is_new(entry: &Entry) -> bool {
-    let is_digest = matches!(&entry.subject, Subject::Issue(key) if **key.kind() == *ISSUE_DIGEST);
-    // Alerts with labels have groups instead. In the digest, a short one would never be shown.
-    !is_digest
-        && !entry.has_labels()
+    // Alerts have groups instead. In the digest, a short one would never be shown.
+    entry.issue().is_some_and(|issue| issue.origin() == Origin::Own && !is_group(issue))
         && entry.has_new_issue()
         && entry.head().is_some_and(|(episode, _)| !episode.delivered.is_seen && episode.delivered.attempts == 0)
 }

@@ -3,7 +3,7 @@
 //! Each lane decides for itself, so that an issue that is muted or filtered out hides no other.
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Severity};
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Origin, Severity};
 
 use super::AlertLane;
 use crate::lane::entry::{Entry, Waiting};
@@ -61,7 +61,7 @@ impl AlertLane {
                 is_recent && severity >= issue.severity
             })
         };
-        issue.key.labels().is_empty() && incident.kinds.iter().filter(|other| **other != kind).any(covers)
+        issue.key.origin() == Origin::Own && incident.kinds.iter().filter(|other| **other != kind).any(covers)
     }
 }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey};
+use tidegate_event::{EpisodeId, Event, IssueKey};
 use tidegate_sink::{Delivery, Keeps, Reason};
 use tidegate_store::Change;
 
@@ -11,7 +11,7 @@ use super::{AlertLane, identity};
 use crate::lane::DeadLetter;
 use crate::lane::entry::{Entry, Episode, Waiting};
 use crate::lane::subject::{Step, Subject};
-use crate::route::group_key;
+use crate::pipeline::was_due;
 
 /// How long a delivered notification is kept, so that a revision edits its message.
 const REVISABLE: TimeDelta = TimeDelta::days(7);
@@ -38,29 +38,14 @@ impl AlertLane {
         let is_outdated = self.last_order(&subject, step.episode).is_some_and(|order| order > step.order);
         if !is_outdated && (self.has(&subject, step.episode) || self.subscription.takes(&self.integration, event)) {
             // Nobody has received an alert that a mute has delayed so far.
-            let is_delayed = self.is_muted(&subject) && self.has(&subject, step.episode);
+            let is_known = self.has(&subject, step.episode);
             let id = self.entry_of(subject.clone());
+            let is_delayed = is_known && self.entries[id].is_muted;
             self.digest.remove(&step.episode);
             let delivered = &mut self.entries[id].episode_or_new(step.episode).delivered;
             delivered.is_seen |= !is_delayed;
             delivered.in_digest = false;
             self.enqueue(subject, Waiting { event: Arc::clone(event), salt }, now);
-        }
-    }
-
-    /// Adds the `open` issues that it does not have yet. `may_know`: the destination may have received them from a router
-    /// that could not save.
-    pub fn reconcile<'a>(&mut self, open: impl Iterator<Item = &'a IssueEvent>, may_know: bool, now: DateTime<Utc>) {
-        for issue in open {
-            if self.has_issue(&issue.key, issue.episode) {
-                continue;
-            }
-            let event = Arc::new(Event::from(issue.clone()));
-            if may_know {
-                self.offer_again(&event, 0, now);
-            } else {
-                self.offer(&event, now);
-            }
         }
     }
 
@@ -110,58 +95,51 @@ impl AlertLane {
         self.has(&Subject::Issue(issue.clone()), episode)
     }
 
-    /// Returns the group that an alert joins; `None` if there is none, or the alert is muted or was offered on its own.
-    pub fn group_of(&self, event: &Event) -> Option<IssueKey> {
-        let (labels, subject) = (self.subscription.group_labels(event)?, Subject::of(event)?);
-        let joins = !self.is_muted(&subject) && !self.has(&subject, Step::of(event).episode);
-        joins.then(|| group_key(&self.integration, &labels))
-    }
-
-    /// Returns whether an open issue waits for its first message.
-    pub fn is_unsent(&self, issue: &IssueKey) -> bool {
-        self.unsent(issue).is_some()
-    }
-
-    /// Drops an issue that [is unsent](Self::is_unsent), so that its close is not sent either.
-    pub fn withdraw(&mut self, issue: &IssueKey, now: DateTime<Utc>) {
-        let Some(id) = self.unsent(issue) else { return };
-        let entry = &mut self.entries[id];
-        self.deleted.extend(entry.episodes.pop().map(|episode| entry.subject.record(episode.id)));
-        self.changed(id, now);
-    }
-
-    fn unsent(&self, issue: &IssueKey) -> Option<usize> {
-        let id = *self.index.get(&Subject::Issue(issue.clone()))?;
-        let (entry, last) = (&self.entries[id], self.entries[id].episodes.last()?);
-        (entry.in_flight.is_none() && !last.delivered.is_seen && !last.pending.as_ref()?.step().closes).then_some(id)
-    }
-
-    fn has(&self, subject: &Subject, episode: EpisodeId) -> bool {
+    pub(super) fn has(&self, subject: &Subject, episode: EpisodeId) -> bool {
         let entry = self.index.get(subject).map(|id| &self.entries[*id]);
         entry.is_some_and(|entry| entry.episodes.iter().any(|known| known.id == episode))
     }
 
-    fn enqueue(&mut self, subject: Subject, mut waiting: Waiting, now: DateTime<Utc>) {
+    pub(super) fn enqueue(&mut self, subject: Subject, mut waiting: Waiting, now: DateTime<Utc>) {
         let id = self.entry_of(subject);
+        self.update_timing(id, &waiting.event);
+        let step = waiting.step();
         let entry = &mut self.entries[id];
         entry.saved_with = None;
-        let episode = entry.episode_or_new(waiting.step().episode);
+        let continued = entry.continue_alert(step, now);
+        self.deleted.extend(continued.map(|episode| entry.subject.record(episode)));
+        let episode = entry.episode_or_new(step.episode);
         waiting.salt = waiting.salt.max(episode.pending.as_ref().map_or(0, |known| known.salt));
-        let closes = waiting.step().closes;
-        episode.pending = Some(waiting);
+        let event = Arc::clone(&waiting.event);
+        let is_news = episode.delivered.accepted.is_none_or(|(severity, _)| step.severity > severity);
+        episode.pending = (continued.is_none() || is_news).then_some(waiting);
+        entry.keep_for_reminders(&event);
         // The close of an issue that was held must find it held, so that it is dropped.
-        if !closes {
+        if !step.closes {
             self.check_hold(id, now);
         }
         self.update(id, now);
     }
 
-    /// Records that an entry has changed. Episodes that closed before the destination saw them need no alert. A service
-    /// that keeps messages gets them as one closed message, unless they are muted.
+    /// Records that an entry has changed, and drops the closes that need no message.
+    ///
+    /// An episode that closed before the destination saw it needs no alert. A service that keeps messages gets it as one
+    /// closed message, unless it was held or ended before it was due.
     pub(super) fn update(&mut self, id: usize, now: DateTime<Utc>) {
-        if self.profile.keeps() == Keeps::Alerts || self.entries[id].is_muted {
+        let keeps_messages = self.profile.keeps() != Keeps::Alerts;
+        if !keeps_messages || self.entries[id].is_muted {
             self.drop_unseen(id);
         }
+        let edits_messages = keeps_messages && self.profile.can_edit();
+        let entry = &mut self.entries[id];
+        let timing = entry.timing;
+        let is_group = entry.is_group();
+        let dropped = entry.remove_closed(|closed, delivered| {
+            let was_brief = !is_group && delivered.attempts == 0 && !delivered.is_seen && !was_due(closed, &timing);
+            let is_edit = edits_messages && delivered.receipt.is_some();
+            was_brief || !(timing.send_resolved || is_edit)
+        });
+        self.deleted.extend(dropped.iter().map(|episode| entry.subject.record(episode.id)));
         self.changed(id, now);
     }
 
@@ -190,7 +168,7 @@ impl AlertLane {
         if excess(self) == 0 {
             return letters;
         }
-        let ids: Vec<usize> = self.queue.iter().map(|(.., id)| *id).collect();
+        let ids: Vec<usize> = self.queue.iter().map(|turn| turn.entry).collect();
         for id in ids {
             let dropped = self.drop_unseen(id);
             if dropped > 0 {
@@ -210,7 +188,7 @@ impl AlertLane {
 
     fn oldest_notification(&self) -> Option<usize> {
         let is_notification = |id: &usize| matches!(self.entries[*id].subject, Subject::Notification(_));
-        self.queue.iter().map(|(.., id)| *id).find(is_notification)
+        self.queue.iter().filter(|turn| is_notification(&turn.entry)).min().map(|turn| turn.entry)
     }
 
     /// Forgets a notification whose event is deleted. If it still waits, it becomes a dead letter.

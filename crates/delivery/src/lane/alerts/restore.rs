@@ -4,13 +4,14 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
-use tidegate_event::EpisodeId;
+use tidegate_event::{EpisodeId, Event};
 use tidegate_store::StoreError;
 
 use super::AlertLane;
 use crate::Events;
 use crate::lane::entry::{Delivered, Waiting, read_episode};
 use crate::lane::subject::{Step, Subject};
+use crate::pipeline::{first_due, is_group, was_due};
 
 impl AlertLane {
     /// Restores saved records. Returns an error for each unreadable one; the lane works without those. Records without
@@ -34,14 +35,24 @@ impl AlertLane {
         known.sort_by_key(|(.., event)| !Step::of(event).closes);
         for (key, bytes, event) in known {
             let (Some(subject), step) = (Subject::of(event), Step::of(event)) else { continue };
-            let (delivered, mut waiting) = match read_episode(key, bytes, event) {
+            let (mut delivered, mut waiting) = match read_episode(key, bytes, event) {
                 Ok(episode) => episode,
                 Err(error) => {
                     unreadable.push(error);
                     continue;
                 }
             };
-            // It was muted all the time.
+            // An issue whose first message is not due yet cannot have been sent.
+            if let Event::Issue(issue) = &**event
+                && delivered.attempts == 0
+                && !is_group(&issue.key)
+            {
+                let timing = self.subscription.route(&self.policy, issue).timing;
+                let is_early =
+                    if step.closes { !was_due(issue, &timing) } else { now < first_due(issue, &timing, now) };
+                delivered.is_seen &= !is_early || delivered.accepted.is_some();
+            }
+            // It was muted or not due all the time.
             let is_unsent = waiting.is_some() && !delivered.is_seen;
             if step.closes && (delivered.in_digest || is_unsent) {
                 self.deleted.push(subject.record(step.episode));
@@ -53,7 +64,11 @@ impl AlertLane {
                 // The issue may have changed while the integration was not configured.
                 waiting.get_or_insert_with(|| Waiting { event: Arc::clone(event), salt: 0 });
             }
-            let id = self.restore_episode(subject, step.episode, delivered, waiting, now);
+            let id = self.entry_of(subject.clone());
+            self.update_timing(id, event);
+            self.restore_episode(subject, step.episode, delivered, waiting, now);
+            self.entries[id].keep_for_reminders(event);
+            self.schedule(id, now);
             if is_unsent {
                 (self.entries[id].saved_with, self.entries[id].was_muted) = (None, true);
                 self.changed.insert(id);

@@ -3,12 +3,13 @@ use tidegate_event::{Event, time};
 use tidegate_sink::{Delivery, Outcome, SinkError};
 use tidegate_store::Change;
 
-use super::AlertLane;
+use super::{AlertLane, Call};
 use crate::attempt::Attempt;
 use crate::issue_log;
 use crate::lane::entry::Entry;
 use crate::lane::outcomes::Outcomes;
 use crate::lane::{DeadLetter, Gate, Ticket, later};
+use crate::pipeline::{Action, is_group};
 
 impl AlertLane {
     /// Records the result of a delivery. Returns the changes of history and dead letters.
@@ -20,7 +21,9 @@ impl AlertLane {
         now: DateTime<Utc>,
     ) -> Vec<Change> {
         let mut changes = Vec::new();
-        let Some(batch) = self.tickets.remove(&ticket) else { return changes };
+        let Some(Call { began, deliveries: batch }) = self.tickets.remove(&ticket) else { return changes };
+        let requests = u32::try_from(batch.len()).unwrap_or(u32::MAX);
+        self.request_time = (now - began).to_std().ok().and_then(|time| time.checked_div(requests)).unwrap_or_default();
         let outcomes = Outcomes::new(result, batch.len(), gate, now);
         for ((id, delivery), outcome) in batch.into_iter().zip(outcomes.all) {
             changes.extend(self.settle_one(id, &delivery, outcome, gate, now));
@@ -47,6 +50,7 @@ impl AlertLane {
         let Some(index) = entry.episodes.iter().position(|episode| episode.id == step.episode) else {
             return changes;
         };
+        self.settled_groups.extend(entry.issue().filter(|issue| is_group(issue) && !step.closes).cloned());
         let episode = &mut entry.episodes[index];
         if let Some(attempt) = Attempt::new(&delivery.event, &outcome, now) {
             changes.push(attempt.change(&self.integration, &record, episode.delivered.attempts));
@@ -62,12 +66,17 @@ impl AlertLane {
                     issue_log::delivered(&self.integration, issue, (now - issue.at).to_std().unwrap_or_default());
                 }
                 delivered.is_seen = true;
+                let is_edit = episode.action == Some(Action::Edit);
+                delivered.notified_at = delivered.received().filter(|_| is_edit).map(|received| received.notified_at);
                 delivered.accepted = Some((step.severity, time::truncate(now)));
+                delivered.accepted_order = step.order;
+                episode.rejected_at = None;
                 delivered.receipt = receipt.or(delivered.receipt.take());
                 let letter = self.again.settled(delivery.id);
                 changes.extend(letter.map(|letter| DeadLetter::deletion(&self.integration, letter)));
             }
             Outcome::Rejected(reason) => {
+                episode.rejected_at = Some(now);
                 let before = self.again.settled(delivery.id);
                 let letter = DeadLetter::new(delivery, before, self.profile.destination(), reason, now);
                 changes.push(letter.change(&self.integration));

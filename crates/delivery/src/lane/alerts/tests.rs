@@ -43,6 +43,7 @@ impl Fixture {
 
     fn mute(&mut self, is_muted: bool, number: u64) {
         let mutes = if is_muted { vec![MuteMatcher::new().with_kind("disk-usage")] } else { Vec::new() };
+        #[allow(deprecated, reason = "it sets the same hold as the pipeline")]
         self.lane.set_mutes(mutes, at(0));
         self.lane.take_changes(number, &mut self.saved);
     }

@@ -1,0 +1,116 @@
+//! The methods for the [`Pipeline`](crate::Pipeline), which has selected the issues and formed the groups.
+
+use std::sync::Arc;
+
+use chrono::{DateTime, Utc};
+use tidegate_event::{Event, IssueEvent, IssueKey};
+
+use super::AlertLane;
+use crate::Timing;
+use crate::lane::entry::Waiting;
+use crate::lane::subject::{Step, Subject};
+use crate::pipeline::{Action, Limits, Received};
+
+/// The state of the delivery of a group.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Progress {
+    pub(crate) received: Option<Received>,
+    /// The sequence of the event that the destination has.
+    pub(crate) accepted: u32,
+    /// Whether an event waits.
+    pub(crate) is_pending: bool,
+    pub(crate) is_in_flight: bool,
+    /// Whether an event is in flight, or waits for its save.
+    pub(crate) is_busy: bool,
+}
+
+impl AlertLane {
+    pub(crate) fn limits(&self) -> Limits {
+        let update_interval = self.policy.update_interval.unwrap_or(self.profile.update_interval());
+        Limits { update_interval, can_edit: self.profile.can_edit() }
+    }
+
+    /// Adds an event of an issue that is sent on its own, unless it is known. `may_know`: the destination may have received
+    /// the issue from a router that could not save.
+    pub(crate) fn queue_issue(&mut self, event: &Arc<Event>, is_held: bool, may_know: bool, now: DateTime<Utc>) {
+        let Some(subject) = Subject::of(event) else { return };
+        let step = Step::of(event);
+        let known = self.last_order(&subject, step.episode);
+        if known.is_none() && step.closes {
+            return;
+        }
+        let id = self.entry_of(subject.clone());
+        let entry = &mut self.entries[id];
+        entry.has_hold = is_held;
+        if known.is_some_and(|order| order >= step.order) {
+            // The routes may have changed.
+            self.update_timing(id, event);
+            self.entries[id].keep_for_reminders(event);
+            self.schedule(id, now);
+            return self.check_hold(id, now);
+        }
+        if known.is_none() && may_know {
+            entry.episode_or_new(step.episode).delivered.is_seen = true;
+        }
+        self.must_save = true;
+        self.enqueue(subject, Waiting { event: Arc::clone(event), salt: 0 }, now);
+    }
+
+    /// Adds an event of a group that is due now.
+    pub(crate) fn queue_group(&mut self, event: IssueEvent, action: Action, timing: Timing, now: DateTime<Utc>) {
+        let subject = Subject::Issue(event.key.clone());
+        let id = self.entry_of(subject.clone());
+        let entry = &mut self.entries[id];
+        entry.timing = timing;
+        entry.has_hold = false;
+        let episode = entry.episode_or_new(event.episode);
+        episode.action = Some(action);
+        if episode.pending.as_ref().is_some_and(|waiting| waiting.step().order == u64::from(event.sequence)) {
+            return self.check_hold(id, now);
+        }
+        self.must_save = true;
+        self.enqueue(subject, Waiting { event: Arc::new(event.into()), salt: 0 }, now);
+    }
+
+    /// Returns the state of the delivery of the group whose last event is `last`.
+    pub(crate) fn progress(&self, last: Option<&IssueEvent>, durable: u64) -> Progress {
+        let Some(last) = last else { return Progress::default() };
+        let entry = self.index.get(&Subject::Issue(last.key.clone())).map(|id| &self.entries[*id]);
+        let episode = entry.and_then(|entry| entry.episodes.iter().find(|episode| episode.id == last.episode));
+        let (Some(entry), Some(episode)) = (entry, episode) else { return Progress::default() };
+        let is_pending = episode.pending.is_some();
+        let is_in_flight = entry.in_flight.as_ref().is_some_and(|waiting| waiting.step().episode == episode.id);
+        let is_unsaved = is_pending && !entry.is_muted && entry.saved_with.is_none_or(|number| number > durable);
+        let delivered = &episode.delivered;
+        let mut progress = Progress {
+            received: delivered.received(),
+            accepted: u32::try_from(delivered.accepted_order).unwrap_or(u32::MAX),
+            is_pending,
+            is_in_flight,
+            is_busy: is_in_flight || is_unsaved,
+        };
+        if !is_pending && !is_in_flight {
+            progress.accepted = last.sequence;
+            // A rejected event is a dead letter. The same decision again would only add another one.
+            if let Some(at) = episode.rejected_at.or(progress.received.is_none().then_some(last.at)) {
+                progress.received = Some(Received { severity: last.severity, at, notified_at: at });
+            }
+        }
+        progress
+    }
+
+    /// Returns the groups whose delivery has ended since the last call.
+    pub(crate) fn take_settled_groups(&mut self) -> Vec<IssueKey> {
+        std::mem::take(&mut self.settled_groups).into_iter().collect()
+    }
+
+    /// Returns the issues that were moved into the digest since the last call.
+    pub(crate) fn take_digested(&mut self) -> Vec<IssueKey> {
+        std::mem::take(&mut self.digested)
+    }
+
+    /// Returns whether an entry waits for a save that nothing else may have requested, and resets that.
+    pub fn take_save_request(&mut self) -> bool {
+        std::mem::take(&mut self.must_save)
+    }
+}

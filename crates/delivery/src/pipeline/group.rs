@@ -1,0 +1,249 @@
+//! One group: its members, and its own episode.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use chrono::{DateTime, Utc};
+use tidegate_base::Random;
+use tidegate_event::{EpisodeId, Event, GroupedAlert, IssueEvent, IssueKey, IssueState, time};
+
+use super::listings::Listings;
+use super::members::Members;
+use super::{Action, Effects, Situation, as_issue, decide, first_due, group_text, was_due};
+use crate::lane::{AlertLane, Progress};
+use crate::{Timing, later};
+
+/// The most closed members that a group shows.
+const MAX_ENDED: usize = 20;
+
+#[derive(Debug)]
+pub(super) struct Group {
+    pub(super) key: IssueKey,
+    pub(super) timing: Timing,
+    pub(super) members: Members,
+    pub(super) listings: Listings,
+    /// The last event; `None` until the first message is due.
+    pub(super) last: Option<IssueEvent>,
+    /// The members that have closed, the latest first.
+    ended: VecDeque<GroupedAlert>,
+    /// When the last firing member has ended, or the last of all. A member that fires resets it.
+    ended_at: Option<DateTime<Utc>>,
+    /// The earliest time for the first message. It is too early if that member has left.
+    first_due: Option<DateTime<Utc>>,
+    /// Whether the last event may be outdated.
+    has_changed: bool,
+}
+
+impl Group {
+    pub(super) fn new(key: IssueKey, timing: Timing) -> Self {
+        Self {
+            key,
+            timing,
+            members: Members::default(),
+            listings: Listings::default(),
+            last: None,
+            ended: VecDeque::new(),
+            ended_at: None,
+            first_due: None,
+            has_changed: false,
+        }
+    }
+
+    /// Continues an open group after a restart. Its members follow with the next run.
+    pub(super) fn resume(last: IssueEvent) -> Self {
+        let alerts = last.key.group().into_iter().flat_map(|content| &content.alerts);
+        let ended = alerts.filter(|alert| alert.state == IssueState::Closed).cloned().collect();
+        Self { ended, last: Some(last.clone()), ..Self::new(last.key, Timing::default()) }
+    }
+
+    /// Returns whether nothing is left of it.
+    pub(super) fn is_empty(&self) -> bool {
+        self.members.is_empty() && self.last.is_none() && self.ended.is_empty()
+    }
+
+    /// Adds or updates an open member.
+    pub(super) fn put(&mut self, event: &Arc<Event>, is_held: bool, now: DateTime<Utc>, effects: &mut Effects) {
+        let Some(issue) = as_issue(event) else { return };
+        if let Some(ended_at) = self.listings.get_mut(&issue.key).and_then(|listing| listing.ended_at.take()) {
+            // Within `group_interval`, a member that returns is no news.
+            let received_at = first_due(issue, &Timing::default(), now);
+            if later(ended_at, self.timing.group_interval.unwrap_or_default()) <= received_at {
+                effects.changes.extend(self.listings.forget(&issue.key));
+            }
+        }
+        let before = self.members.remove(&issue.key);
+        self.members.insert(event, is_held);
+        if before.is_some() == is_held {
+            self.listings.mark(&issue.key, !is_held);
+        }
+        self.has_changed |= before.as_ref() != (!is_held).then_some(event);
+        if !is_held {
+            let due = first_due(issue, &self.timing, now);
+            self.first_due = Some(self.first_due.map_or(due, |earliest| earliest.min(due)));
+            self.ended_at = None;
+            self.forget_end(issue);
+        }
+    }
+
+    /// Removes a member that has closed.
+    pub(super) fn end(&mut self, issue: &IssueEvent, is_held: bool) {
+        self.leave(&issue.key);
+        let listing = self.listings.get_mut(&issue.key);
+        let is_listed = listing.as_ref().is_some_and(|listing| listing.until.is_none());
+        if let Some(listing) = listing {
+            listing.ended_at = Some(issue.at);
+        }
+        if is_listed || (!is_held && was_due(issue, &self.timing)) {
+            self.forget_end(issue);
+            self.ended.push_front(group_text::ended(issue));
+            self.ended.truncate(MAX_ENDED);
+        }
+        if self.members.firing_count() == 0 && !is_held {
+            self.ended_at = self.ended_at.max(Some(issue.at));
+        } else if self.members.is_empty() {
+            self.ended_at.get_or_insert(issue.at);
+        }
+    }
+
+    /// Removes a member without a trace.
+    pub(super) fn leave(&mut self, member: &IssueKey) {
+        self.members.remove(member);
+        self.listings.mark(member, false);
+        self.has_changed = true;
+    }
+
+    fn forget_end(&mut self, issue: &IssueEvent) {
+        if !self.ended.is_empty() {
+            let labels = issue.label_view();
+            self.ended.retain(|ended| ended.labels != labels);
+        }
+    }
+
+    /// Passes the action that is due to the lane. Returns when to decide again, unless something changes before.
+    pub(super) fn decide(
+        &mut self,
+        lane: &mut AlertLane,
+        random: &mut Random,
+        progress: Progress,
+        now: DateTime<Utc>,
+        effects: &mut Effects,
+    ) -> Option<DateTime<Utc>> {
+        if !progress.is_pending {
+            self.listings.confirm(&mut effects.changes);
+        }
+        let situation = self.situation(&progress, now);
+        let decision = decide(progress.received, situation, &self.timing, lane.limits(), now);
+        let Some(decision) = decision.filter(|decision| decision.at <= now) else {
+            // An event that waits for a retry is no longer due.
+            lane.set_held(&self.key, progress.is_pending, now);
+            return decision.map(|decision| decision.at);
+        };
+        if decision.action == Action::Close {
+            self.close(lane, random, now, effects);
+            return None;
+        }
+        let is_new = self.write_event(random, progress.accepted, now, effects);
+        if decision.action == Action::Edit && !is_new && !progress.is_pending {
+            // The changes have cancelled each other out, but a reminder may follow.
+            return self.decide(lane, random, progress, now, effects);
+        }
+        lane.queue_group(self.last.clone()?, decision.action, self.timing, now);
+        None
+    }
+
+    /// Returns whether an event that waits must not be sent, because no member fires.
+    pub(super) fn is_held(&self) -> bool {
+        self.members.firing_count() == 0 && self.ended_at.is_none() && !self.members.is_empty()
+    }
+
+    fn situation(&mut self, progress: &Progress, now: DateTime<Utc>) -> Situation {
+        let Some(severity) = self.members.firing().next().map(|member| member.severity) else {
+            self.first_due = None;
+            return if self.is_held() { Situation::Held } else { Situation::Ended(self.ended_at.unwrap_or(now)) };
+        };
+        if self.last.is_none() && self.first_due.is_none_or(|due| due <= now) {
+            self.first_due = self.members.firing().map(|member| first_due(member, &self.timing, now)).min();
+        }
+        Situation::Open {
+            severity,
+            first_due: self.first_due.filter(|_| self.last.is_none()).unwrap_or(now),
+            has_new_member: self.listings.has_new(&self.members, progress.accepted),
+            has_changed: self.has_changed || progress.is_pending,
+        }
+    }
+
+    /// Recomputes the times, because the settings may have changed.
+    pub(super) fn reset_times(&mut self) {
+        self.first_due = None;
+    }
+
+    /// Creates the next event, unless the last one has the same content. Returns whether there is a new one.
+    fn write_event(&mut self, random: &mut Random, accepted: u32, now: DateTime<Utc>, effects: &mut Effects) -> bool {
+        self.has_changed = false;
+        let event = self.next_event(random, now);
+        let is_same = |last: &IssueEvent| {
+            last.severity == event.severity
+                && last.summary == event.summary
+                && last.cause == event.cause
+                && last.key.group().is_none_or(|content| Some(content) == event.key.group())
+        };
+        // A new member can replace one that has left, beyond the end of the list.
+        let latest = self.last.as_ref().map_or(0, |last| last.sequence);
+        if self.last.as_ref().is_some_and(is_same) && !self.listings.has_new(&self.members, latest) {
+            return false;
+        }
+        self.listings.list(&self.members, event.episode, event.sequence, accepted, &mut effects.changes);
+        effects.events.push(event.clone());
+        self.last = Some(event);
+        true
+    }
+
+    fn next_event(&mut self, random: &mut Random, now: DateTime<Utc>) -> IssueEvent {
+        let now = time::truncate(now);
+        let content = group_text::describe(&self.key, &self.members, self.ended.make_contiguous());
+        let episode = self.last.as_ref().map_or_else(|| EpisodeId::new(now, random.bytes()), |last| last.episode);
+        let mut event = IssueEvent::new(content.key, episode, content.severity, content.summary, now);
+        event.cause = content.cause;
+        event.remedy = content.remedy;
+        if let Some(last) = &self.last {
+            event.sequence = last.sequence.saturating_add(1);
+            event.opened_at = last.opened_at;
+            event.at = now.max(last.at);
+        } else {
+            let starts = self.members.firing().map(|member| member.opened_at);
+            event.opened_at = starts.chain(self.ended.iter().map(|ended| ended.starts_at)).fold(now, DateTime::min);
+        }
+        event
+    }
+
+    fn close(&mut self, lane: &mut AlertLane, random: &mut Random, now: DateTime<Utc>, effects: &mut Effects) {
+        // Only the ends of these members have arrived. The lane makes one resolved message of both events.
+        if self.last.is_none() && !self.ended.is_empty() {
+            self.write_event(random, 0, now, effects);
+            if let Some(first) = self.last.clone() {
+                lane.queue_group(first, Action::Open, self.timing, now);
+            }
+        }
+        if let Some(event) = self.closing(random, now, effects) {
+            effects.events.push(event.clone());
+            lane.queue_group(event, Action::Close, self.timing, now);
+        }
+    }
+
+    /// Ends the episode, and returns its last event. Members that are held stay.
+    pub(super) fn closing(
+        &mut self,
+        random: &mut Random,
+        now: DateTime<Utc>,
+        effects: &mut Effects,
+    ) -> Option<IssueEvent> {
+        let severity = self.last.as_ref().map(|last| last.severity);
+        let event =
+            severity.map(|severity| IssueEvent { state: IssueState::Closed, severity, ..self.next_event(random, now) });
+        self.listings.clear(&mut effects.changes);
+        self.last = None;
+        self.ended.clear();
+        self.ended_at = None;
+        event
+    }
+}

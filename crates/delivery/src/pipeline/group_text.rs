@@ -1,0 +1,184 @@
+//! The message about a group.
+
+use tidegate_event::{GroupContent, GroupedAlert, IssueEvent, IssueKey, Labels, Name, Origin, Severity, figure, text};
+
+use super::members::Members;
+use crate::ISSUE_DIGEST;
+
+/// The longest parts of the cause, in characters. Together, they fit into a Slack message.
+const LINE: usize = 250;
+const DESCRIPTION: usize = 200;
+const FIRING: usize = 1_500;
+const CLOSED: usize = 500;
+/// The most lines of a list.
+const LINES: usize = 20;
+/// The most firing alerts for templates and webhooks, and their size in bytes. Each event of a group is saved whole.
+const MAX_ALERTS: usize = 100;
+const MAX_BYTES: usize = 32 * 1024;
+/// The start of the cause of an alert that has closed because its sender did not repeat it.
+const EXPIRED: &str = "The alert is no longer reported";
+
+/// The parts of an event of a group.
+pub(super) struct Content {
+    /// With the shared annotations and the alerts.
+    pub(super) key: IssueKey,
+    pub(super) severity: Severity,
+    pub(super) summary: String,
+    pub(super) cause: String,
+    pub(super) remedy: Name,
+}
+
+pub(super) fn is_digest(group: &IssueKey) -> bool {
+    **group.kind() == *ISSUE_DIGEST
+}
+
+/// Returns the values of `group_by`. Labels that begin with `__` are internal.
+pub(super) fn group_labels(group: &IssueKey) -> Labels {
+    retain(group.labels(), |name, _| !name.starts_with("__"))
+}
+
+/// Converts a member that has closed.
+pub(super) fn ended(member: &IssueEvent) -> GroupedAlert {
+    let mut alert = GroupedAlert::from(member);
+    alert.expired = member.key.origin() == Origin::Alert && member.cause.starts_with(EXPIRED);
+    alert
+}
+
+/// Returns the texts of a group. `ended` has the latest first.
+pub(super) fn describe(key: &IssueKey, members: &Members, ended: &[GroupedAlert]) -> Content {
+    let firing = listed(members);
+    let first = firing.first().or(ended.first());
+    let severity = first.map_or(Severity::Info, |alert| alert.severity);
+    if is_digest(key) {
+        return describe_digest(key, members, severity);
+    }
+    let is_shared = |of: fn(&GroupedAlert) -> &Labels, name: &Name, value: &Name| {
+        ended.iter().all(|alert| of(alert).value(name) == Some(value))
+    };
+    let (labels, annotations) = members.shared().unwrap_or_else(|| {
+        let (labels, annotations) =
+            first.map(|alert| (alert.labels.clone(), alert.annotations.clone())).unwrap_or_default();
+        (labels, retain(&annotations, |name, value| is_shared(|alert| &alert.annotations, name, value)))
+    });
+    let labels = retain(&labels, |name, value| is_shared(|alert| &alert.labels, name, value));
+    let (summary, cause, remedy) = match members.firing().next() {
+        Some(only) if members.firing_count() == 1 && ended.is_empty() => {
+            (only.summary.clone(), cause_of_one(key, only), only.remedy.clone())
+        }
+        _ => (summary(key, members, ended), cause(members, ended, &labels, &annotations), Name::default()),
+    };
+    let alerts = firing.into_iter().chain(ended.iter().cloned()).collect();
+    let content = GroupContent::new(labels, members.firing_count(), alerts);
+    Content { key: key.clone().with_annotations(annotations).with_group(content), severity, summary, cause, remedy }
+}
+
+/// Returns the first firing members, at least one.
+fn listed(members: &Members) -> Vec<GroupedAlert> {
+    let mut bytes = 0;
+    let has_room = |member: &&IssueEvent| {
+        let texts = member.key.labels().iter().chain(member.key.annotations().iter());
+        let fits = bytes < MAX_BYTES;
+        bytes += member.summary.len() + texts.map(|(name, value)| name.len() + value.len()).sum::<usize>();
+        fits
+    };
+    members.firing().take(MAX_ALERTS).take_while(has_room).map(GroupedAlert::from).collect()
+}
+
+fn cause_of_one(group: &IssueKey, member: &IssueEvent) -> String {
+    let location = Some(member.key.resource()).filter(|resource| *resource != group.resource());
+    let location = location.map(|resource| format!(": {resource}")).unwrap_or_default();
+    format!("{}\n{}{location}", member.cause, member.key.kind()).trim_start().to_owned()
+}
+
+fn summary(key: &IssueKey, members: &Members, ended: &[GroupedAlert]) -> String {
+    let count = match (members.firing_count(), ended) {
+        (0, _) if members.held_count() > 0 => "Only muted alerts are left".to_owned(),
+        (0, [only]) => return only.summary.clone(),
+        (0, _) => "All alerts closed".to_owned(),
+        (1, _) => "1 alert firing".to_owned(),
+        (firing, _) => format!("{firing} alerts firing"),
+    };
+    let labels = list(&group_labels(key));
+    if labels.is_empty() { count } else { text::line(&format!("{count}: {labels}"), LINE) }
+}
+
+fn cause(members: &Members, ended: &[GroupedAlert], labels: &Labels, annotations: &Labels) -> String {
+    // The labels come first: they distinguish the lines, and a line may be cut.
+    let line = |state: &str, own: &Labels, summary: &str| {
+        let own = list(&retain(own, |name, _| &**name != "severity" && labels.value(name).is_none()));
+        let separator = if own.is_empty() { "" } else { ", " };
+        text::line(&format!("- {state}{separator}{own}: {summary}"), LINE)
+    };
+    let shared = description(annotations);
+    let firing_line = |member: &IssueEvent| {
+        let line = line(member.severity.as_str(), &member.label_view(), &member.summary);
+        let own =
+            if member.key.origin() == Origin::Own { &member.cause } else { description(member.key.annotations()) };
+        if own.is_empty() || own == shared { line } else { format!("{line}\n  {}", text::line(own, DESCRIPTION)) }
+    };
+    let closed_line = |alert: &GroupedAlert| {
+        let state = if alert.expired { "no longer reported" } else { "resolved" };
+        let at = alert.ends_at.map(figure::time).unwrap_or_default();
+        line(&format!("{state} {at}"), &alert.labels, &alert.summary)
+    };
+    let firing = members.firing_count();
+    let closed_limit = if firing == 0 { FIRING + CLOSED } else { CLOSED };
+    let parts = [
+        ("", text::cut(shared, LINE)),
+        ("Firing:\n", lines(members.firing().map(firing_line), firing, FIRING)),
+        ("Closed:\n", text::list(ended.iter().map(closed_line), LINES, closed_limit)),
+        ("Labels: ", text::line(&list(labels), LINE)),
+    ];
+    let parts = parts.iter().filter(|(_, text)| !text.is_empty()).map(|(title, text)| format!("{title}{text}"));
+    parts.collect::<Vec<_>>().join("\n")
+}
+
+fn describe_digest(key: &IssueKey, members: &Members, severity: Severity) -> Content {
+    let line = |member: &IssueEvent| text::line(&format!("- {}: {}", member.severity, member.summary), LINE);
+    let count = members.firing_count();
+    let list = lines(members.firing().map(line), count, FIRING + CLOSED);
+    let (summary, cause) = match count {
+        0 if members.held_count() > 0 => {
+            ("Only muted issues are left".to_owned(), "The other issues of the list are closed.")
+        }
+        0 => ("List of further issues".to_owned(), "All issues of the list are closed."),
+        1 => ("1 more issue is open".to_owned(), "Many issues opened at once. This one has no message of its own:\n"),
+        _ => (
+            format!("{count} more issues are open"),
+            "Many issues opened at once. These have no message of their own:\n",
+        ),
+    };
+    let remedy = "Look for a common cause first, such as the network or a shared disk.".into();
+    Content { key: key.clone(), severity, summary, cause: format!("{cause}{list}"), remedy }
+}
+
+/// Joins the first of `count` lines, up to `limit` characters, and adds the number of the others.
+fn lines(all: impl Iterator<Item = String>, count: usize, limit: usize) -> String {
+    let mut length = 0;
+    let fits = |line: &String| {
+        length += line.chars().count() + 1;
+        length <= limit
+    };
+    let mut shown: Vec<String> = all.take(LINES).take_while(fits).collect();
+    if shown.len() < count {
+        shown.push(format!("- and {} more, not shown", count - shown.len()));
+    }
+    shown.join("\n")
+}
+
+fn description(annotations: &Labels) -> &str {
+    annotations.value("description").or(annotations.value("message")).map_or("", |text| text.trim())
+}
+
+fn list(labels: &Labels) -> String {
+    let public = labels.iter().filter(|(name, _)| !name.starts_with("__"));
+    public.map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(", ")
+}
+
+fn retain(labels: &Labels, keeps: impl Fn(&Name, &Name) -> bool) -> Labels {
+    labels
+        .iter()
+        .filter(|(name, value)| keeps(name, value))
+        .map(|(name, value)| (name.clone(), value.clone()))
+        .collect()
+}

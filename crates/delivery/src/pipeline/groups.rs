@@ -1,0 +1,176 @@
+//! Step 3: the groups of one integration.
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+
+use chrono::{DateTime, Utc};
+use foldhash::fast::FixedState;
+use slab::Slab;
+use tidegate_base::Random;
+use tidegate_detect::Ledger;
+use tidegate_event::{Event, IssueEvent, IssueKey};
+
+use super::group::Group;
+use super::{Effects, as_issue, group_text};
+use crate::lane::AlertLane;
+use crate::{Integration, Timing};
+
+#[derive(Debug, Default)]
+pub(super) struct Groups {
+    all: Slab<Group>,
+    /// The group that new members join, by the key that their route gives it. An open group keeps its own key.
+    by_identity: HashMap<IssueKey, usize, FixedState>,
+    by_key: HashMap<IssueKey, usize, FixedState>,
+    of_member: HashMap<IssueKey, usize, FixedState>,
+    /// The groups to decide on in this run.
+    marked: BTreeSet<usize>,
+    /// When to decide on a group again. An outdated timer does no harm.
+    timers: BTreeSet<(DateTime<Utc>, usize)>,
+}
+
+impl Groups {
+    /// Adds a group from before a restart, with the members that it lists.
+    pub(super) fn resume(&mut self, group: Group) {
+        let id = self.all.vacant_key();
+        self.of_member.extend(group.listings.keys().map(|member| (member.clone(), id)));
+        self.by_key.insert(group.key.clone(), id);
+        self.marked.insert(id);
+        self.all.insert(group);
+    }
+
+    /// Assigns the groups to the present routes. An open group whose route has changed continues as the group that its
+    /// members would join now, if that has the same labels.
+    pub(super) fn assign(&mut self, integration: &Integration, ledger: &Ledger) {
+        self.by_identity.clear();
+        for (id, group) in &mut self.all {
+            group.reset_times();
+            self.marked.insert(id);
+            if group_text::is_digest(&group.key) {
+                self.by_identity.insert(integration.digest_key(), id);
+            } else if integration.has_route_of(&group.key) {
+                self.by_identity.insert(group.key.clone(), id);
+            }
+        }
+        for (id, group) in self.all.iter().filter(|(_, group)| !integration.has_route_of(&group.key)) {
+            let members = group.listings.keys().filter_map(|member| ledger.find(member));
+            let mut identities = members.filter_map(|member| integration.group_key(&integration.select(member).ok()?));
+            let has_same_labels =
+                |identity: &IssueKey| group_text::group_labels(identity) == group_text::group_labels(&group.key);
+            if let Some(identity) = identities.find(has_same_labels).filter(|_| !group_text::is_digest(&group.key)) {
+                self.by_identity.entry(identity).or_insert(id);
+            }
+        }
+    }
+
+    /// Returns whether a message has listed an issue. It then stays in that group.
+    pub(super) fn lists(&self, member: &IssueKey) -> bool {
+        self.of_member.get(member).is_some_and(|id| self.all[*id].listings.contains(member))
+    }
+
+    /// Adds, updates or ends a member. `identity`: the group of its route, if it has one.
+    pub(super) fn put(
+        &mut self,
+        event: &Arc<Event>,
+        identity: Option<IssueKey>,
+        timing: Timing,
+        is_held: bool,
+        now: DateTime<Utc>,
+        effects: &mut Effects,
+    ) {
+        let Some(issue) = as_issue(event) else { return };
+        let routed = identity.as_ref().and_then(|identity| self.by_identity.get(identity)).copied();
+        let current = self.of_member.get(&issue.key).copied();
+        let id = match (current.filter(|_| issue.is_closed() || self.lists(&issue.key)), routed, identity) {
+            (Some(id), ..) | (None, Some(id), _) => id,
+            (None, None, Some(identity)) => self.add(identity, timing),
+            (None, None, None) => return self.remove(&issue.key),
+        };
+        if current != Some(id) {
+            self.remove(&issue.key);
+        }
+        self.marked.insert(id);
+        // A member that only stays here may have the times of another route.
+        let is_routed = routed == Some(id) || current != Some(id);
+        let sets_timing = is_routed || !self.by_identity.values().any(|routed| *routed == id);
+        let group = &mut self.all[id];
+        if sets_timing {
+            group.timing = timing;
+        }
+        if issue.is_closed() {
+            self.of_member.remove(&issue.key);
+            group.end(issue, is_held);
+        } else {
+            self.of_member.insert(issue.key.clone(), id);
+            group.put(event, is_held, now, effects);
+        }
+    }
+
+    fn add(&mut self, identity: IssueKey, timing: Timing) -> usize {
+        let id = self.all.insert(Group::new(identity.clone(), timing));
+        self.by_key.insert(identity.clone(), id);
+        self.by_identity.insert(identity, id);
+        id
+    }
+
+    /// Removes an issue from its group, if it has one.
+    pub(super) fn remove(&mut self, member: &IssueKey) {
+        if let Some(id) = self.of_member.remove(member) {
+            self.all[id].leave(member);
+            self.marked.insert(id);
+        }
+    }
+
+    /// Decides on the groups that have changed, whose delivery has ended, or whose time has come.
+    pub(super) fn decide(
+        &mut self,
+        lane: &mut AlertLane,
+        random: &mut Random,
+        durable: u64,
+        now: DateTime<Utc>,
+        effects: &mut Effects,
+    ) {
+        self.marked.extend(lane.take_settled_groups().iter().filter_map(|key| self.by_key.get(key)));
+        while self.wake().is_some_and(|at| at <= now) {
+            self.marked.extend(self.timers.pop_first().map(|(_, id)| id));
+        }
+        for id in std::mem::take(&mut self.marked) {
+            let Some(group) = self.all.get_mut(id) else { continue };
+            let progress = lane.progress(group.last.as_ref(), durable);
+            if progress.is_busy {
+                // An event gets its chance to be sent. Otherwise a group that changes all the time would never be.
+                if group.is_held() {
+                    lane.set_held(&group.key, true, now);
+                }
+                self.marked.extend((!progress.is_in_flight).then_some(id));
+                continue;
+            }
+            let wake = group.decide(lane, random, progress, now, effects);
+            self.timers.extend(wake.map(|at| (at, id)));
+            if group.is_empty() {
+                self.delete(id);
+            }
+        }
+    }
+
+    fn delete(&mut self, id: usize) {
+        let group = self.all.remove(id);
+        self.by_key.remove(&group.key);
+        if self.by_identity.remove(&group.key).is_none() {
+            self.by_identity.retain(|_, routed| *routed != id);
+        }
+    }
+
+    pub(super) fn wake(&self) -> Option<DateTime<Utc>> {
+        self.timers.first().map(|(at, _)| *at)
+    }
+
+    /// Returns the last events of the open groups.
+    pub(super) fn open(&self) -> impl Iterator<Item = &IssueEvent> {
+        self.all.iter().filter_map(|(_, group)| group.last.as_ref())
+    }
+
+    /// Returns all groups, because their integration is removed.
+    pub(super) fn into_all(self) -> impl Iterator<Item = Group> {
+        self.all.into_iter().map(|(_, group)| group)
+    }
+}

@@ -1,0 +1,144 @@
+//! Which events of a group list which member. Together with the last accepted event, this shows what the destination has.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::mem::take;
+
+use chrono::{DateTime, Utc};
+use serde::{Deserialize, Serialize};
+use tidegate_event::{EpisodeId, IssueKey};
+use tidegate_store::{Change, Space};
+
+use super::members::Members;
+use crate::record::Record;
+
+/// The start of the record names.
+pub(super) const LISTED: &str = "listed/";
+
+/// A member in the events `since..until` of a group.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(super) struct Listing {
+    pub(super) group: EpisodeId,
+    pub(super) member: EpisodeId,
+    pub(super) since: u32,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) until: Option<u32>,
+    /// When the member has ended. Its own record has that.
+    #[serde(skip)]
+    pub(super) ended_at: Option<DateTime<Utc>>,
+}
+
+impl Record for Listing {
+    const SPACE: Space = Space::Catalog;
+}
+
+impl Listing {
+    pub(super) fn new(group: EpisodeId, member: EpisodeId, since: u32) -> Self {
+        Self { group, member, since, until: None, ended_at: None }
+    }
+
+    fn is_in(&self, sequence: u32) -> bool {
+        self.since <= sequence && self.until.is_none_or(|until| sequence < until)
+    }
+
+    fn name(&self) -> String {
+        format!("{LISTED}{}/{}", self.group, self.member)
+    }
+
+    pub(super) fn save(&self) -> Change {
+        self.put(self.name())
+    }
+
+    pub(super) fn deletion(&self) -> Change {
+        Change::delete(Self::SPACE, self.name())
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Listings {
+    all: BTreeMap<IssueKey, Listing>,
+    /// The members that have joined or left since the last event.
+    changed: BTreeSet<IssueKey>,
+    /// Those of the events that the destination has not accepted yet.
+    unconfirmed: BTreeSet<IssueKey>,
+}
+
+impl Listings {
+    pub(super) fn restore(&mut self, member: IssueKey, listing: Listing) {
+        self.changed.insert(member.clone());
+        self.unconfirmed.insert(member.clone());
+        self.all.insert(member, listing);
+    }
+
+    pub(super) fn get_mut(&mut self, member: &IssueKey) -> Option<&mut Listing> {
+        self.all.get_mut(member)
+    }
+
+    pub(super) fn contains(&self, member: &IssueKey) -> bool {
+        self.all.contains_key(member)
+    }
+
+    pub(super) fn keys(&self) -> impl Iterator<Item = &IssueKey> {
+        self.all.keys()
+    }
+
+    /// Notes that a member has begun or ceased to fire.
+    pub(super) fn mark(&mut self, member: &IssueKey, is_firing: bool) {
+        if is_firing || self.all.contains_key(member) {
+            self.changed.insert(member.clone());
+        } else {
+            self.changed.remove(member);
+        }
+    }
+
+    /// Forgets a member, so that it is new if it fires.
+    pub(super) fn forget(&mut self, member: &IssueKey) -> Option<Change> {
+        self.all.remove(member).map(|listing| listing.deletion())
+    }
+
+    /// Returns whether a firing member is missing in the event `accepted`.
+    pub(super) fn has_new(&self, members: &Members, accepted: u32) -> bool {
+        let is_known = |member: &IssueKey| self.all.get(member).is_some_and(|listing| listing.is_in(accepted));
+        let mut candidates = self.changed.iter().chain(&self.unconfirmed);
+        candidates.any(|member| !is_known(member) && members.find_firing(member).is_some())
+    }
+
+    /// Records the members of the new event `sequence`.
+    pub(super) fn list(
+        &mut self,
+        members: &Members,
+        group: EpisodeId,
+        sequence: u32,
+        accepted: u32,
+        changes: &mut Vec<Change>,
+    ) {
+        for member in take(&mut self.changed) {
+            let before = self.all.get(&member).copied();
+            let listing = match (members.find_firing(&member), before) {
+                (Some(issue), Some(before)) if before.until.is_none() || before.is_in(accepted) => {
+                    Listing::new(group, issue.episode, before.since)
+                }
+                (Some(issue), _) => Listing::new(group, issue.episode, sequence),
+                (None, Some(before)) => Listing { until: before.until.or(Some(sequence)), ..before },
+                (None, None) => continue,
+            };
+            changes.extend(before.filter(|before| before.member != listing.member).map(|before| before.deletion()));
+            changes.push(listing.save());
+            self.all.insert(member.clone(), listing);
+            self.unconfirmed.insert(member);
+        }
+    }
+
+    /// Forgets the members that have left, because the destination has the last event.
+    pub(super) fn confirm(&mut self, changes: &mut Vec<Change>) {
+        for member in take(&mut self.unconfirmed) {
+            if self.all.get(&member).is_some_and(|listing| listing.until.is_some()) {
+                changes.extend(self.forget(&member));
+            }
+        }
+    }
+
+    /// Forgets all members, because the group has closed.
+    pub(super) fn clear(&mut self, changes: &mut Vec<Change>) {
+        changes.extend(take(self).all.values().map(Listing::deletion));
+    }
+}

@@ -1,0 +1,102 @@
+//! The open members of a group. No operation takes longer for a larger group, apart from finding the oldest member.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+
+use foldhash::fast::FixedState;
+use tidegate_event::{Event, IssueEvent, IssueKey, Labels, Name, Severity};
+
+use super::as_issue;
+
+#[derive(Debug, Default)]
+pub(super) struct Members {
+    /// The severity of each member; `None` while it is held.
+    all: HashMap<IssueKey, Option<Severity>, FixedState>,
+    /// The members that are not held, the most severe first.
+    firing: BTreeMap<(Reverse<Severity>, IssueKey), Arc<Event>>,
+    labels: Counts,
+    annotations: Counts,
+}
+
+/// How many firing members have each name with each value.
+#[derive(Debug, Default)]
+struct Counts(HashMap<(Name, Name), usize, FixedState>);
+
+impl Members {
+    /// Adds a member that is not known yet.
+    pub(super) fn insert(&mut self, event: &Arc<Event>, is_held: bool) {
+        let Some(issue) = as_issue(event) else { return };
+        self.all.insert(issue.key.clone(), (!is_held).then_some(issue.severity));
+        if !is_held {
+            self.firing.insert((Reverse(issue.severity), issue.key.clone()), Arc::clone(event));
+            self.labels.add(&issue.label_view());
+            self.annotations.add(issue.key.annotations());
+        }
+    }
+
+    /// Removes a member. Returns its last event if it was firing.
+    pub(super) fn remove(&mut self, key: &IssueKey) -> Option<Arc<Event>> {
+        let severity = self.all.remove(key)??;
+        let event = self.firing.remove(&(Reverse(severity), key.clone()))?;
+        let issue = as_issue(&event)?;
+        self.labels.remove(&issue.label_view());
+        self.annotations.remove(issue.key.annotations());
+        Some(event)
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.all.is_empty()
+    }
+
+    /// Returns the last event of a member that is not held.
+    pub(super) fn find_firing(&self, key: &IssueKey) -> Option<&IssueEvent> {
+        let severity = (*self.all.get(key)?)?;
+        as_issue(self.firing.get(&(Reverse(severity), key.clone()))?)
+    }
+
+    /// Returns the members that are not held: the most severe first, then by kind and resource.
+    pub(super) fn firing(&self) -> impl Iterator<Item = &IssueEvent> {
+        self.firing.values().filter_map(|event| as_issue(event))
+    }
+
+    pub(super) fn firing_count(&self) -> usize {
+        self.firing.len()
+    }
+
+    pub(super) fn held_count(&self) -> usize {
+        self.all.len() - self.firing.len()
+    }
+
+    /// Returns the labels and the annotations that all firing members share; `None` without such members.
+    pub(super) fn shared(&self) -> Option<(Labels, Labels)> {
+        let first = self.firing().next()?;
+        let count = self.firing.len();
+        Some((self.labels.shared(&first.label_view(), count), self.annotations.shared(first.key.annotations(), count)))
+    }
+}
+
+impl Counts {
+    fn add(&mut self, labels: &Labels) {
+        for pair in pairs(labels) {
+            *self.0.entry(pair).or_default() += 1;
+        }
+    }
+
+    fn remove(&mut self, labels: &Labels) {
+        for pair in pairs(labels) {
+            match self.0.get_mut(&pair) {
+                Some(count) if *count > 1 => *count -= 1,
+                _ => drop(self.0.remove(&pair)),
+            }
+        }
+    }
+
+    fn shared(&self, candidates: &Labels, members: usize) -> Labels {
+        pairs(candidates).filter(|pair| self.0.get(pair) == Some(&members)).collect()
+    }
+}
+
+fn pairs(labels: &Labels) -> impl Iterator<Item = (Name, Name)> {
+    labels.iter().map(|(name, value)| (name.clone(), value.clone()))
+}

@@ -1,0 +1,154 @@
+//! The steps of the pipeline for one integration.
+
+use std::sync::Arc;
+
+use chrono::{DateTime, Utc};
+use tidegate_base::Random;
+use tidegate_detect::Ledger;
+use tidegate_event::{Event, IssueEvent, IssueKey};
+
+use super::groups::Groups;
+use super::releases::Releases;
+use super::saved::close_abandoned;
+use super::{Effects, Holds, Selection, as_issue};
+use crate::{AlertLane, Integration, sooner};
+
+/// The state of the pipeline for one integration: its groups, and the issues that it holds back.
+#[derive(Debug)]
+pub struct RecipientState {
+    pub(super) groups: Groups,
+    pub(super) releases: Releases,
+    /// The ends of listed members from before a restart. They follow the open members in the first run.
+    pub(super) ended: Vec<Arc<Event>>,
+    /// Whether the destination may have open issues that the lane lacks, from a router that could not save.
+    pub(super) may_know: bool,
+}
+
+/// An integration with its lane and its state, for [`Pipeline::run`](super::Pipeline::run).
+#[derive(Debug)]
+pub struct Recipient<'a> {
+    integration: &'a Integration,
+    lane: &'a mut AlertLane,
+    state: &'a mut RecipientState,
+}
+
+/// The way of an issue to one integration.
+pub(super) struct Path {
+    selection: Selection,
+    /// The key that its route gives its group.
+    identity: Option<IssueKey>,
+    is_grouped: bool,
+}
+
+impl RecipientState {
+    /// Applies changed routes. The next run must include all open issues.
+    pub fn configure(&mut self, integration: &Integration, ledger: &Ledger) {
+        self.groups.assign(integration, ledger);
+    }
+
+    /// Returns the last events of the open groups.
+    pub fn open_groups(&self) -> impl Iterator<Item = &IssueEvent> {
+        self.groups.open()
+    }
+
+    /// Closes the groups, because the integration is removed or has another destination. Nobody receives these events.
+    pub fn close_groups(&mut self, random: &mut Random, now: DateTime<Utc>) -> Effects {
+        close_abandoned(std::mem::take(&mut self.groups).into_all(), random, now)
+    }
+}
+
+impl<'a> Recipient<'a> {
+    /// Combines the parts of an integration.
+    pub fn new(integration: &'a Integration, lane: &'a mut AlertLane, state: &'a mut RecipientState) -> Self {
+        Self { integration, lane, state }
+    }
+
+    /// Returns the issues that this integration must look at again.
+    pub(super) fn take_marked(&mut self, now: DateTime<Utc>) -> Vec<IssueKey> {
+        let mut marked = self.state.releases.take_due(now);
+        marked.extend(self.lane.take_digested());
+        marked
+    }
+
+    /// Returns the way of an issue; `None` if the integration does not receive it. An issue stays on the way of its first
+    /// message, so that it is open exactly once.
+    pub(super) fn select(&mut self, issue: &IssueEvent) -> Option<Path> {
+        let integration = self.integration;
+        let kept = || integration.subscription().route(integration.policy(), issue);
+        if self.lane.digest().contains(&issue.episode) {
+            return Some(Path { selection: kept(), identity: Some(integration.digest_key()), is_grouped: true });
+        }
+        if self.lane.has_issue(&issue.key, issue.episode) {
+            return Some(Path { selection: kept(), identity: None, is_grouped: false });
+        }
+        let is_listed = self.state.groups.lists(&issue.key);
+        let Ok(selection) = integration.select(issue) else {
+            if !is_listed {
+                self.state.groups.remove(&issue.key);
+            }
+            return is_listed.then(|| Path { selection: kept(), identity: None, is_grouped: true });
+        };
+        let identity = integration.group_key(&selection);
+        Some(Path { selection, is_grouped: is_listed || identity.is_some(), identity })
+    }
+
+    /// Returns whether an issue is held back.
+    pub(super) fn hold(
+        &mut self,
+        holds: &Holds,
+        issue: &IssueEvent,
+        path: &Path,
+        now: DateTime<Utc>,
+        effects: &mut Effects,
+    ) -> bool {
+        let name = self.integration.name();
+        let has_hold = holds.reason(issue, name).is_some()
+            || path.identity.as_ref().is_some_and(|group| holds.mutes_group(group, name));
+        let timing = &path.selection.timing;
+        let delay = timing.group_interval.unwrap_or(timing.group_wait);
+        self.state.releases.is_held(issue, has_hold, delay, now, &mut effects.changes)
+    }
+
+    /// Passes an issue to its group, or to the lane if it is a group of one. The lane decides on those itself.
+    pub(super) fn group(
+        &mut self,
+        event: &Arc<Event>,
+        path: &Path,
+        is_held: bool,
+        now: DateTime<Utc>,
+        effects: &mut Effects,
+    ) {
+        let Some(issue) = as_issue(event) else { return };
+        if !path.is_grouped {
+            self.state.groups.remove(&issue.key);
+            return self.lane.queue_issue(event, is_held, self.state.may_know, now);
+        }
+        self.state.groups.put(event, path.identity.clone(), path.selection.timing, is_held, now, effects);
+        if issue.is_closed() && self.lane.digest().contains(&issue.episode) {
+            self.lane.offer(event, now);
+        }
+    }
+
+    /// Queues the events of the groups that are due.
+    pub(super) fn decide_groups(
+        &mut self,
+        holds: &Holds,
+        random: &mut Random,
+        durable: u64,
+        now: DateTime<Utc>,
+        effects: &mut Effects,
+    ) {
+        self.state.may_know = false;
+        for event in std::mem::take(&mut self.state.ended) {
+            let Some(issue) = as_issue(&event) else { continue };
+            let Some(path) = self.select(issue) else { continue };
+            let is_held = self.hold(holds, issue, &path, now, effects);
+            self.group(&event, &path, is_held, now, effects);
+        }
+        self.state.groups.decide(self.lane, random, durable, now, effects);
+    }
+
+    pub(super) fn wake(&self) -> Option<DateTime<Utc>> {
+        sooner(self.state.groups.wake(), self.state.releases.wake())
+    }
+}

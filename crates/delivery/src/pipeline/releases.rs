@@ -1,0 +1,98 @@
+//! Prolongs a hold that has ended: an inhibited warning often ends a second after its inhibitor.
+
+use std::collections::{BTreeSet, HashMap};
+use std::time::Duration;
+
+use chrono::{DateTime, Utc};
+use foldhash::fast::FixedState;
+use serde::{Deserialize, Serialize};
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey, time};
+use tidegate_store::{Change, Space};
+
+use crate::record::Record;
+use crate::{lane, later};
+
+/// The start of the record names.
+pub(super) const RELEASED: &str = "released/";
+
+/// When the hold of an issue has ended.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct ReleaseRecord {
+    pub(super) episode: EpisodeId,
+    #[serde(with = "time")]
+    pub(super) at: DateTime<Utc>,
+}
+
+impl Record for ReleaseRecord {
+    const SPACE: Space = Space::Catalog;
+}
+
+/// The issues that one destination holds back.
+#[derive(Debug)]
+pub(super) struct Releases {
+    /// The start of its record names.
+    prefix: String,
+    /// `None` while a hold applies; then the time at which it ended.
+    held: HashMap<EpisodeId, Option<DateTime<Utc>>, FixedState>,
+    /// When to look at an issue again.
+    timers: BTreeSet<(DateTime<Utc>, IssueKey)>,
+}
+
+impl Releases {
+    pub(super) fn new(destination: &str) -> Self {
+        let prefix = format!("{RELEASED}{:032x}/", lane::digest(destination));
+        Self { prefix, held: HashMap::default(), timers: BTreeSet::new() }
+    }
+
+    /// Restores a record if it is one of this destination. Returns whether it is.
+    pub(super) fn restore(&mut self, name: &str, record: &ReleaseRecord) -> bool {
+        let is_own = name.starts_with(&self.prefix);
+        if is_own {
+            self.held.insert(record.episode, Some(record.at));
+        }
+        is_own
+    }
+
+    /// Returns whether an issue is held back: while `has_hold`, and for `delay` after that.
+    pub(super) fn is_held(
+        &mut self,
+        issue: &IssueEvent,
+        has_hold: bool,
+        delay: Duration,
+        now: DateTime<Utc>,
+        changes: &mut Vec<Change>,
+    ) -> bool {
+        let episode = issue.episode;
+        let name = || format!("{}{episode}", self.prefix);
+        let before = self.held.remove(&episode);
+        let is_saved = matches!(before, Some(Some(_)));
+        let released_at = before.map(|at| at.unwrap_or(now).min(now)).filter(|_| !has_hold);
+        let released_at = released_at.filter(|at| now < later(*at, delay));
+        let is_held = has_hold || released_at.is_some();
+        let released_at = released_at.filter(|_| !issue.is_closed());
+        match released_at {
+            Some(at) => {
+                changes.extend((!is_saved).then(|| ReleaseRecord { episode, at }.put(name())));
+                self.timers.insert((later(at, delay), issue.key.clone()));
+            }
+            None => changes.extend(is_saved.then(|| Change::delete(ReleaseRecord::SPACE, name()))),
+        }
+        if is_held && !issue.is_closed() {
+            self.held.insert(episode, released_at);
+        }
+        is_held
+    }
+
+    /// Returns the issues whose delay has passed.
+    pub(super) fn take_due(&mut self, now: DateTime<Utc>) -> Vec<IssueKey> {
+        let mut due = Vec::new();
+        while self.wake().is_some_and(|at| at <= now) {
+            due.extend(self.timers.pop_first().map(|(_, issue)| issue));
+        }
+        due
+    }
+
+    pub(super) fn wake(&self) -> Option<DateTime<Utc>> {
+        self.timers.first().map(|(at, _)| *at)
+    }
+}

@@ -1,0 +1,174 @@
+//! Restores the open groups after a restart.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use chrono::{DateTime, Utc};
+use serde::{Deserialize, Serialize};
+use tidegate_base::Random;
+use tidegate_detect::Ledger;
+use tidegate_event::{EpisodeId, Event, IssueKey};
+use tidegate_store::{Change, Space, StateStore, StoreError};
+
+use super::group::Group;
+use super::groups::Groups;
+use super::listings::{LISTED, Listing};
+use super::releases::{RELEASED, ReleaseRecord, Releases};
+use super::{Effects, RecipientState, as_issue, group_text, is_group};
+use crate::lane::ISSUES;
+use crate::record::Record;
+use crate::{AlertLane, Events, Integration};
+
+/// The start of the record names of [`OldMember`].
+const OLD_MEMBERS: &str = "member/";
+
+/// A member of a group, as earlier versions saved it.
+#[derive(Serialize, Deserialize)]
+struct OldMember {
+    group: IssueKey,
+    episode: EpisodeId,
+}
+
+impl Record for OldMember {
+    const SPACE: Space = Space::Catalog;
+}
+
+/// The open groups in the state, until their integrations claim them.
+#[derive(Debug, Default)]
+pub struct SavedGroups {
+    groups: BTreeMap<EpisodeId, SavedGroup>,
+    /// With the name of the record, and whether an integration has claimed it.
+    releases: Vec<(String, ReleaseRecord, bool)>,
+    changes: Vec<Change>,
+}
+
+#[derive(Debug)]
+struct SavedGroup {
+    group: Group,
+    /// The last events of the listed members that have closed.
+    ended: Vec<Arc<Event>>,
+}
+
+impl SavedGroups {
+    /// Reads the records. Unreadable ones are deleted: a member without a record is announced again.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn load(state: &dyn StateStore, events: &Events) -> Result<Self, StoreError> {
+        let mut saved = Self::default();
+        let issues = events.values().filter_map(|event| as_issue(event));
+        for last in issues.filter(|issue| is_group(&issue.key) && !issue.is_closed()) {
+            saved.groups.insert(last.episode, SavedGroup { group: Group::resume(last.clone()), ended: Vec::new() });
+        }
+        for (name, bytes) in state.load(Listing::SPACE, LISTED).await? {
+            if !Listing::read(&name, &bytes).is_ok_and(|listing| saved.add_listing(listing, events)) {
+                saved.changes.push(Change::delete(Listing::SPACE, name));
+            }
+        }
+        saved.convert_members(state, events).await?;
+        for (name, bytes) in state.load(ReleaseRecord::SPACE, RELEASED).await? {
+            match ReleaseRecord::read(&name, &bytes) {
+                Ok(record) => saved.releases.push((name, record, false)),
+                Err(_) => saved.changes.push(Change::delete(ReleaseRecord::SPACE, name)),
+            }
+        }
+        Ok(saved)
+    }
+
+    /// Replaces the records of earlier versions.
+    async fn convert_members(&mut self, state: &dyn StateStore, events: &Events) -> Result<(), StoreError> {
+        let episodes: BTreeMap<IssueKey, EpisodeId> =
+            self.groups.iter().map(|(episode, saved)| (saved.group.key.clone(), *episode)).collect();
+        for (name, bytes) in state.load(OldMember::SPACE, OLD_MEMBERS).await? {
+            if let Ok(old) = OldMember::read(&name, &bytes)
+                && let Some(group) = episodes.get(&old.group)
+            {
+                let listing = Listing::new(*group, old.episode, 0);
+                if self.add_listing(listing, events) {
+                    self.changes.push(listing.save());
+                }
+            }
+            self.changes.push(Change::delete(OldMember::SPACE, name));
+        }
+        Ok(())
+    }
+
+    /// Returns whether the group and the member are known.
+    fn add_listing(&mut self, listing: Listing, events: &Events) -> bool {
+        let event = events.get(&format!("{ISSUES}{}", listing.member));
+        let (Some(saved), Some(event)) = (self.groups.get_mut(&listing.group), event) else { return false };
+        let Some(member) = as_issue(event) else { return false };
+        // Earlier versions kept several episodes of a member. The records are in the order of their episodes.
+        self.changes.extend(saved.group.listings.forget(&member.key));
+        let ended_at = member.is_closed().then_some(member.at);
+        saved.group.listings.restore(member.key.clone(), Listing { ended_at, ..listing });
+        saved.ended.extend(member.is_closed().then(|| Arc::clone(event)));
+        true
+    }
+
+    /// Returns the state of an integration, with the groups that its lane has. `may_know`: its destination may have received
+    /// issues from a router that could not save.
+    pub fn claim(
+        &mut self,
+        integration: &Integration,
+        lane: &AlertLane,
+        may_know: bool,
+        ledger: &Ledger,
+    ) -> RecipientState {
+        let mut state = RecipientState {
+            groups: Groups::default(),
+            releases: Releases::new(lane.destination()),
+            ended: Vec::new(),
+            may_know,
+        };
+        for (_, mut saved) in self.groups.extract_if(.., |episode, saved| lane.has_issue(&saved.group.key, *episode)) {
+            if group_text::is_digest(&saved.group.key) && saved.group.listings.keys().next().is_none() {
+                list_digest(&mut saved.group, lane, ledger, &mut self.changes);
+            }
+            // A member that has returned is open.
+            saved.ended.retain(|event| as_issue(event).is_some_and(|member| ledger.find(&member.key).is_none()));
+            state.ended.extend(saved.ended);
+            state.groups.resume(saved.group);
+        }
+        state.ended.sort_by_key(|event| as_issue(event).map(|member| member.at));
+        for (name, record, is_claimed) in &mut self.releases {
+            *is_claimed |= state.releases.restore(name, record);
+        }
+        state.configure(integration, ledger);
+        state
+    }
+
+    /// Closes the groups that no integration has claimed.
+    pub fn finish(self, random: &mut Random, now: DateTime<Utc>) -> Effects {
+        let mut effects = close_abandoned(self.groups.into_values().map(|saved| saved.group), random, now);
+        let unclaimed = self.releases.into_iter().filter(|(.., is_claimed)| !is_claimed);
+        let deletions = unclaimed.map(|(name, ..)| Change::delete(ReleaseRecord::SPACE, name));
+        // The conversions come first, because a close deletes their records.
+        effects.changes = self.changes.into_iter().chain(deletions).chain(effects.changes).collect();
+        effects
+    }
+}
+
+/// Lists the members of a digest of an earlier version, which saved none.
+fn list_digest(digest: &mut Group, lane: &AlertLane, ledger: &Ledger, changes: &mut Vec<Change>) {
+    let Some(episode) = digest.last.as_ref().map(|last| last.episode) else { return };
+    for member in ledger.open().filter(|issue| lane.digest().contains(&issue.episode)) {
+        let listing = Listing::new(episode, member.episode, 0);
+        changes.push(listing.save());
+        digest.listings.restore(member.key.clone(), listing);
+    }
+}
+
+/// Closes groups that have no integration any more.
+pub(super) fn close_abandoned(groups: impl Iterator<Item = Group>, random: &mut Random, now: DateTime<Utc>) -> Effects {
+    let mut effects = Effects::default();
+    for mut group in groups {
+        let summary = group.last.as_ref().map(|last| last.summary.clone()).unwrap_or_default();
+        if let Some(mut event) = group.closing(random, now, &mut effects) {
+            event.summary = summary;
+            "The integration is not configured any more.".clone_into(&mut event.cause);
+            effects.events.push(event);
+        }
+    }
+    effects
+}
