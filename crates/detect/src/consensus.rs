@@ -37,6 +37,8 @@ const MAX_SUBJECTS: usize = 100_000;
 const STARTS_METRIC: &str = "kurrentdb.recent_starts";
 /// From this number of recent starts, a node is in a crash loop. It is the default limit of `node-restarting`.
 const CRASH_LOOP: u32 = 3;
+/// After this number of milliseconds without a start, a node has left its crash loop.
+const LONGEST_CRASH: i64 = 60_000;
 
 /// The `cluster-consensus` detector: checks that the nodes of a cluster agree on its members and their states.
 ///
@@ -70,8 +72,8 @@ pub struct ClusterConsensus {
 struct History {
     timing: Timing,
     links: Links,
-    /// The number of recent starts of each node that has any.
-    starts: BTreeMap<Name, u32>,
+    /// The number of recent starts of each node that has any, and the time of the last one.
+    starts: BTreeMap<Name, (u32, i64)>,
 }
 
 impl State for History {
@@ -126,7 +128,7 @@ impl ClusterConsensus {
             tracked.clear_unknown();
             let history = &mut tracked.state;
             let mut check = ConsensusCheck::after(views, &mut history.links);
-            history.name_crash_loops(&mut check);
+            history.name_crash_loops(&mut check, times.at);
             Some((check, history.timing))
         });
         let Some((check, timing)) = checked else { return };
@@ -227,11 +229,15 @@ impl ClusterConsensus {
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a count; the cast saturates")]
         let starts = sample.value() as u32;
         let at = sample.at.timestamp_millis();
-        let before = self.clusters.update(&cluster, at, |tracked, _| match starts {
-            0 => tracked.state.starts.remove(node),
-            _ => tracked.state.starts.insert(node.clone(), starts),
+        let is_new = self.clusters.update(&cluster, at, |tracked, _| {
+            let (before, started_at) = tracked.state.starts.remove(node).unwrap_or((0, at));
+            let is_new = starts > before;
+            if starts > 0 {
+                tracked.state.starts.insert(node.clone(), (starts, if is_new { at } else { started_at }));
+            }
+            Some(is_new)
         });
-        if starts > before.unwrap_or(0) && starts < CRASH_LOOP {
+        if is_new == Some(true) && starts < CRASH_LOOP {
             self.subjects.update_existing(&sample.resource, at, |tracked, _| {
                 tracked.state.reset();
                 Some(())
@@ -242,9 +248,12 @@ impl ClusterConsensus {
 
 impl History {
     /// Replaces the faults of nodes in a crash loop, which change every few seconds.
-    fn name_crash_loops(&self, check: &mut ConsensusCheck) {
+    fn name_crash_loops(&self, check: &mut ConsensusCheck, now: i64) {
         for (node, fault) in &mut check.node_faults {
-            if let Some(starts) = self.starts.get(node).copied().filter(|starts| *starts >= CRASH_LOOP) {
+            if let Some(&(starts, at)) = self.starts.get(node)
+                && starts >= CRASH_LOOP
+                && now - at <= LONGEST_CRASH
+            {
                 *fault = NodeFault::Restarting { starts };
             }
         }

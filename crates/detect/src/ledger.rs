@@ -42,7 +42,7 @@ const RETURNS_WITHIN: TimeDelta = TimeDelta::hours(1);
 /// - The issue of a node that is down contains the cause that the node has logged.
 /// - While a cluster is unavailable, no `cluster-consensus` issue of it or its nodes opens. The detector repeats its finding
 ///   in each round, so a fault that outlasts the outage opens its issue then.
-/// - For the kinds of issue that tidegate detects itself, a closed event names the former problem, such as `Fault of node
+/// - For the kinds of issue that tidegate detects itself, a closed event names the former problem, such as `Problem with node
 ///   n1`, instead of the summary that was true while it was open. A summary that changes in more than its numbers is sent
 ///   after at most 30 s.
 /// - Findings on a [retired](Ledger::retire) resource are ignored.

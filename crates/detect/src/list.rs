@@ -77,7 +77,7 @@ pub(crate) const CERTIFICATE: List = List {
 
 pub(crate) const LICENSE: List = List {
     entry: None,
-    count: "kurrentdb.license.expires",
+    count: "kurrentdb.license.has_expiry",
     part: None,
     is_cluster: false,
     cause: "The node no longer has a license key.",

@@ -97,15 +97,15 @@ impl Availability {
         }
     }
 
-    /// Describes the observations in one or two sentences.
+    /// Describes the observations in one sentence.
     pub(super) fn cause(&self) -> String {
         match self {
             Self::Leader(leader) => format!("The leader is {leader}, with a majority of the voting members."),
-            Self::Unknown(failed) => format!("{} It is unknown whether the cluster accepts writes.", errors(failed)),
+            Self::Unknown(failed) => format!("{}; it is unknown whether the cluster accepts writes.", errors(failed)),
             Self::NoLeader(NoLeader { reporters, failed, .. }) => {
                 let reporters = with_verb(reporters, "list");
                 let no_leader = format!("{reporters} no leader with a majority of the voting members.");
-                if failed.is_empty() { no_leader } else { format!("{} {no_leader}", errors(failed)) }
+                if failed.is_empty() { no_leader } else { format!("{}; {no_leader}", errors(failed)) }
             }
             Self::Leaders(leaders) => format!("{} are each listed as leader with a majority.", list(leaders)),
         }
@@ -135,7 +135,7 @@ fn common_kind(failed: &[(Name, ViewError)]) -> Option<ViewErrorKind> {
     failed.iter().all(|(_, error)| error.kind == kind).then_some(kind)
 }
 
-/// Lists the errors in one sentence, each with its nodes.
+/// Lists the errors, each with its nodes.
 fn errors(failed: &[(Name, ViewError)]) -> String {
     let mut by_message: BTreeMap<&str, Vec<Name>> = BTreeMap::new();
     for (node, error) in failed {
@@ -143,5 +143,5 @@ fn errors(failed: &[(Name, ViewError)]) -> String {
     }
     let clause = |(message, nodes): (&&str, &Vec<Name>)| format!("cannot read {}: {message}", list(nodes));
     let clauses: Vec<String> = by_message.iter().take(MAX_ERRORS).map(clause).collect();
-    format!("{}.", capitalized(&clauses.join("; ")))
+    capitalized(&clauses.join("; "))
 }

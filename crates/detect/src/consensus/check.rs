@@ -82,7 +82,7 @@ impl ConsensusCheck {
         match self.states.get(node) {
             Some(state) => Some(self.with_leader(&format!("{node} is in state {state}"))),
             None if self.lacks_members || self.availability.leader().is_none() => None,
-            None => Some(format!("The cluster has all its voting members, and no longer lists {node}.")),
+            None => Some(format!("No node lists {node} as a member any more.")),
         }
     }
 

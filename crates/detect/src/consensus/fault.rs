@@ -122,7 +122,10 @@ impl NodeFault {
         let machine = host(node);
         match self {
             Self::Unreadable { error, .. } => failure_remedy(error.kind, std::slice::from_ref(node)),
-            Self::Dead { .. } | Self::Missing => failure_remedy(ViewErrorKind::Refused, std::slice::from_ref(node)),
+            Self::Missing => format!(
+                "Start the node on {machine}. If it was removed on purpose, set `expected_nodes` of the source."
+            ),
+            Self::Dead { .. } => failure_remedy(ViewErrorKind::Refused, std::slice::from_ref(node)),
             Self::CutOff { others } | Self::BrokenLink { others, .. } => format!(
                 "Check the network from {node} to {}, also the replication port, and their certificates.",
                 list(others)

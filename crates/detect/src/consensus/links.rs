@@ -9,18 +9,23 @@ use super::responses::Responses;
 /// How long a report counts, in milliseconds. Behind a broken link, a node lists the other one as alive for up to 7 s
 /// at a time, because a third node passes on its gossip.
 const WINDOW: i64 = 30_000;
+/// How long after its last report a broken link is still a fault.
+const LONGEST_PAUSE: i64 = 8_000;
 
 /// The recent reports of nodes that list another node as dead, although both respond.
 #[derive(Debug, Default)]
 pub(super) struct Links {
     /// The time of the last report, by the reporting and the reported node.
     reports: BTreeMap<(Name, Name), i64>,
+    /// The time of the last round.
+    at: i64,
 }
 
 impl Links {
     /// Adds the reports of a round, and forgets old ones.
     pub(super) fn add(&mut self, views: &ClusterViews) {
         let at = views.at.timestamp_millis();
+        self.at = at;
         self.reports.retain(|_, reported_at| (at - *reported_at).abs() <= WINDOW);
         let responses = Responses::of(views);
         for reporter in &responses.all {
@@ -28,6 +33,12 @@ impl Links {
                 self.reports.insert((reporter.node.clone(), other.node.clone()), at);
             }
         }
+    }
+
+    /// Returns whether a link is broken, and one of its ends has reported that in the last seconds.
+    pub(super) fn is_still_broken(&self, a: &Name, b: &Name) -> bool {
+        let last = |reporter: &Name, other: &Name| self.reports.get(&(reporter.clone(), other.clone())).copied();
+        self.is_broken(a, b) && last(a, b).max(last(b, a)).is_some_and(|at| self.at - at <= LONGEST_PAUSE)
     }
 
     /// Returns whether two nodes have each listed the other as dead.

@@ -79,7 +79,7 @@ fn add_reported(
     let rank = |response: &&Response<'_>| (Some(response.own) != leader, response.node.clone());
     for subject in witnesses {
         let reporters = listing_as_dead(witnesses, subject.own);
-        if reporters.is_empty() {
+        if reporters.is_empty() && !witnesses.iter().any(|other| links.is_still_broken(subject.node, other.node)) {
             continue;
         }
         let ends = witnesses.iter().filter(|other| links.is_broken(subject.node, other.node));

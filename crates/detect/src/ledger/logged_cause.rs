@@ -1,6 +1,6 @@
 //! Adds the reason that a node has logged to the issue that shows that it is down.
 
-use tidegate_event::{IssueEvent, IssueKey, Name, Resource};
+use tidegate_event::{IssueEvent, IssueKey, Resource};
 
 use crate::consensus::host;
 use crate::{ClusterConsensus, IssueDetails, LogTruncation, NodeFatal};
@@ -19,17 +19,13 @@ pub(super) fn add<'a>(outage: &IssueKey, details: &mut IssueDetails, open: impl 
     let explaining = logged.filter(|issue| concerns(outage.resource(), details, issue.key.resource()));
     let Some(logged) = explaining.max_by_key(|logged| logged.at) else { return };
     let reason = logged.cause.split(". ").next().unwrap_or_default().trim_end_matches('.');
-    // The cause of a stale issue only describes the missing data.
-    details.cause = if logged.stale {
-        format!("{} {}.", details.cause, logged.summary)
-    } else {
-        format!("{} {}: {reason}.", details.cause, logged.summary)
-    };
+    details.cause = format!("{} {}: {reason}.", details.cause, logged.summary);
 }
 
 /// Returns whether an outage concerns the node of a log. A log source may name it without its port.
 fn concerns(outage: &Resource, details: &IssueDetails, log: &Resource) -> bool {
     let Some(logger) = &log.node else { return false };
-    let is_same = |node: &Name| node == logger || host(node) == &**logger;
-    outage.cluster == log.cluster && outage.node.as_ref().map_or_else(|| details.cause.contains(&**logger), is_same)
+    let is_same = |node: &str| node == &**logger || host(node) == &**logger;
+    let is_named = || details.cause.split(' ').any(|word| is_same(word.trim_end_matches([',', ':', ';', '.'])));
+    outage.cluster == log.cluster && outage.node.as_deref().map_or_else(is_named, is_same)
 }

@@ -139,7 +139,11 @@ fn summarized(kind: &str, summary: &str, seconds: i64) -> Finding {
 #[test]
 fn ended_problem_is_not_described_as_present() {
     for (kind, recovering, closed) in [
-        ("cluster-consensus", "Recovered: Fault of node a of cluster orders", "Fault of node a of cluster orders"),
+        (
+            "cluster-consensus",
+            "Recovered: Problem with node a of cluster orders",
+            "Problem with node a of cluster orders",
+        ),
         ("kind-of-a-user", "Node a is down", "Node a is down"),
     ] {
         let clear = |seconds| Finding { key: IssueKey::new(kind, node("a")), ..cleared("a", seconds) };
@@ -192,6 +196,12 @@ fn outage_contains_the_cause_that_the_node_has_logged() {
             node("n2:2113"),
             "Node n2:2113 started 3 times.",
             "Node n2:2113 started 3 times.".to_owned(),
+        ),
+        (
+            "cluster-unavailable",
+            cluster(),
+            "Cannot read n1:21130: refused.",
+            "Cannot read n1:21130: refused.".to_owned(),
         ),
         ("core-load", node("n1:2113"), "Load of node n1:2113.", "Load of node n1:2113.".to_owned()),
     ] {

@@ -5,8 +5,8 @@ use tidegate_event::{IssueKey, Origin};
 /// The text before the resource, for each kind of issue that tidegate detects itself.
 const TITLES: [(&str, &str); 29] = [
     ("certificate-expiry", "Certificate expiry of"),
-    ("cluster-consensus", "Fault of"),
-    ("cluster-unavailable", "Unavailability of"),
+    ("cluster-consensus", "Problem with"),
+    ("cluster-unavailable", "Outage of"),
     ("core-load", "High load on"),
     ("detector-failing", "Failure of detector"),
     ("disk-full-soon", "Fast growth of disk"),
@@ -19,8 +19,8 @@ const TITLES: [(&str, &str); 29] = [
     ("node-fatal", "Fatal error on"),
     ("node-restarting", "Repeated restarts of"),
     ("not-measured", "Missing metrics of"),
-    ("projection-faulted", "Fault of"),
-    ("projection-stalled", "Stall of"),
+    ("projection-faulted", "Faulted"),
+    ("projection-stalled", "Stalled"),
     ("projection-state-size", "Large state of"),
     ("queue-delay", "Delays in"),
     ("replication-lag", "Replication lag of"),
@@ -29,7 +29,7 @@ const TITLES: [(&str, &str); 29] = [
     ("source-unavailable", "Failure of source"),
     ("store-failing", "Failure of tidegate's storage"),
     ("subscription-parked", "Parked messages of"),
-    ("subscription-stalled", "Stall of"),
+    ("subscription-stalled", "Stalled"),
     ("test-failed", "Failed test of integration"),
     ("unstable-leadership", "Frequent leader changes in"),
     ("volume-missing", "Missing volume"),
@@ -45,7 +45,7 @@ pub(super) fn of(key: &IssueKey) -> Option<String> {
     let start = start(key)?;
     let resource = key.resource();
     if resource.is_empty() || **key.kind() == *"store-failing" {
-        let problem = [" of", " on", " in"].iter().find_map(|preposition| start.strip_suffix(preposition));
+        let problem = [" of", " on", " in", " with"].iter().find_map(|preposition| start.strip_suffix(preposition));
         return Some(problem.unwrap_or(start).to_owned());
     }
     Some(format!("{start} {resource}"))

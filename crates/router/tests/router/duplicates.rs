@@ -66,6 +66,28 @@ async fn second_issue_is_sent_whenever_the_first_does_not_cover_it() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn node_that_fails_again_notifies_again() {
+    for (minutes, has_recovered, is_sent) in [(0, false, false), (8, false, true), (0, true, true)] {
+        let (world, ops) = (World::new(), MockSink::new("ops"));
+        let router = start(&world, &ops).await;
+        raise(&router, "node-fatal", Severity::Critical).await;
+        if has_recovered {
+            // The second episode stays open for 15 minutes.
+            clear(&router, "node-fatal").await;
+            raise(&router, "node-fatal", Severity::Critical).await;
+            clear(&router, "node-fatal").await;
+        }
+        wait(minutes * 60).await;
+        raise(&router, "cluster-consensus", Severity::Error).await;
+        assert_eq!(
+            ops.accepted().contains(&"cluster-consensus a open".to_owned()),
+            is_sent,
+            "{minutes} {has_recovered}"
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn restarts_are_reported_only_if_they_continue_after_the_first_alert() {
     for continues in [false, true] {
         let (world, ops) = (World::new(), MockSink::new("ops"));

@@ -21,7 +21,7 @@ const GOSSIP_INTERVAL: Duration = Duration::from_secs(30);
 /// Longer than a rolling restart takes a node away: up to 11 s with a small database.
 const CONFIRM: Duration = Duration::from_secs(15);
 const METRICS_INTERVAL: Duration = Duration::from_secs(15);
-/// A licence has a term of months.
+/// A license has a term of months.
 const LICENSE_INTERVAL: Duration = Duration::from_hours(1);
 const SHORTEST_GOSSIP_INTERVAL: Duration = Duration::from_secs(1);
 /// A node starts processes for each request of its metrics.
@@ -240,6 +240,7 @@ impl KurrentDbBuilder {
             },
             expected_voters: self.expected_nodes,
             discover: self.discover,
+            named: BTreeSet::new(),
         });
         let metrics = self.metrics_interval.map(|interval| MetricsSettings {
             cluster: cluster.clone(),

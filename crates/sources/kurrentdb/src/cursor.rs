@@ -13,14 +13,14 @@ pub(crate) struct Learned {
 
 impl Learned {
     /// Parses a cursor; `None` if it is not one of this source. The size counts only for the same configured nodes, whose
-    /// hash is `nodes`.
+    /// hash is `nodes`, or if discovered nodes are part of it.
     pub(crate) fn parse(cursor: &Cursor, nodes: u64) -> Option<Self> {
         let (voters, rest) = cursor.as_str().strip_prefix("voters=")?.split_once(" nodes=")?;
         let (hash, discovered) = rest.split_once(" discovered=").unwrap_or((rest, ""));
         let voters: u32 = voters.parse().ok()?;
         let has_same_nodes = u64::from_str_radix(hash, 16).ok()? == nodes;
         Some(Self {
-            voters: Some(voters).filter(|voters| *voters > 0 && has_same_nodes),
+            voters: Some(voters).filter(|voters| *voters > 0 && (has_same_nodes || !discovered.is_empty())),
             discovered: discovered.split_terminator(',').map(Name::from).collect(),
         })
     }
@@ -44,6 +44,8 @@ mod tests {
         for learned in [size, discovered] {
             assert_eq!(Learned::parse(&learned.to_cursor(0xfeed), 0xfeed), Some(learned));
         }
+        let voters = |text: &str| Learned::parse(&Cursor::new(text), 2).expect("valid").voters;
+        assert_eq!([voters("voters=3 nodes=1"), voters("voters=3 nodes=1 discovered=a:1")], [None, Some(3)]);
         for text in ["", "3", "voters=3", "voters=x nodes=1", "voters=3 nodes=x"] {
             assert_eq!(Learned::parse(&Cursor::new(text), 1), None, "{text}");
         }

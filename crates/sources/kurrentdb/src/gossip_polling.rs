@@ -29,6 +29,8 @@ pub(crate) struct GossipSettings {
     pub(crate) intervals: Intervals,
     pub(crate) expected_voters: Option<u32>,
     pub(crate) discover: bool,
+    /// The nodes that other sources monitor too.
+    pub(crate) named: BTreeSet<Name>,
 }
 
 /// Polls the gossip of all nodes of a cluster. It moves into the task that waits for the next round and returns with
@@ -43,7 +45,7 @@ pub(crate) struct GossipPoller {
     targets: Targets,
     schedule: Schedule,
     /// The nodes whose certificates were read in the current regular interval.
-    certified: Vec<Node>,
+    read_certificates: Vec<Node>,
     /// The nodes that were reported to have no certificate.
     plain: BTreeSet<Name>,
 }
@@ -66,13 +68,13 @@ impl GossipPoller {
         phase: f64,
         trigger: Arc<Notify>,
     ) -> Self {
-        let GossipSettings { cluster, nodes, intervals, expected_voters, discover } = settings;
+        let GossipSettings { cluster, nodes, intervals, expected_voters, discover, named } = settings;
         Self {
             assembler: ViewAssembler::new(cluster.clone(), expected_voters, learned.voters),
             starts: Starts::new(intervals.real(START_WINDOW)),
-            targets: Targets::new(cluster.clone(), nodes, discover, learned.discovered),
+            targets: Targets::new(cluster.clone(), nodes, discover, learned.discovered, named),
             schedule: Schedule::new(intervals, phase, trigger),
-            certified: Vec::new(),
+            read_certificates: Vec::new(),
             plain: BTreeSet::new(),
             cluster,
             intervals,
@@ -84,25 +86,25 @@ impl GossipPoller {
     /// Waits for the next round and polls all nodes at the same time.
     pub(crate) async fn next(mut self) -> (Self, GossipRound) {
         self.schedule.wait().await;
-        let uncertified = self.take_uncertified();
+        let unread = self.take_unread_certificates();
         let began = Instant::now();
         let at = self.client.clock.now();
         let client = &*self.client;
-        let certificates = join_all(uncertified.iter().map(|node| client.certificate_not_after(node)));
+        let certificates = join_all(unread.iter().map(|node| client.certificate_not_after(node)));
         let (responses, certificates) = join(self.targets.poll(client, &mut self.assembler), certificates).await;
 
         let round = self.assembler.assemble(at, responses);
-        let is_close_look = round.check.is_bad() || self.schedule.is_rechecking();
+        let is_frequent = round.check.is_bad() || self.schedule.is_rechecking();
         self.schedule.finish_round(began, round.check.is_bad());
         self.versions.learn(&round.views);
         self.targets.update(&round, client, &mut self.assembler);
 
         let nodes = self.targets.nodes();
-        let mut signals = if is_close_look { self.timing(at) } else { Vec::new() };
+        let mut signals = if is_frequent { self.timing(at) } else { Vec::new() };
         signals.extend(self.recent_starts(&round.views));
         signals.extend(self.missing_certificates(&nodes, &round.views));
         signals.push(Signal::Views(round.views));
-        let dates = uncertified.iter().zip(certificates).filter(|(node, _)| nodes.contains(node));
+        let dates = unread.iter().zip(certificates).filter(|(node, _)| nodes.contains(node));
         signals.extend(dates.filter_map(|(node, not_after)| self.certificate_expiry(node, not_after?, at)));
         signals.extend(self.targets.take_signals());
         let learned = Learned { voters: self.assembler.learned_voters(), discovered: self.targets.discovered() };
@@ -110,13 +112,13 @@ impl GossipPoller {
     }
 
     /// Returns the nodes whose certificates this round reads. Each needs a new connection, so frequent rounds skip them.
-    fn take_uncertified(&mut self) -> Vec<Node> {
+    fn take_unread_certificates(&mut self) -> Vec<Node> {
         if self.schedule.is_regular_due() {
-            self.certified.clear();
+            self.read_certificates.clear();
         }
         let mut nodes = self.targets.nodes();
-        nodes.retain(|node| !self.certified.contains(node));
-        self.certified.extend_from_slice(&nodes);
+        nodes.retain(|node| !self.read_certificates.contains(node));
+        self.read_certificates.extend_from_slice(&nodes);
         nodes
     }
 

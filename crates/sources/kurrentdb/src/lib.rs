@@ -54,7 +54,7 @@
 //!   before the status of the projections, which is corrected for deleted and faulted ones.
 //! - `/subscriptions` of the leader, while messages are parked: deleted subscriptions have none.
 //! - `/license`, every hour: `kurrentdb.license.not_after` is the expiry date in seconds since 1970, to a quarter of an
-//!   hour. It is missing if the node has no licence, or one without a date.
+//!   hour. It is missing if the node has no license, or one without a date.
 //!
 //! # Limits
 //! The source sends only GET requests, follows no redirects and uses no proxy. Gossip can have 1 MiB, metrics 16 MiB,

@@ -1,4 +1,4 @@
-//! Reads the expiry date of a node's licence.
+//! Reads the expiry date of a node's license.
 
 use std::time::Duration;
 
@@ -17,14 +17,14 @@ const LICENSE: Endpoint = Endpoint {
     accept: "application/json",
     timeout: Duration::from_secs(5),
     limit: 64 << 10,
-    not_found: "the node has no licence",
+    not_found: "the node has no license",
 };
 /// The sample for a node without an expiry date. Its value is 0.
-const EXPIRES: &str = "kurrentdb.license.expires";
-/// Servers report a licence without an expiry date as one until the year 9999.
+const EXPIRES: &str = "kurrentdb.license.has_expiry";
+/// Servers report a license without an expiry date as one until the year 9999.
 const LONGEST: TimeDelta = TimeDelta::days(36_500);
 
-/// Polls the licence of a node at long intervals.
+/// Polls the license of a node at long intervals.
 pub(crate) struct LicensePoller {
     interval: Duration,
     next: Instant,
@@ -54,7 +54,7 @@ impl LicensePoller {
 
     fn date(&mut self, remaining: TimeDelta, origin: Origin<'_>) -> Option<Sample> {
         let Origin { resource, at } = origin;
-        // The server reports no date for a licence that has expired, but that 0 days remain.
+        // The server reports no date for a license that has expired, but that 0 days remain.
         let known = self.not_after.filter(|known| remaining.is_zero() && *known < at);
         let not_after = known.unwrap_or(at + remaining);
         self.not_after = Some(not_after);
@@ -64,7 +64,7 @@ impl LicensePoller {
     }
 }
 
-/// The licence of a node.
+/// The license of a node.
 enum License {
     /// It expires after this time.
     Expires(TimeDelta),
@@ -90,7 +90,7 @@ fn read(status: StatusCode, body: &[u8]) -> Option<License> {
     (!is_invalid && !is_substitute).then_some(License::Perpetual)
 }
 
-/// Returns the remaining time of the licence, to a hundredth of a day; `None` if there is no licence.
+/// Returns the remaining time of the license, to a hundredth of a day; `None` if there is no license.
 fn remaining(license: &Value) -> Option<TimeDelta> {
     // A number with two decimals in the notation of the server's language, such as `1,234.50` or `1.234,50`. Early
     // versions report whole days.

@@ -35,7 +35,7 @@ pub(crate) struct MetricsSettings {
     pub(crate) cluster: Resource,
     pub(crate) interval: Duration,
     pub(crate) timeout: Duration,
-    /// The time between two requests for the licence.
+    /// The time between two requests for the license.
     pub(crate) license_interval: Duration,
     pub(crate) include: Vec<String>,
     pub(crate) exclude: Vec<String>,

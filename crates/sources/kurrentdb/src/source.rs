@@ -73,8 +73,13 @@ impl KurrentDb {
     /// Disables the standard samples (load, memory, disks) of `nodes`, because another source measures them, such as a
     /// host source on each node.
     pub fn yielding(mut self, nodes: impl IntoIterator<Item = impl Into<Name>>) -> Self {
-        if let Some(settings) = &mut Arc::make_mut(&mut self.inner).metrics {
-            settings.measured_elsewhere.extend(nodes.into_iter().map(Into::into));
+        let nodes: Vec<Name> = nodes.into_iter().map(Into::into).collect();
+        let inner = Arc::make_mut(&mut self.inner);
+        if let Some(settings) = &mut inner.gossip {
+            settings.named.extend(nodes.iter().cloned());
+        }
+        if let Some(settings) = &mut inner.metrics {
+            settings.measured_elsewhere.extend(nodes);
         }
         self
     }

@@ -3,7 +3,8 @@
 //! Each lane decides for itself, so that an issue that is muted or filtered out hides no other.
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Origin, Severity};
+use tidegate_detect::Ledger;
+use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Origin, Resource, Severity};
 
 use super::AlertLane;
 use crate::lane::entry::{Entry, Waiting};
@@ -19,10 +20,13 @@ struct Incident {
 const INCIDENTS: [Incident; 2] = [
     // The forecast looks four hours ahead.
     Incident { kinds: &["disk-full-soon", "disk-usage"], within: TimeDelta::hours(4) },
-    Incident { kinds: &["cluster-consensus", RESTARTING, "node-fatal"], within: TimeDelta::minutes(30) },
+    Incident { kinds: &[NODE_FAULT, RESTARTING, "node-fatal"], within: TimeDelta::minutes(30) },
 ];
+const NODE_FAULT: &str = "cluster-consensus";
+/// A node that fails later than this has failed again. The earlier alert may have been acknowledged.
+const NODE_FAULT_WITHIN: TimeDelta = TimeDelta::minutes(2);
 const RESTARTING: &str = "node-restarting";
-/// How long `node-restarting` stays open after the last start, with a margin. Until then it is no news.
+/// How long `node-restarting` stays open after the last start, with a margin.
 const RESTARTING_OUTLASTS: TimeDelta = TimeDelta::minutes(16);
 
 impl AlertLane {
@@ -37,6 +41,10 @@ impl AlertLane {
 
     /// Records whether an entry is a duplicate.
     pub(super) fn check_duplicate(&mut self, id: usize, now: DateTime<Utc>) {
+        let entry = &mut self.entries[id];
+        if let Some(Waiting { event, .. }) = entry.episodes.last().and_then(|episode| episode.pending.as_ref()) {
+            entry.is_recovering = matches!(&**event, Event::Issue(issue) if Ledger::is_recovering(issue));
+        }
         let entry = &self.entries[id];
         let Subject::Issue(key) = &entry.subject else { return };
         if entry.unsent_issue().is_some_and(|issue| self.is_covered(issue)) {
@@ -53,27 +61,35 @@ impl AlertLane {
     fn is_covered(&self, issue: &IssueEvent) -> bool {
         let kind = &**issue.key.kind();
         let Some(incident) = INCIDENTS.iter().find(|incident| incident.kinds.contains(&kind)) else { return false };
-        let covers = |other: &&str| {
-            let key = IssueKey::new(*other, issue.key.resource().clone());
+        let within = if kind == NODE_FAULT { NODE_FAULT_WITHIN } else { incident.within };
+        let covers_as = |other: &str, resource: Resource| {
+            let key = IssueKey::new(other, resource);
             let alert = self.index.get(&Subject::Issue(key)).and_then(|id| open_alert(&self.entries[*id]));
             alert.is_some_and(|(episode, severity)| {
-                let is_recent = episode.opened_at().is_some_and(|at| (issue.opened_at - at).abs() <= incident.within);
+                let is_recent = episode.opened_at().is_some_and(|at| (issue.opened_at - at).abs() <= within);
                 is_recent && severity >= issue.severity
             })
         };
+        let covers = |other: &&str| names(issue.key.resource()).any(|resource| covers_as(other, resource));
         issue.key.origin() == Origin::Own && incident.kinds.iter().filter(|other| **other != kind).any(covers)
     }
 }
 
+/// Returns a resource, and the same without the port of its node, as a log source may name it.
+fn names(resource: &Resource) -> impl Iterator<Item = Resource> {
+    let host = resource.node.as_ref().and_then(|node| Some(node.rsplit_once(':')?.0));
+    std::iter::once(resource.clone()).chain(host.map(|host| resource.clone().with_node(host)))
+}
+
 /// Returns the episode and severity of the open alert that the destination has, or is about to get.
 fn open_alert(entry: &Entry) -> Option<(EpisodeId, Severity)> {
-    let episode = entry.episodes.last()?;
+    let episode = entry.episodes.last().filter(|_| !entry.is_muted && !entry.is_recovering)?;
     let pending = episode.pending.as_ref().map(Waiting::step);
     let in_flight = entry.in_flight.as_ref().map(Waiting::step).filter(|step| step.episode == episode.id);
     if pending.iter().chain(&in_flight).any(|step| step.closes) {
         return None;
     }
-    let sent = pending.filter(|_| !entry.is_muted).or(in_flight).map(|step| step.severity);
+    let sent = pending.or(in_flight).map(|step| step.severity);
     let accepted = episode.delivered.accepted.map(|(severity, _)| severity);
     Some((episode.id, sent.max(accepted)?))
 }

@@ -68,6 +68,17 @@ fn broken_link_is_named_although_the_last_round_shows_only_one_end() {
 }
 
 #[test]
+fn broken_link_between_followers_opens_although_some_rounds_look_healthy() {
+    let link = vec![
+        response("a", 1, &THREE),
+        response("b", 2, &["a Leader", "b Follower", "c -Follower"]),
+        response("c", 3, &["a Leader", "b -Follower", "c Follower"]),
+    ];
+    let rounds = "x..x..x".chars().map(|round| if round == 'x' { link.clone() } else { healthy() });
+    assert_eq!(verdicts(&play(&mut detector(), rounds)), ["15 met", "18 met"]);
+}
+
+#[test]
 fn each_start_gets_the_time_of_a_restart_until_it_is_a_crash_loop() {
     let mut detector = detector();
     let mut findings = play(&mut detector, pattern("xxxx"));
@@ -82,4 +93,6 @@ fn each_start_gets_the_time_of_a_restart_until_it_is_a_crash_loop() {
         "Node c keeps restarting; cluster orders has a leader and accepts writes"
     );
     assert_eq!(details(&findings[0]).cause, "c has started 3 times in the last 15 minutes.");
+    let later = play_from(&mut detector, 99, pattern("x"));
+    assert!(details(&later[0]).summary.starts_with("Node c is down"), "it no longer starts");
 }

@@ -128,7 +128,7 @@ fn issue_of_a_node_that_is_no_longer_listed_closes_once_it_is_replaced() {
     }
     let findings = observe(&mut detector, &round(90, Some(3), polled(&["a Leader", "b Follower", "d Follower"])));
     assert_eq!(verdicts(&findings), ["90 cleared"]);
-    assert_eq!(crate::test_util::cause(&findings[0]), "The cluster has all its voting members, and no longer lists c.");
+    assert_eq!(crate::test_util::cause(&findings[0]), "No node lists c as a member any more.");
 }
 
 #[test]

@@ -206,7 +206,7 @@ fn cluster_that_cannot_be_read_is_critical_and_nothing_is_claimed() {
         );
         assert_eq!(
             details.cause,
-            "Cannot read a, b and c: the reason. It is unknown whether the cluster accepts writes."
+            "Cannot read a, b and c: the reason; it is unknown whether the cluster accepts writes."
         );
         let evidence: Vec<f64> = details.evidence.iter().map(|reading| reading.value).collect();
         assert_eq!(evidence, [3.0, 0.0], "no number of leaders");

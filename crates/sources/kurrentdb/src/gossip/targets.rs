@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures::future::join_all;
 use tidegate_event::{ClusterViews, Name, Resource, Signal};
 
-use super::response::Gossip;
+use super::response::{Gossip, GossipMember};
 use super::{AssembledViews, NodeGossip, PolledNode, ViewAssembler};
 use crate::address::Address;
 use crate::node::Node;
@@ -28,13 +28,25 @@ pub(crate) struct Targets {
     tried: Option<Address>,
     /// The nodes that were discovered before the source was opened, and may have left since.
     former: BTreeSet<Name>,
+    /// The configured nodes that other sources monitor under the same name, so that they are no entry addresses.
+    named: BTreeSet<Name>,
+    /// Whether an earlier run has discovered nodes. It has then closed the issues of its entry addresses.
+    has_discovered: bool,
     /// The names whose issues must close, with the reason.
     ended: Vec<(Name, String)>,
 }
 
 impl Targets {
-    pub(crate) fn new(cluster: Resource, configured: Vec<Node>, discover: bool, former: BTreeSet<Name>) -> Self {
+    pub(crate) fn new(
+        cluster: Resource,
+        configured: Vec<Node>,
+        discover: bool,
+        former: BTreeSet<Name>,
+        named: BTreeSet<Name>,
+    ) -> Self {
         Self {
+            has_discovered: !former.is_empty(),
+            named,
             nodes: configured.iter().cloned().map(PolledNode::new).collect(),
             cluster,
             configured,
@@ -88,7 +100,11 @@ impl Targets {
     /// Polls the node behind the only configured address at the address that it advertises.
     async fn try_advertised(&mut self, client: &NodeClient, responses: &mut Vec<NodeGossip>) {
         let ([configured], Some((node, Ok(gossip)))) = (self.configured.as_slice(), responses.first()) else { return };
-        let Some(own) = gossip.own_member().filter(|_| self.discover && *node == configured.name) else { return };
+        let Some(own) =
+            gossip.own_member().filter(|_| self.discover && *node == configured.name && !self.named.contains(node))
+        else {
+            return;
+        };
         let address = own.client.clone();
         if gossip.members.len() == 1 || self.is_polled(&address) || self.tried.as_ref() == Some(&address) {
             return;
@@ -108,6 +124,14 @@ impl Targets {
         let is_entry = |polled: &mut PolledNode| {
             let Some(gossip) = response_of(&polled.node.name) else { return false };
             let Some(own) = gossip.own_member().filter(|own| own.client != polled.node.address) else { return false };
+            // A member's own address can lead to another node for a while, such as with an outdated DNS entry.
+            let is_member = gossip.members.iter().any(|member| member.client == polled.node.address);
+            let has_responded =
+                |member: &GossipMember| !member.alive || response_of(&member.client.to_string()).is_some();
+            let is_needed = !self.discover && !gossip.members.iter().all(has_responded);
+            if is_member || is_needed || self.named.contains(&polled.node.name) {
+                return false;
+            }
             response_of(&own.client.to_string()).is_some_and(|direct| is_same_process(gossip, direct))
         };
         let entries: Vec<PolledNode> = self.nodes.extract_if(.., is_entry).collect();
@@ -118,7 +142,7 @@ impl Targets {
             tracing::info!(cluster = %self.cluster, address = %name, "polling the nodes behind this address directly");
             let why =
                 format!("{name} is not a node of its own. The nodes behind it have issues under their own names.");
-            self.ended.push((name.clone(), why));
+            self.ended.extend((!self.has_discovered).then(|| (name.clone(), why)));
         }
         names
     }

@@ -108,6 +108,27 @@ async fn configured_address_stays_if_the_advertised_one_does_not_work() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn node_stays_polled_after_its_address_has_led_to_another_one() {
+    let nodes = ThreeNodes::start().await;
+    nodes.set_gossip(&[HEALTHY[0], HEALTHY[0]]);
+    let mut intakes = nodes.open().await;
+    assert_eq!(retired(&intakes.next().await.signals), BTreeSet::new());
+    nodes.set_gossip(&HEALTHY);
+    assert_eq!(names(&intakes.views().await), addresses(&nodes.servers));
+}
+
+#[tokio::test(start_paused = true)]
+async fn address_keeps_its_name_if_another_source_uses_it() {
+    let nodes = ThreeNodes::start().await;
+    let alias = Service::start(&nodes).await;
+    let name = alias.server.address().to_string();
+    let source = nodes.builder().with_nodes([alias.server.url()]).with_discover(true).build().expect("valid");
+    let mut intakes = Intakes::open_from(&source.yielding([name.clone()]), None).await;
+    assert_eq!(retired(&signals(&mut intakes).await), BTreeSet::new());
+    assert!(names(&intakes.views().await).contains(&name));
+}
+
+#[tokio::test(start_paused = true)]
 async fn another_node_behind_the_only_address_is_no_restart() {
     let nodes = ThreeNodes::start().await;
     let service = Service::start(&nodes).await;
