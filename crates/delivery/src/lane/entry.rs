@@ -95,6 +95,7 @@ impl<D> Record for EpisodeRecord<D> {
 
 /// The deliveries of one subject.
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub(super) struct Entry {
     pub(super) subject: Subject,
     /// Oldest first. An episode is removed when its close was delivered.

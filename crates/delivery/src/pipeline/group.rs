@@ -87,6 +87,8 @@ impl Group {
 
     /// Removes a member that has closed.
     pub(super) fn end(&mut self, issue: &IssueEvent, is_held: bool) {
+        // Its inhibitor may have ended in the same request.
+        let is_held = is_held || self.members.is_held(&issue.key);
         self.leave(&issue.key);
         let listing = self.listings.get_mut(&issue.key);
         let is_listed = listing.as_ref().is_some_and(|listing| listing.until.is_none());

@@ -81,6 +81,7 @@ impl Groups {
         let routed = identity.as_ref().and_then(|identity| self.by_identity.get(identity)).copied();
         let current = self.of_member.get(&issue.key).copied();
         let id = match (current.filter(|_| issue.is_closed() || self.lists(&issue.key)), routed, identity) {
+            (None, ..) if issue.is_closed() => return,
             (Some(id), ..) | (None, Some(id), _) => id,
             (None, None, Some(identity)) => self.add(identity, timing),
             (None, None, None) => return self.remove(&issue.key),

@@ -45,6 +45,10 @@ impl Members {
         Some(event)
     }
 
+    pub(super) fn is_held(&self, key: &IssueKey) -> bool {
+        self.all.get(key) == Some(&None)
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.all.is_empty()
     }
