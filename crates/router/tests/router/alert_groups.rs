@@ -18,7 +18,7 @@ fn grouped(sink: &MockSink, wait: u64) -> Integration {
 }
 
 fn members(world: &World) -> usize {
-    world.records(Space::Catalog).iter().filter(|name| name.starts_with("member/")).count()
+    world.records(Space::Catalog).iter().filter(|name| name.starts_with("listed/")).count()
 }
 
 #[tokio::test(start_paused = true)]
@@ -76,6 +76,8 @@ async fn large_group_stays_short_and_ends_with_its_integration() {
     let alerts: Vec<_> = (0..100).map(|node| alert(&world, "Down", &format!("{node:080}"), "")).collect();
     submit(&router, &alerts.iter().collect::<Vec<_>>()).await;
     router.handle.add(grouped(&chat, 0)).await.expect("a new name");
+    wait(1).await;
+    assert!(last(&chat).cause.contains("more, not shown"), "{}", last(&chat).cause);
     router
         .handle
         .submit_alerts(alerts[..50].iter().map(|alert| ending(&world, alert, 0)).collect())
@@ -83,7 +85,7 @@ async fn large_group_stays_short_and_ends_with_its_integration() {
         .expect("alerts");
     wait(1).await;
     let group = last(&chat);
-    assert_eq!((&*group.summary, members(&world)), ("50 alerts firing: alertname=Down", 70));
+    assert_eq!((&*group.summary, members(&world)), ("50 alerts firing: alertname=Down", 50));
     assert!(group.cause.len() < 2_500 && group.cause.contains("- resolved"), "{}", group.cause);
     router.handle.remove("chat").await.expect("an integration");
     wait(1).await;

@@ -157,7 +157,7 @@ async fn inhibited_alert_is_sent_if_it_outlasts_its_source() {
     wait(1).await;
     assert_eq!(sink.accepted(), ["Down a open", "Slow b open"]);
     submit(&router, &[&ending(&world, &down, 0), &ending(&world, &brief, 0)]).await;
-    assert_eq!(sink.accepted()[2..], ["Down a closed", "Slow a open"]);
+    assert_eq!(sink.accepted()[2..], ["Slow a open", "Down a closed"]);
 }
 
 #[tokio::test(start_paused = true)]

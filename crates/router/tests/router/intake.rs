@@ -54,7 +54,7 @@ async fn while_the_state_fails_new_issues_are_sent_and_notifications_wait() {
     world.state.fail_saves(true);
     let mut publishing = Box::pin(router.handle.publish([world.level("a", 0.9), world.notification("backup", 0)]));
     assert!(tokio::time::timeout(Duration::from_mins(10), &mut publishing).await.is_err());
-    assert_eq!(sink.accepted(), ["level a open", "store-failing stores open"]);
+    assert_eq!(sink.accepted(), ["store-failing stores open", "level a open"]);
     world.state.fail_saves(false);
     wait(60).await;
     publishing.now_or_never().expect("a result").expect("acknowledged");

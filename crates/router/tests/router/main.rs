@@ -17,6 +17,7 @@ mod mock_sink;
 mod mutes;
 mod outages;
 mod pace;
+mod pipeline;
 mod raised;
 mod records;
 mod replacing;
