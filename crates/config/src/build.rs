@@ -19,6 +19,7 @@ mod alerts;
 mod heartbeat;
 mod integration;
 mod mutes;
+mod routes;
 mod server;
 mod storage;
 

@@ -1,8 +1,10 @@
 //! The settings of a route: how issues are grouped, and when they are sent.
 
+use std::fmt;
 use std::time::Duration;
 
-use tidegate_event::Name;
+use chrono::TimeDelta;
+use tidegate_event::{Name, figure};
 
 /// The settings of a [`Route`](crate::Route), or the [defaults](crate::Subscription::with_route_defaults) for all routes of
 /// an integration.
@@ -121,5 +123,40 @@ impl RouteSettings {
             repeat_interval: self.repeat_interval.or(defaults.repeat_interval),
             send_resolved: self.send_resolved.or(defaults.send_resolved).unwrap_or(true),
         }
+    }
+}
+
+/// Writes the settings that are set, for people: `group_by [cluster], group_wait 30 s`.
+impl fmt::Display for RouteSettings {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let span = |span: Duration| figure::span(TimeDelta::from_std(span).unwrap_or(TimeDelta::MAX));
+        let group_by = self.group_by.as_ref().map(|group_by| match group_by {
+            GroupBy::Nothing => "[...]".to_owned(),
+            GroupBy::Labels(names) => format!("[{}]", names.join(", ")),
+        });
+        let settings = [
+            ("group_by", group_by),
+            ("group_wait", self.group_wait.map(span)),
+            ("group_interval", self.group_interval.map(span)),
+            ("repeat_interval", self.repeat_interval.map(span)),
+            ("send_resolved", self.send_resolved.map(|sends| sends.to_string())),
+            ("own_issues", self.own_issues.map(|applies| applies.to_string())),
+        ];
+        let set: Vec<_> = settings.into_iter().filter_map(|(key, value)| Some(format!("{key} {}", value?))).collect();
+        f.write_str(&set.join(", "))
+    }
+}
+
+/// Writes the times like [`RouteSettings`].
+impl fmt::Display for Timing {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let settings = RouteSettings {
+            group_wait: Some(self.group_wait),
+            group_interval: self.group_interval,
+            repeat_interval: self.repeat_interval,
+            send_resolved: Some(self.send_resolved),
+            ..RouteSettings::new()
+        };
+        settings.fmt(f)
     }
 }

@@ -23,8 +23,6 @@ pub(crate) fn convert(root: &Field<'_>) -> Result<Import> {
     for rule in root.list("inhibit_rules")? {
         write_inhibit(&rule, &mut body)?;
     }
-    let message = "tidegate's own issues use these routes, without time intervals. Check that one selects alertname=sink-unavailable.";
-    notes.add(NoteKind::Review, "route", message);
     leftover::list(root, &mut notes);
 
     let (mut file, notes) = (Toml::default(), notes.finish());

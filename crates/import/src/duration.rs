@@ -5,9 +5,10 @@ use crate::field::Field;
 
 pub(crate) const SECOND: u64 = 1_000;
 pub(crate) const MINUTE: u64 = 60 * SECOND;
-pub(crate) const DAY: u64 = 24 * 60 * MINUTE;
+pub(crate) const HOUR: u64 = 60 * MINUTE;
+pub(crate) const DAY: u64 = 24 * HOUR;
 const YEAR: u64 = 365 * DAY;
-const UNITS: [(&str, u64); 5] = [("d", DAY), ("h", 60 * MINUTE), ("m", MINUTE), ("s", SECOND), ("ms", 1)];
+const UNITS: [(&str, u64); 5] = [("d", DAY), ("h", HOUR), ("m", MINUTE), ("s", SECOND), ("ms", 1)];
 
 pub(crate) fn read(field: &Field<'_>) -> Result<u64> {
     let duration = parse(field.text()?).filter(|duration| *duration <= YEAR);

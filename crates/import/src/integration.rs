@@ -1,11 +1,11 @@
 //! Writes an integration with its routes and mutes.
 
-use crate::duration;
+use crate::duration::{self, SECOND};
 use crate::error::Result;
 use crate::flatten::FlatRoute;
 use crate::interval::Intervals;
 use crate::matcher::join;
-use crate::note::{NoteKind, Notes};
+use crate::note::Notes;
 use crate::route::Options;
 use crate::sink::Sink;
 use crate::toml::Toml;
@@ -18,32 +18,20 @@ pub(crate) struct Integration<'a> {
 
 impl Integration<'_> {
     pub(crate) fn to_toml(&self, intervals: &Intervals<'_>, notes: &mut Notes) -> Result<Toml> {
-        let is_webhook = self.sink.kind == "webhook";
         let mut toml = Toml::default();
         toml.table("[[integration]]", &format!("From {}", self.sink.path))?;
         toml.string("name", &self.name);
         toml.string("sink", self.sink.kind);
         toml.string("source", "issues");
         toml.append(&self.sink.keys)?;
-        toml.string("group_wait", &self.shortest("group_wait", |options| options.group_wait, notes));
-        toml.string("update_interval", &self.shortest("group_interval", |options| options.group_interval, notes));
+        // The end of one alert of a group is an edit, and Alertmanager reports it after `group_interval`.
+        if let Some(shortest) = self.routes.iter().map(|flat| flat.route.options.group_interval).min() {
+            toml.string("update_interval", &duration::format(shortest));
+        }
         for flat in self.routes {
             toml.table("[[integration.route]]", &format!("From {}", flat.route.field.path))?;
             write_selection(flat, &mut toml);
-            // A group is only text, but a program needs the labels of each alert.
-            if !is_webhook && let Some(labels) = &flat.route.options.group_by {
-                let mut labels = labels.to_vec();
-                if !labels.contains(&"alertname") {
-                    labels.push("alertname");
-                    let message =
-                        "`group_by` now includes alertname, so that an open group does not hide other alerts.";
-                    notes.add(NoteKind::Difference, &flat.route.field.path, message);
-                }
-                toml.list("group_by", &labels);
-                let message = "An alert that joins an open group edits the message, \
-                    and notifies again only if the severity rises.";
-                notes.add(NoteKind::Difference, "route", message);
-            }
+            write_settings(&flat.route.options, &mut toml);
         }
         for flat in self.routes {
             for (zone, week) in intervals.muted(flat.route, notes)? {
@@ -60,17 +48,13 @@ impl Integration<'_> {
         }
         Ok(if self.sink.is_complete { toml } else { toml.commented_out() })
     }
+}
 
-    /// Returns the shortest duration of all routes, so that no alert arrives later than before.
-    fn shortest(&self, key: &str, get: fn(&Options<'_>) -> u64, notes: &mut Notes) -> String {
-        let shortest = self.routes.iter().map(|flat| get(&flat.route.options)).min().unwrap_or_default();
-        let text = duration::format(shortest);
-        for flat in self.routes.iter().filter(|flat| get(&flat.route.options) != shortest) {
-            let message = format!("All routes of `{}` now use their shortest `{key}`, {text}.", self.name);
-            notes.add(NoteKind::Difference, &flat.route.field.path, &message);
-        }
-        text
-    }
+fn write_settings(options: &Options<'_>, toml: &mut Toml) {
+    toml.list("group_by", options.group_by.as_deref().unwrap_or(&["..."]));
+    toml.string("group_wait", &duration::format(options.group_wait));
+    toml.string("group_interval", &duration::format(options.group_interval));
+    toml.string("repeat_interval", &duration::format(options.repeat_interval.max(SECOND)));
 }
 
 fn write_selection(flat: &FlatRoute<'_>, toml: &mut Toml) {

@@ -30,9 +30,6 @@ pub(crate) fn skip(field: &Field<'_>) {
 
 fn explain(key: &str, field: &Field<'_>) -> (NoteKind, &'static str) {
     match key {
-        "repeat_interval" => {
-            (NotConverted, "tidegate does not repeat alerts. It notifies again if the severity rises.")
-        }
         "channel" => {
             (Review, "tidegate posts to the default channel of a Slack webhook. Use one webhook for each channel.")
         }

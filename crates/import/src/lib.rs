@@ -2,14 +2,16 @@
 //!
 //! ```
 //! let yaml = "
-//! route: { receiver: ops, repeat_interval: 4h }
+//! route: { receiver: ops, repeat_interval: 1h }
+//! templates: [slack.tmpl]
 //! receivers:
 //!   - name: ops
 //!     pagerduty_configs: [{ routing_key_file: /etc/pagerduty-key }]
 //! ";
 //! let import = tidegate_import::from_alertmanager(yaml.as_bytes())?;
 //! assert!(import.toml().contains(r#"routing_key = { file = "/etc/pagerduty-key" }"#));
-//! assert!(import.notes().iter().any(|note| note.paths() == ["route.repeat_interval"]));
+//! assert!(import.toml().contains(r#"repeat_interval = "1h""#));
+//! assert!(import.notes().iter().any(|note| note.paths() == ["templates"]));
 //! # Ok::<(), tidegate_import::ImportError>(())
 //! ```
 //!

@@ -48,13 +48,6 @@ impl Matcher {
             }
     }
 
-    /// Returns whether it selects a dead man's switch by one of the usual names.
-    pub(crate) fn is_watchdog(&self) -> bool {
-        let value = self.value.to_ascii_lowercase();
-        matches!(self.operator, Operator::Equal | Operator::Regex)
-            && (value.contains("watchdog") || value.contains("deadman"))
-    }
-
     fn validate(self, field: &Field<'_>) -> Result<Self> {
         if matches!(self.operator, Operator::Regex | Operator::NotRegex) && regex_syntax::parse(&self.value).is_err() {
             return Err(

@@ -78,11 +78,6 @@ fn review(flat: &FlatRoute<'_>, has_destination: bool, notes: &mut Notes) {
         let message = format!("The receiver `{receiver}` was not converted. Add an integration for {alerts}.");
         notes.add(NoteKind::NoDestination, path, &message);
     }
-    if flat.matchers.iter().any(|matcher| matcher.is_watchdog()) {
-        let message =
-            "A dead man's switch needs repeated alerts, but tidegate sends each one once. Use [heartbeat] instead.";
-        notes.add(NoteKind::Review, path, message);
-    }
 }
 
 /// Divides the routes of a receiver into integrations.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use crate::duration::{self, MINUTE, SECOND};
+use crate::duration::{self, HOUR, MINUTE, SECOND};
 use crate::error::Result;
 use crate::field::Field;
 use crate::matcher::{self, Matcher};
@@ -26,13 +26,19 @@ pub(crate) struct Options<'a> {
     pub(crate) group_by: Option<Rc<[&'a str]>>,
     pub(crate) group_wait: u64,
     pub(crate) group_interval: u64,
+    pub(crate) repeat_interval: u64,
 }
 
 impl<'a> Route<'a> {
     pub(crate) fn root(field: Field<'a>, receivers: &BTreeMap<&str, Field<'_>>) -> Result<Self> {
         let receiver = field.require("receiver")?.text()?;
-        let defaults =
-            Options { receiver, group_by: Some(Rc::new([])), group_wait: 30 * SECOND, group_interval: 5 * MINUTE };
+        let defaults = Options {
+            receiver,
+            group_by: Some(Rc::new([])),
+            group_wait: 30 * SECOND,
+            group_interval: 5 * MINUTE,
+            repeat_interval: 4 * HOUR,
+        };
         let root = Self::read(field, defaults, receivers)?;
         if !root.matchers.is_empty() {
             return Err(root.field.error("found matchers in the top route; move them to an entry of `routes`"));
@@ -50,6 +56,7 @@ impl<'a> Route<'a> {
         }
         options.group_wait = field.read("group_wait", duration::read)?.unwrap_or(options.group_wait);
         options.group_interval = field.read("group_interval", duration::read)?.unwrap_or(options.group_interval);
+        options.repeat_interval = field.read("repeat_interval", duration::read)?.unwrap_or(options.repeat_interval);
         let children = field.list("routes")?.into_iter().map(|child| Self::read(child, options.clone(), receivers));
         Ok(Self {
             matchers: matcher::read(&field, "")?,

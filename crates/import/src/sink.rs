@@ -106,7 +106,7 @@ impl<'a> Builder<'a> {
             None => {}
         }
         if !self.config.read("send_resolved", Field::flag)?.unwrap_or(self.sink.kind != "slack") {
-            self.note(NoteKind::Difference, "Resolved alerts are always sent, also without `send_resolved`.");
+            self.sink.keys.raw("send_resolved", "false");
         }
         Ok(self.sink)
     }

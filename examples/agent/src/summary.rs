@@ -7,16 +7,18 @@ use std::path::Path;
 use tidegate::base::{Clock, Secret, SystemClock};
 use tidegate::config::{ConfiguredSource, Plan, PlannedIntegration};
 use tidegate::event::Severity;
+use tidegate::router::RouteSettings;
 use tidegate::sinks::console::escape;
 
-/// Describes all sources and integrations, and the detectors that the file changes or all.
-pub(crate) fn components(plan: &Plan, all_detectors: bool) -> String {
+/// Describes all sources and integrations, and the detectors that the file changes. `verbose` lists all detectors
+/// and routes.
+pub(crate) fn components(plan: &Plan, verbose: bool) -> String {
     let mut text = String::new();
     for one in plan.sources() {
         source(&mut text, one);
     }
     alert_source(&mut text, plan);
-    detectors_and_integrations(&mut text, plan, all_detectors);
+    detectors_and_integrations(&mut text, plan, verbose);
     text
 }
 
@@ -43,9 +45,8 @@ fn access(token: Option<&Secret>) -> &'static str {
     if token.is_some() { "with the token" } else { "from this machine only" }
 }
 
-pub(crate) fn detectors_and_integrations(text: &mut String, plan: &Plan, all_detectors: bool) {
-    let (shown, others): (Vec<_>, Vec<_>) =
-        plan.detectors().partition(|kind| all_detectors || plan.is_configured(kind));
+pub(crate) fn detectors_and_integrations(text: &mut String, plan: &Plan, verbose: bool) {
+    let (shown, others): (Vec<_>, Vec<_>) = plan.detectors().partition(|kind| verbose || plan.is_configured(kind));
     for kind in shown {
         row(text, "detector", &format!("{kind}: {}", plan.detector_rule(kind)));
     }
@@ -54,6 +55,11 @@ pub(crate) fn detectors_and_integrations(text: &mut String, plan: &Plan, all_det
     }
     for planned in plan.integrations() {
         row(text, "integration", &integration(planned));
+        if verbose {
+            for route in planned.integration().subscription().routes() {
+                row(text, "  route", &format!("{}{}", route.selector(), settings(route.settings())));
+            }
+        }
     }
     for window in plan.mutes() {
         let reason = if window.reason().is_empty() { String::new() } else { format!(" ({})", window.reason()) };
@@ -141,6 +147,7 @@ fn integration(planned: &PlannedIntegration) -> String {
         let _ = write!(text, " of {}", clusters.join(", "));
     }
     let _ = write!(text, " to {}", integration.sink().profile().destination());
+    text.push_str(&settings(subscription.route_defaults()));
     if !subscription.routes().is_empty() {
         let _ = write!(text, ", routes: {}", subscription.routes().len());
     }
@@ -148,6 +155,11 @@ fn integration(planned: &PlannedIntegration) -> String {
         text.push_str(", muted");
     }
     text
+}
+
+/// Describes the settings of a route after a comma; empty if none is set.
+fn settings(settings: &RouteSettings) -> String {
+    if *settings == RouteSettings::new() { String::new() } else { format!(", {settings}") }
 }
 
 pub(crate) fn row(text: &mut String, label: &str, value: &str) {

@@ -1,11 +1,11 @@
-//! Alerts of Prometheus: the source `alertmanager`, `[[inhibit]]` and `[[integration.route]]`.
+//! Alerts of Prometheus: the source `alertmanager`, `[[inhibit]]` and matchers.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::Deserialize;
 use tidegate_event::Severity;
-use tidegate_router::{AlertSettings, InhibitRule, Matchers, Route, Selector};
+use tidegate_router::{AlertSettings, InhibitRule, Matchers, Selector};
 
 use super::Builder;
 use crate::{DurationConfig, Section};
@@ -24,13 +24,7 @@ struct InhibitKeys {
     source: String,
     target: String,
     equal: Option<Vec<String>>,
-}
-
-#[derive(Deserialize)]
-struct RouteKeys {
-    r#match: Option<String>,
-    except: Option<Vec<String>>,
-    group_by: Option<Vec<String>>,
+    own_issues: Option<bool>,
 }
 
 impl Builder<'_> {
@@ -62,24 +56,11 @@ impl Builder<'_> {
     pub(super) fn inhibit_rules(&self) -> Vec<InhibitRule> {
         let rule = |node| {
             let section = Section::new(self.report, node, &[], "this inhibit rule");
-            let InhibitKeys { source, target, equal } = section.parse().ok()?;
+            let InhibitKeys { source, target, equal, own_issues } = section.parse().ok()?;
             let rule = InhibitRule::new(matchers(&section, "source", &source), matchers(&section, "target", &target));
-            Some(rule.with_equal(equal.unwrap_or_default()))
+            Some(rule.with_equal(equal.unwrap_or_default()).with_own_issues(own_issues.unwrap_or_default()))
         };
         self.tables("inhibit").into_iter().filter_map(rule).collect()
-    }
-
-    pub(super) fn routes(&self, integration: &Section<'_>) -> Vec<Route> {
-        integration.declare::<Vec<RouteKeys>>("route");
-        let route = |node| {
-            let section = Section::new(self.report, node, &[], &format!("a route of {}", integration.label));
-            let keys: RouteKeys = section.parse().ok()?;
-            let route = Route::new(selector(&section, keys.r#match.as_deref(), keys.except.as_deref()));
-            // Alertmanager's word for all labels.
-            let group_by = keys.group_by.filter(|names| names.iter().all(|name| name != "..."));
-            Some(group_by.into_iter().fold(route, Route::with_group_by))
-        };
-        self.tables_in(integration.find("route"), "integration.route").into_iter().filter_map(route).collect()
     }
 }
 

@@ -9,7 +9,7 @@ use tidegate_router::{Integration, Policy, Subscription};
 use tidegate_sink::{EventKinds, Sink};
 use tidegate_template::{TemplateError, Templates};
 
-use super::{Builder, Names, suggestion};
+use super::{Builder, Names, routes, suggestion};
 use crate::rate_limited::RateLimited;
 use crate::report::Problem;
 use crate::tree::{Node, Span, Value};
@@ -30,7 +30,12 @@ pub(super) const COMMON: &[&str] = &[
     "rate",
     "concurrency",
     "linger",
+    "group_by",
     "group_wait",
+    "group_interval",
+    "repeat_interval",
+    "send_resolved",
+    "own_issues",
     "route",
     "text",
     "test_every",
@@ -88,6 +93,7 @@ impl Builder<'_> {
         if concurrency.is_some_and(|calls| !(1..=256).contains(&calls)) {
             section.refuse_at("concurrency", "`concurrency` must be from 1 to 256 requests");
         }
+        let route_defaults = routes::defaults(&section);
         let routes = self.routes(&section);
         let description = section.common("description");
         let templates = templates(&section);
@@ -117,7 +123,8 @@ impl Builder<'_> {
         if let Some(templates) = templates {
             sink = Box::new(templates.apply(sink));
         }
-        let subscription = routes.into_iter().fold(subscription(kinds), Subscription::with_route);
+        let subscription = subscription(kinds).with_route_defaults(route_defaults);
+        let subscription = routes.into_iter().fold(subscription, Subscription::with_route);
         let integration = Integration::new(section.name.as_str(), sink, subscription).with_policy(policy);
         let settings = section.public_texts();
         Some(PlannedIntegration { integration, kind: section.kind, description, test_every, settings })
@@ -174,9 +181,6 @@ fn policy(section: &Section<'_>) -> Policy {
     let mut policy = Policy::new();
     if let Some(interval) = section.common::<DurationConfig>("update_interval") {
         policy = policy.with_update_interval(interval.get());
-    }
-    if let Some(wait) = section.common::<DurationConfig>("group_wait") {
-        policy = policy.with_group_wait(wait.get());
     }
     if let Some(linger) = section.common::<DurationConfig>("linger") {
         policy = policy.with_linger(linger.get());

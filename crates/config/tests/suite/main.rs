@@ -6,4 +6,5 @@ mod errors;
 mod guides;
 mod pager;
 mod plan;
+mod routes;
 mod schema;

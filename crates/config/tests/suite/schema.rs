@@ -22,6 +22,11 @@ fn the_schema_has_the_type_of_each_key() {
     assert_eq!(slack["min_severity"], json!({ "enum": ["info", "warning", "error", "critical"] }));
     let duration = json!({ "type": "string", "description": "a duration in quotes, such as \"30s\"" });
     assert_eq!(slack["timeout"], duration);
+    for table in [slack, &slack["route"]["items"]["properties"]] {
+        assert_eq!(table["repeat_interval"], duration);
+        assert_eq!(table["send_resolved"], json!({ "type": "boolean" }));
+    }
+    assert_eq!(schema["properties"]["inhibit"]["items"]["properties"]["own_issues"], json!({ "type": "boolean" }));
     assert_eq!(slack["token"]["type"], json!(["string", "object"]));
     assert_eq!(of(&schema, "source", "kurrentdb")["include"]["items"], json!({ "type": "string" }));
     let detectors = &schema["properties"]["detector"]["properties"];

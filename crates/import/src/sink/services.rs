@@ -31,9 +31,6 @@ fn slack(builder: &mut Builder<'_>) -> Result<()> {
         }
         url => {
             builder.set_secret("webhook_url", url);
-            let message =
-                "A Slack webhook posts each change as a new message. With a bot token, tidegate edits the first one.";
-            builder.note(NoteKind::Difference, message);
             Ok(())
         }
     }
@@ -107,8 +104,7 @@ fn webhook(builder: &mut Builder<'_>) -> Result<()> {
         Some(Secret::File(_)) => builder.set_missing("url", "`url_file` has no equivalent"),
         url => builder.set_secret("url", url),
     }
-    let message =
-        "Webhooks receive tidegate's JSON, not Alertmanager's, and `group_by` does not apply. Adapt the receiver.";
+    let message = "Webhooks receive tidegate's JSON, not Alertmanager's. Adapt the receiver.";
     builder.note(NoteKind::Review, message);
     Ok(())
 }

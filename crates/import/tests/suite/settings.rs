@@ -91,3 +91,34 @@ fn a_route_stays_active_if_its_times_cannot_be_converted() {
         assert!(list(&parse(&import), "mute").is_empty() && has_note(&import, "route.routes[0].active_time_intervals"));
     }
 }
+
+#[test]
+fn routes_inherit_their_settings_and_have_the_defaults_of_alertmanager() {
+    let child = "{ match: { b: b }, group_by: ['...'], group_wait: 0s, repeat_interval: 10ms }";
+    let keys =
+        format!("match: {{ a: a }}, group_by: [site], group_interval: 1m, repeat_interval: 1h30m, routes: [{child}]");
+    let import = import(&with_route(&keys));
+    let file = parse(&import);
+    let settings = |route| {
+        let labels: Vec<_> = list(route, "group_by").iter().map(|label| label.as_str().unwrap()).collect();
+        let times = ["group_wait", "group_interval", "repeat_interval"].map(|key| text(route, key).unwrap());
+        assert!(route.get("group_by").is_some());
+        format!("{labels:?} {}", times.join(" "))
+    };
+    let found: Vec<_> = list(list(&file, "integration")[0], "route").into_iter().map(settings).collect();
+    assert_eq!(found, [r#"["..."] 0s 1m 1s"#, r#"["site"] 30s 1m 90m"#, "[] 30s 5m 4h"]);
+}
+
+#[test]
+fn each_receiver_has_its_default_for_send_resolved() {
+    for (keys, sends) in [
+        ("slack_configs: [api_url: u]", false),
+        ("slack_configs: [{ api_url: u, send_resolved: true }]", true),
+        ("pagerduty_configs: [routing_key: k]", true),
+        ("opsgenie_configs: [api_key: k]", true),
+        ("webhook_configs: [url: u]", true),
+        ("webhook_configs: [{ url: u, send_resolved: false }]", false),
+    ] {
+        assert_eq!(!with_receiver(keys).toml().contains("\nsend_resolved = false\n"), sends, "{keys}");
+    }
+}

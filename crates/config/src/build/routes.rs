@@ -1,0 +1,80 @@
+//! `[[integration.route]]`, and the keys of an integration that are the defaults of its routes.
+
+use std::time::Duration;
+
+use serde::Deserialize;
+use tidegate_router::{Route, RouteSettings};
+
+use super::Builder;
+use super::alerts::selector;
+use crate::{DurationConfig, Section};
+
+/// Alertmanager's word for all labels, so that each alert is sent on its own.
+const ALL_LABELS: &str = "...";
+
+#[derive(Deserialize)]
+struct RouteKeys {
+    r#match: Option<String>,
+    except: Option<Vec<String>>,
+    group_by: Option<Vec<String>>,
+    group_wait: Option<DurationConfig>,
+    group_interval: Option<DurationConfig>,
+    repeat_interval: Option<DurationConfig>,
+    send_resolved: Option<bool>,
+    own_issues: Option<bool>,
+}
+
+impl Builder<'_> {
+    pub(super) fn routes(&self, integration: &Section<'_>) -> Vec<Route> {
+        integration.declare::<Vec<RouteKeys>>("route");
+        let route = |node| {
+            let section = Section::new(self.report, node, &[], &format!("a route of {}", integration.label));
+            let keys: RouteKeys = section.parse().ok()?;
+            let route = Route::new(selector(&section, keys.r#match.as_deref(), keys.except.as_deref()));
+            Some(route.with_settings(settings(&section, keys)))
+        };
+        self.tables_in(integration.find("route"), "integration.route").into_iter().filter_map(route).collect()
+    }
+}
+
+/// Reads the settings that an integration has for all its routes.
+pub(super) fn defaults(integration: &Section<'_>) -> RouteSettings {
+    let keys = RouteKeys {
+        r#match: None,
+        except: None,
+        group_by: integration.common("group_by"),
+        group_wait: integration.common("group_wait"),
+        group_interval: integration.common("group_interval"),
+        repeat_interval: integration.common("repeat_interval"),
+        send_resolved: integration.common("send_resolved"),
+        own_issues: integration.common("own_issues"),
+    };
+    settings(integration, keys)
+}
+
+fn settings(section: &Section<'_>, keys: RouteKeys) -> RouteSettings {
+    let mut settings = match keys.group_by {
+        Some(names) if names.iter().any(|name| name == ALL_LABELS) => RouteSettings::new().without_groups(),
+        Some(names) => RouteSettings::new().with_group_by(names),
+        None => RouteSettings::new(),
+    };
+    if let Some(wait) = keys.group_wait {
+        settings = settings.with_group_wait(wait.get());
+    }
+    if let Some(interval) = keys.group_interval {
+        settings = settings.with_group_interval(interval.get());
+    }
+    if let Some(interval) = keys.repeat_interval {
+        if interval.get() < Duration::from_secs(1) {
+            section.refuse_at("repeat_interval", "`repeat_interval` must be at least 1s; for no reminders, remove it");
+        }
+        settings = settings.with_repeat_interval(interval.get());
+    }
+    if let Some(sends) = keys.send_resolved {
+        settings = settings.with_send_resolved(sends);
+    }
+    if let Some(applies) = keys.own_issues {
+        settings = settings.with_own_issues(applies);
+    }
+    settings
+}
