@@ -129,7 +129,11 @@ impl RouteSettings {
 /// Writes the settings that are set, for people: `group_by [cluster], group_wait 30 s`.
 impl fmt::Display for RouteSettings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let span = |span: Duration| figure::span(TimeDelta::from_std(span).unwrap_or(TimeDelta::MAX));
+        let span = |span: Duration| match span.as_millis() {
+            0 => "0 s".to_owned(),
+            millis @ ..1_000 => format!("{millis} ms"),
+            _ => figure::span(TimeDelta::from_std(span).unwrap_or(TimeDelta::MAX)),
+        };
         let group_by = self.group_by.as_ref().map(|group_by| match group_by {
             GroupBy::Nothing => "[...]".to_owned(),
             GroupBy::Labels(names) => format!("[{}]", names.join(", ")),
