@@ -21,11 +21,15 @@ use crate::response::{Id, Refusal};
 use query::Query;
 
 mod alerts;
+mod config;
 mod posted;
 mod query;
 mod silences;
 
 pub(crate) const ALERTS: &str = "/api/v2/alerts";
+
+/// The receiver of an alert that no integration receives.
+const NO_RECEIVER: &str = "(none)";
 
 type Shared = State<Arc<Monitor>>;
 
@@ -78,12 +82,7 @@ async fn receivers(monitor: &Monitor) -> Result<Value, Refusal> {
 }
 
 async fn status(monitor: &Monitor, started: DateTime<Utc>) -> Result<Value, Refusal> {
-    // Clients parse the configuration as YAML, and require a route.
-    let receivers = receivers(monitor).await?;
-    let original = format!(
-        "# This is tidegate. Its routes are in tidegate.toml, and are not shown here.\nroute:\n  receiver: {}\nreceivers: {receivers}\n",
-        receivers[0]["name"]
-    );
+    let original = config::original(&monitor.integrations().await?);
     let version = env!("CARGO_PKG_VERSION");
     Ok(json!({
         "cluster": { "status": "disabled", "peers": [] },

@@ -1,16 +1,15 @@
 //! The lists of alerts and groups.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use axum::http::Uri;
-use chrono::{DateTime, Utc};
 use serde::Serialize;
-use tidegate_event::{Event, IssueKey, Labels, Link, Name, time};
-use tidegate_router::{AlertStatus, Integration, Mute, Snapshot};
+use tidegate_event::{IssueEvent, IssueKey, Labels, Link, Name, time};
+use tidegate_router::{AlertStatus, Hold, Holds, Integration, Mute};
 
-use super::Query;
 use super::silences::is_silence;
+use super::{NO_RECEIVER, Query};
 use crate::monitor::Monitor;
 use crate::response::Refusal;
 
@@ -35,6 +34,9 @@ struct Receiver {
     /// The labels of the group; all labels if the alert is sent on its own.
     #[serde(skip)]
     group: Labels,
+    /// The identity of the group: two routes have two groups, even with the same labels.
+    #[serde(skip)]
+    key: Option<IssueKey>,
 }
 
 #[derive(Serialize)]
@@ -58,7 +60,9 @@ pub(super) async fn list(monitor: &Monitor, query: &Query) -> Result<Vec<Alert>,
     let (mut alerts, integrations) = (monitor.alerts().await?, monitor.integrations().await?);
     let (snapshot, now) = (monitor.snapshot().await?, monitor.now());
     alerts.retain(|alert| query.filters.iter().all(|filter| filter.matches(alert.issue.key.labels())));
-    let alerts = alerts.into_iter().map(|alert| Alert::new(alert, &integrations, &snapshot, now));
+    let holds = snapshot.holds(now);
+    let silences: Vec<&Mute> = snapshot.mutes.iter().filter(|mute| mute.is_active(now) && is_silence(mute)).collect();
+    let alerts = alerts.iter().map(|alert| Alert::new(alert, &integrations, &holds, &silences));
     let is_selected = |alert: &Alert| {
         !alert.status.is_hidden(query) && query.selects(alert.receivers.iter().map(|receiver| &*receiver.name))
     };
@@ -66,11 +70,12 @@ pub(super) async fn list(monitor: &Monitor, query: &Query) -> Result<Vec<Alert>,
 }
 
 pub(super) async fn groups(monitor: &Monitor, query: &Query) -> Result<Vec<Group>, Refusal> {
-    let mut groups: BTreeMap<(BTreeMap<Name, Name>, Name), Group> = BTreeMap::new();
+    let mut groups = BTreeMap::new();
     for alert in list(monitor, query).await?.into_iter().map(Arc::new) {
         for receiver in alert.receivers.iter().filter(|receiver| query.selects([&*receiver.name])) {
             let new = || Group { labels: receiver.group.clone(), receiver: receiver.clone(), alerts: Vec::new() };
-            let group = groups.entry((receiver.group.clone().into(), receiver.name.clone())).or_insert_with(new);
+            let identity = (BTreeMap::from(receiver.group.clone()), receiver.name.clone(), receiver.key.clone());
+            let group = groups.entry(identity).or_insert_with(new);
             group.alerts.push(Arc::clone(&alert));
         }
     }
@@ -78,44 +83,51 @@ pub(super) async fn groups(monitor: &Monitor, query: &Query) -> Result<Vec<Group
 }
 
 impl Alert {
-    fn new(alert: AlertStatus, integrations: &[Integration], snapshot: &Snapshot, now: DateTime<Utc>) -> Self {
-        let (key, event) = (alert.issue.key.clone(), Event::from(alert.issue));
+    fn new(alert: &AlertStatus, integrations: &[Integration], holds: &Holds, silences: &[&Mute]) -> Self {
+        let key = &alert.issue.key;
         let receiver = |integration: &Integration| {
-            let alone = || integration.excludes(&event).is_none().then(|| key.labels().clone());
-            let group = integration.subscription().group_labels(&event).or_else(alone)?;
-            Some(Receiver { name: integration.name().clone(), group })
+            let selection = integration.select(&alert.issue).ok()?;
+            let group = selection.group.as_ref().unwrap_or(key.labels()).clone();
+            Some(Receiver { name: integration.name().clone(), group, key: integration.group_key(&selection) })
         };
         let mut receivers: Vec<Receiver> = integrations.iter().filter_map(receiver).collect();
         if receivers.is_empty() {
             // Dashboards show only the alerts of groups, and each group has a receiver.
-            receivers.push(Receiver { name: "(none)".into(), group: Labels::new() });
+            receivers.push(Receiver { name: NO_RECEIVER.into(), group: Labels::new(), key: None });
         }
         let mut annotations: BTreeMap<Name, Name> = key.annotations().clone().into();
         Self {
             labels: key.labels().clone(),
             generator_url: annotations.remove(Link::SOURCE).filter(|url| is_web_address(url)),
             annotations,
-            fingerprint: fingerprint(&key),
+            fingerprint: fingerprint(key),
             starts_at: time::format(alert.starts_at),
             ends_at: time::format(alert.ends_at),
             updated_at: time::format(alert.updated_at),
+            status: Status::new(&alert.issue, &receivers, holds, silences),
             receivers,
-            status: Status::new(&key, snapshot, now),
         }
     }
 }
 
 impl Status {
-    fn new(key: &IssueKey, snapshot: &Snapshot, now: DateTime<Utc>) -> Self {
-        let applies =
-            |mute: &&Mute| mute.is_active(now) && mute.matcher.integration.is_none() && mute.matcher.matches_issue(key);
-        let (silences, others): (Vec<&Mute>, Vec<&Mute>) =
-            snapshot.mutes.iter().filter(applies).partition(|mute| is_silence(mute));
-        let inhibited_by: Vec<String> = snapshot.inhibitions.source_of(key).map(fingerprint).into_iter().collect();
-        let is_active = silences.is_empty() && others.is_empty() && inhibited_by.is_empty();
-        let [silenced_by, muted_by] =
-            [silences, others].map(|mutes| mutes.iter().map(|mute| mute.id.clone()).collect());
-        Self { state: if is_active { "active" } else { "suppressed" }, silenced_by, inhibited_by, muted_by }
+    /// An alert is suppressed if it is held for all its receivers.
+    fn new(issue: &IssueEvent, receivers: &[Receiver], holds: &Holds, silences: &[&Mute]) -> Self {
+        let reasons: Option<Vec<Hold<'_>>> =
+            receivers.iter().map(|receiver| holds.reason(issue, &receiver.name)).collect();
+        let Some(reasons) = reasons else {
+            return Self { state: "active", silenced_by: Vec::new(), inhibited_by: Vec::new(), muted_by: Vec::new() };
+        };
+        // A hold is one reason, but clients expect all silences, and the inhibition too.
+        let silences = silences.iter().filter(|silence| silence.matcher.matches_issue(&issue.key));
+        let silenced_by = silences.map(|silence| silence.id.clone()).collect();
+        let inhibited_by = holds.inhibitions().source_of(&issue.key).map(fingerprint).into_iter().collect();
+        let other_mute = |hold| match hold {
+            Hold::Mute(mute) if !is_silence(mute) => Some(mute.id.clone()),
+            _ => None,
+        };
+        let muted_by: BTreeSet<Name> = reasons.into_iter().filter_map(other_mute).collect();
+        Self { state: "suppressed", silenced_by, inhibited_by, muted_by: muted_by.into_iter().collect() }
     }
 
     fn is_hidden(&self, query: &Query) -> bool {

@@ -1,7 +1,7 @@
 use chrono::{DateTime, Utc};
 use serde::Serialize;
-use tidegate_event::{EpisodeId, Event, Guide, IssueEvent, IssueState, Name, Severity, time};
-use tidegate_router::{About, Attempt, Inhibitions, Integration, Mute, Records, RouterError};
+use tidegate_event::{EpisodeId, Event, Guide, IssueEvent, IssueState, Name, Origin, Severity, time};
+use tidegate_router::{About, Attempt, Holds, Integration, Mute, Records, RouterError};
 
 use super::paging::{Page, Paging};
 use super::{deserialize_id, optional_time};
@@ -139,14 +139,14 @@ fn position(issue: &IssueEvent) -> String {
 /// Returns an issue of the last seven days; `None` if it is unknown.
 pub(crate) async fn find(monitor: &Monitor, episode: &str) -> Result<Option<IssueHistory>, Refusal> {
     let Some(episode) = deserialize_id::<EpisodeId>(episode) else { return Ok(None) };
-    let (integrations, mutes) = (monitor.integrations().await?, active_mutes(monitor).await?);
-    let inhibitions = monitor.snapshot().await?.inhibitions.clone();
+    let integrations = monitor.integrations().await?;
+    let holds = monitor.snapshot().await?.holds(monitor.now());
     let guide = monitor.handle.guide().cloned();
     let found = monitor.read(async move |records| {
         let Some(event) = records.issue(episode).await? else { return Ok(None) };
         let (mut deliveries, mut attempts) = (Vec::new(), Vec::new());
         for integration in &integrations {
-            let (delivery, made) = delivery(&records, integration, &mutes, &inhibitions, &event.clone().into()).await?;
+            let (delivery, made) = delivery(&records, integration, &holds, &event.clone().into()).await?;
             deliveries.push(delivery);
             attempts.extend(made.into_iter().filter_map(|attempt| IssueAttempt::new(integration.name(), attempt)));
         }
@@ -186,14 +186,14 @@ pub(crate) async fn deliveries(monitor: &Monitor, events: Vec<Event>) -> Result<
     if events.is_empty() {
         return Ok(Vec::new());
     }
-    let (integrations, mutes) = (monitor.integrations().await?, active_mutes(monitor).await?);
-    let inhibitions = monitor.snapshot().await?.inhibitions.clone();
+    let integrations = monitor.integrations().await?;
+    let holds = monitor.snapshot().await?.holds(monitor.now());
     let read = async move |records: Records| {
         let mut all = Vec::with_capacity(events.len());
         for event in &events {
             let mut deliveries = Vec::with_capacity(integrations.len());
             for integration in &integrations {
-                deliveries.push(delivery(&records, integration, &mutes, &inhibitions, event).await?.0);
+                deliveries.push(delivery(&records, integration, &holds, event).await?.0);
             }
             all.push(deliveries);
         }
@@ -210,19 +210,24 @@ pub(crate) async fn active_mutes(monitor: &Monitor) -> Result<Vec<Mute>, Refusal
 async fn delivery(
     records: &Records,
     integration: &Integration,
-    mutes: &[Mute],
-    inhibitions: &Inhibitions,
+    holds: &Holds,
     event: &Event,
 ) -> Result<(Delivery, Vec<Attempt>), RouterError> {
     let attempts = records.attempts(integration.name(), event).await?;
     let (state, at, details) = if let Some(last) = attempts.last() {
         (state(last, event), Some(last.at), last.words.clone())
     } else {
-        let is_grouped = integration.subscription().group_labels(event).is_some();
-        match (integration.excludes(event), mute_of(mutes, inhibitions, integration, event)) {
+        // Routes and holds apply to the members of a group, never to the group.
+        let issue = match event {
+            Event::Issue(issue) if issue.key.origin() != Origin::Group => Some(issue),
+            _ => None,
+        };
+        let is_grouped = issue.is_some_and(|issue| integration.select(issue).is_ok_and(|found| found.group.is_some()));
+        let hold = issue.and_then(|issue| holds.reason(issue, integration.name()));
+        match (integration.excludes(event), hold) {
             (Some(rule), _) if !is_grouped => (DeliveryState::Excluded, None, Some(rule.to_owned())),
             _ if records.is_in_digest(integration.name(), event).await? => (DeliveryState::Digest, None, None),
-            (_, Some(mute)) => (DeliveryState::Muted, None, Some(mute)),
+            (_, Some(hold)) => (DeliveryState::Muted, None, Some(hold.to_string())),
             _ if is_grouped => (DeliveryState::Grouped, None, None),
             _ if records.is_held(integration.name(), event).await? => {
                 (DeliveryState::Muted, None, Some(HELD.to_owned()))
@@ -231,13 +236,6 @@ async fn delivery(
         }
     };
     Ok((Delivery { integration: integration.name().clone(), state, at, details }, attempts))
-}
-
-/// Describes the mute that delays an issue the longest, or the alert that inhibits it. `mutes` are in the order of their end.
-fn mute_of(mutes: &[Mute], inhibitions: &Inhibitions, integration: &Integration, event: &Event) -> Option<String> {
-    let Event::Issue(issue) = event else { return None };
-    let mute = mutes.iter().rfind(|mute| mute.matcher.matches(&issue.key, integration.name())).map(Mute::describe);
-    mute.or_else(|| inhibitions.source_of(&issue.key).map(|source| format!("inhibited by {source}")))
 }
 
 fn state(last: &Attempt, event: &Event) -> DeliveryState {

@@ -5,7 +5,7 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::http::{StatusCode, Uri};
 use serde_json::{Map, Value};
-use tidegate_event::{IssueKey, Name, Resource};
+use tidegate_event::{IssueEvent, Name, Origin, Resource};
 use tidegate_router::{Mute, MuteMatcher};
 
 use super::{Html, Layout, Shared, html, see};
@@ -96,11 +96,15 @@ impl<'a> Muted<'a> {
         Self { mutes: mutes.iter().collect(), offer: None }
     }
 
-    pub(super) fn of_issue(mutes: &'a [Mute], issue: &IssueKey) -> Self {
-        let offer = MuteMatcher::new().with_kind(issue.kind().clone()).with_resource(issue.resource().clone());
-        // All groups have the same kind, so their alerts are muted instead.
-        let offer = (**issue.kind() != *tidegate_router::ALERT_GROUP).then_some(offer);
-        Self { mutes: mutes.iter().filter(|mute| mute.matcher.matches_issue(issue)).collect(), offer }
+    pub(super) fn of_issue(mutes: &'a [Mute], issue: &IssueEvent) -> Self {
+        let key = &issue.key;
+        // Mutes apply to the members of a group, never to the group.
+        if key.origin() == Origin::Group {
+            return Self { mutes: Vec::new(), offer: None };
+        }
+        let labels = issue.label_view();
+        let offer = MuteMatcher::new().with_kind(key.kind().clone()).with_resource(key.resource().clone());
+        Self { mutes: mutes.iter().filter(|mute| mute.matcher.holds(key, &labels, None)).collect(), offer: Some(offer) }
     }
 
     /// Returns the mutes of a whole cluster.
