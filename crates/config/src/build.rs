@@ -6,7 +6,7 @@ use serde::de::DeserializeOwned;
 use tidegate_detect::{Detector, NodeFatal, ScavengeFailed};
 use tidegate_event::Resource;
 use tidegate_event::text::nearest;
-use tidegate_router::AlertSettings;
+use tidegate_router::{AlertSettings, MuteWindow};
 
 use crate::document::Document;
 use crate::log_sources::limit_to_sources;
@@ -118,6 +118,37 @@ pub(crate) fn integrations(
     let report = Report::new(document).without_secrets();
     let integrations = Builder { report: &report, registry, root }.integrations();
     (integrations, report.finish(root).err())
+}
+
+/// Reads the source `alertmanager` alone.
+pub(crate) fn alert_settings(
+    document: &Document,
+    root: &Table,
+    registry: &Registry,
+) -> Result<AlertSettings, ConfigErrors> {
+    let report = Report::new(document).without_secrets();
+    let builder = Builder { report: &report, registry, root };
+    let mut settings = None;
+    for node in builder.tables("source") {
+        let section = Section::new(&report, node, SOURCE, "this source");
+        let kind = section.common::<String>("type").unwrap_or_default();
+        if registry.resolve(&kind).eq_ignore_ascii_case(ALERTMANAGER) {
+            builder.alert_source(&section, &mut settings);
+        }
+    }
+    report.finish(root)?;
+    Ok(settings.unwrap_or_default())
+}
+
+pub(crate) fn mute_windows(
+    document: &Document,
+    root: &Table,
+    registry: &Registry,
+) -> Result<Vec<MuteWindow>, ConfigErrors> {
+    let report = Report::new(document).without_secrets();
+    let windows = Builder { report: &report, registry, root }.mutes();
+    report.finish(root)?;
+    Ok(windows)
 }
 
 struct Builder<'a> {

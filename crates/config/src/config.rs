@@ -4,8 +4,9 @@ use std::io::Read;
 use std::path::Path;
 
 use serde::de::DeserializeOwned;
+use tidegate_router::{AlertSettings, MuteWindow};
 
-use crate::build::{build, integrations, storage, value};
+use crate::build::{alert_settings, build, integrations, mute_windows, storage, value};
 use crate::difference::changes;
 use crate::document::{Document, Masks};
 use crate::report::{Problem, Report};
@@ -67,6 +68,23 @@ impl Config {
     /// checked, and no secrets are read.
     pub fn integrations(&self, registry: &Registry) -> (Vec<PlannedIntegration>, Option<ConfigErrors>) {
         integrations(&self.document, &self.root, registry)
+    }
+
+    /// Returns the settings of the source `alertmanager`, or the defaults. The rest of the file is not checked, and no
+    /// secrets are read.
+    ///
+    /// # Errors
+    /// If this source is invalid.
+    pub fn alert_settings(&self, registry: &Registry) -> Result<AlertSettings, ConfigErrors> {
+        alert_settings(&self.document, &self.root, registry)
+    }
+
+    /// Returns the maintenance windows. The rest of the file is not checked, and no secrets are read.
+    ///
+    /// # Errors
+    /// If a `[[mute]]` is invalid.
+    pub fn mutes(&self, registry: &Registry) -> Result<Vec<MuteWindow>, ConfigErrors> {
+        mute_windows(&self.document, &self.root, registry)
     }
 
     /// Deserializes the value of a top-level key, such as `integration`; `None` if it is missing. The rest of the file is not

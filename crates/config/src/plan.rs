@@ -122,6 +122,11 @@ impl Plan {
         self.alerts.is_some()
     }
 
+    /// Returns the settings of the source `alertmanager`, if there is one.
+    pub fn alert_settings(&self) -> Option<&AlertSettings> {
+        self.alerts.as_ref()
+    }
+
     /// Returns the address of the HTTP server, `status.listen`.
     pub fn status(&self) -> Option<SocketAddr> {
         self.status

@@ -4,6 +4,7 @@
 mod import;
 mod init;
 mod mute;
+mod route;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -17,6 +18,7 @@ use tidegate::event::Severity;
 pub(crate) use self::import::ImportArgs;
 pub(crate) use self::init::{InitArgs, SinkKind};
 pub(crate) use self::mute::{MuteArgs, MuteCommand, NewMuteArgs};
+pub(crate) use self::route::RouteArgs;
 use crate::flags::{parse_limit, parse_load};
 use crate::replay::parse_since;
 
@@ -124,6 +126,15 @@ pub(crate) enum Command {
     ///
     /// Also lists the integrations that would receive the event, and for each other one the rule that excludes it.
     Explain(ExplainArgs),
+    /// Show which integrations would receive an alert with these labels
+    ///
+    /// For example: tidegate route alertname=NodeDown team=db. Prints the route, the group and the times of each
+    /// integration, and the mute or inhibition that would delay the alert. Sends nothing.
+    ///
+    /// For one of tidegate's own issues: tidegate route origin=tidegate alertname=disk-usage severity=critical
+    ///
+    /// Uses the configuration of the running agent. Without one, uses the file and the saved mutes.
+    Route(RouteArgs),
     /// Print what an alert means and how to fix its cause
     ///
     /// For example: tidegate guide disk-usage. The status page has the same text at /guide.
@@ -256,6 +267,7 @@ impl Command {
             Self::Close(_) => "close",
             Self::Mute(_) => "mute",
             Self::Explain(_) => "explain",
+            Self::Route(_) => "route",
             Self::Guide { .. } => "guide",
             Self::Reload(_) => "reload",
             Self::Repair(_) => "repair",

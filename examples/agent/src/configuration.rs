@@ -164,6 +164,7 @@ pub(crate) async fn build(
     let notes: Vec<_> = plan.sources().iter().flat_map(ConfiguredSource::notes).cloned().collect();
     let integrations = plan.integrations().iter().map(|planned| planned.integration().clone()).collect();
     let (heartbeat, accepts_alerts) = (Heartbeat::new(&plan)?, plan.accepts_alerts());
+    let alerts = plan.alert_settings().cloned().unwrap_or_default();
     let gap_watch = GapWatch::default();
     let gaps = gap_watch.gaps().clone();
     // The slow tests open many issues in a short time.
@@ -205,9 +206,13 @@ pub(crate) async fn build(
         server = Some(bound);
     }
     let tools = match stores {
-        Stores::Disk(_, state) => {
-            Some(Arc::new(Tools { state: state.clone(), integrations, handle: Some(router.handle()) }))
-        }
+        Stores::Disk(_, state) => Some(Arc::new(Tools {
+            state: state.clone(),
+            integrations,
+            alerts,
+            windows: Vec::new(),
+            handle: Some(router.handle()),
+        })),
         Stores::Memory(..) => None,
     };
     Ok(Session { router, gaps, server, listener, heartbeat, tools, deleted: Vec::new() })

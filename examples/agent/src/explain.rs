@@ -5,14 +5,14 @@ use std::fmt::Write as _;
 use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
-use tidegate::event::{EpisodeId, Event, IssueEvent, Name, figure};
-use tidegate::router::{About, Attempt, History, Records};
+use tidegate::event::{EpisodeId, Event, IssueEvent, Name, Origin, figure};
+use tidegate::router::{About, Attempt, History, Holds, Integration, Records};
 use tidegate::sinks::console::{Screen, escape};
 
 use crate::args::ExplainArgs;
 use crate::failure::{Failure, chain};
 use crate::query::{self, Tools};
-use crate::{dead_letters, mute};
+use crate::{dead_letters, holds, route};
 
 /// The most episodes whose deliveries are read one by one.
 const FEW: usize = 100;
@@ -73,12 +73,12 @@ async fn issue(tools: &Tools, query: &str) -> Result<String, String> {
             "no issue matches {query:?}; use its ID or a part of it, such as disk-usage or a node, or an episode"
         ));
     }
-    let (mut text, mutes) = (String::new(), mute::Active::read(tools).await?);
+    let holds = holds::read(tools).await?;
+    let mut text = String::new();
     for (id, episode) in &episodes {
         episode.write(&mut text, *id);
         if let Some(last) = episode.events.last() {
-            text.push_str(&mutes.explain(&last.key));
-            text.push_str(&holds(tools, records, last).await?);
+            text.push_str(&held(tools, &holds, records, last).await?);
             text.push_str(&recipients(tools, &Event::from(last.clone())));
         }
         text.push('\n');
@@ -147,15 +147,22 @@ impl Episode<'_> {
     }
 }
 
-/// Lists the integrations that hold back an issue.
-async fn holds(tools: &Tools, records: &Records, issue: &IssueEvent) -> Result<String, String> {
+/// Lists the hold for all integrations, then the integrations that hold back an issue for another reason.
+async fn held(tools: &Tools, holds: &Holds, records: &Records, issue: &IssueEvent) -> Result<String, String> {
     let event = Event::from(issue.clone());
-    let mut text = String::new();
-    for integration in &tools.integrations {
-        if records.is_held(integration.name(), &event).await.map_err(|error| chain(&error))? {
+    let reason = |integration| holds.reason(issue, integration).filter(|_| issue.key.origin() != Origin::Group);
+    // No integration has the empty name.
+    let for_all = reason("");
+    let mut text = for_all.map(|hold| format!("  {}\n", escape(&holds::describe(hold)))).unwrap_or_default();
+    for name in tools.integrations.iter().map(Integration::name) {
+        let hold = reason(name);
+        // Writing to a String cannot fail.
+        if let Some(hold) = hold.filter(|hold| Some(*hold) != for_all) {
+            let _ = writeln!(text, "  for {}: {}", escape(name), escape(&holds::describe(hold)));
+        }
+        if records.is_held(name, &event).await.map_err(|error| chain(&error))? {
             let reasons = "a mute or another alert about the same incident covers it, or the problem has ended";
-            // Writing to a String cannot fail.
-            let _ = writeln!(text, "  not sent to {}: {reasons}", escape(integration.name()));
+            let _ = writeln!(text, "  not sent to {}: {reasons}", escape(name));
         }
     }
     Ok(text)
@@ -171,10 +178,19 @@ fn recipients(tools: &Tools, event: &Event) -> String {
     for integration in &tools.integrations {
         let name = integration.name();
         // Writing to a String cannot fail.
-        let _ = match integration.excludes(event) {
-            None => writeln!(text, "    {}", escape(name)),
-            Some(rule) => writeln!(text, "    not {}: {rule}", escape(name)),
+        let _ = match (group(integration, event), integration.excludes(event)) {
+            (Some(group), _) => writeln!(text, "    {}, in the group {}", escape(name), escape(&group)),
+            (None, None) => writeln!(text, "    {}", escape(name)),
+            (None, Some(rule)) => writeln!(text, "    not {}: {rule}", escape(name)),
         };
     }
     text
+}
+
+/// Describes the group in which an integration would receive an event, if there is one.
+fn group(integration: &Integration, event: &Event) -> Option<String> {
+    match event {
+        Event::Issue(issue) if issue.key.origin() != Origin::Group => route::group_of(&integration.select(issue).ok()?),
+        _ => None,
+    }
 }

@@ -18,6 +18,7 @@ mod flags;
 mod gaps;
 mod guide;
 mod heartbeat;
+mod holds;
 mod import;
 mod init;
 mod integrations;
@@ -31,6 +32,7 @@ mod record;
 mod reload;
 mod repair;
 mod replay;
+mod route;
 mod run;
 mod scheduled_tests;
 mod session;
@@ -45,6 +47,7 @@ mod summary;
 #[cfg(unix)]
 mod systemd;
 mod test;
+mod unrouted;
 
 use std::io;
 use std::process::ExitCode;
@@ -123,6 +126,7 @@ async fn run(command: Command) -> ExitCode {
             Command::Replay(args) => query::run(&args.state, Request::Replay((&args).into()), &screen).await,
             Command::Mute(args) => mute::run(args, &screen).await,
             Command::Explain(args) => explain::run(args, &screen).await,
+            Command::Route(args) => route::run(args, &screen).await,
             Command::Guide { kind } => guide::run(kind.as_deref()),
             Command::Reload(state) => query::run(&state, Request::Reload, &screen).await,
             Command::Repair(args) => repair::run(&args, &screen),

@@ -1,11 +1,9 @@
 //! `tidegate mute`: delays alerts, and lists and ends mutes.
 
-use std::fmt::Write as _;
-
 use serde::{Deserialize, Serialize};
 use tidegate::base::{Clock, SystemClock};
-use tidegate::event::{IssueKey, figure};
-use tidegate::router::{Inhibitions, Mute, NewMute};
+use tidegate::event::figure;
+use tidegate::router::{Mute, NewMute};
 use tidegate::sinks::console::{Screen, escape};
 
 use crate::args::{MuteArgs, MuteCommand, NewMuteArgs};
@@ -120,38 +118,4 @@ async fn current(tools: &Tools) -> Result<Vec<Mute>, String> {
         return Ok(mutes);
     };
     Ok(handle.snapshot().await.map_err(|error| chain(&error))?.mutes)
-}
-
-/// The active mutes and inhibitions.
-pub(crate) struct Active {
-    mutes: Vec<Mute>,
-    inhibitions: Inhibitions,
-}
-
-impl Active {
-    pub(crate) async fn read(tools: &Tools) -> Result<Self, String> {
-        let (mut mutes, inhibitions) = match &tools.handle {
-            Some(handle) => {
-                handle.snapshot().await.map(|all| (all.mutes, all.inhibitions)).map_err(|error| chain(&error))?
-            }
-            None => (current(tools).await?, Inhibitions::default()),
-        };
-        let now = SystemClock::new().now();
-        mutes.retain(|mute| mute.is_active(now));
-        Ok(Self { mutes, inhibitions })
-    }
-
-    /// Describes those that delay the alerts about an issue, one line each.
-    pub(crate) fn explain(&self, issue: &IssueKey) -> String {
-        let mut text = String::new();
-        // Writing to a String cannot fail.
-        for mute in self.mutes.iter().filter(|mute| mute.matcher.matches_issue(issue)) {
-            let integration = mute.matcher.integration.as_ref().map(|name| format!(" for {name}")).unwrap_or_default();
-            let _ = writeln!(text, "  muted{} {} (mute {})", escape(&integration), escape(&mute.describe()), mute.id);
-        }
-        if let Some(source) = self.inhibitions.source_of(issue) {
-            let _ = writeln!(text, "  inhibited by {}", escape(&source.to_string()));
-        }
-        text
-    }
 }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use tidegate::config::{Config, Storage};
-use tidegate::router::{Handle, Integration, StateDir};
+use tidegate::router::{AlertSettings, Handle, Integration, MuteWindow, StateDir};
 use tidegate::sinks::console::Screen;
 use tidegate::store::StoreErrorKind;
 
@@ -14,7 +14,7 @@ use crate::configuration::registry;
 use crate::failure::{Failure, chain};
 use crate::integrations::valid_integrations;
 use crate::state::{self, LOGS, failure};
-use crate::{close, control, dead_letters, explain, mute, replay, status};
+use crate::{close, control, dead_letters, explain, mute, replay, route, status};
 
 /// Sent as JSON over the control socket.
 #[derive(Debug, Serialize, Deserialize)]
@@ -28,14 +28,19 @@ pub(crate) enum Request {
     },
     Mute(mute::Request),
     Explain(explain::Request),
+    Route(route::Request),
     Status,
     Reload,
 }
 
 /// Everything needed to answer a request.
+#[derive(Clone)]
 pub(crate) struct Tools {
     pub(crate) state: StateDir,
     pub(crate) integrations: Vec<Integration>,
+    pub(crate) alerts: AlertSettings,
+    /// The maintenance windows of a stopped agent. A running router has its own.
+    pub(crate) windows: Vec<MuteWindow>,
     /// The running router, if there is one.
     pub(crate) handle: Option<Handle>,
 }
@@ -50,6 +55,7 @@ impl Tools {
             Request::LeftOpen { integrations } => close::left_open(self, &integrations).await,
             Request::Mute(request) => mute::answer(self, request).await,
             Request::Explain(request) => explain::answer(self, request).await,
+            Request::Route(request) => route::answer(self, request).await,
             Request::Status => status::answer(self).await,
             Request::Reload => Err("tidegate is not running; it reads the configuration when it starts".to_owned()),
         }
@@ -65,6 +71,47 @@ impl Tools {
             }
         })
     }
+}
+
+/// The parts of a configuration that requests need while the agent is stopped.
+pub(crate) struct Settings {
+    pub(crate) integrations: Vec<Integration>,
+    pub(crate) alerts: AlertSettings,
+    pub(crate) windows: Vec<MuteWindow>,
+}
+
+impl Settings {
+    /// Reads the valid parts of the file, and the integrations in the state folder. Reads no secrets.
+    pub(crate) fn read(config: Option<&Config>, dir: Option<&Path>, screen: &Screen) -> Self {
+        let registry = registry(screen);
+        let (mut planned, errors) = config.map(|config| config.integrations(&registry)).unwrap_or_default();
+        let (created, has_errors) = dir.map(|dir| valid_integrations(dir, &registry)).unwrap_or_default();
+        planned.extend(created);
+        if errors.is_some() || has_errors {
+            screen.say("note: integrations with errors are left out; `tidegate check` lists the errors\n");
+        }
+        let alerts = config.map(|config| config.alert_settings(&registry)).transpose();
+        let windows = config.map(|config| config.mutes(&registry)).transpose();
+        if alerts.is_err() || windows.is_err() {
+            screen.say("note: the mutes or severities of the file are left out; `tidegate check` lists the errors\n");
+        }
+        Self {
+            integrations: planned.iter().map(|planned| planned.integration().clone()).collect(),
+            alerts: alerts.ok().flatten().unwrap_or_default(),
+            windows: windows.ok().flatten().unwrap_or_default(),
+        }
+    }
+}
+
+/// Returns the configuration file if it has no state folder, or none yet.
+pub(crate) fn config_without_state(args: &StateArgs) -> Result<Option<Config>, Failure> {
+    if args.state_dir.is_some() {
+        return Ok(None);
+    }
+    let config = Config::read(&args.file.config).map_err(Failure::Config)?;
+    let storage = config.storage().map_err(Failure::Config)?;
+    let is_missing = storage.dir().is_none_or(|dir| matches!(dir.try_exists(), Ok(false)));
+    Ok(is_missing.then_some(config))
 }
 
 /// The stored state that a command uses, and the configuration file that names it.
@@ -112,15 +159,8 @@ pub(crate) async fn run(args: &StateArgs, request: Request, screen: &Screen) -> 
     // The running program needs neither the file nor the secrets in the environment of this one.
     let answer = match state::open(&dir, &storage).await {
         Ok(state) => {
-            let registry = registry(screen);
-            let (mut planned, errors) = config.map(|config| config.integrations(&registry)).unwrap_or_default();
-            let (created, has_errors) = valid_integrations(&dir, &registry);
-            planned.extend(created);
-            if errors.is_some() || has_errors {
-                screen.say("note: integrations with errors are left out; `tidegate check` lists the errors\n");
-            }
-            let integrations = planned.iter().map(|planned| planned.integration().clone()).collect();
-            Tools { state, integrations, handle: None }.answer(request).await
+            let Settings { integrations, alerts, windows } = Settings::read(config.as_ref(), Some(&dir), screen);
+            Tools { state, integrations, alerts, windows, handle: None }.answer(request).await
         }
         Err(error) if error.kind() == StoreErrorKind::InUse => control::send(&dir, &request)
             .await
@@ -135,7 +175,7 @@ pub(crate) async fn run(args: &StateArgs, request: Request, screen: &Screen) -> 
 }
 
 /// Prints on standard output. Ignores a reader that has closed it, such as `head`.
-async fn print(text: String) -> Result<String, Failure> {
+pub(crate) async fn print(text: String) -> Result<String, Failure> {
     use std::io::Write as _;
     let printed = tokio::task::spawn_blocking(move || std::io::stdout().lock().write_all(text.as_bytes())).await;
     match printed {

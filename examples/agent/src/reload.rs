@@ -233,7 +233,7 @@ impl Reloader {
         if let Some(tools) = &self.tools {
             let integrations = plan.integrations().iter().map(|planned| planned.integration().clone()).collect();
             tools.send_modify(|tools| {
-                *tools = Arc::new(Tools { state: tools.state.clone(), integrations, handle: tools.handle.clone() });
+                *tools = Arc::new(Tools { integrations, ..Tools::clone(tools) });
             });
         }
         true

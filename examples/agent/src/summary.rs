@@ -10,6 +10,8 @@ use tidegate::event::Severity;
 use tidegate::router::RouteSettings;
 use tidegate::sinks::console::escape;
 
+use crate::unrouted;
+
 /// Describes all sources and integrations, and the detectors that the file changes. `verbose` lists all detectors
 /// and routes.
 pub(crate) fn components(plan: &Plan, verbose: bool) -> String {
@@ -85,7 +87,8 @@ pub(crate) fn state(text: &mut String, dir: Option<&Path>) {
     );
 }
 
-/// Returns a warning if there is no source, and for each integration and mute whose clusters none monitors.
+/// Returns a warning if there is no source, for each integration and mute whose clusters none monitors, and for own
+/// issues that no integration receives.
 pub(crate) fn warnings(plan: &Plan) -> String {
     if plan.sources().is_empty() && !plan.accepts_alerts() {
         let rest = if plan.status().is_some() { "only notifications are sent" } else { "nothing is monitored" };
@@ -95,7 +98,7 @@ pub(crate) fn warnings(plan: &Plan) -> String {
     }
     // A source without resources may send events of any cluster.
     if plan.accepts_alerts() || plan.sources().iter().any(|source| source.resources().is_empty()) {
-        return String::new();
+        return unrouted::warnings(plan);
     }
     let resources: Vec<_> = plan.sources().iter().flat_map(ConfiguredSource::resources).collect();
     let monitored: Vec<_> = resources.iter().filter_map(|resource| resource.cluster.as_deref()).collect();
@@ -112,6 +115,10 @@ pub(crate) fn warnings(plan: &Plan) -> String {
                 escape(&clusters.join(", "))
             );
         }
+    }
+    // A wrong cluster is the likely cause of lost issues, and has its warning already.
+    if text.is_empty() {
+        text = unrouted::warnings(plan);
     }
     let muted = plan.mutes().iter().filter_map(|window| window.matcher().resource.cluster.as_deref());
     for cluster in muted.filter(|cluster| !monitored.contains(cluster)) {

@@ -1,14 +1,15 @@
 //! The calls for alerts of other programs.
 
+use chrono::{DateTime, Utc};
 use tidegate_delivery::alert_key;
-use tidegate_event::{IssueKey, Name};
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Labels, Name};
 use tidegate_source::Ack;
 use tokio::sync::oneshot;
 
 use super::{Handle, Request, stopped};
 use crate::engine::MAX_ALERTS;
 use crate::intake_queue::Input;
-use crate::{ALERT_GROUP, Alert, AlertStatus, RouterError, RouterErrorKind};
+use crate::{ALERT_GROUP, Alert, AlertSettings, AlertStatus, RouterError, RouterErrorKind};
 
 impl Handle {
     /// Opens, updates and closes the issues of alerts. Returns once the opens and closes are durable.
@@ -43,12 +44,26 @@ impl Handle {
     }
 
     fn key_of(&self, alert: &Alert) -> IssueKey {
-        let kind: Name = match alert.labels.value("alertname") {
-            // The router and the detectors would treat it as their own issue.
-            Some(name) if self.detected.contains(name) || **name == *ALERT_GROUP => format!("alert-{name}").into(),
-            Some(name) => name.clone(),
-            None => "alert".into(),
-        };
-        alert_key(kind, alert.labels.clone()).with_annotations(alert.annotations.clone())
+        key_of(alert.labels.clone(), |kind| self.detected.contains(kind)).with_annotations(alert.annotations.clone())
     }
+}
+
+impl AlertSettings {
+    /// Returns the issue that an alert with these labels would open at `now`, to try it on routes and mutes.
+    /// `own_kinds` are the kinds of the router and its detectors.
+    pub fn preview(&self, labels: Labels, own_kinds: &[&str], now: DateTime<Utc>) -> IssueEvent {
+        let key = key_of(labels, |kind| own_kinds.contains(&kind));
+        let details = self.details(&key);
+        IssueEvent::new(key, EpisodeId::new(now, [0; 10]), details.severity, details.summary, now)
+    }
+}
+
+fn key_of(labels: Labels, is_own: impl Fn(&str) -> bool) -> IssueKey {
+    let kind: Name = match labels.value("alertname") {
+        // The router and the detectors would treat it as their own issue.
+        Some(name) if is_own(name) || **name == *ALERT_GROUP => format!("alert-{name}").into(),
+        Some(name) => name.clone(),
+        None => "alert".into(),
+    };
+    alert_key(kind, labels)
 }

@@ -15,6 +15,7 @@ mod log_files;
 mod mutes;
 mod record;
 mod reload;
+mod route;
 mod run;
 mod signals;
 mod simulate;

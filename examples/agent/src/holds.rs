@@ -1,0 +1,34 @@
+//! The mutes and inhibitions that delay issues, for `explain` and `route`.
+
+use tidegate::base::{Clock, SystemClock};
+use tidegate::router::{Hold, Holds, Inhibitions, Mute, MuteWindow};
+
+use crate::failure::chain;
+use crate::query::Tools;
+
+/// Returns the holds of the running agent, or else the saved mutes and those of the file.
+pub(crate) async fn read(tools: &Tools) -> Result<Holds, String> {
+    let Some(handle) = &tools.handle else {
+        let saved = tools.state.records().mutes().await.map_err(|error| chain(&error))?;
+        return Ok(of_stopped_agent(saved, &tools.windows));
+    };
+    let snapshot = handle.snapshot().await.map_err(|error| chain(&error))?;
+    Ok(snapshot.holds(SystemClock::new().now()))
+}
+
+/// Returns the active mutes. There are no inhibitions, because it is unknown which alerts still fire.
+pub(crate) fn of_stopped_agent(mut mutes: Vec<Mute>, windows: &[MuteWindow]) -> Holds {
+    let now = SystemClock::new().now();
+    mutes.extend(windows.iter().filter_map(|window| window.current(now)));
+    mutes.retain(|mute| mute.is_active(now));
+    mutes.sort_by_key(|mute| mute.end);
+    Holds::new(mutes, Inhibitions::default())
+}
+
+/// Describes a hold, with the ID that ends a mute.
+pub(crate) fn describe(hold: Hold<'_>) -> String {
+    match hold {
+        Hold::Mute(mute) => format!("muted {hold} (mute {})", mute.id),
+        _ => hold.to_string(),
+    }
+}

@@ -1,0 +1,118 @@
+//! `tidegate route`: shows how each integration would receive an alert.
+
+use std::fmt::Write as _;
+
+use chrono::{DateTime, Utc};
+use serde::{Deserialize, Serialize};
+use tidegate::base::{Clock, SystemClock};
+use tidegate::config::Registry;
+use tidegate::event::{EpisodeId, IssueEvent, IssueKey, Labels, Resource, Severity};
+use tidegate::router::{AlertSettings, Holds, Integration, Selection};
+use tidegate::sinks::console::{Screen, escape};
+
+use crate::args::RouteArgs;
+use crate::failure::Failure;
+use crate::holds;
+use crate::query::{self, Settings, Tools};
+use crate::summary::row;
+
+pub(crate) const SEVERITIES: [Severity; 4] = [Severity::Info, Severity::Warning, Severity::Error, Severity::Critical];
+
+/// The labels of an alert.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Request(Labels);
+
+pub(crate) async fn run(args: RouteArgs, screen: &Screen) -> Result<String, Failure> {
+    // As in Prometheus, an empty label is a missing one.
+    let labels: Labels = args.labels.into_iter().filter(|(_, value)| !value.is_empty()).collect();
+    if labels.is_empty() {
+        return Err(Failure::Usage("all labels are empty; an alert needs one with a value".to_owned()));
+    }
+    let Some(config) = query::config_without_state(&args.state)? else {
+        return query::run(&args.state, query::Request::Route(Request(labels)), screen).await;
+    };
+    let Settings { integrations, alerts, windows } = Settings::read(Some(&config), None, screen);
+    let issue = issue(labels, &alerts).map_err(Failure::Failed)?;
+    let text = describe(&issue, &integrations, &holds::of_stopped_agent(Vec::new(), &windows));
+    query::print(text + "There is no state folder, so only the mutes in the file were checked, and no inhibitions.\n")
+        .await
+}
+
+pub(crate) async fn answer(tools: &Tools, Request(labels): Request) -> Result<String, String> {
+    if tools.integrations.is_empty() {
+        return Err("this needs a configuration file with a valid integration: use --config".to_owned());
+    }
+    let issue = issue(labels, &tools.alerts)?;
+    let mut text = describe(&issue, &tools.integrations, &holds::read(tools).await?);
+    if tools.handle.is_none() {
+        text.push_str("tidegate is not running, so inhibitions were not checked.\n");
+    }
+    Ok(text)
+}
+
+/// Returns the issue with this view as labels.
+fn issue(labels: Labels, alerts: &AlertSettings) -> Result<IssueEvent, String> {
+    let now = SystemClock::new().now();
+    if labels.value("origin").is_none_or(|origin| &**origin != "tidegate") {
+        return Ok(alerts.preview(labels, &Registry::standard().issue_kinds(), now));
+    }
+    let kind = labels.value("alertname").ok_or("an own issue needs its kind, such as alertname=disk-usage")?;
+    let word = labels.value("severity").map_or("warning", |word| word);
+    let severity = SEVERITIES.into_iter().find(|severity| severity.as_str() == word);
+    let severity =
+        severity.ok_or_else(|| format!("unknown severity {word:?}; use info, warning, error or critical"))?;
+    let [cluster, node, part] = ["cluster", "instance", "part"].map(|name| labels.value(name).cloned());
+    Ok(own_issue(kind, Resource { cluster, node, part }, severity, now))
+}
+
+/// Returns a made-up issue of tidegate.
+pub(crate) fn own_issue(kind: &str, resource: Resource, severity: Severity, now: DateTime<Utc>) -> IssueEvent {
+    IssueEvent::new(IssueKey::new(kind, resource), EpisodeId::new(now, [0; 10]), severity, "", now)
+}
+
+fn describe(issue: &IssueEvent, integrations: &[Integration], holds: &Holds) -> String {
+    let (mut receivers, mut others) = (String::new(), String::new());
+    // Writing to a String cannot fail.
+    for integration in integrations {
+        let name = integration.name();
+        match integration.select(issue) {
+            Ok(selection) => {
+                let _ = writeln!(receivers, "{name}");
+                row(&mut receivers, "route", &route_of(integration, &selection));
+                row(&mut receivers, "group", &group_of(&selection).unwrap_or_else(|| "none".to_owned()));
+                row(&mut receivers, "times", &selection.timing.to_string());
+                let hold = holds.reason(issue, name).map(holds::describe);
+                row(&mut receivers, "held", hold.as_deref().unwrap_or("no"));
+            }
+            Err(rule) => {
+                let _ = writeln!(others, "not {name}: {rule}");
+            }
+        }
+    }
+    if receivers.is_empty() {
+        receivers.push_str("No integration would receive it.\n");
+    }
+    let labels = list(&issue.label_view());
+    format!("{}, with the severity {}:\n{receivers}{others}", escape(&labels), issue.severity)
+}
+
+/// Describes a route by its number, from 1, and its matchers.
+fn route_of(integration: &Integration, selection: &Selection) -> String {
+    let route = selection.route.and_then(|index| Some((index, integration.subscription().routes().get(index)?)));
+    match route {
+        Some((index, route)) => format!("{}: {}", index + 1, route.selector()),
+        None => "none: the integration has no routes".to_owned(),
+    }
+}
+
+/// Describes the group of an issue; `None` if it is sent on its own.
+pub(crate) fn group_of(selection: &Selection) -> Option<String> {
+    selection.group.as_ref().map(list)
+}
+
+/// Lists labels as `{team="db"}`. Names that begin with `__` are internal.
+fn list(labels: &Labels) -> String {
+    let labels = labels.iter().filter(|(name, _)| !name.starts_with("__"));
+    let labels: Vec<_> = labels.map(|(name, value)| format!("{name}={value:?}")).collect();
+    format!("{{{}}}", labels.join(", "))
+}
