@@ -18,6 +18,7 @@ use tidegate_event::{EventKind, Name};
 /// | [`deduplicates`](Profile::deduplicates) | no |
 /// | [`keeps`](Profile::keeps) | [`Keeps::Messages`] |
 /// | [`can_edit`](Profile::can_edit) | yes |
+/// | [`has_separate_updates`](Profile::has_separate_updates) | no |
 #[derive(Debug, Clone, PartialEq)]
 pub struct Profile {
     destination: Name,
@@ -31,7 +32,18 @@ pub struct Profile {
     linger: Duration,
     deduplicates: bool,
     keeps: Keeps,
-    can_edit: bool,
+    updates: Updates,
+}
+
+/// What an update does at the service.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Updates {
+    /// It changes the existing message or alert.
+    Edit,
+    /// It is a new event, which notifies nobody.
+    Event,
+    /// It is a new message for people.
+    Message,
 }
 
 impl Profile {
@@ -50,7 +62,7 @@ impl Profile {
             linger: Duration::from_secs(1),
             deduplicates: false,
             keeps: Keeps::Messages,
-            can_edit: true,
+            updates: Updates::Edit,
         }
     }
 
@@ -120,13 +132,25 @@ impl Profile {
     /// Declares that every delivery is a new message for people. The router then leaves out the updates that only change
     /// texts or values.
     pub fn without_edits(mut self) -> Self {
-        self.can_edit = false;
+        self.updates = Updates::Message;
         self
+    }
+
+    /// Declares that every update is a new event, as for a webhook or a log. The sink gets all updates, but no close of a
+    /// route with `send_resolved = false`.
+    pub fn with_separate_updates(mut self) -> Self {
+        self.updates = Updates::Event;
+        self
+    }
+
+    /// Returns whether an update leaves the earlier message unchanged.
+    pub fn has_separate_updates(&self) -> bool {
+        self.updates != Updates::Edit
     }
 
     /// Returns whether the service accepts an update without notifying people.
     pub fn can_edit(&self) -> bool {
-        self.can_edit
+        self.updates != Updates::Message
     }
 
     /// Returns the name of the target. It contains no secret.

@@ -168,6 +168,23 @@ async fn changing_value_is_no_message_for_a_service_that_cannot_edit_but_a_remin
 }
 
 #[tokio::test(start_paused = true)]
+async fn without_send_resolved_a_close_is_only_an_edit() {
+    let chat = || Profile::new("chat");
+    for (profile, expected) in
+        [(chat(), (0, 1)), (chat().with_separate_updates(), (1, 0)), (chat().without_edits(), (1, 0))]
+    {
+        let (world, sink) = (World::new(), MockSink::with(profile));
+        let route = Route::default().with_settings(RouteSettings::new().with_send_resolved(false));
+        let router = run(world.router().with_integration(routed("chat", &sink, [route]))).await;
+        let watchdog = alert(&world, "Watchdog", "a", "");
+        submit(&router, &[&watchdog]).await;
+        submit(&router, &[&ending(&world, &watchdog, 0)]).await;
+        wait(600).await;
+        assert_eq!(episodes(&sink), expected);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn text_of_a_group_is_sorted_and_has_the_descriptions() {
     let (world, chat) = (World::new(), MockSink::new("chat"));
     let router = run(world.router().with_integration(routed("chat", &chat, [by_name("env!=x")]))).await;

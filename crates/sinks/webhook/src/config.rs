@@ -99,7 +99,8 @@ impl WebhookConfig {
             .with_batch_bytes(bytes)
             .with_separate_requests()
             .with_update_interval(self.update_interval.unwrap_or(UPDATE_INTERVAL))
-            .with_deduplication();
+            .with_deduplication()
+            .with_separate_updates();
         Ok(Webhook::new(profile, url, &uri, self.secret))
     }
 

@@ -130,7 +130,7 @@ impl AlertLane {
         if !keeps_messages || self.entries[id].is_muted {
             self.drop_unseen(id);
         }
-        let edits_messages = keeps_messages && self.profile.can_edit();
+        let edits_messages = keeps_messages && !self.profile.has_separate_updates();
         let entry = &mut self.entries[id];
         let timing = entry.timing;
         let is_group = entry.is_group();
