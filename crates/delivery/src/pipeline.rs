@@ -89,7 +89,7 @@ impl Pipeline {
         let events = self.take_changed(recipients, ledger, now);
         for recipient in recipients {
             for (event, issue) in events.iter().filter_map(|event| Some((event, as_issue(event)?))) {
-                let Some(path) = recipient.select(issue) else { continue };
+                let Some(path) = recipient.select(issue, now) else { continue };
                 let is_held = recipient.hold(&self.holds, issue, &path, now, &mut effects);
                 recipient.group(event, &path, is_held, now, &mut effects);
             }

@@ -211,7 +211,7 @@ impl AlertLane {
         gate.started(now);
         let ticket = Ticket(self.next_ticket);
         self.next_ticket += 1;
-        let batch = deliveries.iter().map(|(_, delivery)| delivery.clone()).collect();
+        let batch = deliveries.iter().map(|(id, delivery)| self.entries[*id].for_sink(delivery)).collect();
         self.tickets.insert(ticket, Call { began: now, deliveries });
         Next::Deliver(ticket, batch)
     }

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Severity};
-use tidegate_sink::Receipt;
+use tidegate_sink::{Delivery, Receipt};
 use tidegate_store::{Change, Space, StoreError};
 
 use super::later;
@@ -51,6 +51,18 @@ pub(crate) struct Delivered {
     /// The issue is only in the digest.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) in_digest: bool,
+    /// The earlier episode that this one continues.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) continues: Option<Box<Continued>>,
+}
+
+/// An episode whose close was not sent, because the issue has returned within `group_interval`.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Continued {
+    episode: EpisodeId,
+    opened_at: DateTime<Utc>,
+    /// The sequence with which the events continue.
+    sequence: u32,
 }
 
 impl Delivered {
@@ -284,9 +296,26 @@ impl Entry {
         if last.id == next.episode || !is_waiting || !is_in_time || self.in_flight.is_some() {
             return None;
         }
+        let first = || Box::new(Continued { episode: closed.episode, opened_at: closed.opened_at, sequence: 0 });
+        let continued = last.delivered.continues.get_or_insert_with(first);
+        continued.sequence = continued.sequence.saturating_add(closed.sequence);
         last.pending = None;
         last.delivered.order = next.order;
         Some(std::mem::replace(&mut last.id, next.episode))
+    }
+
+    /// Returns a delivery as the sink gets it. For the sink, an alert that continues is still in its first episode.
+    pub(super) fn for_sink(&self, delivery: &Delivery) -> Delivery {
+        let Event::Issue(issue) = &*delivery.event else { return delivery.clone() };
+        let episode = self.episodes.iter().find(|episode| episode.id == issue.episode);
+        let Some(first) = episode.and_then(|episode| episode.delivered.continues.as_ref()) else {
+            return delivery.clone();
+        };
+        let mut issue = IssueEvent::clone(issue);
+        issue.episode = first.episode;
+        issue.opened_at = first.opened_at;
+        issue.sequence = issue.sequence.saturating_add(first.sequence);
+        Delivery { event: Arc::new(issue.into()), ..delivery.clone() }
     }
 
     /// Removes the closed episodes whose close is `needless`, and returns them. A close that was requested again stays.

@@ -19,6 +19,8 @@ const MAX_ENDED: usize = 20;
 #[derive(Debug)]
 pub(super) struct Group {
     pub(super) key: IssueKey,
+    /// The key by which new members join; `None` if its route is gone.
+    pub(super) identity: Option<IssueKey>,
     pub(super) timing: Timing,
     pub(super) members: Members,
     pub(super) listings: Listings,
@@ -38,6 +40,7 @@ impl Group {
     pub(super) fn new(key: IssueKey, timing: Timing) -> Self {
         Self {
             key,
+            identity: None,
             timing,
             members: Members::default(),
             listings: Listings::default(),

@@ -92,7 +92,7 @@ fn cause_of_one(group: &IssueKey, member: &IssueEvent) -> String {
 
 fn summary(key: &IssueKey, members: &Members, ended: &[GroupedAlert]) -> String {
     let count = match (members.firing_count(), ended) {
-        (0, _) if members.held_count() > 0 => "Only muted alerts are left".to_owned(),
+        (0, _) if members.held_count() > 0 => "Only muted or inhibited alerts are left".to_owned(),
         (0, [only]) => return only.summary.clone(),
         (0, _) => "All alerts closed".to_owned(),
         (1, _) => "1 alert firing".to_owned(),

@@ -45,20 +45,21 @@ impl Groups {
         for (id, group) in &mut self.all {
             group.reset_times();
             self.marked.insert(id);
-            if group_text::is_digest(&group.key) {
-                self.by_identity.insert(integration.digest_key(), id);
-            } else if integration.has_route_of(&group.key) {
-                self.by_identity.insert(group.key.clone(), id);
-            }
+            group.identity = if group_text::is_digest(&group.key) {
+                Some(integration.digest_key())
+            } else {
+                integration.has_route_of(&group.key).then(|| group.key.clone())
+            };
+            self.by_identity.extend(group.identity.clone().map(|identity| (identity, id)));
         }
-        for (id, group) in self.all.iter().filter(|(_, group)| !integration.has_route_of(&group.key)) {
+        for (id, group) in self.all.iter_mut().filter(|(_, group)| group.identity.is_none()) {
             let members = group.listings.keys().filter_map(|member| ledger.find(member));
             let mut identities = members.filter_map(|member| integration.group_key(&integration.select(member).ok()?));
             let has_same_labels =
                 |identity: &IssueKey| group_text::group_labels(identity) == group_text::group_labels(&group.key);
-            if let Some(identity) = identities.find(has_same_labels).filter(|_| !group_text::is_digest(&group.key)) {
-                self.by_identity.entry(identity).or_insert(id);
-            }
+            let identity = identities.find(has_same_labels).filter(|identity| !self.by_identity.contains_key(identity));
+            self.by_identity.extend(identity.clone().map(|identity| (identity, id)));
+            group.identity = identity;
         }
     }
 
@@ -92,9 +93,8 @@ impl Groups {
         self.marked.insert(id);
         // A member that only stays here may have the times of another route.
         let is_routed = routed == Some(id) || current != Some(id);
-        let sets_timing = is_routed || !self.by_identity.values().any(|routed| *routed == id);
         let group = &mut self.all[id];
-        if sets_timing {
+        if is_routed || group.identity.is_none() {
             group.timing = timing;
         }
         if issue.is_closed() {
@@ -108,6 +108,7 @@ impl Groups {
 
     fn add(&mut self, identity: IssueKey, timing: Timing) -> usize {
         let id = self.all.insert(Group::new(identity.clone(), timing));
+        self.all[id].identity = Some(identity.clone());
         self.by_key.insert(identity.clone(), id);
         self.by_identity.insert(identity, id);
         id
@@ -156,8 +157,8 @@ impl Groups {
     fn delete(&mut self, id: usize) {
         let group = self.all.remove(id);
         self.by_key.remove(&group.key);
-        if self.by_identity.remove(&group.key).is_none() {
-            self.by_identity.retain(|_, routed| *routed != id);
+        if let Some(identity) = &group.identity {
+            self.by_identity.remove(identity);
         }
     }
 

@@ -72,11 +72,15 @@ impl<'a> Recipient<'a> {
 
     /// Returns the way of an issue; `None` if the integration does not receive it. An issue stays on the way of its first
     /// message, so that it is open exactly once.
-    pub(super) fn select(&mut self, issue: &IssueEvent) -> Option<Path> {
+    pub(super) fn select(&mut self, issue: &IssueEvent, now: DateTime<Utc>) -> Option<Path> {
         let integration = self.integration;
         let kept = || integration.subscription().route(integration.policy(), issue);
         if self.lane.digest().contains(&issue.episode) {
             return Some(Path { selection: kept(), identity: Some(integration.digest_key()), is_grouped: true });
+        }
+        let has_left = || !integration.select(issue).is_ok_and(|selection| selection.group.is_none());
+        if self.lane.is_held_unsent(&issue.key) && has_left() {
+            self.lane.drop_unsent(&issue.key, now);
         }
         if self.lane.has_issue(&issue.key, issue.episode) {
             return Some(Path { selection: kept(), identity: None, is_grouped: false });
@@ -141,7 +145,7 @@ impl<'a> Recipient<'a> {
         self.state.may_know = false;
         for event in std::mem::take(&mut self.state.ended) {
             let Some(issue) = as_issue(&event) else { continue };
-            let Some(path) = self.select(issue) else { continue };
+            let Some(path) = self.select(issue, now) else { continue };
             let is_held = self.hold(holds, issue, &path, now, effects);
             self.group(&event, &path, is_held, now, effects);
         }

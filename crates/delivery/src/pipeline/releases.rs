@@ -32,10 +32,16 @@ impl Record for ReleaseRecord {
 pub(super) struct Releases {
     /// The start of its record names.
     prefix: String,
-    /// `None` while a hold applies; then the time at which it ended.
-    held: HashMap<EpisodeId, Option<DateTime<Utc>>, FixedState>,
+    held: HashMap<EpisodeId, Held, FixedState>,
     /// When to look at an issue again.
     timers: BTreeSet<(DateTime<Utc>, IssueKey)>,
+}
+
+#[derive(Debug, Clone, Copy, Default)]
+struct Held {
+    has_hold: bool,
+    /// The start of the delay, while it lasts.
+    released_at: Option<DateTime<Utc>>,
 }
 
 impl Releases {
@@ -48,12 +54,13 @@ impl Releases {
     pub(super) fn restore(&mut self, name: &str, record: &ReleaseRecord) -> bool {
         let is_own = name.starts_with(&self.prefix);
         if is_own {
-            self.held.insert(record.episode, Some(record.at));
+            self.held.insert(record.episode, Held { has_hold: false, released_at: Some(record.at) });
         }
         is_own
     }
 
-    /// Returns whether an issue is held back: while `has_hold`, and for `delay` after that.
+    /// Returns whether an issue is held back: while `has_hold`, and for `delay` after that. Another hold does not restart
+    /// the delay. Otherwise an inhibitor that comes and goes would hold the issue for ever.
     pub(super) fn is_held(
         &mut self,
         issue: &IssueEvent,
@@ -64,21 +71,20 @@ impl Releases {
     ) -> bool {
         let episode = issue.episode;
         let name = || format!("{}{episode}", self.prefix);
-        let before = self.held.remove(&episode);
-        let is_saved = matches!(before, Some(Some(_)));
-        let released_at = before.map(|at| at.unwrap_or(now).min(now)).filter(|_| !has_hold);
-        let released_at = released_at.filter(|at| now < later(*at, delay));
+        let before = self.held.remove(&episode).unwrap_or_default();
+        let is_running = |at: &DateTime<Utc>| now < later(*at, delay);
+        let running = before.released_at.map(|at| at.min(now)).filter(is_running);
+        let begun = (before.has_hold && !has_hold).then_some(now).filter(is_running);
+        let released_at = running.or(begun);
         let is_held = has_hold || released_at.is_some();
         let released_at = released_at.filter(|_| !issue.is_closed());
-        match released_at {
-            Some(at) => {
-                changes.extend((!is_saved).then(|| ReleaseRecord { episode, at }.put(name())));
-                self.timers.insert((later(at, delay), issue.key.clone()));
-            }
-            None => changes.extend(is_saved.then(|| Change::delete(ReleaseRecord::SPACE, name()))),
+        if released_at != before.released_at {
+            let put = |at| ReleaseRecord { episode, at }.put(name());
+            changes.push(released_at.map_or_else(|| Change::delete(ReleaseRecord::SPACE, name()), put));
         }
+        self.timers.extend(released_at.map(|at| (later(at, delay), issue.key.clone())));
         if is_held && !issue.is_closed() {
-            self.held.insert(episode, released_at);
+            self.held.insert(episode, Held { has_hold, released_at });
         }
         is_held
     }

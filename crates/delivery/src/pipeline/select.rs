@@ -36,8 +36,8 @@ impl Integration {
 
     /// Returns the key of the group of a selected issue; `None` if it is sent on its own.
     ///
-    /// It depends on the destination, on the matchers and the `group_by` of the route, and on the values. The name of the
-    /// integration and the position of the route can change.
+    /// It depends on the destination, the filters, the matchers and the `group_by` of the route, and the values. The name of
+    /// the integration and the position of the route can change.
     pub fn group_key(&self, selection: &Selection) -> Option<IssueKey> {
         Some(group_key(selection.group.as_ref()?, &self.route_id(selection.route)))
     }
@@ -59,12 +59,15 @@ impl Integration {
     }
 }
 
-/// Returns the digest of the destination and of each route, then that for no route.
+/// Returns the digest of the destination, the filters and each route, then that for no route.
 pub(crate) fn route_ids(destination: &str, subscription: &Subscription) -> Vec<Name> {
+    // The teams of one Opsgenie account have the same destination, and must not share an alert.
+    let clusters: Vec<&str> = subscription.clusters().map(|cluster| &**cluster).collect();
+    let filters = format!("{} {}", subscription.min_severity(), clusters.join(" "));
     let id = |route: &Route| {
         let mut names = route.settings().group_by(subscription.route_defaults()).unwrap_or_default().to_vec();
         names.sort();
-        let text = format!("{destination}\n{}\n{}", route.selector(), names.join("\n"));
+        let text = format!("{destination}\n{filters}\n{}\n{}", route.selector(), names.join("\n"));
         Name::from(format!("{:016x}", digest(&text) >> 64))
     };
     subscription.routes().iter().chain([&Route::default()]).map(id).collect()
@@ -93,8 +96,12 @@ impl Subscription {
         let defaults = self.route_defaults();
         let settings = route.and_then(|route| self.routes().get(route)).map_or(defaults, Route::settings);
         let mut timing = settings.timing(defaults, policy.group_wait);
-        if issue.key.origin() == Origin::Own && (is_about_tidegate(&issue.key) || !settings.covers_own_issues(defaults))
-        {
+        let is_internal = is_about_tidegate(&issue.key);
+        if is_internal {
+            // If the store fails, a close that waits is lost at the next stop.
+            timing.group_interval = None;
+        }
+        if issue.key.origin() == Origin::Own && (is_internal || !settings.covers_own_issues(defaults)) {
             timing.group_wait = Duration::ZERO;
             return Selection { route, group: None, timing };
         }

@@ -113,7 +113,7 @@ async fn silenced_member_does_not_keep_its_group_open() {
     let only_a = MuteMatcher::new().with_labels(Selector::new(matchers("instance=a")));
     router.handle.mute(Mute::new("m", only_a, world.now(), world.now() + TimeDelta::hours(1))).await.expect("a mute");
     submit(&router, &[&ending(&world, &b, 0)]).await;
-    assert_eq!(last(&pager).summary, "Only muted alerts are left: alertname=Down");
+    assert_eq!(last(&pager).summary, "Only muted or inhibited alerts are left: alertname=Down");
     submit(&router, &[&c]).await;
     assert_eq!(episodes(&pager), (1, 1));
 }
@@ -182,6 +182,73 @@ async fn without_send_resolved_a_close_is_only_an_edit() {
         wait(600).await;
         assert_eq!(episodes(&sink), expected);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn integrations_with_one_destination_and_other_filters_share_no_group() {
+    let (world, first, second) = (World::new(), MockSink::new("pager"), MockSink::new("pager"));
+    let team = |name: &str, sink: &MockSink| {
+        let subscription = issues_and_notifications().with_clusters([name]).with_route(by_name("env!=x"));
+        Integration::new(name, sink.clone(), subscription)
+    };
+    let router = run(world.router().with_integration(team("a", &first)).with_integration(team("b", &second))).await;
+    submit(&router, &[&alert(&world, "Full", "1", "cluster=a"), &alert(&world, "Full", "2", "cluster=b")]).await;
+    assert_ne!(last(&first).key.id(), last(&second).key.id());
+}
+
+#[tokio::test(start_paused = true)]
+async fn alert_that_returns_in_time_stays_in_its_episode() {
+    let (world, hook) = (World::new(), MockSink::new("hook"));
+    let route = Route::default().with_settings(RouteSettings::new().with_group_interval(Duration::from_mins(5)));
+    let router = run(world.router().with_integration(routed("hook", &hook, [route]))).await;
+    for summary in ["91 %", "92 %", "93 %"] {
+        let mut full = alert(&world, "Full", "a", "");
+        full.annotations = Labels::from_iter([("summary", summary)]);
+        submit(&router, &[&full]).await;
+        wait(30).await;
+        submit(&router, &[&ending(&world, &full, 0)]).await;
+        wait(30).await;
+    }
+    wait(600).await;
+    assert_eq!(episodes(&hook), (0, 1));
+    let sequences: Vec<u32> = hook.calls().iter().filter_map(|call| sequence(&call.batch[0].event)).collect();
+    assert!(sequences.is_sorted_by(|earlier, later| earlier < later), "{sequences:?}");
+}
+
+fn sequence(event: &Event) -> Option<u32> {
+    let Event::Issue(issue) = event else { return None };
+    Some(issue.sequence)
+}
+
+#[tokio::test(start_paused = true)]
+async fn inhibitor_that_comes_and_goes_does_not_hold_its_target_for_ever() {
+    let (world, chat) = (World::new(), MockSink::new("chat"));
+    let rule = InhibitRule::new(matchers("alertname=Down"), matchers("alertname=Slow"));
+    let settings = RouteSettings::new().with_group_interval(Duration::from_mins(5));
+    let route = Route::new(Selector::new(matchers("alertname=Slow"))).with_settings(settings);
+    let router = run(world.router().with_inhibit_rules([rule]).with_integration(routed("chat", &chat, [route]))).await;
+    let slow = alert(&world, "Slow", "a", "");
+    for _ in 0..2 {
+        let down = alert(&world, "Down", "a", "");
+        submit(&router, &[&down, &slow]).await;
+        wait(15).await;
+        submit(&router, &[&ending(&world, &down, 0)]).await;
+        wait(200).await;
+    }
+    assert_eq!(episodes(&chat), (1, 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn alerts_that_were_muted_from_the_start_take_the_present_route() {
+    let (world, chat) = (World::new(), MockSink::new("chat"));
+    let router = run(world.router().with_integration(integration("chat", &chat))).await;
+    let all = MuteMatcher::new().with_labels(Selector::new(matchers("alertname=Down")));
+    router.handle.mute(Mute::new("m", all, world.now(), world.now() + TimeDelta::minutes(1))).await.expect("a mute");
+    submit(&router, &[&alert(&world, "Down", "a", ""), &alert(&world, "Down", "b", "")]).await;
+    router.stop().await;
+    let _router = run(world.router().with_integration(routed("chat", &chat, [by_name("env!=x")]))).await;
+    wait(90).await;
+    assert_eq!(episodes(&chat), (1, 0));
 }
 
 #[tokio::test(start_paused = true)]

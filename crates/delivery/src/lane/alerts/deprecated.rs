@@ -85,14 +85,6 @@ impl AlertLane {
     /// Drops an issue that waits for its first message, so that its close is not sent either.
     #[deprecated(note = "a `Pipeline` queues a group only when it is due")]
     pub fn withdraw(&mut self, issue: &IssueKey, now: DateTime<Utc>) {
-        let Some(id) = self.unsent(issue) else { return };
-        let entry = &mut self.entries[id];
-        self.deleted.extend(entry.episodes.pop().map(|episode| entry.subject.record(episode.id)));
-        self.changed(id, now);
-    }
-
-    fn unsent(&self, issue: &IssueKey) -> Option<usize> {
-        let id = *self.index.get(&Subject::Issue(issue.clone()))?;
-        self.entries[id].unsent_issue().map(|_| id)
+        self.drop_unsent(issue, now);
     }
 }

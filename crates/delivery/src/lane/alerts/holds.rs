@@ -17,6 +17,24 @@ impl AlertLane {
         }
     }
 
+    /// Returns whether the pipeline holds an issue that the destination has not seen.
+    pub(crate) fn is_held_unsent(&self, issue: &IssueKey) -> bool {
+        self.unsent(issue).is_some_and(|id| self.entries[id].has_hold)
+    }
+
+    /// Drops an issue that waits for its first message, so that its close is not sent either.
+    pub(crate) fn drop_unsent(&mut self, issue: &IssueKey, now: DateTime<Utc>) {
+        let Some(id) = self.unsent(issue) else { return };
+        let entry = &mut self.entries[id];
+        self.deleted.extend(entry.episodes.pop().map(|episode| entry.subject.record(episode.id)));
+        self.changed(id, now);
+    }
+
+    pub(super) fn unsent(&self, issue: &IssueKey) -> Option<usize> {
+        let id = *self.index.get(&Subject::Issue(issue.clone()))?;
+        self.entries[id].unsent_issue().map(|_| id)
+    }
+
     /// Holds back or releases an entry.
     pub(super) fn check_hold(&mut self, id: usize, now: DateTime<Utc>) {
         self.check_duplicate(id, now);
