@@ -5,7 +5,11 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use tidegate_event::{Labels, Name};
 
+#[cfg(feature = "regex")]
+mod go_syntax;
 mod parse;
+#[cfg(feature = "regex")]
+mod pattern;
 #[cfg(test)]
 mod tests;
 
@@ -15,7 +19,8 @@ mod tests;
 pub struct MatcherError(String);
 
 /// The comparison of a [`Matcher`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum Operator {
     /// `=`
     Equal,
@@ -48,23 +53,39 @@ impl Operator {
     }
 }
 
+/// Whether the limit on the memory of all regular expressions applies.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Budget {
+    Limited,
+    /// For stored matchers, which were accepted before and must stay readable.
+    Unlimited,
+}
+
 /// A condition on one label, such as `team=~"db|ops"`. A missing label counts as empty.
+///
+/// Regular expressions have the syntax of Go, as in Prometheus: `\d`, `\s`, `\w` and `\b` are ASCII. An expression that Go
+/// rejects is read as one of the `regex` crate. Matchers with the same expression share its compiled form.
 #[derive(Debug, Clone)]
 pub struct Matcher {
     name: Name,
     operator: Operator,
     value: Name,
     #[cfg(feature = "regex")]
-    regex: Option<std::sync::Arc<regex::Regex>>,
+    pattern: Option<std::sync::Arc<pattern::Pattern>>,
 }
 
 impl Matcher {
     /// Creates a matcher.
     ///
     /// # Errors
-    /// When the name is empty, or the regular expression is invalid. Regular expressions need the feature `regex`.
+    /// When the name is empty, or the regular expression is invalid or too large. One may need 10 MiB, and all in the process
+    /// 128 MiB. Regular expressions need the feature `regex`.
     pub fn new(name: impl Into<Name>, operator: Operator, value: impl Into<Name>) -> Result<Self, MatcherError> {
-        let (name, value) = (name.into(), value.into());
+        Self::build(name.into(), operator, value.into(), Budget::Limited)
+    }
+
+    #[cfg_attr(not(feature = "regex"), expect(unused_variables))]
+    fn build(name: Name, operator: Operator, value: Name, budget: Budget) -> Result<Self, MatcherError> {
         if name.is_empty() {
             return Err(MatcherError("the name of a label is missing".to_owned()));
         }
@@ -73,7 +94,7 @@ impl Matcher {
         }
         Ok(Self {
             #[cfg(feature = "regex")]
-            regex: operator.is_regex().then(|| compile(&value).map(Into::into)).transpose()?,
+            pattern: operator.is_regex().then(|| pattern::Pattern::shared(&value, budget)).transpose()?,
             name,
             operator,
             value,
@@ -98,22 +119,11 @@ impl Matcher {
     /// Returns whether a value of the label meets the condition.
     pub fn matches(&self, value: &str) -> bool {
         #[cfg(feature = "regex")]
-        if let Some(regex) = &self.regex {
-            return regex.is_match(value) != self.operator.is_negated();
+        if let Some(pattern) = &self.pattern {
+            return pattern.matches(value) != self.operator.is_negated();
         }
         (*self.value == *value) != self.operator.is_negated()
     }
-}
-
-#[cfg(feature = "regex")]
-fn compile(pattern: &str) -> Result<regex::Regex, MatcherError> {
-    // `a)|(b` would be valid between the anchors.
-    let compiled = regex::Regex::new(pattern).and_then(|_| regex::Regex::new(&format!("^(?:{pattern})$")));
-    compiled.map_err(|error| {
-        let error = error.to_string();
-        let cause = error.lines().last().unwrap_or_default().trim_start_matches("error: ");
-        MatcherError(format!("invalid regular expression `{}`: {cause}", tidegate_event::text::line(pattern, 60)))
-    })
 }
 
 impl PartialEq for Matcher {
@@ -140,8 +150,8 @@ impl fmt::Display for Matcher {
 /// assert!(matchers.matches(&[("team", "db")].into_iter().collect()));
 /// # Ok::<(), tidegate_delivery::MatcherError>(())
 /// ```
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[serde(into = "String")]
 pub struct Matchers(Vec<Matcher>);
 
 impl Matchers {

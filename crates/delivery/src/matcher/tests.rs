@@ -58,3 +58,14 @@ fn any_matcher_can_be_written_and_read() {
         assert_eq!(matchers.to_string().parse(), Ok(matchers));
     }
 }
+
+#[test]
+fn values_from_alertmanager_need_fewer_quotes() {
+    for (text, value) in [("v==x", "=x"), ("{v='}", "'"), ("v=db}", "db"), (r#"v=a\\b\"\t"#, r#"a\b"\t"#), ("{v=", "")]
+    {
+        assert_eq!(Matchers::from_alertmanager(text).expect(text).as_slice()[0].value(), value);
+    }
+    for text in [",", "v=d\"b", "{{v=", "v"] {
+        assert!(Matchers::from_alertmanager(text).is_err(), "{text}");
+    }
+}

@@ -38,8 +38,8 @@ fn invalid_values_name_the_path_and_the_valid_form() {
         ("group_wait: 99999999999y", "group_wait: found `99999999999y`; expected a duration"),
         ("group_by: job", "group_by: found text; expected a list"),
         ("continue: maybe", "continue: found `maybe`; expected true or false"),
-        ("matchers: ['a=\"b']", "matchers[0]: found `a=\"b`; expected a label"),
-        ("match_re: {a: (}", "match_re.a: found `(`; expected a regular expression"),
+        ("matchers: ['a=\"b']", "matchers[0]: invalid matcher: expected a closing quote"),
+        ("match_re: {a: (}", "match_re.a: invalid regular expression `(`: unclosed group"),
         ("mute_time_intervals: [x]", "mute_time_intervals[0]: found `x`; expected the name of a time interval"),
     ] {
         assert_error(with_route(keys), Invalid, &format!("line 3: route.routes[0].{message}"));

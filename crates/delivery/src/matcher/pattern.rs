@@ -1,0 +1,239 @@
+//! Compiled regular expressions. Matchers with the same expression share one.
+
+use std::collections::HashMap;
+use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};
+
+use regex_automata::meta::Regex;
+use regex_automata::nfa::thompson::WhichCaptures;
+use regex_syntax::hir::{Hir, Look};
+use tidegate_event::text::line;
+
+use super::{Budget, MatcherError, go_syntax};
+
+const MIB: usize = 1 << 20;
+/// The most bytes of the automaton of one expression.
+const MAX_SIZE: usize = 10 * MIB;
+/// The most bytes of all expressions in the process.
+const MAX_TOTAL: usize = 128 * MIB;
+/// The most bytes of text, and the most Unicode classes. The parser needs memory for them before `MAX_SIZE` applies.
+const MAX_LENGTH: usize = MIB;
+const MAX_UNICODE_CLASSES: usize = 2_000;
+/// The most bytes that a search keeps to speed up the next one.
+const MAX_SEARCH_CACHE: usize = MIB / 4;
+/// The approximate bytes of an engine and its search cache, apart from the automata.
+const ENGINE_OVERHEAD: usize = 8 << 10;
+
+static PATTERNS: LazyLock<Mutex<Patterns>> = LazyLock::new(|| Mutex::new(Patterns::new(MAX_TOTAL)));
+
+/// A regular expression that matches whole values.
+#[derive(Debug)]
+pub(super) enum Pattern {
+    /// `.*`. A dot does not match a line break.
+    AnyLine,
+    /// `.+`
+    NonEmptyLine,
+    /// Alternatives such as `db|ops`, sorted.
+    Literals(Vec<String>),
+    Engine(Regex),
+}
+
+impl Pattern {
+    /// Returns the compiled expression. It is freed with the last matcher that uses it.
+    pub(super) fn shared(expression: &str, budget: Budget) -> Result<Arc<Self>, MatcherError> {
+        let pattern = PATTERNS.lock().unwrap_or_else(PoisonError::into_inner).get(expression, budget);
+        pattern.map_err(|cause| MatcherError(format!("invalid regular expression `{}`: {cause}", line(expression, 60))))
+    }
+
+    pub(super) fn matches(&self, value: &str) -> bool {
+        match self {
+            Self::AnyLine => !value.contains('\n'),
+            Self::NonEmptyLine => !value.is_empty() && !value.contains('\n'),
+            Self::Literals(literals) => literals.binary_search_by(|literal| literal.as_str().cmp(value)).is_ok(),
+            Self::Engine(regex) => regex.is_match(value),
+        }
+    }
+
+    fn compile(expression: &str) -> Result<Self, String> {
+        if expression.len() > MAX_LENGTH {
+            return Err(format!("it is longer than {} MiB", MAX_LENGTH / MIB));
+        }
+        match without_frame(expression) {
+            ".*" => Ok(Self::AnyLine),
+            ".+" => Ok(Self::NonEmptyLine),
+            inner => {
+                literals(inner).map_or_else(|| engine(expression).map(Self::Engine), |all| Ok(Self::Literals(all)))
+            }
+        }
+    }
+
+    /// Returns the approximate bytes in memory.
+    fn size(&self) -> usize {
+        match self {
+            Self::AnyLine | Self::NonEmptyLine => 0,
+            Self::Literals(literals) => literals.iter().map(|literal| size_of::<String>() + literal.len()).sum(),
+            Self::Engine(regex) => ENGINE_OVERHEAD + regex.memory_usage(),
+        }
+    }
+}
+
+/// Removes the anchors and the parentheses of `^(a|b)$`. The result has the same meaning only if it has no parentheses.
+fn without_frame(expression: &str) -> &str {
+    let inner = expression.strip_prefix('^').unwrap_or(expression);
+    let inner = inner.strip_suffix('$').unwrap_or(inner);
+    let group = inner.strip_prefix("(?:").or_else(|| inner.strip_prefix('('));
+    group.and_then(|group| group.strip_suffix(')')).unwrap_or(inner)
+}
+
+/// Returns the sorted alternatives, if all are plain text.
+fn literals(expression: &str) -> Option<Vec<String>> {
+    let mut literals = Vec::new();
+    let mut literal = String::new();
+    let mut letters = expression.chars();
+    while let Some(letter) = letters.next() {
+        match letter {
+            '|' => literals.push(std::mem::take(&mut literal)),
+            '\\' => literal.push(letters.next().filter(char::is_ascii_punctuation)?),
+            '.' | '*' | '+' | '?' | '(' | ')' | '[' | '{' | '^' | '$' => return None,
+            _ => literal.push(letter),
+        }
+    }
+    literals.push(literal);
+    literals.sort_unstable();
+    Some(literals)
+}
+
+fn engine(expression: &str) -> Result<Regex, String> {
+    // Files and silences can have expressions that only the `regex` crate accepts, such as `(?x) a b`.
+    let tree = match go_syntax::translate(expression) {
+        Some(translated) => parse(&translated).or_else(|cause| parse(expression).map_err(|_| cause))?,
+        None => parse(expression)?,
+    };
+    let whole = Hir::concat(vec![Hir::look(Look::Start), tree, Hir::look(Look::End)]);
+    let config = Regex::config()
+        .nfa_size_limit(Some(MAX_SIZE))
+        .hybrid_cache_capacity(MAX_SEARCH_CACHE)
+        .which_captures(WhichCaptures::Implicit);
+    Regex::builder().configure(config).build_from_hir(&whole).map_err(|error| match error.size_limit() {
+        Some(_) => format!("it needs more than {} MiB; use smaller repetition counts", MAX_SIZE / MIB),
+        None => error.to_string(),
+    })
+}
+
+fn parse(expression: &str) -> Result<Hir, String> {
+    let classes: usize = [r"\p", r"\P", r"\w", r"\W"].map(|class| expression.matches(class).count()).iter().sum();
+    if classes > MAX_UNICODE_CLASSES {
+        return Err(format!("it has {classes} Unicode classes; the maximum is {MAX_UNICODE_CLASSES}"));
+    }
+    regex_syntax::parse(expression).map_err(|error| match error {
+        regex_syntax::Error::Parse(error) => error.kind().to_string(),
+        regex_syntax::Error::Translate(error) => error.kind().to_string(),
+        other => other.to_string(),
+    })
+}
+
+/// The expressions in use, each with its size.
+struct Patterns {
+    entries: HashMap<Box<str>, (Weak<Pattern>, usize)>,
+    /// The size of all entries, also of those that are no longer used.
+    size: usize,
+    /// The size at which unused entries are removed next.
+    sweep_at: usize,
+    limit: usize,
+}
+
+impl Patterns {
+    fn new(limit: usize) -> Self {
+        Self { entries: HashMap::new(), size: 0, sweep_at: 0, limit }
+    }
+
+    fn get(&mut self, expression: &str, budget: Budget) -> Result<Arc<Pattern>, String> {
+        if let Some(pattern) = self.entries.get(expression).and_then(|(pattern, _)| pattern.upgrade()) {
+            return Ok(pattern);
+        }
+        let pattern = Arc::new(Pattern::compile(expression)?);
+        let size = size_of::<Pattern>() + expression.len() + pattern.size();
+        if self.size + size > self.sweep_at {
+            self.sweep();
+        }
+        if self.size + size > self.limit && budget == Budget::Limited {
+            return Err(format!(
+                "all regular expressions together would need more than {} MiB; simplify it, or remove other \
+                 silences or routes",
+                self.limit / MIB
+            ));
+        }
+        let unused = self.entries.insert(expression.into(), (Arc::downgrade(&pattern), size));
+        self.size += size;
+        self.size -= unused.map_or(0, |(_, size)| size);
+        Ok(pattern)
+    }
+
+    fn sweep(&mut self) {
+        self.entries.retain(|_, (pattern, _)| pattern.strong_count() > 0);
+        self.size = self.entries.values().map(|(_, size)| size).sum();
+        self.sweep_at = self.limit.min(2 * self.size);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn expressions_have_the_meaning_of_go() {
+        for (expression, matching, other) in [
+            ("/carts/{cart}/.*", "/carts/{cart}/items", "/carts/1/items"),
+            ("a{,2}b{01}c{1,2}", "a{,2}b{01}cc", "abc"),
+            (r"[\w-.]+:9100", "db-1.lan:9100", "é:9100"),
+            (r"\Qa.b\E+\Q(", "a.bb(", "axb("),
+            (r"\pL\p{Greek}\p{^L}\PL", "éα12", "éa12"),
+            (r"\<none\>.", "<none>!", "none!"),
+            (r"\d\D\s\S\W", "1٣ \u{a0}é", "٣٣ \u{a0}é"),
+            (r"a\bé\B", "aé", "a"),
+            ("[a&&b~~[]+", "a&~[", "c"),
+            ("[]a-][^]][[:alpha:]]", "]xy", "]]y"),
+            (r"\101\x42\x{43}\0", "ABC\0", "ABC"),
+            ("(?i)(?P<1>d)(?P<1>b)", "DB", "d"),
+            // Go rejects these.
+            (r"(?x) \w \u00e9", "éé", "é é"),
+            ("a{2}{2}", "aaaa", "aa"),
+        ] {
+            let pattern = Pattern::compile(expression).expect(expression);
+            assert!(pattern.matches(matching), "{expression}");
+            assert!(!pattern.matches(other), "{expression}");
+        }
+        for expression in ["(?=a)", "a[b", "[z-a]", r"a\", r"(a)\1", "*", r"\p{Nothing}"] {
+            assert!(Pattern::compile(expression).is_err(), "{expression}");
+        }
+    }
+
+    #[test]
+    fn simple_expressions_need_no_engine_and_match_the_same() {
+        for expression in [".*", "^.+$", "(.*)", "", "db|", "^(ops|db)$", r"(?:a\.b|a\|b)", "^db|ops$"] {
+            assert!(!matches!(Pattern::compile(expression), Ok(Pattern::Engine(_)) | Err(_)), "{expression}");
+        }
+        let parts = ["", "a", "|", "(", ")", "^", "$", "\\", ".*"];
+        for number in 0..parts.len().pow(4) {
+            let expression = [1, 9, 81, 729].map(|digit| parts[number / digit % 9]).concat();
+            let (Ok(pattern), regex) = (Pattern::compile(&expression), engine(&expression)) else { continue };
+            let regex = regex.expect(&expression);
+            for value in ["", "a", "aa", "|", "a$", "\\", "(a", "a\n"] {
+                assert_eq!(pattern.matches(value), regex.is_match(value), "{expression} {value:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn expressions_are_shared_and_limited() {
+        let mut patterns = Patterns::new(ENGINE_OVERHEAD * 3 / 2);
+        let first = patterns.get("a.", Budget::Limited).expect("it fits");
+        assert!(Arc::ptr_eq(&first, &patterns.get("a.", Budget::Limited).expect("it is shared")));
+        assert!(patterns.get("b.", Budget::Limited).expect_err("it is full").contains("together"));
+        assert!(patterns.get("b.", Budget::Unlimited).is_ok());
+        drop(first);
+        assert!(patterns.get("c.", Budget::Limited).is_ok());
+        assert_eq!(patterns.entries.len(), 1);
+        assert!(Pattern::compile("(a{1000}){1000}").expect_err("too large").contains("more than 10 MiB"));
+        assert!(Pattern::compile(&r"\pL".repeat(2_001)).expect_err("too large").contains("2001 Unicode classes"));
+    }
+}
