@@ -18,6 +18,7 @@ mod logs;
 mod matcher;
 mod migrate;
 mod mute;
+mod mute_dates;
 mod mute_window;
 mod new_mute;
 mod notifications;
@@ -32,6 +33,7 @@ mod route;
 mod route_settings;
 mod saved_events;
 mod saved_lanes;
+mod silence;
 mod subscription;
 
 pub use attempt::{About, Attempt};
@@ -47,6 +49,7 @@ pub use logs::{READ_BYTES, end_of};
 pub use matcher::{Matcher, MatcherError, Matchers, Operator, Selector};
 pub use migrate::migrate;
 pub use mute::{Mute, MuteMatcher};
+pub use mute_dates::MuteDates;
 pub use mute_window::{MuteSchedule, MuteWindow};
 pub use new_mute::NewMute;
 pub use notifications::{Notifications, load_notification};
@@ -60,6 +63,7 @@ pub use route::{Route, alert_key, integration_of_group, is_alert};
 pub use route_settings::{RouteSettings, Timing};
 pub use saved_events::{Events, SavedEvents, SourcePosition, forget_issue, save_issue};
 pub use saved_lanes::{SavedLanes, deletions};
+pub use silence::Silence;
 pub use subscription::Subscription;
 
 /// The kind of the issue that lists the alerts of a [group](Route::with_group_by).

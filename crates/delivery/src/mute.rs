@@ -123,7 +123,13 @@ pub(crate) fn is_about_tidegate(issue: &IssueKey) -> bool {
 /// Writes the matcher for people: `disk-usage on node n3, for ops-slack`.
 impl fmt::Display for MuteMatcher {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.kind.as_deref().unwrap_or(if self.labels.is_empty() { "all issues" } else { "alerts" }))?;
+        let subject = match &self.kind {
+            Some(kind) => &**kind,
+            None if self.labels.is_empty() => "all issues",
+            None if self.own_issues => "issues and alerts",
+            None => "alerts",
+        };
+        f.write_str(subject)?;
         if !self.labels.is_empty() {
             write!(f, " with {}", self.labels)?;
         }
@@ -210,6 +216,12 @@ impl Mute {
     /// Returns whether it has begun and has not ended.
     pub fn is_active(&self, now: DateTime<Utc>) -> bool {
         self.start <= now && now < self.end
+    }
+
+    /// Returns whether Alertmanager's API lists it as a silence: it has only label matchers, and is not a window.
+    pub fn is_silence(&self) -> bool {
+        let MuteMatcher { kind, resource, integration, labels, own_issues: _ } = &self.matcher;
+        !self.is_window && kind.is_none() && resource.is_empty() && integration.is_none() && labels.except.is_empty()
     }
 
     /// Checks the ID, the matcher and the times.

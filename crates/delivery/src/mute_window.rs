@@ -5,7 +5,7 @@ use chrono::{DateTime, Datelike, NaiveDateTime, NaiveTime, TimeDelta, Utc, Weekd
 use tidegate_base::TimeZone;
 use tidegate_event::{Name, figure};
 
-use crate::{Mute, MuteMatcher, RouterError, RouterErrorKind};
+use crate::{Mute, MuteDates, MuteMatcher, RouterError, RouterErrorKind};
 
 /// A planned maintenance window, in which issues are muted.
 ///
@@ -86,6 +86,7 @@ enum Schedule {
         start: NaiveTime,
         end: NaiveTime,
         zone: TimeZone,
+        dates: MuteDates,
     },
 }
 
@@ -99,7 +100,7 @@ impl MuteSchedule {
     /// next day. Default time zone: UTC.
     pub fn weekly(days: impl IntoIterator<Item = Weekday>, start: NaiveTime, end: NaiveTime) -> Self {
         let days = days.into_iter().map(|day| day.num_days_from_monday()).collect();
-        Self(Schedule::Weekly { days, start, end, zone: TimeZone::UTC })
+        Self(Schedule::Weekly { days, start, end, zone: TimeZone::UTC, dates: MuteDates::new() })
     }
 
     /// Sets the time zone of a weekly schedule by its name, such as `Europe/Berlin`.
@@ -116,20 +117,34 @@ impl MuteSchedule {
         Ok(self)
     }
 
+    /// Restricts a weekly schedule to the periods that start on these dates, in its time zone.
+    pub fn with_dates(mut self, only: MuteDates) -> Self {
+        if let Schedule::Weekly { dates, .. } = &mut self.0 {
+            *dates = only;
+        }
+        self
+    }
+
     /// Returns whether no period follows.
     pub fn has_ended(&self, now: DateTime<Utc>) -> bool {
-        matches!(&self.0, Schedule::Once(_, end) if *end <= now)
+        match &self.0 {
+            Schedule::Once(_, end) => *end <= now,
+            Schedule::Weekly { zone, dates, .. } => {
+                let last_year = dates.years().iter().map(|years| *years.end()).max();
+                last_year.is_some_and(|year| year < zone.to_local(now).year()) && self.period(now).is_none()
+            }
+        }
     }
 
     /// Returns the start and the end of the period that contains `now`.
     fn period(&self, now: DateTime<Utc>) -> Option<(DateTime<Utc>, DateTime<Utc>)> {
         let contains = |(start, end): &(DateTime<Utc>, DateTime<Utc>)| *start <= now && now < *end;
-        let (days, from, until, zone) = match &self.0 {
+        let (days, from, until, zone, dates) = match &self.0 {
             Schedule::Once(start, end) => return Some((*start, *end)).filter(contains),
-            Schedule::Weekly { days, start, end, zone } => (days, *start, *end, *zone),
+            Schedule::Weekly { days, start, end, zone, dates } => (days, *start, *end, *zone, dates),
         };
         let today = zone.to_local(now).date();
-        let starts = [today.pred_opt(), Some(today)].into_iter().flatten();
+        let starts = [today.pred_opt(), Some(today)].into_iter().flatten().filter(|day| dates.contains(*day));
         let mut periods = starts.filter(|day| days.contains(&day.weekday().num_days_from_monday())).filter_map(|day| {
             let last = if until > from { day } else { day.succ_opt()? };
             Some((instants(zone, day.and_time(from))?.0, instants(zone, last.and_time(until))?.1))
@@ -153,12 +168,13 @@ impl fmt::Display for MuteSchedule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.0 {
             Schedule::Once(start, end) => write!(f, "from {} to {}", figure::time(*start), figure::time(*end)),
-            Schedule::Weekly { days, start, end, zone } => {
+            Schedule::Weekly { days, start, end, zone, dates } => {
                 let names = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
                 let days: Vec<&str> =
                     (0..).zip(names).filter(|(day, _)| days.contains(day)).map(|(_, name)| name).collect();
                 let days = if days.len() == 7 { "every day".to_owned() } else { days.join(", ") };
-                write!(f, "{days} from {} to {} {zone}", start.format("%H:%M"), end.format("%H:%M"))
+                write!(f, "{days} from {} to {} {zone}", start.format("%H:%M"), end.format("%H:%M"))?;
+                if *dates == MuteDates::new() { Ok(()) } else { write!(f, " ({dates})") }
             }
         }
     }
@@ -191,6 +207,33 @@ mod tests {
         ];
         for (now, expected) in table {
             assert_eq!(period(&night, now).as_deref(), expected, "{now}");
+        }
+    }
+
+    #[test]
+    fn dates_select_the_day_on_which_a_period_starts() {
+        let dates =
+            MuteDates::new().with_days_of_month(&["1:2", "-1"]).and_then(|dates| dates.with_months(&["Nov:12"]));
+        let dates = dates.and_then(|dates| dates.with_years(&["2026"])).expect("valid");
+        let night = weekly(&[Weekday::Mon, Weekday::Thu], "22:00", "04:00").with_dates(dates);
+        assert_eq!(
+            night.to_string(),
+            "Mon, Thu from 22:00 to 04:00 UTC (day 1:2 or -1 of the month, month 11:12, year 2026)"
+        );
+        for (now, is_muted, has_ended) in [
+            ("2026-10-01T23:00:00Z", false, false),
+            ("2026-11-01T23:00:00Z", false, false),
+            ("2026-11-02T23:00:00Z", true, false),
+            ("2026-11-05T23:00:00Z", false, false),
+            ("2026-11-30T23:00:00Z", true, false),
+            ("2027-01-01T03:00:00Z", true, false),
+            ("2027-11-01T23:00:00Z", false, true),
+        ] {
+            assert_eq!(period(&night, now).is_some(), is_muted, "{now}");
+            assert_eq!(night.has_ended(now.parse().expect("a time")), has_ended, "{now}");
+        }
+        for days in ["0", "32", "5:1", "-1:5", "1:", "first"] {
+            assert!(MuteDates::new().with_days_of_month(&[days]).is_err(), "{days}");
         }
     }
 

@@ -39,7 +39,8 @@ pub struct NewMute {
     pub part: Option<Name>,
     /// The name of the integration. Default: all.
     pub integration: Option<Name>,
-    /// The labels of alerts, such as `team="db"`. Default: all issues.
+    /// The labels of alerts and of tidegate's own issues, such as `team="db"`. Default: all issues.
+    #[serde(deserialize_with = "labels")]
     pub labels: Option<Matchers>,
     /// How long it lasts. Either this or `end` is required.
     #[serde(deserialize_with = "duration")]
@@ -101,6 +102,12 @@ fn duration<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Duratio
     text.map(|text| parse_duration(&text).map_err(D::Error::custom)).transpose()
 }
 
+/// Reads matchers as new input, so that the limit on all regular expressions applies.
+fn labels<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Matchers>, D::Error> {
+    let text = Option::<String>::deserialize(deserializer)?;
+    text.map(|text| text.parse().map_err(D::Error::custom)).transpose()
+}
+
 fn end<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<DateTime<Utc>>, D::Error> {
     #[derive(Deserialize)]
     struct Time(#[serde(with = "time")] DateTime<Utc>);
@@ -110,6 +117,8 @@ fn end<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<DateTime<Utc
 
 #[cfg(test)]
 mod tests {
+    use tidegate_event::IssueKey;
+
     use super::*;
 
     fn build(json: &str) -> Result<Mute, String> {
@@ -125,6 +134,35 @@ mod tests {
         assert_eq!(mute.describe(), "until 2026-11-24 05:00:00 UTC, by anna");
         let mute = build(r#"{"integration": "ops", "end": "2026-11-25T03:00:00+01:00"}"#).expect("valid");
         assert_eq!(mute.describe(), "until 2026-11-25 02:00:00 UTC");
+    }
+
+    #[test]
+    fn new_mutes_cover_own_issues_and_stored_ones_keep_their_meaning() {
+        let issue = IssueKey::new("disk-usage", Resource::new().with_cluster("orders"));
+        let new = build(r#"{"labels": "cluster=orders", "duration": "2h"}"#).expect("valid").matcher;
+        assert!(new.matches_issue(&issue));
+        let read = |json: &str| serde_json::from_str::<MuteMatcher>(json).expect(json);
+        assert_eq!(read(&serde_json::to_string(&new).expect("JSON")), new);
+        assert!(!read(r#"{"labels": {"matchers": "cluster=orders"}}"#).matches_issue(&issue));
+    }
+
+    #[test]
+    fn issues_about_lost_alerts_are_muted_only_by_name() {
+        for kind in ["store-failing", "sink-unavailable", "detector-failing", "test-failed"] {
+            let issue = IssueKey::new(kind, Resource::new().with_cluster("orders"));
+            let is_muted = |criteria: &str| {
+                let request: NewMute =
+                    serde_json::from_str(&format!(r#"{{{criteria}, "duration": "2h"}}"#)).expect("JSON");
+                request.build(DateTime::UNIX_EPOCH, &[]).expect(criteria).matcher.matches(&issue, "ops")
+            };
+            for labels in ["origin=tidegate", "alertname!=other", "team!=db"] {
+                assert!(!is_muted(&format!(r#""labels": "{labels}""#)), "{kind}: {labels}");
+            }
+            assert!(!is_muted(r#""cluster": "orders""#), "{kind}");
+            assert!(!is_muted(r#""integration": "ops""#), "{kind}");
+            assert!(is_muted(&format!(r#""kind": "{kind}""#)), "{kind}");
+            assert!(is_muted(&format!(r#""labels": "alertname={kind}""#)), "{kind}");
+        }
     }
 
     #[test]

@@ -34,12 +34,13 @@ impl Integration<'_> {
             write_settings(&flat.route.options, &mut toml);
         }
         for flat in self.routes {
-            for (zone, week) in intervals.muted(flat.route, notes)? {
+            for ((zone, dates), week) in intervals.muted(flat.route, notes)? {
                 for window in week.windows() {
                     toml.table("[[mute]]", &format!("From the time intervals of {}", flat.route.field.path))?;
                     toml.string("integration", &self.name);
                     write_selection(flat, &mut toml);
                     toml.list("days", &window.days);
+                    dates.write(&mut toml);
                     toml.string("start", &window.start);
                     toml.string("end", &window.end);
                     toml.string("time_zone", zone);

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::dates::{self, Dates};
 use crate::error::Result;
 use crate::field::{Field, by_name};
 use crate::flatten::FlatRoute;
@@ -10,8 +11,8 @@ use crate::note::{NoteKind, Notes};
 use crate::route::Route;
 use crate::week::{DAYS, EVERY_DAY, MINUTES_PER_DAY, Week};
 
-/// Weekly times, by time zone.
-pub(crate) type Schedule<'a> = BTreeMap<&'a str, Week>;
+/// Weekly times, by time zone and dates.
+pub(crate) type Schedule<'a> = BTreeMap<(&'a str, Dates), Week>;
 
 #[derive(Default)]
 struct Interval<'a> {
@@ -43,13 +44,24 @@ impl<'a> Intervals<'a> {
     pub(crate) fn muted(&self, route: &Route<'_>, notes: &mut Notes) -> Result<Schedule<'a>> {
         let mut muted = self.union(&route.mute_intervals)?.schedule;
         let active = self.union(&route.active_intervals)?;
-        if active.schedule.len() == 1 && !active.is_partial {
-            for (zone, week) in active.schedule {
-                muted.entry(zone).or_default().merge(&week.complement());
-            }
-        } else if !route.active_intervals.is_empty() {
-            let message = "These routes are now always active: only weekly times in one time zone are converted.";
-            notes.add(NoteKind::Review, &format!("{}.active_time_intervals", route.field.path), message);
+        if route.active_intervals.is_empty() {
+            return Ok(muted);
+        }
+        let path = format!("{}.active_time_intervals", route.field.path);
+        let zones: BTreeSet<&str> = active.schedule.keys().map(|(zone, _)| *zone).collect();
+        let Some(zone) = zones.first().filter(|_| zones.len() == 1 && !active.is_partial) else {
+            let message = "These routes are now always active: only times in one named time zone are converted.";
+            notes.add(NoteKind::Review, &path, message);
+            return Ok(muted);
+        };
+        let entries: Vec<_> = active.schedule.iter().map(|((_, dates), week)| (dates, week)).collect();
+        if entries.iter().any(|(dates, _)| dates.counts_from_end()) {
+            let message = "Days from the end of February count from both the 28th and the 29th, \
+                so these routes can be active one day longer.";
+            notes.add(NoteKind::Difference, &path, message);
+        }
+        for (dates, week) in dates::complement(&entries) {
+            muted.entry((*zone, dates)).or_default().merge(&week);
         }
         Ok(muted)
     }
@@ -59,8 +71,8 @@ impl<'a> Intervals<'a> {
         for name in names {
             let interval = name.look_up("time interval", &self.0)?;
             union.is_partial |= interval.is_partial;
-            for (zone, week) in &interval.schedule {
-                union.schedule.entry(zone).or_default().merge(week);
+            for (key, week) in &interval.schedule {
+                union.schedule.entry(key.clone()).or_default().merge(week);
             }
         }
         Ok(union)
@@ -70,18 +82,20 @@ impl<'a> Intervals<'a> {
 impl<'a> Interval<'a> {
     fn add(&mut self, entry: &Field<'a>, notes: &mut Notes) -> Result<()> {
         let zone = entry.read("location", Field::text)?.unwrap_or("UTC");
-        let is_weekly =
-            entry.entries()?.iter().all(|(key, _)| matches!(key.as_str(), "weekdays" | "times" | "location"));
-        if !is_weekly || zone == "Local" {
-            let message = "Only weekly times in a named time zone are converted. \
-                For dates, add a [[mute]] with `from` and `until`.";
+        let keys = ["weekdays", "times", "days_of_month", "months", "years", "location"];
+        if zone == "Local" || entry.entries()?.iter().any(|(key, _)| !keys.contains(&key.as_str())) {
+            let message = "These times have an unknown key, or `location: Local` instead of the name of a time zone.";
             notes.add(NoteKind::NotConverted, &entry.path, message);
             leftover::skip(entry);
             self.is_partial = true;
             return Ok(());
         }
+        let Some(dates) = Dates::read(entry)? else {
+            leftover::skip(entry);
+            return Ok(());
+        };
         let days = entry.read("weekdays", weekdays)?.unwrap_or(EVERY_DAY);
-        let week = self.schedule.entry(zone).or_default();
+        let week = self.schedule.entry((zone, dates)).or_default();
         let Some(times) = entry.read("times", Field::items)? else {
             week.insert(days, 0..MINUTES_PER_DAY);
             return Ok(());

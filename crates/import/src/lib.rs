@@ -19,6 +19,7 @@
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod convert;
+mod dates;
 mod duration;
 mod encoding;
 mod error;

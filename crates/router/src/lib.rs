@@ -94,9 +94,9 @@ pub use test_messages::{TestError, send_test};
 pub use tidegate_delivery::{
     ALERT_GROUP, About, Action, Attempt, BatchLane, DETECTOR_FAILING, DeadLetter, DeadLetters, Gate, Health, History,
     Hold, Holds, ISSUE_DIGEST, InhibitRule, Inhibitions, Integration, KeptLetter, Matcher, MatcherError, Matchers,
-    Mute, MuteMatcher, MuteSchedule, MuteWindow, NewMute, Operator, Policy, Records, ReplayPlan, Route, RouteSettings,
-    RouterError, RouterErrorKind, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING, Selection, Selector,
-    Subscription, Ticket, Timing,
+    Mute, MuteDates, MuteMatcher, MuteSchedule, MuteWindow, NewMute, Operator, Policy, Records, ReplayPlan, Route,
+    RouteSettings, RouterError, RouterErrorKind, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING, Selection,
+    Selector, Silence, Subscription, Ticket, Timing,
 };
 #[allow(deprecated)]
 pub use tidegate_delivery::{IssueLane, Openings};

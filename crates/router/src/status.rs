@@ -1,7 +1,9 @@
+use std::sync::Arc;
+
 use chrono::{DateTime, Utc};
 use tidegate_event::{IssueEvent, Name, Resource};
 
-use crate::{Calls, Health, Holds, Inhibitions, Mute};
+use crate::{Calls, Health, Holds, Inhibitions, Mute, Silence};
 
 /// The state of a router.
 #[derive(Debug, Clone)]
@@ -17,6 +19,8 @@ pub struct Snapshot {
     pub integrations: Vec<IntegrationStatus>,
     /// The mutes that are active or begin later, and those of the current maintenance windows. The earliest end first.
     pub mutes: Vec<Mute>,
+    /// The silences that have ended in the last five days, the latest first. At most 5,000.
+    pub expired_silences: Vec<Arc<Silence>>,
     /// The alerts that mute others.
     pub inhibitions: Inhibitions,
     /// The error of a failing store, or of one that has not responded for ten seconds. If several fail, the one that

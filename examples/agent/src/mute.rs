@@ -75,7 +75,8 @@ async fn add(tools: &Tools, mute: Mute) -> Result<String, String> {
         None => records.mute(&mute, SystemClock::new().now()).await,
     };
     saved.map_err(|error| chain(&error))?;
-    let issues = records.issues(&tools.state.journal(), |issue| mute.matcher.matches_issue(&issue.key)).await;
+    let journal = tools.state.journal();
+    let issues = records.issues(&journal, |issue| mute.matcher.holds(&issue.key, &issue.label_view(), None)).await;
     let issues = issues.map_err(|error| chain(&error))?;
     let open = issues.values().filter(|events| events.last().is_some_and(|last| !last.is_closed())).count();
     let (matcher, end) = (mute.matcher.to_string(), figure::time(mute.end));

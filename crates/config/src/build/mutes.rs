@@ -3,7 +3,7 @@
 use chrono::{DateTime, NaiveTime, Utc, Weekday};
 use serde::Deserialize;
 use tidegate_event::Resource;
-use tidegate_router::{MuteMatcher, MuteSchedule, MuteWindow};
+use tidegate_router::{MuteDates, MuteMatcher, MuteSchedule, MuteWindow, RouterError};
 
 use super::alerts::selector;
 use super::{Builder, suggestion};
@@ -19,10 +19,14 @@ struct MuteKeys {
     integration: Option<String>,
     r#match: Option<String>,
     except: Option<Vec<String>>,
+    own_issues: Option<bool>,
     reason: Option<String>,
     from: Option<String>,
     until: Option<String>,
     days: Option<Vec<Day>>,
+    days_of_month: Option<Vec<String>>,
+    months: Option<Vec<String>>,
+    years: Option<Vec<String>>,
     start: Option<String>,
     end: Option<String>,
     time_zone: Option<String>,
@@ -93,6 +97,12 @@ impl Builder<'_> {
             keys.r#match.as_deref(),
             keys.except.as_deref(),
         ));
+        if keys.own_issues.is_some() && keys.r#match.is_none() && keys.except.is_none() {
+            let message =
+                "`own_issues` needs `match` or `except`; the other keys always apply to tidegate's own issues";
+            return Err(section.refuse_at("own_issues", message));
+        }
+        matcher = matcher.with_own_issues(keys.own_issues.unwrap_or(false));
         if matcher.is_empty() && keys.r#match.is_none() {
             return Err(missing(section, "`kind`, `cluster`, `node`, `match` or `integration`"));
         }
@@ -125,7 +135,9 @@ fn check_name(section: &Section<'_>, key: &str, what: &str, found: &str, valid: 
 }
 
 fn schedule(section: &Section<'_>, keys: &MuteKeys) -> Result<MuteSchedule, Refused> {
-    let weekly = ["days", "start", "end", "time_zone"].into_iter().find(|key| section.has(key));
+    let weekly = ["days", "days_of_month", "months", "years", "start", "end", "time_zone"]
+        .into_iter()
+        .find(|key| section.has(key));
     match (&keys.from, &keys.until, &keys.start, &keys.end) {
         (Some(from), Some(until), None, None) if weekly.is_none() => {
             let (from, until) = (time(section, "from", from)?, time(section, "until", until)?);
@@ -141,6 +153,7 @@ fn schedule(section: &Section<'_>, keys: &MuteKeys) -> Result<MuteSchedule, Refu
             }
             let (start, end) = (time_of_day(section, "start", start)?, time_of_day(section, "end", end)?);
             let schedule = MuteSchedule::weekly(days.iter().copied().map(Weekday::from), start, end);
+            let schedule = schedule.with_dates(dates(section, keys)?);
             let zone = keys.time_zone.as_deref().unwrap_or("UTC");
             schedule.with_time_zone(zone).map_err(|_| {
                 let message =
@@ -153,6 +166,24 @@ fn schedule(section: &Section<'_>, keys: &MuteKeys) -> Result<MuteSchedule, Refu
             "either `from` and `until`, or `start` and `end` with optional `days` and `time_zone`",
         )),
     }
+}
+
+fn dates(section: &Section<'_>, keys: &MuteKeys) -> Result<MuteDates, Refused> {
+    type Restrict = fn(MuteDates, &[String]) -> Result<MuteDates, RouterError>;
+    let lists: [(_, _, Restrict); 3] = [
+        ("days_of_month", &keys.days_of_month, |dates, entries| dates.with_days_of_month(entries)),
+        ("months", &keys.months, |dates, entries| dates.with_months(entries)),
+        ("years", &keys.years, |dates, entries| dates.with_years(entries)),
+    ];
+    let mut dates = MuteDates::new();
+    for (key, entries, restrict) in lists {
+        let Some(entries) = entries else { continue };
+        if entries.is_empty() {
+            return Err(section.refuse_at(key, format!("`{key}` is empty; leave it out to select all")));
+        }
+        dates = restrict(dates, entries).map_err(|error| section.refuse_at(key, format!("`{key}`: {error}")))?;
+    }
+    Ok(dates)
 }
 
 fn time(section: &Section<'_>, key: &str, text: &str) -> Result<DateTime<Utc>, Refused> {

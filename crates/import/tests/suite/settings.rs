@@ -17,7 +17,7 @@ fn converts_each_matcher_syntax() {
     for (original, expected) in [
         ("a = b c , d!=", r#"a="b c", d!="""#),
         (r#"{ a=~"b,c", }"#, r#"a=~"b,c""#),
-        (r#""a.b" !~ "\d\\n""#, r#""a.b"!~"\\d\\n""#),
+        (r#""a.b" !~ "\d\\n""#, r#"a.b!~"\\d\\n""#),
         (r#"a="it''s \"é\"\n""#, r#"a="it's \"é\"\n""#),
     ] {
         let import = import(&with_route(&format!("matchers: ['{original}']")));
@@ -85,7 +85,7 @@ fn a_mute_does_not_affect_an_overlapping_route() {
 
 #[test]
 fn a_route_stays_active_if_its_times_cannot_be_converted() {
-    for entry in ["months: [may]", "location: Asia/Tokyo", "location: Local"] {
+    for entry in ["weeks: [1]", "location: Asia/Tokyo", "location: Local"] {
         let times = format!("time_intervals: [{{ name: t, time_intervals: [weekdays: [monday], {entry}] }}]");
         let import = import(&(with_route("active_time_intervals: [t]") + &times));
         assert!(list(&parse(&import), "mute").is_empty() && has_note(&import, "route.routes[0].active_time_intervals"));
@@ -121,4 +121,35 @@ fn each_receiver_has_its_default_for_send_resolved() {
     ] {
         assert_eq!(!with_receiver(keys).toml().contains("\nsend_resolved = false\n"), sends, "{keys}");
     }
+}
+
+/// Returns the dates and times of the mutes for a route with one time interval.
+fn mutes_of(key: &str, entries: &str) -> Vec<String> {
+    let times = format!("time_intervals: [{{ name: t, time_intervals: [{entries}] }}]");
+    let import = import(&(with_route(&format!("{key}: [t]")) + &times));
+    let file = parse(&import);
+    let describe = |mute| {
+        let entries = |key| list(mute, key).iter().map(|entry| entry.as_str().unwrap()).collect::<Vec<_>>().join(",");
+        let dates = ["years", "months", "days_of_month"].map(entries).join("/");
+        format!("{dates} {}-{}", text(mute, "start").unwrap(), text(mute, "end").unwrap())
+    };
+    list(&file, "mute").into_iter().map(describe).collect()
+}
+
+#[test]
+fn converts_dates() {
+    let entries = "{ days_of_month: ['1:5', -1], months: [may], years: [2027] }, { months: [] }";
+    assert_eq!(mutes_of("mute_time_intervals", entries), ["2027/may/1:5,-1 00:00-00:00"]);
+    let entry =
+        "{ days_of_month: ['1:5'], months: [may], years: [2027], times: [{ start_time: '09:00', end_time: '24:00' }] }";
+    let outside = [
+        "1:2026// 00:00-00:00",
+        "2027/1:4,6:12/ 00:00-00:00",
+        "2027/5/1:5 00:00-09:00",
+        "2027/5/6:31 00:00-00:00",
+        "2028:9999// 00:00-00:00",
+    ];
+    assert_eq!(mutes_of("active_time_intervals", entry), outside);
+    let last_day = mutes_of("active_time_intervals", "{ days_of_month: [-1] }");
+    assert!(last_day.contains(&"/2/1:27,30:31 00:00-00:00".to_owned()), "{last_day:?}");
 }

@@ -2,8 +2,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use chrono::DateTime;
 use tidegate_delivery::{
-    BatchLane, Events, Former, Gate, Integration, Mute, Pipeline, Record, RouterError, SavedEvents, SavedGroups,
-    SavedLanes, Unsaved, is_group, migrate, store_error as failed,
+    BatchLane, Events, Former, Gate, Integration, Pipeline, Record, RouterError, SavedEvents, SavedGroups, SavedLanes,
+    Unsaved, is_group, migrate, store_error as failed,
 };
 use tidegate_detect::{Ledger, Ratios};
 use tidegate_event::{Cursor, Event, IssueEvent, Name, Resource};
@@ -37,7 +37,8 @@ impl Engine {
             migrate(&*journal, &stores.state, &integrations, random.fork(), now).await?;
         }
         let catalog = Catalog::find(&*stores.state, Catalog::KEY).await;
-        let mutes = Mute::load(&*stores.state).await.map_err(|error| failed("cannot read the mutes", error))?;
+        let mutes = Mutes::load(&*stores.state, parts.mute_windows).await;
+        let mutes = mutes.map_err(|error| failed("cannot read the mutes", error))?;
         let mut ledger = Ledger::new(random.fork());
         ledger.set_steady_issues(parts.has_steady_issues);
         let mut saved =
@@ -64,7 +65,7 @@ impl Engine {
             sources: parts.sources,
             integrations: BTreeMap::new(),
             guide: parts.guide,
-            mutes: Mutes::new(mutes, parts.mute_windows),
+            mutes,
             alerts: Alerts::new(parts.alerts),
             settings: 0,
             former: Former::default(),

@@ -12,6 +12,7 @@ use tidegate_event::{Event, IssueEvent, Name, Resource};
 use tidegate_store::{Change, Space, StoreError, StoreErrorKind};
 
 use super::integrations::{IntegrationState, What};
+use super::mutes::Mutes;
 use super::sink_issue::issue_key;
 use super::{Engine, Trouble};
 use crate::handle::{Command, Request};
@@ -42,12 +43,33 @@ impl Engine {
             Command::Retell(name) => self.retell(&name),
             Command::Redeliver(name) => self.redeliver(&name).await,
             Command::Replay(name) => self.start_replay(&name).await,
-            Command::Mute(mute) => self.mute(*mute),
-            Command::Unmute(id) => self.unmute(&id),
+            Command::Mute(mute) => self.change_mutes(|mutes, now| mutes.add(*mute, now)),
+            Command::Unmute(id) => self.change_mutes(|mutes, now| mutes.end(&id, now)),
             Command::SetMuteWindows(windows) => {
-                self.set_mute_windows(windows);
+                self.mutes.set_windows(windows);
+                self.check_mutes();
                 Ok(())
             }
+        }
+    }
+
+    fn change_mutes(
+        &mut self,
+        change: impl FnOnce(&mut Mutes, DateTime<Utc>) -> Result<Vec<Change>, RouterError>,
+    ) -> Result<(), RouterError> {
+        let now = self.now();
+        let changes = change(&mut self.mutes, now)?;
+        self.state.next().add(changes);
+        self.check_mutes();
+        Ok(())
+    }
+
+    /// Removes the mutes that have ended. If others are active than before, updates the pipeline.
+    pub(super) fn check_mutes(&mut self) {
+        let checked = self.mutes.check(self.now());
+        self.state.next().add_later(checked.changes);
+        if let Some(active) = checked.active {
+            self.pipeline.set_mutes(active, &self.ledger);
         }
     }
 
@@ -242,6 +264,7 @@ impl Engine {
             sources: self.sources.iter().map(source_status).collect(),
             integrations: self.integrations.iter().map(integration_status).collect(),
             mutes: self.mutes.list(now),
+            expired_silences: self.mutes.expired(),
             inhibitions: self.pipeline.holds().inhibitions().clone(),
             store_failing: self.failure(now).map(|trouble| trouble.why),
             bulk_bytes: self.stores.bulk.size_bytes(),

@@ -2,7 +2,7 @@
 
 use chrono::{TimeDelta, TimeZone, Utc};
 use tidegate_event::Resource;
-use tidegate_router::{Mute, MuteMatcher, MuteSchedule, MuteWindow, RouterErrorKind};
+use tidegate_router::{Mute, MuteMatcher, MuteSchedule, MuteWindow, RouterErrorKind, Selector};
 use tidegate_store::Space;
 
 use crate::mock_sink::MockSink;
@@ -113,4 +113,34 @@ async fn invalid_mutes_are_rejected() {
         assert!(error.contains(expected), "{error}");
     }
     assert_eq!(mutes(&router).await, Vec::<String>::new());
+}
+
+#[tokio::test(start_paused = true)]
+async fn expired_silences_are_listed_for_five_days_also_after_a_restart() {
+    async fn expired(router: &Running) -> Vec<String> {
+        let silences = router.handle.snapshot().await.expect("the router runs").expired_silences;
+        silences.iter().map(|silence| silence.id.to_string()).collect()
+    }
+    let world = World::new();
+    let router = run(world.router()).await;
+    let labels = Selector::new("team=db".parse().expect("valid"));
+    for (id, minutes) in [("short", 1), ("ended", 60), ("while-stopped", 5)] {
+        let mut silence = mute(&world, id, minutes);
+        silence.matcher = MuteMatcher::new().with_labels(labels.clone());
+        router.handle.mute(silence).await.expect("valid");
+    }
+    router.handle.mute(mute(&world, "no-silence", 1)).await.expect("valid");
+    router.handle.unmute("ended").await.expect("it exists");
+    wait(120).await;
+    assert_eq!(expired(&router).await, ["short", "ended"]);
+    router.crash().await;
+
+    wait(5 * 86_400 - 180).await;
+    let router = run(world.router()).await;
+    assert_eq!(expired(&router).await, ["while-stopped", "short", "ended"]);
+    assert_eq!(mutes(&router).await, Vec::<String>::new());
+    wait(180).await;
+    assert_eq!(expired(&router).await, ["while-stopped"]);
+    wait(300).await;
+    assert_eq!(world.records(Space::Catalog), Vec::<String>::new());
 }

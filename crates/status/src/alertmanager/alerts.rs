@@ -8,7 +8,6 @@ use serde::Serialize;
 use tidegate_event::{IssueEvent, IssueKey, Labels, Link, Name, time};
 use tidegate_router::{AlertStatus, Hold, Holds, Integration, Mute};
 
-use super::silences::is_silence;
 use super::{NO_RECEIVER, Query};
 use crate::monitor::Monitor;
 use crate::response::Refusal;
@@ -61,7 +60,7 @@ pub(super) async fn list(monitor: &Monitor, query: &Query) -> Result<Vec<Alert>,
     let (snapshot, now) = (monitor.snapshot().await?, monitor.now());
     alerts.retain(|alert| query.filters.iter().all(|filter| filter.matches(alert.issue.key.labels())));
     let holds = snapshot.holds(now);
-    let silences: Vec<&Mute> = snapshot.mutes.iter().filter(|mute| mute.is_active(now) && is_silence(mute)).collect();
+    let silences: Vec<&Mute> = snapshot.mutes.iter().filter(|mute| mute.is_active(now) && mute.is_silence()).collect();
     let alerts = alerts.iter().map(|alert| Alert::new(alert, &integrations, &holds, &silences));
     let is_selected = |alert: &Alert| {
         !alert.status.is_hidden(query) && query.selects(alert.receivers.iter().map(|receiver| &*receiver.name))
@@ -123,7 +122,7 @@ impl Status {
         let silenced_by = silences.map(|silence| silence.id.clone()).collect();
         let inhibited_by = holds.inhibitions().source_of(&issue.key).map(fingerprint).into_iter().collect();
         let other_mute = |hold| match hold {
-            Hold::Mute(mute) if !is_silence(mute) => Some(mute.id.clone()),
+            Hold::Mute(mute) if !mute.is_silence() => Some(mute.id.clone()),
             _ => None,
         };
         let muted_by: BTreeSet<Name> = reasons.into_iter().filter_map(other_mute).collect();

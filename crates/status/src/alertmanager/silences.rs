@@ -7,7 +7,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use tidegate_base::Random;
 use tidegate_event::{Labels, Name, time};
-use tidegate_router::{Matcher, MatcherError, Matchers, Mute, MuteMatcher, Operator, Selector};
+use tidegate_router::{Matcher, MatcherError, Matchers, Mute, MuteMatcher, Operator, Selector, Silence, Snapshot};
 
 use super::{Query, invalid};
 use crate::intake::{quoted, read_body};
@@ -51,28 +51,37 @@ impl PostedMatcher {
     }
 }
 
-pub(super) fn is_silence(mute: &Mute) -> bool {
-    !mute.is_window && mute.matcher == by_labels(mute.matcher.labels.matchers.clone())
-}
-
-fn by_labels(matchers: Matchers) -> MuteMatcher {
-    MuteMatcher::new().with_labels(Selector::new(matchers))
+/// Returns the silences that have not ended, then the expired ones.
+fn all(snapshot: &Snapshot, now: DateTime<Utc>) -> impl Iterator<Item = (Silence, &'static str)> {
+    let current = snapshot.mutes.iter().filter_map(Silence::of).map(move |silence| {
+        let state = if now < silence.start {
+            "pending"
+        } else if now < silence.end {
+            "active"
+        } else {
+            "expired"
+        };
+        (silence, state)
+    });
+    current.chain(snapshot.expired_silences.iter().map(|silence| (Silence::clone(silence), "expired")))
 }
 
 /// Returns the silences that have all matchers of the query.
 pub(super) async fn list(monitor: &Monitor, query: &Query) -> Result<Value, Refusal> {
-    let is_selected = |mute: &&Mute| {
-        let mut wanted = query.filters.iter().flat_map(Matchers::as_slice);
-        is_silence(mute) && wanted.all(|matcher| mute.matcher.labels.matchers.as_slice().contains(matcher))
-    };
-    Ok(monitor.snapshot().await?.mutes.iter().filter(is_selected).map(|mute| describe(mute, monitor.now())).collect())
+    let snapshot = monitor.snapshot().await?;
+    let is_selected = |silence: &Silence| query.filters.iter().flat_map(Matchers::as_slice).all(|one| silence.has(one));
+    let selected = all(&snapshot, monitor.now()).filter(|(silence, _)| is_selected(silence));
+    Ok(selected.map(|(silence, state)| describe(&silence, state)).collect())
 }
 
 pub(super) async fn show(monitor: &Monitor, id: &str) -> Result<Value, Refusal> {
-    Ok(describe(&find(monitor, id).await?, monitor.now()))
+    monitor.forget_snapshot().await;
+    let snapshot = monitor.snapshot().await?;
+    let found = all(&snapshot, monitor.now()).find(|(silence, _)| *silence.id == *id);
+    found.map(|(silence, state)| describe(&silence, state)).ok_or_else(|| not_found(id))
 }
 
-/// Adds a silence, or replaces the one with the ID in the body.
+/// Adds a silence, or replaces the one with the ID in the body. If that one has expired, the new one gets another ID.
 pub(super) async fn save(monitor: &Monitor, body: Body) -> Result<Value, Refusal> {
     let posted: Posted = serde_json::from_slice(&read_body(body).await?)
         .map_err(|error| invalid(format!("the body is not a valid silence: {error}")))?;
@@ -88,51 +97,58 @@ pub(super) async fn save(monitor: &Monitor, body: Body) -> Result<Value, Refusal
         return Err(invalid("the silence could match all alerts; add a matcher that does not match an empty value"));
     }
     let now = monitor.now();
-    let (id, earliest): (Name, _) = match posted.id.filter(|id| !id.is_empty()) {
-        Some(id) => find(monitor, &id).await.map(|before| (before.id, before.start.min(now)))?,
-        None => (uuid::Builder::from_random_bytes(Random::from_entropy().bytes()).into_uuid().to_string().into(), now),
+    let before = match posted.id.filter(|id| !id.is_empty()) {
+        Some(id) => find(monitor, &id).await?,
+        None => None,
     };
-    let mute =
-        Mute::new(id.clone(), by_labels(matchers), now, posted.ends_at).with_start(posted.starts_at.max(earliest));
+    let id = before.as_ref().map_or_else(new_id, |before| before.id.clone());
+    let earliest = before.as_ref().map_or(now, |before| before.start.min(now));
+    // A mute from the command line still covers tidegate's own issues after amtool has extended it.
+    let own_issues = before.is_some_and(|before| before.matcher.own_issues);
+    let matcher = MuteMatcher::new().with_labels(Selector::new(matchers)).with_own_issues(own_issues);
+    let mute = Mute::new(id.clone(), matcher, now, posted.ends_at).with_start(posted.starts_at.max(earliest));
     mute.validate(now).map_err(invalid)?;
     monitor.mute(mute.with_author(&posted.created_by).with_reason(&posted.comment)).await?;
     monitor.saved().await?;
     Ok(json!({ "silenceID": id }))
 }
 
+fn new_id() -> Name {
+    uuid::Builder::from_random_bytes(Random::from_entropy().bytes()).into_uuid().to_string().into()
+}
+
 pub(super) async fn expire(monitor: &Monitor, id: &str) -> Result<(), Refusal> {
-    monitor.unmute(&find(monitor, id).await?.id).await?;
+    if let Some(mute) = find(monitor, id).await? {
+        monitor.unmute(&mute.id).await?;
+    }
     monitor.saved().await
 }
 
-async fn find(monitor: &Monitor, id: &str) -> Result<Mute, Refusal> {
+/// Returns the mute of a silence, or `None` if it has expired.
+async fn find(monitor: &Monitor, id: &str) -> Result<Option<Mute>, Refusal> {
     monitor.forget_snapshot().await;
-    let found = monitor.snapshot().await?.mutes.iter().find(|mute| *mute.id == *id && is_silence(mute)).cloned();
-    found.ok_or_else(|| {
-        Refusal::new(StatusCode::NOT_FOUND, format!("there is no silence {}; it may have ended", quoted(id)))
-    })
+    let snapshot = monitor.snapshot().await?;
+    if snapshot.expired_silences.iter().any(|silence| *silence.id == *id) {
+        return Ok(None);
+    }
+    let found = snapshot.mutes.iter().find(|mute| *mute.id == *id && mute.is_silence());
+    found.cloned().map(Some).ok_or_else(|| not_found(id))
 }
 
-fn describe(mute: &Mute, now: DateTime<Utc>) -> Value {
-    let matcher = |matcher: &Matcher| {
-        let (is_regex, is_equal) = (matcher.operator().is_regex(), !matcher.operator().is_negated());
-        json!({ "name": matcher.name(), "value": matcher.value(), "isRegex": is_regex, "isEqual": is_equal })
-    };
-    let state = if now < mute.start {
-        "pending"
-    } else if now < mute.end {
-        "active"
-    } else {
-        "expired"
-    };
+fn not_found(id: &str) -> Refusal {
+    Refusal::new(StatusCode::NOT_FOUND, format!("there is no silence {}; it may have ended", quoted(id)))
+}
+
+fn describe(silence: &Silence, state: &str) -> Value {
+    let matcher = |(name, operator, value): &(Name, Operator, Name)| json!({ "name": name, "value": value, "isRegex": operator.is_regex(), "isEqual": !operator.is_negated() });
     json!({
-        "id": mute.id,
-        "matchers": mute.matcher.labels.matchers.as_slice().iter().map(matcher).collect::<Value>(),
-        "startsAt": time::format(mute.start),
-        "endsAt": time::format(mute.end),
-        "updatedAt": time::format(mute.created_at),
-        "createdBy": mute.author,
-        "comment": mute.reason,
+        "id": silence.id,
+        "matchers": silence.matchers.iter().map(matcher).collect::<Value>(),
+        "startsAt": time::format(silence.start),
+        "endsAt": time::format(silence.end),
+        "updatedAt": time::format(silence.updated_at),
+        "createdBy": silence.author,
+        "comment": silence.reason,
         "status": { "state": state },
     })
 }

@@ -113,9 +113,14 @@ async fn silences_are_added_changed_and_expired() {
     assert_eq!(api.list("silences", "/status/state").await, json!(["active"]));
     assert_eq!(api.list("silences?filter=team=db", "").await, json!([]));
     let path = format!("silence/{}", id.as_str().expect("an ID"));
-    for (method, code) in [("GET", 200), ("DELETE", 200), ("GET", 404)] {
-        assert_eq!(api.call(READER, method, &path, &Value::Null).await.0, code, "{method}");
+    for method in ["GET", "DELETE", "GET", "DELETE"] {
+        assert_eq!(api.call(READER, method, &path, &Value::Null).await.0, 200, "{method}");
     }
+    assert_eq!(api.list("silences", "/status/state").await, json!(["expired"]));
+    assert_eq!(api.list("alerts", "/status/silencedBy").await, json!([[], [], []]));
+    assert_ne!(api.call(READER, "POST", "silences", &silence(&id, "Down")).await.1["silenceID"], id);
+    assert_eq!(api.list("silences", "/status/state").await, json!(["active", "expired"]));
+    assert_eq!(api.call(READER, "GET", "silence/other", &Value::Null).await.0, 404);
 }
 
 #[tokio::test]
