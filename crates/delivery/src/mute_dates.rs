@@ -6,8 +6,6 @@ use std::ops::RangeInclusive;
 use chrono::{Datelike, NaiveDate};
 use tidegate_event::text::line;
 
-use crate::{RouterError, RouterErrorKind};
-
 const MONTHS: [&str; 12] = [
     "january",
     "february",
@@ -32,7 +30,7 @@ const MONTHS: [&str; 12] = [
 /// let end_of_winter = MuteDates::new().with_days_of_month(&["-3:-1"])?.with_months(&["feb"])?;
 /// assert!(end_of_winter.contains("2027-02-26".parse().unwrap()));
 /// assert!(!end_of_winter.contains("2028-02-26".parse().unwrap()));
-/// # Ok::<(), tidegate_delivery::RouterError>(())
+/// # Ok::<(), String>(())
 /// ```
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct MuteDates {
@@ -50,8 +48,8 @@ impl MuteDates {
     /// Sets the days of the month: `1` to `31`, or from the end, where `-1` is the last day.
     ///
     /// # Errors
-    /// When an entry is invalid.
-    pub fn with_days_of_month(mut self, entries: &[impl AsRef<str>]) -> Result<Self, RouterError> {
+    /// When an entry is invalid. The error is a text for the user.
+    pub fn with_days_of_month(mut self, entries: &[impl AsRef<str>]) -> Result<Self, String> {
         let day = |text: &str| text.parse().ok().filter(|day| (-31..=31).contains(day) && *day != 0);
         // Days from the end come after all others.
         let order = |day| if day < 0 { day + 100 } else { day };
@@ -62,8 +60,8 @@ impl MuteDates {
     /// Sets the months: `1` to `12`, or English names, which may be cut to three letters.
     ///
     /// # Errors
-    /// When an entry is invalid.
-    pub fn with_months(mut self, entries: &[impl AsRef<str>]) -> Result<Self, RouterError> {
+    /// When an entry is invalid. The error is a text for the user.
+    pub fn with_months(mut self, entries: &[impl AsRef<str>]) -> Result<Self, String> {
         self.months = ranges(entries, month, |month| month, "a month or a range, such as dec, 12 or jun:aug")?;
         Ok(self)
     }
@@ -71,8 +69,8 @@ impl MuteDates {
     /// Sets the years.
     ///
     /// # Errors
-    /// When an entry is invalid.
-    pub fn with_years(mut self, entries: &[impl AsRef<str>]) -> Result<Self, RouterError> {
+    /// When an entry is invalid. The error is a text for the user.
+    pub fn with_years(mut self, entries: &[impl AsRef<str>]) -> Result<Self, String> {
         let year = |text: &str| text.parse().ok().filter(|year| (1..=9999).contains(year));
         self.years = ranges(entries, year, |year| year, "a year or a range, such as 2027 or 2027:2029")?;
         Ok(self)
@@ -119,11 +117,9 @@ fn ranges(
     value: fn(&str) -> Option<i32>,
     order: fn(i32) -> i32,
     expected: &str,
-) -> Result<Vec<RangeInclusive<i32>>, RouterError> {
+) -> Result<Vec<RangeInclusive<i32>>, String> {
     let range = |text: &str| {
-        let invalid = |expected: &str| {
-            RouterError::new(RouterErrorKind::InvalidMute, format!("found `{}`; expected {expected}", line(text, 40)))
-        };
+        let invalid = |expected: &str| format!("found `{}`; expected {expected}", line(text, 40));
         let (first, last) = text.split_once(':').unwrap_or((text, text));
         let first = value(first).ok_or_else(|| invalid(expected))?;
         let last = value(last).ok_or_else(|| invalid(expected))?;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tidegate_delivery::{MuteDates, RouterError};
+use tidegate_delivery::MuteDates;
 
 use crate::error::Result;
 use crate::field::Field;
@@ -33,7 +33,7 @@ impl Dates {
                 "months" => dates.months = texts,
                 _ => dates.years = texts,
             }
-            dates.parse().map_err(|error| field.error(&error.to_string()))?;
+            dates.parse().map_err(|error| field.error(&error))?;
         }
         Ok((!is_never).then_some(dates))
     }
@@ -51,7 +51,7 @@ impl Dates {
         self.days.iter().any(|day| day.contains('-'))
     }
 
-    fn parse(&self) -> std::result::Result<MuteDates, RouterError> {
+    fn parse(&self) -> std::result::Result<MuteDates, String> {
         MuteDates::new().with_days_of_month(&self.days)?.with_months(&self.months)?.with_years(&self.years)
     }
 }

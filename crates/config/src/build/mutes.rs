@@ -3,7 +3,7 @@
 use chrono::{DateTime, NaiveTime, Utc, Weekday};
 use serde::Deserialize;
 use tidegate_event::Resource;
-use tidegate_router::{MuteDates, MuteMatcher, MuteSchedule, MuteWindow, RouterError};
+use tidegate_router::{MuteDates, MuteMatcher, MuteSchedule, MuteWindow};
 
 use super::alerts::selector;
 use super::{Builder, suggestion};
@@ -169,7 +169,7 @@ fn schedule(section: &Section<'_>, keys: &MuteKeys) -> Result<MuteSchedule, Refu
 }
 
 fn dates(section: &Section<'_>, keys: &MuteKeys) -> Result<MuteDates, Refused> {
-    type Restrict = fn(MuteDates, &[String]) -> Result<MuteDates, RouterError>;
+    type Restrict = fn(MuteDates, &[String]) -> Result<MuteDates, String>;
     let lists: [(_, _, Restrict); 3] = [
         ("days_of_month", &keys.days_of_month, |dates, entries| dates.with_days_of_month(entries)),
         ("months", &keys.months, |dates, entries| dates.with_months(entries)),
