@@ -3,7 +3,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
-use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Origin, Resource};
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Origin, Resource, time};
 
 use crate::ledger::content::Content;
 use crate::ledger::entry::Entry;
@@ -55,6 +55,8 @@ pub struct Ledger {
     update_interval: TimeDelta,
     is_steady: bool,
     open: BTreeMap<IssueKey, Entry>,
+    /// The issues that may have a delayed update or close, so that a tick need not read all.
+    waiting: BTreeSet<IssueKey>,
     retired: BTreeMap<Resource, String>,
     closed: Closed,
     /// When issues closed in the last hour.
@@ -69,6 +71,7 @@ impl Ledger {
             update_interval: to_delta(UPDATE_INTERVAL),
             is_steady: true,
             open: BTreeMap::new(),
+            waiting: BTreeSet::new(),
             retired: BTreeMap::new(),
             closed: Closed::default(),
             closed_at: BTreeMap::new(),
@@ -146,6 +149,13 @@ impl Ledger {
 
     /// Processes a finding. Returns the resulting event, if there is one now.
     pub fn apply(&mut self, finding: Finding) -> Option<IssueEvent> {
+        let at = finding.at;
+        self.apply_since(finding, at)
+    }
+
+    /// Like [`apply`](Self::apply), for a problem that began earlier. A new episode has `since` as its `opened_at`, while its
+    /// ID has the time of the finding.
+    pub fn apply_since(&mut self, finding: Finding, since: DateTime<Utc>) -> Option<IssueEvent> {
         if self.is_retired(finding.key.resource()) {
             return None;
         }
@@ -154,6 +164,9 @@ impl Ledger {
             return None;
         }
         let Finding { key, mut condition, at } = finding;
+        if is_open {
+            self.waiting.insert(key.clone());
+        }
         if let Condition::Met(details) = &mut condition {
             let current = self.open.values().filter(|entry| entry.gone.is_none()).map(|entry| &entry.last);
             logged_cause::add(&key, details, current);
@@ -164,7 +177,8 @@ impl Ledger {
                 let is_unstable =
                     self.is_steady && self.closed_at.get(&key).is_some_and(|closed| at - *closed < RETURNS_WITHIN);
                 let opening = Content::of(&key, details, is_unstable).into_event(key, episode, at);
-                Some(self.record(opening, at))
+                let opened_at = time::truncate(since).min(opening.at);
+                Some(self.record(IssueEvent { opened_at, ..opening }, at))
             }
             Condition::Met(details) => {
                 let entry = self.open.get_mut(&key)?;
@@ -202,8 +216,9 @@ impl Ledger {
         let due = |entry: &Entry| {
             (entry.pending.is_some() && entry.is_due(now, interval)) || entry.is_lower(now) || entry.is_gone(now)
         };
-        let keys: Vec<IssueKey> =
-            self.open.iter().filter(|(_, entry)| due(entry)).map(|(key, _)| key.clone()).collect();
+        self.waiting.retain(|key| self.open.get(key).is_some_and(Entry::is_waiting));
+        let is_due = |key: &&IssueKey| self.open.get(key).is_some_and(due);
+        let keys: Vec<IssueKey> = self.waiting.iter().filter(is_due).cloned().collect();
         keys.iter().filter_map(|key| self.emit_due(key, now)).collect()
     }
 
@@ -315,6 +330,7 @@ impl Ledger {
     fn record(&mut self, event: IssueEvent, emitted_at: DateTime<Utc>) -> IssueEvent {
         if event.is_closed() {
             self.open.remove(&event.key);
+            self.waiting.remove(&event.key);
             self.closed.insert(event.episode);
             return event;
         }
@@ -324,6 +340,9 @@ impl Ledger {
             entry.lower = None;
         }
         (entry.last, entry.emitted_at, entry.pending) = (event.clone(), emitted_at, None);
+        if entry.is_waiting() {
+            self.waiting.insert(event.key.clone());
+        }
         event
     }
 }

@@ -26,10 +26,11 @@ pub struct IssueEvent {
     /// The measured values.
     #[serde(default)]
     pub evidence: Vec<Reading>,
-    /// Whether measurements are missing, so the issue may have changed since.
+    /// Whether measurements are missing, so the issue may have changed since. A closed alert is stale if its sender
+    /// no longer reports it, but has not resolved it.
     #[serde(default)]
     pub stale: bool,
-    /// When the episode opened.
+    /// When the episode opened; for an alert, its `startsAt`.
     #[serde(with = "time")]
     pub opened_at: DateTime<Utc>,
     /// When this event occurred.

@@ -47,9 +47,11 @@ impl Serialize for Labels {
 impl<N: Into<Name>, V: Into<Name>> FromIterator<(N, V)> for Labels {
     /// If a name occurs twice, the last value wins.
     fn from_iter<I: IntoIterator<Item = (N, V)>>(pairs: I) -> Self {
-        let pairs: std::collections::BTreeMap<Name, Name> =
-            pairs.into_iter().map(|(name, value)| (name.into(), value.into())).collect();
-        pairs.into()
+        let pairs: Vec<(Name, Name)> = pairs.into_iter().map(|(name, value)| (name.into(), value.into())).collect();
+        if pairs.is_sorted_by(|one, next| one.0 < next.0) {
+            return Self { pairs: (!pairs.is_empty()).then(|| pairs.into()) };
+        }
+        pairs.into_iter().collect::<std::collections::BTreeMap<Name, Name>>().into()
     }
 }
 

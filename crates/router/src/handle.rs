@@ -9,6 +9,7 @@ use tidegate_event::{Event, Guide, IssueKey, Name, Notification, Resource, Signa
 use tidegate_source::{Ack, Intake};
 use tidegate_store::StateStore;
 use tokio::sync::{mpsc, oneshot, watch};
+use tokio::time::Instant;
 
 use crate::intake_queue::{Input, IntakeQueue};
 use crate::{AlertStatus, Integration, Mute, MuteWindow, Readings, Records, RouterError, RouterErrorKind, Snapshot};
@@ -17,6 +18,8 @@ mod alerts;
 
 /// How long a call waits for the start of the router, which may run in another task.
 const START_TIMEOUT: Duration = Duration::from_secs(10);
+/// The time between two checks whether the running deliveries have ended.
+const HANDOVER_POLL: Duration = Duration::from_millis(20);
 
 /// A request to a running router.
 #[derive(Debug)]
@@ -25,6 +28,8 @@ pub(crate) enum Request {
     Snapshot(oneshot::Sender<Snapshot>),
     Alerts(oneshot::Sender<Vec<AlertStatus>>),
     Integrations(oneshot::Sender<Vec<Integration>>),
+    /// Starts no more deliveries. The response is whether the running ones have ended.
+    Pause(oneshot::Sender<bool>),
 }
 
 /// A change of the integrations or mutes.
@@ -254,6 +259,21 @@ impl Handle {
     /// When the router has stopped.
     pub fn records(&self) -> Result<Records, RouterError> {
         self.state.upgrade().map(Records::new).ok_or_else(stopped)
+    }
+
+    /// Prepares a [stop](Self::stop) after which another router continues with the same stores, such as for a reload.
+    ///
+    /// The router starts no more deliveries, but still accepts and saves events. This call waits up to `timeout` for the running
+    /// deliveries, so that the next router need not repeat them. The stop then takes no grace period.
+    ///
+    /// # Errors
+    /// When the router has stopped.
+    pub async fn prepare_handover(&self, timeout: Duration) -> Result<(), RouterError> {
+        let start = Instant::now();
+        while !self.ask(Request::Pause).await? && start.elapsed() < timeout {
+            tokio::time::sleep(HANDOVER_POLL).await;
+        }
+        Ok(())
     }
 
     /// Requests a clean shutdown and returns immediately. [`Router::run`](crate::Router::run) returns when it is

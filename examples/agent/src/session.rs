@@ -28,6 +28,8 @@ use crate::systemd;
 
 /// The timeout for printing the last message.
 const LAST_MESSAGE: Duration = Duration::from_millis(500);
+/// How long a reload waits for running deliveries. New ones wait as long, and the next router repeats unfinished ones.
+const HANDOVER: Duration = Duration::from_secs(5);
 /// The most open issues in the last message.
 const MOST_LISTED: usize = 100;
 
@@ -86,6 +88,8 @@ impl Session {
         }
         let stopping = async {
             if is_reload {
+                // The server accepts alerts meanwhile. If the router has ended, its result has the error.
+                let _ = handle.prepare_handover(HANDOVER).await;
                 // New requests wait for the next server instead of failing.
                 server.stop().await;
             }

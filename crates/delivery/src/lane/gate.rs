@@ -27,6 +27,8 @@ pub struct Gate {
     random: Random,
     hold_until: Option<DateTime<Utc>>,
     failures: u32,
+    /// The calls that were running at the last counted failure. Their failures have the same cause.
+    overlapping: usize,
     failing_since: Option<DateTime<Utc>>,
     shut: Option<Shut>,
     last_error: Option<SinkError>,
@@ -91,6 +93,7 @@ impl Gate {
             random,
             hold_until: None,
             failures: 0,
+            overlapping: 0,
             failing_since: None,
             shut: None,
             last_error: None,
@@ -103,9 +106,14 @@ impl Gate {
         Self { in_flight: before.in_flight, ..self }
     }
 
-    /// Starts no more deliveries, because the integration is being removed.
+    /// Starts no more deliveries, because the integration is being removed or another router takes over.
     pub fn leave(&mut self) {
         self.concurrency = 0;
+    }
+
+    /// Returns whether [`leave`](Self::leave) was called.
+    pub fn has_left(&self) -> bool {
+        self.concurrency == 0
     }
 
     /// Returns the health.
@@ -185,6 +193,7 @@ impl Gate {
     pub fn answered(&mut self) -> bool {
         let outage = self.failures > 1 || self.shut.is_some();
         self.failures = 0;
+        self.overlapping = 0;
         self.failing_since = None;
         if self.shut.is_none_or(|shut| shut.next_try.is_some()) {
             self.shut = None;
@@ -222,7 +231,12 @@ impl Gate {
     }
 
     fn back_off(&mut self, error: &SinkError, now: DateTime<Utc>) {
-        self.failures = self.failures.saturating_add(1);
+        if self.overlapping == 0 {
+            self.failures = self.failures.saturating_add(1);
+            self.overlapping = self.in_flight;
+        } else {
+            self.overlapping = self.in_flight.min(self.overlapping - 1);
+        }
         self.failing_since.get_or_insert(now);
         let own = self.wait(self.failures);
         let asked = error.retry_after().filter(|asked| !asked.is_zero());

@@ -15,8 +15,6 @@ const LINES: usize = 20;
 /// The most firing alerts for templates and webhooks, and their size in bytes. Each event of a group is saved whole.
 const MAX_ALERTS: usize = 100;
 const MAX_BYTES: usize = 32 * 1024;
-/// The start of the cause of an alert that has closed because its sender did not repeat it.
-const EXPIRED: &str = "The alert is no longer reported";
 
 /// The parts of an event of a group.
 pub(super) struct Content {
@@ -40,7 +38,7 @@ pub(super) fn group_labels(group: &IssueKey) -> Labels {
 /// Converts a member that has closed.
 pub(super) fn ended(member: &IssueEvent) -> GroupedAlert {
     let mut alert = GroupedAlert::from(member);
-    alert.expired = member.key.origin() == Origin::Alert && member.cause.starts_with(EXPIRED);
+    alert.expired = member.key.origin() == Origin::Alert && member.stale;
     alert
 }
 

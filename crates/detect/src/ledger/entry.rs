@@ -41,6 +41,11 @@ impl Entry {
         Content { severity: if is_kept { self.last.severity } else { content.severity }, ..content }
     }
 
+    /// Returns whether an update or the close is delayed.
+    pub(super) fn is_waiting(&self) -> bool {
+        self.pending.is_some() || self.lower.is_some() || self.gone.is_some()
+    }
+
     /// Returns whether the severity has been lower for long enough.
     pub(super) fn is_lower(&self, now: DateTime<Utc>) -> bool {
         self.lower.is_some_and(|(_, since)| (now - since).abs() >= LOWER_AFTER)

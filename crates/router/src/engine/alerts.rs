@@ -1,189 +1,405 @@
 //! Opens and closes the issues for alerts of other programs.
 
-use std::collections::BTreeMap;
+mod record;
+mod senders;
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use chrono::{DateTime, TimeDelta, Utc};
-use serde::{Deserialize, Serialize};
 use tidegate_delivery::{Record, later};
-use tidegate_detect::Condition;
-use tidegate_event::{IssueKey, figure, time};
-use tidegate_store::{Change, Space, StoreError};
+use tidegate_detect::{Condition, Finding, Ledger};
+use tidegate_event::{IssueEvent, IssueKey, Labels, Link, Name, Origin, figure, time};
+use tidegate_store::{Change, StateStore, StoreError};
 
-use super::Engine;
+use self::record::{ALERTS, AlertRecord};
+use self::senders::{SenderId, Senders};
 use crate::alert::cause;
 use crate::{Alert, AlertSettings, AlertStatus};
 
-/// The start of the record names.
-const ALERTS: &str = "alert/";
 /// How long an alert is recognised after its end. Prometheus repeats a resolved alert for 15 minutes.
 const REMEMBERED: TimeDelta = TimeDelta::hours(1);
 /// How far the clock of a sender may be ahead.
 const SKEW: TimeDelta = TimeDelta::seconds(5);
-/// How much later the second Prometheus of a pair may resolve an alert: its default evaluation interval.
-const REPLICA_LAG: TimeDelta = TimeDelta::minutes(1);
-/// The cause of the close if an alert was not sent again.
-pub(super) const EXPIRED: &str = "The alert is no longer reported. If its sender is down, the problem may persist.";
+/// The longest time without a call that is not a suspension of the process. The engine calls every second.
+const LONGEST_GAP: TimeDelta = TimeDelta::seconds(5);
+/// How long the requests that have waited during a suspension may take to arrive.
+const BACKLOG: TimeDelta = TimeDelta::seconds(10);
+/// The cause of the close if an alert was not sent again. Such a close is also [stale](IssueEvent::stale).
+const EXPIRED: &str = "The alert is no longer reported. If its sender is down, the problem may persist.";
 /// The most open and remembered alerts. A rule with a changing label must not use up the memory.
 pub(crate) const MAX_ALERTS: usize = 200_000;
 
 /// The alerts that are open or have ended recently.
 pub(super) struct Alerts {
     settings: AlertSettings,
-    /// By the ID of the issue.
-    known: BTreeMap<String, AlertRecord>,
+    open: HashMap<IssueKey, OpenAlert>,
+    /// When each open alert may expire. A repetition does not move its entry; the check does.
+    checks: BTreeSet<(DateTime<Utc>, IssueKey)>,
+    /// By the ID of the issue, because a record does not contain the key.
+    ended: BTreeMap<String, AlertRecord>,
+    /// The same IDs, by the end.
+    ends: BTreeSet<(DateTime<Utc>, String)>,
     /// The alerts that ended up to this time are no longer known.
     forgotten: DateTime<Utc>,
+    /// The time of the last call.
+    called_at: DateTime<Utc>,
+    suspension: Option<Suspension>,
 }
 
-#[derive(Serialize, Deserialize)]
-struct AlertRecord {
-    #[serde(with = "time")]
+/// The issue events and the records that result from alerts. They must be saved together.
+#[derive(Default)]
+pub(super) struct Effects {
+    pub(super) events: Vec<IssueEvent>,
+    pub(super) changes: Vec<Change>,
+}
+
+struct OpenAlert {
+    /// With the latest annotations.
+    key: IssueKey,
+    record: AlertRecord,
+    /// Its time in `checks`.
+    check_at: DateTime<Utc>,
+    /// Whether the ledger has the texts of `key`. After a start, the settings may give it another severity.
+    is_rendered: bool,
+    /// The end with which one of several senders has resolved it, if no other has repeated it since.
+    resolved_by_one: Option<DateTime<Utc>>,
+}
+
+/// A time in which the process did not run.
+#[derive(Clone, Copy)]
+struct Suspension {
+    from: DateTime<Utc>,
+    until: DateTime<Utc>,
+}
+
+/// A received alert, with the defaults for its times.
+#[derive(Clone, Copy)]
+struct Report<'a> {
+    key: &'a IssueKey,
+    sender: SenderId<'a>,
     starts_at: DateTime<Utc>,
-    #[serde(with = "time")]
     ends_at: DateTime<Utc>,
-    /// When it was last received.
-    #[serde(with = "time")]
-    updated_at: DateTime<Utc>,
-    /// The end with which a sender last resolved it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    resolved_at: Option<DateTime<Utc>>,
-    /// The key with the latest annotations; `None` after the end.
-    #[serde(skip)]
-    open: Option<IssueKey>,
-}
-
-impl Record for AlertRecord {
-    const SPACE: Space = Space::Catalog;
-}
-
-impl AlertRecord {
-    /// Returns whether an alert with these times belongs to an earlier occurrence.
-    fn supersedes(&self, starts_at: DateTime<Utc>, ends_at: DateTime<Utc>, now: DateTime<Utc>) -> bool {
-        let is_resolved = self.resolved_at.is_some_and(|resolved| {
-            starts_at < resolved && (ends_at <= resolved || (self.open.is_none() && now - resolved < REPLICA_LAG))
-        });
-        is_resolved || ends_at < self.starts_at
-    }
+    has_start: bool,
+    now: DateTime<Utc>,
+    /// The earliest end of an alert after an interruption that ends now.
+    timeout: DateTime<Utc>,
+    /// The start of the suspension in which it may have been sent.
+    delayed_from: Option<DateTime<Utc>>,
 }
 
 impl Alerts {
     pub(super) fn new(settings: AlertSettings) -> Self {
-        Self { settings, known: BTreeMap::new(), forgotten: DateTime::UNIX_EPOCH }
+        Self {
+            settings,
+            open: HashMap::new(),
+            checks: BTreeSet::new(),
+            ended: BTreeMap::new(),
+            ends: BTreeSet::new(),
+            forgotten: DateTime::UNIX_EPOCH,
+            called_at: DateTime::UNIX_EPOCH,
+            suspension: None,
+        }
     }
 
+    /// Reads the saved alerts. Those with an issue in `ledger` are open.
+    pub(super) async fn restore(
+        &mut self,
+        state: &dyn StateStore,
+        ledger: &Ledger,
+        now: DateTime<Utc>,
+    ) -> Result<(), StoreError> {
+        for (name, bytes) in state.load(AlertRecord::SPACE, ALERTS).await? {
+            // The sender repeats the times of a damaged record.
+            let record = AlertRecord::read(&name, &bytes).unwrap_or_else(|_| AlertRecord::new(now, now));
+            self.ended.insert(name.trim_start_matches(ALERTS).to_owned(), record);
+        }
+        for issue in ledger.open().filter(|issue| issue.key.origin() == Origin::Alert) {
+            if let Some(record) = self.ended.remove(&issue.key.id()) {
+                self.add_open(OpenAlert::new(issue.key.clone(), record));
+            }
+        }
+        self.ends = self.ended.iter().map(|(id, record)| (record.ends_at, id.clone())).collect();
+        self.forgotten = now - REMEMBERED;
+        self.postpone(now);
+        Ok(())
+    }
+
+    /// Returns whether an issue is an open alert.
     pub(super) fn contains(&self, key: &IssueKey) -> bool {
-        !key.labels().is_empty() && self.known.contains_key(&key.id())
+        self.open.contains_key(key)
+    }
+
+    /// Returns the open alerts, sorted by key.
+    pub(super) fn list(&self, ledger: &Ledger) -> Vec<AlertStatus> {
+        let status = |issue: &IssueEvent| {
+            let OpenAlert { key, record, .. } = self.open.get(&issue.key)?;
+            Some(AlertStatus {
+                issue: IssueEvent { key: key.clone(), ..issue.clone() },
+                starts_at: record.starts_at,
+                ends_at: record.ends_at,
+                updated_at: record.updated_at,
+            })
+        };
+        ledger.open().filter_map(status).collect()
     }
 
     /// Gives the senders time to repeat their alerts, after the router could not receive any.
     pub(super) fn postpone(&mut self, now: DateTime<Utc>) {
         let earliest = later(now, self.settings.resolve_timeout);
-        for known in self.known.values_mut().filter(|known| known.open.is_some()) {
-            known.ends_at = known.ends_at.max(earliest);
+        for OpenAlert { record, .. } in self.open.values_mut() {
+            record.ends_at = record.ends_at.max(earliest);
+            record.senders.postpone(earliest);
         }
+        self.called_at = now;
     }
-}
 
-impl Engine {
-    pub(super) async fn restore_alerts(&mut self) -> Result<(), StoreError> {
-        let now = self.now();
-        for (name, bytes) in self.stores.state.load(AlertRecord::SPACE, ALERTS).await? {
-            // The sender repeats the times of a damaged record.
-            let known = AlertRecord::read(&name, &bytes).unwrap_or(AlertRecord {
-                starts_at: now,
-                ends_at: now,
-                updated_at: now,
-                resolved_at: None,
-                open: None,
-            });
-            self.alerts.known.insert(name.trim_start_matches(ALERTS).to_owned(), known);
-        }
-        for issue in self.ledger.open().filter(|issue| !issue.key.labels().is_empty()) {
-            if let Some(known) = self.alerts.known.get_mut(&issue.key.id()) {
-                known.open = Some(issue.key.clone());
+    /// Opens, updates and closes the issues of `alerts`. Also returns the number that were refused as too many.
+    pub(super) fn take(
+        &mut self,
+        alerts: &[(IssueKey, Alert)],
+        ledger: &mut Ledger,
+        now: DateTime<Utc>,
+    ) -> (Effects, usize) {
+        let now = time::truncate(now);
+        self.detect_suspension(now);
+        let timeout = later(now, self.settings.resolve_timeout);
+        let delayed_from = self.suspension.map(|suspension| suspension.from);
+        let mut effects = Effects::default();
+        let mut refused = 0;
+        for (key, alert) in alerts {
+            let ends_at = time::truncate(alert.ends_at.unwrap_or(timeout));
+            let starts_at = time::truncate(alert.starts_at.unwrap_or(now)).min(ends_at);
+            let sender = SenderId::of(alert);
+            let has_start = alert.starts_at.is_some();
+            let report = Report { key, sender, starts_at, ends_at, has_start, now, timeout, delayed_from };
+            if !self.update(report, ledger, &mut effects) && !self.begin(report, ledger, &mut effects) {
+                refused += 1;
             }
         }
-        self.alerts.forgotten = now - REMEMBERED;
-        self.alerts.postpone(now);
-        Ok(())
+        (effects, refused)
     }
 
-    /// Opens, updates or closes the issue of an alert. Returns `false` if there are too many.
-    pub(super) fn take_alert(&mut self, key: &IssueKey, alert: &Alert) -> bool {
-        let (id, now) = (key.id(), time::truncate(self.now()));
-        let timeout = later(now, self.alerts.settings.resolve_timeout);
-        let ends_at = time::truncate(alert.ends_at.unwrap_or(timeout));
-        let starts_at = time::truncate(alert.starts_at.unwrap_or(now)).min(ends_at);
-        let before = self.alerts.known.get(&id);
-        let open = before.filter(|before| before.open.is_some());
-        let has_ended = ends_at <= now || (ends_at <= now + SKEW && open.is_some_and(|open| ends_at < open.ends_at));
-        // An alert that began and ended unnoticed is reported, but only once.
-        let last_end = before.map_or(DateTime::<Utc>::MIN_UTC, |before| before.ends_at);
-        let is_missed = last_end < starts_at && starts_at < ends_at && self.alerts.forgotten < ends_at;
-        let is_outdated =
-            alert.starts_at.is_some() && before.is_some_and(|before| before.supersedes(starts_at, ends_at, now));
-        if is_outdated || (has_ended && open.is_none() && !is_missed) {
+    /// Closes the alerts that were not sent again, and forgets old ones.
+    pub(super) fn check(&mut self, ledger: &mut Ledger, now: DateTime<Utc>) -> Effects {
+        self.detect_suspension(now);
+        let mut effects = Effects::default();
+        while let Some((_, key)) = pop_until(&mut self.checks, now) {
+            let Some(open) = self.open.get_mut(&key) else { continue };
+            if open.record.ends_at > now {
+                open.check_at = open.record.ends_at;
+                self.checks.insert((open.check_at, key));
+            } else {
+                let resolved_at = open.resolved_by_one;
+                self.close(&key, resolved_at, ledger, now, &mut effects);
+            }
+        }
+        // Near the limit, ended alerts make room for new ones.
+        let is_filling = self.len() >= MAX_ALERTS * 9 / 10;
+        self.forgotten = if is_filling { now } else { self.forgotten.clamp(now - REMEMBERED, now) };
+        while let Some((_, id)) = pop_until(&mut self.ends, self.forgotten) {
+            self.ended.remove(&id);
+            effects.changes.push(AlertRecord::delete(&id));
+        }
+        effects
+    }
+
+    fn len(&self) -> usize {
+        self.open.len() + self.ended.len()
+    }
+
+    fn detect_suspension(&mut self, now: DateTime<Utc>) {
+        if now - self.called_at > LONGEST_GAP {
+            self.suspension = Some(Suspension { from: self.called_at, until: now });
+            self.postpone(now);
+        }
+        self.suspension.take_if(|suspension| (now - suspension.until).abs() > BACKLOG);
+        self.called_at = now;
+    }
+
+    /// Applies a report to its open alert. Returns `false` if there is none.
+    fn update(&mut self, report: Report<'_>, ledger: &mut Ledger, effects: &mut Effects) -> bool {
+        let Some(open) = self.open.get_mut(report.key) else { return false };
+        if report.has_start && open.record.supersedes(report.starts_at, report.ends_at) {
             return true;
         }
-        if before.is_none() && self.alerts.known.len() >= MAX_ALERTS {
-            return false;
+        let has_ended = open.is_ended_by(report);
+        if has_ended && open.may_be_repeated_by(report) {
+            return true;
         }
-        // A restart extends all alerts to the timeout, so the usual repetition needs no write.
-        let must_save = has_ended || open.is_none() || ends_at.max(last_end) > timeout;
-        let starts_at = starts_at.min(open.map_or(now, |open| open.starts_at));
-        let resolved_at = if has_ended { Some(ends_at) } else { before.and_then(|before| before.resolved_at) };
-        let known =
-            AlertRecord { starts_at, ends_at, updated_at: now, resolved_at, open: (!has_ended).then(|| key.clone()) };
-        self.state.next().add(must_save.then(|| known.put(format!("{ALERTS}{id}"))));
-        self.alerts.known.insert(id, known);
-        self.report(key.clone(), Condition::Met(self.alerts.settings.details(key)));
-        if has_ended {
-            let (duration, start) = (figure::span(ends_at - starts_at), figure::time(starts_at));
-            self.close_alert(key, &format!("The alert is resolved. It fired for {duration}, from {start}."), now);
+        let must_save = if has_ended { open.resolve(report) } else { open.fire(report) };
+        let Some(ends_at) = open.record.senders.end() else {
+            open.render(report.key, &self.settings, ledger, report.now, effects);
+            self.close(report.key, Some(report.ends_at), ledger, report.now, effects);
+            return true;
+        };
+        open.record.ends_at = ends_at;
+        if ends_at < open.check_at {
+            self.checks.remove(&(open.check_at, open.key.clone()));
+            self.checks.insert((ends_at, open.key.clone()));
+            open.check_at = ends_at;
+        }
+        if must_save {
+            effects.changes.push(open.record.save(&open.key.id()));
+        }
+        if !has_ended {
+            open.render(report.key, &self.settings, ledger, report.now, effects);
         }
         true
     }
 
-    /// Closes the alerts that were not sent again, and forgets old ones.
-    pub(super) fn check_alerts(&mut self, now: DateTime<Utc>) {
-        let mut expired = Vec::new();
-        // Near the limit, ended alerts make room for new ones.
-        let is_filling = self.alerts.known.len() >= MAX_ALERTS * 9 / 10;
-        let forgotten = if is_filling { now } else { self.alerts.forgotten.clamp(now - REMEMBERED, now) };
-        self.alerts.forgotten = forgotten;
-        let changes = self.state.next();
-        self.alerts.known.retain(|id, known| {
-            if let Some(key) = known.open.take_if(|_| known.ends_at <= now) {
-                changes.add([known.put(format!("{ALERTS}{id}"))]);
-                expired.push(key);
-            }
-            let is_old = known.ends_at <= forgotten;
-            changes.add_later(is_old.then(|| Change::delete(AlertRecord::SPACE, format!("{ALERTS}{id}"))));
-            !is_old
-        });
-        for key in expired {
-            self.close_alert(&key, EXPIRED, now);
+    /// Opens an alert, unless the report is about one that has ended. Returns `false` if there are too many.
+    fn begin(&mut self, report: Report<'_>, ledger: &mut Ledger, effects: &mut Effects) -> bool {
+        let Report { key, starts_at, ends_at, now, .. } = report;
+        let id = key.id();
+        let before = self.ended.get(&id);
+        let has_ended = ends_at <= now;
+        // An alert that began and ended unnoticed is reported, but only once.
+        let is_new = before.is_none_or(|before| before.ends_at < starts_at);
+        let is_missed = is_new && starts_at < ends_at && self.forgotten < ends_at && !report.may_be_delayed();
+        let is_outdated =
+            |before: &AlertRecord| before.supersedes(starts_at, ends_at) || before.is_lagging(starts_at, now);
+        if (report.has_start && before.is_some_and(is_outdated)) || (has_ended && !is_missed) {
+            return true;
         }
+        if before.is_none() && self.len() >= MAX_ALERTS {
+            return false;
+        }
+        let mut record = AlertRecord::new(starts_at.min(now), now);
+        if let Some(before) = self.ended.remove(&id) {
+            self.ends.remove(&(before.ends_at, id.clone()));
+            record.resolved_at = before.resolved_at;
+        }
+        record.ends_at = report.expires_at();
+        record.senders.fire(report.sender, ends_at, record.ends_at);
+        effects.changes.extend((!has_ended).then(|| record.save(&id)));
+        let mut open = OpenAlert::new(key.clone(), record);
+        open.render(key, &self.settings, ledger, now, effects);
+        self.add_open(open);
+        if has_ended {
+            self.close(key, Some(ends_at), ledger, now, effects);
+        }
+        true
     }
 
-    /// The close can be the only message about an alert, so it repeats the description.
-    fn close_alert(&mut self, key: &IssueKey, reason: &str, now: DateTime<Utc>) {
-        let event = self.ledger.close(key, format!("{reason}\n{}", cause(key)).trim_end(), now);
-        self.emit(event);
+    fn add_open(&mut self, open: OpenAlert) {
+        self.checks.insert((open.check_at, open.key.clone()));
+        self.open.insert(open.key.clone(), open);
     }
 
-    pub(super) fn open_alerts(&self) -> Vec<AlertStatus> {
-        let status = |known: &AlertRecord| {
-            let key = known.open.clone()?;
-            let mut issue = self.ledger.find(&key)?.clone();
-            issue.key = key;
-            Some(AlertStatus {
-                issue,
-                starts_at: known.starts_at,
-                ends_at: known.ends_at,
-                updated_at: known.updated_at,
-            })
+    /// Closes an alert that a sender has resolved with the end `resolved_at`, or else that has expired.
+    fn close(
+        &mut self,
+        key: &IssueKey,
+        resolved_at: Option<DateTime<Utc>>,
+        ledger: &mut Ledger,
+        now: DateTime<Utc>,
+        effects: &mut Effects,
+    ) {
+        let Some(OpenAlert { key, mut record, check_at, .. }) = self.open.remove(key) else { return };
+        self.checks.remove(&(check_at, key.clone()));
+        record.senders = Senders::default();
+        record.ends_at = resolved_at.unwrap_or(record.ends_at);
+        record.resolved_at = resolved_at.or(record.resolved_at);
+        let reason = match resolved_at {
+            Some(end) => {
+                let duration = figure::span(end - record.starts_at);
+                format!("The alert is resolved. It fired for {duration}, from {}.", figure::time(record.starts_at))
+            }
+            None => EXPIRED.to_owned(),
         };
-        self.alerts.known.values().filter_map(status).collect()
+        // The close can be the only message about an alert, so it repeats the description.
+        let event = ledger.close(&key, format!("{reason}\n{}", cause(&key)).trim_end(), now);
+        effects.events.extend(event.map(|event| IssueEvent { stale: resolved_at.is_none(), ..event }));
+        let id = key.id();
+        effects.changes.push(record.save(&id));
+        self.ends.insert((record.ends_at, id.clone()));
+        self.ended.insert(id, record);
     }
+}
+
+impl Report<'_> {
+    /// Returns whether its end may have passed only because the request has waited during a suspension.
+    fn may_be_delayed(&self) -> bool {
+        self.delayed_from.is_some_and(|from| from < self.ends_at)
+    }
+
+    fn expires_at(&self) -> DateTime<Utc> {
+        if self.may_be_delayed() { self.ends_at.max(self.timeout) } else { self.ends_at }
+    }
+}
+
+impl OpenAlert {
+    fn new(key: IssueKey, record: AlertRecord) -> Self {
+        Self { key, check_at: record.ends_at, record, is_rendered: false, resolved_by_one: None }
+    }
+
+    fn is_ended_by(&self, report: Report<'_>) -> bool {
+        let sender = self.record.senders.find(report.sender);
+        let is_earlier = report.ends_at < sender.map_or(self.record.ends_at, |sender| sender.expires_at);
+        report.ends_at <= report.now || (report.ends_at <= report.now + SKEW && is_earlier)
+    }
+
+    /// Returns whether a report with a past end may be a delayed repetition. Those never shorten an alert.
+    fn may_be_repeated_by(&self, report: Report<'_>) -> bool {
+        let sender = self.record.senders.find(report.sender);
+        report.may_be_delayed() && sender.is_none_or(|sender| sender.ends_at <= report.ends_at)
+    }
+
+    /// Records a repetition. Returns whether the record must be saved.
+    fn fire(&mut self, report: Report<'_>) -> bool {
+        let record = &mut self.record;
+        // Delayed requests arrive in any order, so all are compared with the end from before the suspension.
+        let before = record.senders.find(report.sender).filter(|_| report.may_be_delayed());
+        let ends_at = before.map_or(report.ends_at, |sender| sender.ends_at);
+        let has_new_sender = record.senders.fire(report.sender, ends_at, report.expires_at());
+        let has_lost_sender = record.senders.expire(report.now);
+        record.starts_at = record.starts_at.min(report.starts_at);
+        record.updated_at = report.now;
+        self.resolved_by_one = None;
+        // A restart extends all alerts to the timeout, so the usual repetition needs no write.
+        has_new_sender || has_lost_sender || report.ends_at.max(record.ends_at) > report.timeout
+    }
+
+    /// Records the resolve of one sender. Returns whether the record must be saved.
+    fn resolve(&mut self, report: Report<'_>) -> bool {
+        let record = &mut self.record;
+        let is_new = record.senders.resolve(report.sender);
+        let has_lost_sender = record.senders.expire(report.now);
+        record.starts_at = record.starts_at.min(report.starts_at);
+        record.updated_at = report.now;
+        self.resolved_by_one = Some(report.ends_at).filter(|end| !record.senders.has_start_after(*end));
+        is_new || has_lost_sender
+    }
+
+    /// Passes the texts of `key` to the ledger, unless it has them.
+    fn render(
+        &mut self,
+        key: &IssueKey,
+        settings: &AlertSettings,
+        ledger: &mut Ledger,
+        now: DateTime<Utc>,
+        effects: &mut Effects,
+    ) {
+        // The ledger has no issue while the resource is retired.
+        if self.is_rendered && self.has_annotations(key.annotations()) && ledger.find(key).is_some() {
+            return;
+        }
+        self.key = key.clone();
+        self.is_rendered = true;
+        let finding = Finding { key: key.clone(), condition: Condition::Met(settings.details(key)), at: now };
+        effects.events.extend(ledger.apply_since(finding, self.record.starts_at));
+    }
+
+    /// Compares the annotations. Several senders take turns with their links, which is no change.
+    fn has_annotations(&self, annotations: &Labels) -> bool {
+        let has_one_sender = self.record.senders.firing().nth(1).is_none();
+        let counts = |(name, _): &(&Name, &Name)| has_one_sender || ***name != *Link::SOURCE;
+        self.key.annotations().iter().filter(counts).eq(annotations.iter().filter(counts))
+    }
+}
+
+/// Removes the first entry, unless it is later than `time`.
+fn pop_until<T: Ord>(entries: &mut BTreeSet<(DateTime<Utc>, T)>, time: DateTime<Utc>) -> Option<(DateTime<Utc>, T)> {
+    entries.first().filter(|(at, _)| *at <= time)?;
+    entries.pop_first()
 }

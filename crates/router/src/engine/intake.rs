@@ -13,6 +13,7 @@ use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::Instant;
 
 use super::Engine;
+use super::alerts::Effects;
 use super::pace::Paced;
 use super::writer::Batch;
 use crate::intake_queue::Input;
@@ -71,7 +72,8 @@ impl Engine {
                 lines.acks.push(ack);
             }
             Input::Alerts { alerts, refused, ack } => {
-                let count = alerts.iter().filter(|(key, alert)| !self.take_alert(key, alert)).count();
+                let (effects, count) = self.alerts.take(&alerts, &mut self.ledger, self.stores.clock.now());
+                self.apply_effects(effects);
                 // The caller may not wait any more.
                 let _ = refused.send(count);
                 lines.acks.push(ack);
@@ -222,6 +224,12 @@ impl Engine {
         if self.takers(&event).next().is_some() {
             lines.events.push(Arc::new(event));
         }
+    }
+
+    /// Saves and emits the results of alerts.
+    pub(super) fn apply_effects(&mut self, effects: Effects) {
+        self.state.next().add(effects.changes);
+        self.emit(effects.events);
     }
 
     /// Turns the findings of detectors into issue events.

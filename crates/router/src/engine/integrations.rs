@@ -142,8 +142,11 @@ impl IntegrationState {
         }
     }
 
-    /// Returns whether it has delivered everything, up to `end` of the bulk log.
+    /// Returns whether it has delivered everything up to `end` of the bulk log, or leaves the rest to the next router.
     pub(super) fn is_flushed(&self, end: Option<Position>, now: DateTime<Utc>) -> bool {
+        if self.gate.has_left() {
+            return true;
+        }
         let is_read = |batch: &BatchLane| end.is_some_and(|end| batch.position() >= end) && batch.is_flushed();
         self.alerts.is_flushed(now) && self.batch.as_ref().is_none_or(is_read)
     }

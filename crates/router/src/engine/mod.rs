@@ -314,7 +314,8 @@ impl Engine {
             self.emit(events);
             self.check_sources(now);
             self.check_integrations(now);
-            self.check_alerts(now);
+            let effects = self.alerts.check(&mut self.ledger, now);
+            self.apply_effects(effects);
         } else {
             self.alerts.postpone(now);
         }

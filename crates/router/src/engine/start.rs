@@ -129,7 +129,7 @@ impl Engine {
             let events = self.ledger.retire(&resource, &why, self.stores.clock.now());
             self.emit(events);
         }
-        self.restore_alerts().await
+        self.alerts.restore(&*self.stores.state, &self.ledger, self.stores.clock.now()).await
     }
 
     /// Restores a position, unless a later one is known. The state and the bulk log have one each.

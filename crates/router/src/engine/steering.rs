@@ -27,12 +27,19 @@ impl Engine {
         match request {
             Request::Change(command, reply) => drop(reply.send(self.execute(command).await)),
             Request::Snapshot(reply) => drop(reply.send(self.snapshot())),
-            Request::Alerts(reply) => drop(reply.send(self.open_alerts())),
+            Request::Alerts(reply) => drop(reply.send(self.alerts.list(&self.ledger))),
+            Request::Pause(reply) => _ = reply.send(self.pause()),
             Request::Integrations(reply) => {
                 let integrations = self.integrations.values().map(|state| state.integration.clone());
                 drop(reply.send(integrations.collect()));
             }
         }
+    }
+
+    /// Starts no more deliveries. Returns whether the running ones have ended.
+    fn pause(&mut self) -> bool {
+        self.integrations.values_mut().for_each(|integration| integration.gate.leave());
+        self.former_calls.is_empty() && self.integrations.values().all(|integration| integration.gate.in_flight() == 0)
     }
 
     async fn execute(&mut self, command: Command) -> Result<(), RouterError> {

@@ -2,6 +2,7 @@
 //! crashes.
 
 mod alert_groups;
+mod alert_senders;
 mod alerts;
 mod build;
 mod dead_letters;

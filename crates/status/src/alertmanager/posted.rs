@@ -1,12 +1,13 @@
 //! `POST /api/v2/alerts`.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use axum::extract::Request;
 use chrono::{DateTime, Datelike, Utc};
 use serde::Deserialize;
 use serde_json::{Map, Value};
-use tidegate_event::{Link, Name, text, time};
+use tidegate_event::{Labels, Link, Name, text, time};
 use tidegate_router::Alert;
 
 use super::invalid;
@@ -24,14 +25,22 @@ const MAX_ANNOTATIONS: usize = 128 * 1024;
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase", expecting = "an alert with `labels`")]
-struct Posted {
-    labels: Option<BTreeMap<Name, Name>>,
-    annotations: Option<BTreeMap<Name, Name>>,
-    starts_at: Option<String>,
-    ends_at: Option<String>,
+struct Posted<'a> {
+    #[serde(borrow)]
+    labels: Option<Pairs<'a>>,
+    annotations: Option<Pairs<'a>>,
+    starts_at: Option<Text<'a>>,
+    ends_at: Option<Text<'a>>,
     #[serde(rename = "generatorURL")]
-    generator_url: Option<Name>,
+    generator_url: Option<Text<'a>>,
 }
+
+type Pairs<'a> = BTreeMap<Text<'a>, Text<'a>>;
+
+/// A string of the body. It is copied only if it has escapes.
+#[derive(PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[serde(transparent)]
+struct Text<'a>(#[serde(borrow)] Cow<'a, str>);
 
 /// Submits the valid alerts, even if others are invalid: one wrong rule must not stop all alerts.
 pub(super) async fn accept(intake: &Intake, request: Request) -> Result<(), Refusal> {
@@ -39,7 +48,7 @@ pub(super) async fn accept(intake: &Intake, request: Request) -> Result<(), Refu
     let posted = parse(&body).map_err(|error| invalid(format!("the body is not a list of alerts: {error}")))?;
     let (total, mut alerts, mut first_error) = (posted.len(), Vec::new(), None);
     for (index, posted) in posted.into_iter().enumerate() {
-        match posted.and_then(Posted::into_alert) {
+        match posted.and_then(|posted| posted.into_alert(alerts.last())) {
             Ok(alert) => alerts.push(alert),
             Err(error) => first_error = first_error.or_else(|| Some(format!("alert {}: {error}", index + 1))),
         }
@@ -55,36 +64,36 @@ pub(super) async fn accept(intake: &Intake, request: Request) -> Result<(), Refu
 }
 
 /// Reads a list in one pass, or after an error each alert on its own.
-fn parse(body: &[u8]) -> serde_json::Result<Vec<Result<Posted, String>>> {
-    if let Ok(all) = serde_json::from_slice::<Vec<Posted>>(body) {
+fn parse(body: &[u8]) -> serde_json::Result<Vec<Result<Posted<'_>, String>>> {
+    if let Ok(all) = serde_json::from_slice::<Vec<Posted<'_>>>(body) {
         return Ok(all.into_iter().map(Ok).collect());
     }
     let all: Vec<Map<String, Value>> = serde_json::from_slice(body)?;
     Ok(all.into_iter().map(|alert| Posted::deserialize(alert).map_err(|error| error.to_string())).collect())
 }
 
-impl Posted {
-    fn into_alert(self) -> Result<Alert, String> {
+impl Posted<'_> {
+    fn into_alert(self, previous: Option<&Alert>) -> Result<Alert, String> {
         let (mut labels, mut annotations) = (self.labels.unwrap_or_default(), self.annotations.unwrap_or_default());
-        annotations.extend(self.generator_url.map(|url| (Link::SOURCE.into(), url)));
-        for value in annotations.values_mut().filter(|value| value.len() > LONGEST_ANNOTATION) {
-            *value = text::cut(value, LONGEST_ANNOTATION).into();
+        annotations.extend(self.generator_url.map(|url| (Text(Link::SOURCE.into()), url)));
+        for Text(value) in annotations.values_mut().filter(|value| value.0.len() > LONGEST_ANNOTATION) {
+            *value = Cow::Owned(text::cut(value, LONGEST_ANNOTATION));
         }
         for (field, pairs, limit) in
             [("labels", &mut labels, MAX_LABELS), ("annotations", &mut annotations, MAX_ANNOTATIONS)]
         {
             // In Prometheus, an empty label is the same as none.
-            pairs.retain(|_, value| !value.is_empty());
-            let bytes: usize = pairs.iter().map(|(name, value)| name.len() + value.len()).sum();
+            pairs.retain(|_, value| !value.0.is_empty());
+            let bytes: usize = pairs.iter().map(|(name, value)| name.0.len() + value.0.len()).sum();
             if bytes > limit {
                 return Err(format!("`{field}` has {bytes} bytes; the maximum is {limit}"));
             }
         }
-        if labels.is_empty() || labels.contains_key("") {
+        if labels.keys().next().is_none_or(|first| first.0.is_empty()) {
             return Err("`labels` needs at least one label, and a name for each".to_owned());
         }
-        let mut alert = Alert::new(labels.into());
-        alert.annotations = annotations.into();
+        let mut alert = Alert::new(to_labels(&labels, previous.map(|alert| &alert.labels)));
+        alert.annotations = to_labels(&annotations, previous.map(|alert| &alert.annotations));
         alert.starts_at = optional_time("startsAt", self.starts_at)?;
         alert.ends_at = optional_time("endsAt", self.ends_at)?;
         match alert.starts_at.zip(alert.ends_at) {
@@ -96,9 +105,25 @@ impl Posted {
     }
 }
 
+/// Shares equal texts with the `previous` alert, which mostly comes from the same rule. That saves time and memory.
+fn to_labels(pairs: &Pairs<'_>, previous: Option<&Labels>) -> Labels {
+    let share = |Text(text): &Text<'_>, known: Option<&Name>| match known {
+        Some(known) if **known == **text => Name::clone(known),
+        _ => Name::from(&**text),
+    };
+    let mut previous = previous.into_iter().flat_map(Labels::iter);
+    let shared = pairs.iter().map(|(name, value)| {
+        let (known_name, known_value) = previous.next().unzip();
+        (share(name, known_name), share(value, known_value))
+    });
+    shared.collect()
+}
+
 /// Programs in Go write a missing time as the year 1.
-fn optional_time(field: &str, text: Option<String>) -> Result<Option<DateTime<Utc>>, String> {
-    let Some(text) = text.filter(|text| !text.is_empty()) else { return Ok(None) };
+fn optional_time(field: &str, text: Option<Text<'_>>) -> Result<Option<DateTime<Utc>>, String> {
+    let Some(Text(text)) = text.filter(|text| !text.0.is_empty()) else { return Ok(None) };
     let error = |_| format!("`{field}` is {}; it must be a time such as 2026-11-24T03:00:00Z", quoted(&text));
-    Ok(Some(text.parse::<DateTime<Utc>>().map_err(error)?).filter(|time| time.year() > 1))
+    // The strict parser is faster.
+    let time = DateTime::parse_from_rfc3339(&text).map(|time| time.to_utc()).or_else(|_| text.parse());
+    Ok(Some(time.map_err(error)?).filter(|time| time.year() > 1))
 }

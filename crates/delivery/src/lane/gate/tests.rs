@@ -258,3 +258,16 @@ fn a_probe_that_is_blind_to_credentials_ends_no_pause_for_them() {
     away.probed_well(&Probe::new().blind_to_credentials());
     assert_eq!(away.health(), Health::Working);
 }
+
+#[test]
+fn concurrent_failures_double_the_backoff_once() {
+    let mut gate = gate(&slow().with_concurrency(16));
+    for round in 1..=2 {
+        (0..16).for_each(|_| gate.started(at(0)));
+        for _ in 0..16 {
+            gate.ended();
+            gate.failed(&failure(Unavailable), at(0));
+        }
+        assert_eq!(gate.failures, round);
+    }
+}
