@@ -52,6 +52,24 @@ pub enum Notice {
     Reminder,
 }
 
+impl Notice {
+    /// Returns the name for programs: `new_alert` or `reminder`.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::NewAlert => "new_alert",
+            Self::Reminder => "reminder",
+        }
+    }
+
+    /// Returns the name for people: `New alert` or `Reminder`.
+    pub fn title(self) -> &'static str {
+        match self {
+            Self::NewAlert => "New alert",
+            Self::Reminder => "Reminder",
+        }
+    }
+}
+
 impl GroupContent {
     /// Creates the content of a group with `firing` open alerts.
     pub fn new(labels: Labels, firing: usize, alerts: Vec<GroupedAlert>) -> Self {

@@ -11,7 +11,7 @@ use tidegate_event::{EventKind, Name};
 /// | [`batch`](Profile::batch) | 1 item |
 /// | [`batch_bytes`](Profile::batch_bytes) | 1 MiB |
 /// | [`has_separate_requests`](Profile::has_separate_requests) | no |
-/// | [`concurrency`](Profile::concurrency) | 1 |
+/// | [`concurrency`](Profile::concurrency), [`batch_concurrency`](Profile::batch_concurrency) | 1 |
 /// | [`rate`](Profile::rate) | none |
 /// | [`update_interval`](Profile::update_interval) | zero |
 /// | [`linger`](Profile::linger) | 1 s |
@@ -27,6 +27,7 @@ pub struct Profile {
     batch_bytes: usize,
     has_separate_requests: bool,
     concurrency: usize,
+    batch_concurrency: usize,
     rate: Option<Rate>,
     update_interval: Duration,
     linger: Duration,
@@ -57,6 +58,7 @@ impl Profile {
             batch_bytes: 1024 * 1024,
             has_separate_requests: false,
             concurrency: 1,
+            batch_concurrency: 1,
             rate: None,
             update_interval: Duration::ZERO,
             linger: Duration::from_secs(1),
@@ -95,6 +97,15 @@ impl Profile {
     /// Sets the maximum number of concurrent calls, at least 1.
     pub fn with_concurrency(mut self, calls: usize) -> Self {
         self.concurrency = calls.max(1);
+        self.batch_concurrency = self.concurrency;
+        self
+    }
+
+    /// Sets the maximum number of concurrent calls, of which only one has logs or metrics, so that these stay in order. It
+    /// replaces [`with_concurrency`](Self::with_concurrency).
+    pub fn with_issue_concurrency(mut self, calls: usize) -> Self {
+        self.concurrency = calls.max(1);
+        self.batch_concurrency = 1;
         self
     }
 
@@ -181,6 +192,11 @@ impl Profile {
     /// Returns the maximum number of concurrent calls.
     pub fn concurrency(&self) -> usize {
         self.concurrency
+    }
+
+    /// Returns how many of the concurrent calls may have logs or metrics.
+    pub fn batch_concurrency(&self) -> usize {
+        self.batch_concurrency
     }
 
     /// Returns the maximum rate of calls, if there is one.

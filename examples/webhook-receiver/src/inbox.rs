@@ -56,7 +56,8 @@ impl Inbox {
     fn is_latest(&mut self, issue: &Value) -> bool {
         let sequence = issue["sequence"].as_u64().unwrap_or_default();
         let highest = self.sequences.entry(text(&issue["episode"]).to_owned()).or_default();
-        let is_latest = sequence > *highest;
+        // A reminder repeats the last event.
+        let is_latest = sequence > *highest || (sequence == *highest && issue["notice"].is_string());
         *highest = sequence.max(*highest);
         is_latest
     }

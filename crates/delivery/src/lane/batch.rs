@@ -204,7 +204,10 @@ impl BatchLane {
             self.saving = Some(Saving::DeadLetters(self.letter_bytes()));
             return Action::Save(std::mem::take(&mut self.letters));
         }
-        if let Some(at) = self.ready_at(now).filter(|_| self.letter_bytes() < self.policy.buffer_bytes.max(1)) {
+        let may_send = self.tickets.len() < self.profile.batch_concurrency();
+        if let Some(at) =
+            self.ready_at(now).filter(|_| may_send && self.letter_bytes() < self.policy.buffer_bytes.max(1))
+        {
             match if at > now { Admission::Until(at) } else { gate.admission(now) } {
                 // A paused integration is tried with a whole batch: a single item may be the problem itself.
                 Admission::Open | Admission::HalfOpen => return self.send(gate, now),

@@ -63,7 +63,7 @@ impl Console {
         let ranges = batch.iter().map(|delivery| {
             let start = text.len();
             if self.json {
-                let json = serde_json::to_string(&*delivery.event)
+                let json = to_json(&delivery.event)
                     .map_err(|error| Reason::new(format!("cannot convert the event to JSON: {error}")))?;
                 text.push_str(&escape_json(json));
                 text.push('\n');
@@ -105,6 +105,17 @@ impl Console {
             WriteError::QueueFull | WriteError::ThreadEnded => sink_error,
         }
     }
+}
+
+/// Returns the JSON form of an event, with its notice. A reminder would otherwise look like a repeated line.
+fn to_json(event: &Event) -> serde_json::Result<String> {
+    let notice = if let Event::Issue(issue) = event { issue.notice() } else { None };
+    let Some(notice) = notice else { return serde_json::to_string(event) };
+    let mut json = serde_json::to_value(event)?;
+    if let Some(fields) = json.as_object_mut() {
+        fields.insert("notice".to_owned(), notice.as_str().into());
+    }
+    Ok(json.to_string())
 }
 
 /// Returns a receipt for events that can be updated. With it, the next text is marked as an update.

@@ -33,6 +33,7 @@
 //! |---|---|
 //! | `OPEN` | the first event of the issue on this console |
 //! | `UPDATED` | the issue is still open, with new data |
+//! | `REMINDER` | the issue is still open after `repeat_interval` |
 //! | `STALE` | the issue is still open, without recent measurements |
 //! | `CLOSED` | the issue is closed |
 //!

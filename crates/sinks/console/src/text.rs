@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use anstyle::Style;
 use chrono::{DateTime, Utc};
 use tidegate_event::{
-    Event, IssueEvent, LogLevel, LogRecord, Notification, Origin, Reading, Resource, Sample, Severity, figure,
+    Event, IssueEvent, LogLevel, LogRecord, Notice, Notification, Origin, Reading, Resource, Sample, Severity, figure,
 };
 
 use crate::colour::Palette;
@@ -39,6 +39,7 @@ impl Text {
         let severity = self.palette.severity(issue.severity);
         let (state, style) = match (issue.is_closed(), issue.stale) {
             (true, _) => ("CLOSED", self.palette.closed()),
+            (false, _) if issue.notice() == Some(Notice::Reminder) => ("REMINDER", severity),
             (false, true) => ("STALE", severity),
             (false, false) => (if is_update { "UPDATED" } else { "OPEN" }, severity),
         };
@@ -179,7 +180,9 @@ impl Text {
 /// Writes the columns before the headline: time, state or type, and severity or level.
 fn head(at: DateTime<Utc>, state: (&str, Style), severity: (&str, Style), out: &mut String) {
     let ((state, style), (severity, colour)) = (state, severity);
-    let _ = write!(out, "{}  {style}{state:7}{style:#}  {colour}{severity:11}{colour:#}  ", figure::time(at));
+    // A longer state takes its room from the severity, so that the texts stay aligned.
+    let width = 18_usize.saturating_sub(state.len().max(7));
+    let _ = write!(out, "{}  {style}{state:7}{style:#}  {colour}{severity:width$}{colour:#}  ", figure::time(at));
 }
 
 /// Returns start and duration: `2026-11-24 02:55:00 UTC (5 min)`, or `5 min (opened 2026-11-24 02:55:00 UTC)` if

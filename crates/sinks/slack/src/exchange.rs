@@ -12,7 +12,7 @@ use tidegate_sink::{Delivery, Outcome, Receipt, SinkError, SinkErrorKind};
 
 use crate::Updates;
 use crate::pace::Counted;
-use crate::payload::{Layout, Tag, message, reply_text};
+use crate::payload::{Layout, Tag, edited_message, message, reply_text};
 use crate::response::{
     Body, HistoryMessage, Method, Reply, has_invalid_cursor, interpret, refuses_token, shows_metadata,
 };
@@ -129,12 +129,12 @@ impl<'a> Exchange<'a> {
             }
             (_, Reply::Failed(error)) => Err(error),
             (Action::Reply(_), Reply::NotEditable(_) | Reply::InvalidLayout(_) | Reply::Rejected(_))
-                if self.delivery.raises_severity() =>
+                if self.delivery.must_notify() =>
             {
                 self.action = Action::Post;
                 Ok(None)
             }
-            // Without a higher severity, the edit is enough if Slack refuses the reply.
+            // If nobody must be notified, the edit is enough if Slack refuses the reply.
             (Action::Edit(id), Reply::Ok(_)) | (Action::Reply(id), _) => {
                 let receipt = MessageId { severity: severity(&self.delivery.event), ..id.clone() };
                 Ok(Some(Outcome::Accepted(Receipt::new(&receipt).ok())))
@@ -266,7 +266,7 @@ impl<'a> Exchange<'a> {
             Action::Reply(id) => call("/chat.postMessage").with_json(&json!({
                 "channel": id.channel,
                 "thread_ts": id.ts,
-                "reply_broadcast": self.delivery.raises_severity(),
+                "reply_broadcast": self.delivery.must_notify(),
                 "text": reply_text(&self.delivery.event),
                 "unfurl_links": false,
                 "unfurl_media": false,
@@ -283,7 +283,7 @@ impl<'a> Exchange<'a> {
     }
 
     fn edit(&self, id: &MessageId) -> Map<String, Value> {
-        let mut body = message(&self.delivery.event, self.layout, false).unwrap_or_default();
+        let mut body = edited_message(&self.delivery.event, self.layout).unwrap_or_default();
         body.insert("channel".to_owned(), id.channel.clone().into());
         body.insert("ts".to_owned(), id.ts.clone().into());
         body
@@ -301,7 +301,7 @@ impl<'a> Exchange<'a> {
 /// Returns whether an update is also a reply to the edited message.
 fn needs_reply(delivery: &Delivery, updates: Updates) -> bool {
     let is_update = delivery.prior.is_some() && matches!(*delivery.event, Event::Issue(_));
-    delivery.raises_severity() || (updates == Updates::Thread && is_update)
+    delivery.must_notify() || (updates == Updates::Thread && is_update)
 }
 
 fn is_temporary(error: &SinkError) -> bool {

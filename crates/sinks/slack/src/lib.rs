@@ -20,9 +20,9 @@
 //! | | [bot token](SlackBuilder::with_token) | [webhook](SlackBuilder::with_webhook_url) |
 //! |---|---|---|
 //! | requires | a channel ID and the token of an app | the URL of an incoming webhook, which is secret |
-//! | messages per issue | one, edited | one per change |
+//! | messages per issue | one, edited | one for the start, each [reason to notify](tidegate_sink::Delivery::must_notify) and the end |
 //! | after a lost response | searches for the message | posts again and marks the message as a possible duplicate |
-//! | updates of an issue | at most every 5 min | at most every 5 min |
+//! | updates of an issue | at most every 5 min | none |
 //!
 //! New issues, higher severities and resolved issues are sent at once. With [`Updates::Thread`], a bot also replies to
 //! the message at each update. A notification is a message of its own, which later revisions edit. The sink supports

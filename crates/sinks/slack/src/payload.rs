@@ -2,7 +2,7 @@
 
 use chrono::{DateTime, Utc};
 use serde_json::{Map, Value, json};
-use tidegate_event::{Event, IssueEvent, Notification, Reading, Resource, Severity, figure, text};
+use tidegate_event::{Event, IssueEvent, Notification, Origin, Reading, Resource, Severity, figure, text};
 use uuid::Uuid;
 
 /// The colour of resolved issues.
@@ -54,7 +54,9 @@ impl Tag {
         match event {
             Event::Issue(issue) => {
                 let id = issue.episode.to_string();
-                Some(Self { event_type: "tidegate_issue", id, since: issue.opened_at })
+                // An alert may have begun long before it was received.
+                let received_at = issue.episode.opened_at().filter(|_| issue.key.origin() == Origin::Alert);
+                Some(Self { event_type: "tidegate_issue", id, since: received_at.unwrap_or(issue.opened_at) })
             }
             Event::Notification(notification) => {
                 let id = &notification.id;
@@ -71,11 +73,20 @@ impl Tag {
     }
 }
 
-/// Returns the body of a message about `event`, without its channel. It always has all fields, because an edit leaves
-/// missing ones unchanged. With `maybe_duplicate`, the message is marked as a possible duplicate.
+/// Returns the body of a new message about `event`, without its channel. With `maybe_duplicate`, the message is marked as a
+/// possible duplicate.
 pub(crate) fn message(event: &Event, layout: Layout, maybe_duplicate: bool) -> Option<Map<String, Value>> {
-    let limits = if layout == Layout::Blocks { BLOCKS } else { PLAIN };
-    let message = Message::of(event, limits)?;
+    let message = Message::of(event, layout)?.with_notice(event);
+    Some(body(event, message, layout, maybe_duplicate))
+}
+
+/// Returns the body of an edit. The reason to notify belongs into the reply.
+pub(crate) fn edited_message(event: &Event, layout: Layout) -> Option<Map<String, Value>> {
+    Some(body(event, Message::of(event, layout)?, layout, false))
+}
+
+/// A body always has all fields, because an edit leaves missing ones unchanged.
+fn body(event: &Event, message: Message, layout: Layout, maybe_duplicate: bool) -> Map<String, Value> {
     let (text, blocks, attachments) = match layout {
         Layout::Blocks => message.blocks(maybe_duplicate),
         Layout::Plain => (message.plain(maybe_duplicate), json!([]), json!([])),
@@ -87,13 +98,13 @@ pub(crate) fn message(event: &Event, layout: Layout, maybe_duplicate: bool) -> O
     if let Some(tag) = Tag::of(event) {
         body.insert("metadata".to_owned(), tag.metadata());
     }
-    Some(body)
+    body
 }
 
 /// Returns the text of a reply to the message of an issue. The cause shows what has changed if the summary is the same.
 pub(crate) fn reply_text(event: &Event) -> String {
     let Event::Issue(issue) = event else { return String::new() };
-    let headline = Message::of_issue(issue, PLAIN).headline();
+    let headline = Message::of_issue(issue, PLAIN).with_notice(event).headline();
     let mut lines = vec![headline, escape(&issue.cause, PLAIN.long), stale_note(issue).to_owned()];
     lines.retain(|line| !line.is_empty());
     lines.join("\n")
@@ -104,7 +115,7 @@ pub(crate) fn reply_text(event: &Event) -> String {
 struct Message {
     colour: &'static str,
     /// The severity, or `Resolved`.
-    status: &'static str,
+    status: String,
     summary: String,
     /// Short texts, shown side by side, with their titles.
     fields: Vec<(&'static str, String)>,
@@ -115,7 +126,8 @@ struct Message {
 
 impl Message {
     /// Returns `None` for kinds of events that the sink does not support.
-    fn of(event: &Event, limits: Limits) -> Option<Self> {
+    fn of(event: &Event, layout: Layout) -> Option<Self> {
+        let limits = if layout == Layout::Blocks { BLOCKS } else { PLAIN };
         match event {
             Event::Issue(issue) => Some(Self::of_issue(issue, limits)),
             Event::Notification(notification) => Some(Self::of_notification(notification, limits)),
@@ -143,7 +155,7 @@ impl Message {
         let (sequence, episode) = (issue.sequence, issue.episode);
         Self {
             colour: if closed { GREEN } else { colour(issue.severity) },
-            status: if closed { "Resolved" } else { title(issue.severity) },
+            status: if closed { "Resolved" } else { title(issue.severity) }.to_owned(),
             fields: present([("Where", resource(issue.key.resource(), limits.resource)), lifetime]),
             texts: present([
                 ("Cause", escape(&issue.cause, limits.long)),
@@ -168,7 +180,7 @@ impl Message {
         };
         Self {
             colour: colour(notification.severity),
-            status: title(notification.severity),
+            status: title(notification.severity).to_owned(),
             fields: present([
                 ("Where", resource(&notification.resource, limits.resource)),
                 ("When", figure::time(notification.at)),
@@ -181,6 +193,16 @@ impl Message {
                 (true, true) => "notification without a message".to_owned(),
             },
         }
+    }
+
+    /// Puts the reason to notify before the severity.
+    fn with_notice(mut self, event: &Event) -> Self {
+        if let Event::Issue(issue) = event
+            && let Some(notice) = issue.notice()
+        {
+            self.status = format!("{} · {}", notice.title(), self.status);
+        }
+        self
     }
 
     fn headline(&self) -> String {

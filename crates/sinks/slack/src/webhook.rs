@@ -1,4 +1,4 @@
-//! Delivery to an incoming webhook: each change is a new message.
+//! Delivery to an incoming webhook: each delivery is a new message.
 
 use bytes::Bytes;
 use chrono::{DateTime, Utc};

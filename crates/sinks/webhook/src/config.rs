@@ -13,6 +13,8 @@ use crate::{Webhook, WebhookBuilder, WebhookSink, address};
 
 /// Shorter than for sinks that people read.
 const UPDATE_INTERVAL: Duration = Duration::from_mins(1);
+/// The most requests at the same time. Only one of them is a batch of logs or metrics.
+const CONCURRENCY: usize = 16;
 /// The specification recommends 15 to 30 s.
 const TIMEOUT: Duration = Duration::from_secs(15);
 const BATCH: usize = 100;
@@ -98,6 +100,7 @@ impl WebhookConfig {
             .with_batch(batch)
             .with_batch_bytes(bytes)
             .with_separate_requests()
+            .with_issue_concurrency(CONCURRENCY)
             .with_update_interval(self.update_interval.unwrap_or(UPDATE_INTERVAL))
             .with_deduplication()
             .with_separate_updates();
@@ -177,7 +180,8 @@ mod tests {
     fn profile_has_the_documented_limits() {
         let sink = valid().build_sink().expect("a sink");
         let profile = sink.profile();
-        assert_eq!((profile.update_interval(), profile.concurrency()), (UPDATE_INTERVAL, 1));
+        assert_eq!((profile.update_interval(), profile.concurrency()), (UPDATE_INTERVAL, 16));
+        assert_eq!(profile.batch_concurrency(), 1, "logs stay in order");
         assert_eq!((profile.batch(), profile.batch_bytes()), (100, 20_000));
         assert!(profile.has_separate_requests(), "`rate` and `concurrency` apply to each issue");
         assert_eq!(profile.kinds().iter().collect::<Vec<_>>(), EventKind::ALL);

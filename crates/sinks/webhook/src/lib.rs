@@ -20,7 +20,7 @@
 //! | type | data |
 //! |---|---|
 //! | `issue.opened` | the issue event in the format of [`tidegate_event`], with the `id` of its key and the [`guide_url`](tidegate_event::IssueEvent::guide_url); the first one delivered of its episode |
-//! | `issue.updated` | a later event of the open issue |
+//! | `issue.updated` | a later event of the open issue, or a reminder; with a [`notice`](tidegate_event::Notice::as_str) if people should be notified again |
 //! | `issue.closed` | the last event |
 //! | `notification.created` | the notification; the first one delivered with its `id` |
 //! | `notification.updated` | a later revision |
@@ -37,7 +37,7 @@
 //! - Verify the signature over the raw bytes of the body, and refuse timestamps that differ by more than five minutes.
 //! - Ignore a `webhook-id` received before. In a batch, also ignore items whose `id` was received before: after a failed
 //!   attempt, items may be divided into other batches.
-//! - Ignore an issue event whose `sequence` is not higher than the last one of its `episode`.
+//! - Ignore an issue event whose `sequence` is not higher than the last one of its `episode`, unless it has a `notice`.
 //! - Respond with 2xx within the timeout.
 //!
 //! `examples/webhook-receiver` does all of this.

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use ring::digest;
 use serde::{Deserialize, Serialize};
-use tidegate_event::{Event, IssueEvent, Notification, time};
+use tidegate_event::{Event, IssueEvent, Notice, Notification, time};
 use tidegate_sink::{Delivery, DeliveryId, Receipt};
 use uuid::Builder;
 
@@ -246,6 +246,8 @@ struct Issue<'a> {
     event: &'a IssueEvent,
     #[serde(skip_serializing_if = "Option::is_none")]
     guide_url: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    notice: Option<&'static str>,
 }
 
 #[derive(Serialize)]
@@ -257,12 +259,13 @@ struct MetricItem<'a, T> {
 
 /// The first accepted event of an episode is `issue.opened`, even if it is a later one.
 fn issue_body<'a>(issue: &'a IssueEvent, delivery: &Delivery) -> Body<Issue<'a>> {
-    let r#type = match (issue.is_closed(), is_update(delivery)) {
+    let notice = issue.notice().map(Notice::as_str);
+    let r#type = match (issue.is_closed(), is_update(delivery) || notice.is_some()) {
         (true, _) => "issue.closed",
         (false, false) => "issue.opened",
         (false, true) => "issue.updated",
     };
-    let data = Issue { id: issue.key.id(), event: issue, guide_url: issue.guide_url() };
+    let data = Issue { id: issue.key.id(), event: issue, guide_url: issue.guide_url(), notice };
     Body { r#type, timestamp: issue.at, data }
 }
 

@@ -18,7 +18,7 @@ const CALL_TIME: TimeDelta = TimeDelta::seconds(30);
 
 /// A [`Sink`] that posts to a [`Webhook`] over a [`Transport`].
 ///
-/// Unlike [`HttpSink`](tidegate_http::HttpSink), it sends many items in one request. Requests are sent one after the other.
+/// Unlike [`HttpSink`](tidegate_http::HttpSink), it sends many items in one request. The requests of a call are sent in order.
 /// After a failure, the rest are returned as [`Untouched`](Outcome::Untouched), unless the receiver refused one event only.
 ///
 /// The sink has no state, so a call may be dropped at any await.

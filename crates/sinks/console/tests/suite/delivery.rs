@@ -4,7 +4,7 @@ use std::io::ErrorKind;
 
 use futures::FutureExt;
 use futures::executor::block_on;
-use tidegate_event::{Event, Fields, IssueEvent, IssueKey, LogRecord, Notification, Reading, Sample};
+use tidegate_event::{Event, Fields, IssueEvent, IssueKey, LogRecord, Notice, Notification, Reading, Sample};
 use tidegate_sink::SinkErrorKind::{Gone, Unconfirmed, Unreachable};
 use tidegate_sink::{Delivery, Outcome, Sink, SinkErrorKind};
 use tidegate_sink_console::{Colour, Console, Output, Screen};
@@ -130,4 +130,14 @@ fn a_probe_writes_nothing() {
     assert_eq!(probe.proven(), ["events is open (a terminal)"]);
     assert_eq!(probe.unproven(), ["events accepts text (nothing was written)"]);
     assert_eq!(memory.text(), "");
+}
+
+#[test]
+fn a_reminder_is_shown_as_one() {
+    let (screen, memory) = screen();
+    let reminder = [sample::delivery(sample::issue().with_notice(Notice::Reminder))];
+    deliver(&Console::new(screen.clone()), &reminder);
+    deliver(&Console::new(screen).with_json(), &reminder);
+    let text = memory.text();
+    assert!(text.contains("  REMINDER  warning     Disk") && text.contains(r#""notice":"reminder""#), "{text}");
 }

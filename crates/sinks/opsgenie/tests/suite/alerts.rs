@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use http::{Request, Response};
 use tidegate_base::{Random, Secret};
-use tidegate_event::{IssueEvent, Severity};
+use tidegate_event::{IssueEvent, Notice, Severity};
 use tidegate_http::{HttpSink, Transport, TransportError, TransportErrorKind};
 use tidegate_sink::{Outcome, Sink, SinkErrorKind};
 use tidegate_sink_opsgenie::{Flavor, OpsgenieSink};
@@ -336,5 +336,20 @@ async fn jira_service_management_has_one_alert_with_the_latest_text_in_a_note() 
         let alerts = service.alerts();
         assert_eq!((alerts.len(), alerts[0].is_open()), (1, false), "seed {seed}: {alerts:?}");
         assert_eq!(service.complaints(), [""; 0], "seed {seed}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_notice_updates_the_open_alert() {
+    for flavor in [Flavor::Opsgenie, Flavor::Jsm] {
+        let service = if flavor == Flavor::Jsm { OpsgenieService::jsm(KEY) } else { OpsgenieService::new(KEY) };
+        let service = service.with_clock(SimulatedClock::new());
+        let sink = sink_with_faults(flavor, &service, |_| Fault::None);
+        let episode = Episode::new("disk-usage");
+        let mut receipt = deliver_until_accepted(&sink, episode.open(), None).await;
+        for notice in [Notice::NewAlert, Notice::Reminder] {
+            receipt = deliver_until_accepted(&sink, episode.open().with_notice(notice), receipt).await;
+        }
+        assert!(matches!(&service.alerts()[..], [alert] if alert.is_open()), "{flavor:?}");
     }
 }

@@ -1,6 +1,6 @@
 //! The alerts in PagerDuty as an issue changes and people resolve them by hand.
 
-use tidegate_event::{Event, IssueEvent, IssueKey, Resource, Severity};
+use tidegate_event::{Event, IssueEvent, IssueKey, Notice, Resource, Severity};
 use tidegate_http::Step;
 use tidegate_sink::{Delivery, Outcome, Receipt};
 use tidegate_testkit::model::PagerDutyService;
@@ -76,6 +76,19 @@ fn a_higher_severity_opens_a_new_incident() {
     deliver(&pagerduty, &lower);
     deliver(&pagerduty, &sample::delivery(disk.close()));
     assert_eq!(states(&pagerduty)[1..], [("critical".to_owned(), false, false)]);
+}
+
+#[test]
+fn a_notice_updates_the_open_incident() {
+    let pagerduty = service();
+    let disk = Episode::new("disk-usage");
+    let receipt = deliver(&pagerduty, &sample::delivery(disk.open()));
+    assert!(pagerduty.acknowledge_by_hand(&disk.key().id()));
+    for notice in [Notice::NewAlert, Notice::Reminder] {
+        deliver(&pagerduty, &sample::delivery(disk.open().with_notice(notice)).with_prior(receipt.clone()));
+    }
+    let states: Vec<_> = pagerduty.alerts().iter().map(|alert| (alert.is_open(), alert.acknowledged)).collect();
+    assert_eq!(states, [(true, true)]);
 }
 
 #[test]

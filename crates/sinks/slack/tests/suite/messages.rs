@@ -4,7 +4,8 @@ use bytes::Bytes;
 use http::Response;
 use serde_json::{Value, json};
 use tidegate_base::Secret;
-use tidegate_event::{IssueEvent, Severity};
+use tidegate_event::{IssueEvent, Notice, Severity};
+use tidegate_http::Dialect;
 use tidegate_sink::{Delivery, Outcome, Receipt, SinkErrorKind};
 use tidegate_sink_slack::{SlackSink, Updates};
 use tidegate_testkit::sample::{self, Episode};
@@ -64,6 +65,22 @@ fn a_higher_severity_is_also_a_reply_that_the_channel_shows() {
     assert_eq!((method.as_str(), message.get("thread_ts")), ("chat.postMessage", None), "a new message");
     let same = critical.with_prior(prior("critical"));
     assert!(matches!(outcome(&bot(), &same, &[ok("1.000001")]), Outcome::Accepted(_)));
+}
+
+#[test]
+fn a_notice_rings_and_shows_its_reason() {
+    for (notice, start) in [(Notice::Reminder, "Reminder · Warning: "), (Notice::NewAlert, "New alert · Warning: ")] {
+        let delivery = later(Episode::new("disk-usage").open().with_notice(notice));
+        let starts = |body: &Value, start: &str| body["text"].as_str().expect("a text").starts_with(start);
+        let (method, edit) = next(&bot(), &delivery, &[]);
+        assert!(method == "chat.update" && starts(&edit, "Warning: "), "{edit}");
+        let (_, reply) = next(&bot(), &delivery, &[ok("1.000001")]);
+        assert!(reply["reply_broadcast"] == true && starts(&reply, start), "{reply}");
+        let (_, message) = next(&bot(), &delivery, &[ok("1.000001"), error("cannot_reply_to_message")]);
+        assert!(message.get("thread_ts").is_none() && starts(&message, start), "{message}");
+        assert!(starts(&next(&webhook(), &delivery, &[]).1, start));
+    }
+    assert!(bot().profile().can_edit() && !webhook().profile().can_edit());
 }
 
 #[test]

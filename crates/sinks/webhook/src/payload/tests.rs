@@ -36,6 +36,16 @@ fn first_accepted_event_of_an_episode_has_the_type_opened() {
 }
 
 #[test]
+fn a_reminder_of_the_first_event_is_an_update_with_a_notice() {
+    let first = Episode::new("disk-usage").open();
+    let body = |issue: IssueEvent| json(&payloads(&[sample::delivery(issue)], 1_000)[0]);
+    assert_eq!(body(first.clone())["data"].get("notice"), None);
+    let reminder = body(first.with_notice(Notice::Reminder));
+    assert_eq!(reminder["type"], "issue.updated");
+    assert_eq!(reminder["data"]["notice"], "reminder");
+}
+
+#[test]
 fn batches_logs_and_metrics_and_sends_other_events_alone() {
     let batch = [
         sample::delivery(sample::log("one")),

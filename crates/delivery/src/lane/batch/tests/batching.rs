@@ -101,6 +101,16 @@ fn several_batches_are_under_way_up_to_the_concurrency() {
 }
 
 #[test]
+fn batches_stay_in_order_if_only_issues_are_concurrent() {
+    let mut rig = Rig::with(Profile::new("archive").with_batch(2).with_issue_concurrency(16), Policy::new());
+    rig.offer_many(4);
+    let first = rig.sent();
+    rig.rest();
+    rig.accept(&first);
+    assert_eq!(rig.sent().said(), ["line 3", "line 4"]);
+}
+
+#[test]
 fn only_what_the_subscription_takes_is_delivered() {
     let subscription = Subscription::new([EventKind::Log]).with_min_level(LogLevel::Warning);
     let profile = Profile::new("archive").with_batch(10);
