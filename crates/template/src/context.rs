@@ -1,15 +1,48 @@
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use chrono::DateTime;
 use minijinja::value::{Enumerator, Object, Serde, Value, merge_maps};
 use serde::Serialize;
-use tidegate_event::{EpisodeId, IssueEvent, IssueKey, IssueState, Labels, Reading, Resource, Severity};
+use tidegate_event::{
+    EpisodeId, GroupContent, GroupedAlert, IssueEvent, IssueKey, IssueState, Labels, Origin, Reading, Resource,
+    Severity,
+};
 
 /// Returns the variables of a template.
 pub(crate) fn variables(issue: &IssueEvent) -> Value {
-    let map = |labels: &Labels| Value::from_object(LabelMap(labels.clone()));
-    let maps = minijinja::context! { labels => map(issue.key.labels()), annotations => map(issue.key.annotations()) };
-    merge_maps([maps, Value::from(Serde(Context::new(issue)))])
+    let content = issue.key.group().map_or_else(|| Cow::Owned(group_of_one(issue)), Cow::Borrowed);
+    let is_group = issue.key.origin() == Origin::Group;
+    let group_labels = issue.key.labels().iter().filter(|(name, _)| is_group && !name.starts_with("__"));
+    let group_labels: Labels = group_labels.map(|(name, value)| (name.clone(), value.clone())).collect();
+    let group = minijinja::context! {
+        labels => map(&content.labels),
+        annotations => map(issue.key.annotations()),
+        group_labels => map(&group_labels),
+        alerts => content.alerts.iter().map(alert).collect::<Value>(),
+        firing => content.firing,
+    };
+    merge_maps([group, Value::from(Serde(Context::new(issue)))])
+}
+
+fn group_of_one(issue: &IssueEvent) -> GroupContent {
+    GroupContent::new(issue.label_view(), usize::from(!issue.is_closed()), vec![issue.into()])
+}
+
+fn alert(alert: &GroupedAlert) -> Value {
+    minijinja::context! {
+        labels => map(&alert.labels),
+        annotations => map(&alert.annotations),
+        state => alert.state.as_str(),
+        severity => alert.severity.as_str(),
+        summary => alert.summary.as_str(),
+        starts_at => alert.starts_at.to_rfc3339(),
+        ends_at => alert.ends_at.map(|end| end.to_rfc3339()).unwrap_or_default(),
+    }
+}
+
+fn map(labels: &Labels) -> Value {
+    Value::from_object(LabelMap(labels.clone()))
 }
 
 /// Labels or annotations. A missing one is empty instead of an error, because each alert has others.

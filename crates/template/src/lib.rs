@@ -25,6 +25,10 @@
 //! | `id` | the ID of the issue, the same in each episode |
 //! | `guide` | the URL of the [guide](tidegate_event::Guide)'s section on this issue, or the command that prints it; empty without either |
 //! | `opened_at` | the time in RFC 3339 |
+//! | `labels`, `annotations` | those of an alert, or those that the alerts of a group share, such as `labels.team`; a missing one is empty. An own issue has the labels `alertname`, `severity`, `cluster`, `instance`, `part` and `origin` |
+//! | `group_labels` | the values of `group_by`; empty for a single issue |
+//! | `alerts` | the alerts of a group, or a list of one, each with `labels`, `annotations`, `state`, `severity`, `summary`, `starts_at` and `ends_at` (empty while open). A large group lists only some |
+//! | `firing` | the number of open alerts, including those that are not listed |
 //! | `readings` | the measured values, each with `name`, `value`, `limit` and `unit` |
 //!
 //! Sinks escape the texts as usual. If a template fails, the default text is sent.

@@ -127,6 +127,7 @@ impl TemplateError {
 
 #[cfg(test)]
 mod tests {
+    use tidegate_event::{GroupContent, IssueKey, Labels, Origin, Resource};
     use tidegate_testkit::sample::Episode;
 
     use super::*;
@@ -145,6 +146,26 @@ mod tests {
         assert_eq!((rendered.summary.as_str(), &rendered.cause), ("WARNING orders: disk-usage", &open.cause));
         assert_eq!(*rendered.remedy, *format!("{} See https://wiki.example.com/disk-usage", open.remedy));
         assert_eq!(templates.render(&closed).summary, "OK orders: disk-usage");
+    }
+
+    #[test]
+    fn texts_see_a_group_and_a_single_issue_alike() {
+        let template = "{{ labels.alertname }}/{{ annotations.team }}/{% for name in group_labels %}{{ name }}{% endfor %}/\
+                        {{ firing }}{% for alert in alerts %} {{ alert.labels.id }}={{ alert.state }}{% endfor %}";
+        let templates = Templates::new().with_summary(template).expect("valid");
+        let own = Episode::new("disk-usage");
+        assert_eq!(templates.render(&own.open()).summary, "disk-usage///1 =open");
+
+        let member = |id: &str, issue: IssueEvent| {
+            let key = issue.key.clone().with_labels(Labels::from_iter([("id", id)]));
+            (&IssueEvent { key, ..issue }).into()
+        };
+        let alerts = vec![member("a", own.open()), member("b", own.close())];
+        let key = IssueKey::new(Origin::GROUP_KIND, Resource::new())
+            .with_labels(Labels::from_iter([("site", "1"), ("__group__", "7")]))
+            .with_annotations(Labels::from_iter([("team", "db")]))
+            .with_group(GroupContent::new(Labels::from_iter([("alertname", "Slow")]), 30, alerts));
+        assert_eq!(templates.render(&IssueEvent { key, ..own.open() }).summary, "Slow/db/site/30 a=open b=closed");
     }
 
     #[test]
