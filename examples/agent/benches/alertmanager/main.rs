@@ -1,98 +1,67 @@
-//! Compares the agent with Alertmanager on Linux. Both get alerts in requests of 100, and send each to a webhook in a request
-//! of its own. `prometheus-alertmanager` must be on the `PATH`.
+//! Compares the agent with Alertmanager on Linux. `prometheus-alertmanager` must be on the `PATH`.
+//!
+//! The arguments select the workloads; default: all.
+//!
+//! | workload | measures |
+//! |---|---|
+//! | `burst` | the rate of new alerts, each sent to a webhook in a request of its own |
+//! | `outages` | the alerts that arrive after a kill, and after a rate limit |
+//! | `steady` | CPU time and peak memory for alerts in groups that are sent again every minute |
+//!
+//! | variable | default | meaning |
+//! |---|---|---|
+//! | `BENCH_PROGRAM` | that of this build | the path of `tidegate` |
+//! | `BENCH_RUNS` | 3 | the runs of `burst` |
+//! | `BENCH_MINUTES` | 3 | the duration of `steady` |
 #![allow(clippy::disallowed_methods, reason = "measures real time")]
 
 mod receiver;
+mod setup;
+mod steady;
 
-use std::net::{SocketAddr, TcpListener};
-use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use receiver::{Receiver, post};
+use receiver::post;
 use serde_json::{Value, json};
-use tempfile::TempDir;
+use setup::{Program, Setup};
 use tidegate_base::{Clock, SystemClock};
-use tokio::io::BufReader;
-use tokio::net::TcpStream;
 use tokio::time::sleep;
 
 const ALERTS: usize = 20_000;
 const PER_REQUEST: usize = 100;
-const RUNS: usize = 15;
 const API: &str = "/api/v2/alerts";
 
-#[derive(Debug, Clone, Copy)]
-enum Program {
-    Alertmanager,
-    Tidegate { concurrency: usize },
+/// Returns the number in an environment variable.
+fn setting(name: &str, default: u32) -> u32 {
+    let Ok(text) = std::env::var(name) else { return default };
+    text.parse().ok().filter(|number| *number > 0).unwrap_or_else(|| panic!("{name} is `{text}`; it must be 1 or more"))
 }
 
-/// A running program with its receiver.
-struct Setup {
-    command: Command,
-    process: Child,
-    address: SocketAddr,
-    receiver: Receiver,
-    _folder: TempDir,
+/// Starts a program that sends each alert on its own, at once.
+async fn start(program: Program) -> Setup {
+    let config = |url: &str| match program {
+        Program::Alertmanager => json!({
+            "route": { "receiver": "hook", "group_by": ["..."], "group_wait": "0s", "group_interval": "20s" },
+            "receivers": [{ "name": "hook", "webhook_configs": [{ "url": url }] }],
+        })
+        .to_string(),
+        Program::Tidegate => format!("[[integration]]\nname = 'hook'\nsink = 'webhook'\nurl = '{url}'\n"),
+    };
+    Setup::start(program, config).await
 }
 
 impl Setup {
-    async fn start(program: Program) -> Self {
-        let (folder, receiver) = (TempDir::new().expect("a folder"), Receiver::start());
-        let address = TcpListener::bind("127.0.0.1:0").and_then(|free| free.local_addr()).expect("a port");
-        let url = format!("http://{}/", receiver.address);
-        let (binary, arguments, config) = match program {
-            Program::Alertmanager => (
-                "prometheus-alertmanager",
-                format!(
-                    "--config.file=config --storage.path=data --cluster.listen-address= --web.listen-address={address}"
-                ),
-                json!({
-                    "route": { "receiver": "hook", "group_by": ["..."], "group_wait": "0s", "group_interval": "20s" },
-                    "receivers": [{ "name": "hook", "webhook_configs": [{ "url": url }] }],
-                })
-                .to_string(),
-            ),
-            Program::Tidegate { concurrency } => (
-                env!("CARGO_BIN_EXE_tidegate"),
-                "run --config config".to_owned(),
-                format!(
-                    "[status]\nlisten = '{address}'\n[[source]]\ntype = 'alertmanager'\n\
-                     [[integration]]\nname = 'hook'\nsink = 'webhook'\nurl = '{url}'\nconcurrency = {concurrency}\n"
-                ),
-            ),
-        };
-        std::fs::write(folder.path().join("config"), config).expect("written");
-        let mut command = Command::new(binary);
-        command.args(arguments.split(' ')).current_dir(&folder).stdout(Stdio::null()).stderr(Stdio::null());
-        let process = command.spawn().expect(binary);
-        sleep(Duration::from_secs(1)).await;
-        Self { command, process, address, receiver, _folder: folder }
-    }
-
     /// Posts items, one request after the other. Returns when each request began.
     async fn send(&self, path: &str, count: usize, item: fn(usize) -> Value) -> Vec<Instant> {
         let body = |first: usize| (first..first + PER_REQUEST).map(item).collect::<Value>().to_string();
         let bodies: Vec<String> = (0..count).step_by(PER_REQUEST).map(body).collect();
-        let mut stream = BufReader::new(TcpStream::connect(self.address).await.expect("a running program"));
+        let mut stream = self.connect().await;
         let mut sent = Vec::new();
         for body in &bodies {
             sent.push(Instant::now());
             post(&mut stream, path, body).await;
         }
         sent
-    }
-
-    fn resident_kib(&self) -> f64 {
-        let status = std::fs::read_to_string(format!("/proc/{}/status", self.process.id())).expect("Linux");
-        status
-            .lines()
-            .find_map(|line| line.strip_prefix("VmRSS:")?.trim_end_matches("kB").trim().parse().ok())
-            .expect("a size")
-    }
-
-    fn kill(&mut self) {
-        let _ = self.process.kill().and_then(|()| self.process.wait());
     }
 
     /// Lets the receiver accept requests again, and describes what arrives.
@@ -102,12 +71,6 @@ impl Setup {
         sleep(Duration::from_secs(1)).await;
         let state = self.receiver.state();
         format!("{} of {count} alerts arrived, in {} requests", state.arrivals.len(), state.requests)
-    }
-}
-
-impl Drop for Setup {
-    fn drop(&mut self) {
-        self.kill();
     }
 }
 
@@ -138,8 +101,8 @@ struct Run {
 }
 
 async fn measure(program: Program, path: &str) -> Run {
-    let setup = Setup::start(program).await;
-    let idle = setup.resident_kib();
+    let setup = start(program).await;
+    let idle = setup.kib("VmRSS");
     let sent = setup.send(path, ALERTS, if path == API { alert } else { notification }).await;
     setup.receiver.wait_for(ALERTS).await;
     let state = setup.receiver.state();
@@ -151,14 +114,14 @@ async fn measure(program: Program, path: &str) -> Run {
         per_second: ALERTS as f64 / total.as_secs_f64(),
         p50: waits[ALERTS / 2],
         p99: waits[ALERTS * 99 / 100],
-        kib_each: (setup.resident_kib() - idle) / ALERTS as f64,
+        kib_each: (setup.kib("VmRSS") - idle) / ALERTS as f64,
     }
 }
 
 /// The cases take turns, because the speed of a virtual machine changes.
-async fn throughput(cases: [(Program, &str); 4]) {
+async fn throughput(cases: [(Program, &str); 3]) {
     let mut all = cases.map(|(program, path)| (program, path, Vec::<Run>::new()));
-    for _ in 0..RUNS {
+    for _ in 0..setting("BENCH_RUNS", 3) {
         for (program, path, runs) in &mut all {
             runs.push(measure(*program, path).await);
         }
@@ -166,8 +129,8 @@ async fn throughput(cases: [(Program, &str); 4]) {
     let mut first = None;
     for (program, path, mut runs) in all {
         runs.sort_by(|one, other| one.per_second.total_cmp(&other.per_second));
-        let Run { per_second, p50, p99, kib_each } = runs[RUNS / 2];
-        let range = format!("{:.0} to {:.0}", runs[0].per_second, runs[RUNS - 1].per_second);
+        let Run { per_second, p50, p99, kib_each } = runs[runs.len() / 2];
+        let range = format!("{:.0} to {:.0}", runs[0].per_second, runs[runs.len() - 1].per_second);
         let ratio = per_second / *first.get_or_insert(per_second);
         println!(
             "{program:?} {path}: {per_second:.0}/s ({range}), {ratio:.2} times the first, p50 {p50:.1?}, p99 {p99:.1?}, {kib_each:.1} KiB each"
@@ -176,16 +139,16 @@ async fn throughput(cases: [(Program, &str); 4]) {
 }
 
 async fn outages(program: Program) {
-    let mut setup = Setup::start(program).await;
+    let mut setup = start(program).await;
     setup.receiver.state().error = Some(503);
     setup.send(API, ALERTS / 2, alert).await;
     setup.kill();
     // The receiver must refuse the requests that are still in its sockets.
     sleep(Duration::from_secs(2)).await;
-    setup.process = setup.command.spawn().expect("started");
+    setup.restart();
     println!("{program:?}, killed with undelivered alerts: {}", setup.recover(ALERTS / 2).await);
 
-    setup = Setup::start(program).await;
+    setup = start(program).await;
     setup.receiver.state().error = Some(429);
     for item in [alert, resolved] {
         setup.send(API, PER_REQUEST, item).await;
@@ -196,10 +159,17 @@ async fn outages(program: Program) {
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() {
-    let parallel = Program::Tidegate { concurrency: 16 };
-    let serial = Program::Tidegate { concurrency: 1 };
-    throughput([(Program::Alertmanager, API), (parallel, API), (serial, API), (parallel, "/v1/notifications")]).await;
-    for program in [parallel, Program::Alertmanager] {
-        outages(program).await;
+    // Cargo adds `--bench`.
+    let names: Vec<String> = std::env::args().skip(1).filter(|argument| !argument.starts_with('-')).collect();
+    let is_selected = |workload: &str| names.is_empty() || names.iter().any(|name| name == workload);
+    if is_selected("burst") {
+        throughput([(Program::Alertmanager, API), (Program::Tidegate, API), (Program::Tidegate, "/v1/notifications")])
+            .await;
+    }
+    if is_selected("outages") {
+        tokio::join!(outages(Program::Tidegate), outages(Program::Alertmanager));
+    }
+    if is_selected("steady") {
+        steady::compare().await;
     }
 }

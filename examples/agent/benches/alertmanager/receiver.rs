@@ -54,10 +54,9 @@ impl Receiver {
         loop {
             let (_, body) = read(&mut stream).await?;
             let error = self.state().error;
+            self.state().requests += usize::from(error.is_none());
             if let (None, Some((_, rest))) = (error, body.split_once("host-")) {
-                let mut state = self.state();
-                state.requests += 1;
-                state.arrivals.entry(rest.get(..5)?.parse().ok()?).or_insert_with(Instant::now);
+                self.state().arrivals.entry(rest.get(..5)?.parse().ok()?).or_insert_with(Instant::now);
             }
             let response = format!("HTTP/1.1 {} X\r\ncontent-length: 0\r\n\r\n", error.unwrap_or(200));
             stream.write_all(response.as_bytes()).await.ok()?;
