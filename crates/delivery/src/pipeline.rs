@@ -4,6 +4,7 @@
 //! a reload or a failed request leads to the same result.
 
 mod decide;
+mod ends;
 mod group;
 mod group_text;
 mod groups;

@@ -201,8 +201,17 @@ impl AlertLane {
                 || (unsaved != Unsaved::Wait && entry.has_new_issue() && !entry.was_muted)
                 || (unsaved == Unsaved::SendLastWord && entry.is_about_store())
         };
-        let turns = std::iter::from_fn(|| self.queue.pop(now, |id| may_go(&self.entries[id])));
-        let picked: Vec<usize> = turns.take(most).map(|turn| turn.entry).collect();
+        let mut picked = Vec::new();
+        while picked.len() < most
+            && let Some(turn) = self.queue.pop(now, |id| may_go(&self.entries[id]))
+        {
+            if self.drop_needless_closes(turn.entry, now) {
+                self.must_save = true;
+                self.changed(turn.entry, now);
+            } else {
+                picked.push(turn.entry);
+            }
+        }
         if picked.is_empty() {
             return Next::Wait(sooner(self.queue.next_due(now), reminder));
         }

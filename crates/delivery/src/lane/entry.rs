@@ -38,7 +38,7 @@ pub(crate) struct Delivered {
     /// The severity and time of the last accepted event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) accepted: Option<(Severity, DateTime<Utc>)>,
-    /// The order of that event; 0 in the records of earlier versions.
+    /// The order of that event; 0 in the records of earlier versions, and the maximum if it is of an earlier episode.
     #[serde(default)]
     pub(crate) accepted_order: u64,
     /// The time of the last accepted event that was more than an edit, if edits have followed.
@@ -284,6 +284,17 @@ impl Entry {
         if let Some(episode) = self.episodes.iter_mut().find(|episode| episode.id == step.episode) {
             episode.latest = is_needed.then(|| Arc::clone(event));
         }
+    }
+
+    /// Returns whether an issue returns with the severity and texts that the destination had when it closed.
+    pub(super) fn has_content_of(&self, returned: &Event) -> bool {
+        let Some((episode, waiting)) = self.head() else { return false };
+        let (Event::Issue(closed), Event::Issue(returned)) = (&*waiting.event, returned) else { return false };
+        // The close may have replaced an update.
+        episode.delivered.accepted_order.saturating_add(1) == waiting.step().order
+            && closed.severity == returned.severity
+            && closed.summary == returned.summary
+            && closed.key.annotations() == returned.key.annotations()
     }
 
     /// Lets a new episode continue the alert of the last one, whose close waits for `group_interval`. Returns that episode.

@@ -1,20 +1,17 @@
 //! One group: its members, and its own episode.
 
-use std::collections::VecDeque;
 use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
 use tidegate_base::Random;
-use tidegate_event::{EpisodeId, Event, GroupedAlert, IssueEvent, IssueKey, IssueState, time};
+use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, IssueState, time};
 
+use super::ends::Ends;
 use super::listings::Listings;
 use super::members::Members;
 use super::{Action, Effects, Situation, as_issue, decide, first_due, group_text, was_due};
 use crate::lane::{AlertLane, Progress};
 use crate::{Timing, later};
-
-/// The most closed members that a group shows.
-const MAX_ENDED: usize = 20;
 
 #[derive(Debug)]
 pub(super) struct Group {
@@ -26,10 +23,7 @@ pub(super) struct Group {
     pub(super) listings: Listings,
     /// The last event; `None` until the first message is due.
     pub(super) last: Option<IssueEvent>,
-    /// The members that have closed, the latest first.
-    ended: VecDeque<GroupedAlert>,
-    /// When the last firing member has ended, or the last of all. A member that fires resets it.
-    ended_at: Option<DateTime<Utc>>,
+    pub(super) ends: Ends,
     /// The earliest time for the first message. It is too early if that member has left.
     first_due: Option<DateTime<Utc>>,
     /// Whether the last event may be outdated.
@@ -45,8 +39,7 @@ impl Group {
             members: Members::default(),
             listings: Listings::default(),
             last: None,
-            ended: VecDeque::new(),
-            ended_at: None,
+            ends: Ends::default(),
             first_due: None,
             has_changed: false,
         }
@@ -54,14 +47,12 @@ impl Group {
 
     /// Continues an open group after a restart. Its members follow with the next run.
     pub(super) fn resume(last: IssueEvent) -> Self {
-        let alerts = last.key.group().into_iter().flat_map(|content| &content.alerts);
-        let ended = alerts.filter(|alert| alert.state == IssueState::Closed).cloned().collect();
-        Self { ended, last: Some(last.clone()), ..Self::new(last.key, Timing::default()) }
+        Self { last: Some(last.clone()), ..Self::new(last.key, Timing::default()) }
     }
 
     /// Returns whether nothing is left of it.
     pub(super) fn is_empty(&self) -> bool {
-        self.members.is_empty() && self.last.is_none() && self.ended.is_empty()
+        self.members.is_empty() && self.last.is_none() && self.ends.alerts.is_empty()
     }
 
     /// Adds or updates an open member.
@@ -71,9 +62,10 @@ impl Group {
             // Within `group_interval`, a member that returns is no news.
             let received_at = first_due(issue, &Timing::default(), now);
             if later(ended_at, self.timing.group_interval.unwrap_or_default()) <= received_at {
-                effects.changes.extend(self.listings.forget(&issue.key));
+                effects.changes.extend(self.listings.expire(&issue.key));
             }
         }
+        self.listings.follow(issue, &mut effects.changes);
         let before = self.members.remove(&issue.key);
         self.members.insert(event, is_held);
         if before.is_some() == is_held {
@@ -83,8 +75,7 @@ impl Group {
         if !is_held {
             let due = first_due(issue, &self.timing, now);
             self.first_due = Some(self.first_due.map_or(due, |earliest| earliest.min(due)));
-            self.ended_at = None;
-            self.forget_end(issue);
+            self.ends.revoke(issue);
         }
     }
 
@@ -95,19 +86,17 @@ impl Group {
         self.leave(&issue.key);
         let listing = self.listings.get_mut(&issue.key);
         let is_listed = listing.as_ref().is_some_and(|listing| listing.until.is_none());
-        if let Some(listing) = listing {
-            listing.ended_at = Some(issue.at);
+        let is_restored = listing.and_then(|listing| listing.ended_at.replace(issue.at)).is_some();
+        if is_restored && self.ends.has_record {
+            return;
         }
-        if is_listed || (!is_held && was_due(issue, &self.timing)) {
-            self.forget_end(issue);
-            self.ended.push_front(group_text::ended(issue));
-            self.ended.truncate(MAX_ENDED);
-        }
+        let mut last_at = self.ends.last_at();
         if self.members.firing_count() == 0 && !is_held {
-            self.ended_at = self.ended_at.max(Some(issue.at));
+            last_at = last_at.max(Some(issue.at));
         } else if self.members.is_empty() {
-            self.ended_at.get_or_insert(issue.at);
+            last_at.get_or_insert(issue.at);
         }
+        self.ends.add(issue, is_listed || (!is_held && was_due(issue, &self.timing)), last_at);
     }
 
     /// Removes a member without a trace.
@@ -117,11 +106,9 @@ impl Group {
         self.has_changed = true;
     }
 
-    fn forget_end(&mut self, issue: &IssueEvent) {
-        if !self.ended.is_empty() {
-            let labels = issue.label_view();
-            self.ended.retain(|ended| ended.labels != labels);
-        }
+    /// Saves the ends of members, once the group has an episode.
+    pub(super) fn save_ends(&mut self, effects: &mut Effects) {
+        effects.changes.extend(self.last.as_ref().and_then(|last| self.ends.save(last.episode)));
     }
 
     /// Passes the action that is due to the lane. Returns when to decide again, unless something changes before.
@@ -153,18 +140,20 @@ impl Group {
             return self.decide(lane, random, progress, now, effects);
         }
         lane.queue_group(self.last.clone()?, decision.action, self.timing, now);
-        None
+        // An edit that waits for a retry becomes the reminder when that is due.
+        let received = progress.received.filter(|_| decision.action == Action::Edit)?;
+        Some(later(received.notified_at.min(now), self.timing.repeat_interval?))
     }
 
     /// Returns whether an event that waits must not be sent, because no member fires.
     pub(super) fn is_held(&self) -> bool {
-        self.members.firing_count() == 0 && self.ended_at.is_none() && !self.members.is_empty()
+        self.members.firing_count() == 0 && self.ends.last_at().is_none() && !self.members.is_empty()
     }
 
     fn situation(&mut self, progress: &Progress, now: DateTime<Utc>) -> Situation {
         let Some(severity) = self.members.firing().next().map(|member| member.severity) else {
             self.first_due = None;
-            return if self.is_held() { Situation::Held } else { Situation::Ended(self.ended_at.unwrap_or(now)) };
+            return if self.is_held() { Situation::Held } else { Situation::Ended(self.ends.last_at().unwrap_or(now)) };
         };
         if self.last.is_none() && self.first_due.is_none_or(|due| due <= now) {
             self.first_due = self.members.firing().map(|member| first_due(member, &self.timing, now)).min();
@@ -205,7 +194,7 @@ impl Group {
 
     fn next_event(&mut self, random: &mut Random, now: DateTime<Utc>) -> IssueEvent {
         let now = time::truncate(now);
-        let content = group_text::describe(&self.key, &self.members, self.ended.make_contiguous());
+        let content = group_text::describe(&self.key, &self.members, self.ends.alerts.make_contiguous());
         let episode = self.last.as_ref().map_or_else(|| EpisodeId::new(now, random.bytes()), |last| last.episode);
         let mut event = IssueEvent::new(content.key, episode, content.severity, content.summary, now);
         event.cause = content.cause;
@@ -216,14 +205,15 @@ impl Group {
             event.at = now.max(last.at);
         } else {
             let starts = self.members.firing().map(|member| member.opened_at);
-            event.opened_at = starts.chain(self.ended.iter().map(|ended| ended.starts_at)).fold(now, DateTime::min);
+            event.opened_at =
+                starts.chain(self.ends.alerts.iter().map(|ended| ended.starts_at)).fold(now, DateTime::min);
         }
         event
     }
 
     fn close(&mut self, lane: &mut AlertLane, random: &mut Random, now: DateTime<Utc>, effects: &mut Effects) {
         // Only the ends of these members have arrived. The lane makes one resolved message of both events.
-        if self.last.is_none() && !self.ended.is_empty() {
+        if self.last.is_none() && !self.ends.alerts.is_empty() {
             self.write_event(random, 0, now, effects);
             if let Some(first) = self.last.clone() {
                 lane.queue_group(first, Action::Open, self.timing, now);
@@ -246,9 +236,8 @@ impl Group {
         let event =
             severity.map(|severity| IssueEvent { state: IssueState::Closed, severity, ..self.next_event(random, now) });
         self.listings.clear(&mut effects.changes);
-        self.last = None;
-        self.ended.clear();
-        self.ended_at = None;
+        effects.changes.extend(self.last.take().and_then(|last| self.ends.deletion(last.episode)));
+        self.ends = Ends::default();
         event
     }
 }

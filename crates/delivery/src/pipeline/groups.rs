@@ -53,8 +53,10 @@ impl Groups {
             self.by_identity.extend(group.identity.clone().map(|identity| (identity, id)));
         }
         for (id, group) in self.all.iter_mut().filter(|(_, group)| group.identity.is_none()) {
-            let members = group.listings.keys().filter_map(|member| ledger.find(member));
-            let mut identities = members.filter_map(|member| integration.group_key(&integration.select(member).ok()?));
+            // A member that has ended can return, so its key stands in for its event.
+            let stand_in = |key: &IssueKey| Some(IssueEvent { key: key.clone(), ..group.last.clone()? });
+            let members = group.listings.keys().filter_map(|key| ledger.find(key).cloned().or_else(|| stand_in(key)));
+            let mut identities = members.filter_map(|member| integration.group_key(&integration.select(&member).ok()?));
             let has_same_labels =
                 |identity: &IssueKey| group_text::group_labels(identity) == group_text::group_labels(&group.key);
             let identity = identities.find(has_same_labels).filter(|identity| !self.by_identity.contains_key(identity));
@@ -143,10 +145,12 @@ impl Groups {
                 if group.is_held() {
                     lane.set_held(&group.key, true, now);
                 }
+                group.save_ends(effects);
                 self.marked.extend((!progress.is_in_flight).then_some(id));
                 continue;
             }
             let wake = group.decide(lane, random, progress, now, effects);
+            group.save_ends(effects);
             self.timers.extend(wake.map(|at| (at, id)));
             if group.is_empty() {
                 self.delete(id);

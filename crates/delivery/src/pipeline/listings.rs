@@ -5,7 +5,7 @@ use std::mem::take;
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_event::{EpisodeId, IssueKey};
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey};
 use tidegate_store::{Change, Space};
 
 use super::members::Members;
@@ -13,6 +13,8 @@ use crate::record::Record;
 
 /// The start of the record names.
 pub(super) const LISTED: &str = "listed/";
+/// The `since` of a member that has returned too late to continue silently.
+const EXPIRED: u32 = u32::MAX;
 
 /// A member in the events `since..until` of a group.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
@@ -90,7 +92,23 @@ impl Listings {
         }
     }
 
-    /// Forgets a member, so that it is new if it fires.
+    /// Moves the listing of a member that has returned to its new episode, whose end a restart must find.
+    pub(super) fn follow(&mut self, member: &IssueEvent, changes: &mut Vec<Change>) {
+        if let Some(listing) = self.all.get_mut(&member.key).filter(|listing| listing.member != member.episode) {
+            changes.push(listing.deletion());
+            listing.member = member.episode;
+            changes.push(listing.save());
+        }
+    }
+
+    /// Makes a member new if it fires. It stays in the group.
+    pub(super) fn expire(&mut self, member: &IssueKey) -> Option<Change> {
+        let listing = self.all.get_mut(member)?;
+        listing.since = EXPIRED;
+        Some(listing.save())
+    }
+
+    /// Forgets a member.
     pub(super) fn forget(&mut self, member: &IssueKey) -> Option<Change> {
         self.all.remove(member).map(|listing| listing.deletion())
     }
@@ -114,14 +132,13 @@ impl Listings {
         for member in take(&mut self.changed) {
             let before = self.all.get(&member).copied();
             let listing = match (members.find_firing(&member), before) {
-                (Some(issue), Some(before)) if before.until.is_none() || before.is_in(accepted) => {
+                (Some(issue), Some(before)) if before.is_in(sequence) || before.is_in(accepted) => {
                     Listing::new(group, issue.episode, before.since)
                 }
                 (Some(issue), _) => Listing::new(group, issue.episode, sequence),
                 (None, Some(before)) => Listing { until: before.until.or(Some(sequence)), ..before },
                 (None, None) => continue,
             };
-            changes.extend(before.filter(|before| before.member != listing.member).map(|before| before.deletion()));
             changes.push(listing.save());
             self.all.insert(member.clone(), listing);
             self.unconfirmed.insert(member);

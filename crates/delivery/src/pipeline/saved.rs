@@ -10,6 +10,7 @@ use tidegate_detect::Ledger;
 use tidegate_event::{EpisodeId, Event, IssueKey};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
+use super::ends::{ENDS, Ends};
 use super::group::Group;
 use super::groups::Groups;
 use super::listings::{LISTED, Listing};
@@ -66,6 +67,7 @@ impl SavedGroups {
             }
         }
         saved.convert_members(state, events).await?;
+        saved.load_ends(state).await?;
         for (name, bytes) in state.load(ReleaseRecord::SPACE, RELEASED).await? {
             match ReleaseRecord::read(&name, &bytes) {
                 Ok(record) => saved.releases.push((name, record, false)),
@@ -73,6 +75,20 @@ impl SavedGroups {
             }
         }
         Ok(saved)
+    }
+
+    async fn load_ends(&mut self, state: &dyn StateStore) -> Result<(), StoreError> {
+        let mut groups: BTreeMap<String, &mut Group> =
+            self.groups.iter_mut().map(|(episode, saved)| (Ends::name(*episode), &mut saved.group)).collect();
+        for (name, bytes) in state.load(Ends::SPACE, ENDS).await? {
+            if let (Some(group), Ok(ends)) = (groups.get_mut(&name), Ends::read(&name, &bytes)) {
+                group.ends = ends;
+                group.ends.has_record = true;
+            } else {
+                self.changes.push(Change::delete(Ends::SPACE, name));
+            }
+        }
+        Ok(())
     }
 
     /// Replaces the records of earlier versions.

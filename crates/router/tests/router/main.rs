@@ -15,6 +15,7 @@ mod intake;
 mod level;
 mod logs;
 mod mock_sink;
+mod model;
 mod mutes;
 mod outages;
 mod pace;

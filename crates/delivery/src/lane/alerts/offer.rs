@@ -8,9 +8,9 @@ use tidegate_sink::{Delivery, Keeps, Reason};
 use tidegate_store::Change;
 
 use super::{AlertLane, identity};
-use crate::lane::DeadLetter;
 use crate::lane::entry::{Entry, Episode, Waiting};
 use crate::lane::subject::{Step, Subject};
+use crate::lane::{DeadLetter, later};
 use crate::pipeline::was_due;
 
 /// How long a delivered notification is kept, so that a revision edits its message.
@@ -106,13 +106,16 @@ impl AlertLane {
         let step = waiting.step();
         let entry = &mut self.entries[id];
         entry.saved_with = None;
+        let is_known = entry.has_content_of(&waiting.event);
         let continued = entry.continue_alert(step, now);
         self.deleted.extend(continued.map(|episode| entry.subject.record(episode)));
         let episode = entry.episode_or_new(step.episode);
         waiting.salt = waiting.salt.max(episode.pending.as_ref().map_or(0, |known| known.salt));
         let event = Arc::clone(&waiting.event);
-        let is_news = episode.delivered.accepted.is_none_or(|(severity, _)| step.severity > severity);
-        episode.pending = (continued.is_none() || is_news).then_some(waiting);
+        if continued.is_some() {
+            episode.delivered.accepted_order = if is_known { step.order } else { u64::MAX };
+        }
+        episode.pending = (continued.is_none() || !is_known).then_some(waiting);
         entry.keep_for_reminders(&event);
         // The close of an issue that was held must find it held, so that it is dropped.
         if !step.closes {
@@ -130,17 +133,29 @@ impl AlertLane {
         if !keeps_messages || self.entries[id].is_muted {
             self.drop_unseen(id);
         }
-        let edits_messages = keeps_messages && !self.profile.has_separate_updates();
+        self.drop_needless_closes(id, now);
+        self.changed(id, now);
+    }
+
+    /// Drops the closes of brief issues, and those that `send_resolved` omits. Returns whether there were any.
+    pub(super) fn drop_needless_closes(&mut self, id: usize, now: DateTime<Utc>) -> bool {
+        let edits_messages = self.profile.keeps() != Keeps::Alerts && !self.profile.has_separate_updates();
         let entry = &mut self.entries[id];
         let timing = entry.timing;
         let is_group = entry.is_group();
+        let is_only = entry.episodes.len() == 1;
         let dropped = entry.remove_closed(|closed, delivered| {
             let was_brief = !is_group && delivered.attempts == 0 && !delivered.is_seen && !was_due(closed, &timing);
             let is_edit = edits_messages && delivered.receipt.is_some();
-            was_brief || !(timing.send_resolved || is_edit)
+            // Until the close is due, an issue that returns continues the alert.
+            let may_return = !is_group
+                && is_only
+                && delivered.accepted.is_some()
+                && timing.group_interval.is_some_and(|interval| now < later(closed.at.min(now), interval));
+            was_brief || !(timing.send_resolved || is_edit || may_return)
         });
         self.deleted.extend(dropped.iter().map(|episode| entry.subject.record(episode.id)));
-        self.changed(id, now);
+        !dropped.is_empty()
     }
 
     /// Drops the episodes that closed before the destination saw them, and returns their number.

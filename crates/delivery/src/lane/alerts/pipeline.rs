@@ -66,6 +66,8 @@ impl AlertLane {
         let episode = entry.episode_or_new(event.episode);
         episode.action = Some(action);
         if episode.pending.as_ref().is_some_and(|waiting| waiting.step().order == u64::from(event.sequence)) {
+            // After a restart, the event has waited without its action.
+            self.schedule(id, now);
             return self.check_hold(id, now);
         }
         self.must_save = true;

@@ -1,0 +1,79 @@
+//! The members of a group that have ended. They are saved, because the holds at that time are unknown after a restart.
+
+use std::collections::VecDeque;
+
+use chrono::{DateTime, Utc};
+use serde::{Deserialize, Serialize};
+use tidegate_event::{EpisodeId, GroupedAlert, IssueEvent};
+use tidegate_store::{Change, Space};
+
+use super::group_text;
+use crate::record::Record;
+
+/// The start of the record names.
+pub(super) const ENDS: &str = "ends/";
+/// The most closed members that a group shows.
+const MAX_ENDED: usize = 20;
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct Ends {
+    /// The members that have closed, the latest first.
+    pub(super) alerts: VecDeque<GroupedAlert>,
+    /// When the last firing member has ended, or the last of all. A member that fires resets it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    last_at: Option<DateTime<Utc>>,
+    #[serde(skip)]
+    has_changed: bool,
+    #[serde(skip)]
+    pub(super) has_record: bool,
+}
+
+impl Record for Ends {
+    const SPACE: Space = Space::Catalog;
+}
+
+impl Ends {
+    pub(super) fn name(group: EpisodeId) -> String {
+        format!("{ENDS}{group}")
+    }
+
+    pub(super) fn last_at(&self) -> Option<DateTime<Utc>> {
+        self.last_at
+    }
+
+    /// Records the end of a member. `is_shown`: whether messages list it. `last_at`: the new value of that time.
+    pub(super) fn add(&mut self, member: &IssueEvent, is_shown: bool, last_at: Option<DateTime<Utc>>) {
+        if is_shown {
+            self.forget(member);
+            self.alerts.push_front(group_text::ended(member));
+            self.alerts.truncate(MAX_ENDED);
+        }
+        self.last_at = last_at;
+        self.has_changed = true;
+    }
+
+    /// Records that a member fires.
+    pub(super) fn revoke(&mut self, member: &IssueEvent) {
+        let count = self.alerts.len();
+        self.forget(member);
+        self.has_changed |= self.last_at.take().is_some() || self.alerts.len() < count;
+    }
+
+    fn forget(&mut self, member: &IssueEvent) {
+        if !self.alerts.is_empty() {
+            let labels = member.label_view();
+            self.alerts.retain(|ended| ended.labels != labels);
+        }
+    }
+
+    /// Returns the change of the record, if it is outdated.
+    pub(super) fn save(&mut self, group: EpisodeId) -> Option<Change> {
+        self.has_record |= self.has_changed;
+        std::mem::take(&mut self.has_changed).then(|| self.put(Self::name(group)))
+    }
+
+    /// Returns the deletion of the record, if there is one.
+    pub(super) fn deletion(&self, group: EpisodeId) -> Option<Change> {
+        self.has_record.then(|| Change::delete(Self::SPACE, Self::name(group)))
+    }
+}

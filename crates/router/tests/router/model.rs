@@ -1,0 +1,118 @@
+//! Compares the router with a reference model of the pipeline, on random schedules.
+//!
+//! ```text
+//! TIDEGATE_SEEDS=20000 cargo test -p tidegate-router --test router model
+//! TIDEGATE_SEEDS=1 TIDEGATE_FIRST_SEED=17 cargo test -p tidegate-router --test router model
+//! ```
+
+mod driver;
+mod reference;
+mod schedule;
+
+use std::collections::BTreeSet;
+use std::fmt::Debug;
+use std::sync::Mutex;
+use std::thread;
+
+use self::schedule::{Round, Schedule};
+
+/// The number of seeds, unless `TIDEGATE_SEEDS` sets another one.
+const SEEDS: u64 = 300;
+
+/// A message that the destination has accepted.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Message {
+    round: Round,
+    action: Action,
+    /// The issues that it lists as firing. For a close, those of the previous message.
+    issues: Vec<&'static str>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Action {
+    Open,
+    HigherSeverity,
+    NewMember,
+    Reminder,
+    Edit,
+    Close,
+    /// The only message about issues that ended during an outage.
+    Resolved,
+}
+
+#[test]
+fn router_sends_the_messages_of_the_model() {
+    let first = number("TIDEGATE_FIRST_SEED").unwrap_or(0);
+    let seeds = Mutex::new(first..first + number("TIDEGATE_SEEDS").unwrap_or(SEEDS));
+    let next = || seeds.lock().expect("no panic").next();
+    let search = || {
+        let failing = std::iter::from_fn(next).find(|seed| !agrees(&Schedule::random(*seed)));
+        // Stops the other threads.
+        *seeds.lock().expect("no panic") = 0..0;
+        failing
+    };
+    let failing = thread::scope(|scope| {
+        let cores = thread::available_parallelism().map_or(1, usize::from);
+        let threads: Vec<_> = (0..cores).map(|_| scope.spawn(search)).collect();
+        threads.into_iter().filter_map(|thread| thread.join().expect("no panic")).min()
+    });
+    if let Some(seed) = failing {
+        panic!("seed {seed}\n{}", report(&minimise(Schedule::random(seed))));
+    }
+}
+
+#[test]
+fn schedules_lead_to_every_action() {
+    let messages = (0..SEEDS).flat_map(|seed| reference::run(&Schedule::random(seed)));
+    let actions: BTreeSet<Action> = messages.map(|message| message.action).collect();
+    assert_eq!(actions.len(), 7, "{actions:?}");
+}
+
+fn number(variable: &str) -> Option<u64> {
+    std::env::var(variable).ok().map(|text| text.parse().expect(variable))
+}
+
+fn agrees(schedule: &Schedule) -> bool {
+    // After a 503, an alert may be open, so it is closed in any case. Which alerts were tried depends on the queue.
+    let is_certain = |message: &Message| message.action != Action::Resolved || !schedule.failure.may_have_applied();
+    let router = driver::run(schedule).into_iter().filter(is_certain);
+    router.eq(reference::run(schedule).into_iter().filter(is_certain))
+}
+
+/// Simplifies a schedule for as long as the router and the model differ.
+fn minimise(mut schedule: Schedule) -> Schedule {
+    while let Some(simpler) = schedule.simpler().into_iter().find(|simpler| !agrees(simpler)) {
+        schedule = simpler;
+    }
+    schedule
+}
+
+fn report(schedule: &Schedule) -> String {
+    let model = lines(reference::run(schedule));
+    let router = lines(driver::run(schedule));
+    format!("{schedule}model:\n{model}router:\n{router}")
+}
+
+fn lines(items: impl IntoIterator<Item = impl Debug>) -> String {
+    items.into_iter().map(|item| format!("  {item:?}\n")).collect::<Vec<_>>().concat()
+}
+
+#[test]
+fn survey() {
+    let mut seen = BTreeSet::new();
+    let mut bad = 0;
+    let first = number("TIDEGATE_FIRST_SEED").unwrap_or(0);
+    for seed in first..first + number("TIDEGATE_SEEDS").unwrap_or(SEEDS) {
+        let schedule = Schedule::random(seed);
+        if !agrees(&schedule) {
+            bad += 1;
+            if bad <= number("MOST").unwrap_or(14) {
+                let text = report(&minimise(schedule));
+                if seen.insert(text.clone()) {
+                    println!("== {seed} {text}");
+                }
+            }
+        }
+    }
+    println!("bad {bad}");
+}

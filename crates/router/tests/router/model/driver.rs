@@ -1,0 +1,260 @@
+//! Runs a schedule on a real router.
+//!
+//! The clock stands still during a round, so all times are exact, and a failed request is retried in the next round.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Duration;
+
+use chrono::{DateTime, Utc};
+use tidegate_base::{Clock, Random};
+use tidegate_detect::IssueDetails;
+use tidegate_event::{Event, IssueEvent, IssueKey, IssueState, Labels, Notice, Severity};
+use tidegate_router::{
+    Alert, AlertSettings, InhibitRule, Integration, Mute, MuteMatcher, Policy, Route, RouteSettings, RouterErrorKind,
+    Selector, Subscription,
+};
+use tidegate_sink::{Keeps, Profile};
+use tokio::time::sleep;
+
+use super::schedule::{self, GroupBy, Issue, Round, Schedule, Service, Step, issue};
+use super::{Action, Message};
+use crate::alerts::matchers;
+use crate::mock_sink::{Call, MockSink, Response};
+use crate::world::{self, Running, World, issues_and_notifications, resource, settle};
+
+/// The ledger reports a changed text at once after this time.
+const ROUND: Duration = Duration::from_mins(5);
+/// The time to save some receipts, one after another. A new episode waits for that of the last close.
+const SAVES: Duration = Duration::from_millis(350);
+
+#[derive(Debug, Clone, Default)]
+struct RoundClock(Arc<AtomicU32>);
+
+impl Clock for RoundClock {
+    fn now(&self) -> DateTime<Utc> {
+        DateTime::from_timestamp(1_795_489_200, 0).expect("24 November 2026") + ROUND * self.0.load(Ordering::Relaxed)
+    }
+}
+
+struct Driver<'a> {
+    schedule: &'a Schedule,
+    world: World,
+    clock: RoundClock,
+    sink: MockSink,
+    renames: u32,
+    starts: u64,
+    is_reversed: bool,
+    outage_until: Round,
+}
+
+impl Driver<'_> {
+    async fn start(&mut self) -> Running {
+        self.starts += 1;
+        let rule = InhibitRule::new(matchers("alertname=Down"), matchers("alertname=Slow")).with_equal(["instance"]);
+        let builder = self
+            .world
+            .router_without_detector()
+            .with_clock(self.clock.clone())
+            .with_random(Random::seeded(self.starts))
+            .with_steady_issues(false)
+            .with_alert_settings(AlertSettings::new().with_resolve_timeout(Duration::from_hours(24)))
+            .with_inhibit_rules([rule])
+            .with_integration(self.integration());
+        world::run(builder).await
+    }
+
+    fn integration(&self) -> Integration {
+        let selectors = match (self.schedule.routes.len(), self.is_reversed) {
+            (1, false) => vec!["id!=none"],
+            (1, true) => vec!["id!=other"],
+            (_, false) => vec!["route=0", "route!=0"],
+            (_, true) => vec!["route=0,id!=none", "route!=0"],
+        };
+        let route = |(text, route)| Route::new(Selector::new(matchers(text))).with_settings(settings(route));
+        let mut routes: Vec<Route> = selectors.into_iter().zip(&self.schedule.routes).map(route).collect();
+        if self.is_reversed {
+            routes.reverse();
+        }
+        let subscription = routes.into_iter().fold(issues_and_notifications(), Subscription::with_route);
+        let policy = Policy::new()
+            .with_update_interval(ROUND * self.schedule.update_interval)
+            .with_backoff(ROUND / 2, ROUND / 2);
+        Integration::new(format!("ops-{}", self.renames), self.sink.clone(), subscription).with_policy(policy)
+    }
+
+    /// Advances the clock, and waits for the router's next tick.
+    async fn begin(&mut self, round: Round) {
+        if round >= self.outage_until {
+            self.sink.always(Response::Accept);
+        }
+        self.clock.0.store(round, Ordering::Relaxed);
+        tokio::time::advance(Duration::from_secs(1)).await;
+        settle().await;
+    }
+
+    async fn apply(&mut self, mut router: Running, step: Step, round: Round) -> Running {
+        let now = self.clock.now();
+        if !matches!(step, Step::Crash | Step::Wait) {
+            sleep(SAVES).await;
+        }
+        let handle = &router.handle;
+        match step {
+            Step::Wait => {}
+            Step::Fire(id, severity) if issue(id).severity.is_none() => {
+                let details = IssueDetails::new(severity, format!("text {round}"));
+                handle.raise(own_key(issue(id)), details).await.expect("a valid issue");
+            }
+            Step::Resolve(id) if issue(id).severity.is_none() => {
+                handle.clear(own_key(issue(id)), "Resolved.").await.expect("a valid issue");
+            }
+            Step::Fire(id, _) => {
+                let mut alert = Alert::new(labels(issue(id)));
+                alert.annotations = [("summary", format!("text {round}"))].into_iter().collect();
+                handle.submit_alerts(vec![alert]).await.expect("a valid alert");
+            }
+            Step::Resolve(id) => {
+                let mut alert = Alert::new(labels(issue(id)));
+                alert.ends_at = Some(now);
+                handle.submit_alerts(vec![alert]).await.expect("a valid alert");
+            }
+            Step::Mute(node, rounds) => {
+                let selector = Selector::new(matchers(&format!("instance={node}")));
+                let matcher = MuteMatcher::new().with_labels(selector).with_own_issues(true);
+                handle.mute(Mute::new(node, matcher, now, now + ROUND * rounds)).await.expect("a valid mute");
+            }
+            Step::Unmute(node) => {
+                let error = handle.unmute(node).await.err();
+                assert!(error.is_none_or(|error| error.kind() == RouterErrorKind::NotFound));
+            }
+            Step::Outage(rounds) => {
+                self.outage_until = round + rounds;
+                self.sink.always(Response::Fail(self.schedule.failure));
+            }
+            Step::Reload => {
+                self.is_reversed = !self.is_reversed;
+                handle.replace(self.integration()).await.expect("a known integration");
+            }
+            Step::Rename => {
+                self.renames += 1;
+                router.crash().await;
+                router = self.start().await;
+            }
+            Step::Crash => {
+                router.crash().await;
+                router = self.start().await;
+            }
+        }
+        sleep(SAVES).await;
+        router
+    }
+}
+
+/// Returns the messages that the destination has accepted, sorted.
+pub(super) fn run(schedule: &Schedule) -> Vec<Message> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
+    runtime.expect("a runtime").block_on(drive(schedule))
+}
+
+async fn drive(schedule: &Schedule) -> Vec<Message> {
+    let profile = match schedule.service {
+        Service::Chat => Profile::new("chat"),
+        Service::ChatWithoutEdits => Profile::new("chat").without_edits(),
+        Service::Pager => Profile::new("pager").with_keeps(Keeps::Alerts),
+    };
+    let mut driver = Driver {
+        schedule,
+        world: World::new(),
+        clock: RoundClock::default(),
+        sink: MockSink::with(profile),
+        renames: 0,
+        starts: 0,
+        is_reversed: false,
+        outage_until: 0,
+    };
+    let mut router = driver.start().await;
+    let mut ends = Vec::new();
+    for (round, step) in schedule.rounds() {
+        driver.begin(round).await;
+        router = driver.apply(router, step, round).await;
+        ends.push((round, step, tokio::time::Instant::now()));
+    }
+    let calls = driver.sink.calls();
+    let mut messages = Vec::new();
+    for (index, call) in calls.iter().enumerate().filter(|(_, call)| call.accepted) {
+        let (round, step, _) = *ends.iter().find(|(.., end)| call.at < *end).expect("a round");
+        let is_same = |earlier: &Call| earlier.accepted && earlier.batch[0].id == call.batch[0].id;
+        if step != Step::Crash || !calls[..index].iter().any(is_same) {
+            messages.push(message(call, &calls, round));
+        }
+    }
+    messages.sort();
+    messages
+}
+
+/// Classifies a call as a sink does: by the event, and by the message that its receipt names.
+fn message(call: &Call, calls: &[Call], round: Round) -> Message {
+    let event = event_of(call);
+    let prior = call.prior().map(|number| event_of(&calls[usize::try_from(number).expect("an index") - 1]));
+    let action = match (prior, event.notice()) {
+        (None, _) if event.is_closed() => Action::Resolved,
+        (None, _) => Action::Open,
+        (Some(_), _) if event.is_closed() => Action::Close,
+        (Some(prior), _) if event.severity > prior.severity => Action::HigherSeverity,
+        (Some(_), Some(Notice::Reminder)) => Action::Reminder,
+        (Some(_), Some(_)) => Action::NewMember,
+        (Some(_), None) => Action::Edit,
+    };
+    // A pager finds its incident by the key.
+    assert!(prior.is_none_or(|prior| prior.key.id() == event.key.id()), "{prior:?} continues as {event:?}");
+    let listing = if event.is_closed() { prior } else { Some(event) };
+    Message { round, action, issues: listing.map(firing).unwrap_or_default() }
+}
+
+fn event_of(call: &Call) -> &IssueEvent {
+    match &*call.batch[0].event {
+        Event::Issue(issue) => issue,
+        other => panic!("{other:?}"),
+    }
+}
+
+fn firing(event: &IssueEvent) -> Vec<&'static str> {
+    let id = |labels: &Labels| issue(labels.value("id").or(labels.value("alertname")).expect("a name")).id;
+    let Some(group) = event.key.group() else { return vec![id(&event.label_view())] };
+    let open = group.alerts.iter().filter(|alert| alert.state != IssueState::Closed);
+    let mut ids: Vec<_> = open.map(|alert| id(&alert.labels)).collect();
+    ids.sort_unstable();
+    ids
+}
+
+fn settings(route: &schedule::Route) -> RouteSettings {
+    let mut settings = RouteSettings::new().with_send_resolved(!route.omits_resolved);
+    settings = match route.group_by {
+        GroupBy::NoGroups => settings,
+        GroupBy::OneGroup => settings.with_group_by([""; 0]),
+        GroupBy::Name => settings.with_group_by(["alertname"]),
+        GroupBy::Node => settings.with_group_by(["instance"]),
+    };
+    if let Some(rounds) = route.group_wait {
+        settings = settings.with_group_wait(ROUND * rounds);
+    }
+    if let Some(rounds) = route.group_interval {
+        settings = settings.with_group_interval(ROUND * rounds);
+    }
+    if let Some(rounds) = route.repeat_interval {
+        settings = settings.with_repeat_interval(ROUND * rounds);
+    }
+    settings
+}
+
+fn own_key(issue: Issue) -> IssueKey {
+    IssueKey::new(issue.name, resource(issue.node))
+}
+
+fn labels(issue: Issue) -> Labels {
+    let severity = issue.severity.map_or("", Severity::as_str);
+    let route = issue.route.to_string();
+    [("id", issue.id), ("alertname", issue.name), ("instance", issue.node), ("route", &route), ("severity", severity)]
+        .into_iter()
+        .collect()
+}

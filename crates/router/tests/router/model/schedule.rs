@@ -1,0 +1,184 @@
+//! The settings and steps that the model and the router receive.
+//!
+//! Time passes in rounds. In each round, everything that is due happens first, and then one step.
+
+use std::fmt;
+
+use tidegate_base::Random;
+use tidegate_event::Severity;
+use tidegate_sink::SinkErrorKind;
+
+/// A time or a duration, in rounds.
+pub(super) type Round = u32;
+
+/// The rounds after the last step, in which delays and outages end.
+const LAST_ROUNDS: usize = 8;
+
+/// An issue that can fire.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Issue {
+    pub(super) id: &'static str,
+    pub(super) name: &'static str,
+    pub(super) node: &'static str,
+    /// The index of its route, if there are two.
+    pub(super) route: usize,
+    /// `None` for an own issue, whose severity can change.
+    pub(super) severity: Option<Severity>,
+}
+
+/// `Down` inhibits `Slow` on the same node.
+pub(super) const ISSUES: [Issue; 6] = [
+    Issue { id: "down-a", name: "Down", node: "a", route: 0, severity: Some(Severity::Critical) },
+    Issue { id: "own-b", name: "own-b", node: "b", route: 1, severity: None },
+    Issue { id: "slow-a", name: "Slow", node: "a", route: 0, severity: Some(Severity::Warning) },
+    Issue { id: "slow-b", name: "Slow", node: "b", route: 0, severity: Some(Severity::Warning) },
+    Issue { id: "slow-c", name: "Slow", node: "c", route: 0, severity: Some(Severity::Error) },
+    Issue { id: "web-a", name: "Slow", node: "a", route: 1, severity: Some(Severity::Error) },
+];
+
+pub(super) fn issue(id: &str) -> Issue {
+    *ISSUES.iter().find(|issue| issue.id == id).expect(id)
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Service {
+    Chat,
+    ChatWithoutEdits,
+    Pager,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum GroupBy {
+    #[default]
+    NoGroups,
+    OneGroup,
+    Name,
+    Node,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct Route {
+    pub(super) group_by: GroupBy,
+    pub(super) group_wait: Option<Round>,
+    pub(super) group_interval: Option<Round>,
+    pub(super) repeat_interval: Option<Round>,
+    pub(super) omits_resolved: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Step {
+    Wait,
+    /// Fires an issue, or changes its text. The severity applies to an own issue.
+    Fire(&'static str, Severity),
+    Resolve(&'static str),
+    /// Mutes a node for some rounds.
+    Mute(&'static str, Round),
+    Unmute(&'static str),
+    /// The service fails for some rounds.
+    Outage(Round),
+    /// Replaces the integration, with its routes in the opposite order, and other matchers for the same issues.
+    Reload,
+    /// Restarts with another name for the integration.
+    Rename,
+    /// Crashes before the receipts of the last messages are saved, and restarts.
+    Crash,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Schedule {
+    pub(super) service: Service,
+    /// The error during an outage: a 503, or a refused connection.
+    pub(super) failure: SinkErrorKind,
+    pub(super) update_interval: Round,
+    /// One or two.
+    pub(super) routes: Vec<Route>,
+    steps: Vec<Step>,
+}
+
+impl Schedule {
+    pub(super) fn random(seed: u64) -> Self {
+        let random = &mut Random::seeded(seed);
+        // With few issues, the steps concern the same ones more often.
+        let issues: Vec<Issue> = (0..pick(random, &[2, 4, 8])).map(|_| pick(random, &ISSUES)).collect();
+        Self {
+            service: pick(random, &[Service::Chat, Service::ChatWithoutEdits, Service::Pager]),
+            failure: pick(random, &[SinkErrorKind::Unavailable, SinkErrorKind::Unreachable]),
+            update_interval: pick(random, &[0, 2, 3]),
+            routes: (0..=random.below(2)).map(|_| Route::random(random)).collect(),
+            steps: (0..25).map(|_| Step::random(random, &issues)).collect(),
+        }
+    }
+
+    /// Returns all rounds with their steps.
+    pub(super) fn rounds(&self) -> impl Iterator<Item = (Round, Step)> {
+        (0..).zip(self.steps.iter().copied().chain([Step::Wait; LAST_ROUNDS]))
+    }
+
+    /// Returns the schedules with one step or one setting less.
+    pub(super) fn simpler(&self) -> Vec<Self> {
+        let mut all = Vec::new();
+        let mut add = |change: &dyn Fn(&mut Self)| {
+            let mut simpler = self.clone();
+            change(&mut simpler);
+            all.extend((simpler != *self).then_some(simpler));
+        };
+        for index in (0..self.steps.len()).rev() {
+            add(&|schedule| schedule.steps.truncate(index / 2));
+            add(&|schedule| _ = schedule.steps.remove(index));
+            add(&|schedule| schedule.steps[index] = Step::Wait);
+        }
+        add(&|schedule| schedule.service = Service::Chat);
+        add(&|schedule| schedule.update_interval = 0);
+        for index in 0..self.routes.len() {
+            add(&|schedule| schedule.routes = vec![self.routes[index]]);
+            add(&|schedule| schedule.routes[index].group_by = GroupBy::NoGroups);
+            add(&|schedule| schedule.routes[index].group_wait = None);
+            add(&|schedule| schedule.routes[index].group_interval = None);
+            add(&|schedule| schedule.routes[index].repeat_interval = None);
+            add(&|schedule| schedule.routes[index].omits_resolved = false);
+        }
+        all
+    }
+}
+
+impl Route {
+    fn random(random: &mut Random) -> Self {
+        Self {
+            group_by: pick(random, &[GroupBy::NoGroups, GroupBy::OneGroup, GroupBy::Name, GroupBy::Node]),
+            group_wait: pick(random, &[None, None, Some(1), Some(2), Some(3)]),
+            group_interval: pick(random, &[None, None, Some(1), Some(2), Some(4)]),
+            repeat_interval: pick(random, &[None, None, Some(3), Some(7)]),
+            omits_resolved: random.one_in(4),
+        }
+    }
+}
+
+impl Step {
+    fn random(random: &mut Random, issues: &[Issue]) -> Self {
+        let issue = pick(random, issues);
+        match random.below(24) {
+            0..8 => Self::Fire(issue.id, pick(random, &[Severity::Warning, Severity::Critical])),
+            8..14 => Self::Resolve(issue.id),
+            14..16 => Self::Mute(issue.node, pick(random, &[1, 2, 4, 6])),
+            16 => Self::Unmute(issue.node),
+            17 => Self::Outage(pick(random, &[2, 4, 6])),
+            18 => Self::Reload,
+            19 => Self::Rename,
+            20..22 => Self::Crash,
+            _ => Self::Wait,
+        }
+    }
+}
+
+impl fmt::Display for Schedule {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "{:?}, {:?} in outages, update interval {}", self.service, self.failure, self.update_interval)?;
+        self.routes.iter().try_for_each(|route| writeln!(f, "{route:?}"))?;
+        let mut steps = self.rounds().filter(|(_, step)| *step != Step::Wait);
+        steps.try_for_each(|(round, step)| writeln!(f, "  round {round}: {step:?}"))
+    }
+}
+
+fn pick<T: Copy>(random: &mut Random, values: &[T]) -> T {
+    values[usize::try_from(random.below(values.len() as u64)).expect("an index")]
+}
