@@ -41,6 +41,12 @@ impl Ends {
         self.last_at
     }
 
+    /// Returns that time, and sets it to `now` if the last member has left without an end.
+    pub(super) fn last_at_or(&mut self, now: DateTime<Utc>) -> DateTime<Utc> {
+        self.has_changed |= self.last_at.is_none();
+        *self.last_at.get_or_insert(now)
+    }
+
     /// Records the end of a member. `is_shown`: whether messages list it. `last_at`: the new value of that time.
     pub(super) fn add(&mut self, member: &IssueEvent, is_shown: bool, last_at: Option<DateTime<Utc>>) {
         if is_shown {

@@ -153,7 +153,7 @@ impl Group {
     fn situation(&mut self, progress: &Progress, now: DateTime<Utc>) -> Situation {
         let Some(severity) = self.members.firing().next().map(|member| member.severity) else {
             self.first_due = None;
-            return if self.is_held() { Situation::Held } else { Situation::Ended(self.ends.last_at().unwrap_or(now)) };
+            return if self.is_held() { Situation::Held } else { Situation::Ended(self.ends.last_at_or(now)) };
         };
         if self.last.is_none() && self.first_due.is_none_or(|due| due <= now) {
             self.first_due = self.members.firing().map(|member| first_due(member, &self.timing, now)).min();

@@ -142,7 +142,8 @@ impl Group {
     fn hold(&mut self, has_hold: impl Fn(Issue) -> bool, now: Round) {
         self.content.firing.clear();
         for (id, member) in &mut self.members {
-            if std::mem::replace(&mut member.has_hold, has_hold(issue(id))) {
+            let was_held = std::mem::replace(&mut member.has_hold, has_hold(issue(id)));
+            if was_held && !member.has_hold && now >= member.released_until {
                 member.released_until = now + self.route.group_interval.or(self.route.group_wait).unwrap_or(0);
             }
             if !member.has_hold && now >= member.released_until {
