@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde_json::Value;
-use tidegate_event::Event;
+use tidegate_event::{Event, Severity};
 use tidegate_http::{Dialect, Step};
 use tidegate_router::STORE_FAILING;
 use tidegate_sink_slack::Slack;
@@ -89,7 +89,14 @@ fn check_messages(mode: Mode, dialect: &Slack, messages: &[&SlackMessage], last:
         })?;
     } else {
         let newest = messages.last().ok_or("promise 2: there is no message")?;
-        ensure(is_current(newest), || format!("promise 2: the last message is not up to date: {messages:?}"))?;
+        let is_enough = match last {
+            // A webhook gets no changes of texts or values, and no lower severity.
+            Event::Issue(issue) if mode == Mode::Webhook && !issue.is_closed() => {
+                severity(newest) >= Some(issue.severity)
+            }
+            _ => is_current(newest),
+        };
+        ensure(is_enough, || format!("promise 2: the last message is not up to date: {messages:?}"))?;
     }
     if let (Event::Issue(issue), Some(shown)) = (last, existing.last()) {
         let (green, closed) = (shown.is_green(), issue.is_closed());
@@ -98,6 +105,10 @@ fn check_messages(mode: Mode, dialect: &Slack, messages: &[&SlackMessage], last:
         })?;
     }
     Ok(())
+}
+
+fn severity(message: &SlackMessage) -> Option<Severity> {
+    Severity::ALL.into_iter().find(|severity| message.text().to_lowercase().starts_with(severity.as_str()))
 }
 
 /// Checks that no message goes back to an earlier event, and that exactly the possible duplicates are marked.
