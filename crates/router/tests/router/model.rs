@@ -6,6 +6,7 @@
 //! ```
 
 mod driver;
+mod rare;
 mod reference;
 mod schedule;
 
@@ -63,7 +64,7 @@ fn router_sends_the_messages_of_the_model() {
 
 #[test]
 fn schedules_lead_to_every_action() {
-    let messages = (0..SEEDS).flat_map(|seed| reference::run(&Schedule::random(seed)));
+    let messages = (0..SEEDS).flat_map(|seed| reference::run(&Schedule::random(seed)).messages);
     let actions: BTreeSet<Action> = messages.map(|message| message.action).collect();
     assert_eq!(actions.len(), 7, "{actions:?}");
 }
@@ -73,10 +74,12 @@ fn number(variable: &str) -> Option<u64> {
 }
 
 fn agrees(schedule: &Schedule) -> bool {
+    let expected = reference::run(schedule);
     // After a 503, an alert may be open, so it is closed in any case. Which alerts were tried depends on the queue.
-    let is_certain = |message: &Message| message.action != Action::Resolved || !schedule.failure.may_have_applied();
+    let ignores_resolved = schedule.failure.may_have_applied() || expected.may_omit_resolved;
+    let is_certain = |message: &Message| !(ignores_resolved && message.action == Action::Resolved);
     let router = driver::run(schedule).into_iter().filter(is_certain);
-    router.eq(reference::run(schedule).into_iter().filter(is_certain))
+    router.eq(expected.messages.into_iter().filter(is_certain))
 }
 
 /// Simplifies a schedule for as long as the router and the model differ.
@@ -88,31 +91,11 @@ fn minimise(mut schedule: Schedule) -> Schedule {
 }
 
 fn report(schedule: &Schedule) -> String {
-    let model = lines(reference::run(schedule));
+    let model = lines(reference::run(schedule).messages);
     let router = lines(driver::run(schedule));
     format!("{schedule}model:\n{model}router:\n{router}")
 }
 
 fn lines(items: impl IntoIterator<Item = impl Debug>) -> String {
     items.into_iter().map(|item| format!("  {item:?}\n")).collect::<Vec<_>>().concat()
-}
-
-#[test]
-fn survey() {
-    let mut seen = BTreeSet::new();
-    let mut bad = 0;
-    let first = number("TIDEGATE_FIRST_SEED").unwrap_or(0);
-    for seed in first..first + number("TIDEGATE_SEEDS").unwrap_or(SEEDS) {
-        let schedule = Schedule::random(seed);
-        if !agrees(&schedule) {
-            bad += 1;
-            if bad <= number("MOST").unwrap_or(14) {
-                let text = report(&minimise(schedule));
-                if seen.insert(text.clone()) {
-                    println!("== {seed} {text}");
-                }
-            }
-        }
-    }
-    println!("bad {bad}");
 }

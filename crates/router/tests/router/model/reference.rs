@@ -1,5 +1,5 @@
-//! The rules for notifications. It shares no code with the router, and ignores reloads, renames and crashes, because they
-//! must change nothing.
+//! The rules for notifications. It shares no code with the router, and reloads, renames and crashes change
+//! nothing in it, apart from `may_be_open`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -155,6 +155,15 @@ impl Group {
     }
 }
 
+/// The result of a schedule.
+#[derive(Default)]
+pub(super) struct Expected {
+    /// The messages that the destination must accept, sorted.
+    pub(super) messages: Vec<Message>,
+    /// Whether a hold applied while a resolved message waited. The router may then drop that message.
+    pub(super) may_omit_resolved: bool,
+}
+
 struct Model<'a> {
     schedule: &'a Schedule,
     /// By route, `group_by` and value.
@@ -163,7 +172,7 @@ struct Model<'a> {
     mutes: BTreeMap<&'static str, Round>,
     outage_until: Round,
     queue: Vec<(Action, Vec<&'static str>)>,
-    messages: Vec<Message>,
+    expected: Expected,
 }
 
 impl Model<'_> {
@@ -205,6 +214,9 @@ impl Model<'_> {
         let is_available = now >= self.outage_until;
         for group in self.groups.values_mut() {
             group.hold(|issue| is_muted(issue) || is_inhibited(issue), now);
+            let is_held = group.content.firing.is_empty() && !group.members.is_empty();
+            self.expected.may_omit_resolved |=
+                is_held && self.queue.iter().any(|(action, _)| *action == Action::Resolved);
             let Some(action) = group.decide(self.schedule, now) else { continue };
             match action {
                 // A close that is due is final, even if it must wait for the end of an outage.
@@ -216,26 +228,29 @@ impl Model<'_> {
             }
         }
         if is_available {
-            self.messages.extend(self.queue.drain(..).map(|(action, issues)| Message { round: now, action, issues }));
+            self.expected.messages.extend(self.queue.drain(..).map(|(action, issues)| Message {
+                round: now,
+                action,
+                issues,
+            }));
         }
     }
 }
 
-/// Returns the messages that the destination must accept, sorted.
-pub(super) fn run(schedule: &Schedule) -> Vec<Message> {
+pub(super) fn run(schedule: &Schedule) -> Expected {
     let mut model = Model {
         schedule,
         groups: BTreeMap::new(),
         mutes: BTreeMap::new(),
         outage_until: 0,
         queue: Vec::new(),
-        messages: Vec::new(),
+        expected: Expected::default(),
     };
     for (now, step) in schedule.rounds() {
         model.notify(now);
         model.apply(step, now);
         model.notify(now);
     }
-    model.messages.sort();
-    model.messages
+    model.expected.messages.sort();
+    model.expected
 }

@@ -92,7 +92,7 @@ pub(super) struct Schedule {
     pub(super) update_interval: Round,
     /// One or two.
     pub(super) routes: Vec<Route>,
-    steps: Vec<Step>,
+    pub(super) steps: Vec<Step>,
 }
 
 impl Schedule {
