@@ -13,7 +13,7 @@ use crate::record::Record;
 /// The start of the record names.
 pub(super) const ENDS: &str = "ends/";
 /// The most closed members that a group shows.
-const MAX_ENDED: usize = 20;
+pub(super) const MAX_ENDED: usize = 20;
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Ends {

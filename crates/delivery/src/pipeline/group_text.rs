@@ -2,6 +2,7 @@
 
 use tidegate_event::{GroupContent, GroupedAlert, IssueEvent, IssueKey, Labels, Name, Origin, Severity, figure, text};
 
+use super::ends::MAX_ENDED;
 use super::members::Members;
 use crate::ISSUE_DIGEST;
 
@@ -121,10 +122,12 @@ fn cause(members: &Members, ended: &[GroupedAlert], labels: &Labels, annotations
     };
     let firing = members.firing_count();
     let closed_limit = if firing == 0 { FIRING + CLOSED } else { CLOSED };
+    let closed_title =
+        if ended.len() < MAX_ENDED { "Closed:\n".to_owned() } else { format!("Closed (the latest {MAX_ENDED}):\n") };
     let parts = [
         ("", text::cut(shared, LINE)),
         ("Firing:\n", lines(members.firing().map(firing_line), firing, FIRING)),
-        ("Closed:\n", text::list(ended.iter().map(closed_line), LINES, closed_limit)),
+        (&closed_title, text::list(ended.iter().map(closed_line), LINES, closed_limit)),
         ("Labels: ", text::line(&list(labels), LINE)),
     ];
     let parts = parts.iter().filter(|(_, text)| !text.is_empty()).map(|(title, text)| format!("{title}{text}"));

@@ -252,6 +252,17 @@ async fn alerts_that_were_muted_from_the_start_take_the_present_route() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn close_of_a_large_group_says_that_its_list_is_incomplete() {
+    let (world, chat) = (World::new(), MockSink::new("chat"));
+    let router = run(world.router().with_integration(routed("chat", &chat, [by_name("env!=x")]))).await;
+    let alerts: Vec<_> = (0..30).map(|node| alert(&world, "Full", &node.to_string(), "")).collect();
+    let ends = alerts.iter().map(|alert| ending(&world, alert, 10)).collect();
+    router.handle.submit_alerts(ends).await.expect("alerts");
+    wait(60).await;
+    assert!(last(&chat).cause.starts_with("Closed (the latest 20):\n"), "{}", last(&chat).cause);
+}
+
+#[tokio::test(start_paused = true)]
 async fn text_of_a_group_is_sorted_and_has_the_descriptions() {
     let (world, chat) = (World::new(), MockSink::new("chat"));
     let router = run(world.router().with_integration(routed("chat", &chat, [by_name("env!=x")]))).await;
