@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_base::error::describe;
 use tidegate_detect::{Condition, IssueDetails};
 use tidegate_event::{IssueKey, Resource, Severity};
 use tidegate_store::{StoreError, StoreErrorKind};
@@ -43,7 +44,12 @@ pub(super) struct Trouble {
 
 impl Trouble {
     pub(super) fn new(store: Store, error: &StoreError, since: DateTime<Utc>) -> Self {
-        Self { store, since, kind: Some(error.kind()), why: error_text(error.context(), error) }
+        let why = match error.kind() {
+            // The system's error says the same as these kinds.
+            StoreErrorKind::Full | StoreErrorKind::Io | StoreErrorKind::Denied => error_text(error.context(), error),
+            _ => describe(error),
+        };
+        Self { store, since, kind: Some(error.kind()), why }
     }
 
     pub(super) fn late(store: Store, since: DateTime<Utc>) -> Self {
