@@ -145,7 +145,7 @@ async fn explain_shows_deliveries_and_recipients() {
             &[
                 ", opened 2",
                 "2 closed  critical: ",
-                "95.0 %",
+                "50.0 %",
                 "deliveries to ops:",
                 "1 open    unavailable",
                 "1 open    accepted",
