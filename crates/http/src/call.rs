@@ -4,9 +4,9 @@ use bytes::Bytes;
 use http::header::{AUTHORIZATION, CONTENT_TYPE};
 use http::{HeaderMap, HeaderName, HeaderValue, Method, Request, Uri};
 use serde::Serialize;
-use tidegate_sink::{SinkError, SinkErrorKind};
+use tidegate_sink::{Receipt, SinkError, SinkErrorKind};
 
-use crate::Harmless;
+use crate::{Harmless, Progress};
 
 /// The number of headers of a usual request, with those that the client adds.
 const HEADERS: usize = 12;
@@ -32,6 +32,7 @@ pub struct Call {
     headers: HeaderMap,
     body: Bytes,
     harmless: bool,
+    progress: Option<Receipt>,
     fault: Option<String>,
 }
 
@@ -50,6 +51,7 @@ impl Call {
             headers: HeaderMap::with_capacity(HEADERS),
             body: Bytes::new(),
             harmless: false,
+            progress: None,
             fault: None,
         }
     }
@@ -109,6 +111,12 @@ impl Call {
         self
     }
 
+    /// Sets the [`Progress`] that the request stands for, if there is any.
+    pub fn with_progress(mut self, receipt: Option<Receipt>) -> Self {
+        self.progress = receipt;
+        self
+    }
+
     /// Returns the request.
     ///
     /// # Errors
@@ -130,6 +138,9 @@ impl Call {
         *request.headers_mut() = self.headers;
         if self.harmless {
             request.extensions_mut().insert(Harmless);
+        }
+        if let Some(receipt) = self.progress {
+            request.extensions_mut().insert(Progress(receipt));
         }
         Ok(request)
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use http::{Request, Response};
-use tidegate_sink::{Delivery, Outcome, Probe, Profile, SinkError};
+use tidegate_sink::{Delivery, Outcome, Probe, Profile, Receipt, SinkError};
 
 /// The protocol of a service, as a pure function from the responses so far to the next request or the outcome.
 ///
@@ -37,7 +37,6 @@ pub trait Dialect: Send + Sync {
 }
 
 /// The next step of a delivery.
-#[expect(clippy::large_enum_variant, reason = "a step is used at once and never stored")]
 pub enum Step {
     /// Send a request.
     Send {
@@ -110,6 +109,11 @@ fn debug_send(f: &mut fmt::Formatter<'_>, after: Duration, request: &Request<Byt
 /// clear refusal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Harmless;
+
+/// The receipt for the next attempt, in the [extensions](Request::extensions_mut) of a request. It applies if the delivery
+/// fails at this request or a later one, and something may have been applied.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Progress(pub Receipt);
 
 macro_rules! forward {
     ($pointer:ident) => {

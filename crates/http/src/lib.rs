@@ -86,7 +86,7 @@ mod verdict;
 
 pub use call::Call;
 pub use client::{HttpTransport, HttpTransportBuilder, has_invalid_port, is_loopback};
-pub use dialect::{Dialect, Harmless, ProbeStep, Step};
+pub use dialect::{Dialect, Harmless, ProbeStep, Progress, Step};
 pub use error::{TransportError, TransportErrorKind};
 pub use response::{date, excerpt, retry_after};
 pub use secrets::{masked, reveal, url_encoded, url_secrets};

@@ -8,7 +8,7 @@ use http::{Method, Request, Response, StatusCode};
 use tidegate_base::{Clock, SystemClock};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError, SinkErrorKind};
 
-use crate::{Dialect, Harmless, ProbeStep, Step, Transport};
+use crate::{Dialect, Harmless, ProbeStep, Progress, Step, Transport};
 
 /// The most requests per delivery. A protocol that polls the result of a queued request needs about ten; more means an
 /// endless loop in the dialect.
@@ -70,11 +70,11 @@ impl<D: Dialect, T: Transport> HttpSink<D, T> {
             match self.dialect.step(delivery, &exchange.responses, self.clock.system_time()) {
                 Ok(Step::Send { after, request }) => {
                     if let Err(error) = exchange.send(after, request).await {
-                        return Outcome::Failed(exchange.judge(error));
+                        return exchange.fail(error);
                     }
                 }
                 Ok(Step::Done(outcome)) => return exchange.end(outcome),
-                Err(error) => return Outcome::Failed(exchange.judge(error)),
+                Err(error) => return exchange.fail(error),
             }
         }
     }
@@ -86,14 +86,16 @@ struct Exchange<'a, T> {
     responses: Vec<Response<Bytes>>,
     /// Whether the service may have applied one of the requests.
     may_have_applied: bool,
+    /// The progress of the last request that had one.
+    progress: Option<Progress>,
 }
 
 impl<'a, T: Transport> Exchange<'a, T> {
     fn new(transport: &'a T) -> Self {
-        Self { transport, responses: Vec::new(), may_have_applied: false }
+        Self { transport, responses: Vec::new(), may_have_applied: false, progress: None }
     }
 
-    async fn send(&mut self, after: Duration, request: Request<Bytes>) -> Result<(), SinkError> {
+    async fn send(&mut self, after: Duration, mut request: Request<Bytes>) -> Result<(), SinkError> {
         if self.responses.len() >= MAX_REQUESTS {
             let context = format!("the delivery did not finish within {MAX_REQUESTS} requests");
             return Err(SinkError::new(SinkErrorKind::Unconfirmed, context));
@@ -102,10 +104,23 @@ impl<'a, T: Transport> Exchange<'a, T> {
             tokio::time::sleep(after).await;
         }
         let harmless = is_harmless(&request);
+        if let Some(progress) = request.extensions_mut().remove() {
+            self.progress = Some(progress);
+        }
         let response = self.transport.send(request).await?;
         self.may_have_applied |= !harmless && may_have_applied(response.status());
         self.responses.push(response);
         Ok(())
+    }
+
+    /// Returns the outcome of a delivery that ends with `error`.
+    fn fail(&self, error: SinkError) -> Outcome {
+        let error = self.judge(error);
+        let may_have_applied = self.may_have_applied || error.kind().may_have_applied();
+        match &self.progress {
+            Some(Progress(receipt)) if may_have_applied => Outcome::Failed(error.with_receipt(receipt.clone())),
+            _ => Outcome::Failed(error),
+        }
     }
 
     /// Converts `error` to `Unconfirmed` if an earlier request may have been applied.
@@ -120,10 +135,10 @@ impl<'a, T: Transport> Exchange<'a, T> {
 
     fn end(&self, outcome: Outcome) -> Outcome {
         match outcome {
-            Outcome::Failed(error) => Outcome::Failed(self.judge(error)),
+            Outcome::Failed(error) => self.fail(error),
             Outcome::Untouched if self.may_have_applied => {
                 let context = "the delivery was abandoned after a request that may have been applied";
-                Outcome::Failed(SinkError::new(SinkErrorKind::Unconfirmed, context))
+                self.fail(SinkError::new(SinkErrorKind::Unconfirmed, context))
             }
             outcome => outcome,
         }

@@ -100,6 +100,7 @@ impl Delivered {
             Ok(Some(Outcome::Rejected(reason))) => Err(TestError::new(format!("rejected: {reason}"))),
             Ok(Some(Outcome::Failed(error))) | Err(error) => {
                 self.maybe_applied |= error.kind().may_have_applied();
+                self.receipt = error.receipt().cloned().or(self.receipt.take());
                 Err(TestError { kind: Some(error.kind()), ..TestError::new(error.words()) })
             }
             Ok(Some(Outcome::Untouched) | None) => Err(TestError::new("the sink did not send it".to_owned())),

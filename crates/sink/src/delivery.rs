@@ -13,7 +13,8 @@ pub struct Delivery {
     pub id: DeliveryId,
     /// The event.
     pub event: Arc<Event>,
-    /// The receipt of the previous delivery for this episode or notification, from the same destination.
+    /// The receipt of the previous delivery for this episode or notification, from the same destination. A
+    /// [failed attempt](crate::SinkError::with_receipt) can replace it.
     pub prior: Option<Receipt>,
     /// Whether an earlier attempt may have taken effect. The sink should then search for the result before it creates
     /// another one; with `prior`, only if the object that the receipt names was deleted.

@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use tidegate_base::error::describe_as;
 
+use crate::Receipt;
+
 /// A failed delivery. The kind decides when the router retries.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error("{context}: {kind}")]
@@ -12,6 +14,7 @@ pub struct SinkError {
     retry_after: Option<Duration>,
     of_item: bool,
     unapplied: bool,
+    receipt: Option<Receipt>,
     context: String,
     #[source]
     source: Option<Arc<dyn Error + Send + Sync>>,
@@ -69,7 +72,15 @@ impl SinkErrorKind {
 impl SinkError {
     /// Creates an error. `context` names the problem and its fix, and must not contain a secret.
     pub fn new(kind: SinkErrorKind, context: impl Into<String>) -> Self {
-        Self { kind, retry_after: None, of_item: false, unapplied: false, context: context.into(), source: None }
+        Self {
+            kind,
+            retry_after: None,
+            of_item: false,
+            unapplied: false,
+            receipt: None,
+            context: context.into(),
+            source: None,
+        }
     }
 
     /// Limits the error to this event: other events do not wait for it, and the integration counts as working once one
@@ -84,6 +95,13 @@ impl SinkError {
     /// [`Unconfirmed`](SinkErrorKind::Unconfirmed).
     pub fn unapplied(mut self) -> Self {
         self.unapplied = true;
+        self
+    }
+
+    /// Sets the receipt for the next attempt, which gets it as [`prior`](crate::Delivery::prior). A delivery of several
+    /// requests records its progress with it, so that a retry does not repeat a step that notifies people.
+    pub fn with_receipt(mut self, receipt: Receipt) -> Self {
+        self.receipt = Some(receipt);
         self
     }
 
@@ -124,6 +142,11 @@ impl SinkError {
     /// Returns whether the service applied [nothing](Self::unapplied), although it accepted a request.
     pub fn is_unapplied(&self) -> bool {
         self.unapplied
+    }
+
+    /// Returns the [receipt for the next attempt](Self::with_receipt).
+    pub fn receipt(&self) -> Option<&Receipt> {
+        self.receipt.as_ref()
     }
 
     /// Returns the problem and its fix.

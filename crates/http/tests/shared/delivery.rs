@@ -73,7 +73,10 @@ pub(crate) async fn deliver_until_accepted(
     for _ in 0..1_000 {
         match deliver(sink, &delivery).await {
             Outcome::Accepted(receipt) => return receipt,
-            Outcome::Failed(error) => delivery.maybe_applied |= error.kind().may_have_applied(),
+            Outcome::Failed(error) => {
+                delivery.maybe_applied |= error.kind().may_have_applied();
+                delivery.prior = error.receipt().cloned().or(delivery.prior);
+            }
             other => panic!("{other:?}"),
         }
     }

@@ -24,13 +24,16 @@ pub(crate) const MAX_WAIT: Duration = Duration::from_secs(95);
 /// The wait between the close of an alert and a new one with the same alias, if the close may still be queued.
 const CLOSE_WAIT: Duration = Duration::from_secs(5);
 
-/// The receipt of a delivery: an alert with this alias exists.
+/// The receipt of a delivery: the alert with this alias.
 #[derive(Debug, Serialize, Deserialize)]
 struct AlertReceipt {
     alias: String,
     /// Missing in receipts of older versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     severity: Option<Severity>,
+    /// The last attempt failed while it closed or created the alert, so the alert may not be open.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    unconfirmed: bool,
 }
 
 /// The settings of the sink.
@@ -96,6 +99,7 @@ struct Results {
 pub(crate) struct Conversation<'a> {
     issue: &'a IssueEvent,
     alias: String,
+    prior: Option<AlertReceipt>,
     context: Context<'a>,
     next: Next,
     /// The wait before the next request.
@@ -116,12 +120,13 @@ impl<'a> Conversation<'a> {
         let Event::Issue(issue) = &*delivery.event else { return None };
         let alias = issue.key.id();
         let receipt = delivery.prior.as_ref().and_then(|receipt| receipt.read::<AlertReceipt>().ok());
-        let exists = receipt.is_some_and(|receipt| receipt.alias == alias);
+        let prior = receipt.filter(|receipt| receipt.alias == alias);
+        let exists = prior.as_ref().is_some_and(|prior| !prior.unconfirmed);
         let is_jsm = context.classifier.flavor == Flavor::Jsm;
         let (next, remaining): (_, &[Change]) = match (exists, delivery.maybe_applied) {
             _ if issue.is_closed() => (Next::Change(Change::Close), &[]),
             // An acknowledged alert notifies nobody again, so a higher severity opens a new one.
-            (true, _) if delivery.raises_severity() => (Next::Change(Change::Close), &[]),
+            _ if prior.is_some() && delivery.raises_severity() => (Next::Change(Change::Close), &[]),
             (true, _) if is_jsm => (Next::Change(Change::Note), &[]),
             (true, _) => (Next::Change(UPDATE[0]), &UPDATE[1..]),
             (false, true) if !is_jsm => (Next::Lookup(0), &[]),
@@ -132,6 +137,7 @@ impl<'a> Conversation<'a> {
         Some(Self {
             issue,
             alias,
+            prior,
             context,
             next,
             after: Duration::ZERO,
@@ -266,11 +272,16 @@ impl<'a> Conversation<'a> {
         // If the alert was closed or deleted while the problem persists, a new alert notifies the people on call. One that
         // is closed right after its creation stays closed: the integration may be set up to do that.
         let is_jsm = self.context.classifier.flavor == Flavor::Jsm;
+        let update: &[Change] = if is_jsm { &[Change::Note] } else { &UPDATE };
         let was_closed = self.results.applied.contains(&Change::Close);
         if (self.results.not_open || was_closed) && !self.issue.is_closed() && !self.created {
             if was_closed && is_jsm {
                 // Jira Service Management may not report that the close was applied.
                 self.wait(CLOSE_WAIT);
+            }
+            // The close may have overtaken the creation of the last attempt. Another creation would not change that alert.
+            if !was_closed && self.prior.as_ref().is_some_and(|prior| prior.unconfirmed) {
+                self.remaining.extend(update);
             }
             self.results = Results::default();
             self.next = Next::Change(Change::Create);
@@ -280,7 +291,7 @@ impl<'a> Conversation<'a> {
         if !self.issue.is_closed()
             && self.results.rejected.extract_if(.., |(change, _)| *change == Change::Close).count() > 0
         {
-            self.remaining.extend(if is_jsm { &[Change::Note][..] } else { &UPDATE });
+            self.remaining.extend(update);
         }
         if let Some(reason) = self.rejection() {
             return Some(Outcome::Rejected(reason));
@@ -288,8 +299,20 @@ impl<'a> Conversation<'a> {
         if self.send_next_change() {
             return None;
         }
-        let receipt = AlertReceipt { alias: self.alias.clone(), severity: Some(self.issue.severity) };
+        let receipt =
+            AlertReceipt { alias: self.alias.clone(), severity: Some(self.issue.severity), unconfirmed: false };
         Some(Outcome::Accepted(Receipt::new(&receipt).ok()))
+    }
+
+    /// Returns the receipt for the next attempt, in case this one fails. Once the new alert is requested, a retry must not
+    /// close it again.
+    fn progress(&self) -> Option<Receipt> {
+        let severity = match self.next {
+            Next::Change(Change::Create) => Some(self.issue.severity),
+            Next::Change(Change::Close) => self.prior.as_ref()?.severity,
+            _ => return None,
+        };
+        Receipt::new(&AlertReceipt { alias: self.alias.clone(), severity, unconfirmed: true }).ok()
     }
 
     /// Returns the reason if any change was rejected.
@@ -349,7 +372,7 @@ impl<'a> Conversation<'a> {
             Next::Change(Change::Close) => (Method::POST, alert("/close"), Some(payload::close(issue))),
         };
         let call = Call::new(method, self.context.endpoint, &path);
-        let call = call.with_authorization("GenieKey", self.context.classifier.key);
+        let call = call.with_authorization("GenieKey", self.context.classifier.key).with_progress(self.progress());
         match body {
             Some(body) => call.with_json(&body).build(),
             None => call.build(),

@@ -3,7 +3,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
-use http::{Request, Response};
+use http::Response;
 use serde::Serialize;
 use serde_json::{Map, Value};
 use tidegate_base::{Revealed, Secret};
@@ -50,9 +50,9 @@ impl PagerDuty {
         reveal(&self.routing_key, "PagerDuty's `routing_key`")
     }
 
-    fn request(&self, mut body: Map<String, Value>, key: &str) -> Result<Request<Bytes>, SinkError> {
+    fn call(&self, mut body: Map<String, Value>, key: &str) -> Call {
         body.insert("routing_key".to_owned(), key.into());
-        Call::post(&self.endpoint, PATH).with_json(&body).build()
+        Call::post(&self.endpoint, PATH).with_json(&body)
     }
 }
 
@@ -66,37 +66,41 @@ impl Dialect for PagerDuty {
             return Ok(Step::Done(Outcome::Rejected(Reason::new("the PagerDuty sink supports issues only"))));
         };
         let key = self.key()?;
-        let (mut after, mut responses) = (Duration::ZERO, responses);
+        let receipt = Receipt::new(&Alert { severity: issue.severity }).ok();
+        let mut after = Duration::ZERO;
+        let mut responses = responses;
         // An acknowledged incident notifies nobody again, so a higher severity opens a new one.
         if delivery.raises_severity() {
             let [resolved, rest @ ..] = responses else {
-                return Ok(Step::send(self.request(resolve(issue), &key)?));
+                return Ok(Step::send(self.call(resolve(issue), &key).build()?));
             };
             if let Reply::Failed(error) = interpret(resolved, &key, now) {
                 return Err(error);
             }
-            (after, responses) = (PAUSE, rest);
+            after = PAUSE;
+            responses = rest;
         }
         let detail = match responses {
             [] => Detail::Full,
             [.., last] => match interpret(last, &key, now) {
-                Reply::Accepted => {
-                    let receipt = Receipt::new(&Alert { severity: issue.severity }).ok();
-                    return Ok(Step::Done(Outcome::Accepted(receipt)));
-                }
+                Reply::Accepted => return Ok(Step::Done(Outcome::Accepted(receipt))),
                 Reply::Failed(error) => return Err(error),
                 Reply::TooLarge(_) if responses.len() == 1 => Detail::Minimal,
                 Reply::TooLarge(reason) | Reply::Rejected(reason) => return Ok(Step::Done(Outcome::Rejected(reason))),
             },
         };
-        Ok(Step::Send { after, request: self.request(body(issue, &self.links, detail), &key)? })
+        // If the response is lost, the incident may exist. The retry must only trigger, unless the severity rises again.
+        let opens_incident = delivery.prior.is_none() || delivery.raises_severity();
+        let call = self.call(body(issue, &self.links, detail), &key);
+        let request = call.with_progress(receipt.filter(|_| opens_incident)).build()?;
+        Ok(Step::Send { after, request })
     }
 
     /// Resolves an alert that does not exist. PagerDuty ignores it if the routing key is valid.
     fn probe(&self, responses: &[Response<Bytes>], now: DateTime<Utc>) -> Result<ProbeStep, SinkError> {
         let key = self.key()?;
         let Some(response) = responses.first() else {
-            return Ok(ProbeStep::send(self.request(probe_body(), &key)?));
+            return Ok(ProbeStep::send(self.call(probe_body(), &key).build()?));
         };
         match interpret(response, &key, now) {
             Reply::Accepted => Ok(ProbeStep::Done(

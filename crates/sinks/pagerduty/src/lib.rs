@@ -21,7 +21,8 @@
 //! | change of the issue | request |
 //! |---|---|
 //! | opened | a `trigger` with the issue's [id](tidegate_event::IssueKey::id) as `dedup_key` |
-//! | updated | another `trigger`, which replaces the data of the open alert. A higher severity also raises the urgency of the incident, if the service uses dynamic notifications |
+//! | updated | another `trigger`, which replaces the data of the open alert |
+//! | more severe | a `resolve` and a `trigger`, because an acknowledged incident notifies nobody again |
 //! | closed | a `resolve` of that `dedup_key`, which PagerDuty ignores if no such alert is open |
 //!
 //! | field | content |
@@ -33,7 +34,7 @@
 //! | `custom_details` | cause, remedy, the [command for the guide](tidegate_event::IssueEvent::guide_command), measured values with their limits, resource, start time, episode and number of the event |
 //! | `links` | the [configured links](PagerDutyBuilder::with_link), and the [guide](tidegate_event::IssueEvent::guide_url) to the kind of issue |
 //!
-//! A repeated `trigger` joins the open alert, so a retry after a lost response does no harm and no receipt is needed. An
+//! A repeated `trigger` joins the open alert, so a retry after a lost response does no harm. An
 //! issue is updated at most every 15 min; new issues, higher severities and resolved issues are sent at once. The sink sends
 //! up to four requests at a time and 105 a minute; PagerDuty accepts about 120 per key.
 //!

@@ -24,13 +24,31 @@ const MAX_PAGES: usize = 20;
 const MAX_NOT_EDITABLE: usize = 3;
 
 /// The ID of a message, stored as the receipt. `ts` looks like a number but is an identifier.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct MessageId {
     channel: String,
     ts: String,
     /// The severity of an issue in the message. Missing in receipts of older versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     severity: Option<Severity>,
+    /// The last attempt failed while it posted a reply.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    unconfirmed_reply: bool,
+}
+
+impl MessageId {
+    fn new(channel: String, ts: String, severity: Option<Severity>) -> Self {
+        Self { channel, ts, severity, unconfirmed_reply: false }
+    }
+
+    /// Reads the receipt of a delivery. After an unconfirmed first post, it only has the severity.
+    fn prior(delivery: &Delivery) -> Self {
+        delivery.prior.as_ref().and_then(|receipt| receipt.read().ok()).unwrap_or_default()
+    }
+
+    fn is_known(&self) -> bool {
+        !self.channel.is_empty() && !self.ts.is_empty()
+    }
 }
 
 /// The channel and the credentials.
@@ -107,11 +125,11 @@ impl<'a> Exchange<'a> {
             called: Vec::new(),
             responses,
         };
-        let prior = delivery.prior.as_ref().and_then(|receipt| receipt.read::<MessageId>().ok());
-        match prior.filter(|id| !id.channel.is_empty() && !id.ts.is_empty()) {
-            Some(id) => exchange.action = Action::Edit(id),
-            None if delivery.maybe_applied => exchange.search()?,
-            None => {}
+        let prior = MessageId::prior(delivery);
+        if prior.is_known() {
+            exchange.action = Action::Edit(prior);
+        } else if delivery.maybe_applied {
+            exchange.search()?;
         }
         Ok(Some(exchange))
     }
@@ -136,7 +154,7 @@ impl<'a> Exchange<'a> {
             }
             // If nobody must be notified, the edit is enough if Slack refuses the reply.
             (Action::Edit(id), Reply::Ok(_)) | (Action::Reply(id), _) => {
-                let receipt = MessageId { severity: severity(&self.delivery.event), ..id.clone() };
+                let receipt = MessageId::new(id.channel.clone(), id.ts.clone(), severity(&self.delivery.event));
                 Ok(Some(Outcome::Accepted(Receipt::new(&receipt).ok())))
             }
             (Action::Post, Reply::Ok(body)) => self.handle_post(*body).map(Some),
@@ -160,7 +178,7 @@ impl<'a> Exchange<'a> {
             return Err(SinkError::new(SinkErrorKind::Unconfirmed, message));
         };
         let channel = body.channel.unwrap_or_else(|| self.bot.channel.to_owned());
-        let id = MessageId { channel, ts, severity: severity(&self.delivery.event) };
+        let id = MessageId::new(channel, ts, severity(&self.delivery.event));
         Ok(Outcome::Accepted(receipt(&id, self.maybe_duplicate.as_deref())))
     }
 
@@ -233,11 +251,7 @@ impl<'a> Exchange<'a> {
         let cursor = body.response_metadata.map(|metadata| metadata.next_cursor).filter(|cursor| !cursor.is_empty());
         match (found, cursor) {
             (Some(found), _) => {
-                self.action = Action::Edit(MessageId {
-                    channel: self.bot.channel.to_owned(),
-                    ts: found.ts.clone(),
-                    severity: None,
-                });
+                self.action = Action::Edit(MessageId::new(self.bot.channel.to_owned(), found.ts.clone(), None));
             }
             (None, Some(cursor)) if self.pages < MAX_PAGES => self.action = Action::Search(cursor),
             (None, Some(_)) => self.post_again("the last 1,000 messages have no earlier copy, but older ones may"),
@@ -267,7 +281,7 @@ impl<'a> Exchange<'a> {
                 "channel": id.channel,
                 "thread_ts": id.ts,
                 "reply_broadcast": self.delivery.must_notify(),
-                "text": reply_text(&self.delivery.event),
+                "text": reply_text(&self.delivery.event, MessageId::prior(self.delivery).unconfirmed_reply),
                 "unfurl_links": false,
                 "unfurl_media": false,
             })),
@@ -279,7 +293,21 @@ impl<'a> Exchange<'a> {
         }
         let method = self.action.method();
         let counted = Counted { method, further: self.called.contains(&method) };
-        Ok(counted.on(call.harmless().build()?))
+        Ok(counted.on(call.harmless().with_progress(self.progress()).build()?))
+    }
+
+    /// Returns the receipt for the next attempt, in case the response to the next request is lost.
+    fn progress(&self) -> Option<Receipt> {
+        let prior = MessageId::prior(self.delivery);
+        let progress = match &self.action {
+            // If the retry finds the message and the severity has risen since, an edit is not enough.
+            Action::Post if !prior.is_known() => {
+                MessageId { severity: Some(severity(&self.delivery.event)?), ..MessageId::default() }
+            }
+            Action::Reply(id) => MessageId { severity: prior.severity, unconfirmed_reply: true, ..id.clone() },
+            _ => return None,
+        };
+        Receipt::new(&progress).ok()
     }
 
     fn edit(&self, id: &MessageId) -> Map<String, Value> {
@@ -300,7 +328,7 @@ impl<'a> Exchange<'a> {
 
 /// Returns whether an update is also a reply to the edited message.
 fn needs_reply(delivery: &Delivery, updates: Updates) -> bool {
-    let is_update = delivery.prior.is_some() && matches!(*delivery.event, Event::Issue(_));
+    let is_update = MessageId::prior(delivery).is_known() && matches!(*delivery.event, Event::Issue(_));
     delivery.must_notify() || (updates == Updates::Thread && is_update)
 }
 

@@ -102,11 +102,14 @@ fn body(event: &Event, message: Message, layout: Layout, maybe_duplicate: bool) 
 }
 
 /// Returns the text of a reply to the message of an issue. The cause shows what has changed if the summary is the same.
-pub(crate) fn reply_text(event: &Event) -> String {
+pub(crate) fn reply_text(event: &Event, maybe_duplicate: bool) -> String {
     let Event::Issue(issue) = event else { return String::new() };
     let headline = Message::of_issue(issue, PLAIN).with_notice(event).headline();
     let mut lines = vec![headline, escape(&issue.cause, PLAIN.long), stale_note(issue).to_owned()];
     lines.retain(|line| !line.is_empty());
+    if maybe_duplicate {
+        lines.push(MAYBE_DUPLICATE.to_owned());
+    }
     lines.join("\n")
 }
 

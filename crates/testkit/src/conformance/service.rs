@@ -22,7 +22,10 @@ async fn send(sink: &impl Sink, issue: &IssueEvent, prior: Option<Receipt>) -> R
     for _ in 0..MAX_ATTEMPTS {
         match deliver(sink, std::slice::from_ref(&delivery)).await?.remove(0) {
             Outcome::Accepted(receipt) => return Ok(receipt.or(prior)),
-            Outcome::Failed(error) => delivery.maybe_applied |= error.kind().may_have_applied(),
+            Outcome::Failed(error) => {
+                delivery.maybe_applied |= error.kind().may_have_applied();
+                delivery.prior = error.receipt().cloned().or(delivery.prior);
+            }
             other => return broken(format!("with a queue: {other:?}")),
         }
     }

@@ -1,6 +1,6 @@
 use chrono::{DateTime, Utc};
-use tidegate_event::{Event, time};
-use tidegate_sink::{Delivery, Outcome, SinkError};
+use tidegate_event::{Event, Severity, time};
+use tidegate_sink::{Delivery, Keeps, Outcome, SinkError};
 use tidegate_store::Change;
 
 use super::{AlertLane, Call};
@@ -87,6 +87,19 @@ impl AlertLane {
                     entry.not_before = Some(later(now, gate.wait(entry.failures)));
                 }
                 episode.delivered.is_seen |= error.kind().may_have_applied();
+                if let Some(receipt) = error.receipt() {
+                    episode.delivered.receipt = Some(receipt.clone());
+                }
+                // A pager may have closed its alert without opening the new one. The next event must not wait for the update
+                // interval, even if the severity has fallen again.
+                let is_replacing =
+                    self.profile.keeps() == Keeps::Alerts && episode.action == Some(Action::RaiseSeverity);
+                if is_replacing
+                    && (error.kind().may_have_applied() || error.receipt().is_some())
+                    && let Some((severity, _)) = &mut episode.delivered.accepted
+                {
+                    *severity = Severity::Info;
+                }
                 episode.pending.get_or_insert(waiting);
             }
             Outcome::Untouched => {
@@ -95,7 +108,8 @@ impl AlertLane {
             }
         }
         if is_done {
-            (entry.failures, entry.not_before) = (0, None);
+            entry.failures = 0;
+            entry.not_before = None;
             if step.closes {
                 // After a crash, a repeated close would close the alert of the next episode.
                 entry.saved_with = None;

@@ -5,12 +5,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use tidegate_event::{Event, EventKind, IssueEvent, IssueKey, Notification, Severity};
-use tidegate_sink::{Keeps, Outcome, Profile, Rate};
+use tidegate_sink::{Keeps, Outcome, Profile, Rate, Receipt, SinkErrorKind};
 use tidegate_store::Change;
 use tidegate_testkit::sample::{self, Episode};
 
 use super::{AlertLane, Next, Unsaved};
-use crate::lane::fixture::{Sent, at, event, gate};
+use crate::lane::fixture::{Sent, at, event, failure, gate};
 use crate::lane::{Gate, Subject};
 use crate::{Events, MuteMatcher, Policy, Subscription};
 
@@ -232,4 +232,23 @@ fn events_that_are_not_due_do_not_enlarge_a_call() {
         fixture.offer(&event(Notification::new(number.to_string(), "backup", "Done.", due)), 1, due);
     }
     assert_eq!(fixture.next(1, at(0)).map(|sent| sent.batch.len()), Some(1));
+}
+
+#[test]
+fn after_a_failed_rise_a_pager_gets_the_next_event_at_once_with_the_receipt_of_the_failure() {
+    let profile = Profile::new("pager").with_keeps(Keeps::Alerts).with_update_interval(Duration::from_mins(15));
+    let mut lane = Fixture::new(&profile);
+    let disk = episode(1);
+    lane.offer(&event(disk.update_at(Severity::Warning)), 1, at(0));
+    let sent = lane.next(1, at(0)).expect("the alert");
+    lane.accept(&sent, 2, at(0));
+    lane.offer(&event(disk.update_at(Severity::Critical)), 3, at(10));
+    let sent = lane.next(3, at(10)).expect("the rise");
+    let receipt = Receipt::new(&"resolved").expect("JSON");
+    let error = failure(SinkErrorKind::Unconfirmed).with_receipt(receipt.clone());
+    lane.lane.settle(sent.ticket, Ok(vec![Outcome::Failed(error)]), &mut lane.gate, at(10));
+
+    lane.offer(&event(disk.update_at(Severity::Warning)), 4, at(11));
+    let sent = lane.next(4, at(60)).expect("the lower severity");
+    assert_eq!(sent.only().prior, Some(receipt));
 }

@@ -7,11 +7,14 @@ use tidegate_event::IssueEvent;
 use tidegate_sink::SinkErrorKind::{Misconfigured, Throttled, Unauthorized, Unconfirmed};
 use tidegate_sink::{Outcome, Sink};
 use tidegate_sink_pagerduty::PagerDutySink;
+use tidegate_testkit::model::PagerDutyService;
 use tidegate_testkit::sample;
 use tidegate_testkit::server::{Fault, Point, RetryAfter, text};
 
 use crate::common::{KEY, deliver, deliver_until_accepted, kind, service};
-use crate::mock::{assert_delivers_despite_faults, serve};
+use crate::mock::{
+    assert_delivers_despite_faults, lose_each_response_of_a_rise, lose_the_first_response_before_a_rise, serve,
+};
 use crate::network_faults::{assert_faults, assert_unreachable};
 
 fn sink(url: &str) -> PagerDutySink {
@@ -83,4 +86,22 @@ async fn sends_less_detail_if_the_event_is_too_large() {
     let statuses: Vec<u16> = pagerduty.requests().iter().map(|request| request.status).collect();
     assert_eq!((statuses, server.received().len()), (vec![413, 202], 2));
     assert_eq!((pagerduty.alerts().len(), pagerduty.complaints()), (1, Vec::new()));
+}
+
+fn assert_paged_once_for_each_severity(pagerduty: &PagerDutyService, when: &str) {
+    let alerts = pagerduty.alerts();
+    let alerts: Vec<_> = alerts.iter().map(|alert| (alert.severity(), alert.is_open())).collect();
+    assert_eq!(alerts, [("warning", false), ("critical", true)], "{when}");
+}
+
+#[tokio::test]
+async fn a_rise_pages_once_whichever_response_is_lost() {
+    lose_each_response_of_a_rise(service, sink, assert_paged_once_for_each_severity).await;
+}
+
+#[tokio::test]
+async fn a_rise_after_an_unconfirmed_alert_pages() {
+    let pagerduty = service();
+    lose_the_first_response_before_a_rise(&pagerduty, sink).await;
+    assert_paged_once_for_each_severity(&pagerduty, "");
 }

@@ -13,7 +13,9 @@ use tidegate_testkit::sample::{self, Episode};
 use tidegate_testkit::server::{Fault, Point, RandomServerFaults, RetryAfter, text};
 
 use crate::common::{CHANNEL, TOKEN, deliver, deliver_until_accepted, kind, service};
-use crate::mock::{assert_delivers_despite_faults, serve};
+use crate::mock::{
+    assert_delivers_despite_faults, lose_each_response_of_a_rise, lose_the_first_response_before_a_rise, serve,
+};
 use crate::network_faults::{assert_faults, assert_unreachable};
 
 fn sink(url: &str) -> SlackSink {
@@ -123,4 +125,22 @@ async fn rejects_logs_without_a_request() {
     let log: Event = sample::log("a line").into();
     assert!(matches!(deliver(&sink(&server.url()), &sample::delivery(log)).await, Outcome::Rejected(_)));
     assert_eq!(server.received().len(), 0);
+}
+
+#[tokio::test]
+async fn a_rise_notifies_whichever_response_is_lost_and_marks_a_second_reply() {
+    lose_each_response_of_a_rise(service, sink, |slack, when| {
+        assert_eq!(slack.messages().len(), 1, "{when}");
+        let replies = slack.replies();
+        assert!(replies[0].starts_with("Critical"), "{when}");
+        assert!(replies[1..].iter().all(|reply| reply.contains("This may be a duplicate")), "{when}: {replies:?}");
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_rise_after_an_unconfirmed_message_notifies() {
+    let slack = service();
+    lose_the_first_response_before_a_rise(&slack, sink).await;
+    assert_eq!((slack.messages().len(), slack.replies().len()), (1, 1));
 }
