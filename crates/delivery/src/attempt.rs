@@ -2,7 +2,7 @@ use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 use tidegate_base::error::describe_as;
 use tidegate_event::{EpisodeId, Event, IssueKey, IssueState, Severity, time};
-use tidegate_sink::{Outcome, Receipt, SinkError};
+use tidegate_sink::{Outcome, Receipt};
 use tidegate_store::{Change, Space};
 
 use crate::record::Record;
@@ -83,7 +83,7 @@ impl Attempt {
                 ("accepted".to_owned(), receipt.as_ref().and_then(Receipt::note).map(str::to_owned))
             }
             Outcome::Rejected(reason) => ("rejected".to_owned(), Some(reason.to_string())),
-            Outcome::Failed(error) => (error.kind().to_string(), Some(words(error))),
+            Outcome::Failed(error) => (error.kind().to_string(), Some(describe_as(error.context(), error))),
             Outcome::Untouched => ("untouched".to_owned(), None),
         };
         let (words, summary) = (words.map(|words| shortened(&words, RESPONSE)), shortened(summary, SUMMARY));
@@ -110,11 +110,6 @@ impl Attempt {
     pub(crate) fn keys(group: &str, bits: u32) -> impl Iterator<Item = String> {
         (0..KEPT).filter(move |number| bits & (1 << number) != 0).map(move |number| format!("{group}/{number:02}"))
     }
-}
-
-/// Returns the message of an error with its causes, without its kind.
-fn words(error: &SinkError) -> String {
-    describe_as(error.context(), error)
 }
 
 fn shortened(words: &str, most: usize) -> String {

@@ -27,7 +27,7 @@ use tidegate_detect::Ledger;
 use tidegate_event::{Event, IssueEvent, IssueKey, Origin};
 use tidegate_store::Change;
 
-pub(crate) use decide::{Action, Decision, Limits, Received, Situation, decide, first_due, was_due};
+pub(crate) use decide::{Action, Decision, Limits, Received, Situation, close_due, decide, first_due, was_due};
 pub use hold::{Hold, Holds};
 pub use recipient::{Recipient, RecipientState};
 pub use saved::SavedGroups;

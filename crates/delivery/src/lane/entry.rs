@@ -7,10 +7,9 @@ use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Severity};
 use tidegate_sink::{Delivery, Receipt};
 use tidegate_store::{Change, Space, StoreError};
 
-use super::later;
 use super::queue::{Turn, rank};
 use super::subject::{Step, Subject};
-use crate::pipeline::{Action, Decision, Limits, Received, Situation, decide, first_due, is_group};
+use crate::pipeline::{Action, Decision, Limits, Received, Situation, close_due, decide, first_due, is_group};
 use crate::record::Record;
 use crate::{STORE_FAILING, Timing};
 
@@ -287,7 +286,7 @@ impl Entry {
     }
 
     /// Returns whether an issue returns with the severity and texts that the destination had when it closed.
-    pub(super) fn has_content_of(&self, returned: &Event) -> bool {
+    fn has_content_of(&self, returned: &Event) -> bool {
         let Some((episode, waiting)) = self.head() else { return false };
         let (Event::Issue(closed), Event::Issue(returned)) = (&*waiting.event, returned) else { return false };
         // The close may have replaced an update.
@@ -298,20 +297,26 @@ impl Entry {
     }
 
     /// Lets a new episode continue the alert of the last one, whose close waits for `group_interval`. Returns that episode.
-    pub(super) fn continue_alert(&mut self, next: Step, now: DateTime<Utc>) -> Option<EpisodeId> {
-        let interval = self.timing.group_interval.filter(|_| !next.closes && !self.is_group())?;
+    /// The event waits only if its content is new to the destination.
+    pub(super) fn continue_alert(&mut self, returned: &Waiting, now: DateTime<Utc>) -> Option<EpisodeId> {
+        let next = returned.step();
+        if next.closes || self.is_group() || self.in_flight.is_some() {
+            return None;
+        }
+        let is_known = self.has_content_of(&returned.event);
         let [last] = self.episodes.as_mut_slice() else { return None };
         let Event::Issue(closed) = &*last.pending.as_ref()?.event else { return None };
         let is_waiting = closed.is_closed() && last.delivered.order < u64::from(closed.sequence);
-        let is_in_time = last.delivered.accepted.is_some() && now < later(closed.at, interval);
-        if last.id == next.episode || !is_waiting || !is_in_time || self.in_flight.is_some() {
+        let is_in_time = last.delivered.accepted.is_some() && now < close_due(closed.at, &self.timing, now);
+        if last.id == next.episode || !is_waiting || !is_in_time {
             return None;
         }
         let first = || Box::new(Continued { episode: closed.episode, opened_at: closed.opened_at, sequence: 0 });
         let continued = last.delivered.continues.get_or_insert_with(first);
         continued.sequence = continued.sequence.saturating_add(closed.sequence);
-        last.pending = None;
+        last.pending = (!is_known).then(|| returned.clone());
         last.delivered.order = next.order;
+        last.delivered.accepted_order = if is_known { next.order } else { u64::MAX };
         Some(std::mem::replace(&mut last.id, next.episode))
     }
 

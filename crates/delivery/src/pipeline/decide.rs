@@ -82,9 +82,7 @@ pub(crate) fn decide(
         (_, Situation::Held) => None,
         (None, Situation::Open { first_due, .. }) => due(Action::Open, first_due),
         (None, Situation::Ended(_)) => due(Action::Close, now),
-        (Some(_), Situation::Ended(at)) => {
-            due(Action::Close, timing.group_interval.map_or(now, |interval| later(at.min(now), interval)))
-        }
+        (Some(_), Situation::Ended(at)) => due(Action::Close, close_due(at, timing, now)),
         (Some(received), Situation::Open { severity, .. }) if severity > received.severity => {
             due(Action::RaiseSeverity, now)
         }
@@ -115,6 +113,11 @@ fn received_at(issue: &IssueEvent) -> DateTime<Utc> {
 /// Returns when the first message about an issue is due.
 pub(crate) fn first_due(issue: &IssueEvent, timing: &Timing, now: DateTime<Utc>) -> DateTime<Utc> {
     later(received_at(issue).min(now), timing.group_wait)
+}
+
+/// Returns when the close of an open alert is due. Until then, an issue that returns continues the alert.
+pub(crate) fn close_due(ended_at: DateTime<Utc>, timing: &Timing, now: DateTime<Utc>) -> DateTime<Utc> {
+    timing.group_interval.map_or(now, |interval| later(ended_at.min(now), interval))
 }
 
 /// Returns whether a closed issue has lasted until its first message was due.

@@ -125,7 +125,7 @@ impl<'a> Recipient<'a> {
         let Some(issue) = as_issue(event) else { return };
         if !path.is_grouped {
             self.state.groups.remove(&issue.key);
-            return self.lane.queue_issue(event, is_held, self.state.may_know, now);
+            return self.lane.queue_issue(event, path.selection.timing, is_held, self.state.may_know, now);
         }
         self.state.groups.put(event, path.identity.clone(), path.selection.timing, is_held, now, effects);
         if issue.is_closed() && self.lane.digest().contains(&issue.episode) {

@@ -10,7 +10,7 @@ use tidegate_store::Change;
 use tokio::sync::watch;
 
 use super::Engine;
-use super::error_text::error_text;
+use super::error_text::source_error_text;
 use crate::SOURCE_UNAVAILABLE;
 
 /// How long a source must work after a failure until its issue closes.
@@ -73,7 +73,7 @@ impl Engine {
     pub(super) fn source_failed(&mut self, source: usize, error: &SourceError) {
         let now = self.now();
         let Some(source) = self.sources.get_mut(source).filter(|source| !*source.resting.borrow()) else { return };
-        let why = error_text(error.context(), error);
+        let why = source_error_text(error);
         tracing::warn!(source = %source.name, why, "the source is unavailable; trying again with backoff");
         (source.opened_at, source.has_issue) = (None, true);
         let since = source.unavailable.as_ref().map_or(now, |(since, _)| *since);

@@ -4,12 +4,11 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_base::error::describe;
 use tidegate_detect::{Condition, IssueDetails};
 use tidegate_event::{IssueKey, Resource, Severity};
 use tidegate_store::{StoreError, StoreErrorKind};
 
-use super::error_text::error_text;
+use super::error_text::store_error_text;
 use crate::STORE_FAILING;
 
 /// How long a store must fail or not respond until the issue opens.
@@ -44,12 +43,7 @@ pub(super) struct Trouble {
 
 impl Trouble {
     pub(super) fn new(store: Store, error: &StoreError, since: DateTime<Utc>) -> Self {
-        let why = match error.kind() {
-            // The system's error says the same as these kinds.
-            StoreErrorKind::Full | StoreErrorKind::Io | StoreErrorKind::Denied => error_text(error.context(), error),
-            _ => describe(error),
-        };
-        Self { store, since, kind: Some(error.kind()), why }
+        Self { store, since, kind: Some(error.kind()), why: store_error_text(error) }
     }
 
     pub(super) fn late(store: Store, since: DateTime<Utc>) -> Self {

@@ -8,10 +8,10 @@ use tidegate_sink::{Delivery, Keeps, Reason};
 use tidegate_store::Change;
 
 use super::{AlertLane, identity};
+use crate::lane::DeadLetter;
 use crate::lane::entry::{Entry, Episode, Waiting};
 use crate::lane::subject::{Step, Subject};
-use crate::lane::{DeadLetter, later};
-use crate::pipeline::was_due;
+use crate::pipeline::{close_due, was_due};
 
 /// How long a delivered notification is kept, so that a revision edits its message.
 const REVISABLE: TimeDelta = TimeDelta::days(7);
@@ -27,7 +27,7 @@ impl AlertLane {
         }
         let is_wanted = || !step.closes && self.subscription.takes(&self.integration, event);
         if self.has(&subject, step.episode) || is_wanted() {
-            self.enqueue(subject, Waiting { event: Arc::clone(event), salt: 0 }, now);
+            self.route_and_enqueue(subject, Waiting { event: Arc::clone(event), salt: 0 }, now);
         }
     }
 
@@ -45,7 +45,7 @@ impl AlertLane {
             let delivered = &mut self.entries[id].episode_or_new(step.episode).delivered;
             delivered.is_seen |= !is_delayed;
             delivered.in_digest = false;
-            self.enqueue(subject, Waiting { event: Arc::clone(event), salt }, now);
+            self.route_and_enqueue(subject, Waiting { event: Arc::clone(event), salt }, now);
         }
     }
 
@@ -86,7 +86,7 @@ impl AlertLane {
         let delivered = &mut self.entries[id].episode_or_new(step.episode).delivered;
         delivered.is_seen = true;
         delivered.receipt = delivered.receipt.take().or(letter.prior.filter(|_| is_here));
-        self.enqueue(subject, waiting, now);
+        self.route_and_enqueue(subject, waiting, now);
         None
     }
 
@@ -100,22 +100,25 @@ impl AlertLane {
         entry.is_some_and(|entry| entry.episodes.iter().any(|known| known.id == episode))
     }
 
-    pub(super) fn enqueue(&mut self, subject: Subject, mut waiting: Waiting, now: DateTime<Utc>) {
+    /// Adds an event that the pipeline has not routed.
+    fn route_and_enqueue(&mut self, subject: Subject, waiting: Waiting, now: DateTime<Utc>) {
         let id = self.entry_of(subject);
         self.update_timing(id, &waiting.event);
+        self.enqueue(id, waiting, now);
+    }
+
+    pub(super) fn enqueue(&mut self, id: usize, mut waiting: Waiting, now: DateTime<Utc>) {
         let step = waiting.step();
+        let event = Arc::clone(&waiting.event);
         let entry = &mut self.entries[id];
         entry.saved_with = None;
-        let is_known = entry.has_content_of(&waiting.event);
-        let continued = entry.continue_alert(step, now);
-        self.deleted.extend(continued.map(|episode| entry.subject.record(episode)));
-        let episode = entry.episode_or_new(step.episode);
-        waiting.salt = waiting.salt.max(episode.pending.as_ref().map_or(0, |known| known.salt));
-        let event = Arc::clone(&waiting.event);
-        if continued.is_some() {
-            episode.delivered.accepted_order = if is_known { step.order } else { u64::MAX };
+        if let Some(earlier) = entry.continue_alert(&waiting, now) {
+            self.deleted.push(entry.subject.record(earlier));
+        } else {
+            let episode = entry.episode_or_new(step.episode);
+            waiting.salt = waiting.salt.max(episode.pending.as_ref().map_or(0, |known| known.salt));
+            episode.pending = Some(waiting);
         }
-        episode.pending = (continued.is_none() || !is_known).then_some(waiting);
         entry.keep_for_reminders(&event);
         // The close of an issue that was held must find it held, so that it is dropped.
         if !step.closes {
@@ -147,11 +150,8 @@ impl AlertLane {
         let dropped = entry.remove_closed(|closed, delivered| {
             let was_brief = !is_group && delivered.attempts == 0 && !delivered.is_seen && !was_due(closed, &timing);
             let is_edit = edits_messages && delivered.receipt.is_some();
-            // Until the close is due, an issue that returns continues the alert.
-            let may_return = !is_group
-                && is_only
-                && delivered.accepted.is_some()
-                && timing.group_interval.is_some_and(|interval| now < later(closed.at.min(now), interval));
+            let may_return =
+                !is_group && is_only && delivered.accepted.is_some() && now < close_due(closed.at, &timing, now);
             was_brief || !(timing.send_resolved || is_edit || may_return)
         });
         self.deleted.extend(dropped.iter().map(|episode| entry.subject.record(episode.id)));

@@ -32,20 +32,27 @@ impl AlertLane {
 
     /// Adds an event of an issue that is sent on its own, unless it is known. `may_know`: the destination may have received
     /// the issue from a router that could not save.
-    pub(crate) fn queue_issue(&mut self, event: &Arc<Event>, is_held: bool, may_know: bool, now: DateTime<Utc>) {
+    pub(crate) fn queue_issue(
+        &mut self,
+        event: &Arc<Event>,
+        timing: Timing,
+        is_held: bool,
+        may_know: bool,
+        now: DateTime<Utc>,
+    ) {
         let Some(subject) = Subject::of(event) else { return };
         let step = Step::of(event);
         let known = self.last_order(&subject, step.episode);
         if known.is_none() && step.closes {
             return;
         }
-        let id = self.entry_of(subject.clone());
+        let id = self.entry_of(subject);
         let entry = &mut self.entries[id];
+        entry.timing = timing;
         entry.has_hold = is_held;
         if known.is_some_and(|order| order >= step.order) {
             // The routes may have changed.
-            self.update_timing(id, event);
-            self.entries[id].keep_for_reminders(event);
+            entry.keep_for_reminders(event);
             self.schedule(id, now);
             return self.check_hold(id, now);
         }
@@ -53,13 +60,12 @@ impl AlertLane {
             entry.episode_or_new(step.episode).delivered.is_seen = true;
         }
         self.must_save = true;
-        self.enqueue(subject, Waiting { event: Arc::clone(event), salt: 0 }, now);
+        self.enqueue(id, Waiting { event: Arc::clone(event), salt: 0 }, now);
     }
 
     /// Adds an event of a group that is due now.
     pub(crate) fn queue_group(&mut self, event: IssueEvent, action: Action, timing: Timing, now: DateTime<Utc>) {
-        let subject = Subject::Issue(event.key.clone());
-        let id = self.entry_of(subject.clone());
+        let id = self.entry_of(Subject::Issue(event.key.clone()));
         let entry = &mut self.entries[id];
         entry.timing = timing;
         entry.has_hold = false;
@@ -71,7 +77,7 @@ impl AlertLane {
             return self.check_hold(id, now);
         }
         self.must_save = true;
-        self.enqueue(subject, Waiting { event: Arc::new(event.into()), salt: 0 }, now);
+        self.enqueue(id, Waiting { event: Arc::new(event.into()), salt: 0 }, now);
     }
 
     /// Returns the state of the delivery of the group whose last event is `last`.
