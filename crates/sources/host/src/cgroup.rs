@@ -11,17 +11,21 @@ struct Version {
     usage: &'static str,
     /// The fields of `memory.stat` with the caches that the kernel can drop, as in `MemAvailable` of a machine.
     caches: &'static [&'static str],
+    /// The field of `memory.stat` with the smallest limit of the group and all its ancestors.
+    inherited_limit: Option<&'static str>,
 }
 
 const V1: Version = Version {
     limit: "memory.limit_in_bytes",
     usage: "memory.usage_in_bytes",
     caches: &["total_inactive_file", "total_active_file"],
+    inherited_limit: Some("hierarchical_memory_limit"),
 };
 const V2: Version = Version {
     limit: "memory.max",
     usage: "memory.current",
     caches: &["inactive_file", "active_file", "slab_reclaimable"],
+    inherited_limit: None,
 };
 
 /// A control group with a memory limit in bytes.
@@ -41,8 +45,7 @@ impl Group {
         let path = self.folder.join("memory.stat");
         let stat = read(&path)?;
         let bytes = |name: &&str| -> Measured<u64> {
-            let bytes = stat.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')?.trim().parse().ok());
-            bytes.ok_or_else(|| format!("{} has no valid {name}", path.display()))
+            stat_field(&stat, name).ok_or_else(|| format!("{} has no valid {name}", path.display()))
         };
         let caches: Vec<u64> = self.version.caches.iter().map(bytes).collect::<Measured<_>>()?;
         Ok(caches.into_iter().fold(usage, u64::saturating_sub))
@@ -61,7 +64,26 @@ pub(crate) fn smallest_limit(files: &KernelFiles, total: u64) -> Measured<Option
             smallest = Some(Group { folder, version, limit });
         }
     }
+    // The limit of a pod or task is on an ancestor that a container cannot see. Its usage is hidden too, so that of the
+    // outermost visible group counts.
+    if let Some(limit) = read_inherited_limit(&root, version)?
+        && limit < smallest.as_ref().map_or(total, |group| group.limit)
+    {
+        smallest = Some(Group { folder: root, version, limit });
+    }
     Ok(smallest)
+}
+
+/// Returns the smallest limit of the group in `folder` and its ancestors, if the version reports it.
+fn read_inherited_limit(folder: &Path, version: Version) -> Measured<Option<u64>> {
+    let Some(name) = version.inherited_limit else { return Ok(None) };
+    let stat = read_if_exists(&folder.join("memory.stat"))?;
+    Ok(stat.and_then(|stat| stat_field(&stat, name)).filter(|limit| *limit > 0))
+}
+
+/// Returns a field from the text of `memory.stat`.
+fn stat_field(stat: &str, name: &str) -> Option<u64> {
+    stat.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')?.trim().parse().ok())
 }
 
 /// Finds the memory controller in the text of `/proc/self/cgroup`: its version, its root folder and the path of the

@@ -159,6 +159,23 @@ async fn container_memory_is_that_of_its_control_group() {
 }
 
 #[tokio::test]
+async fn limit_of_a_hidden_parent_group_counts_if_it_is_the_smallest() {
+    const NO_LIMIT: u64 = 9_223_372_036_854_771_712;
+    const GIB: u64 = 1 << 30;
+    let machine = copy("container-v1");
+    let group = machine.path().join("sys/fs/cgroup/memory");
+    let stat = fs::read_to_string(group.join("memory.stat")).expect("a fixture");
+    let cases = [(NO_LIMIT, 4 * GIB, 4 * GIB), (8 * GIB, 4 * GIB, 4 * GIB), (NO_LIMIT, NO_LIMIT, 65_536_000 * 1024)];
+    for (own, inherited, total) in cases {
+        fs::write(group.join("memory.limit_in_bytes"), own.to_string()).expect("written");
+        fs::write(group.join("memory.stat"), format!("{stat}hierarchical_memory_limit {inherited}\n"))
+            .expect("written");
+        let measured = build_and_measure(host(machine.path())).await;
+        assert_eq!(measured.value("system.memory.total"), Some(total as f64), "{own} {inherited}");
+    }
+}
+
+#[tokio::test]
 async fn zfs_cache_above_its_minimum_is_not_in_use() {
     let machine = copy("bare");
     let folder = machine.path().join("proc/spl/kstat/zfs");
