@@ -46,6 +46,8 @@ spec:
   serviceName: tidegate
   # The state folder belongs to one agent.
   replicas: 1
+  # The default waits until the pod is ready, so a pod with a wrong image would never be replaced.
+  podManagementPolicy: Parallel
   selector:
     matchLabels:
       app: tidegate
