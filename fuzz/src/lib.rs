@@ -5,7 +5,7 @@ mod matchers;
 mod metrics;
 
 use tidegate_source_kurrentdb::fuzzing::gossip;
-use tidegate_source_tail::fuzzing::{clef, template};
+use tidegate_source_tail::fuzzing::{clef, container, template};
 
 /// Panics if a parser handles the input incorrectly.
 pub type Check = fn(&[u8]);
@@ -13,6 +13,7 @@ pub type Check = fn(&[u8]);
 /// The names of the fuzzers with their checks.
 const FUZZERS: &[(&str, Check)] = &[
     ("clef", |lines| lines.split(|byte| *byte == b'\n').for_each(clef)),
+    ("container", container),
     ("exposition", exposition::check),
     // The responses of up to three nodes.
     ("gossip", |bodies| gossip(&bodies.splitn(3, |byte| *byte == 0).collect::<Vec<_>>())),

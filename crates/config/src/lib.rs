@@ -142,7 +142,7 @@
 //! |---|---|
 //! | `host` | `cluster`, `node`, `interval`, `volumes`, `cgroup` |
 //! | `kurrentdb` | `cluster`, `nodes`, `credentials = { username, password }`, `ca_file`, `client_certificate`, `client_key`, `allow_http`; for gossip `gossip`, `gossip_interval`, `confirm`, `discover`, `expected_nodes`; for metrics `metrics`, `metrics_interval`, `include`, `exclude`, `physical_cores`, `physical_memory` |
-//! | `tail` | `path` (a file, folder or pattern), `cluster`, `node`, `format` (`"kurrentdb"`, `"json"`, `"text"`), `min_level`, `from` (first start at the `"end"` or the `"beginning"`), `interval`; for KurrentDB `series` (`"log"`, `"log-err"`, `"log-stats"`); for JSON `fields = { time, level, message, exception }`; for text `start`, a regular expression for the first line of a record |
+//! | `tail` | `path` (a file, folder or pattern), `cluster`, `node`, `format` (`"kurrentdb"`, `"json"`, `"text"`), `container_logs`, `join_stack_traces`, `min_level`, `from` (first start at the `"end"` or the `"beginning"`), `interval`; for KurrentDB `series` (`"log"`, `"log-err"`, `"log-stats"`); for JSON `fields = { time, level, message, exception }`; for text `start`, a regular expression for the first line of a record |
 //!
 //! | sink | keys |
 //! |---|---|

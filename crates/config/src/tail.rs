@@ -13,6 +13,10 @@ struct TailKeys {
     path: PathConfig,
     #[serde(default)]
     format: FormatName,
+    #[serde(default)]
+    container_logs: bool,
+    #[serde(default)]
+    join_stack_traces: bool,
     series: Option<Vec<Series>>,
     min_level: Option<LogLevel>,
     #[serde(default)]
@@ -43,6 +47,8 @@ fn build(section: &Section<'_>) -> Result<ConfiguredSource, Refused> {
         .with_name(section.name())
         .with_path(keys.path.get())
         .with_from(keys.from)
+        .with_container_logs(keys.container_logs)
+        .with_join_stack_traces(keys.join_stack_traces)
         .with_format(format(section, keys.format, keys.fields, keys.start)?);
     if let Some(cluster) = keys.cluster {
         builder = builder.with_cluster(cluster);

@@ -9,7 +9,7 @@ use tidegate_base::{Clock, SystemClock};
 use tidegate_event::{LogLevel, Name, Resource};
 
 use crate::level::LevelFilter;
-use crate::parser::{JsonParser, Parser, RecordStart, TextParser};
+use crate::parser::{Joiner, JsonParser, Parser, RecordStart, TextParser};
 use crate::search::SearchPath;
 use crate::time::{Times, Zone};
 use crate::{Clef, Format, JsonNames, Series, StartFrom, Tail, TailError, TailErrorKind};
@@ -34,6 +34,8 @@ pub struct TailBuilder {
     clock: Arc<dyn Clock>,
     time_zone: String,
     time_format: Option<String>,
+    has_container_logs: bool,
+    joins_stack_traces: bool,
 }
 
 /// The validated settings.
@@ -49,6 +51,8 @@ pub(crate) struct Settings {
     start: RecordStart,
     min_level: Option<LogLevel>,
     times: Times,
+    has_container_logs: bool,
+    joins_stack_traces: bool,
 }
 
 impl TailBuilder {
@@ -66,6 +70,8 @@ impl TailBuilder {
             clock: Arc::new(SystemClock::new()),
             time_zone: "local".to_owned(),
             time_format: None,
+            has_container_logs: false,
+            joins_stack_traces: false,
         }
     }
 
@@ -98,6 +104,21 @@ impl TailBuilder {
     /// Sets the format of the files. Default: [`Format::KurrentDb`].
     pub fn with_format(mut self, format: Format) -> Self {
         self.format = format;
+        self
+    }
+
+    /// Sets whether a container runtime writes the files, in the format of Docker or CRI. [The format](Self::with_format)
+    /// is then that of the program in the container, and a folder is searched for files that end with `.log`.
+    /// Default: `false`.
+    pub fn with_container_logs(mut self, has_container_logs: bool) -> Self {
+        self.has_container_logs = has_container_logs;
+        self
+    }
+
+    /// Sets whether the lines of a stack trace are joined to the line before them, for up to 1 MiB and five seconds.
+    /// After a line of JSON, they become the exception of its record. Default: `false`.
+    pub fn with_join_stack_traces(mut self, joins_stack_traces: bool) -> Self {
+        self.joins_stack_traces = joins_stack_traces;
         self
     }
 
@@ -161,9 +182,14 @@ impl TailBuilder {
             let message = format!("interval is {:?}; it must be from 10 ms to 60 s", self.interval);
             return Err(TailError::new(TailErrorKind::Interval, message));
         }
+        let search_path = if self.has_container_logs {
+            SearchPath::for_containers(&self.path)
+        } else {
+            SearchPath::new(&self.path, series)
+        };
         Ok(Tail::new(Settings {
             resource: Resource { cluster: self.cluster, node: self.node, part: None },
-            search_path: SearchPath::new(&self.path, series),
+            search_path,
             name: self.name,
             path: self.path,
             from: self.from,
@@ -173,6 +199,8 @@ impl TailBuilder {
             start,
             min_level: self.min_level,
             times,
+            has_container_logs: self.has_container_logs,
+            joins_stack_traces: self.joins_stack_traces,
         }))
     }
 
@@ -193,6 +221,9 @@ impl TailBuilder {
     /// Returns the series to read; `None` for formats without series.
     fn checked_series(&self) -> Result<Option<Vec<Series>>, TailError> {
         let message = match (&self.format, &self.series) {
+            (_, Some(_)) if self.has_container_logs => {
+                "series does not apply to the logs of containers; select files with `path`"
+            }
             (Format::KurrentDb, None) => return Ok(Some(vec![Series::Log])),
             (Format::KurrentDb, Some(series)) if series.is_empty() => {
                 "series is empty; set one or more of `log`, `log-err` and `log-stats`"
@@ -270,6 +301,14 @@ fn check_fields(names: &JsonNames) -> Result<(), TailError> {
 
 impl Settings {
     pub(crate) fn parser(&self) -> Parser {
+        let parser = self.format_parser();
+        if !self.has_container_logs && !self.joins_stack_traces {
+            return parser;
+        }
+        Parser::Joined(Box::new(Joiner::new(parser, self.has_container_logs, self.joins_stack_traces)))
+    }
+
+    fn format_parser(&self) -> Parser {
         let (resource, min_level) = (self.resource.clone(), self.min_level);
         let (times, levels) = (self.times.clone(), LevelFilter::new(min_level));
         match &self.format {

@@ -25,6 +25,9 @@
 //! - [`Format::Json`]: one JSON object per line, with configurable field names.
 //! - [`Format::Text`]: text, with one or more lines per record.
 //!
+//! [`TailBuilder::with_container_logs`] reads each of them from the files of Docker and CRI, and
+//! [`TailBuilder::with_join_stack_traces`] joins stack traces to their first line.
+//!
 //! The path is a file, a folder that is searched recursively, or a pattern. In a folder, the formats JSON and text
 //! include the files with the extensions `.log`, `.json`, `.jsonl`, `.ndjson`, `.txt` and `.out`. If no file exists
 //! yet, the source reports one
@@ -37,13 +40,13 @@
 //!   again.
 //! - **Positions are identified** by the first KiB of the file and the KiB before them. If these bytes have changed, or
 //!   the file is shorter, it is read from the start. The rest of the former content is read from the file that was
-//!   renamed, copied or compressed with gzip, if its name begins like the former one, up to the first dot. A file that is
-//!   removed is read to its end.
+//!   renamed, copied or compressed with gzip, if its name begins like the former one, up to the first dot. For a symbolic
+//!   link, these files are next to its target. A file that is removed is read to its end.
 //! - **Lines are in order**: the files of a series are read one after the other, each to its end. A busy series delays
 //!   no other.
 //! - **Lines are read within a second**: the source checks the files every 250 ms, or every 500 ms after ten idle
 //!   seconds. On Linux, it searches local folders only after a notification, and every ten seconds. A final text record of
-//!   several lines is complete after half a second without a change.
+//!   several lines is complete after half a second without a change, and at the latest after five seconds.
 //! - **No line is dropped**: a line in another format is passed on as it is, with the flag
 //!   [`Unparsed`](tidegate_event::LogFlag::Unparsed). A line without a readable time gets the time at which it is read,
 //!   and a flag. Invalid UTF-8 is replaced and flagged. A line over 1 MiB is truncated, marked with `…` and flagged. An
@@ -61,8 +64,8 @@
 //!   distinguish the two cases. Later lines are lost.
 //! - Lines are lost if they are removed before they are read, or if a file is overwritten with the same number of bytes
 //!   within one tick of the filesystem's clock.
-//! - A file that is rotated more than once while the agent is stopped is read completely only if the path matches the
-//!   rotated files too, such as `app.log*`, and they are not compressed.
+//! - A file that is rotated more than once while the agent is stopped is read completely only if the rotated files
+//!   have its name and a number or date, such as `app.log.2.gz`, or if the path matches them and they are not compressed.
 //! - A copy of less than a KiB is another file if the path matches it, so its lines are read twice.
 //! - Up to 256 files stay open between two checks. If one of the others is removed, its last lines can be lost. A search
 //!   stops after 10,000 files and eight levels of folders, and does not follow links to folders.

@@ -38,7 +38,7 @@ impl Tail {
         Self { settings: Arc::new(settings) }
     }
 
-    #[cfg(test)]
+    #[cfg(any(test, feature = "fuzzing"))]
     pub(crate) fn settings(&self) -> Arc<Settings> {
         Arc::clone(&self.settings)
     }

@@ -7,8 +7,6 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use tidegate_base::error::describe;
-
 use super::content::EDGE;
 use super::cursor::FilePosition;
 use super::file_id::{Inode, Stamp};
@@ -83,10 +81,13 @@ impl Follower {
             let Some(file) = self.files.get_mut(*index) else { continue };
             tracing::info!(file = file.position.path, "the file has begun again; reading it from the start");
             let mut former = file.position.clone();
-            file.position.restart();
-            if let Some(rest) = self.find_rest(&former, now) {
-                self.files.push(rest);
-            } else if former.offset >= EDGE as u64 && !self.files.iter().any(|file| file.position.has_all_of(&former)) {
+            file.restart();
+            let rest = self.find_rest(&former, now);
+            let has_rest = rest.is_some();
+            self.files.extend(rest);
+            self.add_rotated(&former, now);
+            let has_copy = has_rest || self.files.iter().any(|file| file.position.has_all_of(&former));
+            if former.offset >= EDGE as u64 && !has_copy {
                 // A copy may be found later. The inode belongs to the new content.
                 former.inode = Inode { device: 0, number: 0 };
                 self.keep(former, now);
@@ -99,35 +100,34 @@ impl Follower {
     /// like that of the former file.
     pub(super) fn find_rest(&mut self, position: &FilePosition, now: Duration) -> Option<LogFile> {
         let mut problem = None;
-        for (path, inode) in self.find_candidates(position).unwrap_or_default() {
+        // The file behind a link is rotated in its own folder, but the link itself can be renamed too.
+        let mut candidates = self.find_candidates(position, Path::new(&position.path)).unwrap_or_default();
+        let real_path = position.real_path();
+        if real_path != Path::new(&position.path) {
+            candidates.extend(self.find_candidates(position, &real_path).unwrap_or_default());
+        }
+        for (path, inode) in candidates {
             match Handle::open(&path).and_then(|file| Ok(position.is_in(&file)?.then_some(file))) {
-                Ok(Some(file)) => {
-                    let group = Some(position.group().to_owned());
-                    let path = path.to_str()?.to_owned();
-                    let mut rest = LogFile::new(FilePosition { path, group, inode, ..position.clone() }, now);
-                    (rest.handle, rest.gone_since) = (Some(file), Some(now));
-                    return Some(rest);
-                }
+                Ok(Some(file)) => return Some(LogFile::rotated(position.in_rotated_file(&path, inode), file, now)),
                 Ok(None) => {}
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
                 Err(error) => problem = Some((path, error)),
             }
         }
         if let Some((path, error)) = problem {
-            self.report_problem(&path, &format!("may have unread lines, but cannot be read: {}", describe(&error)));
+            self.report_unreadable_rest(&path, &error);
         }
         None
     }
 
-    /// Returns the files that may have the content up to `position` and more: the same file first, then the newest.
-    fn find_candidates(&self, position: &FilePosition) -> Option<Vec<(PathBuf, Inode)>> {
-        let path = Path::new(&position.path);
+    /// Returns the files next to `path` that may continue at `position`: the same file first, then the newest.
+    fn find_candidates(&self, position: &FilePosition, path: &Path) -> Option<Vec<(PathBuf, Inode)>> {
         let name = path.file_name()?.to_str()?;
         let stem = name.split('.').next().filter(|stem| !stem.is_empty())?;
         let may_have_more = |path: &Path, metadata: &Metadata| {
             // A renamed file may still be written.
             position.inode.is_same(Inode::new(metadata))
-                || (position.offset > 0
+                || ((position.offset > 0 || position.head > 0)
                     && Stamp::new(metadata).seconds() >= position.modified
                     && (is_compressed(path) || metadata.len() > position.offset))
         };

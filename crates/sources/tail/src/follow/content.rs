@@ -3,6 +3,8 @@
 use std::io;
 use std::path::Path;
 
+use memchr::memchr;
+
 use super::cursor::FilePosition;
 use super::file_id::{Stamp, digest};
 use super::handle::Handle;
@@ -30,6 +32,11 @@ pub(super) fn not_text(start: &[u8]) -> Option<&'static str> {
         | [b'P', b'K', 3, 4, ..] => Some("is not read: it is compressed"),
         _ => None,
     }
+}
+
+/// Returns whether the lines in `bytes` end with a carriage return alone. In other files, it is part of a line.
+pub(super) fn has_only_carriage_returns(bytes: &[u8]) -> bool {
+    memchr(b'\n', bytes).is_none() && memchr(b'\r', bytes).is_some()
 }
 
 /// Returns `bytes` without the null bytes at the end.
@@ -117,7 +124,8 @@ impl FilePosition {
         (self.head, self.digest) = (bytes.len(), digest(&bytes));
         file.read_at(self.offset - self.edge() as u64, self.edge(), &mut bytes)?;
         self.before = Some(digest(&bytes));
-        self.skips_line = bytes.last().is_some_and(|byte| *byte != b'\n');
+        let line_end = if has_only_carriage_returns(&bytes) { b'\r' } else { b'\n' };
+        self.skips_line = bytes.last().is_some_and(|byte| *byte != line_end);
         Ok(())
     }
 

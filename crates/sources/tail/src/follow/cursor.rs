@@ -1,5 +1,6 @@
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use base64::Engine;
@@ -39,6 +40,9 @@ pub(super) struct Positions<F> {
 pub(super) struct FilePosition {
     #[serde(rename = "p")]
     pub(super) path: String,
+    /// The path without symbolic links, if it has any. Positions of earlier versions have none.
+    #[serde(rename = "k", default, skip_serializing_if = "Option::is_none")]
+    pub(super) target: Option<String>,
     /// `None` if it is the path.
     #[serde(rename = "r", default, skip_serializing_if = "Option::is_none")]
     pub(super) group: Option<String>,
@@ -116,8 +120,10 @@ impl<'a> Positions<&'a FilePosition> {
 impl FilePosition {
     /// The start of a file. The path must be UTF-8.
     pub(super) fn start(FoundFile { group, order, path }: FoundFile, inode: Inode) -> Self {
+        let target = resolve_links(&path);
         let path = path.to_string_lossy().into_owned();
         Self {
+            target,
             group: Some(group).filter(|group| *group != path),
             path,
             order,
@@ -142,7 +148,19 @@ impl FilePosition {
         } else {
             found.group
         };
-        Self { path: found.path, group, order: found.order, inode: found.inode, ..self }
+        Self { path: found.path, target: found.target, group, order: found.order, inode: found.inode, ..self }
+    }
+
+    /// Returns the same position in a rotated file, which stays in the group.
+    pub(super) fn in_rotated_file(&self, path: &Path, inode: Inode) -> Self {
+        let path = path.to_string_lossy().into_owned();
+        Self { path, target: None, group: Some(self.group().to_owned()), inode, ..self.clone() }
+    }
+
+    /// Returns the path without symbolic links. Rotated files are next to it.
+    pub(super) fn real_path(&self) -> PathBuf {
+        let target = self.target.clone().or_else(|| resolve_links(self.path.as_ref()));
+        target.unwrap_or_else(|| self.path.clone()).into()
     }
 
     pub(super) fn group(&self) -> &str {
@@ -163,6 +181,16 @@ impl FilePosition {
     pub(super) fn is_renamed(&self) -> bool {
         self.group.is_some() && self.order.is_default()
     }
+}
+
+/// Returns the path without symbolic links, or `None` if it has none.
+fn resolve_links(path: &Path) -> Option<String> {
+    // A link leads nowhere between the rotation of its file and the creation of the next one.
+    let target = path.canonicalize().ok().or_else(|| Some(path.parent()?.join(path.read_link().ok()?)))?;
+    if target == std::path::absolute(path).ok()? {
+        return None;
+    }
+    target.into_os_string().into_string().ok()
 }
 
 #[cfg(test)]

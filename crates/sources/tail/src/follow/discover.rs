@@ -1,12 +1,13 @@
 //! Searches for files and compares the result with the known ones.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::fs::Metadata;
 
 use foldhash::fast::RandomState;
 use tidegate_source::SourceError;
 
 use super::closed::MOUNTED_AFTER;
+use super::cursor::FilePosition;
 use super::file_id::{Inode, Stamp};
 use super::follower::{Follower, Now};
 use super::log_file::LogFile;
@@ -76,11 +77,28 @@ impl Follower {
         if !has_changed && !is_first {
             return;
         }
+        let mut replaced = self.last_positions(&others);
         for (found, metadata) in others {
             self.add(found, &metadata, now, is_first);
         }
         self.find_lost(now.since_start, is_first);
+        let is_new = |file: &&LogFile| file.gone_since.is_none() && file.position.modified == 0;
+        let new_files = self.files.iter().filter(is_new);
+        let rotated: Vec<_> = new_files.filter_map(|file| replaced.remove(&file.position.path)).collect();
+        for former in rotated {
+            self.add_rotated(&former, now.since_start);
+        }
         self.sort();
+    }
+
+    /// Returns the position in the last file that had the path of each found one.
+    fn last_positions(&self, found: &[(FoundFile, Metadata)]) -> BTreeMap<String, FilePosition> {
+        let gone = self.files.iter().filter(|file| file.gone_since.is_some()).map(|file| &file.position);
+        // Of two positions with one path, the later one replaces the earlier one.
+        let by_path: HashMap<&str, &FilePosition, RandomState> =
+            self.closed.iter().chain(gone).map(|position| (&*position.path, position)).collect();
+        let positions = found.iter().filter_map(|(found, _)| by_path.get(found.path.to_str()?).copied());
+        positions.map(|position| (position.path.clone(), position.clone())).collect()
     }
 
     /// Returns for each found file the index of the known one with its path.

@@ -2,24 +2,26 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use memchr::memchr;
-use tidegate_event::LogFlag;
+use memchr::{memchr, memrchr};
+use tidegate_event::{LogFlag, LogRecord};
 
 use super::Now;
 use super::batch::Batch;
-use super::content::{BYTE_ORDER_MARK, EDGE, not_text, without_nulls};
+use super::content::{BYTE_ORDER_MARK, EDGE, has_only_carriage_returns, not_text, without_nulls};
 use super::cursor::FilePosition;
 use super::file_id::{Inode, Stamp, digest, is_removed};
 use super::follower::Opener;
 use super::handle::Handle;
 use crate::decode::LENGTH_LIMIT;
-use crate::parser::Parser;
+use crate::parser::{End, Parser, is_container_log};
 
 const CHUNK: usize = 256 * 1024;
 /// A last record of several lines is complete after this time without a change.
 const SETTLE_TIME: Duration = Duration::from_millis(500);
 /// A last line without a line end is sent after this time without a change: its program may have died.
 const SILENCE: Duration = Duration::from_secs(5);
+/// A record of several lines is sent after this time, even if it still grows.
+const HOLD_LIMIT: Duration = Duration::from_secs(5);
 
 /// A file and the position in it.
 #[derive(Debug)]
@@ -37,8 +39,10 @@ pub(super) struct LogFile {
     read: Option<Stamp>,
     /// There is more to read, even if the file does not change.
     is_pending: bool,
-    /// Whether a line without a readable time was reported.
-    has_reported_time: bool,
+    /// The time since which the record at the position waits for more lines.
+    held_since: Option<Duration>,
+    /// Whether a line that needs other settings was reported.
+    has_reported_format: bool,
     /// Kept open while the file changes, so that a file that is removed can be read to its end.
     pub(super) handle: Option<Handle>,
 }
@@ -65,9 +69,21 @@ impl LogFile {
             found: None,
             read: None,
             is_pending: true,
-            has_reported_time: false,
+            held_since: None,
+            has_reported_format: false,
             handle: None,
         }
+    }
+
+    /// Creates a file that is no longer at the configured path.
+    pub(super) fn rotated(position: FilePosition, handle: Handle, now: Duration) -> Self {
+        Self { handle: Some(handle), gone_since: Some(now), ..Self::new(position, now) }
+    }
+
+    /// Moves to the start of the file, which has another content.
+    pub(super) fn restart(&mut self) {
+        self.position.restart();
+        self.held_since = None;
     }
 
     /// Returns whether there is more to read, even if the file does not change.
@@ -127,7 +143,6 @@ impl LogFile {
         now: Now,
         is_finished: bool,
     ) -> io::Result<Stop> {
-        let silence = now.since_start.saturating_sub(self.changed_at);
         let mut length = CHUNK + self.position.sent;
         while !batch.is_full() {
             let edge = self.position.edge();
@@ -149,12 +164,18 @@ impl LogFile {
             if is_end {
                 bytes = without_nulls(bytes);
             }
-            let is_complete = is_finished || bytes.last() == Some(&b'\n');
-            let is_final = is_end && silence >= if is_complete { SETTLE_TIME } else { SILENCE };
-            let consumed = self.parse(parser, batch, bytes, now, is_final);
+            let with_line_feeds: Vec<u8>;
+            if has_only_carriage_returns(buffer) {
+                with_line_feeds = bytes.iter().map(|byte| if *byte == b'\r' { b'\n' } else { *byte }).collect();
+                bytes = &with_line_feeds;
+            }
+            let (ready, end) = if is_end { self.ready(bytes, now, is_finished) } else { (bytes, End::Open) };
+            let consumed = self.parse(parser, batch, ready, now, end);
             batch.bytes += consumed;
             let rest = bytes.get(consumed + self.position.sent..).unwrap_or_default();
             let has_all = rest.is_empty();
+            let held_since = self.held_since.filter(|_| consumed == 0).unwrap_or(now.since_start);
+            self.held_since = (!has_all).then_some(held_since);
             let is_null = consumed == CHUNK && bytes.iter().all(|byte| *byte == 0);
             self.position.advance(consumed, buffer);
             if is_null {
@@ -169,8 +190,38 @@ impl LogFile {
         Ok(Stop::BatchFull)
     }
 
+    /// Returns how much of `bytes`, the end of the file, can be parsed, and whether more is expected.
+    fn ready<'a>(&self, bytes: &'a [u8], now: Now, is_finished: bool) -> (&'a [u8], End) {
+        let elapsed = |since| now.since_start.saturating_sub(since);
+        let silence = elapsed(self.changed_at);
+        if silence >= if is_finished { SETTLE_TIME } else { SILENCE } {
+            return (bytes, End::Abandoned);
+        }
+        if silence >= SETTLE_TIME && bytes.last() == Some(&b'\n') {
+            return (bytes, End::Settled);
+        }
+        let is_overdue = self.position.sent == 0 && self.held_since.is_some_and(|since| elapsed(since) >= HOLD_LIMIT);
+        if is_overdue && let Some(lines) = memrchr(b'\n', bytes).and_then(|last| bytes.get(..=last)) {
+            return (lines, End::Settled);
+        }
+        (bytes, End::Open)
+    }
+
+    /// Logs once which setting is missing for `record`, which was parsed from the start of `bytes`.
+    fn report_format(&mut self, record: &LogRecord, bytes: &[u8], parser: &Parser) {
+        let problem = if record.flags.contains(&LogFlag::NoTime) {
+            "a line has no readable time and gets the time of reading; set `time_format` or `fields.time`"
+        } else if record.flags.contains(&LogFlag::Unparsed) && !parser.has_container_logs() && is_container_log(bytes) {
+            "a line has the format of Docker or CRI and is not parsed; set `container_logs = true`"
+        } else {
+            return;
+        };
+        self.has_reported_format = true;
+        tracing::warn!(file = self.position.path, "{problem}");
+    }
+
     /// Parses the records in `bytes`. Returns the number of bytes consumed.
-    fn parse(&mut self, parser: &mut Parser, batch: &mut Batch, bytes: &[u8], now: Now, is_final: bool) -> usize {
+    fn parse(&mut self, parser: &mut Parser, batch: &mut Batch, bytes: &[u8], now: Now, end: End) -> usize {
         let has_mark = self.position.offset == 0 && bytes.starts_with(BYTE_ORDER_MARK);
         let mut consumed = if has_mark { BYTE_ORDER_MARK.len() } else { 0 };
         if self.position.sent > 0 {
@@ -185,27 +236,27 @@ impl LogFile {
         }
         while let Some(rest) = bytes.get(consumed..).filter(|rest| !rest.is_empty() && !batch.is_full()) {
             if self.position.skips_line {
-                let end = memchr(b'\n', rest);
-                self.position.skips_line = end.is_none();
-                consumed += end.map_or(rest.len(), |end| end + 1);
+                let line_end = memchr(b'\n', rest);
+                self.position.skips_line = line_end.is_none();
+                consumed += line_end.map_or(rest.len(), |line_end| line_end + 1);
                 continue;
             }
             if rest.first() == Some(&0) {
                 consumed += rest.iter().position(|byte| *byte != 0).unwrap_or(rest.len());
                 continue;
             }
-            let Some(parsed) = parser.next(rest, is_final, now.at) else { break };
+            let Some(parsed) = parser.next(rest, end, now.at) else { break };
             if let Some(record) = parsed.record {
-                if record.flags.contains(&LogFlag::NoTime) && !self.has_reported_time {
-                    self.has_reported_time = true;
-                    tracing::warn!(
-                        file = self.position.path,
-                        "a line has no readable time and gets the time of reading; set `time_format` or `fields.time`"
-                    );
+                if !record.flags.is_empty() && !self.has_reported_format {
+                    self.report_format(&record, rest, parser);
                 }
                 batch.push(record);
             }
-            if parsed.bytes == rest.len() && !parsed.is_truncated && rest.last() != Some(&b'\n') {
+            for record in parsed.others {
+                batch.push(record);
+            }
+            let has_no_line_end = parsed.bytes == rest.len() && !parsed.is_truncated && rest.last() != Some(&b'\n');
+            if has_no_line_end || parsed.is_incomplete {
                 self.position.sent = parsed.bytes;
                 self.position.sent_digest = Some(digest(rest));
                 batch.bytes += parsed.bytes;

@@ -11,6 +11,7 @@ mod handle;
 mod log_file;
 mod opening;
 mod report;
+mod rotated;
 #[cfg(test)]
 mod tests;
 mod watch;

@@ -64,7 +64,7 @@ impl Follower {
     ) -> io::Result<Option<(FilePosition, Option<Handle>)>> {
         let mut start = FilePosition::start(found, Inode::new(metadata));
         let is_unchanged = |closed: &FilePosition| closed.path == start.path && closed.inode.is_same(start.inode);
-        if let Some(known) = self.closed.iter().position(is_unchanged) {
+        if let Some(known) = self.closed.iter().rposition(is_unchanged) {
             return Ok(Some((self.closed.remove(known).moved_to(start), None)));
         }
         let file = Handle::Plain((self.opener)(start.path.as_ref())?);

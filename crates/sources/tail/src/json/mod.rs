@@ -2,6 +2,7 @@
 
 mod compact;
 mod fields;
+mod non_finite;
 mod scan;
 mod string;
 

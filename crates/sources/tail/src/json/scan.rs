@@ -2,11 +2,11 @@ use memchr::memchr2;
 use serde::de::IgnoredAny;
 use serde_json::{Number, Value};
 
-use super::JsonStr;
+use super::{JsonStr, non_finite};
 
 /// A scanner at a position in a JSON text. Its methods return `None` if the text is invalid.
 ///
-/// It accepts the same texts as `serde_json`, and also control characters in strings.
+/// It accepts the same texts as `serde_json`, and also control characters in strings, `NaN` and `Infinity`.
 #[derive(Debug, Clone)]
 pub(crate) struct Scanner<'a> {
     text: &'a str,
@@ -87,7 +87,7 @@ impl<'a> Scanner<'a> {
         self.skip_space();
         match self.peek()? {
             b'"' => self.string().map(Token::String),
-            b'-' | b'0'..=b'9' => self.number().map(Token::Number),
+            b'-' | b'0'..=b'9' | b'N' | b'I' => self.number().map(Token::Number),
             b'{' | b'[' => self.nested().map(Token::Nested),
             b't' => self.word("true").then_some(Token::Bool(true)),
             b'f' => self.word("false").then_some(Token::Bool(false)),
@@ -126,7 +126,12 @@ impl<'a> Scanner<'a> {
         self.at += usize::from(self.peek() == Some(b'-'));
         let first = self.peek()?;
         let digits = self.digits();
-        if digits == 0 || (first == b'0' && digits > 1) {
+        if digits == 0 {
+            let word = non_finite::word(self.text.get(start..)?)?;
+            self.at = start + word.len();
+            return Some(word);
+        }
+        if first == b'0' && digits > 1 {
             return None;
         }
         if self.peek() == Some(b'.') {
@@ -163,8 +168,13 @@ impl<'a> Scanner<'a> {
     fn nested(&mut self) -> Option<&'a str> {
         let rest = self.text.get(self.at..)?;
         let mut values = serde_json::Deserializer::from_str(rest).into_iter::<IgnoredAny>();
-        values.next()?.ok()?;
-        let length = values.byte_offset();
+        let length = if values.next()?.is_ok() {
+            values.byte_offset()
+        } else {
+            let (json, length) = non_finite::quote(rest)?;
+            serde_json::from_str::<IgnoredAny>(&json).ok()?;
+            length
+        };
         self.at += length;
         rest.get(..length)
     }
@@ -181,12 +191,12 @@ impl Token<'_> {
         }
     }
 
-    /// Returns whether any JSON parser accepts the value for sure. Escapes can be unpaired surrogates, exponents can
-    /// exceed the range of numbers, and nesting can be too deep.
+    /// Returns whether any JSON parser accepts the value for sure. Escapes can be unpaired surrogates, numbers with
+    /// letters can be out of range or not finite, and nesting can be too deep.
     pub(super) fn is_plain(self) -> bool {
         match self {
             Token::String(text) => !text.is_escaped(),
-            Token::Number(raw) => raw.len() < 300 && !raw.contains(['e', 'E']),
+            Token::Number(raw) => raw.len() < 300 && raw.bytes().all(|byte| byte <= b'9'),
             Token::Bool(_) | Token::Null => true,
             Token::Nested(_) => false,
         }
@@ -206,7 +216,7 @@ impl Token<'_> {
         }
     }
 
-    /// Converts the value. A number beyond the range of `f64` and a value nested too deep for `serde_json` become
+    /// Converts the value. A number that is not a finite `f64` and a value nested too deep for `serde_json` become
     /// strings.
     pub(crate) fn to_value(self) -> Value {
         match self {
@@ -238,7 +248,9 @@ fn parse_integer(token: &str) -> Option<Number> {
 }
 
 fn parse(raw: &str) -> Value {
-    serde_json::from_str(raw).unwrap_or_else(|_| Value::String(raw.to_owned()))
+    let with_quotes =
+        || serde_json::from_str(&non_finite::quote(raw).filter(|(_, length)| *length == raw.len())?.0).ok();
+    serde_json::from_str(raw).ok().or_else(with_quotes).unwrap_or_else(|| Value::String(raw.to_owned()))
 }
 
 #[cfg(test)]
@@ -285,6 +297,10 @@ mod tests {
             "1e",
             "+1",
             "tru",
+            "Na",
+            "-NaN",
+            "[NaN,]",
+            "[NaN",
             "nul",
             "'a'",
             r#""a"#,

@@ -130,7 +130,7 @@ fn repeats_its_start(line: &str) -> bool {
 mod tests {
     use serde_json::{Value, json};
 
-    use super::super::Parser;
+    use super::super::{End, Parser};
     use super::*;
     use crate::decode::LENGTH_LIMIT;
 
@@ -170,6 +170,15 @@ mod tests {
     }
 
     #[test]
+    fn numbers_that_are_not_finite_become_strings() {
+        let record = parse(r#"{"a":NaN,"b":-Infinity,"c":{"d":[Infinity,"NaN]",1]},"e":2,"time":NaN,"message":"m"}"#);
+        let expected =
+            json!({"a": "NaN", "b": "-Infinity", "c": {"d": ["Infinity", "NaN]", 1]}, "e": 2, "time": "NaN"});
+        assert_eq!((record.message.as_str(), Value::Object(record.fields.to_map())), ("m", expected));
+        assert_eq!(parse(r#"{"a":NaN,"message":"m"}"#).fields.as_json(), r#"{"a":"NaN"}"#);
+    }
+
+    #[test]
     fn accepts_numeric_levels() {
         let level = |level: &str| parse(&format!(r#"{{"level":{level},"message":"m"}}"#)).level;
         assert_eq!((level("50"), level("\"30\"")), (Some(LogLevel::Error), Some(LogLevel::Information)));
@@ -178,8 +187,8 @@ mod tests {
 
     #[test]
     fn unparsed_line_keeps_its_time_and_level() {
-        let line = r#"{"time":"2026-07-25T00:00:01Z","level":"error","ratio":NaN,"message":"m"}"#;
-        for line in [line, &line[..60], &line.replace("message", "text").replace("NaN", "1")] {
+        let line = r#"{"time":"2026-07-25T00:00:01Z","level":"error","ratio":nan,"message":"m"}"#;
+        for line in [line, &line[..60], &line.replace("message", "text").replace("nan", "1")] {
             let record = parse(line);
             assert_eq!((record.message.as_str(), record.level), (line, Some(LogLevel::Error)));
             assert_eq!(record.at.to_rfc3339(), "2026-07-25T00:00:01+00:00");
@@ -205,7 +214,7 @@ mod tests {
         let mut parser = Parser::Json(JsonParser::new(Resource::new(), JsonNames::default(), Times::default(), levels));
         for (level, is_kept) in [("info", false), ("error", true)] {
             let line = format!(r#"{{"level":"{level}","message":"{}"#, "x".repeat(2 * LENGTH_LIMIT));
-            let parsed = parser.next(line.as_bytes(), false, DateTime::UNIX_EPOCH).expect("a record");
+            let parsed = parser.next(line.as_bytes(), End::Open, DateTime::UNIX_EPOCH).expect("a record");
             assert_eq!((parsed.is_truncated, parsed.record.is_some()), (true, is_kept));
         }
     }

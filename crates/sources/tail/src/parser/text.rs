@@ -52,6 +52,11 @@ impl TextParser {
         Self { resource, start, times, levels }
     }
 
+    /// Returns whether `line` starts a record.
+    pub(super) fn is_first(&self, line: &[u8]) -> bool {
+        self.start.is_first(line)
+    }
+
     /// Parses the first record, as [`Parser::next`](super::Parser::next). `first` is its first line.
     pub(super) fn next(&self, bytes: &[u8], first: LineLength, is_final: bool, at: DateTime<Utc>) -> Option<Parsed> {
         let LineLength { mut length, mut with_end } = first;
@@ -79,7 +84,7 @@ impl TextParser {
         }
         let text = bytes.get(..length)?;
         let record = if text.trim_ascii().is_empty() { None } else { self.parse(text, at) };
-        Some(Parsed { bytes: with_end, record, is_truncated: false })
+        Some(Parsed::new(with_end, record))
     }
 
     /// Parses a record. Returns `None` if it is below the minimum level.
@@ -124,7 +129,7 @@ fn set_time(record: &mut LogRecord, time: Option<DateTime<Utc>>) {
 mod tests {
     use tidegate_event::LogLevel;
 
-    use super::super::Parser;
+    use super::super::{End, Parser};
     use super::*;
     use crate::time::Zone;
 
@@ -136,7 +141,8 @@ mod tests {
     fn parse_all(start: RecordStart, text: &str, is_final: bool) -> (Vec<String>, usize) {
         let mut parser = parser(start);
         let (mut at, mut messages) = (0, Vec::new());
-        while let Some(parsed) = parser.next(&text.as_bytes()[at..], is_final, DateTime::UNIX_EPOCH) {
+        let end = if is_final { End::Settled } else { End::Open };
+        while let Some(parsed) = parser.next(&text.as_bytes()[at..], end, DateTime::UNIX_EPOCH) {
             at += parsed.bytes;
             messages.extend(parsed.record.map(|record| record.message));
         }
@@ -160,7 +166,7 @@ mod tests {
         let regex = Regex::new(r"^\[(?<time>\S+) (?<level>\w+)\]").expect("a regex");
         let mut parser = parser(RecordStart::Matches(regex.clone()));
         let text = "[2026-07-25T00:00:01.5Z WARN] a\nb\n[2026-07-25T00:00:02Z INF] c\n";
-        let parsed = parser.next(text.as_bytes(), false, DateTime::UNIX_EPOCH).expect("a record");
+        let parsed = parser.next(text.as_bytes(), End::Open, DateTime::UNIX_EPOCH).expect("a record");
         let record = parsed.record.expect("not blank");
         assert_eq!(record.message, "[2026-07-25T00:00:01.5Z WARN] a\nb");
         assert_eq!(record.at.to_rfc3339(), "2026-07-25T00:00:01.500+00:00");
@@ -183,7 +189,7 @@ mod tests {
         ];
         let now = "2026-12-21T12:00:00Z".parse().expect("a time");
         for (line, expected) in lines {
-            let parsed = parser(RecordStart::NotIndented).next(line.as_bytes(), true, now).expect("a record");
+            let parsed = parser(RecordStart::NotIndented).next(line.as_bytes(), End::Settled, now).expect("a record");
             let record = parsed.record.expect("not blank");
             assert_eq!(record.at.to_rfc3339(), format!("2026-12-21T{expected}+00:00"), "{line}");
             assert!(record.flags.is_empty());

@@ -23,6 +23,7 @@ pub(crate) struct SearchPath {
     parts: Vec<Part>,
     /// `None`: files of any name.
     series: Option<Vec<Series>>,
+    extensions: &'static [&'static str],
 }
 
 #[derive(Debug, Clone)]
@@ -77,7 +78,12 @@ impl SearchPath {
                 _ => parts.push(Part::Literal(component.as_os_str().to_owned())),
             }
         }
-        Self { base, parts, series }
+        Self { base, parts, series, extensions: &EXTENSIONS }
+    }
+
+    /// Searches for the logs of containers. Docker keeps its settings next to them, in files that end with `.json`.
+    pub(crate) fn for_containers(path: &Path) -> Self {
+        Self { extensions: &["log"], ..Self::new(path, None) }
     }
 
     pub(crate) fn search(&self) -> SearchResult {
@@ -164,7 +170,7 @@ impl SearchPath {
         let single = || FoundFile { group: text.to_owned(), order: FileOrder::default(), path: path.to_owned() };
         let Some(selected) = &self.series else {
             let extension = path.extension().and_then(|extension| extension.to_str()).unwrap_or_default();
-            return (is_named || EXTENSIONS.contains(&extension)).then(single);
+            return (is_named || self.extensions.contains(&extension)).then(single);
         };
         match series::parse(name) {
             Some((series, order)) if selected.contains(&series) => {

@@ -1,12 +1,14 @@
 //! Tests of the tail source with real files, in paused time.
 
 mod clef;
+mod containers;
 mod kills;
 mod limits;
 mod model;
 mod reading;
 mod rotation;
 mod router;
+mod stack_traces;
 
 use std::collections::VecDeque;
 use std::fs::{self, OpenOptions};

@@ -385,3 +385,19 @@ async fn cursor_includes_skipped_lines() {
     assert!(reader.records().await.is_empty());
     assert_ne!(reader.cursor, before, "after 8 MiB");
 }
+
+#[tokio::test(start_paused = true)]
+async fn carriage_return_ends_a_line_only_in_a_file_without_line_feeds() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = folder.path().join("old.log");
+    append(&path, "before the start\r");
+    let mut reader = Reader::new(text_tail(folder.path()));
+    assert!(reader.messages().await.is_empty());
+    append(&path, "a\rb\r  at x\rc\r");
+    assert_eq!(reader.messages().await, ["a", "b\n  at x", "c"]);
+    reader.close();
+    append(&path, "d\r");
+    assert_eq!(reader.messages().await, ["d"]);
+    append(&folder.path().join("progress.log"), "start\n10 %\r20 %\n");
+    assert_eq!(reader.messages().await, ["start", "10 %\r20 %"]);
+}
