@@ -22,6 +22,7 @@
 //! ```
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
+mod address;
 mod clock;
 pub mod error;
 mod path;
@@ -32,6 +33,7 @@ pub mod setting;
 mod time_zone;
 mod units;
 
+pub use address::parse_listen_address;
 pub use clock::{Clock, SystemClock};
 pub use path::expand_home;
 pub use random::Random;

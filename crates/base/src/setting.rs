@@ -93,7 +93,7 @@ impl SettingError {
     }
 }
 
-/// A duration in a configuration, such as `"500ms"`, `"30s"`, `"5m"`, `"1.5h"` or `"2d"`. See [`parse_duration`].
+/// A duration in a configuration, such as `"500ms"`, `"30s"`, `"5m"`, `"1h30m"` or `"2d"`. See [`parse_duration`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct DurationConfig(Duration);
 
@@ -110,7 +110,7 @@ impl From<DurationConfig> for Duration {
     }
 }
 
-/// A number of bytes in a configuration, such as `"512B"`, `"64MiB"` or `"16GiB"`. See [`parse_size`].
+/// A number of bytes in a configuration, such as `"512B"`, `"64MiB"` or `"1GB"`. See [`parse_size`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SizeConfig(u64);
 

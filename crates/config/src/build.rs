@@ -10,6 +10,7 @@ use tidegate_router::{AlertSettings, MuteWindow};
 
 use crate::document::Document;
 use crate::log_sources::limit_to_sources;
+use crate::read::text_of;
 use crate::report::{Problem, Report};
 use crate::section::Intervals;
 use crate::tree::{Node, Span, Table, Value};
@@ -41,6 +42,8 @@ const KEYS: [&str; 12] = [
     "mute",
     "inhibit",
 ];
+/// The longest name of a source or an integration.
+const MAX_NAME: usize = 128;
 /// The keys of every `[[source]]`.
 const SOURCE: &[&str] = &["type", "name"];
 /// The keys of every `[detector.NAME]`.
@@ -68,7 +71,7 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
     let integrations = builder.integrations();
     let mutes = builder.mutes();
     let inhibit_rules = builder.inhibit_rules();
-    report.finish(root)?;
+    let warnings = report.finish(root)?;
     let configured = match root.get("detector").map(|node| &node.value) {
         Some(Value::Table(table)) => table.entries.iter().map(|(key, _)| key.name.clone()).collect(),
         _ => BTreeSet::new(),
@@ -88,6 +91,7 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
         intake_token,
         heartbeat,
         storage,
+        warnings,
     })
 }
 
@@ -226,7 +230,11 @@ impl<'a> Builder<'a> {
     fn source(&self, node: &Node, names: &mut Names, alerts: &mut Option<AlertSettings>) -> Option<ConfiguredSource> {
         let mut section = Section::new(self.report, node, SOURCE, "this source");
         let kind = section.required::<String>("type", "\"host\"");
-        let name = if section.has("name") { section.common::<String>("name") } else { kind.clone() };
+        let name = if section.has("name") {
+            section.common::<String>("name")
+        } else {
+            kind.as_deref().map(|kind| names.for_source(&section, kind))
+        };
         if let Some(name) = name {
             section.label = format!("source `{}`", name.escape_debug());
             names.check(&section, &name);
@@ -320,6 +328,10 @@ pub(crate) fn suggestion<'a>(found: &str, valid: impl IntoIterator<Item = &'a st
     nearest(found, valid).map(|name| format!("; did you mean `{name}`?")).unwrap_or_default()
 }
 
+fn is_of_name(letter: char) -> bool {
+    letter.is_ascii_alphanumeric() || matches!(letter, '.' | '_' | '-')
+}
+
 /// The names of all sources or integrations, each with its line.
 struct Names {
     sort: &'static str,
@@ -331,12 +343,23 @@ impl Names {
         Self { sort, lines: BTreeMap::new() }
     }
 
+    /// Returns the default name of a source: its type, or if that is taken, its type and its cluster.
+    fn for_source(&self, section: &Section<'_>, kind: &str) -> String {
+        let cluster = section.find("cluster").and_then(|node| text_of(node).ok()?);
+        match cluster.filter(|_| self.lines.contains_key(kind)) {
+            Some(cluster) => {
+                let name = format!("{kind}-{cluster}");
+                name.chars().map(|letter| if is_of_name(letter) { letter } else { '-' }).take(MAX_NAME).collect()
+            }
+            None => kind.to_owned(),
+        }
+    }
+
     /// Rejects an invalid or duplicate name.
     fn check(&mut self, section: &Section<'_>, name: &str) {
         let (sort, span) = (self.sort, section.span_of("name"));
-        let is_plain = |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '.' | '_' | '-');
-        if name.is_empty() || name.len() > 128 || !name.chars().all(is_plain) {
-            let message = format!("invalid {sort} name; use 1 to 128 letters, digits, `.`, `_` and `-`");
+        if name.is_empty() || name.len() > MAX_NAME || !name.chars().all(is_of_name) {
+            let message = format!("invalid {sort} name; use 1 to {MAX_NAME} letters, digits, `.`, `_` and `-`");
             section.report.record(Problem::new(ConfigErrorKind::InvalidValue, span, message));
             return;
         }

@@ -8,6 +8,8 @@ use tidegate_base::{Secret, setting};
 
 /// The newtype name of [`PathConfig`], which the reader treats specially.
 pub(crate) const PATH: &str = "$tidegate::Path";
+/// The newtype name of the types that accept text next to other forms, and no table. The reader resolves `env` for them.
+pub(crate) const TEXT_OR_OTHER: &str = "$tidegate::TextOrOther";
 
 /// A secret in a configuration: `"literal"`, `{ env = "NAME" }` or `{ file = "path" }`.
 ///

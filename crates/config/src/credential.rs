@@ -2,7 +2,8 @@
 
 use tidegate_base::Secret;
 
-use crate::{Refused, Section};
+use crate::report::Problem;
+use crate::{ConfigErrorKind, Section};
 
 /// The sorts of credentials that have a form of their own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -52,27 +53,22 @@ impl Credential {
             Self::WebhookSecret => "the signing secret of a webhook",
             Self::AwsKeyId => "the ID of an AWS access key",
             Self::Uuid => "an API key of Opsgenie or Jira, which is a UUID",
-            Self::Alphanumeric32 => "32 letters and digits, like an integration key of PagerDuty",
+            Self::Alphanumeric32 => "an integration key of PagerDuty, which has 32 letters and digits",
         }
     }
 }
 
-/// Rejects the secret of `key` if it has the form of another credential than `valid`. A proxy at another `endpoint` can have
-/// credentials of any form.
-pub(crate) fn check(
-    section: &Section<'_>,
-    key: &str,
-    secret: Option<&Secret>,
-    valid: Credential,
-) -> Result<(), Refused> {
+/// Warns if the secret of `key` has the form of another credential than `valid`. It is only a guess, and a proxy at another
+/// `endpoint` can have credentials of any form.
+pub(crate) fn check(section: &Section<'_>, key: &str, secret: Option<&Secret>, valid: Credential) {
     // A secret that cannot be read is reported elsewhere.
     let found = secret
         .filter(|_| section.report.reads_secrets && !section.has("endpoint"))
         .and_then(|secret| secret.reveal().ok())
         .and_then(|text| Credential::of(&text));
-    match found.filter(|found| *found != valid) {
-        None => Ok(()),
-        Some(found) => Err(section.refuse_at(key, format!("`{key}` is {}; it must be {}", found.noun(), valid.noun()))),
+    if let Some(found) = found.filter(|found| *found != valid) {
+        let message = format!("`{key}` looks like {}; expected {} ({})", found.noun(), valid.noun(), section.label);
+        section.report.warn(Problem::new(ConfigErrorKind::Secret, section.span_of(key), message));
     }
 }
 

@@ -98,7 +98,7 @@
 //! | `[status]` | `listen`: address of the HTTP server, such as `"127.0.0.1:2115"`, default: no server; `token` for its status page, default: only this machine can use it |
 //! | `[intake]` | `token`: bearer token for posting notifications to that server; default: only this machine can post |
 //! | `[heartbeat]` | `url`, which a program requests each `interval` (default `"1m"`) while everything works |
-//! | `[[source]]` | `type`; `name`, default the type; and the keys of that type |
+//! | `[[source]]` | `type`; `name`, default the type, for a second one with its cluster; and the keys of that type |
 //! | `[detector.NAME]` | `enabled`, default `true`; and the keys of that detector |
 //! | `[[integration]]` | `name`; `sink`, the type of the sink; the keys below; and the keys of that sink |
 //! | `[[mute]]` | `kind`, `cluster`, `node`, `integration`: the muted issues; `from` and `until`, or `days`, `start`, `end` and `time_zone`; `reason` |
@@ -165,6 +165,7 @@
 //! # Limits
 //! - A file with syntax errors gets no other checks. Only the first syntax error of each line is reported.
 //! - Unknown keys of a type with `#[serde(flatten)]` are not detected: serde does not expose its field names.
+//! - `{ env = "NAME" }` can replace any text, except in types with `#[serde(flatten)]` or `#[serde(untagged)]`.
 //! - Secrets in environment variables and files are read once while the plan is built, so that errors show at the start.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 

@@ -9,7 +9,7 @@ use tidegate_detect::Detector;
 use tidegate_event::Guide;
 use tidegate_router::{AlertSettings, InhibitRule, Integration, MuteWindow, Router, RouterBuilder};
 
-use crate::ConfiguredSource;
+use crate::{ConfigError, ConfiguredSource};
 
 /// The components of a valid configuration, built but not running yet.
 pub struct Plan {
@@ -29,6 +29,7 @@ pub struct Plan {
     pub(crate) intake_token: Option<Secret>,
     pub(crate) heartbeat: Option<Heartbeat>,
     pub(crate) storage: Storage,
+    pub(crate) warnings: Vec<ConfigError>,
 }
 
 /// A URL to request regularly while everything works, `[heartbeat]`.
@@ -81,6 +82,11 @@ impl Storage {
 }
 
 impl Plan {
+    /// Returns the values that are valid but probably not intended, such as `"${NAME}"`, in the order of the file.
+    pub fn warnings(&self) -> &[ConfigError] {
+        &self.warnings
+    }
+
     /// Returns the sources, in the order of the file.
     pub fn sources(&self) -> &[ConfiguredSource] {
         &self.sources

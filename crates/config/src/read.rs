@@ -19,9 +19,11 @@ mod reader;
 mod secret;
 #[cfg(test)]
 mod tests;
+mod text;
 
 pub(crate) use error::ReadError;
 pub(crate) use reader::Reader;
+pub(crate) use text::text_of;
 
 /// The maximum number of passes, and so of errors reported for one section.
 const MAX_PASSES: usize = 100;

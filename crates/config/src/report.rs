@@ -41,6 +41,10 @@ impl Problem {
         self
     }
 
+    fn start(&self) -> Option<usize> {
+        self.span.as_ref().map(|span| span.start)
+    }
+
     /// Adds the location. The texts are redacted, as they may quote a value whose type is not known yet.
     pub(crate) fn into_error(self, document: &Document, masks: &Masks<'_>) -> ConfigError {
         let location = self.span.map(|span| document.locate(&span, masks));
@@ -52,6 +56,7 @@ impl Problem {
 pub(crate) struct Report<'a> {
     pub(crate) document: &'a Document,
     problems: RefCell<Vec<Problem>>,
+    warnings: RefCell<Vec<Problem>>,
     recorded: RefCell<HashSet<(Option<usize>, String)>>,
     /// Offsets of the values that were read as a type other than a secret.
     public: RefCell<HashSet<usize>>,
@@ -66,6 +71,7 @@ impl<'a> Report<'a> {
         Self {
             document,
             problems: RefCell::default(),
+            warnings: RefCell::default(),
             recorded: RefCell::default(),
             public: RefCell::default(),
             reads_secrets: true,
@@ -85,11 +91,21 @@ impl<'a> Report<'a> {
 
     /// Records a problem; duplicates are ignored.
     pub(crate) fn record(&self, problem: Problem) -> Refused {
-        let key = (problem.span.as_ref().map(|span| span.start), problem.message.clone());
-        if self.recorded.borrow_mut().insert(key) {
+        if self.is_new(&problem) {
             self.problems.borrow_mut().push(problem);
         }
         Refused { _recorded: () }
+    }
+
+    /// Records a value that is valid but probably not intended; duplicates are ignored.
+    pub(crate) fn warn(&self, problem: Problem) {
+        if self.is_new(&problem) {
+            self.warnings.borrow_mut().push(problem);
+        }
+    }
+
+    fn is_new(&self, problem: &Problem) -> bool {
+        self.recorded.borrow_mut().insert((problem.start(), problem.message.clone()))
     }
 
     /// Allows the value at `span` to be printed.
@@ -102,11 +118,25 @@ impl<'a> Report<'a> {
         self.public.borrow().contains(&span.start) && !holds_secret(text)
     }
 
-    /// Returns the recorded errors, if any. `table` is the whole file, whose secret values are masked.
-    pub(crate) fn finish(self, table: &Table) -> Result<(), ConfigErrors> {
-        let problems = self.problems.take();
+    /// Returns the recorded errors, or else the warnings. `table` is the whole file, whose secret values are masked.
+    pub(crate) fn finish(self, table: &Table) -> Result<Vec<ConfigError>, ConfigErrors> {
+        let mut problems = self.problems.take();
+        let mut warnings = self.warnings.take();
+        warnings.sort_by_key(Problem::start);
         if problems.is_empty() {
-            return Ok(());
+            return Ok(self.locate(warnings, table));
+        }
+        // A warning about an invalid value is its likely cause.
+        for problem in problems.iter_mut().filter(|problem| problem.help.is_none()) {
+            let found = warnings.binary_search_by_key(&problem.start(), Problem::start).ok();
+            problem.help = found.and_then(|index| warnings.get(index)).map(|warning| warning.message.clone());
+        }
+        Err(ConfigErrors::new(self.locate(problems, table)))
+    }
+
+    fn locate(&self, problems: Vec<Problem>, table: &Table) -> Vec<ConfigError> {
+        if problems.is_empty() {
+            return Vec::new();
         }
         let (mut hidden, mut covered) = (Vec::new(), Vec::new());
         table.walk(&mut |span, value| {
@@ -124,7 +154,6 @@ impl<'a> Report<'a> {
         covered.sort_by_key(|span| span.start);
         hidden.sort_by_key(|span| span.start);
         let masks = Masks { hidden: &hidden, covered: &covered };
-        let errors = problems.into_iter().map(|problem| problem.into_error(self.document, &masks));
-        Err(ConfigErrors::new(errors.collect()))
+        problems.into_iter().map(|problem| problem.into_error(self.document, &masks)).collect()
     }
 }

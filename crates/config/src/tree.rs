@@ -30,13 +30,13 @@ pub(crate) struct Node {
 
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Value {
+    /// Also a date or time without quotes.
     Text(String),
     Integer(i64),
     /// A number that exceeds 64 bits.
     Huge,
     Float(f64),
     Flag(bool),
-    Date,
     List(Vec<Node>),
     Table(Table),
 }
@@ -106,7 +106,7 @@ impl Node {
             }
             DeValue::Float(number) => number.as_str().parse().map_or(Value::Huge, Value::Float),
             DeValue::Boolean(flag) => Value::Flag(flag),
-            DeValue::Datetime(_) => Value::Date,
+            DeValue::Datetime(time) => Value::Text(time.to_string()),
             DeValue::Array(list) => Value::List(Self::list(list)),
             DeValue::Table(table) => Value::Table(Table::new(table)),
         };
@@ -141,7 +141,6 @@ impl Value {
             Self::Float(_) => "a number",
             Self::Flag(true) => "true",
             Self::Flag(false) => "false",
-            Self::Date => "a date or time",
             Self::List(_) => "a list",
             Self::Table(_) => "a table",
         }

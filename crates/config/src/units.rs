@@ -68,7 +68,7 @@ mod tests {
         for (text, expected) in [("10/s", rate(10, 1)), ("300 / m", rate(300, 60)), ("5/2s", rate(5, 2))] {
             assert_eq!(parse_rate(text).expect(text).get(), expected, "{text}");
         }
-        for text in ["", "10", "/s", "0/s", "-1/s", "10/", "10/0s", "10/second", "1.5/s", "10/s/s"] {
+        for text in ["", "10", "/s", "0/s", "-1/s", "10/", "10/0s", "10/night", "1.5/s", "10/s/s"] {
             assert!(parse_rate(text).is_err(), "{text}");
         }
     }

@@ -173,7 +173,7 @@ mod tests {
             (r#"{"cluster": " ", "duration": "2h"}"#, "a name is empty"),
             (r#"{"kind": "disk", "duration": "2h"}"#, "unknown kind of issue \"disk\""),
             (r#"{"cluster": "a"}"#, "a mute needs a duration or an end"),
-            (r#"{"cluster": "a", "duration": "2 days"}"#, "a duration is a number and a unit"),
+            (r#"{"cluster": "a", "duration": "2 nights"}"#, "a duration is a number and a unit"),
             (r#"{"cluster": "a", "duration": "2h", "end": "2026-11-25T03:00:00Z"}"#, "not both"),
             (r#"{"cluster": "a", "duration": "0"}"#, "the end of the mute is not in the future"),
         ] {

@@ -7,12 +7,6 @@ use chrono::{DateTime, Utc};
 use tidegate_detect::IssueDetails;
 use tidegate_event::{IssueKey, Labels, Name, Severity, text};
 
-/// The usual values of the label `severity`. All others are warnings.
-const SEVERITIES: [(Severity, &[&str]); 3] = [
-    (Severity::Critical, &["critical", "page", "fatal", "emergency", "disaster"]),
-    (Severity::Error, &["error", "high", "major"]),
-    (Severity::Info, &["info", "none", "low"]),
-];
 /// The labels that a message shows as the kind, the severity and the resource.
 const MAPPED: [&str; 5] = ["alertname", "severity", "cluster", "instance", "job"];
 
@@ -41,16 +35,13 @@ impl Alert {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AlertSettings {
     pub(crate) resolve_timeout: Duration,
-    /// By the value of the label in lower case.
+    /// The configured values of the label, trimmed and in lower case.
     severities: BTreeMap<String, Severity>,
 }
 
 impl Default for AlertSettings {
     fn default() -> Self {
-        let pairs = SEVERITIES
-            .iter()
-            .flat_map(|(severity, values)| values.iter().map(|value| ((*value).to_owned(), *severity)));
-        Self { resolve_timeout: Duration::from_mins(5), severities: pairs.collect() }
+        Self { resolve_timeout: Duration::from_mins(5), severities: BTreeMap::new() }
     }
 }
 
@@ -67,15 +58,22 @@ impl AlertSettings {
     }
 
     /// Sets the severity for a value of the label `severity`, in any letter case. The empty value stands for a missing label.
+    ///
+    /// Other values are parsed as a [`Severity`]. An unknown one is a warning, and is logged once.
     pub fn with_severity(mut self, value: &str, severity: Severity) -> Self {
-        self.severities.insert(value.to_lowercase(), severity);
+        self.severities.insert(value.trim().to_lowercase(), severity);
         self
+    }
+
+    /// Returns the severity for a value of the label; `None` if it is unknown.
+    pub(crate) fn severity(&self, value: &str) -> Option<Severity> {
+        self.severities.get(&value.trim().to_lowercase()).copied().or_else(|| value.parse().ok())
     }
 
     /// Returns the severity and the texts of an alert.
     pub(crate) fn details(&self, key: &IssueKey) -> IssueDetails {
-        let severity = key.labels().value("severity").map(|value| value.to_lowercase()).unwrap_or_default();
-        let severity = self.severities.get(&severity).copied().unwrap_or(Severity::Warning);
+        let value = key.labels().value("severity").map_or("", |value| value);
+        let severity = self.severity(value).unwrap_or(Severity::Warning);
         let summary = match annotation(key, ["summary", "title"]) {
             "" if key.resource().is_empty() => key.kind().to_string(),
             "" => format!("{}: {}", key.kind(), key.resource()),

@@ -66,13 +66,13 @@
 //! ```
 //! | field | default | meaning |
 //! |---|---|---|
-//! | `id` | required | identifies the notification across all its revisions: 1 to 256 bytes without control characters |
+//! | `id` | required | identifies the notification across all its revisions: a whole number, or 1 to 256 bytes without control characters |
 //! | `revision` | 0 | a higher revision updates the notification |
-//! | `kind` | required | the category: 1 to 64 characters of `a-z`, `0-9`, `-` |
+//! | `kind` | required | the category: 1 to 64 letters, digits, `.`, `_` and `-` |
 //! | `severity` | `info` | `info`, `warning`, `error` or `critical` |
 //! | `message` | required | the text, at most 64 KiB |
 //! | `resource` | none | `cluster`, `node` and `part`, each at most 255 bytes |
-//! | `at` | now | the time in RFC 3339, at most a day in the future |
+//! | `at` | now | the [time](tidegate_event::time::parse), at most a day in the future |
 //!
 //! The body can also be a list of notifications. If one is invalid, none is accepted.
 //!

@@ -5,6 +5,7 @@ mod import;
 mod init;
 mod mute;
 mod route;
+mod time;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -20,7 +21,6 @@ pub(crate) use self::init::{InitArgs, SinkKind};
 pub(crate) use self::mute::{MuteArgs, MuteCommand, NewMuteArgs};
 pub(crate) use self::route::RouteArgs;
 use crate::flags::{parse_limit, parse_load};
-use crate::replay::parse_since;
 
 use crate::simulate::Simulation;
 
@@ -215,8 +215,8 @@ pub(crate) struct ReplayArgs {
     /// The integration to send the events to
     #[arg(long, value_name = "NAME")]
     pub(crate) integration: String,
-    /// Send events since this time: 2026-11-24T03:00:00Z, or 2h for two hours ago
-    #[arg(long, value_name = "TIME", value_parser = parse_since)]
+    /// Send events since this time: 09:00 or "2027-01-04 09:00" in local time, or 2h for two hours ago
+    #[arg(long, value_name = "TIME", value_parser = time::parse_since)]
     pub(crate) from: DateTime<Utc>,
     /// Show the events without sending them
     #[arg(long)]
@@ -332,14 +332,9 @@ pub(crate) struct TestArgs {
     /// The integrations to test [default: all]
     #[arg(value_name = "NAME")]
     pub(crate) names: Vec<String>,
-    /// Open an issue of this severity for 30 seconds, to see whether it notifies
-    #[arg(long, value_name = "SEVERITY", value_parser = severity())]
+    /// Open an issue of this severity for 30 seconds, to see whether it notifies: info, warning, error or critical
+    #[arg(long, value_name = "SEVERITY")]
     pub(crate) severity: Option<Severity>,
-}
-
-fn severity() -> impl TypedValueParser<Value = Severity> {
-    let find = |name: String| Severity::ALL.into_iter().find(|severity| severity.as_str() == name);
-    PossibleValuesParser::new(Severity::ALL.map(Severity::as_str)).try_map(move |name| find(name).ok_or("unknown"))
 }
 
 #[derive(Debug, clap::Args)]

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate::base::{Clock, Random, SystemClock, parse_duration};
+use tidegate::base::Random;
 use tidegate::event::{Event, figure};
 use tidegate::router::ReplayPlan;
 use tidegate::sinks::console::escape;
@@ -24,17 +24,6 @@ impl From<&ReplayArgs> for Request {
     fn from(args: &ReplayArgs) -> Self {
         Self { integration: args.integration.clone(), since: args.from, dry_run: args.dry_run }
     }
-}
-
-/// Parses a time (`2026-11-24T03:00:00Z`) or the duration since then (`2h`).
-pub(crate) fn parse_since(text: &str) -> Result<DateTime<Utc>, String> {
-    if let Ok(at) = text.parse() {
-        return Ok(at);
-    }
-    let invalid =
-        || "use a time, such as 2026-11-24T03:00:00Z, or a duration before now, such as 30m, 2h or 1d".to_owned();
-    let ago = chrono::TimeDelta::from_std(parse_duration(text).map_err(|_| invalid())?).map_err(|_| invalid())?;
-    Ok(SystemClock::new().now() - ago)
 }
 
 pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, String> {

@@ -16,8 +16,6 @@ use crate::holds;
 use crate::query::{self, Settings, Tools};
 use crate::summary::row;
 
-pub(crate) const SEVERITIES: [Severity; 4] = [Severity::Info, Severity::Warning, Severity::Error, Severity::Critical];
-
 /// The labels of an alert.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Request(Labels);
@@ -58,9 +56,7 @@ fn issue(labels: Labels, alerts: &AlertSettings) -> Result<IssueEvent, String> {
     }
     let kind = labels.value("alertname").ok_or("an own issue needs its kind, such as alertname=disk-usage")?;
     let word = labels.value("severity").map_or("warning", |word| word);
-    let severity = SEVERITIES.into_iter().find(|severity| severity.as_str() == word);
-    let severity =
-        severity.ok_or_else(|| format!("unknown severity {word:?}; use info, warning, error or critical"))?;
+    let severity = word.parse().map_err(|valid| format!("unknown severity {word:?}; {valid}"))?;
     let [cluster, node, part] = ["cluster", "instance", "part"].map(|name| labels.value(name).cloned());
     Ok(own_issue(kind, Resource { cluster, node, part }, severity, now))
 }

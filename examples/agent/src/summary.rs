@@ -87,9 +87,15 @@ pub(crate) fn state(text: &mut String, dir: Option<&Path>) {
     );
 }
 
+/// Returns the warnings about single values, and about components that do not fit together.
+pub(crate) fn warnings(plan: &Plan) -> String {
+    let values = plan.warnings().iter().map(|warning| format!("warning: {}\n", escape(&warning.to_string())));
+    values.chain([mismatches(plan)]).collect()
+}
+
 /// Returns a warning if there is no source, for each integration and mute whose clusters none monitors, and for own
 /// issues that no integration receives.
-pub(crate) fn warnings(plan: &Plan) -> String {
+fn mismatches(plan: &Plan) -> String {
     if plan.sources().is_empty() && !plan.accepts_alerts() {
         let rest = if plan.status().is_some() { "only notifications are sent" } else { "nothing is monitored" };
         return format!(

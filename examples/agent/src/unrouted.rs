@@ -5,11 +5,11 @@ use std::fmt::Write as _;
 
 use tidegate::base::{Clock, SystemClock};
 use tidegate::config::{ConfiguredSource, Plan};
-use tidegate::event::{Name, Resource};
+use tidegate::event::{Name, Resource, Severity};
 use tidegate::router::{DETECTOR_FAILING, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING};
 use tidegate::sinks::console::escape;
 
-use crate::route::{SEVERITIES, own_issue};
+use crate::route::own_issue;
 
 /// The most kinds that a warning names.
 const MAX_KINDS: usize = 5;
@@ -37,7 +37,7 @@ pub(crate) fn warnings(plan: &Plan) -> String {
 fn lost<'a>(plan: &Plan, kinds: impl IntoIterator<Item = &'a str>, resources: &[&Resource]) -> BTreeSet<&'a str> {
     let now = SystemClock::new().now();
     let is_received = |kind: &str, resource: &Resource| {
-        let issues = SEVERITIES.map(|severity| own_issue(kind, resource.clone(), severity, now));
+        let issues = Severity::ALL.map(|severity| own_issue(kind, resource.clone(), severity, now));
         plan.integrations().iter().any(|one| issues.iter().any(|issue| one.integration().select(issue).is_ok()))
     };
     kinds.into_iter().filter(|kind| !resources.iter().any(|resource| is_received(kind, resource))).collect()

@@ -11,6 +11,7 @@ use tidegate_template::{TemplateError, Templates};
 
 use super::{Builder, Names, routes, suggestion};
 use crate::rate_limited::RateLimited;
+use crate::read::text_of;
 use crate::report::Problem;
 use crate::tree::{Node, Span, Value};
 use crate::{ConfigErrorKind, DurationConfig, PlannedIntegration, RateConfig, Section};
@@ -205,14 +206,25 @@ fn event_kinds<'a>(section: &Section<'a>, node: &'a Node) -> Vec<(EventKind, &'a
     let mut kinds = Vec::new();
     for node in nodes {
         section.report.mark_public(&node.span);
-        let Value::Text(text) = &node.value else {
-            refuse(&node.span, &format!("found {}", node.value.noun()), "");
-            continue;
+        let text = match text_of(node) {
+            Ok(Some(text)) => text,
+            Ok(None) => {
+                refuse(&node.span, &format!("found {}", node.value.noun()), "");
+                continue;
+            }
+            Err(error) => {
+                section.report.record(Problem::new(
+                    error.kind,
+                    &node.span,
+                    format!("`source` of {}: {error}", section.label),
+                ));
+                continue;
+            }
         };
-        if let Some((_, kind)) = KINDS.into_iter().find(|(word, _)| word == text) {
+        if let Some((_, kind)) = KINDS.into_iter().find(|(word, _)| *word == text) {
             kinds.push((kind, &node.span));
         } else {
-            let suggestion = suggestion(text, KINDS.map(|(word, _)| word));
+            let suggestion = suggestion(&text, KINDS.map(|(word, _)| word));
             refuse(&node.span, &format!("found `{}`", text.escape_debug()), &suggestion);
         }
     }

@@ -1,12 +1,16 @@
 //! `[[mute]]`: maintenance windows, in which issues are muted.
 
+use std::borrow::Cow;
+
 use chrono::{DateTime, NaiveTime, Utc, Weekday};
 use serde::Deserialize;
-use tidegate_event::Resource;
+use tidegate_base::TimeZone;
+use tidegate_event::{Resource, time};
 use tidegate_router::{MuteDates, MuteMatcher, MuteSchedule, MuteWindow};
 
 use super::alerts::selector;
 use super::{Builder, suggestion};
+use crate::read::text_of;
 use crate::report::Problem;
 use crate::tree::{Node, Value};
 use crate::{ConfigErrorKind, Refused, Section};
@@ -83,7 +87,9 @@ impl Builder<'_> {
             matcher = matcher.with_kind(kind.as_str());
         }
         if let Some(integration) = &keys.integration {
-            check_name(section, "integration", "integration", integration, &self.integration_names())?;
+            let names = self.integration_names();
+            let names: Vec<&str> = names.iter().map(AsRef::as_ref).collect();
+            check_name(section, "integration", "integration", integration, &names)?;
             matcher = matcher.with_integration(integration.as_str());
         }
         if let Some(cluster) = &keys.cluster {
@@ -110,12 +116,11 @@ impl Builder<'_> {
     }
 
     /// Returns the names of all integrations, also of those with errors.
-    fn integration_names(&self) -> Vec<&str> {
+    fn integration_names(&self) -> Vec<Cow<'_, str>> {
         let Some(Node { value: Value::List(nodes), .. }) = self.root.get("integration") else { return Vec::new() };
         let names = nodes.iter().filter_map(|node| {
             let Value::Table(table) = &node.value else { return None };
-            let Value::Text(name) = &table.get("name")?.value else { return None };
-            Some(name.as_str())
+            text_of(table.get("name")?).ok()?
         });
         names.collect()
     }
@@ -135,12 +140,12 @@ fn check_name(section: &Section<'_>, key: &str, what: &str, found: &str, valid: 
 }
 
 fn schedule(section: &Section<'_>, keys: &MuteKeys) -> Result<MuteSchedule, Refused> {
-    let weekly = ["days", "days_of_month", "months", "years", "start", "end", "time_zone"]
-        .into_iter()
-        .find(|key| section.has(key));
+    let weekly = ["days", "days_of_month", "months", "years", "start", "end"].into_iter().find(|key| section.has(key));
     match (&keys.from, &keys.until, &keys.start, &keys.end) {
         (Some(from), Some(until), None, None) if weekly.is_none() => {
-            let (from, until) = (time(section, "from", from)?, time(section, "until", until)?);
+            let zone = time_zone(section, keys)?;
+            let from = time(section, "from", from, zone)?;
+            let until = time(section, "until", until, zone)?;
             if until <= from {
                 return Err(section.refuse_at("until", "`until` must be after `from`"));
             }
@@ -154,17 +159,10 @@ fn schedule(section: &Section<'_>, keys: &MuteKeys) -> Result<MuteSchedule, Refu
             let (start, end) = (time_of_day(section, "start", start)?, time_of_day(section, "end", end)?);
             let schedule = MuteSchedule::weekly(days.iter().copied().map(Weekday::from), start, end);
             let schedule = schedule.with_dates(dates(section, keys)?);
-            let zone = keys.time_zone.as_deref().unwrap_or("UTC");
-            schedule.with_time_zone(zone).map_err(|_| {
-                let message =
-                    format!("unknown time zone `{}`; use a name such as \"Europe/Berlin\"", zone.escape_debug());
-                section.refuse_at("time_zone", message)
-            })
+            let zone = time_zone(section, keys)?.to_string();
+            schedule.with_time_zone(&zone).map_err(|error| section.refuse_at("time_zone", error))
         }
-        _ => Err(missing(
-            section,
-            "either `from` and `until`, or `start` and `end` with optional `days` and `time_zone`",
-        )),
+        _ => Err(missing(section, "either `from` and `until`, or `start` and `end` with optional `days`")),
     }
 }
 
@@ -186,12 +184,22 @@ fn dates(section: &Section<'_>, keys: &MuteKeys) -> Result<MuteDates, Refused> {
     Ok(dates)
 }
 
-fn time(section: &Section<'_>, key: &str, text: &str) -> Result<DateTime<Utc>, Refused> {
-    let time = DateTime::parse_from_rfc3339(text).map(|time| time.to_utc());
-    time.map_err(|_| section.refuse_at(key, format!("`{key}` is not a time such as \"2026-11-24T03:00:00Z\"")))
+fn time_zone(section: &Section<'_>, keys: &MuteKeys) -> Result<TimeZone, Refused> {
+    let name = keys.time_zone.as_deref().unwrap_or("UTC");
+    TimeZone::named(name).ok_or_else(|| {
+        let message = format!("unknown time zone `{}`; use a name such as \"Europe/Berlin\"", name.escape_debug());
+        section.refuse_at("time_zone", message)
+    })
+}
+
+fn time(section: &Section<'_>, key: &str, text: &str, zone: TimeZone) -> Result<DateTime<Utc>, Refused> {
+    let time = time::parse_in(text, |local| zone.to_utc(local));
+    time.map_err(|error| section.refuse_at(key, format!("`{key}`: {error}")))
 }
 
 fn time_of_day(section: &Section<'_>, key: &str, text: &str) -> Result<NaiveTime, Refused> {
-    let time = NaiveTime::parse_from_str(text, "%H:%M");
+    // An end that is not after the start is on the next day.
+    let text = if key == "end" && text.trim() == "24:00" { "00:00" } else { text.trim() };
+    let time = NaiveTime::parse_from_str(text, "%H:%M").or_else(|_| NaiveTime::parse_from_str(text, "%H:%M:00"));
     time.map_err(|_| section.refuse_at(key, format!("`{key}` is not a time from \"00:00\" to \"23:59\"")))
 }

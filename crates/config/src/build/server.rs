@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use serde::Deserialize;
-use tidegate_base::Secret;
+use tidegate_base::{Secret, parse_listen_address};
 use tidegate_event::Guide;
 
 use super::Builder;
@@ -36,11 +36,8 @@ impl Builder<'_> {
         let Some(node) = self.root.get("status") else { return Status::default() };
         let section = Section::new(self.report, node, &[], "`status`");
         let Ok(keys) = section.parse::<StatusKeys>() else { return Status::default() };
-        let address = keys.listen.parse();
-        if address.is_err() {
-            let message = "`listen` is not an address; use an IP address and a port, such as \"127.0.0.1:2115\"";
-            section.refuse_at("listen", message);
-        }
+        let address = parse_listen_address(&keys.listen);
+        let address = address.map_err(|error| section.refuse_at("listen", format!("`listen`: {error}")));
         Status {
             address: address.ok(),
             token: keys.token.map(|token| checked(&section, token)),

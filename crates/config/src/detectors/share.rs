@@ -4,6 +4,7 @@ use serde::{Deserialize, Deserializer, de};
 use tidegate_base::parse_share;
 
 use super::Limit;
+use crate::config_types::TEXT_OR_OTHER;
 
 /// A share in the configuration: `0.8` or `"80%"`.
 #[derive(Debug, Clone, Copy)]
@@ -17,7 +18,7 @@ impl Limit for Share {
 
 impl<'de> Deserialize<'de> for Share {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(ShareVisitor)
+        deserializer.deserialize_newtype_struct(TEXT_OR_OTHER, ShareVisitor)
     }
 }
 

@@ -10,6 +10,8 @@ use tidegate_base::Secret;
 /// Each one also exists with the suffix `+discover`.
 const SCHEMES: [&str; 4] = ["kurrentdb", "esdb", "kurrent", "kdb"];
 
+use crate::config_types::TEXT_OR_OTHER;
+
 /// The value of `nodes`: an address, a connection string, or a list of them.
 #[derive(Debug, Default)]
 pub(super) struct Addresses(pub(super) Vec<String>);
@@ -95,7 +97,7 @@ impl<'de> Visitor<'de> for AddressesVisitor {
 
 impl<'de> Deserialize<'de> for Addresses {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(AddressesVisitor)
+        deserializer.deserialize_newtype_struct(TEXT_OR_OTHER, AddressesVisitor)
     }
 }
 

@@ -6,7 +6,7 @@ use super::access::{ListAccess, OneVariant, TableAccess};
 use super::{Fault, MissingFrom, ReadError, Scope, secret};
 use crate::ConfigErrorKind;
 use crate::build::suggestion;
-use crate::config_types::PATH;
+use crate::config_types::{PATH, TEXT_OR_OTHER};
 use crate::report::Problem;
 use crate::syntax::looks_secret;
 use crate::tree::{Node, Table, Value};
@@ -66,6 +66,7 @@ impl<'a> Reader<'a> {
     fn mark_public(self) {
         if !self.key.is_some_and(looks_secret) {
             self.scope.report.mark_public(&self.node.span);
+            self.check_expansion();
         }
     }
 
@@ -74,9 +75,7 @@ impl<'a> Reader<'a> {
         match &self.node.value {
             Value::Text(text) => visitor.visit_str(text),
             Value::Integer(number) => visitor.visit_i64(*number),
-            value @ (Value::Huge | Value::Date) => {
-                Err(ReadError::invalid_type(Unexpected::Other(value.noun()), &visitor))
-            }
+            value @ Value::Huge => Err(ReadError::invalid_type(Unexpected::Other(value.noun()), &visitor)),
             Value::Float(number) => visitor.visit_f64(*number),
             Value::Flag(flag) => visitor.visit_bool(*flag),
             Value::List(nodes) => visitor.visit_seq(ListAccess::new(self, nodes)),
@@ -119,6 +118,20 @@ impl<'a> Deserializer<'a> for Reader<'a> {
         self.visit_value(visitor).map_err(|error| self.locate(error))
     }
 
+    /// Only types that ask for text get `{ env = "NAME" }` resolved. For others, it may be a map with the key `env`.
+    fn deserialize_str<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, ReadError> {
+        self.mark_public();
+        let read = self.text().and_then(|text| match text {
+            Some(text) => visitor.visit_str(&text),
+            None => self.visit_value(visitor),
+        });
+        read.map_err(|error| self.locate(error))
+    }
+
+    fn deserialize_string<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, ReadError> {
+        self.deserialize_str(visitor)
+    }
+
     fn deserialize_option<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, ReadError> {
         visitor.visit_some(self)
     }
@@ -132,6 +145,7 @@ impl<'a> Deserializer<'a> for Reader<'a> {
                 }
                 _ => visitor.visit_newtype_struct(self).map_err(|error| self.locate(error)),
             },
+            TEXT_OR_OTHER => self.deserialize_str(visitor),
             PATH => secret::read_path(self, visitor).map_err(|error| self.locate(error)),
             _ => visitor.visit_newtype_struct(self).map_err(|error| self.locate(error)),
         }
@@ -151,21 +165,23 @@ impl<'a> Deserializer<'a> for Reader<'a> {
     fn deserialize_enum<V: Visitor<'a>>(
         self,
         _name: &'static str,
-        _variants: &'static [&'static str],
+        variants: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, ReadError> {
         self.mark_public();
-        let read = match &self.node.value {
-            Value::Text(text) => {
+        let is_variant = matches!(self.node.value, Value::Table(_)) && variants.contains(&"env");
+        let text = if is_variant { None } else { self.text().map_err(|error| self.locate(error))? };
+        let read = match (text, &self.node.value) {
+            (Some(text), _) => {
                 let public = !self.key.is_some_and(looks_secret);
-                let word: StrDeserializer<'_, ReadError> = text.as_str().into_deserializer();
-                visitor.visit_enum(word).map_err(|error| if public { error.with_word(text) } else { error })
+                let word: StrDeserializer<'_, ReadError> = (*text).into_deserializer();
+                visitor.visit_enum(word).map_err(|error| if public { error.with_word(&text) } else { error })
             }
-            Value::Table(table) => match table.entries.as_slice() {
+            (None, Value::Table(table)) => match table.entries.as_slice() {
                 [(key, node)] => visitor.visit_enum(OneVariant::new(key, self.inner(node, Some(&key.name)))),
                 _ => Err(ReadError::new(ConfigErrorKind::InvalidValue, "expected a table with exactly one key")),
             },
-            value => {
+            (None, value) => {
                 let message = format!("found {}; expected a word in quotes", value.noun());
                 Err(ReadError::new(ConfigErrorKind::InvalidValue, message))
             }
@@ -179,7 +195,7 @@ impl<'a> Deserializer<'a> for Reader<'a> {
 
     forward_to_deserialize_any! {
         <V: Visitor<'a>>
-        bool i8 i16 i32 i64 i128 u8 u16 u32 u64 u128 f32 f64 char str string bytes byte_buf unit unit_struct seq tuple
+        bool i8 i16 i32 i64 i128 u8 u16 u32 u64 u128 f32 f64 char bytes byte_buf unit unit_struct seq tuple
         tuple_struct map identifier
     }
 }

@@ -7,6 +7,7 @@ use serde::de::value::MapDeserializer;
 use tidegate_base::setting::SECRET_FORMS;
 use tidegate_base::{Secret, SecretErrorKind, expand_home};
 
+use super::text::{INVALID_NAME, is_variable};
 use super::{ReadError, Reader};
 use crate::ConfigErrorKind;
 use crate::build::suggestion;
@@ -64,11 +65,7 @@ fn read_external<'a, V: Visitor<'a>>(
         return Err(invalid(format!("found {}; expected text in quotes", node.value.noun())));
     };
     let (word, value, secret) = match key.name.as_str() {
-        "env" if !is_variable(text) => {
-            // The message omits the value, which may be the secret itself.
-            let message = "invalid name of an environment variable; use letters, digits and `_`, such as SLACK_TOKEN";
-            return Err(invalid(message.to_owned()));
-        }
+        "env" if !is_variable(text) => return Err(invalid(INVALID_NAME.to_owned())),
         "env" => ("env", text.clone(), Secret::from_env(text.as_str())),
         "file" => {
             let path = path(reader, text).map_err(invalid)?;
@@ -100,14 +97,14 @@ fn read_external<'a, V: Visitor<'a>>(
 
 pub(super) fn read_path<'a, V: Visitor<'a>>(reader: Reader<'a>, visitor: V) -> Result<V::Value, ReadError> {
     reader.scope.report.mark_public(&reader.node.span);
-    match &reader.node.value {
-        Value::Text(text) if !text.is_empty() => match path(reader, text) {
+    match reader.text()? {
+        Some(text) if !text.is_empty() => match path(reader, &text) {
             Ok(path) => visitor.visit_str(&path.to_string_lossy()),
             Err(problem) => Err(ReadError::new(ConfigErrorKind::InvalidValue, problem)),
         },
-        Value::Text(_) => Err(ReadError::new(ConfigErrorKind::InvalidValue, "the path is empty")),
-        value => {
-            let message = format!("found {}; expected a path in quotes", value.noun());
+        Some(_) => Err(ReadError::new(ConfigErrorKind::InvalidValue, "the path is empty")),
+        None => {
+            let message = format!("found {}; expected a path in quotes", reader.node.value.noun());
             Err(ReadError::new(ConfigErrorKind::InvalidValue, message))
         }
     }
@@ -115,9 +112,4 @@ pub(super) fn read_path<'a, V: Visitor<'a>>(reader: Reader<'a>, visitor: V) -> R
 
 fn path(reader: Reader<'_>, text: &str) -> Result<PathBuf, String> {
     Ok(reader.scope.report.document.folder().join(expand_home(text)?))
-}
-
-fn is_variable(name: &str) -> bool {
-    let plain = |letter: char| letter.is_ascii_alphanumeric() || letter == '_';
-    !name.is_empty() && !name.starts_with(|letter: char| letter.is_ascii_digit()) && name.chars().all(plain)
 }

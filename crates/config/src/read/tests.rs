@@ -27,7 +27,7 @@ fn parse<T: DeserializeOwned>(text: &str) -> Result<T, Vec<String>> {
         format!("{}:{} {}", error.line().unwrap_or(0), error.column().unwrap_or(0), error.message())
     };
     match (read, report.finish(&Table::default())) {
-        (Ok(value), Ok(())) => Ok(value),
+        (Ok(value), Ok(_)) => Ok(value),
         (Err(_), Err(errors)) => Err(errors.iter().map(line).collect()),
         (read, finished) => panic!("{:?} and {finished:?} disagree", read.map(|_| ())),
     }
@@ -183,13 +183,10 @@ fn locates_errors_of_custom_types_at_their_value_or_the_header() {
 }
 
 #[test]
-fn names_large_numbers_and_dates() {
+fn names_large_numbers_and_reads_dates_as_text() {
     assert_eq!(
         errors::<Inner>("a = 99999999999999999999"),
         ["1:5 `a` of it: found a number that is too large; expected a whole number of at least 0"]
     );
-    assert_eq!(
-        errors::<Inner>("a = 2026-11-24"),
-        ["1:5 `a` of it: found a date or time; expected a whole number of at least 0"]
-    );
+    assert_eq!(errors::<Inner>("a = 2026-11-24"), ["1:5 `a` of it: found text; expected a whole number of at least 0"]);
 }

@@ -11,8 +11,11 @@ use serde::forward_to_deserialize_any;
 use serde_json::{Map, Value, json};
 use tidegate_base::setting::marker;
 
-use crate::config_types::PATH;
+use crate::config_types::{PATH, TEXT_OR_OTHER};
 use crate::units::RATE;
+
+/// The JSON types of text: in quotes, or `{ env = "NAME" }`.
+const TEXT: [&str; 2] = ["string", "object"];
 
 /// A step to a nested value.
 #[derive(Debug, Clone, Copy)]
@@ -96,7 +99,7 @@ impl<'de> Deserializer<'de> for Tracer<'_> {
     simple!(deserialize_i8 deserialize_i16 deserialize_i32 deserialize_i64 => { "type": "integer" });
     simple!(deserialize_u8 deserialize_u16 deserialize_u32 deserialize_u64 => { "type": "integer", "minimum": 0 });
     simple!(deserialize_f32 deserialize_f64 => { "type": "number" });
-    simple!(deserialize_char deserialize_str deserialize_string => { "type": "string" });
+    simple!(deserialize_char deserialize_str deserialize_string => { "type": TEXT });
     simple!(deserialize_map => { "type": "object" });
 
     /// For types that accept several forms, such as a number or text.
@@ -109,12 +112,12 @@ impl<'de> Deserializer<'de> for Tracer<'_> {
     }
 
     fn deserialize_newtype_struct<V: Visitor<'de>>(self, name: &'static str, visitor: V) -> Result<V::Value, Error> {
-        let secret = || json!({ "type": ["string", "object"] });
+        let text = || json!({ "type": TEXT });
         match name {
-            marker::DURATION | marker::SIZE | RATE | PATH => self.described(&visitor, json!({ "type": "string" })),
-            marker::SECRET => self.described(&visitor, secret()),
+            marker::DURATION | marker::SIZE | RATE | PATH | marker::SECRET => self.described(&visitor, text()),
+            TEXT_OR_OTHER => self.deserialize_any(visitor),
             marker::SECRETS => {
-                self.described(&visitor, json!({ "anyOf": [secret(), { "type": "array", "items": secret() }] }))
+                self.described(&visitor, json!({ "anyOf": [text(), { "type": "array", "items": text() }] }))
             }
             _ => visitor.visit_newtype_struct(self),
         }

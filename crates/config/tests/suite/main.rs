@@ -8,3 +8,4 @@ mod pager;
 mod plan;
 mod routes;
 mod schema;
+mod values;

@@ -17,10 +17,10 @@ fn of<'a>(schema: &'a Value, table: &str, kind: &str) -> &'a Value {
 fn the_schema_has_the_type_of_each_key() {
     let schema = Registry::standard().schema();
     let slack = of(&schema, "integration", "slack");
-    assert_eq!(slack["channel_id"], json!({ "type": "string" }));
+    assert_eq!(slack["channel_id"], json!({ "type": ["string", "object"] }));
     assert_eq!(slack["muted"], json!({ "type": "boolean" }));
     assert_eq!(slack["min_severity"], json!({ "enum": ["info", "warning", "error", "critical"] }));
-    let duration = json!({ "type": "string", "description": "a duration in quotes, such as \"30s\"" });
+    let duration = json!({ "type": ["string", "object"], "description": "a duration in quotes, such as \"30s\"" });
     assert_eq!(slack["timeout"], duration);
     for table in [slack, &slack["route"]["items"]["properties"]] {
         assert_eq!(table["repeat_interval"], duration);
@@ -28,7 +28,7 @@ fn the_schema_has_the_type_of_each_key() {
     }
     assert_eq!(schema["properties"]["inhibit"]["items"]["properties"]["own_issues"], json!({ "type": "boolean" }));
     assert_eq!(slack["token"]["type"], json!(["string", "object"]));
-    assert_eq!(of(&schema, "source", "kurrentdb")["include"]["items"], json!({ "type": "string" }));
+    assert_eq!(of(&schema, "source", "kurrentdb")["include"]["items"], json!({ "type": ["string", "object"] }));
     let detectors = &schema["properties"]["detector"]["properties"];
     assert_eq!(detectors["core-load"]["properties"]["open"]["properties"]["for"], duration);
     assert_eq!(schema["properties"]["heartbeat"]["properties"]["interval"], duration);

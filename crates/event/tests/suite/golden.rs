@@ -231,9 +231,9 @@ fn times_are_written_in_utc_and_read_with_any_offset() {
         assert_eq!(time(&event), read_as, "of {text}");
         assert_eq!(read(&serde_json::to_string(&event).unwrap()).unwrap(), event, "of {text}");
     }
-    for text in ["2026-11-24", "2026-11-24T03:00:00", "1795489200", "", "2026-13-01T00:00:00Z"] {
+    for text in ["24.11.2026", "2026-11-24T03:00:00 CST", "1795489200", "", "2026-13-01T00:00:00Z"] {
         let error = read(&golden.replace("2026-11-24T03:00:00.007Z", text)).unwrap_err().to_string();
-        assert!(error.contains(&format!("`{text}` is not a time in RFC 3339")), "{error}");
+        assert!(error.contains(&format!("`{text}`: a time is written like")), "{error}");
     }
 }
 

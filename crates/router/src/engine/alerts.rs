@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_delivery::{Record, later};
 use tidegate_detect::{Condition, Finding, Ledger};
-use tidegate_event::{IssueEvent, IssueKey, Labels, Link, Name, Origin, figure, time};
+use tidegate_event::{IssueEvent, IssueKey, Labels, Link, Name, Origin, figure, text, time};
 use tidegate_store::{Change, StateStore, StoreError};
 
 use self::record::{ALERTS, AlertRecord};
@@ -28,6 +28,8 @@ const BACKLOG: TimeDelta = TimeDelta::seconds(10);
 const EXPIRED: &str = "The alert is no longer reported. If its sender is down, the problem may persist.";
 /// The most open and remembered alerts. A rule with a changing label must not use up the memory.
 pub(crate) const MAX_ALERTS: usize = 200_000;
+/// The most unknown values of the label `severity` that are logged.
+const MAX_UNKNOWN_SEVERITIES: usize = 100;
 
 /// The alerts that are open or have ended recently.
 pub(super) struct Alerts {
@@ -44,6 +46,8 @@ pub(super) struct Alerts {
     /// The time of the last call.
     called_at: DateTime<Utc>,
     suspension: Option<Suspension>,
+    /// The unknown values of the label `severity` that were logged.
+    unknown_severities: BTreeSet<Name>,
 }
 
 /// The issue events and the records that result from alerts. They must be saved together.
@@ -98,6 +102,7 @@ impl Alerts {
             forgotten: DateTime::UNIX_EPOCH,
             called_at: DateTime::UNIX_EPOCH,
             suspension: None,
+            unknown_severities: BTreeSet::new(),
         }
     }
 
@@ -272,6 +277,7 @@ impl Alerts {
         record.ends_at = report.expires_at();
         record.senders.fire(report.sender, ends_at, record.ends_at);
         effects.changes.extend((!has_ended).then(|| record.save(&id)));
+        self.log_unknown_severity(key);
         let mut open = OpenAlert::new(key.clone(), record);
         open.render(key, &self.settings, ledger, now, effects);
         self.add_open(open);
@@ -279,6 +285,18 @@ impl Alerts {
             self.close(key, Some(ends_at), ledger, now, effects);
         }
         true
+    }
+
+    fn log_unknown_severity(&mut self, key: &IssueKey) {
+        let Some(value) = key.labels().value("severity") else { return };
+        let has_room = self.unknown_severities.len() < MAX_UNKNOWN_SEVERITIES;
+        if has_room && self.settings.severity(value).is_none() && self.unknown_severities.insert(value.clone()) {
+            tracing::warn!(
+                severity = text::line(value, 60),
+                alert = text::line(key.kind(), 60),
+                "an unknown severity counts as a warning; add it to `severities` of the source `alertmanager`"
+            );
+        }
     }
 
     fn add_open(&mut self, open: OpenAlert) {

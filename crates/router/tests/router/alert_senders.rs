@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use chrono::TimeDelta;
-use tidegate_event::{Labels, Link, Severity};
-use tidegate_router::{Alert, AlertSettings};
+use tidegate_event::{EventKind, Labels, Link, Severity};
+use tidegate_router::{Alert, AlertSettings, Subscription};
 use tokio::time::{Instant, advance};
 
 use crate::alerts::{alert, ending, last, submit};
@@ -95,13 +95,51 @@ async fn unchanged_alert_gets_the_severity_of_new_settings() {
     let world = World::new();
     let sink = MockSink::new("ops");
     let builder = || world.router().with_integration(integration("ops", &sink));
-    let firing = alert(&world, "Down", "a", "severity=p1");
+    let firing = alert(&world, "Down", "a", "severity=red");
     let router = run(builder()).await;
     submit(&router, &[&firing]).await;
     router.stop().await;
-    let router = run(builder().with_alert_settings(AlertSettings::new().with_severity("p1", Severity::Critical))).await;
+    let router =
+        run(builder().with_alert_settings(AlertSettings::new().with_severity("red", Severity::Critical))).await;
     submit(&router, &[&firing]).await;
     assert_eq!(last(&sink).severity, Severity::Critical);
+}
+
+#[tokio::test(start_paused = true)]
+async fn alert_whose_severity_falls_below_the_filter_is_still_closed() {
+    for is_repeated in [false, true] {
+        let world = World::new();
+        let sink = MockSink::new("ops");
+        let warnings = Subscription::new([EventKind::Issue]).with_min_severity(Severity::Warning);
+        let builder = || world.router().with_integration(integration("ops", &sink).with_subscription(warnings.clone()));
+        let firing = alert(&world, "Down", "a", "severity=P5");
+        // Earlier versions treated this value as a warning.
+        let router =
+            run(builder().with_alert_settings(AlertSettings::new().with_severity("P5", Severity::Warning))).await;
+        submit(&router, &[&firing]).await;
+        assert!(!last(&sink).is_closed());
+        router.stop().await;
+        let router = run(builder()).await;
+        if is_repeated {
+            submit(&router, &[&firing]).await;
+        }
+        wait(60).await;
+        submit(&router, &[&ending(&world, &firing, 0)]).await;
+        wait(60).await;
+        assert!(last(&sink).is_closed(), "repeated: {is_repeated}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn usual_words_are_severities_unless_the_settings_differ() {
+    let world = World::new();
+    let sink = MockSink::new("ops");
+    let settings = AlertSettings::new().with_severity("Urgent", Severity::Error);
+    let router = run(world.router().with_integration(integration("ops", &sink)).with_alert_settings(settings)).await;
+    for (word, expected) in [("SEV1", Severity::Critical), ("urgent", Severity::Error), ("red", Severity::Warning)] {
+        submit(&router, &[&alert(&world, "Down", word, &format!("severity={word}"))]).await;
+        assert_eq!(last(&sink).severity, expected, "{word}");
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -123,7 +123,5 @@ fn to_labels(pairs: &Pairs<'_>, previous: Option<&Labels>) -> Labels {
 fn optional_time(field: &str, text: Option<Text<'_>>) -> Result<Option<DateTime<Utc>>, String> {
     let Some(Text(text)) = text.filter(|text| !text.0.is_empty()) else { return Ok(None) };
     let error = |_| format!("`{field}` is {}; it must be a time such as 2026-11-24T03:00:00Z", quoted(&text));
-    // The strict parser is faster.
-    let time = DateTime::parse_from_rfc3339(&text).map(|time| time.to_utc()).or_else(|_| text.parse());
-    Ok(Some(time.map_err(error)?).filter(|time| time.year() > 1))
+    Ok(Some(time::parse(&text).map_err(error)?).filter(|time| time.year() > 1))
 }

@@ -65,7 +65,8 @@ impl ParsedNotification {
         let id = id(fields, errors);
         let revision = revision(fields, errors);
         let kind = kind(fields, errors);
-        let event = kind.and_then(ControlPlaneEvent::from_kind);
+        let event = kind.and_then(|kind| ControlPlaneEvent::from_kind(&kind.to_ascii_lowercase().replace('_', "-")));
+        let kind = event.map(ControlPlaneEvent::kind).or(kind);
         let severity = severity(fields, event, errors);
         let message = message(fields, kind, event, errors);
         let resource = resource(fields, event, errors);
@@ -87,9 +88,13 @@ impl ParsedNotification {
     }
 }
 
-fn id<'a>(fields: &Fields<'a>, errors: &mut Errors) -> Option<&'a str> {
+fn id(fields: &Fields<'_>, errors: &mut Errors) -> Option<String> {
+    // Other numbers are rounded, so two of them could become one ID.
+    if let Some(number) = fields.value("id").filter(|id| id.is_u64() || id.is_i64()) {
+        return Some(number.to_string());
+    }
     let expected = format!("1 to {MAX_ID} bytes of text without control characters");
-    fields.required("id", |text| is_name(text, MAX_ID), &expected, errors)
+    fields.required("id", |text| is_name(text, MAX_ID), &expected, errors).map(str::to_owned)
 }
 
 fn is_name(text: &str, max_bytes: usize) -> bool {
@@ -106,11 +111,11 @@ fn revision(fields: &Fields<'_>, errors: &mut Errors) -> Option<u32> {
 }
 
 fn kind<'a>(fields: &Fields<'a>, errors: &mut Errors) -> Option<&'a str> {
-    let is_allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.');
     let is_valid = |text: &str| (1..=MAX_KIND).contains(&text.len()) && text.bytes().all(is_allowed);
     let similar = fields.value("kind").and_then(Value::as_str).and_then(similar_event);
     let advice = similar.map(|kind| format!("; did you mean {kind}?")).unwrap_or_default();
-    let expected = format!("1 to {MAX_KIND} characters of a-z, 0-9 and -{advice}");
+    let expected = format!("1 to {MAX_KIND} letters, digits, `.`, `_` and `-`{advice}");
     fields.required("kind", is_valid, &expected, errors)
 }
 
@@ -123,7 +128,7 @@ fn severity(fields: &Fields<'_>, event: Option<ControlPlaneEvent>, errors: &mut 
     if fields.value("severity").is_none() {
         return Some(event.map_or(Severity::Info, ControlPlaneEvent::severity));
     }
-    let named = |value: &Value| Severity::ALL.into_iter().find(|severity| value.as_str() == Some(severity.as_str()));
+    let named = |value: &Value| value.as_str()?.parse().ok();
     fields.read("severity", named, "info, warning, error or critical", errors)
 }
 
@@ -177,9 +182,9 @@ fn resource_names(fields: &Fields<'_>, errors: &mut Errors) -> Option<Resource> 
 
 fn at(fields: &Fields<'_>, now: DateTime<Utc>, errors: &mut Errors) -> Option<DateTime<Utc>> {
     let Some(value) = fields.value("at") else { return Some(now) };
-    let parsed = |value: &Value| value.as_str().and_then(|text| DateTime::parse_from_rfc3339(text).ok());
-    let expected = "a time in RFC 3339, such as \"2026-11-24T03:00:00Z\"";
-    let at = fields.read("at", parsed, expected, errors)?.to_utc();
+    let parsed = |value: &Value| value.as_str().and_then(|text| time::parse(text).ok());
+    let expected = "a time such as \"2026-11-24T03:00:00Z\"";
+    let at = fields.read("at", parsed, expected, errors)?;
     if at > now + MAX_AHEAD {
         let now = time::format(now);
         errors.add(|| format!("`at` is {}, more than a day ahead of this machine's clock ({now})", shown(value)));

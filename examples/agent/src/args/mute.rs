@@ -8,6 +8,7 @@ use tidegate::base::parse_duration;
 use tidegate::router::Matchers;
 
 use super::StateArgs;
+use super::time::parse_until;
 
 #[derive(Debug, clap::Args)]
 #[command(subcommand_negates_reqs = true)]
@@ -39,11 +40,11 @@ pub(crate) struct NewMuteArgs {
     /// Only alerts of this integration [default: all]
     #[arg(long, value_name = "NAME", group = "criteria")]
     pub(crate) integration: Option<String>,
-    /// How long, such as 30m, 2h or 1d
+    /// How long, such as 30m, 1h30m or 1w
     #[arg(long = "for", value_name = "DURATION", value_parser = parse_duration, group = "times")]
     pub(crate) duration: Option<Duration>,
-    /// Until this time, such as 2026-11-24T03:00:00Z
-    #[arg(long, value_name = "TIME", group = "times")]
+    /// Until this time, such as 23:00 or "2027-01-04 23:00"; local time, unless it has a zone
+    #[arg(long, value_name = "TIME", value_parser = parse_until, group = "times")]
     pub(crate) until: Option<DateTime<Utc>>,
     /// Why, for your colleagues
     #[arg(long, value_name = "TEXT")]

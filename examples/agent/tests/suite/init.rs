@@ -56,7 +56,7 @@ async fn status_lists_open_issues_and_integrations() {
 #[test]
 fn schema_prints_the_keys_as_json() {
     let schema: serde_json::Value = serde_json::from_str(&run(&["schema"]).stdout).expect("JSON");
-    assert_eq!(schema["properties"]["state_dir"]["type"], "string");
+    assert_eq!(schema["properties"]["state_dir"]["type"], serde_json::json!(["string", "object"]));
 }
 
 #[test]

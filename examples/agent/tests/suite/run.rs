@@ -29,7 +29,7 @@ fn invalid_arguments_end_with_code_2() {
     let table: [(&[&str], &str); 9] = [
         (&["run", "--disk-limit", "80"], "for 80 percent use 0.8 or 80%"),
         (&["run", "--memory-limit", "100%"], "the limit must be below 100 %"),
-        (&["run", "--disk-for", "soon"], "500ms, 30s, 5m, 1h or 2d"),
+        (&["run", "--disk-for", "soon"], "500ms, 30s, 5m, 1h30m, 2d or 1w"),
         (&["run", "--interval", "0"], "--interval is too short; it must be at least 100ms"),
         (&["run", "--disk-close", "0.9"], "--disk-close is 0.9; it must be at most --disk-limit, which is 0.8"),
         (&["run", "--volume", "data"], "--volume"),

@@ -9,20 +9,20 @@ const INVALID: &[(&str, &[&str])] = &[
         "{}",
         &[
             "`id` is missing; it must be 1 to 256 bytes of text without control characters",
-            "`kind` is missing; it must be 1 to 64 characters of a-z, 0-9 and -",
+            "`kind` is missing; it must be 1 to 64 letters, digits, `.`, `_` and `-`",
             "`message` is missing; it must be non-blank text of at most 64 KiB",
         ],
     ),
     (
-        r#"{"id":7,"revision":1.5,"kind":"Backup taken","severity":"bad","message":" ","resource":"orders","at":"today"}"#,
+        r#"{"id":7.5,"revision":1.5,"kind":"Backup taken","severity":"bad","message":" ","resource":"orders","at":"today"}"#,
         &[
-            "`id` is 7; it must be 1 to 256 bytes of text without control characters",
+            "`id` is 7.5; it must be 1 to 256 bytes of text without control characters",
             "`revision` is 1.5; it must be a whole number from 0 to 4294967295",
-            "`kind` is \"Backup taken\"; it must be 1 to 64 characters of a-z, 0-9 and -",
+            "`kind` is \"Backup taken\"; it must be 1 to 64 letters, digits, `.`, `_` and `-`",
             "`severity` is \"bad\"; it must be info, warning, error or critical",
             "`message` is \" \"; it must be non-blank text of at most 64 KiB",
             "`resource` is \"orders\"; it must be an object",
-            "`at` is \"today\"; it must be a time in RFC 3339, such as \"2026-11-24T03:00:00Z\"",
+            "`at` is \"today\"; it must be a time such as \"2026-11-24T03:00:00Z\"",
         ],
     ),
     (
@@ -32,7 +32,7 @@ const INVALID: &[(&str, &[&str])] = &[
             "`revision` is 4294967296; it must be a whole number from 0 to 4294967295",
             "`severity` is a list; it must be info, warning, error or critical",
             "`message` is an object; it must be non-blank text of at most 64 KiB",
-            "`at` is 1795489200; it must be a time in RFC 3339, such as \"2026-11-24T03:00:00Z\"",
+            "`at` is 1795489200; it must be a time such as \"2026-11-24T03:00:00Z\"",
         ],
     ),
     (
@@ -58,9 +58,11 @@ const INVALID: &[(&str, &[&str])] = &[
         &["`resource.cluster` is missing; cluster-available requires the name of the cluster"],
     ),
     (
-        r#"{"id":"a","kind":"instances_provision_failed","message":"m"}"#,
-        &["`kind` is \"instances_provision_failed\"; it must be 1 to 64 characters of a-z, 0-9 and -; did you mean \
-           instances-provision-failed?"],
+        r#"{"id":"a","kind":"instances provision failed","message":"m"}"#,
+        &[
+            "`kind` is \"instances provision failed\"; it must be 1 to 64 letters, digits, `.`, `_` and `-`; did you mean \
+           instances-provision-failed?",
+        ],
     ),
     (
         r#"{"id":"a","kind":"instance-provision-failed"}"#,
@@ -82,6 +84,16 @@ async fn all_errors_of_a_body_are_reported() {
         assert_eq!(server.post(body).await.refused(), (400, expected), "{body}");
     }
     assert_eq!(server.saved().await, []);
+}
+
+#[tokio::test]
+async fn values_of_shell_scripts_are_accepted() {
+    let server = Server::start().await;
+    let body = r#"{"id":118,"kind":"db_backup","severity":"WARN","message":"m","at":"2026-11-24T03:00:00+0000"}"#;
+    server.post(body).await.assert_taken("118", 0);
+    // Only a control plane event needs no message.
+    let body = r#"{"id":"a","kind":"INSTANCES_PROVISION_FAILED","resource":{"cluster":"orders"}}"#;
+    server.post(body).await.assert_taken("a", 0);
 }
 
 #[tokio::test]

@@ -61,7 +61,7 @@ async fn the_api_explains_invalid_mutes() {
             "unknown integration \\\"opps\\\"; the configured ones are ",
         ),
         (json!({"clutser": "orders", "duration": "1h"}), "unknown field `clutser`"),
-        (json!({"cluster": "orders", "duration": "1 hour"}), "a duration is a number and a unit"),
+        (json!({"cluster": "orders", "duration": "1 night"}), "a duration is a number and a unit"),
         (json!({"duration": "1h"}), "a mute needs a kind of issue, labels, a cluster, a node or an integration"),
     ] {
         let response = post(&site, &body).await;
