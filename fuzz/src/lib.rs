@@ -3,6 +3,7 @@
 mod exposition;
 mod matchers;
 mod metrics;
+mod times;
 
 use tidegate_source_kurrentdb::fuzzing::gossip;
 use tidegate_source_tail::fuzzing::{clef, container, template};
@@ -21,6 +22,8 @@ const FUZZERS: &[(&str, Check)] = &[
     ("matchers", matchers::check),
     ("metrics", metrics::check),
     ("template", template),
+    // Also durations, sizes, addresses and severities.
+    ("times", times::check),
 ];
 
 /// Returns the check of the fuzzer with this name.

@@ -18,6 +18,7 @@
 //! Each key is either converted or listed in a [`Note`]. The conversion reads no other files and sends no requests.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
+mod blanks;
 mod convert;
 mod dates;
 mod duration;
@@ -83,6 +84,13 @@ pub fn from_alertmanager(bytes: &[u8]) -> Result<Import, ImportError> {
     if bytes.len() > MAX_SIZE {
         return Err(ImportError::new(ImportErrorKind::Limit, "the file is larger than the limit of 1 MiB"));
     }
-    let document = yaml::parse(&encoding::decode(bytes)?)?;
-    convert::convert(&field::Field::root(&document))
+    let text = encoding::decode(bytes)?;
+    let convert = |text: &str| convert::convert(&field::Field::root(&yaml::parse(text)?));
+    convert(&text).map_err(|error| {
+        // Special blanks are valid in texts, so they are reported only if they cause the error.
+        let is_cause = || {
+            !convert(&text.replace(blanks::is_special, " ")).is_err_and(|other| other.to_string() == error.to_string())
+        };
+        blanks::find(&text).filter(|_| is_cause()).unwrap_or(error)
+    })
 }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use saphyr_parser::{Event, Parser, ScalarStyle, StrInput};
 
+use crate::blanks;
 use crate::error::ImportErrorKind::{Limit, Syntax};
 use crate::error::{ImportError, Result, excerpt};
 
@@ -108,6 +109,9 @@ impl<'a> Reader<'a> {
                 let message = "found a key that is not text; put values that start with `{{` in quotes";
                 return Err(ImportError::at(Syntax, line, message));
             };
+            if key.starts_with(blanks::is_special) || key.ends_with(blanks::is_special) {
+                return Err(ImportError::at(Syntax, line, "found a special blank next to a key; use ordinary spaces"));
+            }
             if key == "<<" {
                 merge(node, &mut merged)?;
             } else if keys.insert(key.clone()) {

@@ -25,6 +25,15 @@ fn syntax_errors_name_the_line() {
 }
 
 #[test]
+fn no_break_spaces_are_named_if_they_cause_the_error() {
+    let file = |global: &str| format!("route: {{ receiver: a }}\nreceivers: [{{ name: a }}]\nglobal:\n{global}\n");
+    for line in ["  resolve_timeout:\u{a0}5m", "\u{a0}\u{a0}resolve_timeout: 5m", "  resolve_timeout\u{a0}: 5m"] {
+        assert_error(file(line), Syntax, "line 4: found a no-break space (U+00A0)");
+    }
+    assert_error(file("  a: |\n    Erreur\u{a0}: b\n  resolve_timeout: 5"), Invalid, "expected a duration");
+}
+
+#[test]
 fn invalid_values_name_the_path_and_the_valid_form() {
     assert_error("kind: Secret", Invalid, "`route` is missing");
     assert_error(
