@@ -45,7 +45,7 @@ pub(crate) enum Command {
     /// Issues go to standard output, log messages to standard error. On a terminal, the last line shows the current
     /// state. Press Ctrl-C to stop, and again to stop without waiting for deliveries.
     ///
-    /// Write durations as 500ms, 30s, 5m, 1h or 2d, and shares as 0.8 or 80%. The environment variable TIDEGATE_LOG sets
+    /// Write durations as 500ms, 30s, 1h30m or 2d, and shares as 0.8 or 80%. The environment variable TIDEGATE_LOG sets
     /// the log level: error, warn (default), info, debug or trace; for single modules, such as
     /// warn,tidegate_router=debug.
     ///
