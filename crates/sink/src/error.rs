@@ -14,7 +14,7 @@ pub struct SinkError {
     retry_after: Option<Duration>,
     of_item: bool,
     unapplied: bool,
-    receipt: Option<Receipt>,
+    receipt: Option<Box<Receipt>>,
     context: String,
     #[source]
     source: Option<Arc<dyn Error + Send + Sync>>,
@@ -101,7 +101,7 @@ impl SinkError {
     /// Sets the receipt for the next attempt, which gets it as [`prior`](crate::Delivery::prior). A delivery of several
     /// requests records its progress with it, so that a retry does not repeat a step that notifies people.
     pub fn with_receipt(mut self, receipt: Receipt) -> Self {
-        self.receipt = Some(receipt);
+        self.receipt = Some(Box::new(receipt));
         self
     }
 
@@ -146,7 +146,7 @@ impl SinkError {
 
     /// Returns the [receipt for the next attempt](Self::with_receipt).
     pub fn receipt(&self) -> Option<&Receipt> {
-        self.receipt.as_ref()
+        self.receipt.as_deref()
     }
 
     /// Returns the problem and its fix.
