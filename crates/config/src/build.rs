@@ -165,7 +165,7 @@ impl<'a> Builder<'a> {
     fn check_keys(&self) {
         for (key, _) in &self.root.entries {
             let name = key.name.as_str();
-            if !KEYS.contains(&name) {
+            if !KEYS.contains(&name) && !self.report.is_full() {
                 let message = format!("unknown key `{}`{}", name.escape_debug(), suggestion(name, KEYS));
                 let problem = Problem::new(ConfigErrorKind::UnknownKey, &key.span, message);
                 self.report.record(problem.with_help(format!("valid keys: {}", KEYS.join(", "))));

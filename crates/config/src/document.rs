@@ -9,6 +9,8 @@ use crate::tree::Span;
 
 /// The maximum number of characters printed of one line.
 const WIDTH: usize = 110;
+/// The bytes around an error that are read for that. One line can hold the whole file and all its errors.
+const CONTEXT: usize = 4096;
 
 #[derive(Clone)]
 pub(crate) struct Document {
@@ -67,7 +69,8 @@ impl Document {
         let (number, line) = self.line(span.start);
         let before = self.text.get(line.start..span.start).unwrap_or_default();
         let column = before.chars().count() + 1;
-        let (text, marked) = self.masked(&line, &span, masks);
+        let near = line.start.max(span.start.saturating_sub(CONTEXT))..line.end.min(span.start + CONTEXT);
+        let (text, marked) = self.masked(&self.clamp(&near), &span, masks);
         let (text, marked) = window(&text, marked);
         Location { line: number + 1, column, text, marked }
     }

@@ -3,6 +3,8 @@ use std::sync::Arc;
 
 /// The maximum number of errors printed; the others are counted.
 const MAX_PRINTED: usize = 50;
+/// The maximum number of errors collected for a file. Each takes time and memory.
+pub(crate) const MAX_COLLECTED: usize = 2_000;
 
 /// An error in a configuration: its location, the value found and the valid values.
 ///
@@ -110,7 +112,7 @@ impl fmt::Display for ConfigError {
 
 impl std::error::Error for ConfigError {}
 
-/// All errors of a configuration, in the order of the file. It has at least one.
+/// The errors of a configuration, in the order of the file: at least one, and at most 2,000.
 ///
 /// `Display` prints each error with its line of the file, underlined, and then the total. Possible secrets are printed
 /// as `***`.
@@ -146,6 +148,7 @@ impl fmt::Display for ConfigErrors {
         let file = self.errors.first().map_or("", |error| &error.file);
         match self.errors.len() {
             1 => write!(f, "1 error in {file}"),
+            MAX_COLLECTED => write!(f, "at least {MAX_COLLECTED} errors in {file}; {MAX_PRINTED} are shown"),
             number if number > MAX_PRINTED => write!(f, "{number} errors in {file}; the first {MAX_PRINTED} are shown"),
             number => write!(f, "{number} errors in {file}"),
         }

@@ -188,6 +188,7 @@ mod host;
 #[cfg(feature = "source-kurrentdb")]
 mod kurrentdb;
 mod log_sources;
+mod nesting;
 #[cfg(feature = "sink-opsgenie")]
 mod opsgenie;
 #[cfg(feature = "sink-pagerduty")]

@@ -88,7 +88,7 @@ pub(crate) fn read<T: DeserializeOwned>(scope: &Scope<'_>, node: &Node, key: Opt
                 break;
             }
             Err(error) => {
-                if !record_error(scope, node, key, error) {
+                if !record_error(scope, node, key, error) || scope.report.is_full() {
                     break;
                 }
             }

@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::collections::HashSet;
 
 use crate::document::{Document, Masks};
+use crate::error::MAX_COLLECTED;
 use crate::redact::{holds_secret, redact};
 use crate::schema::Recorder;
 use crate::tree::{Span, Table, Value};
@@ -91,7 +92,7 @@ impl<'a> Report<'a> {
 
     /// Records a problem; duplicates are ignored.
     pub(crate) fn record(&self, problem: Problem) -> Refused {
-        if self.is_new(&problem) {
+        if !self.is_full() && self.is_new(&problem) {
             self.problems.borrow_mut().push(problem);
         }
         Refused { _recorded: () }
@@ -106,6 +107,11 @@ impl<'a> Report<'a> {
 
     fn is_new(&self, problem: &Problem) -> bool {
         self.recorded.borrow_mut().insert((problem.start(), problem.message.clone()))
+    }
+
+    /// Returns whether further problems are dropped, so that there is no need to look for them.
+    pub(crate) fn is_full(&self) -> bool {
+        self.problems.borrow().len() >= MAX_COLLECTED
     }
 
     /// Allows the value at `span` to be printed.

@@ -1,5 +1,8 @@
 //! Parses TOML text and reports syntax errors.
 
+use std::collections::BTreeMap;
+
+use toml::Spanned;
 use toml::de::{DeTable, Error};
 
 use crate::build::is_common;
@@ -8,23 +11,26 @@ use crate::habits::{explain, other_format};
 use crate::redact::holds_secret;
 use crate::report::Problem;
 use crate::tree::{Span, Table};
-use crate::{ConfigErrorKind, ConfigErrors};
+use crate::{ConfigErrorKind, ConfigErrors, nesting};
 
 /// The maximum number of syntax errors reported. A file with more of them is probably not TOML at all.
 const MAX_ERRORS: usize = 20;
+/// The largest file of which all syntax errors are collected. Each byte can be one, and needs about 100 bytes then.
+const MAX_RECOVERED: usize = 256 * 1024;
 
 pub(crate) fn parse(document: &Document) -> Result<Table, ConfigErrors> {
-    let (table, errors) = DeTable::parse_recoverable(&document.text);
-    if errors.is_empty() {
-        return Ok(Table::new(table.into_inner()));
-    }
+    let problems = match nesting::check(&document.text).map(|()| parse_toml(&document.text)) {
+        Ok(Ok(table)) => return Ok(Table::new(table)),
+        Ok(Err(errors)) => problems(document, &errors),
+        Err(problem) => vec![problem],
+    };
     let problems = match other_format(&document.text) {
         Some(format) => {
             let message =
                 format!("this is {format}; the configuration must be TOML, such as state_dir = \"/var/lib/tidegate\"");
             vec![Problem::of_file(ConfigErrorKind::Syntax, format!("{}: {message}", document.name))]
         }
-        None => problems(document, &errors),
+        None => problems,
     };
     let errors = problems.into_iter().map(|problem| {
         let hidden = problem.span.as_ref().and_then(|span| hidden(document, span));
@@ -33,42 +39,49 @@ pub(crate) fn parse(document: &Document) -> Result<Table, ConfigErrors> {
     Err(ConfigErrors::new(errors.collect()))
 }
 
+fn parse_toml(text: &str) -> Result<DeTable<'_>, Vec<Error>> {
+    if text.len() > MAX_RECOVERED {
+        return DeTable::parse(text).map(Spanned::into_inner).map_err(|first| vec![first]);
+    }
+    let (table, errors) = DeTable::parse_recoverable(text);
+    if errors.is_empty() { Ok(table.into_inner()) } else { Err(errors) }
+}
+
 /// Keeps the first error of each line: it usually causes the others.
 fn problems(document: &Document, errors: &[Error]) -> Vec<Problem> {
-    let mut problems: Vec<(usize, Problem)> = Vec::new();
+    let mut firsts: BTreeMap<usize, (Span, &Error)> = BTreeMap::new();
     for error in errors {
         let span = error.span().unwrap_or(document.text.len()..document.text.len());
-        let at = document.clamp(&span).start;
-        let (line, bytes) = document.line(at);
-        let text = document.text.get(bytes.clone()).unwrap_or_default();
-        let message = match (explain(text, at.saturating_sub(bytes.start)), error.message()) {
-            (Some(habit), _) => habit.to_owned(),
-            (None, text) if text.starts_with("string values must be quoted") => "text needs quotes: \"…\"".to_owned(),
-            (None, text) => format!("invalid TOML: {text}"),
+        let (line, _) = document.line(document.clamp(&span).start);
+        let is_first = match firsts.get(&line) {
+            Some((first, _)) => span.start < first.start,
+            None if firsts.len() > MAX_ERRORS => break,
+            None => true,
         };
-        let problem = Problem::new(ConfigErrorKind::Syntax, &span, message);
-        if let Some((_, first)) = problems.iter_mut().find(|(known, _)| *known == line) {
-            if start(first) > span.start {
-                *first = problem;
-            }
-        } else if problems.len() <= MAX_ERRORS {
-            problems.push((line, problem));
-        } else {
-            break;
+        if is_first {
+            firsts.insert(line, (span, error));
         }
     }
-    problems.sort_by_key(|(line, _)| *line);
+    let mut problems: Vec<Problem> = firsts.values().map(|(span, error)| problem(document, span, error)).collect();
     if problems.len() > MAX_ERRORS {
         problems.truncate(1);
-        if let Some((_, first)) = problems.first_mut() {
+        if let Some(first) = problems.first_mut() {
             first.help = Some(format!("{} more syntax errors; is this the right file?", errors.len() - 1));
         }
     }
-    problems.into_iter().map(|(_, problem)| problem).collect()
+    problems
 }
 
-fn start(problem: &Problem) -> usize {
-    problem.span.as_ref().map_or(0, |span| span.start)
+fn problem(document: &Document, span: &Span, error: &Error) -> Problem {
+    let at = document.clamp(span).start;
+    let (_, bytes) = document.line(at);
+    let text = document.text.get(bytes.clone()).unwrap_or_default();
+    let message = match (explain(text, at.saturating_sub(bytes.start)), error.message()) {
+        (Some(habit), _) => habit.to_owned(),
+        (None, text) if text.starts_with("string values must be quoted") => "text needs quotes: \"…\"".to_owned(),
+        (None, text) => format!("invalid TOML: {text}"),
+    };
+    Problem::new(ConfigErrorKind::Syntax, span, message)
 }
 
 /// Returns the part of the line at `span` to mask. With broken syntax the types are unknown, so a value is printed only
@@ -133,6 +146,20 @@ mod tests {
 
     fn shown(text: &str) -> String {
         parse(&Document::new("a.toml", text.to_owned())).expect_err("invalid TOML").to_string()
+    }
+
+    #[test]
+    fn a_large_file_stops_at_its_first_error() {
+        let text = |bytes: usize| format!("a = ?\nb = ?\n{}", "#".repeat(bytes - 12));
+        assert!(shown(&text(MAX_RECOVERED)).ends_with("2 errors in a.toml"));
+        assert!(shown(&text(MAX_RECOVERED + 1)).ends_with("1 error in a.toml"));
+    }
+
+    #[test]
+    fn deep_nesting_is_an_error() {
+        let level = format!("{{ {}a = ", "a.".repeat(70));
+        let text = format!("x = {}1{}", level.repeat(70), " }".repeat(70));
+        assert!(shown(&text).contains("nested more than 64 levels deep"));
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! The parsed file, with the byte range of each key and value.
 
+use std::collections::HashMap;
 use std::ops::Range;
 
 use toml::Spanned;
@@ -43,7 +44,8 @@ pub(crate) enum Value {
 
 impl PartialEq for Table {
     fn eq(&self, other: &Self) -> bool {
-        let has_equal = |(key, node): &(Key, Node)| other.get(&key.name) == Some(node);
+        let others: HashMap<&String, &Node> = other.entries.iter().map(|(key, node)| (&key.name, node)).collect();
+        let has_equal = |(key, node): &(Key, Node)| others.get(&key.name) == Some(&node);
         self.entries.len() == other.entries.len() && self.entries.iter().all(has_equal)
     }
 }

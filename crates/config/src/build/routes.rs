@@ -33,7 +33,8 @@ impl Builder<'_> {
             let route = Route::new(selector(&section, keys.r#match.as_deref(), keys.except.as_deref()));
             Some(route.with_settings(settings(&section, keys)))
         };
-        self.tables_in(integration.find("route"), "integration.route").into_iter().filter_map(route).collect()
+        let nodes = self.tables_in(integration.find("route"), "integration.route");
+        nodes.into_iter().take_while(|_| !self.report.is_full()).filter_map(route).collect()
     }
 }
 

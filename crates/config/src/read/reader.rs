@@ -97,6 +97,9 @@ impl<'a> Reader<'a> {
     /// Records unknown keys.
     fn check_keys(self, table: &'a Table, fields: &'static [&'static str]) {
         for (key, _) in self.keys(table).filter(|(key, _)| !fields.contains(&key.name.as_str())) {
+            if self.scope.report.is_full() && self.scope.failed.borrow().is_some() {
+                break;
+            }
             let common = if self.outermost { self.scope.hidden } else { &[] };
             let valid: Vec<&str> = fields.iter().chain(common).copied().collect();
             let suggestion = suggestion(&key.name, valid.iter().copied());

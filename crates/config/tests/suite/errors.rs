@@ -85,6 +85,13 @@ fn reports_one_error_for_a_file_that_is_not_toml() {
 }
 
 #[test]
+fn stops_collecting_at_two_thousand_errors() {
+    let keys: String = (0..5_000).flat_map(|n| [format!("key{n}"), " = 1\n".to_owned()]).collect();
+    let errors = errors(&format!("[[integration]]\nname = \"ops\"\nsink = \"console\"\n{keys}"));
+    assert!(errors.to_string().ends_with("at least 2000 errors in tidegate.toml; 50 are shown"));
+}
+
+#[test]
 fn prints_the_first_of_a_thousand_errors() {
     let keys: String = (0..1_000).flat_map(|n| [format!("key{n}"), format!(" = {n}\n")]).collect();
     let errors = errors(&format!("{keys}[[integration]]\nname = \"ops\"\nsink = \"console\"\n"));
