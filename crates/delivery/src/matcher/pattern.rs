@@ -2,9 +2,12 @@
 
 use std::collections::HashMap;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};
+use std::thread;
 
 use regex_automata::meta::Regex;
 use regex_automata::nfa::thompson::WhichCaptures;
+use regex_syntax::ast::{self, Ast, ClassSetItem, Flag};
+use regex_syntax::hir::translate::Translator;
 use regex_syntax::hir::{Hir, Look};
 use tidegate_event::text::line;
 
@@ -18,6 +21,14 @@ const MAX_TOTAL: usize = 128 * MIB;
 /// The most bytes of text, and the most Unicode classes. The parser needs memory for them before `MAX_SIZE` applies.
 const MAX_LENGTH: usize = MIB;
 const MAX_UNICODE_CLASSES: usize = 2_000;
+/// The most characters in the classes of an expression that ignores case. The parser looks up each of them.
+const MAX_FOLDED: usize = 50_000_000;
+/// The characters that a class such as `\pL` counts as.
+const UNICODE_CLASS_WIDTH: usize = 150_000;
+/// The most groups, classes and repetitions that are compiled on the stack of the caller.
+const MAX_SHALLOW: usize = 8;
+/// The stack for other expressions. The compiler recurses for each of the 250 levels that the parser accepts.
+const STACK_SIZE: usize = 16 * MIB;
 /// The most bytes that a search keeps to speed up the next one.
 const MAX_SEARCH_CACHE: usize = MIB / 4;
 /// The approximate bytes of an engine and its search cache, apart from the automata.
@@ -102,7 +113,19 @@ fn literals(expression: &str) -> Option<Vec<String>> {
     Some(literals)
 }
 
+/// Compiles an expression. One that may be deeply nested gets its own stack: that of the caller can be too small.
 fn engine(expression: &str) -> Result<Regex, String> {
+    if expression.matches(['(', '[', '{', '*', '+', '?']).count() <= MAX_SHALLOW {
+        return build(expression);
+    }
+    thread::scope(|scope| {
+        let compiler = thread::Builder::new().stack_size(STACK_SIZE).spawn_scoped(scope, || build(expression));
+        let compiler = compiler.map_err(|error| format!("cannot start a thread to compile it: {error}"))?;
+        compiler.join().unwrap_or_else(|_| Err("the compiler has failed".to_owned()))
+    })
+}
+
+fn build(expression: &str) -> Result<Regex, String> {
     // Files and silences can have expressions that only the `regex` crate accepts, such as `(?x) a b`.
     let tree = match go_syntax::translate(expression) {
         Some(translated) => parse(&translated).or_else(|cause| parse(expression).map_err(|_| cause))?,
@@ -124,11 +147,52 @@ fn parse(expression: &str) -> Result<Hir, String> {
     if classes > MAX_UNICODE_CLASSES {
         return Err(format!("it has {classes} Unicode classes; the maximum is {MAX_UNICODE_CLASSES}"));
     }
-    regex_syntax::parse(expression).map_err(|error| match error {
-        regex_syntax::Error::Parse(error) => error.kind().to_string(),
-        regex_syntax::Error::Translate(error) => error.kind().to_string(),
-        other => other.to_string(),
-    })
+    let tree = ast::parse::Parser::new().parse(expression).map_err(|error| error.kind().to_string())?;
+    ast::visit(&tree, Folding::default())?;
+    Translator::new().translate(expression, &tree).map_err(|error| error.kind().to_string())
+}
+
+/// Checks the cost of ignoring case.
+#[derive(Default)]
+struct Folding {
+    ignores_case: bool,
+    characters: usize,
+}
+
+impl ast::Visitor for Folding {
+    type Output = ();
+    type Err = String;
+
+    fn visit_pre(&mut self, tree: &Ast) -> Result<(), String> {
+        let flags = match tree {
+            Ast::Flags(set) => Some(&set.flags),
+            Ast::Group(group) => group.flags(),
+            _ => None,
+        };
+        self.ignores_case |= flags.and_then(|flags| flags.flag_state(Flag::CaseInsensitive)) == Some(true);
+        if self.ignores_case && matches!(tree, Ast::ClassUnicode(_)) {
+            self.characters = self.characters.saturating_add(UNICODE_CLASS_WIDTH);
+        }
+        Ok(())
+    }
+
+    fn visit_class_set_item_pre(&mut self, item: &ClassSetItem) -> Result<(), String> {
+        let width = match item {
+            _ if !self.ignores_case => 0,
+            ClassSetItem::Range(range) => (range.start.c..=range.end.c).count(),
+            ClassSetItem::Unicode(_) => UNICODE_CLASS_WIDTH,
+            _ => 0,
+        };
+        self.characters = self.characters.saturating_add(width);
+        Ok(())
+    }
+
+    fn finish(self) -> Result<(), String> {
+        if self.characters <= MAX_FOLDED {
+            return Ok(());
+        }
+        Err(format!("it ignores case in classes of more than {MAX_FOLDED} characters; remove `(?i)` or some classes"))
+    }
 }
 
 /// The expressions in use, each with its size.
@@ -235,5 +299,25 @@ mod tests {
         assert_eq!(patterns.entries.len(), 1);
         assert!(Pattern::compile("(a{1000}){1000}").expect_err("too large").contains("more than 10 MiB"));
         assert!(Pattern::compile(&r"\pL".repeat(2_001)).expect_err("too large").contains("2001 Unicode classes"));
+    }
+
+    #[test]
+    fn wide_classes_are_limited_if_the_expression_ignores_case() {
+        let classes = r"[\x00-\x{10FFFF}]".repeat(45);
+        assert!(Pattern::compile(&classes).is_ok());
+        for expression in [format!("(?i){classes}"), format!("(?i:{classes})")] {
+            assert!(Pattern::compile(&expression).expect_err("too slow").contains("ignores case"));
+        }
+    }
+
+    #[test]
+    fn deep_expressions_need_little_stack() {
+        let check = || {
+            for expression in [format!("a{}", "+".repeat(245)), format!("{}a{}", "(b|".repeat(80), ")+".repeat(80))] {
+                assert!(Pattern::compile(&expression).expect("valid").matches("a"));
+            }
+            assert!(Pattern::compile(&format!("a{}", "+".repeat(10_000))).expect_err("too deep").contains("250"));
+        };
+        thread::Builder::new().stack_size(MIB / 2).spawn(check).expect("a thread").join().expect("no panic");
     }
 }
