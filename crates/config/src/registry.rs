@@ -2,7 +2,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use tidegate_detect::Detector;
-use tidegate_router::{DETECTOR_FAILING, ISSUE_DIGEST, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING};
+use tidegate_router::{
+    ALERTS_REFUSED, DETECTOR_FAILING, ISSUE_DIGEST, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING,
+};
 use tidegate_sink::Sink;
 
 use crate::{ConfiguredSource, Refused, Section};
@@ -131,7 +133,15 @@ impl Registry {
 
     /// Returns the kinds of issues that the detectors, the router and the agent can open.
     pub fn issue_kinds(&self) -> Vec<&str> {
-        let others = [DETECTOR_FAILING, ISSUE_DIGEST, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING, TEST_FAILED];
+        let others = [
+            ALERTS_REFUSED,
+            DETECTOR_FAILING,
+            ISSUE_DIGEST,
+            SINK_UNAVAILABLE,
+            SOURCE_UNAVAILABLE,
+            STORE_FAILING,
+            TEST_FAILED,
+        ];
         self.detectors.keys().map(String::as_str).chain(others).collect()
     }
 

@@ -47,7 +47,7 @@ pub enum RouterErrorKind {
     /// The handle was used, but the router was not started.
     #[error("the router does not run")]
     NotStarted,
-    /// There are too many alerts.
+    /// There are too many alerts or mutes.
     #[error("the limit is reached")]
     Full,
 }

@@ -68,6 +68,8 @@ pub use subscription::Subscription;
 
 /// The kind of the issue that lists the alerts of a [group](Route::with_group_by).
 pub const ALERT_GROUP: &str = tidegate_event::Origin::GROUP_KIND;
+/// The kind of the issue for new alerts that are refused because too many are open.
+pub const ALERTS_REFUSED: &str = "alerts-refused";
 /// The kind of the issue for a detector that has panicked.
 pub const DETECTOR_FAILING: &str = "detector-failing";
 /// The kind of the issue that lists other issues, if many open at once.

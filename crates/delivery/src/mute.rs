@@ -10,13 +10,22 @@ use tidegate_store::{Change, Space, StateStore, StoreError};
 use crate::error::store_error;
 use crate::record::Record;
 use crate::records::Records;
-use crate::{DETECTOR_FAILING, RouterError, RouterErrorKind, SINK_UNAVAILABLE, STORE_FAILING, Selector, validate_name};
+use crate::{
+    ALERTS_REFUSED, DETECTOR_FAILING, Matchers, RouterError, RouterErrorKind, SINK_UNAVAILABLE, STORE_FAILING,
+    Selector, validate_name,
+};
 
 /// The start of the record names.
 const MUTES: &str = "mute/";
 /// The most characters of an author and of a reason.
 const LONGEST_AUTHOR: usize = 100;
 const LONGEST_REASON: usize = 500;
+/// The most mutes that are active or begin later. Each new alert is compared with all active ones.
+const MAX_MUTES: usize = 5_000;
+/// The most bytes of their criteria.
+const MAX_BYTES: usize = 16 << 20;
+/// The approximate bytes of a label matcher, apart from its texts.
+const MATCHER_OVERHEAD: usize = 64;
 
 /// Selects the issues of a mute, and the integrations that do not receive them. All criteria that are set must match.
 ///
@@ -112,12 +121,20 @@ impl MuteMatcher {
         let is_known = named.is_empty() || nodes.iter().any(|node| named.covers(node));
         (!is_known).then_some("no monitored node matches; use the names of the cluster and node in the alerts")
     }
+
+    /// Returns the approximate bytes of the criteria in memory.
+    fn size(&self) -> usize {
+        let names = [&self.kind, &self.integration, &self.resource.cluster, &self.resource.node, &self.resource.part];
+        let names = names.into_iter().flatten().map(|name| name.len());
+        let matchers = self.labels.except.iter().chain([&self.labels.matchers]).flat_map(Matchers::as_slice);
+        matchers.map(|matcher| MATCHER_OVERHEAD + matcher.name().len() + matcher.value().len()).chain(names).sum()
+    }
 }
 
 /// Returns whether an issue shows that tidegate itself may lose alerts.
 pub(crate) fn is_about_tidegate(issue: &IssueKey) -> bool {
     issue.origin() == Origin::Own
-        && [STORE_FAILING, SINK_UNAVAILABLE, DETECTOR_FAILING, "test-failed"].contains(&&**issue.kind())
+        && [ALERTS_REFUSED, STORE_FAILING, SINK_UNAVAILABLE, DETECTOR_FAILING, "test-failed"].contains(&&**issue.kind())
 }
 
 /// Writes the matcher for people: `disk-usage on node n3, for ops-slack`.
@@ -243,6 +260,33 @@ impl Mute {
         Err(RouterError::new(RouterErrorKind::InvalidMute, problem))
     }
 
+    /// Checks that it fits next to the `existing` mutes. A replacement that is not larger always fits.
+    ///
+    /// # Errors
+    /// [`RouterErrorKind::Full`].
+    #[doc(hidden)]
+    pub fn check_room<'a>(&self, existing: impl IntoIterator<Item = &'a Self>) -> Result<(), RouterError> {
+        let mut count = 0;
+        let mut bytes = self.matcher.size();
+        let mut replaced = None;
+        for mute in existing {
+            if mute.id == self.id {
+                replaced = Some(mute.matcher.size());
+            } else {
+                count += 1;
+                bytes += mute.matcher.size();
+            }
+        }
+        let problem = if replaced.is_none() && count >= MAX_MUTES {
+            format!("there are {count} mutes and silences, and the maximum is {MAX_MUTES}")
+        } else if bytes > MAX_BYTES && replaced.is_none_or(|before| before < self.matcher.size()) {
+            format!("the matchers of all mutes and silences would need more than {} MiB", MAX_BYTES >> 20)
+        } else {
+            return Ok(());
+        };
+        Err(RouterError::new(RouterErrorKind::Full, format!("{problem}; end some of them first")))
+    }
+
     /// Describes the times, the author and the reason: `until 2026-11-24 05:00:00 UTC, by anna: The disk is being replaced.`
     /// A planned mute has its start too.
     pub fn describe(&self) -> String {
@@ -300,9 +344,10 @@ impl Records {
     /// Saves a mute for the next start of a router. A running router needs `Handle::mute` instead.
     ///
     /// # Errors
-    /// When the mute is invalid or has ended, or the store cannot be written.
+    /// When the mute is invalid or has ended, there are too many, or the store cannot be written.
     pub async fn mute(&self, mute: &Mute, now: DateTime<Utc>) -> Result<(), RouterError> {
         mute.validate(now)?;
+        mute.check_room(self.mutes().await?.iter().filter(|saved| saved.end > now))?;
         self.state().save(&[mute.save()]).await.map_err(|error| store_error("cannot save the mute", error))
     }
 
@@ -313,5 +358,33 @@ impl Records {
     pub async fn unmute(&self, id: &str) -> Result<(), RouterError> {
         let saved = self.state().save(&[Mute::deletion(id)]).await;
         saved.map_err(|error| store_error("cannot delete the mute", error))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn mute(id: usize, bytes: usize) -> Mute {
+        let now = DateTime::UNIX_EPOCH;
+        Mute::new(id.to_string(), MuteMatcher::new().with_kind("k".repeat(bytes)), now, now)
+    }
+
+    #[test]
+    fn the_number_of_mutes_is_limited_but_each_can_be_replaced() {
+        let all: Vec<Mute> = (0..=MAX_MUTES).map(|id| mute(id, 1)).collect();
+        let new = mute(MAX_MUTES + 1, 1);
+        assert!(new.check_room(&all[..MAX_MUTES - 1]).is_ok());
+        assert_eq!(new.check_room(&all[..MAX_MUTES]).expect_err("too many").kind(), RouterErrorKind::Full);
+        assert!(mute(0, 2).check_room(&all).is_ok());
+    }
+
+    #[test]
+    fn the_size_of_mutes_is_limited_but_each_can_be_extended() {
+        let all = [mute(0, MAX_BYTES - 1), mute(1, 2)];
+        assert!(mute(2, 1).check_room(&all[..1]).is_ok());
+        assert!(mute(2, 2).check_room(&all[..1]).is_err());
+        assert!(mute(1, 2).check_room(&all).is_ok());
+        assert!(mute(1, 3).check_room(&all).is_err());
     }
 }

@@ -17,7 +17,7 @@ mod saved;
 mod select;
 mod targets;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 use std::mem::take;
 use std::sync::Arc;
 
@@ -110,9 +110,7 @@ impl Pipeline {
     pub fn set_mutes(&mut self, mutes: Vec<Mute>, ledger: &Ledger) {
         let before = std::mem::replace(&mut self.holds.mutes, mutes);
         let now = &self.holds.mutes;
-        let lacks = |mutes: &[Mute], mute: &Mute| mutes.iter().all(|other| other.matcher != mute.matcher);
-        let ended = before.iter().filter(|mute| lacks(now, mute));
-        let changed: Vec<&Mute> = now.iter().filter(|mute| lacks(&before, mute)).chain(ended).collect();
+        let changed: Vec<&Mute> = difference(now, &before).chain(difference(&before, now)).collect();
         if changed.iter().any(|mute| hold::is_for_groups(mute)) {
             return self.mark_all(ledger);
         }
@@ -169,4 +167,10 @@ fn as_issue(event: &Event) -> Option<&IssueEvent> {
         Event::Issue(issue) => Some(issue),
         _ => None,
     }
+}
+
+/// Returns the `mutes` that are not in `others` with the same criteria.
+fn difference<'a>(mutes: &'a [Mute], others: &'a [Mute]) -> impl Iterator<Item = &'a Mute> {
+    let others: HashMap<_, _> = others.iter().map(|mute| (&mute.id, &mute.matcher)).collect();
+    mutes.iter().filter(move |mute| others.get(&mute.id) != Some(&&mute.matcher))
 }

@@ -6,8 +6,15 @@ use tidegate_detect::{NodeFatal, ScavengeFailed, standard};
 use tidegate_event::{Guide, IssueKey, Resource};
 
 /// The kinds of issue that the router and the agent raise about tidegate itself.
-const OWN_KINDS: [&str; 6] =
-    ["detector-failing", "issue-digest", "sink-unavailable", "source-unavailable", "store-failing", "test-failed"];
+const OWN_KINDS: [&str; 7] = [
+    "alerts-refused",
+    "detector-failing",
+    "issue-digest",
+    "sink-unavailable",
+    "source-unavailable",
+    "store-failing",
+    "test-failed",
+];
 
 #[test]
 fn manual_has_a_section_for_each_kind_of_issue() {

@@ -8,7 +8,7 @@ const LONGEST_URL: usize = 500;
 const LONGEST_COMMAND: usize = 100;
 
 /// The kinds of issue that the guide explains: those of the detectors, the router and the agent.
-const KINDS: [&str; 29] = [
+const KINDS: [&str; 30] = [
     "core-load",
     "disk-usage",
     "memory-usage",
@@ -32,6 +32,7 @@ const KINDS: [&str; 29] = [
     "gc-pause",
     "queue-delay",
     "projection-state-size",
+    "alerts-refused",
     "detector-failing",
     "issue-digest",
     "sink-unavailable",

@@ -25,6 +25,7 @@ const HANDOVER_POLL: Duration = Duration::from_millis(20);
 #[derive(Debug)]
 pub(crate) enum Request {
     Change(Command, oneshot::Sender<Result<(), RouterError>>),
+    Mute(MuteChange, oneshot::Sender<Result<(), RouterError>>),
     Snapshot(oneshot::Sender<Snapshot>),
     Alerts(oneshot::Sender<Vec<AlertStatus>>),
     Integrations(oneshot::Sender<Vec<Integration>>),
@@ -32,7 +33,7 @@ pub(crate) enum Request {
     Pause(oneshot::Sender<bool>),
 }
 
-/// A change of the integrations or mutes.
+/// A change of the integrations or maintenance windows.
 #[derive(Debug)]
 pub(crate) enum Command {
     Add(Box<Integration>),
@@ -41,9 +42,14 @@ pub(crate) enum Command {
     Retell(Name),
     Redeliver(Name),
     Replay(Name),
-    Mute(Box<Mute>),
-    Unmute(Name),
     SetMuteWindows(Vec<MuteWindow>),
+}
+
+/// A change of the saved mutes.
+#[derive(Debug)]
+pub(crate) enum MuteChange {
+    Add(Box<Mute>),
+    End(Name),
 }
 
 /// Controls a [`Router`](crate::Router). Cheap to clone.
@@ -203,20 +209,23 @@ impl Handle {
         self.change(Command::Replay(name.into())).await
     }
 
-    /// Adds a mute, or replaces the one with the same ID. It is stored until it ends.
+    /// Adds a mute, or replaces the one with the same ID. It takes effect once it is durable, and is stored until it ends.
     ///
     /// # Errors
-    /// When the mute is invalid or has ended ([`RouterErrorKind::InvalidMute`], [`RouterErrorKind::InvalidName`]).
+    /// When the mute is invalid or has ended ([`RouterErrorKind::InvalidMute`], [`RouterErrorKind::InvalidName`]). When
+    /// there are 5,000 mutes, or their criteria exceed 16 MiB ([`RouterErrorKind::Full`]). When the store fails or takes more
+    /// than 8 s ([`RouterErrorKind::Store`]). Nothing has changed then.
     pub async fn mute(&self, mute: Mute) -> Result<(), RouterError> {
-        self.change(Command::Mute(Box::new(mute))).await
+        self.ask(|reply| Request::Mute(MuteChange::Add(Box::new(mute)), reply)).await?
     }
 
-    /// Ends a mute. The integrations receive the latest state of the issues that are still open.
+    /// Ends a mute, once that is durable. The integrations receive the latest state of the issues that are still open.
     ///
     /// # Errors
-    /// When there is no such mute, or it belongs to a maintenance window ([`RouterErrorKind::InvalidMute`]).
+    /// When there is no such mute, or it belongs to a maintenance window ([`RouterErrorKind::InvalidMute`]). When the store
+    /// fails or takes more than 8 s ([`RouterErrorKind::Store`]); the mute stays then.
     pub async fn unmute(&self, id: impl Into<Name> + Send) -> Result<(), RouterError> {
-        self.change(Command::Unmute(id.into())).await
+        self.ask(|reply| Request::Mute(MuteChange::End(id.into()), reply)).await?
     }
 
     /// Replaces the maintenance windows of [`with_mute_windows`](crate::RouterBuilder::with_mute_windows).

@@ -6,6 +6,7 @@ use tidegate_source::{Ack, Intake, SourceError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 
 use crate::Alert;
+use crate::engine::{Refusal, alert_size};
 
 /// The most waiting inputs. A source that submits more waits.
 pub(crate) const INPUTS: usize = 256;
@@ -21,8 +22,13 @@ pub(crate) enum Input {
     Intake { source: Option<usize>, intake: Intake, room: OwnedSemaphorePermit },
     /// The program itself raises or clears an issue.
     Issue { key: IssueKey, condition: Condition, ack: Ack },
-    /// Alerts of another program. The answer is the number of refused alerts.
-    Alerts { alerts: Vec<(IssueKey, Alert)>, refused: oneshot::Sender<usize>, ack: Ack },
+    /// Alerts of another program. The answer is whether some were refused.
+    Alerts {
+        alerts: Vec<(IssueKey, Alert)>,
+        refused: oneshot::Sender<Option<Refusal>>,
+        ack: Ack,
+        room: OwnedSemaphorePermit,
+    },
     /// A source was closed because of an error, or because all its resources are retired. The answer is the position at
     /// which to open it again.
     Closed { source: usize, error: Option<SourceError>, resume: oneshot::Sender<Option<Cursor>> },
@@ -39,6 +45,8 @@ pub(crate) struct IntakeQueue {
     /// For intakes whose source waits for the acknowledgement, and for others. The others never wait long, because their
     /// lines are dropped while a store fails.
     room: [Arc<Semaphore>; 2],
+    /// For alerts, which must not wait behind log lines.
+    alert_room: Arc<Semaphore>,
 }
 
 /// The task of a source is not needed any more.
@@ -48,23 +56,39 @@ pub(crate) struct Gone;
 impl IntakeQueue {
     pub(crate) fn new() -> (Self, mpsc::Receiver<Input>) {
         let (inputs, inbox) = mpsc::channel(INPUTS);
-        (Self { inputs, room: [(); 2].map(|()| Arc::new(Semaphore::new(UNITS as usize))) }, inbox)
+        let room = || Arc::new(Semaphore::new(UNITS as usize));
+        (Self { inputs, room: [room(), room()], alert_room: room() }, inbox)
     }
 
     /// Submits an intake once there is room for it. `source`: the number of the source; `None` for the handle.
     pub(crate) async fn submit(&self, source: Option<usize>, intake: Intake) -> Result<(), Gone> {
-        // A larger intake gets all permits.
-        let units = intake.signals.iter().map(Signal::size_bytes).sum::<usize>().div_ceil(UNIT);
-        let units = u32::try_from(units).unwrap_or(UNITS).clamp(1, UNITS);
         let [awaited, others] = &self.room;
         let room = if intake.ack.is_awaited() { awaited } else { others };
-        let room = Arc::clone(room).acquire_many_owned(units).await.map_err(|_| Gone)?;
+        let room = reserve(room, intake.signals.iter().map(Signal::size_bytes).sum()).await?;
         self.send(Input::Intake { source, intake, room }).await
+    }
+
+    /// Submits alerts once there is room for them.
+    pub(crate) async fn submit_alerts(
+        &self,
+        alerts: Vec<(IssueKey, Alert)>,
+        refused: oneshot::Sender<Option<Refusal>>,
+        ack: Ack,
+    ) -> Result<(), Gone> {
+        let bytes = alerts.iter().map(|(key, _)| size_of::<(IssueKey, Alert)>() + alert_size(key)).sum();
+        let room = reserve(&self.alert_room, bytes).await?;
+        self.send(Input::Alerts { alerts, refused, ack, room }).await
     }
 
     pub(crate) async fn send(&self, input: Input) -> Result<(), Gone> {
         self.inputs.send(input).await.map_err(|_| Gone)
     }
+}
+
+/// Waits for the permits of an input. One that is larger than the whole room gets all permits.
+async fn reserve(room: &Arc<Semaphore>, bytes: usize) -> Result<OwnedSemaphorePermit, Gone> {
+    let units = u32::try_from(bytes.div_ceil(UNIT)).unwrap_or(UNITS).clamp(1, UNITS);
+    Arc::clone(room).acquire_many_owned(units).await.map_err(|_| Gone)
 }
 
 #[cfg(test)]

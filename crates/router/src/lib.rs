@@ -92,11 +92,11 @@ pub use state_dir::StateDir;
 pub use status::{AlertStatus, IntegrationStatus, Leftover, Snapshot, SourceStatus};
 pub use test_messages::{TestError, send_test};
 pub use tidegate_delivery::{
-    ALERT_GROUP, About, Action, Attempt, BatchLane, DETECTOR_FAILING, DeadLetter, DeadLetters, Gate, Health, History,
-    Hold, Holds, ISSUE_DIGEST, InhibitRule, Inhibitions, Integration, KeptLetter, Matcher, MatcherError, Matchers,
-    Mute, MuteDates, MuteMatcher, MuteSchedule, MuteWindow, NewMute, Operator, Policy, Records, ReplayPlan, Route,
-    RouteSettings, RouterError, RouterErrorKind, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING, Selection,
-    Selector, Silence, Subscription, Ticket, Timing,
+    ALERT_GROUP, ALERTS_REFUSED, About, Action, Attempt, BatchLane, DETECTOR_FAILING, DeadLetter, DeadLetters, Gate,
+    Health, History, Hold, Holds, ISSUE_DIGEST, InhibitRule, Inhibitions, Integration, KeptLetter, Matcher,
+    MatcherError, Matchers, Mute, MuteDates, MuteMatcher, MuteSchedule, MuteWindow, NewMute, Operator, Policy, Records,
+    ReplayPlan, Route, RouteSettings, RouterError, RouterErrorKind, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE,
+    STORE_FAILING, Selection, Selector, Silence, Subscription, Ticket, Timing,
 };
 #[allow(deprecated)]
 pub use tidegate_delivery::{IssueLane, Openings};

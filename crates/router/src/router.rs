@@ -17,8 +17,8 @@ use crate::engine::{Channels, Engine, SourceState};
 use crate::handle::Handle;
 use crate::intake_queue::IntakeQueue;
 use crate::{
-    AlertSettings, DETECTOR_FAILING, ISSUE_DIGEST, InhibitRule, Integration, Leftover, MuteWindow, Readings,
-    RouterError, RouterErrorKind, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING,
+    ALERTS_REFUSED, AlertSettings, DETECTOR_FAILING, ISSUE_DIGEST, InhibitRule, Integration, Leftover, MuteWindow,
+    Readings, RouterError, RouterErrorKind, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING,
 };
 
 /// How many bytes stay in memory while a store fails.
@@ -231,7 +231,7 @@ impl RouterBuilder {
     /// to events that its sink does not accept.
     pub fn build(self) -> Result<Router, RouterError> {
         unique("source", self.sources.iter().map(|source| &*source.name))?;
-        let own = [DETECTOR_FAILING, ISSUE_DIGEST, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING];
+        let own = [ALERTS_REFUSED, DETECTOR_FAILING, ISSUE_DIGEST, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING];
         let detected = unique("detector", self.detectors.iter().map(Detector::kind).chain(own))?;
         let detected = Arc::new(detected.into_iter().map(Name::from).collect());
         unique("integration", self.integrations.iter().map(|integration| &**integration.name()))?;

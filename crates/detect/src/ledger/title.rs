@@ -3,7 +3,8 @@
 use tidegate_event::{IssueKey, Origin};
 
 /// The text before the resource, for each kind of issue that tidegate detects itself.
-const TITLES: [(&str, &str); 29] = [
+const TITLES: [(&str, &str); 30] = [
+    ("alerts-refused", "Refusal of new alerts"),
     ("certificate-expiry", "Certificate expiry of"),
     ("cluster-consensus", "Problem with"),
     ("cluster-unavailable", "Outage of"),

@@ -1,5 +1,6 @@
 //! Opens and closes the issues for alerts of other programs.
 
+mod limits;
 mod record;
 mod senders;
 
@@ -11,6 +12,8 @@ use tidegate_detect::{Condition, Finding, Ledger};
 use tidegate_event::{IssueEvent, IssueKey, Labels, Link, Name, Origin, figure, text, time};
 use tidegate_store::{Change, StateStore, StoreError};
 
+pub(crate) use self::limits::{Limit, Refusal, size};
+use self::limits::{MAX_ALERTS, MAX_BYTES, MAX_GROWN_BYTES, shorten};
 use self::record::{ALERTS, AlertRecord};
 use self::senders::{SenderId, Senders};
 use crate::alert::cause;
@@ -26,8 +29,6 @@ const LONGEST_GAP: TimeDelta = TimeDelta::seconds(5);
 const BACKLOG: TimeDelta = TimeDelta::seconds(10);
 /// The cause of the close if an alert was not sent again. Such a close is also [stale](IssueEvent::stale).
 const EXPIRED: &str = "The alert is no longer reported. If its sender is down, the problem may persist.";
-/// The most open and remembered alerts. A rule with a changing label must not use up the memory.
-pub(crate) const MAX_ALERTS: usize = 200_000;
 /// The most unknown values of the label `severity` that are logged.
 const MAX_UNKNOWN_SEVERITIES: usize = 100;
 
@@ -35,6 +36,8 @@ const MAX_UNKNOWN_SEVERITIES: usize = 100;
 pub(super) struct Alerts {
     settings: AlertSettings,
     open: HashMap<IssueKey, OpenAlert>,
+    /// The [`size`] of all open alerts.
+    bytes: usize,
     /// When each open alert may expire. A repetition does not move its entry; the check does.
     checks: BTreeSet<(DateTime<Utc>, IssueKey)>,
     /// By the ID of the issue, because a record does not contain the key.
@@ -96,6 +99,7 @@ impl Alerts {
         Self {
             settings,
             open: HashMap::new(),
+            bytes: 0,
             checks: BTreeSet::new(),
             ended: BTreeMap::new(),
             ends: BTreeSet::new(),
@@ -158,27 +162,29 @@ impl Alerts {
         self.called_at = now;
     }
 
-    /// Opens, updates and closes the issues of `alerts`. Also returns the number that were refused as too many.
+    /// Opens, updates and closes the issues of `alerts`. Also returns whether new ones were refused.
     pub(super) fn take(
         &mut self,
         alerts: &[(IssueKey, Alert)],
         ledger: &mut Ledger,
         now: DateTime<Utc>,
-    ) -> (Effects, usize) {
+    ) -> (Effects, Option<Refusal>) {
         let now = time::truncate(now);
         self.detect_suspension(now);
         let timeout = later(now, self.settings.resolve_timeout);
         let delayed_from = self.suspension.map(|suspension| suspension.from);
         let mut effects = Effects::default();
-        let mut refused = 0;
+        let mut refused: Option<Refusal> = None;
         for (key, alert) in alerts {
             let ends_at = time::truncate(alert.ends_at.unwrap_or(timeout));
             let starts_at = time::truncate(alert.starts_at.unwrap_or(now)).min(ends_at);
             let sender = SenderId::of(alert);
             let has_start = alert.starts_at.is_some();
             let report = Report { key, sender, starts_at, ends_at, has_start, now, timeout, delayed_from };
-            if !self.update(report, ledger, &mut effects) && !self.begin(report, ledger, &mut effects) {
-                refused += 1;
+            if !self.update(report, ledger, &mut effects)
+                && let Err(limit) = self.begin(report, ledger, &mut effects)
+            {
+                refused.get_or_insert(Refusal { count: 0, limit }).count += 1;
             }
         }
         (effects, refused)
@@ -231,9 +237,14 @@ impl Alerts {
         if has_ended && open.may_be_repeated_by(report) {
             return true;
         }
+        let bytes_of_others = self.bytes - size(&open.key);
+        let is_too_large = bytes_of_others + size(report.key) > MAX_GROWN_BYTES;
+        let shortened = is_too_large.then(|| shorten(report.key, &open.key));
+        let key = shortened.as_ref().unwrap_or(report.key);
         let must_save = if has_ended { open.resolve(report) } else { open.fire(report) };
         let Some(ends_at) = open.record.senders.end() else {
-            open.render(report.key, &self.settings, ledger, report.now, effects);
+            open.render(key, &self.settings, ledger, report.now, effects);
+            self.bytes = bytes_of_others + size(&open.key);
             self.close(report.key, Some(report.ends_at), ledger, report.now, effects);
             return true;
         };
@@ -247,13 +258,14 @@ impl Alerts {
             effects.changes.push(open.record.save(&open.key.id()));
         }
         if !has_ended {
-            open.render(report.key, &self.settings, ledger, report.now, effects);
+            open.render(key, &self.settings, ledger, report.now, effects);
+            self.bytes = bytes_of_others + size(&open.key);
         }
         true
     }
 
-    /// Opens an alert, unless the report is about one that has ended. Returns `false` if there are too many.
-    fn begin(&mut self, report: Report<'_>, ledger: &mut Ledger, effects: &mut Effects) -> bool {
+    /// Opens an alert, unless the report is about one that has ended. The error is the limit that it exceeds.
+    fn begin(&mut self, report: Report<'_>, ledger: &mut Ledger, effects: &mut Effects) -> Result<(), Limit> {
         let Report { key, starts_at, ends_at, now, .. } = report;
         let id = key.id();
         let before = self.ended.get(&id);
@@ -264,10 +276,13 @@ impl Alerts {
         let is_outdated =
             |before: &AlertRecord| before.supersedes(starts_at, ends_at) || before.is_lagging(starts_at, now);
         if (report.has_start && before.is_some_and(is_outdated)) || (has_ended && !is_missed) {
-            return true;
+            return Ok(());
         }
         if before.is_none() && self.len() >= MAX_ALERTS {
-            return false;
+            return Err(Limit::Number);
+        }
+        if self.bytes + size(key) > MAX_BYTES {
+            return Err(Limit::Size);
         }
         let mut record = AlertRecord::new(starts_at.min(now), now);
         if let Some(before) = self.ended.remove(&id) {
@@ -284,7 +299,7 @@ impl Alerts {
         if has_ended {
             self.close(key, Some(ends_at), ledger, now, effects);
         }
-        true
+        Ok(())
     }
 
     fn log_unknown_severity(&mut self, key: &IssueKey) {
@@ -300,6 +315,7 @@ impl Alerts {
     }
 
     fn add_open(&mut self, open: OpenAlert) {
+        self.bytes += size(&open.key);
         self.checks.insert((open.check_at, open.key.clone()));
         self.open.insert(open.key.clone(), open);
     }
@@ -314,6 +330,7 @@ impl Alerts {
         effects: &mut Effects,
     ) {
         let Some(OpenAlert { key, mut record, check_at, .. }) = self.open.remove(key) else { return };
+        self.bytes -= size(&key);
         self.checks.remove(&(check_at, key.clone()));
         record.senders = Senders::default();
         record.ends_at = resolved_at.unwrap_or(record.ends_at);

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_delivery::{SourcePosition, forget_issue, issue_changed, save_issue};
 use tidegate_detect::{Condition, Ledger};
-use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Name, Notification, Resource, Sample, Signal};
+use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Labels, Name, Notification, Resource, Sample, Signal};
 use tidegate_source::{Ack, Intake};
 use tidegate_store::{Mark, Position};
 use tokio::sync::OwnedSemaphorePermit;
@@ -24,6 +24,15 @@ const MAX_CLOSED: usize = 10_000;
 
 /// Closed episodes whose last event is in the state, oldest first.
 pub(super) type Closed = VecDeque<(DateTime<Utc>, EpisodeId, IssueKey)>;
+
+/// Returns the entry of a closed episode. The annotations of an alert can be large, and are not part of its identity.
+pub(super) fn closed_entry(event: &IssueEvent) -> (DateTime<Utc>, EpisodeId, IssueKey) {
+    let mut key = event.key.clone();
+    if !key.annotations().is_empty() {
+        key = key.with_annotations(Labels::new());
+    }
+    (event.at, event.episode, key)
+}
 
 /// Logs and metrics for the bulk log, and everything that is complete once they are durable.
 #[derive(Default)]
@@ -71,11 +80,14 @@ impl Engine {
                 self.take_issue(key, condition);
                 lines.acks.push(ack);
             }
-            Input::Alerts { alerts, refused, ack } => {
-                let (effects, count) = self.alerts.take(&alerts, &mut self.ledger, self.stores.clock.now());
+            Input::Alerts { alerts, refused, ack, room: _room } => {
+                let (effects, refusal) = self.alerts.take(&alerts, &mut self.ledger, self.stores.clock.now());
                 self.apply_effects(effects);
+                if let Some(refusal) = refusal {
+                    self.open_refusal_issue(refusal.limit);
+                }
                 // The caller may not wait any more.
-                let _ = refused.send(count);
+                let _ = refused.send(refusal);
                 lines.acks.push(ack);
             }
             Input::Closed { source, error, resume } => {
@@ -256,7 +268,7 @@ impl Engine {
         issue_changed(event);
         self.state.next().add([save_issue(event)]);
         if event.is_closed() {
-            self.closed.push_back((event.at, event.episode, event.key.clone()));
+            self.closed.push_back(closed_entry(event));
         }
     }
 

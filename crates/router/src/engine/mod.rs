@@ -11,8 +11,10 @@ mod detectors;
 mod error_text;
 mod intake;
 mod integrations;
+mod mute_requests;
 mod mutes;
 mod pace;
+mod refusal_issue;
 mod results;
 mod sink_issue;
 mod sources;
@@ -21,7 +23,7 @@ mod steering;
 mod store_issue;
 mod writer;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -39,11 +41,12 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior};
 
 use self::alerts::Alerts;
-pub(crate) use self::alerts::MAX_ALERTS;
+pub(crate) use self::alerts::{Refusal, size as alert_size};
 use self::catalog::Catalog;
 use self::changes::Changes;
 use self::intake::{Closed, Lines};
 use self::integrations::{Done, IntegrationState};
+use self::mute_requests::UnsavedMute;
 use self::mutes::Mutes;
 use self::pace::Pace;
 pub(crate) use self::sources::SourceState;
@@ -75,7 +78,11 @@ pub(crate) struct Engine {
     integrations: BTreeMap<Name, IntegrationState>,
     guide: Option<Guide>,
     mutes: Mutes,
+    /// The oldest first.
+    unsaved_mutes: VecDeque<UnsavedMute>,
     alerts: Alerts,
+    /// When a new alert was last refused.
+    alerts_refused_at: Option<DateTime<Utc>>,
     pipeline: Pipeline,
     /// The number of the last settings of an integration.
     settings: u64,
@@ -290,8 +297,11 @@ impl Engine {
         if let Some((changes, _)) = self.state.settle(result) {
             self.unsaved = Unsaved::Wait;
             self.write_lines(changes.lines);
+            self.apply_saved_mutes();
             // The saved events go out before the pipeline replaces them by later ones.
             self.act_integrations(self.now());
+        } else {
+            self.refuse_unsaved_mutes();
         }
     }
 
@@ -316,10 +326,12 @@ impl Engine {
             self.check_integrations(now);
             let effects = self.alerts.check(&mut self.ledger, now);
             self.apply_effects(effects);
+            self.check_refusal_issue(now);
         } else {
             self.alerts.postpone(now);
         }
         self.check_stores(now);
+        self.refuse_unsaved_mutes();
         self.check_mutes();
         for integration in self.integrations.values_mut() {
             let mut letters = integration.alerts.clean_up(now);

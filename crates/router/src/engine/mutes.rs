@@ -1,6 +1,6 @@
 //! The mutes, the maintenance windows and the expired silences.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, HashSet, VecDeque};
 use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
@@ -61,25 +61,46 @@ impl Mutes {
         self.expired.iter().rev().cloned().collect()
     }
 
-    /// Adds a mute, or replaces the one with its ID. Returns the changes to save.
-    pub(super) fn add(&mut self, mute: Mute, now: DateTime<Utc>) -> Result<Vec<Change>, RouterError> {
+    /// Checks that a mute is valid, and fits next to the saved and the `unsaved` ones.
+    pub(super) fn check_new<'a>(
+        &'a self,
+        mute: &Mute,
+        unsaved: impl Iterator<Item = &'a Mute>,
+        now: DateTime<Utc>,
+    ) -> Result<(), RouterError> {
         mute.validate(now)?;
         self.check_id(&mute.id)?;
-        let mut changes = vec![mute.save()];
-        changes.extend(self.forget_id(&mute.id));
-        self.saved.insert(mute.id.clone(), mute);
-        Ok(changes)
+        mute.check_room(self.saved.values().chain(unsaved))
     }
 
-    /// Ends a mute now. Returns the changes to save.
-    pub(super) fn end(&mut self, id: &Name, now: DateTime<Utc>) -> Result<Vec<Change>, RouterError> {
+    /// Checks that there is a mute to end.
+    pub(super) fn check_end(&self, id: &Name) -> Result<(), RouterError> {
         self.check_id(id)?;
-        let missing = || RouterError::new(RouterErrorKind::NotFound, format!("there is no mute `{id}`"));
-        let mut mute = self.saved.remove(id).ok_or_else(missing)?;
+        if self.saved.contains_key(id) {
+            return Ok(());
+        }
+        Err(RouterError::new(RouterErrorKind::NotFound, format!("there is no mute `{id}`")))
+    }
+
+    /// Returns the change that gives the record of an ID its present content.
+    pub(super) fn record(&self, id: &Name) -> Change {
+        self.saved.get(id).map_or_else(|| Mute::deletion(id), Mute::save)
+    }
+
+    /// Adds a mute that was saved, or replaces the one with its ID. Returns the changes of the expired silences.
+    pub(super) fn add(&mut self, mute: Mute) -> Vec<Change> {
+        let changes = self.forget_id(&mute.id).into_iter().collect();
+        self.saved.insert(mute.id.clone(), mute);
+        changes
+    }
+
+    /// Ends a mute whose record was deleted. Returns the changes of the expired silences.
+    pub(super) fn end(&mut self, id: &Name, now: DateTime<Utc>) -> Vec<Change> {
+        let Some(mut mute) = self.saved.remove(id) else { return Vec::new() };
         mute.start = mute.start.min(now);
         mute.end = mute.end.min(now);
         mute.created_at = now;
-        Ok(self.expire(&mute))
+        self.expire(&mute)
     }
 
     pub(super) fn set_windows(&mut self, windows: Vec<MuteWindow>) {
@@ -87,10 +108,14 @@ impl Mutes {
     }
 
     /// Removes the mutes that have ended and the oldest expired silences, and finds the active mutes.
-    pub(super) fn check(&mut self, now: DateTime<Utc>) -> Checked {
-        let mut ended: Vec<Mute> = self.saved.extract_if(.., |_, mute| mute.end <= now).map(|(_, mute)| mute).collect();
+    ///
+    /// A mute that `is_changing` stays: its deletion would overwrite the save that extends it.
+    pub(super) fn check(&mut self, now: DateTime<Utc>, is_changing: impl Fn(&Name) -> bool) -> Checked {
+        let ended = self.saved.extract_if(.., |id, mute| mute.end <= now && !is_changing(id));
+        let mut ended: Vec<Mute> = ended.map(|(_, mute)| mute).collect();
         ended.sort_by_key(|mute| mute.end);
-        let mut changes: Vec<Change> = ended.iter().flat_map(|mute| self.expire(mute)).collect();
+        let mut changes: Vec<Change> = ended.iter().map(|mute| Mute::deletion(&mute.id)).collect();
+        changes.extend(ended.iter().flat_map(|mute| self.expire(mute)));
         while self.expired.front().is_some_and(|oldest| self.is_full() || now - oldest.end >= RETENTION) {
             changes.extend(self.forget(0));
         }
@@ -104,16 +129,15 @@ impl Mutes {
         if active == self.active {
             return false;
         }
-        let is_in = |mutes: &[Mute], mute: &Mute| mutes.iter().any(|other| other.id == mute.id);
-        active.iter().filter(|mute| !is_in(&self.active, mute)).for_each(mute_started);
-        self.active.iter().filter(|mute| !is_in(&active, mute)).for_each(mute_ended);
+        difference(&active, &self.active).for_each(mute_started);
+        difference(&self.active, &active).for_each(mute_ended);
         self.active = active;
         true
     }
 
-    /// Returns the changes for a mute that has ended, and keeps it for the list if it is a silence.
+    /// Keeps a mute that has ended for the list if it is a silence. Returns the changes to save.
     fn expire(&mut self, mute: &Mute) -> Vec<Change> {
-        let mut changes = vec![Mute::deletion(&mute.id)];
+        let mut changes = Vec::new();
         if let Some(silence) = Silence::of(mute) {
             changes.extend(self.forget_id(&silence.id));
             changes.push(silence.save());
@@ -151,6 +175,12 @@ impl Mutes {
     }
 }
 
+/// Returns the `mutes` whose IDs are not in `others`.
+fn difference<'a>(mutes: &'a [Mute], others: &'a [Mute]) -> impl Iterator<Item = &'a Mute> {
+    let others: HashSet<&Name> = others.iter().map(|mute| &mute.id).collect();
+    mutes.iter().filter(move |mute| !others.contains(&mute.id))
+}
+
 fn size(silence: &Silence) -> usize {
     silence.matchers.iter().map(|(name, _, value)| name.len() + value.len()).sum()
 }
@@ -171,7 +201,7 @@ mod tests {
                 let mute = Mute::new(number.to_string(), matcher.clone(), now, now);
                 mutes.keep_expired(Silence::of(&mute).expect("a silence"));
             }
-            assert_eq!(mutes.check(now).changes.len(), 1);
+            assert_eq!(mutes.check(now, |_| false).changes.len(), 1);
             assert_eq!(mutes.expired.len(), kept);
             assert_eq!(&*mutes.expired[0].id, "1");
         }

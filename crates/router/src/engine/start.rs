@@ -12,6 +12,7 @@ use tokio::task::JoinSet;
 
 use super::alerts::Alerts;
 use super::catalog::Catalog;
+use super::intake::closed_entry;
 use super::integrations::IntegrationState;
 use super::mutes::Mutes;
 use super::pace::Pace;
@@ -20,7 +21,7 @@ use super::store_issue::Store;
 use super::writer::Writer;
 use super::{Engine, SourceState};
 use crate::stores::{Stores, number_of};
-use crate::{DETECTOR_FAILING, RouterBuilder, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING};
+use crate::{ALERTS_REFUSED, DETECTOR_FAILING, RouterBuilder, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING};
 
 impl Engine {
     /// Restores the saved state and adds the integrations.
@@ -66,7 +67,9 @@ impl Engine {
             integrations: BTreeMap::new(),
             guide: parts.guide,
             mutes,
+            unsaved_mutes: VecDeque::new(),
             alerts: Alerts::new(parts.alerts),
+            alerts_refused_at: None,
             settings: 0,
             former: Former::default(),
             former_calls: BTreeMap::new(),
@@ -115,7 +118,7 @@ impl Engine {
             if let Event::Issue(issue) = &**event
                 && issue.is_closed()
             {
-                self.closed.push_back((issue.at, issue.episode, issue.key.clone()));
+                self.closed.push_back(closed_entry(issue));
             }
         }
         for (name, position) in saved.positions()? {
@@ -219,7 +222,7 @@ impl Engine {
         let (kind, resource) = (&**issue.key.kind(), issue.key.resource());
         let (is_known, what) = match kind {
             _ if self.alerts.contains(&issue.key) => return None,
-            STORE_FAILING => return None,
+            ALERTS_REFUSED | STORE_FAILING => return None,
             SINK_UNAVAILABLE => (self.integrations.keys().any(|name| issue_key(name) == issue.key), "integration"),
             SOURCE_UNAVAILABLE => (self.sources.iter().any(|source| source.issue_key() == issue.key), "source"),
             DETECTOR_FAILING if self.detectors.iter().any(|one| Some(one.kind()) == resource.part.as_deref()) => {

@@ -12,7 +12,6 @@ use tidegate_event::{Event, IssueEvent, Name, Resource};
 use tidegate_store::{Change, Space, StoreError, StoreErrorKind};
 
 use super::integrations::{IntegrationState, What};
-use super::mutes::Mutes;
 use super::sink_issue::issue_key;
 use super::{Engine, Trouble};
 use crate::handle::{Command, Request};
@@ -26,6 +25,7 @@ impl Engine {
     pub(super) async fn answer(&mut self, request: Request) {
         match request {
             Request::Change(command, reply) => drop(reply.send(self.execute(command).await)),
+            Request::Mute(change, reply) => self.request_mute_change(change, reply),
             Request::Snapshot(reply) => drop(reply.send(self.snapshot())),
             Request::Alerts(reply) => drop(reply.send(self.alerts.list(&self.ledger))),
             Request::Pause(reply) => _ = reply.send(self.pause()),
@@ -50,33 +50,11 @@ impl Engine {
             Command::Retell(name) => self.retell(&name),
             Command::Redeliver(name) => self.redeliver(&name).await,
             Command::Replay(name) => self.start_replay(&name).await,
-            Command::Mute(mute) => self.change_mutes(|mutes, now| mutes.add(*mute, now)),
-            Command::Unmute(id) => self.change_mutes(|mutes, now| mutes.end(&id, now)),
             Command::SetMuteWindows(windows) => {
                 self.mutes.set_windows(windows);
                 self.check_mutes();
                 Ok(())
             }
-        }
-    }
-
-    fn change_mutes(
-        &mut self,
-        change: impl FnOnce(&mut Mutes, DateTime<Utc>) -> Result<Vec<Change>, RouterError>,
-    ) -> Result<(), RouterError> {
-        let now = self.now();
-        let changes = change(&mut self.mutes, now)?;
-        self.state.next().add(changes);
-        self.check_mutes();
-        Ok(())
-    }
-
-    /// Removes the mutes that have ended. If others are active than before, updates the pipeline.
-    pub(super) fn check_mutes(&mut self) {
-        let checked = self.mutes.check(self.now());
-        self.state.next().add_later(checked.changes);
-        if let Some(active) = checked.active {
-            self.pipeline.set_mutes(active, &self.ledger);
         }
     }
 

@@ -7,8 +7,7 @@ use tidegate_source::Ack;
 use tokio::sync::oneshot;
 
 use super::{Handle, Request, stopped};
-use crate::engine::MAX_ALERTS;
-use crate::intake_queue::Input;
+use crate::engine::Refusal;
 use crate::{ALERT_GROUP, Alert, AlertSettings, AlertStatus, RouterError, RouterErrorKind};
 
 impl Handle {
@@ -18,21 +17,17 @@ impl Handle {
     ///
     /// # Errors
     /// [`RouterErrorKind::InvalidEvent`] when an alert has no labels; nothing is processed then. [`RouterErrorKind::Full`]
-    /// when 200,000 alerts are open; known alerts are processed. When the router stops first.
+    /// when new alerts exceed the limit of 200,000 open ones or 128 MiB; open alerts are still updated and closed. When the router stops first.
     pub async fn submit_alerts(&self, alerts: Vec<Alert>) -> Result<(), RouterError> {
         if alerts.iter().any(|alert| alert.labels.is_empty()) {
             return Err(RouterError::new(RouterErrorKind::InvalidEvent, "an alert needs at least one label"));
         }
         let alerts = alerts.into_iter().map(|alert| (self.key_of(&alert), alert)).collect();
-        let ((ack, taken), (refused, count)) = (Ack::new(), oneshot::channel());
-        self.call(self.intake_queue.send(Input::Alerts { alerts, refused, ack }), taken).await?;
-        match count.await.map_err(|_| stopped())? {
-            0 => Ok(()),
-            count => {
-                let context = format!("refused {count} new alerts, because there are {MAX_ALERTS} already");
-                Err(RouterError::new(RouterErrorKind::Full, context))
-            }
-        }
+        let (ack, taken) = Ack::new();
+        let (refused, refusal) = oneshot::channel();
+        self.call(self.intake_queue.submit_alerts(alerts, refused, ack), taken).await?;
+        let Some(Refusal { count, limit }) = refusal.await.map_err(|_| stopped())? else { return Ok(()) };
+        Err(RouterError::new(RouterErrorKind::Full, format!("refused {count} new alerts, because {limit}")))
     }
 
     /// Returns the [submitted alerts](Self::submit_alerts) that are open.

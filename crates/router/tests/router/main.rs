@@ -2,6 +2,7 @@
 //! crashes.
 
 mod alert_groups;
+mod alert_limits;
 mod alert_senders;
 mod alerts;
 mod build;

@@ -3,7 +3,7 @@
 use chrono::{TimeDelta, TimeZone, Utc};
 use tidegate_event::Resource;
 use tidegate_router::{Mute, MuteMatcher, MuteSchedule, MuteWindow, RouterErrorKind, Selector};
-use tidegate_store::Space;
+use tidegate_store::{Space, StateStore};
 
 use crate::mock_sink::MockSink;
 use crate::world::{Running, World, integration, resource, run, wait};
@@ -143,4 +143,63 @@ async fn expired_silences_are_listed_for_five_days_also_after_a_restart() {
     assert_eq!(expired(&router).await, ["while-stopped"]);
     wait(300).await;
     assert_eq!(world.records(Space::Catalog), Vec::<String>::new());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_change_that_cannot_be_saved_never_takes_effect() {
+    for hangs in [false, true] {
+        let (world, ops) = (World::new(), MockSink::new("ops"));
+        let router = run(world.router().with_integration(integration("ops", &ops))).await;
+        let planned =
+            |id, author| mute(&world, id, 600).with_start(world.now() + TimeDelta::hours(1)).with_author(author);
+        router.handle.mute(planned("ended", "anna")).await.expect("valid");
+        router.handle.mute(planned("replaced", "anna")).await.expect("valid");
+        if hangs {
+            world.state.block();
+        } else {
+            world.state.fail_saves(true);
+        }
+        let results = tokio::join!(
+            router.handle.mute(mute(&world, "new", 600)),
+            router.handle.mute(planned("replaced", "ben")),
+            router.handle.unmute("ended"),
+        );
+        for result in <[_; 3]>::from(results) {
+            assert_eq!(result.expect_err("not saved").kind(), RouterErrorKind::Store);
+        }
+        let unchanged = ["ended by anna", "replaced by anna"];
+        assert_eq!(mutes(&router).await, unchanged);
+        world.state.unblock();
+        world.state.fail_saves(false);
+        router.publish(world.level("a", 0.9)).await;
+        wait(60).await;
+        assert!(ops.accepted().contains(&"level a open".to_owned()));
+        router.crash().await;
+        assert_eq!(mutes(&run(world.router()).await).await, unchanged);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_mute_that_ends_while_its_extension_is_saved_stays() {
+    let world = World::new();
+    let router = run(world.router()).await;
+    router.handle.mute(mute(&world, "disk", 1)).await.expect("valid");
+    wait(58).await;
+    world.state.delay(std::time::Duration::from_secs(5));
+    router.handle.mute(mute(&world, "disk", 60)).await.expect("valid");
+    wait(30).await;
+    router.crash().await;
+    assert_eq!(mutes(&run(world.router()).await).await, ["disk by anna"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_state_with_too_many_mutes_opens_and_accepts_only_replacements() {
+    let world = World::new();
+    let saved: Vec<_> = (0..=5_000).map(|id| mute(&world, &id.to_string(), 10).save()).collect();
+    world.state.save(&saved).await.expect("saved");
+    let router = run(world.router()).await;
+    assert_eq!(mutes(&router).await.len(), 5_001);
+    let error = router.handle.mute(mute(&world, "new", 10)).await.expect_err("too many");
+    assert_eq!(error.kind(), RouterErrorKind::Full);
+    router.handle.mute(mute(&world, "0", 20)).await.expect("a replacement");
 }
