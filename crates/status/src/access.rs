@@ -2,6 +2,7 @@
 
 use std::error::Error;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::sync::Arc;
 
 use axum::extract::ConnectInfo;
 use axum::http::header::{AUTHORIZATION, HOST, ORIGIN, WWW_AUTHENTICATE};
@@ -9,7 +10,7 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, StatusCode};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use tidegate_base::{Revealed, Secret};
-use tokio::sync::OwnedSemaphorePermit;
+use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 
 use crate::intake::quoted;
@@ -20,6 +21,9 @@ pub(crate) mod session;
 /// The headers that proxies add. nginx adds none by default.
 const PROXY_HEADERS: [&str; 6] =
     ["forwarded", "via", "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto", "x-real-ip"];
+
+/// How many requests read a token at the same time.
+const MAX_TOKEN_READS: usize = 16;
 
 /// What a token protects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -55,24 +59,42 @@ pub(crate) fn authorize(area: Area, token: Option<&str>, head: &Parts) -> Result
     }
 }
 
-/// Reads the token in a blocking thread. The request's permit is held as long as that thread runs, even if the client
-/// disconnects.
-pub(crate) async fn reveal(
+/// The configured token of an area.
+pub(crate) struct Token {
     area: Area,
-    token: Secret,
-    permit: OwnedSemaphorePermit,
-) -> Result<(Revealed, OwnedSemaphorePermit), Refusal> {
-    let revealed = spawn_blocking(move || (token.reveal(), permit)).await;
-    let error: Box<dyn Error + Send + Sync> = match revealed {
-        Ok((Ok(revealed), permit)) => return Ok((revealed, permit)),
-        Ok((Err(error), _)) => error.into(),
-        Err(error) => error.into(),
-    };
-    // The response must not contain the location of the token, as the client is not authorized yet.
-    let name = area.name();
-    tracing::error!(error = &*error as &dyn Error, "cannot read the token for {name}; rejecting the request");
-    let reason = format!("tidegate cannot read its token for {name}; its log shows the cause");
-    Err(Refusal::temporary(reason))
+    secret: Option<Secret>,
+    reads: Arc<Semaphore>,
+}
+
+impl Token {
+    pub(crate) fn new(area: Area, secret: Option<Secret>) -> Self {
+        Self { area, secret, reads: Arc::new(Semaphore::new(MAX_TOKEN_READS)) }
+    }
+
+    pub(crate) fn is_set(&self) -> bool {
+        self.secret.is_some()
+    }
+
+    /// Reads the token in a blocking thread.
+    pub(crate) async fn reveal(&self) -> Result<Option<Revealed>, Refusal> {
+        let Some(secret) = self.secret.clone() else { return Ok(None) };
+        // The semaphore is never closed.
+        let permit = Arc::clone(&self.reads).acquire_owned().await;
+        let read = move || {
+            let _permit = permit; // also if the client disconnects
+            secret.reveal()
+        };
+        let error: Box<dyn Error + Send + Sync> = match spawn_blocking(read).await {
+            Ok(Ok(revealed)) => return Ok(Some(revealed)),
+            Ok(Err(error)) => error.into(),
+            Err(error) => error.into(),
+        };
+        // The response must not contain the location of the token, as the client is not authorized yet.
+        let name = self.area.name();
+        tracing::error!(error = &*error as &dyn Error, "cannot read the token for {name}; rejecting the request");
+        let reason = format!("tidegate cannot read its token for {name}; its log shows the cause");
+        Err(Refusal::temporary(reason))
+    }
 }
 
 fn check_token(area: Area, token: &str, headers: &HeaderMap) -> Result<(), Refusal> {

@@ -10,8 +10,9 @@ use std::time::Duration;
 use axum::Router;
 use axum::body::Body;
 use axum::extract::ConnectInfo;
+use axum::http::request::Parts;
 use axum::response::Response;
-use hyper::body::Incoming;
+use hyper::body::{Body as _, Incoming};
 use hyper::server::conn::http1;
 use hyper::service::{Service, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
@@ -27,11 +28,12 @@ const MAX_CONNECTIONS: usize = 128;
 /// The time limit for the headers of a request, which is also that for an idle connection. Load balancers keep theirs
 /// open for 60 s.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(75);
-/// The wait after an error of the listener. The process probably has too many open files.
+/// The wait until the next attempt to make room: all connections are busy, or the process has too many open files.
 const ACCEPT_RETRY: Duration = Duration::from_millis(100);
 
 /// The open connections of a server. When there are too many, a new one replaces the one that has been idle for the
-/// longest time, so clients that only connect cannot block the others.
+/// longest time. A request with a body counts as idle until it is authorized, so clients without a token cannot block the
+/// others.
 pub(crate) struct Connections {
     service: Router,
     open: Vec<Connection>,
@@ -57,8 +59,26 @@ struct Connection {
     idle_since: IdleSince,
 }
 
-/// `None` during a request.
-type IdleSince = Arc<Mutex<Option<Instant>>>;
+/// `None` while the connection is busy. An extension of each request.
+#[derive(Clone, Default)]
+struct IdleSince(Arc<Mutex<Option<Instant>>>);
+
+impl IdleSince {
+    fn get(&self) -> Option<Instant> {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn set(&self, since: Option<Instant>) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = since;
+    }
+}
+
+/// Keeps the connection of an authorized request open until its response.
+pub(crate) fn keep(head: &Parts) {
+    if let Some(idle_since) = head.extensions.get::<IdleSince>() {
+        idle_since.set(None);
+    }
+}
 
 impl Connections {
     pub(crate) fn new(service: Router) -> Self {
@@ -94,7 +114,8 @@ impl Connections {
         while self.tasks.try_join_next().is_some() {}
         while self.tasks.len() >= MAX_CONNECTIONS {
             self.close_idle();
-            self.tasks.join_next().await;
+            // A busy connection can become idle without ending.
+            let _ = timeout(ACCEPT_RETRY, self.tasks.join_next()).await;
         }
         self.open.retain(|connection| !connection.task.is_finished());
     }
@@ -102,16 +123,17 @@ impl Connections {
     /// Closes the connection that has been idle for the longest time.
     fn close_idle(&self) {
         let open = self.open.iter().filter(|connection| !connection.task.is_finished());
-        let idle = open.filter_map(|connection| Some((get(&connection.idle_since)?, connection)));
+        let idle = open.filter_map(|connection| Some((connection.idle_since.get()?, connection)));
         if let Some((_, connection)) = idle.min_by_key(|(since, _)| *since) {
             connection.task.abort();
         }
     }
 
     fn serve(&mut self, stream: TcpStream, peer: SocketAddr) {
-        let idle_since = IdleSince::new(Mutex::new(Some(Instant::now())));
+        let idle_since = IdleSince::default();
+        idle_since.set(Some(Instant::now()));
         let running = self.running.subscribe();
-        let task = self.tasks.spawn(serve(stream, peer, self.service.clone(), Arc::clone(&idle_since), running));
+        let task = self.tasks.spawn(serve(stream, peer, self.service.clone(), idle_since.clone(), running));
         self.open.push(Connection { task, idle_since });
     }
 
@@ -135,10 +157,13 @@ async fn serve(
     let respond = service_fn(move |mut request: hyper::Request<Incoming>| {
         request.extensions_mut().insert(ConnectInfo(peer));
         request.extensions_mut().insert(stop.clone());
-        let busy = Busy::new(&idle_since);
+        request.extensions_mut().insert(idle_since.clone());
+        // Without a body, the response does not depend on the client.
+        idle_since.set((!request.body().is_end_stream()).then(Instant::now));
+        let in_progress = InProgress(idle_since.clone());
         let response = service.call(request.map(Body::new));
         async move {
-            let _busy = busy;
+            let _in_progress = in_progress;
             Ok::<Response, Infallible>(response.await.unwrap_or_else(|never| match never {}))
         }
     });
@@ -155,26 +180,11 @@ async fn serve(
     }
 }
 
-/// Marks a connection as busy until it is dropped.
-struct Busy(IdleSince);
+/// Marks a connection as idle when it is dropped.
+struct InProgress(IdleSince);
 
-impl Busy {
-    fn new(idle_since: &IdleSince) -> Self {
-        set(idle_since, None);
-        Self(Arc::clone(idle_since))
-    }
-}
-
-impl Drop for Busy {
+impl Drop for InProgress {
     fn drop(&mut self) {
-        set(&self.0, Some(Instant::now()));
+        self.0.set(Some(Instant::now()));
     }
-}
-
-fn get(idle_since: &IdleSince) -> Option<Instant> {
-    *idle_since.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-fn set(idle_since: &IdleSince, since: Option<Instant>) {
-    *idle_since.lock().unwrap_or_else(PoisonError::into_inner) = since;
 }

@@ -3,18 +3,20 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::http::StatusCode;
 use axum::http::request::Parts;
 use chrono::{DateTime, Utc};
-use tidegate_base::{Clock, Revealed, Secret};
-use tidegate_event::{Name, Signal};
-use tidegate_router::{AlertStatus, Handle, Integration, Mute, Records, RouterError, Snapshot};
+use tidegate_base::{Clock, Revealed};
+use tidegate_event::Name;
+use tidegate_router::{AlertStatus, Handle, Integration, Mute, Records, RouterError, RouterErrorKind, Snapshot};
 use tokio::sync::{Mutex, Semaphore};
 use tokio::task::spawn_blocking;
+use tokio::time::error::Elapsed;
 use tokio::time::{Instant, timeout};
 
-use crate::StatusPage;
-use crate::access::{self, Area, session};
+use crate::access::{self, Area, Token, session};
 use crate::response::Refusal;
+use crate::{StatusPage, connections};
 
 /// How long a snapshot is used. Several browsers must not slow down the router.
 const FRESH: Duration = Duration::from_secs(1);
@@ -22,17 +24,14 @@ const FRESH: Duration = Duration::from_secs(1);
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// How many requests read the records at the same time. Each can need 100 MB if there are many dead letters.
 const MAX_READS: usize = 2;
-/// How many requests read the token at the same time.
-const MAX_LOGINS: usize = 16;
 
 pub(crate) struct Monitor {
     pub(crate) handle: Handle,
     pub(crate) issue_kinds: Vec<String>,
-    token: Option<Secret>,
+    token: Token,
     clock: Arc<dyn Clock>,
     snapshot: Mutex<Option<(Instant, Arc<Snapshot>)>>,
     reads: Arc<Semaphore>,
-    logins: Arc<Semaphore>,
     /// One test at a time.
     pub(crate) test: Arc<Semaphore>,
 }
@@ -42,11 +41,10 @@ impl Monitor {
         Self {
             handle,
             issue_kinds: page.issue_kinds,
-            token: page.token,
+            token: Token::new(Area::Page, page.token),
             clock: page.clock,
             snapshot: Mutex::default(),
             reads: Arc::new(Semaphore::new(MAX_READS)),
-            logins: Arc::new(Semaphore::new(MAX_LOGINS)),
             test: Arc::new(Semaphore::new(1)),
         }
     }
@@ -63,21 +61,20 @@ impl Monitor {
         }
         let token = self.token().await?;
         match token.as_deref() {
-            Some(token) if session::is_valid(token, self.now(), &head.headers) => Ok(()),
-            token => access::authorize(Area::Page, token, head),
+            Some(token) if session::is_valid(token, self.now(), &head.headers) => {}
+            token => access::authorize(Area::Page, token, head)?,
         }
+        connections::keep(head);
+        Ok(())
     }
 
     pub(crate) fn has_token(&self) -> bool {
-        self.token.is_some()
+        self.token.is_set()
     }
 
     /// Returns the configured token.
     pub(crate) async fn token(&self) -> Result<Option<Revealed>, Refusal> {
-        let Some(token) = self.token.clone() else { return Ok(None) };
-        // The semaphore is never closed.
-        let permit = Arc::clone(&self.logins).acquire_owned().await.map_err(|error| unavailable(&error))?;
-        Ok(Some(access::reveal(Area::Page, token, permit).await?.0))
+        self.token.reveal().await
     }
 
     /// Returns the state of the router, at most a second old.
@@ -100,20 +97,15 @@ impl Monitor {
     }
 
     pub(crate) async fn mute(&self, mute: Mute) -> Result<(), Refusal> {
-        in_time(self.handle.mute(mute)).await?;
+        change(self.handle.mute(mute)).await?;
         self.forget_snapshot().await;
         Ok(())
     }
 
     pub(crate) async fn unmute(&self, id: &Name) -> Result<(), Refusal> {
-        in_time(self.handle.unmute(Name::clone(id))).await?;
+        change(self.handle.unmute(Name::clone(id))).await?;
         self.forget_snapshot().await;
         Ok(())
-    }
-
-    /// Waits until all earlier changes are durable.
-    pub(crate) async fn saved(&self) -> Result<(), Refusal> {
-        in_time(self.handle.publish(Vec::<Signal>::new())).await
     }
 
     pub(crate) async fn alerts(&self) -> Result<Vec<AlertStatus>, Refusal> {
@@ -122,7 +114,10 @@ impl Monitor {
 
     /// Delivers the dead letters whose retry was requested.
     pub(crate) async fn redeliver(&self, integration: &Name) -> Result<(), Refusal> {
-        in_time(self.handle.redeliver(Name::clone(integration))).await
+        in_time(self.handle.redeliver(Name::clone(integration))).await.map_err(|mut refusal| {
+            refusal.reasons.push("the retry is saved, and begins at the latest with the next start".to_owned());
+            refusal
+        })
     }
 
     pub(crate) async fn integrations(&self) -> Result<Vec<Integration>, Refusal> {
@@ -134,23 +129,47 @@ impl Monitor {
         &self,
         read: impl AsyncFnOnce(Records) -> Result<T, RouterError> + Send + 'static,
     ) -> Result<T, Refusal> {
-        let records = self.handle.records().map_err(|error| unavailable(&error))?;
+        self.with_records(read).await.map_err(|_| late())?
+    }
+
+    /// Changes the stored records.
+    pub(crate) async fn write<T: Send + 'static>(
+        &self,
+        write: impl AsyncFnOnce(Records) -> Result<T, RouterError> + Send + 'static,
+    ) -> Result<T, Refusal> {
+        self.with_records(write).await.map_err(|_| unconfirmed())?
+    }
+
+    async fn with_records<T: Send + 'static>(
+        &self,
+        call: impl AsyncFnOnce(Records) -> Result<T, RouterError> + Send + 'static,
+    ) -> Result<Result<T, Refusal>, Elapsed> {
         let work = async {
+            let records = self.handle.records().map_err(|error| unavailable(&error))?;
             // The semaphore is never closed.
             let permit = Arc::clone(&self.reads).acquire_owned().await;
             let runtime = tokio::runtime::Handle::current();
-            let read = move || {
+            let call = move || {
                 let _permit = permit; // also if the client disconnects
-                runtime.block_on(read(records))
+                runtime.block_on(call(records))
             };
-            spawn_blocking(read).await
+            let result = spawn_blocking(call).await.map_err(|error| unavailable(&error))?;
+            result.map_err(|error| unavailable(&error))
         };
-        match timeout(TIMEOUT, work).await {
-            Ok(Ok(result)) => result.map_err(|error| unavailable(&error)),
-            Ok(Err(error)) => Err(unavailable(&error)),
-            Err(_) => Err(late()),
-        }
+        timeout(TIMEOUT, work).await
     }
+}
+
+/// Waits for a change of the mutes.
+async fn change(response: impl Future<Output = Result<(), RouterError>>) -> Result<(), Refusal> {
+    let result = timeout(TIMEOUT, response).await.map_err(|_| unconfirmed())?;
+    result.map_err(|error| {
+        tracing::warn!(error = &error as &dyn std::error::Error, "a change of the mutes was refused");
+        match error.kind() {
+            RouterErrorKind::Full => Refusal::new(StatusCode::CONFLICT, error.to_string()),
+            _ => unavailable(&error),
+        }
+    })
 }
 
 async fn in_time<T>(response: impl Future<Output = Result<T, RouterError>>) -> Result<T, Refusal> {
@@ -167,4 +186,9 @@ pub(crate) fn unavailable(error: &dyn std::error::Error) -> Refusal {
 fn late() -> Refusal {
     let reason = format!("the router does not respond within {} s; try again", TIMEOUT.as_secs());
     Refusal::temporary(reason)
+}
+
+fn unconfirmed() -> Refusal {
+    let seconds = TIMEOUT.as_secs();
+    Refusal::temporary(format!("the change was not confirmed within {seconds} s, and may still take effect"))
 }

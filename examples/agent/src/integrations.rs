@@ -134,8 +134,13 @@ impl Integrations {
         // A client may send the same settings again; a reload would restart the agent's components.
         if text != before {
             Created::parse(&file, &text, &self.shared.registry).map_err(|errors| invalid(&errors, &text))?;
-            private_file::replace(&file, text.as_bytes())
-                .map_err(|error| IntegrationError::Failed(format!("cannot write {}: {error}", file.display())))?;
+            if let Err(error) = private_file::replace(&file, text.as_bytes()) {
+                // If only the last step has failed, the next reload would apply the refused change.
+                if read(&file).is_ok_and(|found| found == text) {
+                    let _ = private_file::replace(&file, before.as_bytes());
+                }
+                return Err(IntegrationError::Failed(format!("cannot write {}: {error}", file.display())));
+            }
             *lock(&self.shared.created) = None;
             self.shared.changed.notify_one();
         }

@@ -109,7 +109,6 @@ pub(super) async fn save(monitor: &Monitor, body: Body) -> Result<Value, Refusal
     let mute = Mute::new(id.clone(), matcher, now, posted.ends_at).with_start(posted.starts_at.max(earliest));
     mute.validate(now).map_err(invalid)?;
     monitor.mute(mute.with_author(&posted.created_by).with_reason(&posted.comment)).await?;
-    monitor.saved().await?;
     Ok(json!({ "silenceID": id }))
 }
 
@@ -121,7 +120,7 @@ pub(super) async fn expire(monitor: &Monitor, id: &str) -> Result<(), Refusal> {
     if let Some(mute) = find(monitor, id).await? {
         monitor.unmute(&mute.id).await?;
     }
-    monitor.saved().await
+    Ok(())
 }
 
 /// Returns the mute of a silence, or `None` if it has expired.

@@ -42,7 +42,7 @@ pub(crate) async fn retry(monitor: &Monitor, id: &str) -> Result<DeadLetter, Ref
     let letters = [kept.clone()];
     let retry =
         async move |records: tidegate_router::Records| records.redeliver(&letters, &mut Random::from_entropy()).await;
-    if monitor.read(retry).await? == 0 {
+    if monitor.write(retry).await? == 0 {
         return Err(missing(id));
     }
     monitor.redeliver(&kept.integration).await?;
@@ -53,7 +53,7 @@ pub(crate) async fn retry(monitor: &Monitor, id: &str) -> Result<DeadLetter, Ref
 /// Deletes a dead letter.
 pub(crate) async fn delete(monitor: &Monitor, id: &str) -> Result<(), Refusal> {
     let letters = [find(monitor, id).await?];
-    monitor.read(async move |records| records.drop_letters(&letters).await).await
+    monitor.write(async move |records| records.drop_letters(&letters).await).await
 }
 
 async fn find(monitor: &Monitor, id: &str) -> Result<KeptLetter, Refusal> {

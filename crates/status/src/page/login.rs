@@ -52,8 +52,7 @@ pub(super) async fn log_in(State(monitor): Shared, request: Request) -> Html {
         return Ok(show(&monitor, path, false, Some(error)));
     }
     // A form of another origin must not lead to another website.
-    let is_own = path.starts_with('/') && !path.starts_with("//") && !path.contains('\\');
-    let path = if is_own { path } else { "/".to_owned() };
+    let path = if is_own(&path) { path } else { "/".to_owned() };
     let cookie = session::start(&token, monitor.now(), is_https(&head.headers));
     Ok((StatusCode::SEE_OTHER, [(LOCATION, path), (SET_COOKIE, cookie)]).into_response())
 }
@@ -62,6 +61,13 @@ pub(super) async fn log_out(State(monitor): Shared, headers: HeaderMap) -> Html 
     access::check_origin(&headers)?;
     let Some(token) = monitor.token().await? else { return Ok(see("/")) };
     Ok((StatusCode::SEE_OTHER, [(LOCATION, "/".to_owned()), (SET_COOKIE, session::end(&token))]).into_response())
+}
+
+/// Whether a path stays on this server. Browsers read `\` as `/`, and remove tabs and line breaks.
+fn is_own(path: &str) -> bool {
+    path.starts_with('/')
+        && !path.starts_with("//")
+        && path.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'\\')
 }
 
 /// Whether a proxy has received the request over HTTPS.

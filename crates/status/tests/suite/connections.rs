@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use tidegate_status::{Status, StatusPage};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
@@ -67,4 +68,61 @@ async fn idle_connections_are_closed_after_a_while() {
         assert!(is_closed(&mut client).await, "{start:?}");
     }
     assert!(is_closed(&mut idle).await);
+}
+
+/// Starts a request with a body of `length` bytes, and waits until the server reads that body.
+async fn start_post(server: &Server, path: &str, length: usize) -> TcpStream {
+    let mut client = connect(server, post_head(path, length).as_bytes()).await;
+    assert_eq!(status(&mut client).await, "100");
+    client
+}
+
+fn post_head(path: &str, length: usize) -> String {
+    format!(
+        "POST {path} HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\nexpect: 100-continue\r\n\
+         content-length: {length}\r\n\r\n"
+    )
+}
+
+async fn status(client: &mut TcpStream) -> String {
+    let mut response = [0; 1024];
+    let length = timeout(Duration::from_secs(5), client.read(&mut response)).await.expect("in time").expect("open");
+    String::from_utf8_lossy(&response[..length]).split(' ').nth(1).unwrap_or_default().to_owned()
+}
+
+async fn server_for_alerts() -> Server {
+    let router = router();
+    let status = Status::new(router.handle()).with_page(StatusPage::new()).with_alerts();
+    tokio::spawn(router.run());
+    Server::with(status).await
+}
+
+#[tokio::test]
+async fn unfinished_logins_neither_delay_nor_interrupt_alerts() {
+    let server = server_for_alerts().await;
+    let earlier = start_post(&server, "/api/v2/alerts", 2).await;
+    let mut logins = Vec::new();
+    for _ in 0..MANY {
+        logins.push(start_post(&server, "/login", 50).await);
+    }
+    let later = start_post(&server, "/api/v2/alerts", 2).await;
+    for mut sender in [earlier, later] {
+        sender.write_all(b"[]").await.expect("sent");
+        assert_eq!(status(&mut sender).await, "200");
+    }
+}
+
+#[tokio::test]
+async fn large_bodies_take_turns_and_small_ones_pass() {
+    const LARGE: usize = 2 << 20;
+    let server = server_for_alerts().await;
+    let first = start_post(&server, "/api/v2/alerts", LARGE).await;
+    let _second = start_post(&server, "/api/v2/alerts", LARGE).await;
+    let mut third = connect(&server, post_head("/api/v2/alerts", LARGE).as_bytes()).await;
+    let mut small = start_post(&server, "/api/v2/alerts", 2).await;
+    small.write_all(b"[]").await.expect("sent");
+    assert_eq!(status(&mut small).await, "200");
+    assert!(third.try_read(&mut [0; 1024]).is_err(), "its body is not requested yet");
+    drop(first);
+    assert_eq!(status(&mut third).await, "100");
 }

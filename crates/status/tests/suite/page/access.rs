@@ -32,7 +32,8 @@ async fn a_token_or_a_session_is_required() {
 
     let wrong = site.submit("/login", "token=s3cre&path=%2F").await;
     assert!(wrong.code == 401 && !wrong.head.contains("set-cookie"), "{wrong:?}");
-    for (path, target) in [("%2Fclusters", "/clusters"), ("%2F%2Fa.example", "/"), ("https://a.example", "/")] {
+    let foreign = ["%2F%2Fa.example", "https://a.example", "/%09/a.example", "/%0A/a.example", "/%5Ca.example", "/%00"];
+    for (path, target) in foreign.map(|path| (path, "/")).into_iter().chain([("%2Fclusters", "/clusters")]) {
         let response = site.submit("/login", &format!("token=s3cret&path={path}")).await;
         assert_eq!(response.code, 303);
         assert!(response.head.contains(&format!("location: {target}\r\n")), "{response:?}");
