@@ -63,13 +63,15 @@ fn problems(document: &Document, errors: &[Error]) -> Vec<Problem> {
         }
     }
     let mut problems: Vec<Problem> = firsts.values().map(|(span, error)| problem(document, span, error)).collect();
-    if problems.len() > MAX_ERRORS {
-        problems.truncate(1);
-        if let Some(first) = problems.first_mut() {
-            first.help = Some(format!("{} more syntax errors; is this the right file?", errors.len() - 1));
-        }
-    }
-    problems
+    let help = if document.text.len() > MAX_RECOVERED {
+        "only the first error of a large file is listed".to_owned()
+    } else if problems.len() > MAX_ERRORS {
+        format!("{} more syntax errors", errors.len() - 1)
+    } else {
+        return problems;
+    };
+    problems.truncate(1);
+    problems.into_iter().map(|first| first.with_help(format!("{help}; is this the right file?"))).collect()
 }
 
 fn problem(document: &Document, span: &Span, error: &Error) -> Problem {
