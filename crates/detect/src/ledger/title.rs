@@ -4,7 +4,7 @@ use tidegate_event::{IssueKey, Origin};
 
 /// The text before the resource, for each kind of issue that tidegate detects itself.
 const TITLES: [(&str, &str); 30] = [
-    ("alerts-refused", "Refusal of new alerts"),
+    ("alerts-refused", "Refusal of new"),
     ("certificate-expiry", "Certificate expiry of"),
     ("cluster-consensus", "Problem with"),
     ("cluster-unavailable", "Outage of"),

@@ -31,5 +31,5 @@ impl Engine {
 }
 
 fn key() -> IssueKey {
-    IssueKey::new(ALERTS_REFUSED, Resource::new())
+    IssueKey::new(ALERTS_REFUSED, Resource::new().with_part("alerts"))
 }

@@ -5,8 +5,10 @@ use std::time::Duration;
 use chrono::TimeDelta;
 use tidegate::base::{Clock, SystemClock};
 use tidegate::config::TEST_FAILED;
-use tidegate::event::{IssueKey, LogRecord, Resource};
-use tidegate::router::{DETECTOR_FAILING, Handle, RouterBuilder, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING};
+use tidegate::event::{IssueKey, LogRecord, Name, Resource};
+use tidegate::router::{
+    ALERTS_REFUSED, Alert, DETECTOR_FAILING, Handle, RouterBuilder, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING,
+};
 use tidegate::sinks::console::Screen;
 use tidegate::store::MemoryLog;
 use tokio::time::sleep;
@@ -27,10 +29,11 @@ pub(crate) enum Fault {
     Test,
     Detector,
     Store,
+    Alerts,
 }
 
 impl Fault {
-    pub(super) const ALL: [Self; 5] = [Self::Source, Self::Sink, Self::Test, Self::Detector, Self::Store];
+    pub(super) const ALL: [Self; 6] = [Self::Source, Self::Sink, Self::Test, Self::Detector, Self::Store, Self::Alerts];
 
     /// Returns the kind of issue.
     pub(super) fn kind(self) -> &'static str {
@@ -40,6 +43,7 @@ impl Fault {
             Self::Test => TEST_FAILED,
             Self::Detector => DETECTOR_FAILING,
             Self::Store => STORE_FAILING,
+            Self::Alerts => ALERTS_REFUSED,
         }
     }
 
@@ -51,6 +55,10 @@ impl Fault {
             Self::Test => ["A service rejects the scheduled test messages", "The token is replaced"],
             Self::Detector => ["A detector panics", "Only a restart enables it again, so the simulation ends"],
             Self::Store => ["The disk of the state folder is full; the issue opens after 10 s", "Space is freed"],
+            Self::Alerts => [
+                "An alert exceeds the limit for all open alerts",
+                "The issue would close after 5 minutes, so the simulation ends",
+            ],
         }
     }
 }
@@ -78,12 +86,17 @@ impl Component {
             Fault::Test => router.with_detector(self.tests.detector()),
             Fault::Detector => router.with_detector(self.failing.clone()),
             Fault::Store => router.with_storage(MemoryLog::new(), self.failing.clone()),
+            Fault::Alerts => router,
         }
     }
 
     /// Returns the resource of the issue.
     pub(super) fn resource(&self) -> Resource {
-        Resource::new().with_part(if self.fault == Fault::Store { "stores" } else { NAME })
+        Resource::new().with_part(match self.fault {
+            Fault::Store => "stores",
+            Fault::Alerts => "alerts",
+            _ => NAME,
+        })
     }
 
     pub(super) fn repair(&self) {
@@ -106,6 +119,10 @@ impl Component {
             // Requests fail only if the router has stopped.
             let _ = handle.publish([record]).await;
         }
+        if self.fault == Fault::Alerts {
+            // The router refuses it.
+            let _ = handle.submit_alerts(vec![oversized_alert()]).await;
+        }
         self.wait_until_open(handle, true).await;
         sleep(OPEN).await;
         screen.say(format!("-- {repair}\n"));
@@ -113,7 +130,7 @@ impl Component {
         if self.fault == Fault::Sink {
             let _ = handle.replace(self.failing.integration()).await;
         }
-        if self.fault != Fault::Detector {
+        if !matches!(self.fault, Fault::Detector | Fault::Alerts) {
             self.wait_until_open(handle, false).await;
         }
     }
@@ -122,4 +139,12 @@ impl Component {
         let key = IssueKey::new(self.fault.kind(), self.resource());
         wait(handle, LONGEST, |snapshot| snapshot.issues.iter().any(|issue| issue.key == key) == is_open).await;
     }
+}
+
+/// Returns an alert that counts as 256 MiB. Its annotations share one text.
+fn oversized_alert() -> Alert {
+    let text = Name::from("x".repeat(1 << 20));
+    let mut alert = Alert::new([("alertname", "Simulated")].into_iter().collect());
+    alert.annotations = (0..256).map(|number| (number.to_string(), Name::clone(&text))).collect();
+    alert
 }

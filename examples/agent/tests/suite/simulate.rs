@@ -116,7 +116,8 @@ fn plays_faults_of_tidegate_and_issues_from_logs_at_the_same_time() {
     let config = site.path("tidegate.toml");
     let start =
         |kind| Process::start(&["simulate", kind, "--config", config.to_str().expect("UTF-8"), "--speed", "60"]);
-    let kinds = ["sink-unavailable", "test-failed", "detector-failing", "scavenge-failed", "issue-digest"];
+    let kinds =
+        ["sink-unavailable", "test-failed", "detector-failing", "alerts-refused", "scavenge-failed", "issue-digest"];
     for (kind, process) in kinds.into_iter().zip(kinds.map(start)) {
         let Ended { code, stdout, stderr } = process.wait();
         assert_eq!(code, Some(0), "{kind}: {stderr}");
