@@ -1,16 +1,18 @@
 use std::borrow::Cow;
-use std::sync::Arc;
 
 use chrono::DateTime;
-use minijinja::value::{Enumerator, Object, Serde, Value, merge_maps};
+use minijinja::value::{Serde, Value, merge_maps};
 use serde::Serialize;
 use tidegate_event::{
     EpisodeId, GroupContent, GroupedAlert, IssueEvent, IssueKey, IssueState, Labels, Origin, Reading, Resource,
     Severity,
 };
 
-/// Returns the variables of a template.
-pub(crate) fn variables(issue: &IssueEvent) -> Value {
+use crate::labels::LabelMap;
+
+/// Returns the variables of a template. With `stand_in`, every label and annotation has this value.
+pub(crate) fn variables(issue: &IssueEvent, stand_in: Option<&'static str>) -> Value {
+    let map = |labels: &Labels| Value::from_object(LabelMap::new(labels.clone(), stand_in));
     let content = issue.key.group().map_or_else(|| Cow::Owned(group_of_one(issue)), Cow::Borrowed);
     let is_group = issue.key.origin() == Origin::Group;
     let group_labels = issue.key.labels().iter().filter(|(name, _)| is_group && !name.starts_with("__"));
@@ -19,7 +21,7 @@ pub(crate) fn variables(issue: &IssueEvent) -> Value {
         labels => map(&content.labels),
         annotations => map(issue.key.annotations()),
         group_labels => map(&group_labels),
-        alerts => content.alerts.iter().map(alert).collect::<Value>(),
+        alerts => content.alerts.iter().map(|one| alert(one, map)).collect::<Value>(),
         firing => content.firing,
     };
     merge_maps([group, Value::from(Serde(Context::new(issue)))])
@@ -29,7 +31,7 @@ fn group_of_one(issue: &IssueEvent) -> GroupContent {
     GroupContent::new(issue.label_view(), usize::from(!issue.is_closed()), vec![issue.into()])
 }
 
-fn alert(alert: &GroupedAlert) -> Value {
+fn alert(alert: &GroupedAlert, map: impl Fn(&Labels) -> Value) -> Value {
     minijinja::context! {
         labels => map(&alert.labels),
         annotations => map(&alert.annotations),
@@ -38,24 +40,6 @@ fn alert(alert: &GroupedAlert) -> Value {
         summary => alert.summary.as_str(),
         starts_at => alert.starts_at.to_rfc3339(),
         ends_at => alert.ends_at.map(|end| end.to_rfc3339()).unwrap_or_default(),
-    }
-}
-
-fn map(labels: &Labels) -> Value {
-    Value::from_object(LabelMap(labels.clone()))
-}
-
-/// Labels or annotations. A missing one is empty instead of an error, because each alert has others.
-#[derive(Debug)]
-struct LabelMap(Labels);
-
-impl Object for LabelMap {
-    fn get_value(self: &Arc<Self>, key: &Value) -> Option<Value> {
-        Some(Value::from(self.0.value(key.as_str()?).map_or("", |value| value)))
-    }
-
-    fn enumerate(self: &Arc<Self>) -> Enumerator {
-        Enumerator::Values(self.0.iter().map(|(name, _)| Value::from(&**name)).collect())
     }
 }
 

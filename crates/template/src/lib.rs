@@ -25,17 +25,26 @@
 //! | `id` | the ID of the issue, the same in each episode |
 //! | `guide` | the URL of the [guide](tidegate_event::Guide)'s section on this issue, or the command that prints it; empty without either |
 //! | `opened_at` | the time in RFC 3339 |
-//! | `labels`, `annotations` | those of an alert, or those that the alerts of a group share, such as `labels.team`; a missing one is empty. An own issue has the labels `alertname`, `severity`, `cluster`, `instance`, `part` and `origin` |
+//! | `labels`, `annotations` | those of an alert, or those that the alerts of a group share, such as `labels.team`; a missing one is empty, and undefined for `default`, `in` and `is defined`. An own issue has the labels `alertname`, `severity`, `cluster`, `instance`, `part` and `origin` |
 //! | `group_labels` | the values of `group_by`; empty for a single issue |
 //! | `alerts` | the alerts of a group, or a list of one, each with `labels`, `annotations`, `state`, `severity`, `summary`, `starts_at` and `ends_at` (empty while open). A large group lists only some |
 //! | `firing` | the number of open alerts, including those that are not listed |
 //! | `readings` | the measured values, each with `name`, `value`, `limit` and `unit` |
 //!
+//! `{{ opened_at | datetimeformat("%H:%M", tz="Europe/Berlin") }}` formats a time in a time zone.
+//!
+//! A template has at most 64 KiB, and 500 operators in one tag. Rendering ends after 100,000 steps; 64 bytes of data count as
+//! a step. Templates run on a thread of their own, so they need no stack of the caller.
+//!
 //! Sinks escape the texts as usual. If a template fails, the default text is sent.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod context;
+mod filters;
+mod labels;
+mod limits;
 mod sink;
+mod syntax;
 mod templates;
 
 pub use sink::Templated;

@@ -1,12 +1,12 @@
-use minijinja::{Environment, ErrorKind, UndefinedBehavior};
+use minijinja::{Environment, Error, ErrorKind, UndefinedBehavior};
 use tidegate_event::{IssueEvent, IssueState, Severity};
 use tidegate_sink::Sink;
 
-use crate::Templated;
 use crate::context::{sample, variables};
+use crate::{Templated, filters, labels, limits};
 
-/// The most instructions for one text. An endless loop ends here, after some milliseconds.
-const FUEL: u64 = 100_000;
+/// Values for the labels of the samples. A template that divides by a label, or splits it, fails on an empty one.
+const STAND_INS: [&str; 2] = ["1", "1:1:1/1/1-1-1.1.1_1_1 1 1,1,1@1=1"];
 
 /// The templates for the texts of issues. Texts without a template stay as they are.
 #[derive(Debug, Clone)]
@@ -30,34 +30,36 @@ impl Templates {
     pub fn new() -> Self {
         let mut environment = Environment::new();
         environment.set_undefined_behavior(UndefinedBehavior::Strict);
-        environment.set_fuel(Some(FUEL));
         // Errors then contain the location.
         environment.set_debug(true);
+        filters::register(&mut environment);
+        labels::register(&mut environment);
+        limits::register(&mut environment);
         Self { environment }
     }
 
     /// Sets the template for the line that names the problem.
     ///
     /// # Errors
-    /// If the syntax is invalid or a variable is unknown.
+    /// If the syntax is invalid, a variable is unknown, or the template exceeds a [limit](crate).
     pub fn with_summary(self, template: impl Into<String>) -> Result<Self, TemplateError> {
-        self.with(SUMMARY, template.into())
+        self.with(SUMMARY, &template.into())
     }
 
     /// Sets the template for the cause.
     ///
     /// # Errors
-    /// If the syntax is invalid or a variable is unknown.
+    /// If the syntax is invalid, a variable is unknown, or the template exceeds a [limit](crate).
     pub fn with_cause(self, template: impl Into<String>) -> Result<Self, TemplateError> {
-        self.with(CAUSE, template.into())
+        self.with(CAUSE, &template.into())
     }
 
     /// Sets the template for the recommended action.
     ///
     /// # Errors
-    /// If the syntax is invalid or a variable is unknown.
+    /// If the syntax is invalid, a variable is unknown, or the template exceeds a [limit](crate).
     pub fn with_remedy(self, template: impl Into<String>) -> Result<Self, TemplateError> {
-        self.with(REMEDY, template.into())
+        self.with(REMEDY, &template.into())
     }
 
     /// Returns a sink that receives issues with these texts.
@@ -67,41 +69,58 @@ impl Templates {
 
     /// Returns the issue with the texts of the templates. If a template fails, the default text stays.
     pub fn render(&self, issue: &IssueEvent) -> IssueEvent {
-        let text = |name| match self.render_one(name, issue)? {
-            Ok(text) => Some(text),
-            Err(error) => {
-                tracing::warn!(template = name, issue = issue.key.id(), %error, "a template failed; sending the default text");
-                None
-            }
+        let texts = limits::on_large_stack(|| {
+            let variables = variables(issue, None);
+            [SUMMARY, CAUSE, REMEDY].map(|name| {
+                let template = self.environment.get_template(name).ok()?;
+                Some(template.render(&variables).map_err(|error| TemplateError::new(name, &describe(&error))))
+            })
+        });
+        let texts = texts.unwrap_or_else(|error| {
+            tracing::warn!(issue = issue.key.id(), %error, "the templates failed; sending the default texts");
+            [None, None, None]
+        });
+        let log = |error: &TemplateError| {
+            tracing::warn!(issue = issue.key.id(), %error, "a template failed; sending the default text");
         };
+        let [summary, cause, remedy] = texts.map(|text| text?.inspect_err(log).ok());
         let mut rendered = issue.clone();
         // An empty line would be no alert.
-        if let Some(summary) = text(SUMMARY).filter(|text| !text.trim().is_empty()) {
+        if let Some(summary) = summary.filter(|text| !text.trim().is_empty()) {
             rendered.summary = summary.replace(['\r', '\n'], " ");
         }
-        if let Some(cause) = text(CAUSE) {
+        if let Some(cause) = cause {
             rendered.cause = cause;
         }
-        if let Some(remedy) = text(REMEDY) {
+        if let Some(remedy) = remedy {
             rendered.remedy = remedy.into();
         }
         rendered
     }
 
-    fn with(mut self, name: &'static str, template: String) -> Result<Self, TemplateError> {
-        self.environment.add_template_owned(name, template).map_err(|error| TemplateError::new(name, &error))?;
-        for severity in Severity::ALL {
-            for state in [IssueState::Open, IssueState::Closed] {
-                self.render_one(name, &sample(severity, state)).transpose()?;
-            }
-        }
+    fn with(mut self, name: &'static str, source: &str) -> Result<Self, TemplateError> {
+        let invalid = |problem: String| TemplateError::new(name, &Problem { line: None, cause: problem });
+        limits::check(source).map_err(|problem| TemplateError::new(name, &problem))?;
+        let added = limits::on_large_stack(|| self.add(name, source).map_err(|error| describe(&error)));
+        added.map_err(invalid)?.map_err(|problem| TemplateError::new(name, &problem))?;
         Ok(self)
     }
 
-    /// Returns `None` without a template of this name.
-    fn render_one(&self, name: &'static str, issue: &IssueEvent) -> Option<Result<String, TemplateError>> {
-        let template = self.environment.get_template(name).ok()?;
-        Some(template.render(variables(issue)).map_err(|error| TemplateError::new(name, &error)))
+    /// Compiles a template, and renders it for each severity and state.
+    fn add(&mut self, name: &'static str, source: &str) -> Result<(), Error> {
+        self.environment.add_template_owned(name, labels::rewrite_in(source))?;
+        let template = self.environment.get_template(name)?;
+        for severity in Severity::ALL {
+            for state in [IssueState::Open, IssueState::Closed] {
+                let issue = sample(severity, state);
+                let Err(error) = template.render(variables(&issue, None)) else { continue };
+                let renders = |value| template.render(variables(&issue, Some(value))).is_ok();
+                if !may_depend_on_labels(&error) || !STAND_INS.into_iter().any(renders) {
+                    return Err(error);
+                }
+            }
+        }
+        Ok(())
     }
 }
 
@@ -112,16 +131,40 @@ impl Default for Templates {
 }
 
 impl TemplateError {
-    fn new(name: &str, error: &minijinja::Error) -> Self {
-        let line = error.line().filter(|line| *line > 1).map(|line| format!(" in line {line}")).unwrap_or_default();
-        let cause = match error.kind() {
-            ErrorKind::UndefinedError => "unknown variable".to_owned(),
-            ErrorKind::OutOfFuel => "it takes too many steps".to_owned(),
-            kind => error.detail().map_or_else(|| kind.to_string(), str::to_owned),
-        };
-        let found = error.template_source().zip(error.range()).and_then(|(source, range)| source.get(range));
-        let found = found.map(|found| format!(" `{}`", found.escape_debug())).unwrap_or_default();
-        Self { message: format!("the template `{name}` is invalid{line}: {cause}{found}") }
+    fn new(name: &str, Problem { line, cause }: &Problem) -> Self {
+        let line = line.filter(|line| *line > 1).map(|line| format!(" in line {line}")).unwrap_or_default();
+        Self { message: format!("the template `{name}` is invalid{line}: {cause}") }
+    }
+}
+
+/// The cause of an error, and its line in the template.
+pub(crate) struct Problem {
+    pub(crate) line: Option<usize>,
+    pub(crate) cause: String,
+}
+
+fn describe(error: &Error) -> Problem {
+    let cause = match error.kind() {
+        ErrorKind::UndefinedError => "unknown variable".to_owned(),
+        ErrorKind::OutOfFuel => format!("it takes too many steps or too much memory (limit: {} steps)", limits::FUEL),
+        kind => error.detail().map_or_else(|| kind.to_string(), str::to_owned),
+    };
+    let found = location(error).map(|found| found.replace(labels::NAMES_FILTER, ""));
+    let found = found.map(|found| format!(" `{}`", found.chars().take(80).collect::<String>().escape_debug()));
+    Problem { line: error.line(), cause: cause + &found.unwrap_or_default() }
+}
+
+/// Returns the part of the template that failed.
+fn location(error: &Error) -> Option<&str> {
+    error.template_source()?.get(error.range()?)
+}
+
+/// Returns whether other values of labels could avoid the error. They cannot fix a misspelled name.
+fn may_depend_on_labels(error: &Error) -> bool {
+    match error.kind() {
+        ErrorKind::InvalidOperation => true,
+        ErrorKind::UndefinedError => location(error).is_some_and(|found| found.contains(['[', '(', '|'])),
+        _ => false,
     }
 }
 
@@ -172,6 +215,13 @@ mod tests {
     fn invalid_templates_are_refused() {
         for (template, cause) in [
             ("{{ summary", "unexpected end of input"),
+            ("{% if not labels.team %}{{ sumary }}{% endif %}", "unknown variable `sumary`"),
+            ("{{ alerts[0].ends_at | datetimeformat(tz='Berlin') }}", "unknown time zone \"Berlin\""),
+            ("{{ opened_at | datetimeformat('%Q') }}", "invalid time format \"%Q\""),
+            ("{{ summary | datetimeformat }}", "is not a time"),
+            ("{{ sumary | float }}", "unknown variable"),
+            ("{{ sumary | truncate(9) }}", "unknown variable"),
+            ("{{ 'a' in lables }}", "unknown variable"),
             ("{{ sumary }}", "unknown variable `sumary`"),
             ("{% if severity == 'critical' %}{{ nodes }}{% endif %}", "unknown variable `nodes`"),
             (
