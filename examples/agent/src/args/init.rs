@@ -21,6 +21,12 @@ pub(crate) struct InitArgs {
     /// Name of the cluster
     #[arg(long, value_name = "NAME")]
     pub(crate) cluster: Option<String>,
+    /// The database user; its password is read from the file kurrentdb-password
+    #[arg(long, value_name = "NAME", requires = "nodes")]
+    pub(crate) user: Option<String>,
+    /// Physical cores of each node's machine, to detect high load
+    #[arg(long, value_name = "COUNT", requires = "nodes")]
+    pub(crate) cores: Option<u32>,
     /// Send alerts to this service, with its channel, URL or region; can be repeated [default: the console]
     #[arg(long = "integration", value_name = "SINK[=DESTINATION]", value_parser = destination)]
     pub(crate) integrations: Vec<Destination>,

@@ -1,7 +1,15 @@
 //! `tidegate init`, `status`, `schema` and `completions`.
 
+use std::fs::{self, File};
+use std::io::{Read, Write};
+use std::os::unix::fs::PermissionsExt;
+
+use rustix::fs::{Mode, OFlags};
+use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
+use rustix::termios::{LocalModes, tcgetattr};
+
 use crate::common::site::Site;
-use crate::common::{assert_contains, run, wait_until};
+use crate::common::{Ended, assert_contains, run, tidegate, wait_until};
 
 const SINKS: [&str; 7] = [
     "slack=C0123456789",
@@ -38,6 +46,100 @@ fn the_first_file_is_valid_and_never_replaces_another() {
     let invalid = run(&["init", &other, "--node", "not a url", "--integration", "slack=C0123456789"]);
     assert!(invalid.code == Some(2) && !site.path("other.toml").exists(), "{invalid:?}");
     assert_contains(&invalid.stderr, &["not a url"]);
+    let invalid = run(&["init", &other, "--integration", "slack=not a channel"]);
+    assert!(invalid.code == Some(2) && !site.path("other.toml").exists(), "{invalid:?}");
+}
+
+/// Runs `init` at a terminal, and types each answer after its question. `stderr` has all that the terminal showed.
+fn answer(file: &str, dialogue: &[(&str, &str)]) -> Ended {
+    let terminal = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY | OpenptFlags::CLOEXEC).expect("a terminal");
+    grantpt(&terminal).expect("granted");
+    unlockpt(&terminal).expect("unlocked");
+    let name = ptsname(&terminal, Vec::new()).expect("a name");
+    let open = || rustix::fs::open(&*name, OFlags::RDWR | OFlags::NOCTTY | OFlags::CLOEXEC, Mode::empty());
+    let child = tidegate(&["init", file]).stdin(open().expect("open")).stderr(open().expect("open")).spawn();
+    let mut terminal = File::from(terminal);
+    let mut shown = Vec::new();
+    for (question, answer) in dialogue {
+        let start = shown.len();
+        while !shown[start..].ends_with(b"\n> ") {
+            let mut byte = [0];
+            terminal.read_exact(&mut byte).unwrap_or_else(|_| panic!("{}", String::from_utf8_lossy(&shown)));
+            shown.extend(byte);
+        }
+        assert_contains(&String::from_utf8_lossy(&shown[start..]), &[question]);
+        terminal.write_all(answer.as_bytes()).expect("typed");
+    }
+    // Reading fails once the program has closed the terminal.
+    let _ = terminal.read_to_end(&mut shown);
+    let output = child.expect("started").wait_with_output().expect("ended");
+    assert!(tcgetattr(&terminal).expect("modes").local_modes.contains(LocalModes::ECHO | LocalModes::ISIG));
+    let text = |bytes| String::from_utf8(bytes).expect("UTF-8");
+    Ended { code: output.status.code(), stdout: text(output.stdout), stderr: text(shown) }
+}
+
+#[test]
+fn invalid_answers_are_asked_again_and_secrets_stay_private() {
+    const KEY: &str = "0123456789abcdef0123456789abcdef";
+    let site = Site::new("");
+    let file = site.path("first.toml").display().to_string();
+    let ended = answer(
+        &file,
+        &[
+            ("Addresses", "ftp://127.0.0.1\n"),
+            ("Addresses", "https://127.0.0.1:2113, https://127.0.0.1:2114\n"),
+            ("Name of the cluster", "orders\n"),
+            ("Database user", "ops\n"),
+            ("Password", "$HIDDEN_WORD\n"),
+            ("authority", "missing.crt\n"),
+            ("authority", "\n"),
+            ("cores", "four\n"),
+            ("cores", "0\n"),
+            ("cores", "4\n"),
+            ("Memory", "much\n"),
+            ("Memory", "16GiB\n"),
+            ("this machine", "maybe\n"),
+            ("this machine", "n\n"),
+            ("Send alerts", "pager\n"),
+            ("Send alerts", "PagerDuty\n"),
+            ("Integration key", &format!("{KEY}\n")),
+            ("Send alerts", "slack\n"),
+            ("Slack channel", "not a channel\n"),
+            ("Slack channel", "C0123456789\n"),
+            ("Bot token", "\n"),
+            ("Send alerts", "\n"),
+        ],
+    );
+    assert_eq!(ended.code, Some(0), "{ended:?}");
+    assert_contains(&ended.stdout, &["save the secret in the file slack-token", "http://127.0.0.1:2115"]);
+    let text = fs::read_to_string(&file).expect("written");
+    assert_contains(&text, &["\n[status]", "\ncredentials = ", "\nphysical_cores = 4\n", "\nphysical_memory = "]);
+    for (name, secret) in [("kurrentdb-password", "$HIDDEN_WORD"), ("pagerduty-key", KEY)] {
+        assert_eq!(fs::read_to_string(site.path(name)).expect(name), secret);
+        assert_eq!(fs::metadata(site.path(name)).expect(name).permissions().mode() & 0o777, 0o600);
+        assert!(!format!("{ended:?}{text}").contains(secret), "{ended:?}");
+    }
+    site.write("slack-token", "xoxb-1");
+    assert_eq!(run(&["check", &file]).code, Some(0));
+}
+
+#[test]
+fn a_cancelled_dialogue_writes_nothing() {
+    let site = Site::new("");
+    let file = site.path("first.toml").display().to_string();
+    for key in ["\u{3}", "\u{4}"] {
+        let ended = answer(&file, &[("Addresses", "\n"), ("cluster", "\n"), ("Send", "opsgenie\n"), ("API key", key)]);
+        assert_contains(&ended.stderr, &["cancelled"]);
+        assert!(ended.code == Some(1) && !site.path("first.toml").exists(), "{ended:?}");
+    }
+}
+
+#[test]
+fn a_file_with_a_connection_string_is_private() {
+    let site = Site::new("");
+    let file = site.path("first.toml").display().to_string();
+    assert_eq!(run(&["init", &file, "--node", "kurrentdb://ops:word@127.0.0.1:2113", "--cores", "2"]).code, Some(0));
+    assert_eq!(fs::metadata(&file).expect("written").permissions().mode() & 0o777, 0o600);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]

@@ -1,0 +1,46 @@
+//! Reads answers from the terminal.
+
+use std::io::{self, BufRead, ErrorKind};
+
+/// The byte of Ctrl-C.
+const INTERRUPT: u8 = 3;
+
+/// Prints a question and reads a line. Fails with `UnexpectedEof` if the user cancels.
+pub(super) fn line(question: &str) -> io::Result<Vec<u8>> {
+    eprint!("{question}\n> ");
+    let mut line = Vec::new();
+    let mut input = io::stdin().lock();
+    while line.last() != Some(&b'\n') {
+        let typed = input.fill_buf()?;
+        let Some(&byte) = typed.first().filter(|byte| **byte != INTERRUPT) else {
+            eprintln!();
+            return Err(ErrorKind::UnexpectedEof.into());
+        };
+        line.push(byte);
+        input.consume(1);
+    }
+    Ok(line)
+}
+
+/// Like [`line`], but the terminal does not show the answer.
+#[cfg(unix)]
+pub(super) fn hidden_line(question: &str) -> io::Result<Vec<u8>> {
+    use rustix::termios::{LocalModes, OptionalActions, SpecialCodeIndex, tcgetattr, tcsetattr};
+
+    let before = tcgetattr(io::stdin())?;
+    let mut hidden = before.clone();
+    // As a signal, Ctrl-C would leave the terminal without echo. So it ends the line instead.
+    hidden.local_modes.remove(LocalModes::ECHO | LocalModes::ISIG);
+    hidden.local_modes.insert(LocalModes::ECHONL);
+    hidden.special_codes[SpecialCodeIndex::VEOL] = INTERRUPT;
+    tcsetattr(io::stdin(), OptionalActions::Now, &hidden)?;
+    let answer = line(question);
+    tcsetattr(io::stdin(), OptionalActions::Now, &before)?;
+    answer
+}
+
+/// Skips the question, because the terminal would show the answer.
+#[cfg(not(unix))]
+pub(super) fn hidden_line(_question: &str) -> io::Result<Vec<u8>> {
+    Ok(Vec::new())
+}

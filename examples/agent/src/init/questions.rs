@@ -1,0 +1,150 @@
+//! The questions of `tidegate init`. Each is repeated until the configuration is valid with its answer.
+
+use std::io;
+
+use clap::ValueEnum;
+use tidegate::base::expand_home;
+use tidegate::config::Registry;
+use tidegate::sinks::console::escape;
+
+use super::prompt;
+use super::settings::{PASSWORD_FILE, Settings};
+use crate::args::SinkKind;
+
+/// Asks for all settings.
+pub(super) fn ask(settings: &mut Settings, registry: &Registry) -> io::Result<()> {
+    let mut dialogue = Dialogue { settings, registry };
+    let question = "Addresses of your KurrentDB nodes, such as https://node1:2113 (empty: only monitor this machine)";
+    dialogue.ask(question, |settings, answer| {
+        settings.nodes = nodes(answer);
+        Ok(())
+    })?;
+    let default = if dialogue.settings.nodes.is_empty() { "none" } else { "kurrentdb" };
+    dialogue.ask_text(&format!("Name of the cluster (empty: {default})"), |settings| &mut settings.cluster)?;
+    if !dialogue.settings.nodes.is_empty() {
+        dialogue.ask_about_nodes()?;
+    }
+    while dialogue.ask_for_integration()? {}
+    Ok(())
+}
+
+/// Splits a list of addresses. A connection string has commas of its own.
+fn nodes(answer: &str) -> Vec<String> {
+    if answer.matches("://").count() == 1 && !answer.to_ascii_lowercase().contains("http") {
+        return vec![answer.to_owned()];
+    }
+    answer.split([',', ' ']).filter(|node| !node.is_empty()).map(str::to_owned).collect()
+}
+
+struct Dialogue<'a> {
+    settings: &'a mut Settings,
+    registry: &'a Registry,
+}
+
+impl Dialogue<'_> {
+    fn ask_about_nodes(&mut self) -> io::Result<()> {
+        if !self.settings.has_user_in_nodes() {
+            self.ask_text("Database user (empty: none)", |settings| &mut settings.user)?;
+        }
+        if self.settings.user.is_some() {
+            self.ask_secret("Password", PASSWORD_FILE)?;
+        }
+        if !self.settings.nodes.iter().all(|node| node.starts_with("http://")) {
+            let question =
+                "PEM file of the authority that signed the nodes' certificates (empty: those of this machine)";
+            self.ask(question, |settings, answer| {
+                // The configuration file may be in another folder.
+                let path = std::path::absolute(expand_home(answer)?).map_err(|error| error.to_string())?;
+                settings.ca_file = Some(path.display().to_string());
+                Ok(())
+            })?;
+        }
+        self.ask("Physical cores of each node's machine (empty: high load is not detected)", |settings, answer| {
+            let cores = answer.parse().map_err(|_| format!("{answer:?} is not a number of cores, such as 4"))?;
+            settings.cores = Some(cores);
+            Ok(())
+        })?;
+        let question = "Memory of each node's machine or container, such as 16GiB (empty: unknown)";
+        self.ask_text(question, |settings| &mut settings.memory)?;
+        self.ask("Also monitor this machine? (yes or no; empty: no)", |settings, answer| {
+            settings.host = match answer.to_ascii_lowercase().as_str() {
+                "y" | "yes" => true,
+                "n" | "no" => false,
+                _ => return Err(format!("{answer:?} is neither yes nor no")),
+            };
+            Ok(())
+        })
+    }
+
+    /// Returns false if the user adds no more integrations.
+    fn ask_for_integration(&mut self) -> io::Result<bool> {
+        let names = SinkKind::value_variants().iter().map(|sink| sink.name()).collect::<Vec<_>>().join(", ");
+        let number = self.settings.integrations.len();
+        let default = if number == 0 { "console" } else { "no more" };
+        let mut chosen = None;
+        self.ask(&format!("Send alerts to ({names}; empty: {default})"), |_, answer| {
+            chosen = Some(SinkKind::from_str(answer, true).map_err(|_| format!("unknown service {answer:?}"))?);
+            Ok(())
+        })?;
+        let Some(sink) = chosen else { return Ok(false) };
+        match sink.question() {
+            None => self.settings.integrations.push((sink, None)),
+            Some(question) => self.ask(&format!("{question} (empty: back)"), |settings, answer| {
+                settings.integrations.push((sink, Some(answer.to_owned())));
+                Ok(())
+            })?,
+        }
+        if let Some((question, file)) = sink.secret_question().zip(self.settings.secret_file(number)) {
+            self.ask_secret(question, &file)?;
+        }
+        Ok(true)
+    }
+
+    fn ask_text(&mut self, question: &str, field: fn(&mut Settings) -> &mut Option<String>) -> io::Result<()> {
+        self.ask(question, |settings, answer| {
+            *field(settings) = Some(answer.to_owned());
+            Ok(())
+        })
+    }
+
+    fn ask_secret(&mut self, question: &str, file: &str) -> io::Result<()> {
+        if self.settings.secrets.contains_key(file) || self.settings.secret_path(file).exists() {
+            eprintln!("Using the secret in the file {file}.");
+            return Ok(());
+        }
+        let question = format!("{question} (not shown; empty: save it in the file {file} later)");
+        self.repeat(&question, prompt::hidden_line, |settings, answer| {
+            settings.secrets.insert(file.to_owned(), answer.to_owned());
+            Ok(())
+        })
+    }
+
+    fn ask(&mut self, question: &str, apply: impl FnMut(&mut Settings, &str) -> Result<(), String>) -> io::Result<()> {
+        self.repeat(question, prompt::line, apply)
+    }
+
+    /// Asks until the answer is valid or empty. An empty answer changes nothing.
+    fn repeat(
+        &mut self,
+        question: &str,
+        read: fn(&str) -> io::Result<Vec<u8>>,
+        mut apply: impl FnMut(&mut Settings, &str) -> Result<(), String>,
+    ) -> io::Result<()> {
+        loop {
+            let line = read(question)?;
+            let mut changed = self.settings.clone();
+            let result = match str::from_utf8(&line).map(str::trim) {
+                Ok("") => return Ok(()),
+                Ok(answer) if !answer.contains(char::is_control) => apply(&mut changed, answer),
+                _ => Err("the answer has a control character, such as of an arrow key, or is not UTF-8".to_owned()),
+            };
+            match result.and_then(|()| changed.validate(self.registry)) {
+                Ok(()) => {
+                    *self.settings = changed;
+                    return Ok(());
+                }
+                Err(errors) => errors.lines().for_each(|error| eprintln!("error: {}", escape(error))),
+            }
+        }
+    }
+}

@@ -1,0 +1,210 @@
+//! The settings of a first configuration file, and its text.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write as _;
+use std::path::PathBuf;
+
+use clap::ValueEnum;
+use tidegate::config::{Config, ConfigError, Registry};
+
+use crate::args::{InitArgs, SinkKind};
+
+/// An integration and its destination, such as a channel.
+pub(crate) type Destination = (SinkKind, Option<String>);
+
+pub(super) const STATUS_ADDRESS: &str = "127.0.0.1:2115";
+
+/// The file with the password of the database user.
+pub(super) const PASSWORD_FILE: &str = "kurrentdb-password";
+
+impl SinkKind {
+    /// Returns the question for the destination, if the sink needs one.
+    pub(super) fn question(self) -> Option<&'static str> {
+        match self {
+            Self::Slack => Some("ID of the Slack channel, such as C0123456789"),
+            Self::Webhook => Some("URL of the webhook, such as https://example.com/hook"),
+            Self::CloudwatchLogs | Self::CloudwatchMetrics => Some("AWS region, such as eu-west-1"),
+            Self::Pagerduty | Self::Opsgenie | Self::Console => None,
+        }
+    }
+
+    /// Returns the keys of the integration. `destination` and `secret` are TOML values.
+    fn keys(self, destination: &str, secret: &str) -> String {
+        match self {
+            Self::Slack => format!("channel_id = {destination}\ntoken = {secret}\n"),
+            Self::Pagerduty => format!(
+                "routing_key = {secret}\n\
+                 region = \"us\"                       # \"eu\" if you log in at NAME.eu.pagerduty.com\n\
+                 # min_severity = \"error\"            # only errors and critical issues\n"
+            ),
+            Self::Opsgenie => format!(
+                "api_key = {secret}\n\
+                 region = \"us\"                       # \"eu\" if you log in at app.eu.opsgenie.com\n\
+                 # min_severity = \"error\"            # only errors and critical issues\n"
+            ),
+            Self::Webhook => format!("url = {destination}\n# secret = {{ file = \"webhook-secret\" }}\n"),
+            Self::CloudwatchLogs => format!(
+                "source = [\"logs\", \"issues\", \"notifications\"]\nregion = {destination}\n\
+                 group_name = \"/tidegate\"            # must exist\n{AWS_KEYS}"
+            ),
+            Self::CloudwatchMetrics => format!(
+                "source = [\"metrics\", \"issues\"]\nregion = {destination}\nnamespace = \"tidegate\"\n{AWS_KEYS}"
+            ),
+            Self::Console => String::new(),
+        }
+    }
+
+    /// Returns the question for the secret, if the sink needs one.
+    pub(super) fn secret_question(self) -> Option<&'static str> {
+        match self {
+            Self::Slack => Some("Bot token of the Slack app"),
+            Self::Pagerduty => Some("Integration key of the PagerDuty service"),
+            Self::Opsgenie => Some("API key of the Opsgenie integration"),
+            _ => None,
+        }
+    }
+
+    /// Returns a secret of the right form, to validate the other keys without the real one.
+    fn sample_secret(self, number: usize) -> String {
+        match self {
+            Self::Slack => "xoxb-1".to_owned(),
+            Self::Opsgenie => format!("00000000-0000-0000-0000-{number:012}"),
+            _ => format!("{number:032}"),
+        }
+    }
+
+    pub(super) fn name(self) -> String {
+        self.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default()
+    }
+}
+
+const AWS_KEYS: &str = "# Without these, the role of this machine or the AWS environment variables are used.\n\
+     # access_key_id = { file = \"aws-key-id\" }\n# secret_access_key = { file = \"aws-secret\" }\n";
+
+const DETECTORS: &str = "# [detector.disk-usage]               # other limits; `tidegate check --verbose` lists them\n\
+     # open = { above = \"85%\" }\n";
+
+#[derive(Clone, Default)]
+pub(super) struct Settings {
+    pub(super) file: PathBuf,
+    pub(super) nodes: Vec<String>,
+    pub(super) host: bool,
+    pub(super) cluster: Option<String>,
+    pub(super) user: Option<String>,
+    pub(super) ca_file: Option<String>,
+    pub(super) cores: Option<u32>,
+    pub(super) memory: Option<String>,
+    pub(super) integrations: Vec<Destination>,
+    /// The secrets to write, by the name of their file.
+    pub(super) secrets: BTreeMap<String, String>,
+}
+
+impl From<InitArgs> for Settings {
+    fn from(InitArgs { file, nodes, host, cluster, user, cores, integrations }: InitArgs) -> Self {
+        Self { file, nodes, host, cluster, user, cores, integrations, ..Self::default() }
+    }
+}
+
+impl Settings {
+    /// Builds the configuration, and returns its errors. The files with the secrets need not exist.
+    pub(super) fn validate(&self, registry: &Registry) -> Result<(), String> {
+        let mut settings = self.clone();
+        if settings.integrations.is_empty() {
+            settings.integrations.push((SinkKind::Console, None));
+        }
+        // Any password is valid in its file, but not in the configuration, such as one that looks like a variable.
+        let answer = |file: &str| self.secrets.get(file).filter(|_| file != PASSWORD_FILE);
+        let text = settings.text_with(|file, sample| quote(answer(file).map_or(sample, String::as_str)));
+        let built = Config::parse(&self.file.display().to_string(), text).and_then(|config| config.build(registry));
+        let Err(errors) = built else { return Ok(()) };
+        Err(errors.iter().map(ConfigError::message).collect::<Vec<_>>().join("\n"))
+    }
+
+    /// Returns whether the connection string has a user.
+    pub(super) fn has_user_in_nodes(&self) -> bool {
+        self.nodes.iter().any(|node| node.contains('@'))
+    }
+
+    /// Returns whether the configuration file may contain a secret. The URL of a webhook often is one.
+    pub(super) fn may_contain_secret(&self) -> bool {
+        self.has_user_in_nodes() || self.integrations.iter().any(|(sink, _)| *sink == SinkKind::Webhook)
+    }
+
+    /// Returns the names of the files with secrets that the configuration refers to.
+    pub(super) fn secret_files(&self) -> BTreeSet<String> {
+        let password = self.user.as_ref().map(|_| PASSWORD_FILE.to_owned());
+        (0..self.integrations.len()).filter_map(|number| self.secret_file(number)).chain(password).collect()
+    }
+
+    /// Returns the name of the file with the secret of an integration. Slack channels share one token.
+    pub(super) fn secret_file(&self, number: usize) -> Option<String> {
+        match self.integrations.get(number)?.0 {
+            SinkKind::Slack => Some("slack-token".to_owned()),
+            sink => sink.secret_question().map(|_| format!("{}-key", self.name(sink, number))),
+        }
+    }
+
+    pub(super) fn secret_path(&self, name: &str) -> PathBuf {
+        self.file.with_file_name(name)
+    }
+
+    fn name(&self, sink: SinkKind, number: usize) -> String {
+        let earlier = self.integrations.iter().take(number).filter(|(other, _)| *other == sink).count();
+        if earlier == 0 { sink.name() } else { format!("{}-{}", sink.name(), earlier + 1) }
+    }
+
+    pub(super) fn text(&self) -> String {
+        self.text_with(|file, _| format!("{{ file = {} }}", quote(file)))
+    }
+
+    /// Returns the text of the file. `secret` returns the TOML value of a secret, from its file name and a sample.
+    fn text_with(&self, secret: impl Fn(&str, &str) -> String) -> String {
+        let mut text = "# The configuration of tidegate. To validate it: tidegate check\n\n".to_owned();
+        // Writing to a String cannot fail.
+        text.push_str("[status]                            # the status page and health checks\n");
+        let _ = write!(text, "listen = \"{STATUS_ADDRESS}\"\n\n");
+        if self.nodes.is_empty() || self.host {
+            text.push_str(
+                "[[source]]\ntype = \"host\"                       # load, memory and disks of this machine\n",
+            );
+            text.extend(self.cluster.as_deref().map(|name| format!("cluster = {}\n", quote(name))));
+            text.push('\n');
+        }
+        if !self.nodes.is_empty() {
+            text.push_str(&self.kurrentdb(&secret(PASSWORD_FILE, "any password")));
+        }
+        for (number, (sink, destination)) in self.integrations.iter().enumerate() {
+            let name = self.name(*sink, number);
+            let secret = secret(&self.secret_file(number).unwrap_or_default(), &sink.sample_secret(number));
+            let keys = sink.keys(&quote(destination.as_deref().unwrap_or_default()), &secret);
+            let _ = write!(text, "[[integration]]\nname = \"{name}\"\nsink = \"{}\"\n{keys}\n", sink.name());
+        }
+        text + DETECTORS
+    }
+
+    fn kurrentdb(&self, password: &str) -> String {
+        let nodes: Vec<String> = self.nodes.iter().map(|node| quote(node)).collect();
+        let credentials = |user: &str| format!("{{ username = {}, password = {password} }}", quote(user));
+        [
+            "[[source]]\ntype = \"kurrentdb\"\n".to_owned(),
+            format!("cluster = {}\n", quote(self.cluster.as_deref().unwrap_or("kurrentdb"))),
+            format!("nodes = [{}]\n", nodes.join(", ")),
+            optional("credentials", self.user.as_deref().map(credentials), &credentials("tidegate")),
+            optional("ca_file", self.ca_file.as_deref().map(quote), "\"ca.crt\""),
+            optional("physical_cores", self.cores.map(|cores| cores.to_string()), "4"),
+            optional("physical_memory", self.memory.as_deref().map(quote), "\"16GiB\""),
+            "\n".to_owned(),
+        ]
+        .concat()
+    }
+}
+
+/// Returns the line of a key, or a comment with an example.
+fn optional(key: &str, value: Option<String>, example: &str) -> String {
+    value.map_or_else(|| format!("# {key} = {example}\n"), |value| format!("{key} = {value}\n"))
+}
+
+/// Quotes a TOML string. The escapes of JSON are valid in TOML.
+fn quote(text: &str) -> String {
+    serde_json::Value::from(text).to_string()
+}
