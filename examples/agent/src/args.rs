@@ -21,6 +21,7 @@ pub(crate) use self::init::{InitArgs, SinkKind};
 pub(crate) use self::mute::{MuteArgs, MuteCommand, NewMuteArgs};
 pub(crate) use self::route::RouteArgs;
 use crate::flags::{parse_limit, parse_load};
+use crate::logging::LogFormat;
 
 use crate::simulate::Simulation;
 
@@ -53,7 +54,8 @@ pub(crate) enum Command {
     Run(Box<RunArgs>),
     /// Write a first configuration file
     ///
-    /// Asks what to monitor and where to send alerts, unless the flags say so:
+    /// Asks what to monitor, where to send alerts, and for the credentials. Saves each secret in a file that only you can
+    /// read. With flags, it asks nothing:
     ///
     ///   tidegate init --node https://node1:2113 --cluster orders --integration slack=C0123456789
     Init(InitArgs),
@@ -400,6 +402,9 @@ pub(crate) struct RunArgs {
     /// Reload the configuration file when it changes
     #[arg(long, conflicts_with_all = ["state_dir", "MonitorArgs", "PrintArgs", "RuleArgs"])]
     pub(crate) watch_config: bool,
+    /// Format of the messages on standard error; json: one object per line [default: TIDEGATE_LOG_FORMAT, or text]
+    #[arg(long, value_name = "FORMAT", ignore_case = true)]
+    pub(crate) log_format: Option<LogFormat>,
     /// Store events and state in this folder, so that open issues survive a restart [default: in memory]
     #[arg(long, value_name = "FOLDER", conflicts_with_all = ["config", "file"], value_parser = path())]
     pub(crate) state_dir: Option<PathBuf>,
@@ -415,7 +420,8 @@ impl RunArgs {
     /// Returns the configuration file; `None` if the flags replace it.
     pub(crate) fn file(&self) -> Option<&Path> {
         let given = self.config.as_deref().or(self.file.as_deref());
-        let has_other_flags = *self != Self { watch_config: self.watch_config, ..Self::default() };
+        let has_other_flags =
+            *self != Self { watch_config: self.watch_config, log_format: self.log_format, ..Self::default() };
         given.or_else(|| Some(Path::new(DEFAULT_FILE)).filter(|file| !has_other_flags && file.exists()))
     }
 }

@@ -145,7 +145,7 @@ impl Configuration {
             text.push_str("note: because of the flags, tidegate.toml is not used; to use it: tidegate run\n");
         }
         text.push_str("Press Ctrl-C to stop.\n\n");
-        screen.say(text);
+        screen.print(crate::logging::report(tracing::Level::INFO, text));
         let reloader = Reloader::new(self.file, storage, stores, tests, integrations, &session, screen);
         Ok((session, reloader))
     }

@@ -1,8 +1,11 @@
 //! Log messages on standard error.
 
-use std::env::VarError;
-use std::io::{self, Write};
+mod json;
 
+use std::io::{self, Write};
+use std::sync::OnceLock;
+
+use clap::ValueEnum;
 use tidegate::sinks::console::{Screen, escape};
 use tracing::Level;
 use tracing::level_filters::LevelFilter;
@@ -11,8 +14,22 @@ use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 
+use crate::args::RunArgs;
+
 /// The environment variable with the log level. Default: `warn`, and one line for each issue and alert.
 const VARIABLE: &str = "TIDEGATE_LOG";
+
+/// The environment variable with the format, if `--log-format` is not given.
+const FORMAT_VARIABLE: &str = "TIDEGATE_LOG_FORMAT";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(crate) enum LogFormat {
+    Text,
+    Json,
+}
+
+/// The format of the process, like its subscriber.
+static FORMAT: OnceLock<LogFormat> = OnceLock::new();
 
 const LEVELS: [(&str, Level); 5] = [
     ("error", Level::ERROR),
@@ -25,16 +42,17 @@ const LEVELS: [(&str, Level); 5] = [
 /// The module that logs issues and alerts.
 const ISSUES: &str = "tidegate_router::issue_log";
 
-/// Prints log messages on `screen`, by default also about issues if `with_issues` is set. They have no colours, which could be confused with those of quoted text.
+/// Prints log messages on `screen`. They have no colours, which could be confused with those of quoted text.
+///
+/// `run` has the arguments of `tidegate run`. Only this command logs issues and supports JSON.
 ///
 /// # Errors
-/// If the environment variable is invalid.
-pub(crate) fn start(screen: &Screen, with_issues: bool) -> Result<(), String> {
-    let text = match std::env::var(VARIABLE) {
-        Ok(text) => text,
-        Err(VarError::NotPresent) => String::new(),
-        Err(VarError::NotUnicode(text)) => text.to_string_lossy().into_owned(),
-    };
+/// If an environment variable is invalid.
+pub(crate) fn start(screen: &Screen, run: Option<&RunArgs>) -> Result<(), String> {
+    let format = run.map_or(Ok(LogFormat::Text), |args| args.log_format.map_or_else(format_of_variable, Ok))?;
+    FORMAT.get_or_init(|| format);
+    let with_issues = run.is_some_and(|args| args.file().is_some());
+    let text = variable(VARIABLE);
     let targets = targets(&text).map_err(|why| {
         format!(
             "the environment variable {VARIABLE} is {text:?}: {why}; use error, warn, info, debug or trace, also for \
@@ -42,9 +60,32 @@ pub(crate) fn start(screen: &Screen, with_issues: bool) -> Result<(), String> {
         )
     })?;
     let targets = if with_issues && text.is_empty() { targets.with_target(ISSUES, Level::INFO) } else { targets };
-    let messages = tracing_subscriber::fmt::layer().with_ansi(false).with_writer(Writer { screen: screen.clone() });
-    tracing_subscriber::registry().with(targets).with(messages).init();
+    let subscriber = tracing_subscriber::registry().with(targets);
+    let screen = screen.clone();
+    match format {
+        LogFormat::Text => {
+            subscriber.with(tracing_subscriber::fmt::layer().with_ansi(false).with_writer(Writer { screen })).init();
+        }
+        LogFormat::Json => subscriber.with(json::Lines { screen }).init(),
+    }
     Ok(())
+}
+
+/// Formats a report that is printed at any log level, such as the summary at the start.
+pub(crate) fn report(level: Level, text: String) -> String {
+    if FORMAT.get() == Some(&LogFormat::Json) && !text.is_empty() { json::report(level, text.trim_end()) } else { text }
+}
+
+fn variable(name: &str) -> String {
+    std::env::var_os(name).unwrap_or_default().to_string_lossy().into_owned()
+}
+
+fn format_of_variable() -> Result<LogFormat, String> {
+    match variable(FORMAT_VARIABLE).trim() {
+        "" => Ok(LogFormat::Text),
+        text => LogFormat::from_str(text, true)
+            .map_err(|_| format!("the environment variable {FORMAT_VARIABLE} is {text:?}; use text or json")),
+    }
 }
 
 /// The modules of the AWS SDK. From `debug` on they log whole requests, with signatures and tokens, so their level is

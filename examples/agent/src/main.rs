@@ -54,6 +54,7 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser};
 use tidegate::sinks::console::{Output, Screen};
+use tracing::Level;
 
 use crate::args::{Args, CloseArgs, Command, StateArgs};
 use crate::failure::Failure;
@@ -109,7 +110,8 @@ async fn run(command: Command) -> ExitCode {
         }
     };
     let name = command.name();
-    let result = match logging::start(&errors, matches!(&command, Command::Run(args) if args.file().is_some())) {
+    let run_args = if let Command::Run(args) = &command { Some(&**args) } else { None };
+    let result = match logging::start(&errors, run_args) {
         Err(message) => Err(Failure::Variable(message)),
         Ok(()) => match command {
             Command::Run(args) => Box::pin(run::run(*args, &screen)).await,
@@ -144,12 +146,12 @@ async fn run(command: Command) -> ExitCode {
     match result {
         Ok(message) => {
             session::print_last(&errors, String::new()).await;
-            session::print_last(&screen, message).await;
+            session::print_last(&screen, logging::report(Level::INFO, message)).await;
             ExitCode::SUCCESS
         }
         Err(failure) => {
             session::print_last(&screen, String::new()).await;
-            session::print_last(&errors, failure.message(name)).await;
+            session::print_last(&errors, logging::report(Level::ERROR, failure.message(name))).await;
             failure.code()
         }
     }

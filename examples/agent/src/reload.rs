@@ -252,7 +252,7 @@ impl Reloader {
     }
 
     fn report(&self, text: String, request: Request) {
-        self.screen.say(text.clone());
+        self.screen.print(crate::logging::report(tracing::Level::INFO, text.clone()));
         respond(request, Ok(text));
     }
 }

@@ -20,9 +20,10 @@ pub fn escape(text: &str) -> Cow<'_, str> {
     Cow::Owned(escaped)
 }
 
-/// Escapes the same characters in JSON, which keeps its meaning. They only occur in strings: JSON text has no other
-/// control characters, and those below U+0020 are escaped already.
-pub(crate) fn escape_json(json: String) -> String {
+/// Escapes the same characters as [`escape`] in one line of JSON, which keeps its meaning.
+///
+/// They only occur in strings: such a line has no other control characters, and those below U+0020 are escaped already.
+pub fn escape_json(json: String) -> String {
     if !json.contains(needs_escape) {
         return json;
     }

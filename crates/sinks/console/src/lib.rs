@@ -61,6 +61,6 @@ mod text;
 pub use colour::Colour;
 pub use config::{ConsoleConfig, Format};
 pub use console::Console;
-pub use escape::escape;
+pub use escape::{escape, escape_json};
 pub use output::Output;
 pub use screen::Screen;

@@ -44,7 +44,8 @@ pub(crate) fn assert_contains(text: &str, parts: &[&str]) {
 
 pub(crate) fn tidegate(args: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_tidegate"));
-    command.args(args).env_remove("TIDEGATE_LOG").stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    command.args(args).env_remove("TIDEGATE_LOG").env_remove("TIDEGATE_LOG_FORMAT");
+    command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     command
 }
 

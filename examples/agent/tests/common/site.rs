@@ -41,7 +41,7 @@ impl Site {
         path
     }
 
-    fn command(&self, args: &[&str]) -> Command {
+    pub(crate) fn command(&self, args: &[&str]) -> Command {
         let mut command = tidegate(args);
         command.arg("--config").arg(self.path("tidegate.toml"));
         command

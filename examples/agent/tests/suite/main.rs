@@ -12,6 +12,7 @@ mod import;
 mod init;
 mod integrations;
 mod log_files;
+mod log_format;
 mod mutes;
 mod record;
 mod reload;
