@@ -139,7 +139,11 @@ impl Dialogue<'_> {
                 _ => Err("the answer has a control character, such as of an arrow key, or is not UTF-8".to_owned()),
             };
             match result.and_then(|()| changed.validate(self.registry)) {
-                Ok(()) => {
+                Ok(warnings) => {
+                    let earlier = self.settings.validate(self.registry).unwrap_or_default();
+                    for warning in warnings.iter().filter(|warning| !earlier.contains(warning)) {
+                        eprintln!("warning: {}", escape(warning));
+                    }
                     *self.settings = changed;
                     return Ok(());
                 }

@@ -106,8 +106,8 @@ impl From<InitArgs> for Settings {
 }
 
 impl Settings {
-    /// Builds the configuration, and returns its errors. The files with the secrets need not exist.
-    pub(super) fn validate(&self, registry: &Registry) -> Result<(), String> {
+    /// Builds the configuration, and returns its warnings or errors. The files with the secrets need not exist.
+    pub(super) fn validate(&self, registry: &Registry) -> Result<Vec<String>, String> {
         let mut settings = self.clone();
         if settings.integrations.is_empty() {
             settings.integrations.push((SinkKind::Console, None));
@@ -116,8 +116,8 @@ impl Settings {
         let answer = |file: &str| self.secrets.get(file).filter(|_| file != PASSWORD_FILE);
         let text = settings.text_with(|file, sample| quote(answer(file).map_or(sample, String::as_str)));
         let built = Config::parse(&self.file.display().to_string(), text).and_then(|config| config.build(registry));
-        let Err(errors) = built else { return Ok(()) };
-        Err(errors.iter().map(ConfigError::message).collect::<Vec<_>>().join("\n"))
+        let plan = built.map_err(|errors| errors.iter().map(ConfigError::message).collect::<Vec<_>>().join("\n"))?;
+        Ok(plan.warnings().iter().map(|warning| warning.message().to_owned()).collect())
     }
 
     /// Returns whether the connection string has a user.

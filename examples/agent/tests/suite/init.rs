@@ -107,7 +107,9 @@ fn invalid_answers_are_asked_again_and_secrets_stay_private() {
             ("Slack channel", "not a channel\n"),
             ("Slack channel", "C0123456789\n"),
             ("Bot token", "\n"),
-            ("Send alerts", "\n"),
+            ("Send alerts", "opsgenie\n"),
+            ("API key", "xoxb-1\n"),
+            ("warning: ", "\n"),
         ],
     );
     assert_eq!(ended.code, Some(0), "{ended:?}");
