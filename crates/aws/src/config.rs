@@ -5,12 +5,12 @@ use http::Uri;
 use http::uri::Authority;
 use tidegate_base::Secret;
 use tidegate_base::setting::{SettingError, SettingErrorKind};
+use tidegate_http::{has_invalid_port, is_loopback};
 
 use crate::AwsBuilder;
 use crate::credentials::StaticKeys;
-use crate::transport::is_loopback;
 
-const TIMEOUT: Duration = Duration::from_secs(15);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(15);
 /// A delivery may take several requests, and must end within two minutes.
 const MAX_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -148,7 +148,7 @@ fn check_endpoint(endpoint: &str, allow_http: bool) -> Result<(), &'static str> 
     if authority.as_str().contains('@') {
         return Err("`endpoint` contains a user name or password, which AWS does not use; remove it");
     }
-    if !authority.as_str().ends_with(authority.host()) && authority.port_u16().is_none_or(|port| port == 0) {
+    if has_invalid_port(authority) {
         return Err("`endpoint` has an invalid port; it must be 1 to 65535, or absent");
     }
     match scheme {

@@ -146,7 +146,7 @@ impl AwsConnection {
         let AwsBuilder { config, credentials, clock, client } = &self.inner.settings;
         let timeout = config.timeout();
         let timeouts = TimeoutConfig::builder()
-            .connect_timeout(Duration::from_secs(5).min(timeout * 2 / 3))
+            .connect_timeout(timeout * 2 / 3)
             .read_timeout(timeout)
             .operation_attempt_timeout(timeout)
             .operation_timeout(timeout + CREDENTIALS_TIMEOUT)

@@ -21,7 +21,7 @@
 //! # Connection
 //! - TLS uses rustls with ring and the machine's certificate authorities. Proxies come from the environment, except for
 //!   this machine and its metadata service.
-//! - A request may take 15 s, of which 5 s for connecting. The SDK does not retry; the lane of the integration does.
+//! - A request may take 15 s, of which 10 s for connecting. The SDK does not retry; the lane of the integration does.
 //! - Configured keys are read for each request. Without them, the SDK searches the environment, the profile, web
 //!   identity, the container and the machine's metadata, but not SSO, which requires a person to log in. These
 //!   credentials are cached until a minute before they expire, or until a service reports them as expired.

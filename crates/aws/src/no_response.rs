@@ -7,11 +7,12 @@ use aws_smithy_async::future::timeout::TimedOutError;
 use aws_smithy_runtime_api::client::result::ConnectorError;
 use hyper_util::client::legacy;
 use tidegate_base::SecretError;
+use tidegate_base::error::describe;
+use tidegate_http::{TransportError, TransportReason};
 use tidegate_sink::SinkErrorKind::{self, Misconfigured, Unauthorized, Unreachable};
 
 use crate::chain::{chain, find, innermost};
 use crate::failure::FailedRequest;
-use crate::transport::has_authorities;
 
 /// Returns the kind and the message of `error`. `unsent`: the SDK could not construct the request.
 pub(crate) fn classify(
@@ -23,18 +24,23 @@ pub(crate) fn classify(
         return classify_credentials(request, credentials);
     }
     let (service, cause) = (request.service(), innermost(error));
+    if let Some(error) = find::<TransportError>(error).filter(|error| !error.kind().may_have_been_sent()) {
+        let problem = match error.reason() {
+            Some(TransportReason::Dns) => format!("{cause}; check `region` and `endpoint`"),
+            Some(TransportReason::Connection) => cause,
+            _ => describe(error),
+        };
+        return (error.kind().sink_kind(), format!("cannot connect to {service}: {problem}"));
+    }
     let connector = find::<ConnectorError>(error);
     let client = find::<legacy::Error>(error);
     let timed_out = find::<TimedOutError>(error).is_some() || connector.is_some_and(ConnectorError::is_timeout);
+    // The errors of a client from `with_http_client`.
     if client.is_some_and(legacy::Error::is_connect) {
         let is_dns = || chain(error).any(|error| error.to_string().contains("dns error"));
         return match find::<rustls::Error>(error) {
-            Some(rustls::Error::InvalidCertificate(_)) if has_authorities() => {
-                (Misconfigured, format!("the certificate of {service} is not trusted: {cause}"))
-            }
             Some(rustls::Error::InvalidCertificate(_)) => {
-                let advice = "this machine has no certificate authorities; install ca-certificates";
-                (Misconfigured, format!("cannot verify the certificate of {service}: {advice}"))
+                (Misconfigured, format!("the certificate of {service} is not trusted: {cause}"))
             }
             _ if timed_out => (Unreachable, format!("cannot connect to {service}: timed out")),
             Some(tls) => (Unreachable, format!("the TLS handshake with {service} failed: {tls}")),
@@ -77,6 +83,7 @@ fn classify_credentials(request: &FailedRequest<'_>, error: &CredentialsError) -
             (Unreachable, message.to_owned())
         }
         _ if find::<ConnectorError>(error).is_some() || find::<TimedOutError>(error).is_some() => {
+            let cause = find::<TransportError>(error).map_or(cause, |error| describe(error));
             (Unreachable, format!("cannot reach the source of the AWS credentials: {cause}"))
         }
         _ => (Unauthorized, format!("cannot load AWS credentials: {cause}")),

@@ -1,14 +1,9 @@
-//! The HTTP client: hyper with rustls and ring, and the proxies of the environment.
+//! Connects the SDK to the HTTP client that all sinks use.
 
-use std::net::{IpAddr, Ipv6Addr};
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use aws_smithy_http_client::Connector;
-use aws_smithy_http_client::proxy::ProxyConfig;
-use aws_smithy_http_client::tls::rustls_provider::CryptoMode;
-use aws_smithy_http_client::tls::{Provider, TlsContext, TrustStore};
 use aws_smithy_runtime_api::client::http::{
     HttpClient, HttpConnector, HttpConnectorFuture, HttpConnectorSettings, SharedHttpClient, SharedHttpConnector,
 };
@@ -18,20 +13,15 @@ use aws_smithy_runtime_api::client::runtime_components::RuntimeComponents;
 use aws_smithy_types::body::SdkBody;
 use aws_smithy_types::byte_stream::ByteStream;
 use chrono::{DateTime, NaiveDateTime, TimeDelta, Utc};
-use http::Uri;
+use tidegate_http::{HttpTransport, Transport as _, TransportError, TransportErrorKind, TransportReason};
 
+use crate::config::TIMEOUT;
 use crate::connection::SdkClock;
 
-/// The idle time after which a connection is closed: shorter than that of load balancers.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
-const MAX_IDLE_PER_HOST: usize = 8;
 /// The largest response accepted, in bytes. Most have some hundred; a list of metrics has some hundred thousand.
 const MAX_RESPONSE: usize = 4 * 1024 * 1024;
 /// The header with the session token of temporary keys.
 const TOKEN: &str = "x-amz-security-token";
-/// The IPv6 addresses of the metadata service of a machine and of a pod.
-const METADATA: [Ipv6Addr; 2] =
-    [Ipv6Addr::new(0xfd00, 0xec2, 0, 0, 0, 0, 0, 0x254), Ipv6Addr::new(0xfd00, 0xec2, 0, 0, 0, 0, 0, 0x23)];
 
 /// The connect and the read timeout.
 type Timeouts = (Option<Duration>, Option<Duration>);
@@ -43,81 +33,53 @@ pub(crate) struct PooledClient {
 }
 
 impl HttpClient for PooledClient {
-    fn http_connector(&self, settings: &HttpConnectorSettings, components: &RuntimeComponents) -> SharedHttpConnector {
+    fn http_connector(&self, settings: &HttpConnectorSettings, _: &RuntimeComponents) -> SharedHttpConnector {
         let timeouts = (settings.connect_timeout(), settings.read_timeout());
         let mut pools = self.pools.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, pool)) = pools.iter().find(|(of, _)| *of == timeouts) {
             return pool.clone();
         }
-        let tls = tls_context();
-        let pool = SharedHttpConnector::new(Pool {
-            direct: connector(settings, components, &tls, ProxyConfig::disabled()),
-            proxied: connector(settings, components, &tls, ProxyConfig::from_env()),
-        });
+        let connect_timeout = settings.connect_timeout().unwrap_or(TIMEOUT);
+        let transport = HttpTransport::builder()
+            .with_connect_timeout(connect_timeout)
+            .with_timeout(connect_timeout.saturating_add(settings.read_timeout().unwrap_or(TIMEOUT)))
+            .with_answer_limit(MAX_RESPONSE)
+            // Metadata services use plain HTTP. The settings check `endpoint`.
+            .with_http_allowed()
+            .build();
+        let pool = SharedHttpConnector::new(Pool(transport));
         pools.push((timeouts, pool.clone()));
         pool
     }
 }
 
+/// The SDK accepts no error before the first request.
 #[derive(Debug)]
-struct Pool {
-    /// For addresses that no proxy can reach.
-    direct: Connector,
-    proxied: Connector,
-}
+struct Pool(Result<HttpTransport, TransportError>);
 
 impl HttpConnector for Pool {
     fn call(&self, request: HttpRequest) -> HttpConnectorFuture {
-        let uri = request.uri().parse::<Uri>().unwrap_or_default();
-        let direct = uri.host().is_some_and(|host| is_loopback(host) || is_metadata(host));
-        if direct { self.direct.call(request) } else { self.proxied.call(request) }
+        let transport = self.0.clone();
+        HttpConnectorFuture::new(async move {
+            let transport = transport.map_err(connector_error)?;
+            let (head, body) =
+                request.try_into_http1x().map_err(|error| ConnectorError::user(error.into()))?.into_parts();
+            let body = ByteStream::new(body).collect().await.map_err(|error| ConnectorError::user(error.into()))?;
+            let response = transport.send(http::Request::from_parts(head, body.into_bytes())).await;
+            let response = response.map_err(connector_error)?.map(SdkBody::from);
+            HttpResponse::try_from(response).map_err(|error| ConnectorError::io(error.into()))
+        })
     }
 }
 
-/// Whether `host` is this machine.
-pub(crate) fn is_loopback(host: &str) -> bool {
-    host.eq_ignore_ascii_case("localhost") || address(host).is_some_and(|address| address.is_loopback())
-}
-
-/// Whether `host` is the metadata service of a machine, container or pod, such as `169.254.169.254`.
-fn is_metadata(host: &str) -> bool {
-    match address(host) {
-        Some(IpAddr::V4(address)) => address.is_link_local(),
-        Some(IpAddr::V6(address)) => METADATA.contains(&address),
-        None => false,
+fn connector_error(error: TransportError) -> ConnectorError {
+    match (error.kind(), error.reason()) {
+        (TransportErrorKind::TimedOut, _) | (_, Some(TransportReason::ConnectTimeout)) => {
+            ConnectorError::timeout(error.into())
+        }
+        (TransportErrorKind::Invalid, _) => ConnectorError::user(error.into()),
+        _ => ConnectorError::io(error.into()),
     }
-}
-
-fn address(host: &str) -> Option<IpAddr> {
-    host.trim_start_matches('[').trim_end_matches(']').parse().ok()
-}
-
-fn connector(
-    settings: &HttpConnectorSettings,
-    components: &RuntimeComponents,
-    tls: &TlsContext,
-    proxy: ProxyConfig,
-) -> Connector {
-    let mut builder = Connector::builder()
-        .connector_settings(settings.clone())
-        .proxy_config(proxy)
-        .pool_idle_timeout(IDLE_TIMEOUT)
-        .pool_max_idle_per_host(MAX_IDLE_PER_HOST);
-    builder.set_sleep_impl(components.sleep_impl());
-    builder.tls_provider(Provider::rustls(CryptoMode::Ring)).tls_context(tls.clone()).build()
-}
-
-/// Trusts the machine's certificate authorities. Without any, the SDK panics in debug builds; an empty store still
-/// allows plain HTTP, and reports the cause for HTTPS.
-fn tls_context() -> TlsContext {
-    let builder = TlsContext::builder();
-    let builder = if has_authorities() { builder } else { builder.with_trust_store(TrustStore::empty()) };
-    builder.build().unwrap_or_default()
-}
-
-/// Whether this machine has certificate authorities.
-pub(crate) fn has_authorities() -> bool {
-    !rustls_native_certs::load_native_certs().certs.is_empty()
 }
 
 /// How far the service's clock was ahead of this machine's in the last response, in milliseconds.
@@ -231,18 +193,5 @@ mod tests {
             assert_eq!(masked(body.to_vec(), "s3cret"), expected);
         }
         assert_eq!(masked(b"abc".to_vec(), ""), b"abc");
-    }
-
-    #[test]
-    fn bypasses_proxies_for_this_machine_and_its_metadata() {
-        let bypasses = |host: &str| is_loopback(host) || is_metadata(host);
-        for host in
-            ["localhost", "127.0.0.1", "127.8.8.8", "[::1]", "169.254.169.254", "169.254.170.2", "[fd00:ec2::254]"]
-        {
-            assert!(bypasses(host), "{host}");
-        }
-        for host in ["logs.eu-west-1.amazonaws.com", "10.0.0.1", "[2001:db8::1]", "localhost.example.com"] {
-            assert!(!bypasses(host), "{host}");
-        }
     }
 }

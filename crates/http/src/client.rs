@@ -1,25 +1,32 @@
 mod builder;
 mod connector;
 mod failure;
+mod proxy;
+mod redirect;
 mod request;
+mod resolver;
 
 use std::fmt;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::{Bytes, BytesMut};
 use http::header::PROXY_AUTHORIZATION;
-use http::uri::Authority;
-use http::{Request, Response, Uri};
+use http::uri::{Authority, Scheme};
+use http::{Request, Response, StatusCode, Uri};
 use http_body_util::{BodyExt as _, Full};
 use hyper_util::client::legacy::Client;
-use hyper_util::client::proxy::matcher::Intercept;
+use tokio::time::Instant;
 
 pub use self::builder::HttpTransportBuilder;
-use self::connector::Connector;
-use self::failure::Failure;
-use crate::{Transport, TransportError, TransportErrorKind};
+use self::connector::{Connector, Settings};
+use self::failure::{Failure, Route};
+pub use self::proxy::check_proxy;
+use self::redirect::MAX_REDIRECTS;
+use crate::tls::Hints;
+use crate::{Transport, TransportError, TransportErrorKind, TransportReason};
 
 /// A [`Transport`] over the network: HTTP/1.1, and TLS with the certificate authorities that this machine trusts. Clones
 /// share their connections.
@@ -27,16 +34,19 @@ use crate::{Transport, TransportError, TransportErrorKind};
 /// | setting | default |
 /// |---|---|
 /// | [`timeout`](HttpTransportBuilder::with_timeout) of a whole request | 15 s |
-/// | [`connect_timeout`](HttpTransportBuilder::with_connect_timeout), including the TLS handshake | 5 s |
+/// | [`connect_timeout`](HttpTransportBuilder::with_connect_timeout), including DNS and the TLS handshake | two thirds of the timeout |
 /// | [`answer_limit`](HttpTransportBuilder::with_answer_limit), the largest response | 64 KiB |
 /// | plain HTTP | to this machine only, or [anywhere](HttpTransportBuilder::with_http_allowed) |
-/// | [`proxy`](HttpTransportBuilder::with_proxy) | from `HTTPS_PROXY`, `HTTP_PROXY`, `ALL_PROXY` and `NO_PROXY`; never used for this machine |
-/// | additional [`certificates`](HttpTransportBuilder::with_certificates) | none |
+/// | [`proxy`](HttpTransportBuilder::with_proxy) | from `HTTPS_PROXY`, `HTTP_PROXY`, `ALL_PROXY` and `NO_PROXY`; never used for this machine and link-local addresses |
+/// | additional [`certificates`](HttpTransportBuilder::with_certificates), or a [client certificate](HttpTransportBuilder::with_tls) | none |
+/// | [redirects](HttpTransportBuilder::with_redirects) | not followed: a 3xx is returned like any other response |
 ///
-/// Redirects are not followed: a 3xx is returned like any other response. If the body of a 2xx exceeds the limit, the
+/// If the body of a 2xx exceeds the limit, the
 /// request fails with [`TooLarge`]; any other body is cut, because the status alone decides the outcome. A user name and
 /// password in the URL are sent as basic authentication. The `user-agent` is `tidegate/<version>` unless the request sets
 /// one.
+///
+/// Each new connection looks up its host. If DNS is unavailable or takes more than 1 s, it uses the last addresses.
 ///
 /// Idle connections are closed after 15 s, before services usually close them. A request on a connection that the service
 /// is closing would fail as possibly sent.
@@ -45,11 +55,12 @@ use crate::{Transport, TransportError, TransportErrorKind};
 #[derive(Clone)]
 pub struct HttpTransport {
     client: Client<Connector, Full<Bytes>>,
-    connector: Connector,
+    settings: Arc<Settings>,
     timeout: Duration,
     answer_limit: usize,
     http_allowed: bool,
-    has_authorities: bool,
+    follows_redirects: bool,
+    hints: Hints,
 }
 
 impl HttpTransport {
@@ -66,7 +77,8 @@ impl HttpTransport {
         HttpTransportBuilder::default()
     }
 
-    /// Checks that `address` is valid and uses HTTPS, or HTTP where that is allowed. Sends nothing.
+    /// Checks that `address` is valid and uses HTTPS, or HTTP where that is allowed, and that its proxy variable is valid.
+    /// Sends nothing.
     ///
     /// # Errors
     /// [`Invalid`](TransportErrorKind::Invalid) otherwise. The message shows a valid form.
@@ -75,7 +87,10 @@ impl HttpTransport {
             let context = "it must look like https://example.org/path";
             TransportError::new(TransportErrorKind::Invalid, context)
         };
-        self.check_uri(&address.parse::<Uri>().map_err(invalid)?)
+        let address = address.parse::<Uri>().map_err(invalid)?;
+        self.check_uri(&address)?;
+        let address = request::without_credentials(&request::parse(&address)?)?;
+        self.settings.proxies.select(&address).map(drop)
     }
 
     /// Checks an `endpoint` to which the sink appends `path`.
@@ -91,6 +106,27 @@ impl HttpTransport {
             return invalid(format!("it must not end with {path}, which is appended to it"));
         }
         self.check(endpoint)
+    }
+
+    /// Returns a transport that shares the connections of this one, but has another time limit and size limit, in bytes.
+    /// The connect timeout stays the same.
+    pub fn limited_to(&self, timeout: Duration, answer_limit: usize) -> Self {
+        Self { timeout, answer_limit, ..self.clone() }
+    }
+
+    /// Looks up `host` as a request does, for a connection that the caller opens itself.
+    ///
+    /// # Errors
+    /// [`Unreachable`](TransportErrorKind::Unreachable) if there is no address within the connect timeout.
+    pub async fn resolve(&self, host: &str, port: u16) -> Result<Vec<SocketAddr>, TransportError> {
+        let mut addresses = self.settings.resolver.resolve(host, self.settings.timeout).await.map_err(|error| {
+            let unreachable = TransportError::new(TransportErrorKind::Unreachable, format!("no address for {host}"));
+            unreachable.with_source(error).with_reason(TransportReason::Dns)
+        })?;
+        for address in &mut addresses {
+            address.set_port(port);
+        }
+        Ok(addresses)
     }
 
     /// Checks that requests to `address` are allowed.
@@ -124,27 +160,28 @@ impl HttpTransport {
         }
         Ok(Response::from_parts(head, body.freeze()))
     }
-}
 
-#[async_trait]
-impl Transport for HttpTransport {
-    async fn send(&self, mut request: Request<Bytes>) -> Result<Response<Bytes>, TransportError> {
+    /// Sends a prepared request without following redirects.
+    async fn send_once(
+        &self,
+        mut request: Request<Bytes>,
+        timeout: Duration,
+    ) -> Result<Response<Bytes>, TransportError> {
         let address = request.uri().clone();
-        self.check_uri(&address)?;
-        let failed = |failure: Failure| failure.into_error(&peer(&address), self.has_authorities);
-        request::prepare(&mut request).map_err(|error| failed(error.into()))?;
-        if let Some(credentials) =
-            self.connector.forwarding_proxy(request.uri()).as_ref().and_then(Intercept::basic_auth)
-        {
-            request.headers_mut().entry(PROXY_AUTHORIZATION).or_insert(credentials.clone());
+        let route = Route { address: &address, proxy: self.settings.proxies.select(&address)?, hints: self.hints };
+        let forwarder = route.proxy.filter(|_| address.scheme() == Some(&Scheme::HTTP));
+        if let Some(credentials) = forwarder.and_then(|proxy| proxy.credentials.clone()) {
+            request.headers_mut().entry(PROXY_AUTHORIZATION).or_insert(credentials);
         }
-        let response = tokio::time::timeout(self.timeout, self.exchange(request)).await;
-        let response = response.unwrap_or(Err(Failure::Timeout)).map_err(failed)?;
-        if response.body().len() <= self.answer_limit {
+        let response = tokio::time::timeout(timeout, self.exchange(request)).await;
+        let response = response.unwrap_or(Err(Failure::Timeout)).map_err(|failure| route.error(&failure))?;
+        let status = response.status();
+        if forwarder.is_some() && status == StatusCode::PROXY_AUTHENTICATION_REQUIRED {
+            Err(route.refusal(status))
+        } else if response.body().len() <= self.answer_limit {
             Ok(response)
-        } else if response.status().is_success() {
-            let (peer, status) = (peer(&address), response.status());
-            let context = format!("{peer} returned {status} with more than {} bytes", self.answer_limit);
+        } else if status.is_success() {
+            let context = format!("{} returned {status} with more than {} bytes", peer(&address), self.answer_limit);
             Err(TransportError::new(TransportErrorKind::TooLarge, context))
         } else {
             Ok(response.map(|body| body.slice(..self.answer_limit)))
@@ -152,10 +189,51 @@ impl Transport for HttpTransport {
     }
 }
 
+#[async_trait]
+impl Transport for HttpTransport {
+    async fn send(&self, mut request: Request<Bytes>) -> Result<Response<Bytes>, TransportError> {
+        self.check_uri(request.uri())?;
+        request::prepare(&mut request)?;
+        if !self.follows_redirects {
+            return self.send_once(request, self.timeout).await;
+        }
+        let start = Instant::now();
+        let origin = request.uri().clone();
+        for _ in 0..=MAX_REDIRECTS {
+            let response = self.send_once(request.clone(), self.timeout.saturating_sub(start.elapsed())).await?;
+            let Some(location) = redirect::location(&response) else { return Ok(response) };
+            redirect::follow(&mut request, location, self.settings.tls.client_auth_cert_resolver.has_certs())?;
+            self.check_uri(request.uri())?;
+        }
+        Err(redirect::refused(&origin, &format!("more than {MAX_REDIRECTS} times")))
+    }
+}
+
 /// Returns host and port for messages. The rest of a URL may be secret.
 fn peer(address: &Uri) -> String {
-    let port = address.port_u16().unwrap_or(if address.scheme_str() == Some("http") { 80 } else { 443 });
-    format!("{}:{port}", address.host().unwrap_or("?"))
+    format!("{}:{}", address.host().unwrap_or("?"), port(address))
+}
+
+fn port(address: &Uri) -> u16 {
+    address.port_u16().unwrap_or(if address.scheme() == Some(&Scheme::HTTP) { 80 } else { 443 })
+}
+
+/// Returns the host without the brackets of an IPv6 address.
+fn bare_host(address: &Uri) -> &str {
+    address.host().unwrap_or_default().trim_matches(['[', ']'])
+}
+
+/// Returns whether `host` is this machine or on its link, as a cloud's metadata service is. No proxy can reach it.
+fn is_local(host: &str) -> bool {
+    /// The prefix of the metadata services of AWS.
+    const METADATA: [u16; 2] = [0xfd00, 0xec2];
+    is_loopback(host.trim_end_matches('.'))
+        || host.parse::<IpAddr>().is_ok_and(|address| match address.to_canonical() {
+            IpAddr::V4(address) => address.is_link_local() || address.is_unspecified(),
+            IpAddr::V6(address) => {
+                address.is_unicast_link_local() || address.is_unspecified() || address.segments().starts_with(&METADATA)
+            }
+        })
 }
 
 /// Returns whether there is a colon after the host, but no port from 1 to 65535 after it.
@@ -184,6 +262,12 @@ impl fmt::Debug for HttpTransport {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Mutex;
+
+    use tidegate_base::error::describe;
+    use tidegate_testkit::server::{Server, text};
+
+    use super::resolver::{DnsError, Resolver};
     use super::*;
 
     #[test]
@@ -208,6 +292,46 @@ mod tests {
         }
         let open = HttpTransport::builder().with_http_allowed().build().expect("valid settings");
         assert!(open.check("http://slack.com/api").is_ok());
+    }
+
+    #[test]
+    fn recognises_hosts_that_no_proxy_can_reach() {
+        for host in ["localhost", "127.8.8.8", "::1", "169.254.169.254", "169.254.170.2", "fd00:ec2::254"] {
+            assert!(is_local(host), "{host}");
+        }
+        for host in ["logs.eu-west-1.amazonaws.com", "10.0.0.1", "2001:db8::1", "localhost.example.com"] {
+            assert!(!is_local(host), "{host}");
+        }
+    }
+
+    /// The system resolver takes 5 s to try its second server.
+    #[tokio::test(start_paused = true)]
+    async fn the_connect_timeout_follows_the_timeout_and_covers_dns() {
+        for (timeout, limit) in [(15, 10), (60, 40)] {
+            let builder = HttpTransport::builder().without_proxy().with_timeout(Duration::from_secs(timeout));
+            let transport = builder.build_with(Resolver::new(|_| std::future::pending())).expect("valid settings");
+            let start = Instant::now();
+            let request = Request::get("https://a.invalid").body(Bytes::new()).expect("a request");
+            let error = transport.send(request).await.expect_err("no address");
+            assert_eq!(describe(&error), "no connection to a.invalid:443: the DNS lookup timed out");
+            assert_eq!(error.kind(), TransportErrorKind::Unreachable);
+            assert_eq!(start.elapsed().as_secs(), limit);
+        }
+    }
+
+    #[tokio::test]
+    async fn connects_to_the_last_address_while_dns_is_unavailable() {
+        let server = Server::start(|_| text(200, "")).await;
+        let answer = Mutex::new(Some(vec![SocketAddr::new(server.address().ip(), 0)]));
+        let lookup = move |_| std::future::ready(answer.lock().expect("a lock").take().ok_or(DnsError::Unavailable));
+        let builder = HttpTransport::builder().without_proxy().with_http_allowed();
+        let transport = builder.build_with(Resolver::new(lookup)).expect("valid settings");
+        for _ in 0..2 {
+            let request = Request::get(format!("http://a.invalid:{}", server.address().port()));
+            let request = request.header("connection", "close").body(Bytes::new()).expect("a request");
+            transport.send(request).await.expect("a response");
+        }
+        assert_eq!(server.connections(), 2);
     }
 
     #[test]

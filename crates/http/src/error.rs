@@ -11,6 +11,7 @@ use tidegate_sink::{SinkError, SinkErrorKind};
 pub struct TransportError {
     kind: TransportErrorKind,
     context: String,
+    reason: Option<TransportReason>,
     #[source]
     source: Option<Arc<dyn Error + Send + Sync>>,
 }
@@ -31,6 +32,24 @@ pub enum TransportErrorKind {
     TimedOut,
     /// Sent: the service accepted the request with a response over the size limit.
     TooLarge,
+}
+
+/// The step at which a request of an [`HttpTransport`](crate::HttpTransport) failed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum TransportReason {
+    /// The DNS lookup failed or timed out.
+    Dns,
+    /// The connection was refused, or closed before it was ready.
+    Connection,
+    /// The connection was not ready in time.
+    ConnectTimeout,
+    /// The proxy is invalid or unavailable, or refuses the request.
+    Proxy,
+    /// TLS failed. The source of the error has the cause and the next step.
+    Tls,
+    /// The response is not HTTP.
+    NotHttp,
 }
 
 impl TransportErrorKind {
@@ -56,7 +75,7 @@ impl TransportErrorKind {
 impl TransportError {
     /// Creates an error. `context` is the message, without secrets.
     pub fn new(kind: TransportErrorKind, context: impl Into<String>) -> Self {
-        Self { kind, context: context.into(), source: None }
+        Self { kind, context: context.into(), reason: None, source: None }
     }
 
     /// Adds the underlying error, which must hold no secrets either.
@@ -70,6 +89,16 @@ impl TransportError {
         self.kind
     }
 
+    pub(crate) fn with_reason(mut self, reason: TransportReason) -> Self {
+        self.reason = Some(reason);
+        self
+    }
+
+    /// Returns the step that failed, if the [kind](Self::kind) does not show it.
+    pub fn reason(&self) -> Option<TransportReason> {
+        self.reason
+    }
+
     /// Returns the message.
     pub fn context(&self) -> &str {
         &self.context
@@ -77,7 +106,10 @@ impl TransportError {
 
     /// Converts the error to one about the address in the setting `key`.
     pub fn for_address(self, key: &'static str) -> SettingError {
-        let message = format!("`{key}` is not a valid address");
+        let message = match self.reason {
+            Some(TransportReason::Proxy) => "cannot use the proxy".to_owned(),
+            _ => format!("`{key}` is not a valid address"),
+        };
         SettingError::new(SettingErrorKind::Invalid, key, message).with_source(self)
     }
 }

@@ -61,9 +61,9 @@
 //!
 //! | failure | [`TransportErrorKind`] | [`SinkErrorKind`](tidegate_sink::SinkErrorKind) |
 //! |---|---|---|
-//! | unknown host, connection refused or timed out, TLS handshake failed | `Unreachable` | `Unreachable` |
+//! | unknown host, connection refused or timed out, TLS handshake or proxy failed | `Unreachable` | `Unreachable` |
 //! | untrusted certificate | `Certificate` | `Misconfigured` |
-//! | invalid address, or plain HTTP to another machine | `Invalid` | `Misconfigured` |
+//! | invalid address or proxy variable, or plain HTTP to another machine | `Invalid` | `Misconfigured` |
 //! | connection closed or reset after it was established, incomplete or invalid response | `Interrupted` | `Unconfirmed` |
 //! | no complete response in time | `TimedOut` | `Unconfirmed` |
 //! | a 2xx response over 64 KiB | `TooLarge` | `Unconfirmed` |
@@ -85,9 +85,9 @@ mod transport;
 mod verdict;
 
 pub use call::Call;
-pub use client::{HttpTransport, HttpTransportBuilder, has_invalid_port, is_loopback};
+pub use client::{HttpTransport, HttpTransportBuilder, check_proxy, has_invalid_port, is_loopback};
 pub use dialect::{Dialect, Harmless, ProbeStep, Progress, Step};
-pub use error::{TransportError, TransportErrorKind};
+pub use error::{TransportError, TransportErrorKind, TransportReason};
 pub use response::{date, excerpt, retry_after};
 pub use secrets::{masked, reveal, url_encoded, url_secrets};
 pub use sink::{HasBuilder, HttpSink};

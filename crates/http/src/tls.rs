@@ -1,4 +1,7 @@
-//! TLS configuration for sources and sinks with an HTTP client of their own.
+//! TLS configuration with private authorities and client certificates.
+
+mod hints;
+mod verifier;
 
 use std::error::Error;
 use std::io;
@@ -9,6 +12,8 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ClientConfig, RootCertStore};
 use rustls_platform_verifier::Verifier;
 
+pub(crate) use self::hints::{Hints, is_about_client_certificate};
+use self::verifier::SelfSigned;
 use crate::{TransportError, TransportErrorKind};
 
 /// A TLS client configuration.
@@ -37,6 +42,7 @@ impl std::fmt::Debug for Identity<'_> {
 }
 
 /// Configures TLS 1.2 and 1.3 with the machine's certificate authorities and those in `authorities` (PEM, may be empty).
+/// A self-signed certificate among them is trusted for its own names, until it expires.
 /// `identity` is presented to services that request a client certificate.
 ///
 /// # Errors
@@ -48,8 +54,9 @@ pub fn configure(authorities: &[u8], identity: Option<Identity<'_>>) -> Result<T
         .with_safe_default_protocol_versions()
         .map_err(|error| invalid("cannot set up TLS").with_source(error))?;
     // Without authorities, plain HTTP to this machine still works, and HTTPS reports what is missing.
-    let (builder, has_authorities) = if let Ok(verifier) = Verifier::new_with_extra_roots(extra, provider) {
-        // rustls calls every verifier but its own `dangerous`; this is the operating system's.
+    let (builder, has_authorities) = if let Ok(verifier) = Verifier::new_with_extra_roots(extra.clone(), provider) {
+        // rustls calls every verifier but its own `dangerous`; this one is based on the operating system's.
+        let verifier = SelfSigned::new(verifier, extra);
         (builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier)), true)
     } else {
         (builder.with_root_certificates(RootCertStore::empty()), false)

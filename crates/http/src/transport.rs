@@ -11,8 +11,8 @@ use crate::TransportError;
 pub trait Transport: Send + Sync {
     /// Sends `request`, whose URL is absolute, and returns the complete response, whatever its status.
     ///
-    /// An implementation follows no redirects, never repeats a request that may have been sent, and has a timeout of its
-    /// own. The caller may drop the future at any await; the service may then have received the request or not.
+    /// An implementation follows no redirects by default, never repeats a request that may have been applied, and has a
+    /// timeout of its own. The caller may drop the future at any await; the service may then have received the request or not.
     ///
     /// # Errors
     /// If no complete response arrived. The [kind](TransportError::kind) shows whether the request may have been sent.

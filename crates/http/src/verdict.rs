@@ -74,7 +74,7 @@ pub fn failure(
         excerpt if excerpt.is_empty() => excerpt,
         excerpt => format!(" ({excerpt})"),
     };
-    let redirect = if response.status().is_redirection() { "; redirects are not followed" } else { "" };
+    let redirect = if response.status().is_redirection() { "; the redirect was not followed" } else { "" };
     let message = format!("{service} returned {}{body}{redirect}", response.status());
     match retry_after(response, now) {
         Some(wait) => {

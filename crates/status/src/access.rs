@@ -7,7 +7,8 @@ use std::sync::Arc;
 use axum::extract::ConnectInfo;
 use axum::http::header::{AUTHORIZATION, HOST, ORIGIN, WWW_AUTHENTICATE};
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, HeaderName, StatusCode};
+use axum::http::uri::Authority;
+use axum::http::{HeaderMap, HeaderName, StatusCode, Uri};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use tidegate_base::{Revealed, Secret};
 use tokio::sync::Semaphore;
@@ -163,7 +164,9 @@ pub(crate) fn check_origin(headers: &HeaderMap) -> Result<(), Refusal> {
     let text = |name| headers.get(name).map(|value| value.to_str().unwrap_or_default());
     let is_own = match (text(HeaderName::from_static("sec-fetch-site")), text(ORIGIN)) {
         (Some(site), _) => matches!(site, "same-origin" | "none"),
-        (None, Some(origin)) => origin.split_once("://").map(|(_, host)| host) == text(HOST),
+        (None, Some(origin)) => origin
+            .parse::<Uri>()
+            .is_ok_and(|origin| origin.scheme().is_some() && origin.authority().map(Authority::as_str) == text(HOST)),
         (None, None) => true,
     };
     if is_own {

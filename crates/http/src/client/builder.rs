@@ -1,14 +1,17 @@
 use std::fmt;
+use std::sync::Arc;
 use std::time::Duration;
 
 use hyper_util::client::legacy::Client;
-use hyper_util::client::proxy::matcher::Matcher;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use tidegate_base::setting::{SettingError, SettingErrorKind};
 
-use super::connector::Connector;
-use super::{HttpTransport, has_invalid_port};
-use crate::{TransportError, TransportErrorKind, tls};
+use super::HttpTransport;
+use super::connector::{Connector, Settings};
+use super::proxy::Proxies;
+use super::resolver::Resolver;
+use crate::tls::{self, Hints, Tls};
+use crate::{TransportError, TransportErrorKind};
 
 /// The time after which idle connections are closed. See [`HttpTransport`] for the reason.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
@@ -16,6 +19,9 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 /// The most idle connections per host: the highest `concurrency` of an integration. With fewer, each burst of requests
 /// would open new connections.
 const MAX_IDLE: usize = 256;
+
+/// The longest connect timeout. It keeps the deadline in range for any `timeout`.
+const MAX_CONNECT_TIMEOUT: Duration = Duration::from_hours(1);
 
 /// The highest limit for the size of a response, in bytes.
 const MAX_RESPONSE_LIMIT: usize = 64 * 1024 * 1024;
@@ -25,10 +31,20 @@ const MAX_RESPONSE_LIMIT: usize = 64 * 1024 * 1024;
 pub struct HttpTransportBuilder {
     timeout: Duration,
     connect_timeout: Duration,
+    idle_timeout: Duration,
     answer_limit: usize,
     http_allowed: bool,
     proxy: Proxy,
-    certificates: Vec<u8>,
+    trust: Trust,
+    tls_peer: Option<&'static str>,
+    follows_redirects: bool,
+}
+
+#[derive(Clone)]
+enum Trust {
+    /// Additional authorities, in PEM.
+    Certificates(Vec<u8>),
+    Configured(Box<Tls>),
 }
 
 #[derive(Clone)]
@@ -42,11 +58,14 @@ impl Default for HttpTransportBuilder {
     fn default() -> Self {
         Self {
             timeout: Duration::from_secs(15),
-            connect_timeout: Duration::from_secs(5),
+            connect_timeout: MAX_CONNECT_TIMEOUT,
+            idle_timeout: IDLE_TIMEOUT,
             answer_limit: 64 * 1024,
             http_allowed: false,
             proxy: Proxy::Environment,
-            certificates: Vec::new(),
+            trust: Trust::Certificates(Vec::new()),
+            tls_peer: None,
+            follows_redirects: false,
         }
     }
 }
@@ -58,12 +77,28 @@ impl HttpTransportBuilder {
         self
     }
 
-    /// Sets the time limit of DNS lookup, connection and TLS handshake together. Default: 5 s.
+    /// Sets the time limit of DNS lookup, connection and TLS handshake together.
     ///
-    /// It is capped at two thirds of the whole [`timeout`](Self::with_timeout). A service without a connection is then
+    /// The default and the maximum are two thirds of the whole [`timeout`](Self::with_timeout). A service without a connection is then
     /// reported as [`Unreachable`](tidegate_sink::SinkErrorKind::Unreachable), not as possibly having the request.
     pub fn with_connect_timeout(mut self, timeout: Duration) -> Self {
-        self.connect_timeout = timeout;
+        self.connect_timeout = timeout.min(MAX_CONNECT_TIMEOUT);
+        self
+    }
+
+    /// Sets the time after which idle connections are closed. It must be shorter than the service's. Default: 15 s.
+    pub fn with_idle_timeout(mut self, timeout: Duration) -> Self {
+        self.idle_timeout = timeout;
+        self
+    }
+
+    /// Follows up to five redirects with status 307 or 308, within the same [`timeout`](Self::with_timeout).
+    ///
+    /// Another host or port receives neither `authorization` nor secret headers, except for `webhook-signature`. The
+    /// request fails as [`Unreachable`](TransportErrorKind::Unreachable) if a redirect leads from HTTPS to plain HTTP,
+    /// from another machine to this one, or to another host while there is a client certificate.
+    pub fn with_redirects(mut self) -> Self {
+        self.follows_redirects = true;
         self
     }
 
@@ -92,9 +127,23 @@ impl HttpTransportBuilder {
         self
     }
 
-    /// Trusts the certificate authorities in `pem` in addition to the machine's.
+    /// Trusts the certificate authorities and self-signed certificates in `pem` in addition to the machine's.
     pub fn with_certificates(mut self, pem: impl Into<Vec<u8>>) -> Self {
-        self.certificates = pem.into();
+        self.trust = Trust::Certificates(pem.into());
+        self
+    }
+
+    /// Uses the authorities and the client certificate from [`tls::configure`]. Replaces
+    /// [`with_certificates`](Self::with_certificates).
+    pub fn with_tls(mut self, tls: Tls) -> Self {
+        self.trust = Trust::Configured(Box::new(tls));
+        self
+    }
+
+    /// Makes TLS errors refer to the settings `ca_file`, `client_certificate` and `client_key`, for a source or sink that
+    /// has them. `peer` is its word for the server, such as `node`.
+    pub fn with_tls_hints(mut self, peer: &'static str) -> Self {
+        self.tls_peer = Some(peer);
         self
     }
 
@@ -104,6 +153,10 @@ impl HttpTransportBuilder {
     /// [`Invalid`](TransportErrorKind::Invalid) for a timeout of zero, a response limit of zero or over 64 MiB, or an
     /// invalid proxy address or certificate.
     pub fn build(self) -> Result<HttpTransport, TransportError> {
+        self.build_with(Resolver::system())
+    }
+
+    pub(super) fn build_with(self, resolver: Resolver) -> Result<HttpTransport, TransportError> {
         let invalid = |context: String| Err(TransportError::new(TransportErrorKind::Invalid, context));
         for (name, timeout) in [("timeout", self.timeout), ("connect timeout", self.connect_timeout)] {
             if timeout.is_zero() {
@@ -114,25 +167,30 @@ impl HttpTransportBuilder {
             let limit = self.answer_limit;
             return invalid(format!("the response limit is {limit} bytes; it must be 1 to {MAX_RESPONSE_LIMIT}"));
         }
-        let tls = tls::configure(&self.certificates, None)?;
-        let proxies = match &self.proxy {
-            Proxy::None => Matcher::builder().build(),
-            Proxy::Environment => Matcher::from_env(),
-            Proxy::Address(address) => proxy(address)?,
+        let tls = match self.trust {
+            Trust::Certificates(pem) => tls::configure(&pem, None)?,
+            Trust::Configured(tls) => *tls,
         };
-        let connector = Connector::new(tls.config, proxies, self.connect_timeout.min(self.timeout * 2 / 3));
+        let proxies = match &self.proxy {
+            Proxy::None => Proxies::default(),
+            Proxy::Environment => Proxies::from_environment(),
+            Proxy::Address(address) => Proxies::single(address)?,
+        };
+        let timeout = self.connect_timeout.min(self.timeout / 3 * 2);
+        let settings = Arc::new(Settings { tls: Arc::new(tls.config), proxies, resolver, timeout });
         let client = Client::builder(TokioExecutor::new())
             .pool_timer(TokioTimer::new())
-            .pool_idle_timeout(IDLE_TIMEOUT)
+            .pool_idle_timeout(self.idle_timeout)
             .pool_max_idle_per_host(MAX_IDLE)
-            .build(connector.clone());
+            .build(Connector(Arc::clone(&settings)));
         Ok(HttpTransport {
             client,
-            connector,
+            settings,
             timeout: self.timeout,
             answer_limit: self.answer_limit,
             http_allowed: self.http_allowed,
-            has_authorities: tls.has_authorities,
+            follows_redirects: self.follows_redirects,
+            hints: Hints { peer: self.tls_peer, has_authorities: tls.has_authorities },
         })
     }
 
@@ -146,24 +204,6 @@ impl HttpTransportBuilder {
             SettingError::new(SettingErrorKind::Invalid, "timeout", "cannot set up the HTTP client").with_source(error)
         })
     }
-}
-
-/// The address may hold a password, so errors do not show it.
-fn proxy(address: &str) -> Result<Matcher, TransportError> {
-    let invalid = || {
-        let context = "the proxy address is invalid; it must look like http://host:port";
-        TransportError::new(TransportErrorKind::Invalid, context)
-    };
-    let parsed: http::Uri = address.parse().map_err(|_| invalid())?;
-    if !matches!(parsed.scheme_str(), Some("http" | "https"))
-        || parsed.host().is_none_or(str::is_empty)
-        || parsed.authority().is_some_and(has_invalid_port)
-    {
-        return Err(invalid());
-    }
-    // The matcher would end the password at its first `@`.
-    let extra = parsed.authority().map_or(0, |authority| authority.as_str().matches('@').count().saturating_sub(1));
-    Ok(Matcher::builder().all(address.replacen('@', "%40", extra)).build())
 }
 
 impl fmt::Debug for HttpTransportBuilder {

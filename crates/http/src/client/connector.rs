@@ -1,45 +1,95 @@
 //! Opens connections, directly or through a proxy.
 
-use std::error::Error;
+use std::convert::Infallible;
+use std::future::{Ready, ready};
 use std::io::{self, IoSlice};
+use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use http::header::USER_AGENT;
+use bytes::Bytes;
+use http::header::{HOST, PROXY_AUTHORIZATION, USER_AGENT};
 use http::uri::Scheme;
-use http::{HeaderMap, Uri};
+use http::{Request, StatusCode, Uri};
+use http_body_util::Empty;
 use hyper::rt::{Read, ReadBufCursor, Write};
-use hyper_rustls::HttpsConnector;
-use hyper_util::client::legacy::connect::proxy::Tunnel;
+use hyper_util::client::legacy::connect::dns::Name;
 use hyper_util::client::legacy::connect::{Connected, Connection, HttpConnector};
-use hyper_util::client::proxy::matcher::{Intercept, Matcher};
+use hyper_util::rt::TokioIo;
+use rustls::pki_types::ServerName;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::time::{Instant, timeout_at};
+use tokio_rustls::TlsConnector;
 use tower_service::Service;
 
-use super::is_loopback;
+use super::proxy::{Proxies, Proxy};
 use super::request::DEFAULT_USER_AGENT;
+use super::resolver::{DnsError, Resolver};
+use super::{bare_host, peer};
 
 /// The interval of TCP keepalive probes.
 const KEEPALIVE: Duration = Duration::from_secs(15);
 
-type BoxError = Box<dyn Error + Send + Sync>;
-
 /// Cheap to clone, because the client does that for each request.
 #[derive(Clone)]
-pub(super) struct Connector(Arc<Settings>);
+pub(super) struct Connector(pub(super) Arc<Settings>);
 
-struct Settings {
-    direct: HttpsConnector<HttpConnector>,
-    tls: Arc<rustls::ClientConfig>,
-    proxies: Matcher,
-    timeout: Duration,
+pub(super) struct Settings {
+    pub(super) tls: Arc<rustls::ClientConfig>,
+    pub(super) proxies: Proxies,
+    pub(super) resolver: Resolver,
+    /// Covers the DNS lookup, the tunnel and the TLS handshake too.
+    pub(super) timeout: Duration,
 }
 
-impl Connector {
-    /// `timeout` covers the DNS lookup, the tunnel and the TLS handshake too.
-    pub(super) fn new(tls: rustls::ClientConfig, proxies: Matcher, timeout: Duration) -> Self {
-        let (mut tcp, tls) = (HttpConnector::new(), Arc::new(tls));
+/// The reason why there is no connection.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ConnectError {
+    #[error("the DNS lookup failed")]
+    Dns(#[from] DnsError),
+    #[error("the connection failed")]
+    Io(#[source] Box<dyn std::error::Error + Send + Sync>),
+    #[error("the TLS handshake failed")]
+    Handshake(#[source] io::Error),
+    #[error("the connection timed out")]
+    TimedOut,
+    #[error("the proxy returned {0}")]
+    Refused(StatusCode),
+    /// The proxy has accepted the connection, but has not opened the tunnel.
+    #[error("the tunnel failed")]
+    Tunnel(#[source] Box<ConnectError>),
+    /// There is no connection to the proxy itself.
+    #[error("the proxy failed")]
+    Proxy(#[source] Box<ConnectError>),
+}
+
+impl ConnectError {
+    fn io(error: impl std::error::Error + Send + Sync + 'static) -> Self {
+        Self::Io(Box::new(error))
+    }
+}
+
+impl Settings {
+    async fn connect(&self, address: &Uri) -> Result<Stream, ConnectError> {
+        let deadline = Instant::now() + self.timeout;
+        let Some(proxy) = self.proxies.select(address).map_err(ConnectError::io)? else {
+            return Ok(Stream::new(self.open(address, deadline).await?, false));
+        };
+        let io = self.open(&proxy.address, deadline).await.map_err(|error| ConnectError::Proxy(error.into()))?;
+        if address.scheme() == Some(&Scheme::HTTP) {
+            return Ok(Stream::new(io, true));
+        }
+        let io = until(deadline, tunnel(io, proxy, address)).await;
+        let io = io.map_err(|error| ConnectError::Tunnel(error.into()))?;
+        Ok(Stream::new(until(deadline, self.secure(io, address)).await?, false))
+    }
+
+    /// Opens a direct connection, with TLS unless the scheme is `http`.
+    async fn open(&self, address: &Uri, deadline: Instant) -> Result<Box<dyn Io>, ConnectError> {
+        let addresses = self.resolver.resolve(bare_host(address), self.timeout).await?;
+        let mut tcp = HttpConnector::new_with_resolver(Resolved(addresses));
         tcp.enforce_http(false);
         tcp.set_nodelay(true);
         tcp.set_keepalive(Some(KEEPALIVE));
@@ -48,60 +98,90 @@ impl Connector {
         #[cfg(target_os = "linux")]
         tcp.set_tcp_user_timeout(Some(2 * KEEPALIVE));
         // It is divided among the addresses of a host, so that a dead one leaves time for the next.
-        tcp.set_connect_timeout(Some(timeout));
-        Self(Arc::new(Settings { direct: (tcp, Arc::clone(&tls)).into(), tls, proxies, timeout }))
-    }
-
-    /// Returns the proxy that forwards plain HTTP requests to `address`.
-    pub(super) fn forwarding_proxy(&self, address: &Uri) -> Option<Intercept> {
-        (address.scheme() == Some(&Scheme::HTTP)).then(|| self.proxy(address))?
-    }
-
-    fn proxy(&self, address: &Uri) -> Option<Intercept> {
-        self.0.proxies.intercept(address).filter(|_| !address.host().is_some_and(is_loopback))
-    }
-
-    async fn connect(&self, address: Uri) -> Result<Stream, BoxError> {
-        let mut direct = self.0.direct.clone();
-        if let Some(proxy) = self.forwarding_proxy(&address) {
-            return Ok(Stream { io: Box::pin(direct.call(proxy.uri().clone()).await?), is_forwarded: true });
-        }
-        let Some(proxy) = self.proxy(&address) else {
-            return Ok(Stream { io: Box::pin(direct.call(address).await?), is_forwarded: false });
+        tcp.set_connect_timeout(Some(deadline.saturating_duration_since(Instant::now())));
+        let connect = async {
+            let io: Box<dyn Io> = Box::new(tcp.call(address.clone()).await.map_err(ConnectError::io)?.into_inner());
+            if address.scheme() == Some(&Scheme::HTTP) { Ok(io) } else { self.secure(io, address).await }
         };
-        let tunnel = Tunnel::new(proxy.uri().clone(), direct)
-            .with_headers(HeaderMap::from_iter([(USER_AGENT, DEFAULT_USER_AGENT)]));
-        let tunnel = proxy.basic_auth().cloned().into_iter().fold(tunnel, Tunnel::with_auth);
-        let io = HttpsConnector::from((tunnel, Arc::clone(&self.0.tls))).call(address).await?;
-        Ok(Stream { io: Box::pin(io), is_forwarded: false })
+        until(deadline, connect).await
     }
+
+    async fn secure(&self, io: Box<dyn Io>, address: &Uri) -> Result<Box<dyn Io>, ConnectError> {
+        let name = ServerName::try_from(bare_host(address).to_owned()).map_err(ConnectError::io)?;
+        let io = TlsConnector::from(Arc::clone(&self.tls)).connect(name, io).await.map_err(ConnectError::Handshake)?;
+        Ok(Box::new(io))
+    }
+}
+
+async fn until<T>(deadline: Instant, step: impl Future<Output = Result<T, ConnectError>>) -> Result<T, ConnectError> {
+    timeout_at(deadline, step).await.unwrap_or(Err(ConnectError::TimedOut))
+}
+
+/// Requests a tunnel to `address`. The tunnel of hyper-util does not report the status of a refusal.
+async fn tunnel(io: Box<dyn Io>, proxy: &Proxy, address: &Uri) -> Result<Box<dyn Io>, ConnectError> {
+    let target = peer(address);
+    let mut request = Request::connect(&target).header(HOST, &target).header(USER_AGENT, DEFAULT_USER_AGENT);
+    if let Some(credentials) = &proxy.credentials {
+        request = request.header(PROXY_AUTHORIZATION, credentials);
+    }
+    let request = request.body(Empty::<Bytes>::new()).map_err(ConnectError::io)?;
+    let handshake = hyper::client::conn::http1::handshake(TokioIo::new(io));
+    let (mut sender, connection) = handshake.await.map_err(ConnectError::io)?;
+    tokio::spawn(connection.with_upgrades());
+    let response = sender.send_request(request).await.map_err(ConnectError::io)?;
+    if !response.status().is_success() {
+        return Err(ConnectError::Refused(response.status()));
+    }
+    Ok(Box::new(TokioIo::new(hyper::upgrade::on(response).await.map_err(ConnectError::io)?)))
 }
 
 impl Service<Uri> for Connector {
     type Response = Stream;
-    type Error = BoxError;
-    type Future = Pin<Box<dyn Future<Output = Result<Stream, BoxError>> + Send>>;
+    type Error = ConnectError;
+    type Future = Pin<Box<dyn Future<Output = Result<Stream, ConnectError>> + Send>>;
 
-    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), BoxError>> {
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), ConnectError>> {
         Poll::Ready(Ok(()))
     }
 
     fn call(&mut self, address: Uri) -> Self::Future {
-        let connector = self.clone();
-        Box::pin(async move {
-            tokio::time::timeout(connector.0.timeout, connector.connect(address)).await.map_err(io::Error::from)?
-        })
+        let settings = Arc::clone(&self.0);
+        Box::pin(async move { settings.connect(&address).await })
     }
 }
 
-trait Io: Read + Write + Send {}
+/// Passes the result of a lookup to [`HttpConnector`].
+#[derive(Clone)]
+struct Resolved(Vec<SocketAddr>);
 
-impl<T: Read + Write + Send> Io for T {}
+impl Service<Name> for Resolved {
+    type Response = std::vec::IntoIter<SocketAddr>;
+    type Error = Infallible;
+    type Future = Ready<Result<Self::Response, Infallible>>;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, _: Name) -> Self::Future {
+        ready(Ok(self.0.clone().into_iter()))
+    }
+}
+
+trait Io: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Io for T {}
 
 pub(super) struct Stream {
-    io: Pin<Box<dyn Io>>,
+    io: TokioIo<Box<dyn Io>>,
     /// Whether it leads to a proxy that needs the whole URL in each request.
     is_forwarded: bool,
+}
+
+impl Stream {
+    fn new(io: Box<dyn Io>, is_forwarded: bool) -> Self {
+        Self { io: TokioIo::new(io), is_forwarded }
+    }
 }
 
 impl Connection for Stream {
@@ -112,13 +192,13 @@ impl Connection for Stream {
 
 impl Read for Stream {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: ReadBufCursor<'_>) -> Poll<io::Result<()>> {
-        self.io.as_mut().poll_read(cx, buffer)
+        Pin::new(&mut self.io).poll_read(cx, buffer)
     }
 }
 
 impl Write for Stream {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        self.io.as_mut().poll_write(cx, bytes)
+        Pin::new(&mut self.io).poll_write(cx, bytes)
     }
 
     fn poll_write_vectored(
@@ -126,7 +206,7 @@ impl Write for Stream {
         cx: &mut Context<'_>,
         parts: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        self.io.as_mut().poll_write_vectored(cx, parts)
+        Pin::new(&mut self.io).poll_write_vectored(cx, parts)
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -134,10 +214,10 @@ impl Write for Stream {
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.io.as_mut().poll_flush(cx)
+        Pin::new(&mut self.io).poll_flush(cx)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.io.as_mut().poll_shutdown(cx)
+        Pin::new(&mut self.io).poll_shutdown(cx)
     }
 }

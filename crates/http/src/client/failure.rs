@@ -1,58 +1,133 @@
+//! Converts the failures of requests to errors with a kind and a message.
+
 use std::error::Error;
 use std::io;
 
+use http::{StatusCode, Uri};
 use hyper_util::client::legacy;
 use tidegate_base::error::root_cause;
 
-use crate::{TransportError, TransportErrorKind as Kind, tls};
+use super::connector::ConnectError;
+use super::peer;
+use super::proxy::Proxy;
+use crate::tls::{self, Hints};
+use crate::{TransportError, TransportErrorKind as Kind, TransportReason as Reason};
 
 /// The reason why a request has no complete response.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Failure {
-    #[error(transparent)]
-    Invalid(#[from] http::Error),
-    #[error(transparent)]
+    #[error("the request failed")]
     Request(#[from] legacy::Error),
-    #[error(transparent)]
+    #[error("the response is incomplete")]
     Body(#[from] hyper::Error),
     #[error("operation timed out")]
     Timeout,
 }
 
-impl Failure {
-    /// Converts the failure of a request to `peer`.
-    pub(super) fn into_error(self, peer: &str, has_authorities: bool) -> TransportError {
-        let is_timeout = self
-            .causes()
-            .filter_map(|cause| cause.downcast_ref::<io::Error>())
-            .any(|cause| cause.kind() == io::ErrorKind::TimedOut);
-        let with_cause =
-            |kind, context: String| TransportError::new(kind, context).with_source(Cause(root_cause(&self)));
-        match &self {
-            Self::Invalid(_) => with_cause(Kind::Invalid, format!("the request to {peer} is invalid")),
-            Self::Request(error) if error.is_connect() => match tls::failure(error) {
-                Some(rustls::Error::InvalidCertificate(_)) if has_authorities => {
-                    with_cause(Kind::Certificate, format!("the certificate of {peer} is not trusted"))
-                }
-                Some(rustls::Error::InvalidCertificate(_)) => {
-                    let cause = "this machine has no certificate authorities (install ca-certificates)";
-                    TransportError::new(Kind::Certificate, format!("cannot verify the certificate of {peer}: {cause}"))
-                }
-                _ if is_timeout => TransportError::new(Kind::Unreachable, format!("no connection to {peer} in time")),
-                Some(_) => with_cause(Kind::Unreachable, format!("the TLS handshake with {peer} failed")),
-                None => with_cause(Kind::Unreachable, format!("no connection to {peer}")),
-            },
-            Self::Request(_) | Self::Body(_) if !is_timeout => {
-                with_cause(Kind::Interrupted, format!("no complete response from {peer}"))
+/// The destination of a request, and its proxy.
+pub(super) struct Route<'a> {
+    pub(super) address: &'a Uri,
+    pub(super) proxy: Option<&'a Proxy>,
+    pub(super) hints: Hints,
+}
+
+impl Route<'_> {
+    pub(super) fn error(&self, failure: &Failure) -> TransportError {
+        let name = self.name();
+        if let Some(error) = find::<ConnectError>(failure) {
+            return self.connect_error(error, &name);
+        }
+        if let Some(error) = tls::failure(failure) {
+            // In TLS 1.3, the server checks the client's certificate after the client has finished the handshake.
+            if tls::is_about_client_certificate(error) {
+                return self.tls_error(error, &name);
             }
-            _ => TransportError::new(Kind::TimedOut, format!("no complete response from {peer} in time")),
+            let context = format!("no complete response from {name}");
+            return caused(Kind::Interrupted, context, self.hints.explain(error)).with_reason(Reason::Tls);
+        }
+        if matches!(failure, Failure::Timeout) || is_timeout(failure) {
+            return TransportError::new(Kind::TimedOut, format!("no complete response from {name} in time"));
+        }
+        let error = caused(Kind::Interrupted, format!("no complete response from {name}"), root_cause(failure));
+        let is_not_http = find::<hyper::Error>(failure).is_some_and(hyper::Error::is_parse);
+        if is_not_http { error.with_reason(Reason::NotHttp) } else { error }
+    }
+
+    /// Returns the error for a proxy that responds with `status` instead of passing the request on.
+    pub(super) fn refusal(&self, status: StatusCode) -> TransportError {
+        let has_credentials = self.proxy.is_some_and(|proxy| proxy.credentials.is_some());
+        let advice = match status.as_u16() {
+            407 if has_credentials => {
+                "check the user and password in its address; only basic authentication is supported"
+            }
+            407 => "add a user and password to its address, as in http://user:password@host:port",
+            500.. => "check that the proxy can reach this host, or add the host to NO_PROXY",
+            _ => "allow this host in the proxy, or add the host to NO_PROXY",
+        };
+        let context = format!("no connection to {}", peer(self.address));
+        let cause = format!("{} returned {status}; {advice}", self.proxy_name());
+        caused(Kind::Unreachable, context, cause).with_reason(Reason::Proxy)
+    }
+
+    fn connect_error(&self, error: &ConnectError, name: &str) -> TransportError {
+        let unreachable = |reason| {
+            caused(Kind::Unreachable, format!("no connection to {name}"), root_cause(error)).with_reason(reason)
+        };
+        match error {
+            ConnectError::Proxy(error) => self.connect_error(error, &self.proxy_name()).with_reason(Reason::Proxy),
+            ConnectError::Tunnel(error) => self.connect_error(error, name).with_reason(Reason::Proxy),
+            ConnectError::Refused(status) => self.refusal(*status),
+            ConnectError::Dns(_) => unreachable(Reason::Dns),
+            ConnectError::Io(_) if !is_timeout(error) => unreachable(Reason::Connection),
+            ConnectError::Io(_) | ConnectError::TimedOut => {
+                let context = format!("no connection to {name} in time");
+                TransportError::new(Kind::Unreachable, context).with_reason(Reason::ConnectTimeout)
+            }
+            ConnectError::Handshake(error) => tls::failure(error).map_or_else(
+                || {
+                    let cause = "the connection was closed during the TLS handshake; check that the port uses TLS 1.2 or \
+                                 1.3, and that no firewall blocks it";
+                    let context = format!("no connection to {name}");
+                    caused(Kind::Unreachable, context, cause.to_owned()).with_reason(Reason::Connection)
+                },
+                |error| self.tls_error(error, name),
+            ),
         }
     }
 
-    /// Returns this error and its sources.
-    fn causes(&self) -> impl Iterator<Item = &(dyn Error + 'static)> {
-        std::iter::successors(Some(self as &dyn Error), |&error| error.source())
+    fn tls_error(&self, error: &rustls::Error, name: &str) -> TransportError {
+        let (kind, context) = match error {
+            rustls::Error::InvalidCertificate(_) => {
+                (Kind::Certificate, format!("the certificate of {name} is not trusted"))
+            }
+            _ => (Kind::Unreachable, format!("the TLS handshake with {name} failed")),
+        };
+        caused(kind, context, self.hints.explain(error)).with_reason(Reason::Tls)
     }
+
+    fn name(&self) -> String {
+        match self.proxy {
+            Some(proxy) => format!("{} through {}", peer(self.address), proxy.name()),
+            None => peer(self.address),
+        }
+    }
+
+    fn proxy_name(&self) -> String {
+        self.proxy.map_or_else(|| "the proxy".to_owned(), Proxy::name)
+    }
+}
+
+fn caused(kind: Kind, context: String, cause: String) -> TransportError {
+    TransportError::new(kind, context).with_source(Cause(cause))
+}
+
+/// Returns the first error of type `E` among `error` and its sources.
+fn find<'a, E: Error + 'static>(error: &'a (dyn Error + 'static)) -> Option<&'a E> {
+    std::iter::successors(Some(error), |&error| error.source()).find_map(|error| error.downcast_ref())
+}
+
+fn is_timeout(error: &(dyn Error + 'static)) -> bool {
+    find::<io::Error>(error).is_some_and(|error| error.kind() == io::ErrorKind::TimedOut)
 }
 
 /// The message of the innermost error. The others only add that a request failed.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use http::Response;
+use http::{Response, Uri};
 use serde_json::json;
 use tidegate_http::{Call, ProbeStep};
 use tidegate_sink::{Probe, SinkError};
@@ -53,7 +53,6 @@ pub(crate) fn probe(context: Context<'_>, responses: &[Response<Bytes>]) -> Resu
     Ok(ProbeStep::Send { after, request: authorized(Call::get(context.endpoint, &status_path(&id))).build()? })
 }
 
-fn host(endpoint: &str) -> &str {
-    let rest = endpoint.split_once("://").map_or(endpoint, |(_, rest)| rest);
-    rest.split('/').next().unwrap_or_default()
+fn host(endpoint: &str) -> String {
+    endpoint.parse::<Uri>().unwrap_or_default().authority().map(ToString::to_string).unwrap_or_default()
 }

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
+use http::Uri;
 use tidegate_base::setting::{SettingError, SettingErrorKind};
 
 /// The service that receives the alerts. Both have the same API, but Jira Service Management grants fewer rights.
@@ -107,16 +108,15 @@ fn parse<T: Copy + fmt::Display>(key: &'static str, name: &str, values: [T; 2]) 
 
 /// Checks that `endpoint` is a base URL. The error does not repeat it, as it may contain a secret.
 pub(crate) fn check_endpoint(endpoint: &str) -> Result<(), SettingError> {
-    let rest = endpoint.split_once("://").map_or(endpoint, |(_, rest)| rest);
-    let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
+    let uri = endpoint.parse::<Uri>().unwrap_or_default();
     let message = if endpoint.contains('?') {
         "`endpoint` contains a query, which would be ignored; remove everything from the `?`"
     } else if endpoint.contains('#') {
         "`endpoint` contains a fragment, which would be ignored; remove everything from the `#`"
-    } else if authority.contains('@') {
+    } else if uri.authority().is_some_and(|authority| authority.as_str().contains('@')) {
         "`endpoint` contains a user name or password, which would not be sent, because the API key takes its place; remove \
          it. The address of a proxy belongs in the variable `HTTPS_PROXY`"
-    } else if format!("/{path}/").contains("/v2/alerts/") {
+    } else if format!("{}/", uri.path()).contains("/v2/alerts/") {
         "`endpoint` contains the path `/v2/alerts`, which is added automatically; remove it"
     } else {
         return Ok(());

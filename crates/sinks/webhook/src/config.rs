@@ -109,7 +109,7 @@ impl WebhookConfig {
 
     pub(crate) fn sink(self) -> Result<WebhookSink, SettingError> {
         let timeout = self.timeout.unwrap_or(TIMEOUT);
-        let transport = HttpTransport::builder().build_for_sink(timeout, self.allow_http)?;
+        let transport = HttpTransport::builder().with_redirects().build_for_sink(timeout, self.allow_http)?;
         let url = self.url.as_deref().unwrap_or_default();
         transport.check(url).map_err(|error| error.for_address("url"))?;
         Ok(WebhookSink::new(self.webhook()?, transport))

@@ -8,10 +8,12 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use http::{HeaderValue, StatusCode};
 use tidegate_base::{Clock, Secret};
+use tidegate_http::tls::Tls;
+use tidegate_http::{HttpTransport, Transport as _, TransportError};
 use zeroize::Zeroizing;
 
 use self::certificate::CertificateReader;
@@ -21,18 +23,17 @@ pub use connections::Connections;
 pub(crate) use connections::TlsSettings;
 pub(crate) use error::{RequestError, RequestErrorKind};
 
-/// The time limit for the connection and its TLS handshake. It is shorter than that of a request, so that the error can
-/// distinguish a node that cannot be reached from one that does not respond.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+/// The time limit of the shortest requests. Two thirds of it are for DNS, the connection and the TLS handshake, so that
+/// the error can distinguish a node that cannot be reached from one that does not respond.
+const TIMEOUT: Duration = Duration::from_secs(5);
 /// Longer than the usual polling intervals, and shorter than the 130 s after which a node closes an idle connection.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(75);
 
 /// Sends GET requests. It follows no redirects and uses no proxy.
 #[derive(Debug)]
 pub(crate) struct Client {
-    http: reqwest::Client,
+    http: HttpTransport,
     certificates: CertificateReader,
-    has_authorities: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -65,24 +66,23 @@ pub(crate) struct Response {
 }
 
 impl Client {
-    pub(crate) fn new(tls: rustls::ClientConfig, has_authorities: bool) -> Result<Self, reqwest::Error> {
-        let certificates = CertificateReader::new(tls.clone());
-        let http = reqwest::Client::builder()
-            .user_agent(concat!("tidegate/", env!("CARGO_PKG_VERSION")))
-            .redirect(reqwest::redirect::Policy::none())
-            .referer(false)
-            .no_proxy()
-            .connect_timeout(CONNECT_TIMEOUT)
-            .pool_idle_timeout(IDLE_TIMEOUT)
-            .pool_max_idle_per_host(1)
-            .tls_backend_preconfigured(tls)
+    pub(crate) fn new(tls: Tls) -> Result<Self, TransportError> {
+        let certificates = CertificateReader::new(tls.config.clone());
+        let http = HttpTransport::builder()
+            .without_proxy()
+            .with_http_allowed()
+            .with_timeout(TIMEOUT)
+            .with_idle_timeout(IDLE_TIMEOUT)
+            .with_tls(tls)
+            .with_tls_hints("node")
             .build()?;
-        Ok(Self { http, certificates, has_authorities })
+        Ok(Self { http, certificates })
     }
 
     /// Returns the expiry date of the certificate that `node` presents to a new connection, in seconds since 1970.
     pub(crate) async fn certificate_not_after(&self, node: &Address) -> Option<u64> {
-        self.certificates.not_after(node).await
+        let addresses = self.http.resolve(node.host(), node.port()).await.ok()?;
+        self.certificates.not_after(node.host(), &addresses).await
     }
 
     /// # Errors
@@ -90,42 +90,22 @@ impl Client {
     pub(crate) async fn get(&self, request: Request<'_>, clock: &dyn Clock) -> Result<Response, RequestError> {
         let timeout = Duration::try_from_secs_f64(request.timeout.as_secs_f64() / request.pace);
         let timeout = timeout.unwrap_or(request.timeout);
-        let mut builder = self.http.get(request.url).header(ACCEPT, request.accept).timeout(timeout);
+        let mut builder = http::Request::get(request.url).header(ACCEPT, request.accept);
         if let Some(credentials) = request.credentials {
             builder = builder.header(AUTHORIZATION, basic_auth(credentials)?);
         }
-        let sent = async { read(builder.send().await?, request.limit).await };
-        let connect_timeout = CONNECT_TIMEOUT.min(request.timeout);
-        let (head, body) = sent.await.map_err(|error| {
-            RequestError::from_reqwest(&error, self.has_authorities, connect_timeout, request.timeout)
-        })?;
-        let status = head.status();
-        if status.is_success() && body.len() > request.limit {
-            let message = format!("the response is larger than {} MiB", request.limit >> 20);
-            return Err(RequestError::new(RequestErrorKind::TooLarge, message));
-        }
-        let content_type = head.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or("");
+        let invalid = |error| RequestError::new(RequestErrorKind::Connection, format!("invalid request: {error}"));
+        let get = builder.body(Bytes::new()).map_err(invalid)?;
+        let response = self.http.limited_to(timeout, request.limit).send(get).await;
+        let response = response.map_err(|error| RequestError::from_transport(&error, &request))?;
+        let content_type = response.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or("");
         Ok(Response {
-            status,
+            status: response.status(),
             content_type: content_type.to_owned(),
-            retry_after: tidegate_http::retry_after(&head, clock.now()),
-            body: body.slice(..body.len().min(request.limit)),
+            retry_after: tidegate_http::retry_after(&response, clock.now()),
+            body: response.into_body(),
         })
     }
-}
-
-/// Returns the head, and the body up to the first chunk that exceeds `limit`.
-async fn read(mut response: reqwest::Response, limit: usize) -> Result<(http::Response<()>, Bytes), reqwest::Error> {
-    let mut head = http::Response::new(());
-    *head.status_mut() = response.status();
-    *head.headers_mut() = std::mem::take(response.headers_mut());
-    let mut body = BytesMut::new();
-    while body.len() <= limit
-        && let Some(chunk) = response.chunk().await?
-    {
-        body.extend_from_slice(&chunk);
-    }
-    Ok((head, body.freeze()))
 }
 
 fn basic_auth(credentials: &Credentials) -> Result<HeaderValue, RequestError> {

@@ -34,12 +34,12 @@ impl Node {
             return Err(invalid(format!("a node's address contains a user; {expected}, and set `credentials`")));
         }
         let error = |problem: &str| invalid(format!("node `{}` {problem}; {expected}", text.escape_debug()));
-        let is_plain = match text.split_once("://").map(|(scheme, _)| scheme.to_ascii_lowercase()) {
-            Some(scheme) if scheme == "https" => false,
-            Some(scheme) if scheme == "http" => true,
+        let uri: Uri = text.parse().map_err(|_| error("is not a valid address"))?;
+        let is_plain = match uri.scheme_str() {
+            Some("https") => false,
+            Some("http") => true,
             _ => return Err(error("does not begin with https:// or http://")),
         };
-        let uri: Uri = text.parse().map_err(|_| error("is not a valid address"))?;
         let host = uri.host().filter(|host| !host.is_empty()).ok_or_else(|| error("has no host"))?;
         if uri.path_and_query().is_some_and(|rest| rest.as_str() != "/") || text.contains('#') {
             return Err(error("has more than a host and a port"));
@@ -82,7 +82,7 @@ mod tests {
         for (text, expected) in [
             ("10.0.0.1:2113", "node `10.0.0.1:2113` does not begin with https:// or http://"),
             ("esdb://10.0.0.1:2113", "node `esdb://10.0.0.1:2113` does not begin with https:// or http://"),
-            ("", "node `` does not begin with"),
+            ("", "node `` is not a valid address"),
             ("https://", "node `https://` is not a valid address"),
             ("https://:2113", "node `https://:2113`"),
             ("https://node1:99999", "node `https://node1:99999`"),

@@ -142,6 +142,30 @@ async fn does_not_follow_redirects() {
 }
 
 #[tokio::test]
+async fn follows_307_and_308_if_configured() {
+    let redirect = |status: u16, location: &str| {
+        let response = http::Response::builder().status(status).header("location", location).body(Bytes::new());
+        Fault::Instead(response.expect("a response"))
+    };
+    let other = server().await;
+    let server = server().await;
+    let transport = super::builder().with_redirects().build().expect("a transport");
+    server.script([redirect(307, "/moved"), redirect(308, &other.url())]);
+    assert_eq!(send(&transport, &server.url()).await.expect("a response").status(), 200);
+    let moved = &server.received()[1].request;
+    assert_eq!((moved.uri().path(), moved.headers().contains_key("authorization")), ("/moved", true));
+    let last = &other.received()[0].request;
+    assert_eq!((last.method().as_str(), last.headers().contains_key("authorization")), ("POST", false));
+    assert_eq!(last.body(), &format!("{SECRET} "));
+
+    server.script([redirect(302, &other.url())]);
+    assert_eq!(send(&transport, &server.url()).await.expect("a response").status(), 302);
+    server.script(vec![redirect(307, "/again"); 6]);
+    let message = failed(send(&transport, &server.url()).await, TransportErrorKind::Unreachable);
+    assert!(message.contains("redirects more than 5 times"), "{message}");
+}
+
+#[tokio::test]
 async fn opens_a_new_connection_after_the_service_closed_one() {
     let server = server().await;
     let transport = transport();

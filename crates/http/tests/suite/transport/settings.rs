@@ -5,6 +5,7 @@ use tidegate_http::{HttpTransport, HttpTransportBuilder, Transport as _, Transpo
 use tidegate_testkit::server::{Fault, Server, text};
 
 use super::{SECRET, builder, failed, message, send, server, transport, unknown_host};
+use crate::network_faults::ClosedPort;
 use crate::process::is_child;
 
 fn rejected(builder: HttpTransportBuilder) -> String {
@@ -90,6 +91,28 @@ async fn refused_proxy_tunnels_are_unreachable() {
     let transport = builder().with_proxy(proxy.url()).build().expect("a transport");
     failed(send(&transport, "https://desk.invalid").await, TransportErrorKind::Unreachable);
     assert_eq!(proxy.received()[0].request.method(), "CONNECT");
+}
+
+#[tokio::test]
+async fn errors_name_the_proxy_that_failed() {
+    let error = async |proxy: String, url| {
+        let transport = builder().with_http_allowed().with_proxy(proxy).build().expect("a transport");
+        failed(send(&transport, url).await, TransportErrorKind::Unreachable)
+    };
+    let closed = ClosedPort::new();
+    for url in ["http://desk.invalid", "https://desk.invalid"] {
+        let address = closed.url().replace("http://", "");
+        assert_eq!(error(closed.url(), url).await, format!("no connection to the proxy {address}: connection refused"));
+    }
+    for (status, url, expected) in [
+        (407, "http://desk.invalid", "407 Proxy Authentication Required; check the user and password"),
+        (407, "https://desk.invalid", "407 Proxy Authentication Required; check the user and password"),
+        (403, "https://desk.invalid", "403 Forbidden; allow this host in the proxy"),
+    ] {
+        let proxy = Server::start(move |_| text(status, "")).await;
+        let message = error(format!("http://user:{SECRET}@{}", proxy.address()), url).await;
+        assert!(message.contains(&format!("the proxy {} returned {expected}", proxy.address())), "{message}");
+    }
 }
 
 #[tokio::test]

@@ -2,7 +2,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rcgen::{CertifiedKey, generate_simple_self_signed};
+use rcgen::{BasicConstraints, CertificateParams, IsCa, KeyPair, date_time_ymd};
 use tidegate_http::TransportErrorKind;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
@@ -16,7 +16,12 @@ use super::{SECRET, builder, failed, send, server, transport};
 
 /// Starts a service with a self-signed certificate for `host`. Returns its address and the certificate as PEM.
 async fn service_for(host: &str) -> (SocketAddr, String) {
-    let CertifiedKey { cert, signing_key } = generate_simple_self_signed([host.to_owned()]).expect("a certificate");
+    service_with(&CertificateParams::new([host.to_owned()]).expect("parameters")).await
+}
+
+async fn service_with(params: &CertificateParams) -> (SocketAddr, String) {
+    let signing_key = KeyPair::generate().expect("a key");
+    let cert = params.self_signed(&signing_key).expect("a certificate");
     let key = PrivatePkcs8KeyDer::from(signing_key.serialize_der()).into();
     let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
         .with_safe_default_protocol_versions()
@@ -54,6 +59,38 @@ async fn trusts_configured_authorities_for_their_host_names() {
     let response = send(&transport, &format!("https://localhost:{}", address.port())).await.expect("a response");
     assert_eq!(response.status(), 204);
     failed(send(&transport, &format!("https://{address}")).await, TransportErrorKind::Certificate);
+}
+
+/// `openssl req -x509` marks its certificates as authorities.
+#[tokio::test]
+async fn trusts_a_configured_self_signed_authority_for_its_names_until_it_expires() {
+    let mut params = CertificateParams::new(["127.0.0.1".to_owned()]).expect("parameters");
+    params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    let trusting = |pem: String| builder().with_certificates(pem).build().expect("a transport");
+    let (address, pem) = service_with(&params).await;
+    let transport = trusting(pem);
+    assert_eq!(send(&transport, &format!("https://{address}")).await.expect("a response").status(), 204);
+
+    let (twin, _) = service_with(&params).await;
+    let message = failed(send(&transport, &format!("https://{twin}")).await, TransportErrorKind::Certificate);
+    assert!(message.ends_with("self-signed or that of an authority; add it to the authorities of this machine"));
+
+    let mut expired = params.clone();
+    expired.not_after = date_time_ymd(2021, 1, 1);
+    let mut renamed = params.clone();
+    renamed.subject_alt_names =
+        CertificateParams::new(["a.invalid".into(), "192.0.2.1".into()]).expect("names").subject_alt_names;
+    params.subject_alt_names.clear();
+    for (params, problem) in [
+        (expired, "is expired; renew it"),
+        (renamed, "than the one in the URL: a.invalid, 192.0.2.1; use one of these"),
+        (params, "has no subject alternative name; reissue it"),
+    ] {
+        let (address, pem) = service_with(&params).await;
+        let message =
+            failed(send(&trusting(pem), &format!("https://{address}")).await, TransportErrorKind::Certificate);
+        assert!(message.contains(problem), "{message}");
+    }
 }
 
 #[tokio::test]

@@ -187,7 +187,7 @@ async fn errors_say_how_to_fix_the_problem() {
     for (status, expected) in [
         (401, "401 Unauthorized (no); compare `secret` with the receiver's: unauthorized"),
         (404, "404 Not Found (no); check `url`: unavailable"),
-        (308, "308 Permanent Redirect (no); redirects are not followed; set `url` to the new address: unavailable"),
+        (302, "302 Found (no); the redirect was not followed; set `url` to the new address: unavailable"),
         (
             410,
             "410 Gone (no); the receiver no longer accepts events: remove the integration, or set another `url`: gone",

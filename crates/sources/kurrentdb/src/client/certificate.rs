@@ -1,5 +1,6 @@
 //! Reads the expiry date of the certificate that a node presents to new connections.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use der::asn1::{AnyRef, GeneralizedTime, UtcTime};
@@ -14,8 +15,7 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 
-use super::CONNECT_TIMEOUT;
-use crate::address::Address;
+use super::TIMEOUT;
 
 /// Opens TLS connections to read certificates. They carry no data, so any certificate is accepted, even an expired one.
 #[derive(Debug)]
@@ -33,17 +33,17 @@ impl CertificateReader {
     }
 
     /// Returns the expiry date, in seconds since 1970; `None` if there is no TLS connection in time.
-    pub(super) async fn not_after(&self, node: &Address) -> Option<u64> {
+    pub(super) async fn not_after(&self, host: &str, addresses: &[SocketAddr]) -> Option<u64> {
         let read = async {
-            let name = ServerName::try_from(node.host().to_owned()).ok()?;
-            let stream = TcpStream::connect((node.host(), node.port())).await.ok()?;
+            let name = ServerName::try_from(host.to_owned()).ok()?;
+            let stream = TcpStream::connect(addresses).await.ok()?;
             let mut stream = TlsConnector::from(Arc::clone(&self.tls)).connect(name, stream).await.ok()?;
             let not_after = stream.get_ref().1.peer_certificates()?.first().and_then(|first| not_after(first).ok());
             // The node would log an error for a connection that ends without a closing message.
             let _ = stream.shutdown().await;
             not_after
         };
-        timeout(CONNECT_TIMEOUT, read).await.ok()?
+        timeout(TIMEOUT / 3 * 2, read).await.ok()?
     }
 }
 

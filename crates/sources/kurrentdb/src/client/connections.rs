@@ -67,8 +67,7 @@ impl TlsSettings {
             }
             _ => tls,
         };
-        Client::new(tls.config, tls.has_authorities)
-            .map_err(|error| file_error("ca_file", format!("cannot create an HTTP client: {error}")))
+        Client::new(tls).map_err(|error| file_error("ca_file", format!("cannot create an HTTP client: {error}")))
     }
 }
 
