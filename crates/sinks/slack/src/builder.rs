@@ -63,8 +63,10 @@ impl<T> SlackBuilder<T> {
         self
     }
 
-    /// Sets the channel ID. For a webhook it only names the destination; without it, tidegate cannot distinguish two
-    /// webhooks and does not notice a change from one to the other.
+    /// Sets the channel's ID, or its name with `#`.
+    ///
+    /// For a webhook it only names the destination; without it, tidegate cannot distinguish two webhooks and does not
+    /// notice a change from one to the other.
     pub fn with_channel(mut self, id: impl Into<String>) -> Self {
         self.config.channel_id = Some(id.into());
         self
@@ -105,7 +107,7 @@ impl<T> SlackBuilder<T> {
     /// Slack's rate limits with [`Paced`].
     ///
     /// # Errors
-    /// If the channel is not a channel ID, or a webhook should reply in threads.
+    /// If the channel is neither an ID nor a name with `#`, or a webhook should reply in threads.
     pub fn build_dialect(self) -> Result<Slack, SettingError> {
         self.config.check()?;
         self.config.dialect(self.updates)

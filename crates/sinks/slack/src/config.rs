@@ -7,6 +7,7 @@ use tidegate_event::EventKind;
 use tidegate_http::{HttpSink, HttpTransport};
 use tidegate_sink::{Profile, Rate};
 
+use crate::channel::Channel;
 use crate::dialect::Target;
 use crate::{Paced, Slack, SlackBuilder, SlackSink};
 
@@ -27,8 +28,8 @@ const CONCURRENCY: usize = 4;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 pub struct SlackConfig {
-    /// The ID of the channel, such as `C0123456789`, shown at the end of the channel's details. With a `webhook_url` it
-    /// only names the destination.
+    /// The ID of the channel, such as `C0123456789`, shown at the end of the channel's details, or its name, such as
+    /// `#ops`. With a `webhook_url` it only names the destination.
     pub channel_id: Option<String>,
     /// The bot token of the app, `xoxb-…`.
     pub token: Option<Secret>,
@@ -117,9 +118,7 @@ impl SlackConfig {
     }
 
     pub(crate) fn dialect(self, updates: Updates) -> Result<Slack, SettingError> {
-        if let Some(channel) = &self.channel_id {
-            check_channel(channel)?;
-        }
+        let channel = self.channel_id.clone().map(Channel::new).transpose()?;
         let destination = match (&self.channel_id, &self.webhook_url) {
             (Some(channel), Some(_)) => format!("slack-webhook:{channel}"),
             (Some(channel), None) => format!("slack:{channel}"),
@@ -132,7 +131,7 @@ impl SlackConfig {
             .with_update_interval(self.update_interval.unwrap_or(UPDATE_INTERVAL));
         let profile = if self.webhook_url.is_some() { profile.without_edits() } else { profile };
         let endpoint = self.endpoint().to_owned();
-        let target = match (self.channel_id, self.token, self.webhook_url) {
+        let target = match (channel, self.token, self.webhook_url) {
             (_, _, Some(_)) if updates == Updates::Thread => {
                 let message = "`updates` is \"thread\", but a webhook cannot reply in threads; set `channel_id` and `token` \
                                instead of `webhook_url`";
@@ -164,20 +163,6 @@ impl SlackConfig {
         };
         checked.map_err(|source| source.for_address(key))
     }
-}
-
-/// Rejects a channel's name: Slack can post to it, but not edit or find messages there.
-fn check_channel(channel: &str) -> Result<(), SettingError> {
-    let is_id = channel.starts_with(|first: char| first.is_ascii_uppercase())
-        && channel.bytes().all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit());
-    if is_id {
-        return Ok(());
-    }
-    let message = format!(
-        "`channel_id` is {channel:?}; it must be the ID of a channel, such as \"C0123456789\", shown at the end of the \
-         channel's details"
-    );
-    Err(SettingError::new(SettingErrorKind::Invalid, "channel_id", message))
 }
 
 #[cfg(test)]
@@ -220,7 +205,7 @@ mod tests {
 
     #[test]
     fn rejects_invalid_values() {
-        for channel in ["", "#ops", "ops", "C01 23", "0123", "C0é"] {
+        for channel in ["", "#", "#a b", "#a,#b", "ops", "C01 23", "0123", "C0é"] {
             let config = SlackConfig { channel_id: Some(channel.to_owned()), ..bot() };
             assert_eq!(error(config), (SettingErrorKind::Invalid, "channel_id"), "{channel}");
         }

@@ -7,6 +7,7 @@ use tidegate_base::Secret;
 use tidegate_http::{Call, Dialect, ProbeStep, Step, reveal};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, SinkError, SinkErrorKind};
 
+use crate::channel::Channel;
 use crate::exchange::{Bot, Exchange, with_form};
 use crate::response::{Body, Method, Reply, interpret, quoted, scopes};
 use crate::search::Searches;
@@ -27,7 +28,7 @@ pub struct Slack {
 /// The destination of messages, with its credentials.
 #[derive(Clone)]
 pub(crate) enum Target {
-    Bot { channel: String, token: Secret, endpoint: String, updates: Updates },
+    Bot { channel: Channel, token: Secret, endpoint: String, updates: Updates },
     Webhook { url: Secret },
 }
 
@@ -86,7 +87,7 @@ impl Dialect for Slack {
             return Ok(ProbeStep::send(with_form(call, &[]).harmless().build()?));
         };
         match interpret(Method::AuthTest, response, &token, now) {
-            Reply::Ok(body) => probe_of(&body, channel, response, &token).map(ProbeStep::Done),
+            Reply::Ok(body) => probe_of(&body, channel.configured(), response, &token).map(ProbeStep::Done),
             Reply::Failed(error) => Err(error),
             Reply::NotEditable(reason) | Reply::InvalidLayout(reason) | Reply::Rejected(reason) => {
                 let advice = "check that `token` is the app's bot token, which begins with xoxb-, and that `endpoint` is Slack's";

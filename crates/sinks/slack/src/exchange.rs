@@ -11,6 +11,7 @@ use tidegate_http::{Call, url_encoded};
 use tidegate_sink::{Delivery, Outcome, Receipt, SinkError, SinkErrorKind};
 
 use crate::Updates;
+use crate::channel::Channel;
 use crate::pace::Counted;
 use crate::payload::{Layout, Tag, edited_message, message, reply_text};
 use crate::response::{
@@ -55,7 +56,7 @@ impl MessageId {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Bot<'a> {
     pub(crate) endpoint: &'a str,
-    pub(crate) channel: &'a str,
+    pub(crate) channel: &'a Channel,
     pub(crate) token: &'a str,
     pub(crate) updates: Updates,
     pub(crate) searches: &'a Searches,
@@ -127,6 +128,9 @@ impl<'a> Exchange<'a> {
         };
         let prior = MessageId::prior(delivery);
         if prior.is_known() {
+            if !bot.channel.has_id() {
+                bot.channel.set_id(&prior.channel);
+            }
             exchange.action = Action::Edit(prior);
         } else if delivery.maybe_applied {
             exchange.search()?;
@@ -177,7 +181,8 @@ impl<'a> Exchange<'a> {
             let message = "Slack confirmed the message without its `ts`";
             return Err(SinkError::new(SinkErrorKind::Unconfirmed, message));
         };
-        let channel = body.channel.unwrap_or_else(|| self.bot.channel.to_owned());
+        let channel = body.channel.unwrap_or_else(|| self.bot.channel.id_or_name());
+        self.bot.channel.set_id(&channel);
         let id = MessageId::new(channel, ts, severity(&self.delivery.event));
         Ok(Outcome::Accepted(receipt(&id, self.maybe_duplicate.as_deref())))
     }
@@ -230,6 +235,10 @@ impl<'a> Exchange<'a> {
                 self.action = Action::Search(String::new());
                 return Ok(());
             }
+            _ if !self.bot.channel.has_id() => {
+                self.post_again("the search for an earlier copy needs the channel's ID, but `channel_id` is a name");
+                return Ok(());
+            }
             // The token has no permission to search.
             Reply::Failed(error) => {
                 self.post_again(format!("the search for an earlier copy failed: {}", error.context()));
@@ -251,7 +260,7 @@ impl<'a> Exchange<'a> {
         let cursor = body.response_metadata.map(|metadata| metadata.next_cursor).filter(|cursor| !cursor.is_empty());
         match (found, cursor) {
             (Some(found), _) => {
-                self.action = Action::Edit(MessageId::new(self.bot.channel.to_owned(), found.ts.clone(), None));
+                self.action = Action::Edit(MessageId::new(self.bot.channel.id_or_name(), found.ts.clone(), None));
             }
             (None, Some(cursor)) if self.pages < MAX_PAGES => self.action = Action::Search(cursor),
             (None, Some(_)) => self.post_again("the last 1,000 messages have no earlier copy, but older ones may"),
@@ -270,7 +279,7 @@ impl<'a> Exchange<'a> {
         let call = match &self.action {
             Action::Edit(id) => call("/chat.update").with_json(&self.edit(id)),
             Action::Search(cursor) => {
-                let mut fields = search_fields(self.bot.channel, &self.tag, self.now);
+                let mut fields = search_fields(&self.bot.channel.id_or_name(), &self.tag, self.now);
                 if !cursor.is_empty() {
                     fields.push(("cursor", cursor.clone()));
                 }
@@ -319,7 +328,7 @@ impl<'a> Exchange<'a> {
 
     fn post(&self) -> Map<String, Value> {
         let mut body = message(&self.delivery.event, self.layout, self.maybe_duplicate.is_some()).unwrap_or_default();
-        body.insert("channel".to_owned(), self.bot.channel.into());
+        body.insert("channel".to_owned(), self.bot.channel.configured().into());
         body.insert("unfurl_links".to_owned(), false.into());
         body.insert("unfurl_media".to_owned(), false.into());
         body

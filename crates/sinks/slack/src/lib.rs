@@ -19,7 +19,7 @@
 //!
 //! | | [bot token](SlackBuilder::with_token) | [webhook](SlackBuilder::with_webhook_url) |
 //! |---|---|---|
-//! | requires | a channel ID and the token of an app | the URL of an incoming webhook, which is secret |
+//! | requires | a channel and the token of an app | the URL of an incoming webhook, which is secret |
 //! | messages per issue | one, edited | one for the start, each [reason to notify](tidegate_sink::Delivery::must_notify) and the end |
 //! | after a lost response | searches for the message | posts again and marks the message as a possible duplicate |
 //! | updates of an issue | at most every 5 min | none |
@@ -75,6 +75,7 @@
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod builder;
+mod channel;
 mod config;
 mod dialect;
 mod error_code;

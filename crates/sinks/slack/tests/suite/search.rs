@@ -6,14 +6,17 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use http::{Request, Response};
+use tidegate_base::Secret;
 use tidegate_http::{HttpSink, Transport, TransportError, TransportErrorKind};
 use tidegate_sink::{Delivery, Outcome};
-use tidegate_sink_slack::Slack;
+use tidegate_sink_slack::{Slack, SlackSink};
 use tidegate_testkit::model::{SlackMessage, SlackService};
 use tidegate_testkit::sample::{self, Episode};
 
 use crate::clock::SimulatedClock;
-use crate::common::{CHANNEL, TOKEN, bot, deliver, error, next};
+use crate::common::{CHANNEL, TOKEN, bot, deliver, deliver_episode, deliver_until_accepted, error, next};
+
+const NAME: &str = "#on-call";
 
 /// Passes requests to the mock, and loses single responses.
 #[derive(Clone)]
@@ -32,6 +35,10 @@ impl Network {
 #[async_trait]
 impl Transport for Network {
     async fn send(&self, request: Request<Bytes>) -> Result<Response<Bytes>, TransportError> {
+        // Only this method accepts the name of a channel.
+        let is_post = request.uri().path().ends_with("chat.postMessage");
+        let resolve = |body: Bytes| String::from_utf8_lossy(&body).replace(NAME, CHANNEL).into();
+        let request = if is_post { request.map(resolve) } else { request };
         let response = self.slack.answer(&request);
         let mut lost = self.lost.lock().expect("a lock");
         match &mut *lost {
@@ -171,4 +178,38 @@ fn starts_again_once_if_the_cursor_has_expired() {
     let (method, body) = next(&bot(), &delivery, &expired[..1]);
     assert_eq!((method.as_str(), body.get("cursor")), ("conversations.history", None));
     assert_eq!(next(&bot(), &delivery, &expired).0, "chat.postMessage");
+}
+
+/// Starts a sink that has only the name of the channel.
+fn by_name(network: &Network) -> HttpSink<Slack, Network> {
+    let builder = SlackSink::builder().with_channel(NAME).with_token(Secret::literal(TOKEN));
+    HttpSink::new(builder.build_dialect().expect("a dialect"), network.clone()).with_clock(SimulatedClock::new())
+}
+
+#[tokio::test(start_paused = true)]
+async fn messages_in_a_named_channel_are_edited_and_found_by_its_id() {
+    let slack = SlackService::new(CHANNEL, TOKEN).with_clock(SimulatedClock::new());
+    let network = Network { slack: slack.clone(), lost: Arc::default() };
+    let green = |episode: &Episode| -> Vec<bool> {
+        slack.about(&episode.open().episode.to_string()).iter().map(SlackMessage::is_green).collect()
+    };
+    let [first, second, third] = [1, 2, 3].map(|number| Episode::numbered("disk-usage", number));
+
+    // Without any response, there is no ID for a search.
+    let sink = by_name(&network);
+    network.lose("chat.postMessage", 0);
+    let receipt = deliver_until_accepted(&sink, first.open(), None).await.expect("a receipt");
+    assert!(receipt.note().is_some_and(|note| note.contains("`channel_id` is a name")), "{receipt:?}");
+
+    network.lose("chat.postMessage", 0);
+    deliver_episode(&sink, &second).await;
+    assert_eq!(green(&second), [true]);
+
+    // After a restart, the ID comes from a receipt.
+    let sink = by_name(&network);
+    deliver_until_accepted(&sink, first.close(), Some(receipt)).await;
+    assert_eq!(green(&first), [false, true]);
+    network.lose("chat.postMessage", 0);
+    deliver_episode(&sink, &third).await;
+    assert_eq!(green(&third), [true]);
 }

@@ -1,0 +1,68 @@
+//! The channel of a sink. Slack posts to a name, but edits and searches only by ID.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use tidegate_base::setting::{SettingError, SettingErrorKind};
+
+/// The longest name of a channel, in characters.
+const MAX_NAME: usize = 80;
+
+/// A channel's ID, or its name with `#`. Clones share the ID that Slack has returned for the name.
+#[derive(Debug, Clone)]
+pub(crate) struct Channel {
+    configured: String,
+    id: Arc<Mutex<Option<String>>>,
+}
+
+impl Channel {
+    pub(crate) fn new(configured: String) -> Result<Self, SettingError> {
+        let id = if is_id(&configured) {
+            Some(configured.clone())
+        } else if is_name(&configured) {
+            None
+        } else {
+            let message = format!(
+                "`channel_id` is {configured:?}; it must be the ID of a channel, such as \"C0123456789\", or its name \
+                 with #, such as \"#ops\""
+            );
+            return Err(SettingError::new(SettingErrorKind::Invalid, "channel_id", message));
+        };
+        Ok(Self { configured, id: Arc::new(Mutex::new(id)) })
+    }
+
+    /// Returns the ID or name in the settings.
+    pub(crate) fn configured(&self) -> &str {
+        &self.configured
+    }
+
+    pub(crate) fn has_id(&self) -> bool {
+        self.lock().is_some()
+    }
+
+    /// Returns the ID, or the name until Slack has returned the ID.
+    pub(crate) fn id_or_name(&self) -> String {
+        self.lock().clone().unwrap_or_else(|| self.configured.clone())
+    }
+
+    /// Records the ID for the name. The latest one applies, because a name can move to another channel.
+    pub(crate) fn set_id(&self, id: &str) {
+        if is_name(&self.configured) && is_id(id) {
+            *self.lock() = Some(id.to_owned());
+        }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Option<String>> {
+        self.id.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn is_id(text: &str) -> bool {
+    text.starts_with(|first: char| first.is_ascii_uppercase())
+        && text.bytes().all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit())
+}
+
+fn is_name(text: &str) -> bool {
+    let is_invalid = |letter: char| letter.is_whitespace() || letter.is_control() || matches!(letter, '#' | ',');
+    text.strip_prefix('#')
+        .is_some_and(|name| (1..=MAX_NAME).contains(&name.chars().count()) && !name.contains(is_invalid))
+}
