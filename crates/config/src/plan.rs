@@ -252,6 +252,8 @@ impl PlannedIntegration {
     }
 
     /// Returns the settings that are text, such as `channel_id`, without those that may hold a secret.
+    ///
+    /// The items of a list are joined with commas.
     pub fn settings(&self) -> &BTreeMap<String, String> {
         &self.settings
     }

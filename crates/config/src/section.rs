@@ -130,14 +130,21 @@ impl<'a> Section<'a> {
         self.find(key).is_some()
     }
 
-    /// Returns the values that are text and hold no secret, by key. The section must have been parsed.
+    /// Returns the texts and lists of texts that hold no secret, by key. The section must have been parsed.
     pub(crate) fn public_texts(&self) -> BTreeMap<String, String> {
         let Value::Table(table) = &self.node.value else { return BTreeMap::new() };
-        let text = |(key, node): &(Key, Node)| match &node.value {
-            Value::Text(text) if self.report.is_public(&node.span, text) => Some((key.name.clone(), text.clone())),
+        let text = |node: &Node| match &node.value {
+            Value::Text(text) if self.report.is_public(&node.span, text) => Some(text.clone()),
             _ => None,
         };
-        table.entries.iter().filter_map(text).collect()
+        let entry = |(key, node): &(Key, Node)| {
+            let value = match &node.value {
+                Value::List(items) => items.iter().map(text).collect::<Option<Vec<_>>>()?.join(","),
+                _ => text(node)?,
+            };
+            Some((key.name.clone(), value))
+        };
+        table.entries.iter().filter_map(entry).collect()
     }
 
     pub(crate) fn find(&self, path: &str) -> Option<&'a Node> {

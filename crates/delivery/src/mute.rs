@@ -195,6 +195,9 @@ pub struct Mute {
     /// Why; may be empty.
     #[serde(default)]
     pub reason: String,
+    /// The annotations of a silence, for clients of Alertmanager's API. They have no effect.
+    #[serde(default, skip_serializing_if = "Labels::is_empty")]
+    pub annotations: Labels,
     /// Whether it belongs to a maintenance window. It ends with the window, and is not stored.
     #[serde(skip)]
     pub is_window: bool,
@@ -209,7 +212,8 @@ impl Mute {
     pub fn new(id: impl Into<Name>, matcher: MuteMatcher, now: DateTime<Utc>, end: DateTime<Utc>) -> Self {
         let (now, end) = (time::truncate(now), time::truncate(end));
         let (author, reason) = (String::new(), String::new());
-        Self { id: id.into(), matcher, start: now, end, created_at: now, author, reason, is_window: false }
+        let annotations = Labels::new();
+        Self { id: id.into(), matcher, start: now, end, created_at: now, author, reason, annotations, is_window: false }
     }
 
     /// Sets the start.

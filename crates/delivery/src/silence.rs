@@ -2,7 +2,7 @@
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_event::{Name, time};
+use tidegate_event::{Labels, Name, time};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
 use crate::record::Record;
@@ -32,6 +32,9 @@ pub struct Silence {
     pub author: String,
     /// Why; may be empty.
     pub reason: String,
+    /// The annotations that its client has set.
+    #[serde(default, skip_serializing_if = "Labels::is_empty")]
+    pub annotations: Labels,
 }
 
 impl Record for Silence {
@@ -50,6 +53,7 @@ impl Silence {
             updated_at: mute.created_at,
             author: mute.author.clone(),
             reason: mute.reason.clone(),
+            annotations: mute.annotations.clone(),
         })
     }
 

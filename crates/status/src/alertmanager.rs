@@ -9,19 +9,23 @@ use axum::http::header::{CONTENT_LENGTH, CONTENT_TYPE};
 use axum::http::{HeaderValue, StatusCode, Uri};
 use axum::middleware::{from_fn_with_state, map_response};
 use axum::response::Response;
-use axum::routing::{get, post};
+use axum::routing::{MethodRouter, get, post};
 use chrono::{DateTime, Utc};
 use serde_json::{Value, json};
-use tidegate_event::time;
+use tidegate_event::{Labels, time};
 
 use crate::api::{guard, respond};
 use crate::intake::Intake;
 use crate::monitor::Monitor;
 use crate::response::{Id, Refusal};
+#[cfg(feature = "fuzzing")]
+pub use posted::fuzzing::alerts as fuzz;
 use query::Query;
 
 mod alerts;
 mod config;
+mod json;
+mod management;
 mod posted;
 mod query;
 mod silences;
@@ -33,11 +37,27 @@ const NO_RECEIVER: &str = "(none)";
 
 type Shared = State<Arc<Monitor>>;
 
-/// Returns the route that accepts alerts, and with a `monitor` all others.
+/// Returns the routes for health checks and for posting alerts, and with a `monitor` all others.
 pub(crate) fn service<S: Clone + Send + Sync + 'static>(intake: Intake, monitor: Option<Arc<Monitor>>) -> Router<S> {
+    let mut management = management::health(intake.handle.clone());
     let accept = async |State(intake): State<Arc<Intake>>, request: Request| posted::accept(&intake, request).await;
-    let service = Router::new().route(ALERTS, post(accept).with_state(Arc::new(intake)));
-    monitor.map(queries).into_iter().fold(service, Router::merge).route_layer(map_response(error_as_text))
+    let mut api = routes([(ALERTS, post(accept).with_state(Arc::new(intake)))]);
+    if let Some(monitor) = monitor {
+        management = management.merge(management::reloads(Arc::clone(&monitor)));
+        api = api.merge(queries(monitor));
+    }
+    api.route_layer(map_response(error_as_text)).merge(management)
+}
+
+/// Serves each path also with a slash after it, and with one before it, which comes from a base URL that ends with one.
+fn routes<S: Clone + Send + Sync + 'static, const N: usize>(routes: [(&str, MethodRouter<S>); N]) -> Router<S> {
+    let mut service = Router::new();
+    for (path, route) in routes {
+        for path in [path.to_owned(), format!("{path}/"), format!("/{path}")] {
+            service = service.route(&path, route.clone());
+        }
+    }
+    service
 }
 
 fn queries<S: Clone + Send + Sync + 'static>(monitor: Arc<Monitor>) -> Router<S> {
@@ -48,15 +68,17 @@ fn queries<S: Clone + Send + Sync + 'static>(monitor: Arc<Monitor>) -> Router<S>
     let save = async |State(monitor): Shared, body: Body| respond(silences::save(&monitor, body).await);
     let show = async |State(monitor): Shared, Id(id): Id| respond(silences::show(&monitor, &id).await);
     let expire = async |State(monitor): Shared, Id(id): Id| silences::expire(&monitor, &id).await;
-    Router::new()
-        .route(ALERTS, get(alerts))
-        .route("/api/v2/alerts/groups", get(groups))
-        .route("/api/v2/receivers", get(async |State(monitor): Shared| respond(receivers(&monitor).await)))
-        .route("/api/v2/status", get(async move |State(monitor): Shared| respond(status(&monitor, started).await)))
-        .route("/api/v2/silences", get(list).post(save))
-        .route("/api/v2/silence/{id}", get(show).delete(expire))
-        .route_layer(from_fn_with_state(Arc::clone(&monitor), guard))
-        .with_state(monitor)
+    let receivers = async |State(monitor): Shared, uri: Uri| respond(receivers(&monitor, &Query::parse(&uri)?).await);
+    routes([
+        (ALERTS, get(alerts)),
+        ("/api/v2/alerts/groups", get(groups)),
+        ("/api/v2/receivers", get(receivers)),
+        ("/api/v2/status", get(async move |State(monitor): Shared| respond(status(&monitor, started).await))),
+        ("/api/v2/silences", get(list).post(save)),
+        ("/api/v2/silence/{id}", get(show).delete(expire)),
+    ])
+    .route_layer(from_fn_with_state(Arc::clone(&monitor), guard))
+    .with_state(monitor)
 }
 
 /// Converts an error to the form of this API: one JSON string, with 400 for all invalid requests and 500 for all failures.
@@ -77,8 +99,15 @@ fn invalid(reason: impl std::fmt::Display) -> Refusal {
     Refusal::new(StatusCode::BAD_REQUEST, tidegate_event::text::line(&reason.to_string(), 1_000))
 }
 
-async fn receivers(monitor: &Monitor) -> Result<Value, Refusal> {
-    Ok(monitor.integrations().await?.iter().map(|integration| json!({ "name": integration.name() })).collect())
+async fn receivers(monitor: &Monitor, query: &Query) -> Result<Value, Refusal> {
+    let integrations = monitor.integrations().await?;
+    let names = integrations.iter().map(|integration| &**integration.name()).filter(|name| query.selects([*name]));
+    Ok(names.map(|name| json!({ "name": name, "labels": receiver_labels(name) })).collect())
+}
+
+/// Returns the label that Alertmanager gives each receiver.
+fn receiver_labels(name: &str) -> Labels {
+    [("name", name)].into_iter().collect()
 }
 
 async fn status(monitor: &Monitor, started: DateTime<Utc>) -> Result<Value, Refusal> {

@@ -13,13 +13,14 @@ use axum::http::{HeaderValue, StatusCode};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
-use serde::Deserialize;
+use chrono::DateTime;
+use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value, json};
 use tidegate_event::time;
 use tokio::task::spawn_blocking;
 
 use crate::api::{integrations, wrong_method};
-use crate::intake::{quoted, read_body};
+use crate::intake::{quoted, read_body, tree};
 use crate::monitor::{Monitor, unavailable};
 use crate::response::{Refusal, json as respond};
 use crate::{IntegrationError, IntegrationStore, StoredIntegration};
@@ -56,8 +57,12 @@ struct Target {
 #[derive(Deserialize)]
 struct Change {
     description: Option<String>,
-    #[serde(default)]
+    #[serde(default, deserialize_with = "null_as_empty")]
     data: Map<String, Value>,
+}
+
+fn null_as_empty<'a, D: Deserializer<'a>>(deserializer: D) -> Result<Map<String, Value>, D::Error> {
+    Option::deserialize(deserializer).map(Option::unwrap_or_default)
 }
 
 pub(crate) fn service<S: Clone + Send + Sync + 'static>(
@@ -119,12 +124,7 @@ async fn find(State(api): Shared, Path(target): Path<Target>) -> Answer {
     let integration = match api.find(&target).await? {
         Some((found, form)) => describe(&found, form, &target),
         // The Terraform provider fails at a 404. With this response, it creates the integration again.
-        None => json!({
-            "id": target.integration,
-            "organizationId": target.organization,
-            "projectId": target.project,
-            "status": "deleted",
-        }),
+        None => describe_deleted(&target),
     };
     Ok(answer(&json!({ "integration": integration })))
 }
@@ -134,6 +134,7 @@ async fn create(State(api): Shared, body: Body) -> Answer {
     let form = Form::of_request(&change.data)?;
     let mut settings = form.settings(&change.data)?;
     form.check_complete(&settings)?;
+    form::check_routing_key(&settings)?;
     settings.insert("sink".to_owned(), form.sink.into());
     settings.insert("description".to_owned(), change.description.unwrap_or_default().into());
     let id = api.call(move |store| store.create(settings), form).await?;
@@ -146,6 +147,7 @@ async fn update(State(api): Shared, Path(target): Path<Target>, body: Body) -> A
     form.check_sink(&change.data)?;
     let mut settings = form.settings(&change.data)?;
     form.check_endpoint(&settings)?;
+    form::check_routing_key(&settings)?;
     settings.extend(change.description.map(|text| ("description".to_owned(), text.into())));
     api.call(move |store| store.update(&target.integration, settings), form).await?;
     Ok(done())
@@ -215,8 +217,10 @@ impl Api {
 
 impl Change {
     async fn read(body: Body) -> Result<Self, Refusal> {
+        let body = read_body(body).await?;
+        tree::check_size(&body)?;
         // The message omits the cause, which may quote a secret.
-        serde_json::from_slice(&read_body(body).await?).map_err(|_| {
+        serde_json::from_slice(&body).map_err(|_| {
             let reason = "the body must be a JSON object with the text `description` and the object `data`";
             Refusal::new(StatusCode::BAD_REQUEST, reason)
         })
@@ -239,5 +243,20 @@ fn describe(one: &StoredIntegration, form: &Form, target: &Target) -> Value {
         "status": "active",
         "created": changed_at,
         "updated": changed_at,
+    })
+}
+
+/// The command-line tool requires all fields, but nothing of a deleted integration is stored.
+fn describe_deleted(target: &Target) -> Value {
+    let unknown = time::format(DateTime::UNIX_EPOCH);
+    json!({
+        "id": target.integration,
+        "organizationId": target.organization,
+        "projectId": target.project,
+        "description": "",
+        "data": Form::of_deleted(&target.integration).empty_data(),
+        "status": "deleted",
+        "created": unknown,
+        "updated": unknown,
     })
 }

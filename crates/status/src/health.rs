@@ -27,7 +27,7 @@ pub(crate) async fn store_failing(handle: &Handle) -> Option<String> {
 }
 
 /// Returns the reasons why the router is not ready; empty if it is.
-async fn problems(handle: &Handle) -> Vec<String> {
+pub(crate) async fn problems(handle: &Handle) -> Vec<String> {
     let problem = match timeout(TIMEOUT, handle.snapshot()).await {
         Ok(Ok(snapshot)) => snapshot.store_failing.map(|why| format!("a store fails: {why}")),
         Ok(Err(error)) if error.kind() == RouterErrorKind::Stopped => Some("the router has stopped".to_owned()),

@@ -28,6 +28,7 @@ mod acknowledged;
 mod body;
 mod fields;
 mod parse;
+pub(crate) mod tree;
 
 pub(crate) const PATH: &str = "/v1/notifications";
 /// The maximum number of concurrent requests: with bodies of 1 MiB each, 64 MiB in memory.
@@ -108,6 +109,7 @@ impl Intake {
 
     async fn accept(&self, request: Request) -> Result<Response, Refusal> {
         let (body, _permit) = self.read(request, body::MAX_MIB).await?;
+        tree::check_size(&body)?;
         let parsed = ParsedBody::parse(&body, self.notifications.clock.now());
         let (response, all) = match parsed.map_err(|reasons| Refusal::with_reasons(StatusCode::BAD_REQUEST, reasons))? {
             ParsedBody::One(one) => {

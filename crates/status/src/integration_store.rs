@@ -43,7 +43,7 @@ pub struct StoredIntegration {
     pub sink: String,
     /// The description, which may be empty.
     pub description: String,
-    /// The settings that hold no secret, such as `channel_id`.
+    /// The settings that hold no secret, such as `channel_id`. The items of a list are joined with commas.
     pub settings: BTreeMap<String, String>,
     /// The configuration file that defines the integration; `None` if clients can change it.
     pub file: Option<String>,

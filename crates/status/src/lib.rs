@@ -87,7 +87,7 @@
 //! | code | meaning |
 //! |---|---|
 //! | 202 | the notification is durable; repeating it, or sending a lower revision, has no effect |
-//! | 400 | the body is invalid |
+//! | 400 | the body is invalid, or has more than 50,000 objects and lists |
 //! | 401 | the bearer token is missing or wrong |
 //! | 403 | no token is configured, and the request does not come from this machine |
 //! | 405 | the method is not `POST` |
@@ -128,6 +128,12 @@ mod page;
 mod response;
 mod serve;
 mod status_page;
+
+#[cfg(feature = "fuzzing")]
+#[doc(hidden)]
+pub mod fuzzing {
+    pub use crate::alertmanager::fuzz as alerts;
+}
 
 pub use error::{StatusError, StatusErrorKind};
 pub use integration_store::{IntegrationError, IntegrationStore, StoredIntegration};

@@ -16,6 +16,7 @@ use tokio::time::{Instant, timeout};
 
 use crate::access::{self, Area, Token, session};
 use crate::response::Refusal;
+use crate::status_page::Reload;
 use crate::{StatusPage, connections};
 
 /// How long a snapshot is used. Several browsers must not slow down the router.
@@ -28,6 +29,7 @@ const MAX_READS: usize = 2;
 pub(crate) struct Monitor {
     pub(crate) handle: Handle,
     pub(crate) issue_kinds: Vec<String>,
+    pub(crate) reload: Option<Reload>,
     token: Token,
     clock: Arc<dyn Clock>,
     snapshot: Mutex<Option<(Instant, Arc<Snapshot>)>>,
@@ -41,6 +43,7 @@ impl Monitor {
         Self {
             handle,
             issue_kinds: page.issue_kinds,
+            reload: page.reload,
             token: Token::new(Area::Page, page.token),
             clock: page.clock,
             snapshot: Mutex::default(),

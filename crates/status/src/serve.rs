@@ -39,7 +39,7 @@ impl Status {
         self
     }
 
-    /// Adds Alertmanager's API under `/api/v2/`. Default: not served.
+    /// Adds Alertmanager's API under `/api/v2/`, with `/-/healthy` and `/-/ready`. Default: not served.
     ///
     /// Posting alerts needs the token of the [notifications](Self::with_notifications). The other requests need the
     /// [page](Self::with_page) and its token.

@@ -1,9 +1,13 @@
 use std::fmt;
 use std::sync::Arc;
 
+use futures::future::BoxFuture;
 use tidegate_base::{Clock, Secret, SystemClock};
 
 use crate::IntegrationStore;
+
+/// A function that reloads the configuration.
+pub(crate) type Reload = Arc<dyn Fn() -> BoxFuture<'static, Result<(), String>> + Send + Sync>;
 
 /// Settings of the status page and the JSON API, for [`Status::with_page`](crate::Status::with_page).
 #[derive(Clone)]
@@ -12,12 +16,19 @@ pub struct StatusPage {
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) integrations: Option<Arc<dyn IntegrationStore>>,
     pub(crate) issue_kinds: Vec<String>,
+    pub(crate) reload: Option<Reload>,
 }
 
 impl StatusPage {
     /// Creates the default settings: no token, so only requests from this machine are accepted.
     pub fn new() -> Self {
-        Self { token: None, clock: Arc::new(SystemClock::new()), integrations: None, issue_kinds: Vec::new() }
+        Self {
+            token: None,
+            clock: Arc::new(SystemClock::new()),
+            integrations: None,
+            issue_kinds: Vec::new(),
+            reload: None,
+        }
     }
 
     /// Sets the token. Browsers then show a login form, and API clients send it as bearer token, from this machine too.
@@ -39,6 +50,18 @@ impl StatusPage {
     /// integrations in `store`. Default: not served.
     pub fn with_integrations(mut self, store: impl IntegrationStore + 'static) -> Self {
         self.integrations = Some(Arc::new(store));
+        self
+    }
+
+    /// Adds `POST /-/reload` to [Alertmanager's API](crate::Status::with_alerts). Default: not served.
+    ///
+    /// The request needs the same access as other changes, and calls `reload`. An error is returned as text, with the
+    /// status 500. If the reload replaces this server, `reload` must return before the server stops.
+    pub fn with_reload<F>(mut self, reload: impl Fn() -> F + Send + Sync + 'static) -> Self
+    where
+        F: Future<Output = Result<(), String>> + Send + 'static,
+    {
+        self.reload = Some(Arc::new(move || Box::pin(reload())));
         self
     }
 

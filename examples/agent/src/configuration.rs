@@ -7,6 +7,7 @@ use tidegate::config::{ChangedSection, Config, ConfiguredSource, Plan, PlannedIn
 use tidegate::router::Integration;
 use tidegate::sinks::console::{Screen, escape};
 use tidegate::status::{Notifications, Status, StatusErrorKind, StatusPage};
+use tokio::sync::mpsc;
 
 use crate::args::{DEFAULT_FILE, RunArgs};
 use crate::changes;
@@ -18,7 +19,7 @@ use crate::heartbeat::Heartbeat;
 use crate::integrations::{Created, Integrations};
 use crate::query::Tools;
 use crate::readings::Readings;
-use crate::reload::{Listener, Reloader};
+use crate::reload::{self, Listener, Reloader, Requests};
 use crate::scheduled_tests::{ScheduledTests, schedule};
 use crate::session::Session;
 use crate::sink_thread;
@@ -133,7 +134,8 @@ impl Configuration {
         let tests = ScheduledTests::new(stores.dir(), schedule(&self.plan));
         let integrations = Integrations::new(stores.dir(), registry(screen));
         self.file.iter().for_each(|file| integrations.configure(file));
-        let session = build(self.plan, &stores, None, &tests, &integrations, readings).await?;
+        let requests = Requests::new();
+        let session = build(self.plan, &stores, None, &tests, &integrations, requests.sender.clone(), readings).await?;
         if let Some(server) = &session.server {
             summary::server(&mut text, server.address(), page_token.as_ref(), token.as_ref());
         }
@@ -146,7 +148,8 @@ impl Configuration {
         }
         text.push_str("Press Ctrl-C to stop.\n\n");
         screen.print(crate::logging::report(tracing::Level::INFO, text));
-        let reloader = Reloader::new(self.file, storage, stores, tests, integrations, &session, screen);
+        let reloader =
+            Reloader::new(storage, stores, tests, integrations, requests, &session, screen).with_file(self.file);
         Ok((session, reloader))
     }
 }
@@ -158,6 +161,7 @@ pub(crate) async fn build(
     former: Option<&Listener>,
     tests: &ScheduledTests,
     managed: &Integrations,
+    reloads: mpsc::Sender<reload::Request>,
     readings: Option<Readings>,
 ) -> Result<Session, Failure> {
     let (address, page_token, token) = (plan.status(), plan.status_token().cloned(), plan.intake_token().cloned());
@@ -188,6 +192,7 @@ pub(crate) async fn build(
             StatusPage::new().with_issue_kinds(Registry::standard().issue_kinds())
         };
         let page = page_token.into_iter().fold(page, StatusPage::with_token).with_integrations(managed.clone());
+        let page = page.with_reload(move || reload::request_over_http(reloads.clone()));
         let status = Status::new(router.handle()).with_notifications(notifications).with_page(page).with_notes(notes);
         let status = if accepts_alerts { status.with_alerts() } else { status };
         let bound = match former.filter(|(former, _)| *former == address) {

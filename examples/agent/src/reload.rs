@@ -1,5 +1,5 @@
-//! Reloads the configuration file while the agent runs: on SIGHUP, by `tidegate reload`, and with `--watch-config` when the
-//! file changes.
+//! Reloads the configuration file while the agent runs: on SIGHUP, by `tidegate reload` or `POST /-/reload`, and with
+//! `--watch-config` when the file changes.
 
 use std::future::pending;
 use std::net::SocketAddr;
@@ -34,12 +34,28 @@ const MAX_API_DELAY: Duration = Duration::from_mins(1);
 #[derive(Debug, Default)]
 pub(crate) struct Request {
     reply: Option<oneshot::Sender<Response>>,
+    /// Whether it came over HTTP. Its connection ends with the present session, so it cannot wait for the next one.
+    is_http: bool,
+}
+
+/// The queue of requests.
+pub(crate) struct Requests {
+    pub(crate) sender: mpsc::Sender<Request>,
+    receiver: mpsc::Receiver<Request>,
+}
+
+impl Requests {
+    pub(crate) fn new() -> Self {
+        // One waiting request is enough: it reads the latest file.
+        let (sender, receiver) = mpsc::channel(1);
+        Self { sender, receiver }
+    }
 }
 
 /// The cause of a reload.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Cause {
-    /// A command or SIGHUP.
+    /// A command, an HTTP request or SIGHUP.
     Request,
     /// The configuration file was written.
     File,
@@ -49,9 +65,18 @@ enum Cause {
 
 /// Requests a reload and returns its result.
 pub(crate) async fn request(reloads: &mpsc::Sender<Request>) -> Response {
+    send(reloads, false).await
+}
+
+/// Requests a reload for `POST /-/reload`. Returns when the new configuration is in use or ready to start.
+pub(crate) async fn request_over_http(reloads: mpsc::Sender<Request>) -> Result<(), String> {
+    send(&reloads, true).await.map(drop)
+}
+
+async fn send(reloads: &mpsc::Sender<Request>, is_http: bool) -> Response {
     let (reply, result) = oneshot::channel();
     let stopped = || "tidegate has stopped".to_owned();
-    reloads.send(Request { reply: Some(reply) }).await.map_err(|_| stopped())?;
+    reloads.send(Request { reply: Some(reply), is_http }).await.map_err(|_| stopped())?;
     result.await.map_err(|_| stopped())?
 }
 
@@ -70,8 +95,7 @@ pub(crate) struct Reloader {
     listener: Option<Listener>,
     /// The tools that answer requests on the control socket.
     tools: Option<watch::Sender<Arc<Tools>>>,
-    requests: mpsc::Receiver<Request>,
-    sender: mpsc::Sender<Request>,
+    requests: Requests,
     screen: Screen,
 }
 
@@ -84,20 +108,22 @@ pub(crate) struct Reloaded {
 
 impl Reloader {
     pub(crate) fn new(
-        file: Option<ConfigFile>,
         storage: Storage,
         stores: Stores,
         tests: ScheduledTests,
         integrations: Integrations,
+        requests: Requests,
         session: &Session,
         screen: &Screen,
     ) -> Self {
-        // One waiting request is enough: it reads the latest file.
-        let (sender, requests) = mpsc::channel(1);
         let tools = session.tools.clone().map(watch::Sender::new);
         let (listener, screen) = (session.listener.clone(), screen.clone());
         let file_watch = None;
-        Self { file, file_watch, storage, stores, tests, integrations, listener, tools, requests, sender, screen }
+        Self { file: None, file_watch, storage, stores, tests, integrations, listener, tools, requests, screen }
+    }
+
+    pub(crate) fn with_file(self, file: Option<ConfigFile>) -> Self {
+        Self { file, ..self }
     }
 
     /// Makes changes of the configuration file cause a reload.
@@ -107,7 +133,7 @@ impl Reloader {
 
     /// Returns the sender of requests.
     pub(crate) fn requests(&self) -> mpsc::Sender<Request> {
-        self.sender.clone()
+        self.requests.sender.clone()
     }
 
     /// Serves the control socket in the state folder, if there is one.
@@ -138,7 +164,7 @@ impl Reloader {
                 }
             };
             let (request, cause) = tokio::select! {
-                Some(request) = self.requests.recv() => (request, Cause::Request),
+                Some(request) = self.requests.receiver.recv() => (request, Cause::Request),
                 () = file_changed => (Request::default(), Cause::File),
                 () = sleep(api_delay.unwrap_or_default()), if api_delay.is_some() => (Request::default(), Cause::Api),
                 () = self.integrations.changed() => {
@@ -147,6 +173,10 @@ impl Reloader {
                 }
             };
             match self.reload(handle, cause).await {
+                Ok((Some(session), text)) if request.is_http => {
+                    respond(request, Ok(String::new()));
+                    return Reloaded { session, text, request: Request::default() };
+                }
                 Ok((Some(session), text)) => return Reloaded { session, text, request },
                 Ok((None, text)) => {
                     api_delay = None;
@@ -243,7 +273,8 @@ impl Reloader {
     async fn prepare(&mut self, handle: &Handle, plan: Plan) -> Result<Session, Failure> {
         // `apply` may have failed because of a store.
         check_stores(handle).await?;
-        let session = build(plan, &self.stores, self.listener.as_ref(), &self.tests, &self.integrations, None).await?;
+        let former = self.listener.as_ref();
+        let session = build(plan, &self.stores, former, &self.tests, &self.integrations, self.requests(), None).await?;
         self.listener.clone_from(&session.listener);
         if let (Some(current), Some(tools)) = (&self.tools, &session.tools) {
             current.send_replace(Arc::clone(tools));

@@ -182,7 +182,8 @@ fn difference<'a>(mutes: &'a [Mute], others: &'a [Mute]) -> impl Iterator<Item =
 }
 
 fn size(silence: &Silence) -> usize {
-    silence.matchers.iter().map(|(name, _, value)| name.len() + value.len()).sum()
+    let matchers = silence.matchers.iter().map(|(name, _, value)| (name, value));
+    matchers.chain(silence.annotations.iter()).map(|(name, value)| name.len() + value.len()).sum()
 }
 
 #[cfg(test)]

@@ -51,6 +51,9 @@ struct Status {
 #[derive(Serialize)]
 pub(super) struct Group {
     labels: Labels,
+    /// Required by clients. Always empty, because routes have no labels.
+    #[serde(rename = "routeLabels")]
+    route_labels: Labels,
     receiver: Receiver,
     alerts: Vec<Arc<Alert>>,
 }
@@ -72,7 +75,12 @@ pub(super) async fn groups(monitor: &Monitor, query: &Query) -> Result<Vec<Group
     let mut groups = BTreeMap::new();
     for alert in list(monitor, query).await?.into_iter().map(Arc::new) {
         for receiver in alert.receivers.iter().filter(|receiver| query.selects([&*receiver.name])) {
-            let new = || Group { labels: receiver.group.clone(), receiver: receiver.clone(), alerts: Vec::new() };
+            let new = || Group {
+                labels: receiver.group.clone(),
+                route_labels: Labels::new(),
+                receiver: receiver.clone(),
+                alerts: Vec::new(),
+            };
             let identity = (BTreeMap::from(receiver.group.clone()), receiver.name.clone(), receiver.key.clone());
             let group = groups.entry(identity).or_insert_with(new);
             group.alerts.push(Arc::clone(&alert));

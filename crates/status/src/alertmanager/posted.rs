@@ -1,21 +1,25 @@
 //! `POST /api/v2/alerts`.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use axum::extract::Request;
 use chrono::{DateTime, Datelike, Utc};
-use serde::Deserialize;
-use serde_json::{Map, Value};
-use tidegate_event::{Labels, Link, Name, text, time};
+use serde::de::MapAccess;
+use tidegate_event::{Labels, Link, Name, time};
 use tidegate_router::Alert;
 
 use super::invalid;
+use super::json::{self, Fields, Object, Pairs, Text};
 use crate::intake::{Intake, quoted};
 use crate::response::Refusal;
 
+#[cfg(feature = "fuzzing")]
+pub(crate) mod fuzzing;
+
 /// The largest body. Some senders put all alerts of a rule into one request.
 const MAX_BODY_MIB: usize = 16;
+/// The most alerts that are read from a request, valid or not. The router cannot have more open alerts.
+const MAX_ITEMS: usize = 200_000;
 /// The most bytes in the labels of an alert. They are its identity, and cannot be cut.
 const MAX_LABELS: usize = 16 * 1024;
 /// The length at which an annotation is cut.
@@ -23,72 +27,104 @@ const LONGEST_ANNOTATION: usize = 8_000;
 /// The most bytes in the annotations of an alert after that.
 const MAX_ANNOTATIONS: usize = 128 * 1024;
 
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase", expecting = "an alert with `labels`")]
+#[derive(Default)]
 struct Posted<'a> {
-    #[serde(borrow)]
-    labels: Option<Pairs<'a>>,
-    annotations: Option<Pairs<'a>>,
+    labels: Pairs<'a, MAX_LABELS>,
+    annotations: Pairs<'a, MAX_ANNOTATIONS, LONGEST_ANNOTATION>,
     starts_at: Option<Text<'a>>,
     ends_at: Option<Text<'a>>,
-    #[serde(rename = "generatorURL")]
     generator_url: Option<Text<'a>>,
 }
 
-type Pairs<'a> = BTreeMap<Text<'a>, Text<'a>>;
+impl<'a> Fields<'a> for Posted<'a> {
+    const EXPECTED: &'static str = "an alert with `labels`";
+    const NAMES: &'static [&'static str] = &["labels", "annotations", "startsAt", "endsAt", "generatorURL"];
 
-/// A string of the body. It is copied only if it has escapes.
-#[derive(PartialEq, Eq, PartialOrd, Ord, Deserialize)]
-#[serde(transparent)]
-struct Text<'a>(#[serde(borrow)] Cow<'a, str>);
+    fn read<M: MapAccess<'a>>(&mut self, name: &str, map: &mut M) -> Result<(), M::Error> {
+        match name {
+            "labels" => self.labels.read(map)?,
+            "annotations" => self.annotations.read(map)?,
+            "startsAt" => self.starts_at = map.next_value()?,
+            "endsAt" => self.ends_at = map.next_value()?,
+            _ => self.generator_url = map.next_value()?,
+        }
+        Ok(())
+    }
+}
+
+/// The alerts of a request.
+#[derive(Default)]
+struct Batch {
+    alerts: Vec<Alert>,
+    /// The number of alerts that were read, including the invalid ones.
+    total: usize,
+    first_error: Option<String>,
+}
 
 /// Submits the valid alerts, even if others are invalid: one wrong rule must not stop all alerts.
 pub(super) async fn accept(intake: &Intake, request: Request) -> Result<(), Refusal> {
     let (body, _permit) = intake.read(request, MAX_BODY_MIB).await?;
-    let posted = parse(&body).map_err(|error| invalid(format!("the body is not a list of alerts: {error}")))?;
-    let (total, mut alerts, mut first_error) = (posted.len(), Vec::new(), None);
-    for (index, posted) in posted.into_iter().enumerate() {
-        match posted.and_then(|posted| posted.into_alert(alerts.last())) {
-            Ok(alert) => alerts.push(alert),
-            Err(error) => first_error = first_error.or_else(|| Some(format!("alert {}: {error}", index + 1))),
-        }
-    }
-    let accepted = alerts.len();
-    let result = match (intake.durable(intake.handle.submit_alerts(alerts)).await, first_error) {
-        (Ok(()), None) => Ok(()),
-        (Ok(()), Some(error)) => Err(invalid(format!("{error} ({accepted} of {total} alerts were accepted)"))),
-        (Err(cause), _) => Err(Refusal::temporary(format!("{cause}; send the alerts again"))),
+    let batch = Batch::parse(&json::decode(body));
+    let result = match batch {
+        Ok(batch) => batch.submit(intake).await,
+        Err(error) => Err(invalid(format!("the body is not a list of alerts: {error}"))),
     };
     // Prometheus logs only the status code.
     result.inspect_err(|refusal| tracing::warn!(reason = refusal.reasons.concat(), "alerts were refused"))
 }
 
-/// Reads a list in one pass, or after an error each alert on its own.
-fn parse(body: &[u8]) -> serde_json::Result<Vec<Result<Posted<'_>, String>>> {
-    if let Ok(all) = serde_json::from_slice::<Vec<Posted<'_>>>(body) {
-        return Ok(all.into_iter().map(Ok).collect());
+impl Batch {
+    fn parse(text: &str) -> serde_json::Result<Self> {
+        let mut batch = Self::default();
+        match json::items(text, |item| batch.add(item))? {
+            None => {
+                batch.first_error =
+                    Some(format!("the request has more than {MAX_ITEMS} alerts; send the rest in another one"));
+            }
+            // Alertmanager ignores any text after the list, but it could hold an alert.
+            Some(rest) if rest.contains('{') => {
+                let error = format!("the list is followed by {}; send all alerts in one list", quoted(rest));
+                batch.first_error.get_or_insert(error);
+            }
+            Some(_) => {}
+        }
+        Ok(batch)
     }
-    let all: Vec<Map<String, Value>> = serde_json::from_slice(body)?;
-    Ok(all.into_iter().map(|alert| Posted::deserialize(alert).map_err(|error| error.to_string())).collect())
+
+    /// Returns `false` if the batch is full.
+    fn add(&mut self, item: Result<Object<Posted<'_>>, String>) -> bool {
+        if self.total == MAX_ITEMS {
+            return false;
+        }
+        self.total += 1;
+        match item.and_then(|Object(posted)| posted.into_alert(self.alerts.last())) {
+            Ok(alert) => self.alerts.push(alert),
+            Err(error) if self.first_error.is_none() => {
+                self.first_error = Some(format!("alert {}: {error}", self.total));
+            }
+            Err(_) => {}
+        }
+        true
+    }
+
+    async fn submit(self, intake: &Intake) -> Result<(), Refusal> {
+        let Self { alerts, total, first_error } = self;
+        let accepted = alerts.len();
+        match (intake.durable(intake.handle.submit_alerts(alerts)).await, first_error) {
+            (Ok(()), None) => Ok(()),
+            (Ok(()), Some(error)) => Err(invalid(format!("{error} ({accepted} of {total} alerts were accepted)"))),
+            (Err(cause), _) => Err(Refusal::temporary(format!("{cause}; send the alerts again"))),
+        }
+    }
 }
 
 impl Posted<'_> {
-    fn into_alert(self, previous: Option<&Alert>) -> Result<Alert, String> {
-        let (mut labels, mut annotations) = (self.labels.unwrap_or_default(), self.annotations.unwrap_or_default());
-        annotations.extend(self.generator_url.map(|url| (Text(Link::SOURCE.into()), url)));
-        for Text(value) in annotations.values_mut().filter(|value| value.0.len() > LONGEST_ANNOTATION) {
-            *value = Cow::Owned(text::cut(value, LONGEST_ANNOTATION));
+    fn into_alert(mut self, previous: Option<&Alert>) -> Result<Alert, String> {
+        if let Some(url) = self.generator_url {
+            self.annotations.insert(Text(Link::SOURCE.into()), url);
         }
-        for (field, pairs, limit) in
-            [("labels", &mut labels, MAX_LABELS), ("annotations", &mut annotations, MAX_ANNOTATIONS)]
-        {
-            // In Prometheus, an empty label is the same as none.
-            pairs.retain(|_, value| !value.0.is_empty());
-            let bytes: usize = pairs.iter().map(|(name, value)| name.0.len() + value.0.len()).sum();
-            if bytes > limit {
-                return Err(format!("`{field}` has {bytes} bytes; the maximum is {limit}"));
-            }
-        }
+        let labels = self.labels.finish("labels")?;
+        let annotations = self.annotations.finish("annotations")?;
         if labels.keys().next().is_none_or(|first| first.0.is_empty()) {
             return Err("`labels` needs at least one label, and a name for each".to_owned());
         }
@@ -106,7 +142,7 @@ impl Posted<'_> {
 }
 
 /// Shares equal texts with the `previous` alert, which mostly comes from the same rule. That saves time and memory.
-fn to_labels(pairs: &Pairs<'_>, previous: Option<&Labels>) -> Labels {
+pub(super) fn to_labels(pairs: &BTreeMap<Text<'_>, Text<'_>>, previous: Option<&Labels>) -> Labels {
     let share = |Text(text): &Text<'_>, known: Option<&Name>| match known {
         Some(known) if **known == **text => Name::clone(known),
         _ => Name::from(&**text),
@@ -120,8 +156,86 @@ fn to_labels(pairs: &Pairs<'_>, previous: Option<&Labels>) -> Labels {
 }
 
 /// Programs in Go write a missing time as the year 1.
-fn optional_time(field: &str, text: Option<Text<'_>>) -> Result<Option<DateTime<Utc>>, String> {
+pub(super) fn optional_time(field: &str, text: Option<Text<'_>>) -> Result<Option<DateTime<Utc>>, String> {
     let Some(Text(text)) = text.filter(|text| !text.0.is_empty()) else { return Ok(None) };
     let error = |_| format!("`{field}` is {}; it must be a time such as 2026-11-24T03:00:00Z", quoted(&text));
     Ok(Some(time::parse(&text).map_err(error)?).filter(|time| time.year() > 1))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    /// Returns the labels and annotations of the accepted alerts, and the first error.
+    fn parse(body: &[u8]) -> (serde_json::Value, Option<String>) {
+        let batch = Batch::parse(&json::decode(body.to_vec())).expect("a list");
+        (batch.alerts.iter().map(|alert| json!([alert.labels, alert.annotations])).collect(), batch.first_error)
+    }
+
+    /// Alertmanager 0.25 accepts each of these bodies, with the same labels.
+    #[test]
+    fn accepts_the_bodies_that_alertmanager_accepts() {
+        let plain = json!([[{ "a": "1" }, {}]]);
+        for (body, expected) in [
+            (&b"null"[..], &json!([])),
+            (b" [ ] ", &json!([])),
+            (br#"[{"labels":{"a":"1","b":null},"annotations":{"c":null},"endsAt":null,"generatorURL":null}]"#, &plain),
+            (br#"[{"Labels":{"A":"1"},"ANNOTATIONS":{"B":"2"}}]"#, &json!([[{ "A": "1" }, { "B": "2" }]])),
+            (br#"[{"labels":{"a":"0","a":"1"},"labels":{"b":"2"}}]"#, &json!([[{ "a": "1", "b": "2" }, {}]])),
+            (br#"[{"labels":{"a":"1"},"annotations":null,"other":[1e999]}]"#, &plain),
+            (b"[{\"labels\":{\"a\":\"1\"}}]\0", &plain),
+            (b"[{\"labels\":{\"a\":\"\xe9\\ud83d\"}}]", &json!([[{ "a": "\u{fffd}\u{fffd}" }, {}]])),
+        ] {
+            assert_eq!(parse(body), (expected.clone(), None), "{}", body.escape_ascii());
+        }
+    }
+
+    #[test]
+    fn an_invalid_item_costs_only_itself() {
+        let deep = "[".repeat(100_000) + &"]".repeat(100_000);
+        let long = format!(r#"{{"labels":"{}"}}"#, "a".repeat(100_000));
+        for (item, expected) in [
+            ("null", "alert 2: invalid type: null, expected an alert with `labels`"),
+            ("1e999", "alert 2: number out of range"),
+            (&deep, "alert 2: invalid type: sequence, expected an alert with `labels`"),
+            (r#"{"labels":{"a":["],"]}}"#, "alert 2: `labels`: invalid type: sequence, expected a string"),
+            (&long, "a…\", expected an object with strings"),
+        ] {
+            let (alerts, error) =
+                parse(format!(r#"[{{"labels":{{"a":"1"}}}},{item} , {{"labels":{{"a":"3"}}}}]"#).as_bytes());
+            assert_eq!(alerts, json!([[{ "a": "1" }, {}], [{ "a": "3" }, {}]]));
+            assert!(error.as_ref().is_some_and(|error| error.ends_with(expected)), "{error:?}");
+        }
+    }
+
+    #[test]
+    fn a_syntax_error_has_its_position_in_the_body() {
+        for (body, expected) in [("[{},\n{},\n{x}]", "line 3 column 2"), ("[{},]", "line 1 column 5"), ("{}", "`[`")] {
+            let error = Batch::parse(body).err().expect(body).to_string();
+            assert!(error.ends_with(expected), "{error}");
+        }
+    }
+
+    #[test]
+    fn alerts_that_are_not_read_are_reported() {
+        let (_, error) = parse(br#"[][{"labels":{"a":"1"}}]"#);
+        assert!(error.is_some_and(|error| error.contains("in one list")));
+        for (invalid, accepted, expected) in [(MAX_ITEMS - 1, 1, "alert 1:"), (MAX_ITEMS, 0, "more than 200000 alerts")]
+        {
+            let batch =
+                Batch::parse(&format!(r#"[{}{{"labels":{{"a":"1"}}}}]"#, "{},".repeat(invalid))).expect("a list");
+            assert_eq!(batch.alerts.len(), accepted);
+            assert!(batch.first_error.is_some_and(|error| error.contains(expected)));
+        }
+    }
+
+    #[test]
+    fn labels_are_accepted_up_to_their_limit() {
+        for (length, accepted) in [(MAX_LABELS - 1, 1), (MAX_LABELS, 0)] {
+            let body = format!(r#"[{{"labels":{{"a":"replaced","empty":"","a":"{}"}}}}]"#, "x".repeat(length));
+            assert_eq!(Batch::parse(&body).expect("a list").alerts.len(), accepted);
+        }
+    }
 }

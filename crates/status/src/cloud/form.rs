@@ -1,9 +1,10 @@
 //! The `data` of an integration for each sink, and the settings that it stands for.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use axum::http::StatusCode;
 use serde_json::{Map, Value, json};
+use tidegate_event::text;
 
 use crate::StoredIntegration;
 use crate::intake::quoted;
@@ -26,6 +27,8 @@ pub(super) struct Form {
     /// The fields that the clients require and tidegate does not need.
     unused: &'static [&'static str],
 }
+
+const ROUTING_KEY: Field = ("authToken", "routing_key");
 
 const FORMS: [Form; 5] = [
     Form {
@@ -52,7 +55,7 @@ const FORMS: [Form; 5] = [
         sink: "pagerduty",
         sources: &["issues"],
         texts: &[],
-        secrets: &[("authToken", "routing_key")],
+        secrets: &[ROUTING_KEY],
         unused: &["service", "user"],
     },
     Form {
@@ -79,6 +82,14 @@ const FORMS: [Form; 5] = [
 const LISTS: [Field; 2] = [("source", "source"), ("clusterIds", "cluster_ids")];
 /// The optional address of a proxy, for every sink. The managed cloud does not have it.
 const ENDPOINT: Field = ("endpoint", "endpoint");
+/// The most items of a list.
+const MAX_ITEMS: usize = 1_000;
+/// The most invalid fields in a response. A body has room for a hundred thousand.
+const MAX_ERRORS: usize = 20;
+/// The length of PagerDuty's integration keys.
+const ROUTING_KEY_LENGTH: usize = 32;
+/// The length of the tokens of PagerDuty's REST API.
+const REST_TOKEN_LENGTH: usize = 20;
 
 /// Returns the events that can be sent, each with its sinks.
 pub(super) fn options() -> Value {
@@ -92,9 +103,33 @@ pub(super) fn options() -> Value {
     json!({ "sources": sources })
 }
 
+/// Rejects a key that PagerDuty's Events API refuses. The managed cloud uses the REST API, so its users have such a key.
+pub(super) fn check_routing_key(settings: &Map<String, Value>) -> Result<(), Refusal> {
+    let Some(key) = settings.get(ROUTING_KEY.1).and_then(Value::as_str).map(str::trim) else { return Ok(()) };
+    let is_valid = if settings.get(ENDPOINT.1).is_some_and(Value::is_string) {
+        // Other services with the same API have their own keys.
+        key.len() != REST_TOKEN_LENGTH
+    } else {
+        key.len() == ROUTING_KEY_LENGTH && key.bytes().all(|byte| byte.is_ascii_alphanumeric())
+    };
+    if is_valid {
+        return Ok(());
+    }
+    let reason = format!(
+        "`authToken` must be the integration key of an Events API v2 integration ({ROUTING_KEY_LENGTH} letters and \
+         digits), not a token of the REST API; PagerDuty shows it in the Integrations tab of the service"
+    );
+    Err(invalid([(ROUTING_KEY.0, reason)]))
+}
+
 impl Form {
     pub(super) fn of_sink(sink: &str) -> Option<&'static Self> {
         FORMS.iter().find(|form| form.sink == sink)
+    }
+
+    /// Returns the form for an ID that does not exist. The agent's IDs begin with the sink; others get the first form.
+    pub(super) fn of_deleted(id: &str) -> &'static Self {
+        FORMS.iter().find(|form| id.starts_with(form.sink)).unwrap_or(&FORMS[0])
     }
 
     /// Returns the form for a new integration.
@@ -140,6 +175,9 @@ impl Form {
         let (mut settings, mut errors) = (Map::new(), Vec::new());
         let is_used = |name: &str| name != "sink" && !self.unused.contains(&name);
         for (name, value) in data.iter().filter(|(name, value)| is_used(name) && !value.is_null()) {
+            if errors.len() == MAX_ERRORS {
+                break;
+            }
             let Some((_, key)) = self.fields().find(|(known, _)| known == name) else {
                 let valid = self.fields().map(|(name, _)| name).collect::<Vec<_>>().join(", ");
                 errors.push((name.as_str(), format!("unknown field; valid: {valid}")));
@@ -159,36 +197,49 @@ impl Form {
                     continue;
                 }
             };
+            if value.as_array().is_some_and(|items| items.len() > MAX_ITEMS) {
+                errors.push((name.as_str(), format!("`{name}` has more than {MAX_ITEMS} items")));
+            }
             settings.insert(key.to_owned(), value);
         }
         if errors.is_empty() { Ok(settings) } else { Err(invalid(errors)) }
     }
 
-    /// Returns the `data` of an integration, without secrets.
-    pub(super) fn data(&self, one: &StoredIntegration) -> Value {
-        let subscription = one.integration.subscription();
-        let sources: Vec<_> = subscription.kinds().iter().map(|kind| format!("{kind}s")).collect();
-        let mut data = Map::new();
-        let mut add = |name: &str, value: Value| data.insert(name.to_owned(), value);
-        add("sink", self.id.into());
-        add("source", sources.join(",").into());
-        for (name, key) in self.texts {
-            add(name, one.settings.get(*key).cloned().unwrap_or_default().into());
+    /// Returns the fields of `data` that the clients require, without values.
+    pub(super) fn empty_data(&self) -> Value {
+        let mut data = json!({ "sink": self.id, "source": "" });
+        for name in self.texts.iter().map(|(name, _)| name).chain(self.unused) {
+            data[*name] = "".into();
         }
         for (name, _) in self.secrets {
-            add(&format!("{name}Display"), "***".into());
-        }
-        for name in self.unused {
-            add(name, "".into());
-        }
-        if let Some(endpoint) = one.settings.get(ENDPOINT.1) {
-            add(ENDPOINT.0, endpoint.as_str().into());
+            data[format!("{name}Display")] = "***".into();
         }
         // The Terraform provider requires the list for CloudWatch, and accepts only texts for the others.
         if self.id.starts_with("aws") {
-            add("clusterIds", subscription.clusters().map(|cluster| &**cluster).collect());
+            data["clusterIds"] = json!([]);
         }
-        data.into()
+        data
+    }
+
+    /// Returns the `data` of an integration, without secrets. Terraform plans a change for any difference to its request.
+    pub(super) fn data(&self, one: &StoredIntegration) -> Value {
+        let mut data = self.empty_data();
+        for (name, key) in self.texts.iter().chain([&ENDPOINT]) {
+            if let Some(value) = one.settings.get(*key) {
+                data[*name] = value.as_str().into();
+            }
+        }
+        let subscription = one.integration.subscription();
+        let sources = subscription.kinds().iter().map(|kind| format!("{kind}s")).collect();
+        data["source"] = as_written(sources, one.settings.get("source")).join(",").into();
+        let clusters = subscription.clusters().map(ToString::to_string).collect();
+        let clusters = as_written(clusters, one.settings.get("cluster_ids"));
+        if data.get("clusterIds").is_some() {
+            data["clusterIds"] = clusters.into();
+        } else if !clusters.is_empty() {
+            data["clusterIds"] = clusters.join(",").into();
+        }
+        data
     }
 
     /// Returns the response for invalid settings, with the names of the API.
@@ -210,13 +261,20 @@ impl Form {
     }
 }
 
-/// Returns the items that are not empty; `null` if there are none.
+/// Returns the items of a filter, which are sorted, in the order of their setting.
+fn as_written(items: Vec<String>, setting: Option<&String>) -> Vec<String> {
+    let written: Vec<String> = setting.iter().flat_map(|text| text.split(',')).map(str::to_owned).collect();
+    let is_same = written.iter().collect::<BTreeSet<_>>() == items.iter().collect();
+    if is_same { written } else { items }
+}
+
+/// Returns the items that are not empty, up to one above the limit; `null` if there are none.
 fn list<'a>(items: impl Iterator<Item = &'a str>) -> Value {
-    let items: Vec<_> = items.map(str::trim).filter(|item| !item.is_empty()).collect();
+    let items: Vec<_> = items.map(str::trim).filter(|item| !item.is_empty()).take(MAX_ITEMS + 1).collect();
     if items.is_empty() { Value::Null } else { items.into() }
 }
 
 fn invalid<'a>(fields: impl IntoIterator<Item = (&'a str, String)>) -> Refusal {
-    let fields = fields.into_iter().map(|(name, error)| (name.to_owned(), error));
+    let fields = fields.into_iter().map(|(name, error)| (text::line(name, 60), error));
     Refusal::new(StatusCode::BAD_REQUEST, "the integration is invalid").with_fields(fields)
 }

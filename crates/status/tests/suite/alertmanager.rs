@@ -26,7 +26,11 @@ impl Api {
         let router = router.build().expect("a router");
         let status = Status::new(router.handle())
             .with_notifications(Notifications::new().with_token(Secret::literal("sender")))
-            .with_page(StatusPage::new().with_token(Secret::literal("reader")));
+            .with_page(
+                StatusPage::new()
+                    .with_token(Secret::literal("reader"))
+                    .with_reload(async || Err("unknown key".to_owned())),
+            );
         let bound = status.with_alerts().bind(SocketAddr::from(([127, 0, 0, 1], 0))).await.expect("a free port");
         let api = Self(bound.address());
         tokio::spawn(router.run());
@@ -72,6 +76,11 @@ async fn alerts_are_listed_filtered_and_grouped() {
         ("alerts/groups?receiver=op.", "/labels", json!([{}, { "team": "db" }])),
         ("alerts/groups", "/alerts/1/labels/alertname", json!([null, "Slow"])),
         ("receivers", "/name", json!(["ops"])),
+        ("receivers/?receiver_matchers=name=~o.*", "/labels", json!([{ "name": "ops" }])),
+        ("receivers?receiver_matchers=name=ops&receiver_matchers=team=db", "", json!([])),
+        ("alerts?receiver_matchers=name!=ops", "", json!([])),
+        ("alerts/groups/?receiver_matchers=name=ops", "/routeLabels", json!([{}, {}])),
+        ("alerts/?active=off&active=Yes&filter=%7Balertname=Down", "/labels/alertname", json!(["Down"])),
     ] {
         assert_eq!(api.list(path, field).await, expected, "{path}");
     }
@@ -120,6 +129,8 @@ async fn silences_are_added_changed_and_expired() {
     assert_eq!(api.list("alerts", "/status/silencedBy").await, json!([[], [], []]));
     assert_ne!(api.call(READER, "POST", "silences", &silence(&id, "Down")).await.1["silenceID"], id);
     assert_eq!(api.list("silences", "/status/state").await, json!(["active", "expired"]));
+    assert_eq!(api.list("silences?expired=false", "/status/state").await, json!(["active"]));
+    assert_eq!(api.list("silences?active=false", "/status/state").await, json!(["expired"]));
     assert_eq!(api.call(READER, "GET", "silence/other", &Value::Null).await.0, 404);
 }
 
@@ -131,4 +142,42 @@ async fn senders_and_readers_need_their_own_tokens() {
         assert_eq!(api.call(SENDER, "GET", path, &Value::Null).await.0, 401, "{path}");
     }
     assert_eq!(api.call(SENDER, "POST", "silences", &Value::Null).await.0, 401);
+}
+
+#[tokio::test]
+async fn a_silence_has_keys_in_any_case_and_keeps_its_annotations() {
+    let api = Api::start().await;
+    let mut silence = json!({
+        "Matchers": [{ "Name": "a", "Value": "b", "IsRegex": false, "IsEqual": null }], "CreatedBy": "", "Comment": "",
+        "StartsAt": "", "EndsAt": "2999-01-01T00:00:00Z", "Annotations": { "ticket": "OPS-1" },
+    });
+    let id = api.call(READER, "POST", "silences/", &silence).await.1["silenceID"].take();
+    api.call(READER, "DELETE", &format!("silence/{}/", id.as_str().expect("an ID")), &Value::Null).await;
+    silence["StartsAt"] = json!("2998-01-01T00:00:00Z");
+    silence["Annotations"] = Value::Null;
+    assert_eq!(api.call(READER, "POST", "silences", &silence).await.0, 200);
+    assert_eq!(api.list("silences", "/annotations").await, json!([{}, { "ticket": "OPS-1" }]));
+    assert_eq!(api.list("silences?pending=false", "/id").await, json!([id]));
+
+    silence["EndsAt"] = Value::Null;
+    let refused = (400, json!("the body is not a valid silence: `endsAt` is missing"));
+    assert_eq!(api.call(READER, "POST", "silences", &silence).await, refused);
+}
+
+#[tokio::test]
+async fn health_needs_no_token_and_a_reload_that_of_the_page() {
+    let api = Api::start().await;
+    for (line, headers, code, expected) in [
+        ("GET /-/healthy", String::new(), 200, "OK"),
+        ("GET /-/ready", String::new(), 200, "OK"),
+        ("POST /-/reload", format!("authorization: {SENDER}\r\n"), 401, "token"),
+        ("POST /-/reload", format!("authorization: {READER}\r\norigin: http://a.example\r\n"), 403, "another website"),
+        ("GET /-/reload", format!("authorization: {READER}\r\n"), 405, ""),
+        ("POST /-/reload", format!("authorization: {READER}\r\n"), 500, "unknown key"),
+        ("GET //api/v2/receivers", format!("authorization: {READER}\r\n"), 200, "ops"),
+        ("GET //api/v2/receivers", String::new(), 401, "token"),
+    ] {
+        let response = request(api.0, line, &format!("host: localhost\r\n{headers}"), "").await;
+        assert!(response.code == code && response.body.contains(expected), "{line}: {response:?}");
+    }
 }

@@ -56,8 +56,8 @@ async fn created_integration_delivers_until_it_is_deleted() {
         })
     };
     let create = format!("POST {PATH}");
-    let problem = call(&agent, 400, &create, json!({ "description": "", "data": data("#alerts") })).await;
-    assert_contains(&problem["fields"]["channelId"].to_string(), &["#alerts", "ID of a channel"]);
+    let problem = call(&agent, 400, &create, json!({ "description": "", "data": data("alerts") })).await;
+    assert_contains(&problem["fields"]["channelId"].to_string(), &["alerts", "ID of a channel"]);
     let created = call(&agent, 200, &create, json!({ "description": "Team \"a\"", "data": data(CHANNEL) })).await;
     let id = created["id"].as_str().expect("an ID").to_owned();
     let one = format!("{PATH}/{id}");
@@ -104,4 +104,36 @@ async fn created_integration_delivers_until_it_is_deleted() {
     let listed = site.run(&["dead", "list"]);
     assert_eq!(listed.code, Some(0), "{}", listed.stderr);
     assert_contains(&listed.stderr, &["integrations with errors are left out"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn data_is_returned_as_it_was_sent() {
+    let slack = Slack::start().await;
+    let endpoint = slack.server.url();
+    let site = Site::new(
+        "[status]\nlisten = \"127.0.0.1:0\"\n[[source]]\ntype = \"alertmanager\"\n\
+         [[integration]]\nname = \"print\"\nsink = \"console\"\n",
+    );
+    let agent = site.start();
+    agent.wait_until_started().await;
+    let chat = json!({
+        "sink": "slack", "source": "notifications,issues", "clusterIds": "b,a", "channelId": "#ops", "endpoint": endpoint
+    });
+    let logs = json!({
+        "sink": "awsCloudWatchLogs", "source": "logs", "clusterIds": ["c", "a", "b"], "groupName": "g",
+        "region": "eu-west-1", "endpoint": endpoint
+    });
+    for (data, secrets) in [(chat, &["token"][..]), (logs, &["accessKeyId", "secretAccessKey"])] {
+        let mut sent = data.clone();
+        let mut expected = data;
+        for name in secrets {
+            sent[name] = TOKEN.into();
+            expected[format!("{name}Display")] = "***".into();
+        }
+        let created = call(&agent, 200, &format!("POST {PATH}"), json!({ "description": "", "data": sent })).await;
+        let id = created["id"].as_str().expect("an ID");
+        let found = call(&agent, 200, &format!("GET {PATH}/{id}"), Value::Null).await;
+        assert_eq!(found["integration"]["data"], expected);
+    }
+    agent.stop().await;
 }

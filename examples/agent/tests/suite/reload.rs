@@ -13,7 +13,7 @@ use tidegate_testkit::model::WebhookReceiver;
 use tidegate_testkit::server::Server;
 use tokio::time::sleep;
 
-use crate::common::http::post_notification;
+use crate::common::http::{get, post_notification, send};
 use crate::common::services::SIGNING_SECRET;
 use crate::common::site::Site;
 use crate::common::{Ended, assert_contains, wait_until};
@@ -108,6 +108,34 @@ async fn many_reloads_lose_and_repeat_nothing() {
     println!("{expected} events");
     let opened = webhook.messages().iter().filter(|message| message.r#type == "issue.opened").count();
     assert_eq!((opened, webhook.repeated(), webhook.complaints()), (1, 0, Vec::new()));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn reloads_over_http_and_reports_errors() {
+    let config = |name: &str, more: &str| {
+        format!(
+            "state_dir = \"state\"\n[status]\nlisten = \"127.0.0.1:0\"\n[[source]]\ntype = \"alertmanager\"\n\
+             [[integration]]\nname = \"{name}\"\nsink = \"console\"\n{more}"
+        )
+    };
+    let site = Site::new("");
+    site.write("tidegate.toml", config("first", ""));
+    let agent = site.start();
+    agent.wait_until_started().await;
+    let address = agent.address();
+    // The running router applies the first change. The last one needs a new router and a new server.
+    for (text, status, error, logged) in [
+        (config("first", "muted = true\n"), 200, "", "integration first changed"),
+        (config("first", "mutd = true\n"), 500, "unknown key `mutd`", "was not reloaded"),
+        (config("second", ""), 200, "", "integration second added"),
+    ] {
+        site.write("tidegate.toml", text);
+        let response = send(&address, "POST /-/reload", "").await.expect("a response");
+        assert!(response.status == status && response.body.contains(error), "{response:?}");
+        wait_until(logged, || agent.output().contains(logged)).await;
+    }
+    assert_contains(&get(&address, "/api/v2/receivers").await.body, &["second"]);
+    agent.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]

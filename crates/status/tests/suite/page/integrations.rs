@@ -69,6 +69,14 @@ async fn errors_name_the_fields_of_the_request() {
         ),
         (&create, json!({ "sink": "slack", "token": null }), vec!["channelId", "token"]),
         (&create, logs, vec!["region"]),
+        (&create, json!({ "sink": "pagerDuty", "authToken": "u+0123456789abcdefgh" }), vec!["authToken"]),
+        (&create, json!({ "sink": "pagerDuty", "authToken": "a".repeat(31) }), vec!["authToken"]),
+        (
+            &create,
+            json!({ "sink": "pagerDuty", "authToken": "a".repeat(20), "endpoint": "https://a" }),
+            vec!["authToken"],
+        ),
+        (&update, json!({ "clusterIds": "a,".repeat(1_001) }), vec!["clusterIds"]),
         (&update, json!({ "sink": "opsGenie" }), vec!["sink"]),
         (&update, json!({ "endpoint": "https://a.example" }), vec!["endpoint"]),
     ] {
@@ -78,9 +86,28 @@ async fn errors_name_the_fields_of_the_request() {
         assert_eq!(response.code, 400, "{data}: {problem}");
         assert_eq!(found, fields, "{data}: {problem}");
     }
-    for accepted in [json!({ "endpoint": "https://a.example", "token": "xoxb-1" }), json!({ "endpoint": "" })] {
+    for accepted in [
+        json!({ "endpoint": "https://a.example", "token": "xoxb-1" }),
+        json!({ "endpoint": "" }),
+        json!({ "clusterIds": "a,".repeat(1_000) }),
+        Value::Null,
+    ] {
         assert_eq!(send(&site, &update, &accepted).await.code, 200, "{accepted}");
     }
+    assert_eq!(send(&site, &create, &json!({ "sink": "pagerDuty", "authToken": "a".repeat(32) })).await.code, 200);
+    let unknown: Value = (0..1_000).map(|number| (number.to_string(), "")).collect();
+    assert_eq!(send(&site, &update, &unknown).await.body.matches("unknown field").count(), 20);
+}
+
+#[tokio::test]
+async fn a_deleted_integration_has_the_fields_that_esc_requires() {
+    let site = Site::with(StatusPage::new().with_integrations(Integrations)).await;
+    let expected = json!({
+        "id": "opsgenie-1", "organizationId": "o", "projectId": "p", "description": "", "status": "deleted",
+        "data": { "sink": "opsGenie", "source": "", "apiKeyDisplay": "***" },
+        "created": "1970-01-01T00:00:00.000Z", "updated": "1970-01-01T00:00:00.000Z",
+    });
+    assert_eq!(site.json(&format!("{PATH}/opsgenie-1")).await["integration"], expected);
 }
 
 #[tokio::test]
