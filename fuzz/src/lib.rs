@@ -13,6 +13,7 @@ pub type Check = fn(&[u8]);
 
 /// The names of the fuzzers with their checks.
 const FUZZERS: &[(&str, Check)] = &[
+    ("alerts", tidegate_status::fuzzing::alerts),
     ("clef", |lines| lines.split(|byte| *byte == b'\n').for_each(clef)),
     ("container", container),
     ("exposition", exposition::check),
