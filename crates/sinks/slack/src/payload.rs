@@ -2,33 +2,23 @@
 
 use chrono::{DateTime, Utc};
 use serde_json::{Map, Value, json};
-use tidegate_event::{Event, IssueEvent, Notification, Origin, Reading, Resource, Severity, figure, text};
+use tidegate_chat::{Format, Message, Part, escape_html};
+use tidegate_event::{Event, IssueEvent, Link, Origin, text};
 use uuid::Uuid;
 
-/// The colour of resolved issues.
-const GREEN: &str = "#2eb886";
 const MAYBE_DUPLICATE: &str = "This may be a duplicate: Slack did not confirm an earlier message.";
 /// The namespace of the search IDs of notifications with long IDs. It must never change.
 const SEARCH_ID: Uuid = Uuid::from_u128(0x6b1e_83d7_0c54_5f29_9a46_e27d_31b8_c05f);
 
-/// The longest texts, in units of UTF-16 after escaping.
-///
-/// Slack accepts 3,000 in a section, 2,000 in each of its fields, about 13,200 in all blocks of a message, and 4,000 in the
-/// text of an edit.
-#[derive(Debug, Clone, Copy)]
-struct Limits {
-    summary: usize,
-    long: usize,
-    resource: usize,
-    readings: usize,
-    link: usize,
-}
-
-const BLOCKS: Limits = Limits { summary: 500, long: 2_500, resource: 600, readings: 1_500, link: 1_200 };
-const PLAIN: Limits = Limits { summary: 400, long: 900, resource: 300, readings: 600, link: 200 };
-/// The longest kind of event, name of a reading and the like.
-const NAME: usize = 150;
-const MAX_READINGS: usize = 12;
+/// Slack accepts 3,000 characters in a section, 2,000 in each of its fields, about 13,200 in all blocks of a message, and
+/// 4,000 in the text of an edit. The limits of the parts stay below these.
+const ESCAPED: Format = Format::new(13_200).with_escape(escape_html);
+const BLOCKS: Format = ESCAPED.with_title(500).with_text(2_500).with_field(600).with_list(1_500);
+const PLAIN: Format = ESCAPED.with_title(400).with_text(PLAIN_TEXT).with_field(300).with_list(600);
+const PLAIN_TEXT: usize = 900;
+/// The longest link with its markup.
+const BLOCKS_LINK: usize = 1_200;
+const PLAIN_LINK: usize = 200;
 
 /// The layout of a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -37,6 +27,12 @@ pub(crate) enum Layout {
     Blocks,
     /// Plain text only, for when Slack rejects the blocks.
     Plain,
+}
+
+impl Layout {
+    fn message(self, event: &Event) -> Option<Message> {
+        Message::new(event, if self == Self::Blocks { &BLOCKS } else { &PLAIN })
+    }
 }
 
 /// The metadata by which a message is found again.
@@ -76,20 +72,20 @@ impl Tag {
 /// Returns the body of a new message about `event`, without its channel. With `maybe_duplicate`, the message is marked as a
 /// possible duplicate.
 pub(crate) fn message(event: &Event, layout: Layout, maybe_duplicate: bool) -> Option<Map<String, Value>> {
-    let message = Message::of(event, layout)?.with_notice(event);
-    Some(body(event, message, layout, maybe_duplicate))
+    let message = layout.message(event)?.with_notice(event);
+    Some(body(event, &message, layout, maybe_duplicate))
 }
 
 /// Returns the body of an edit. The reason to notify belongs into the reply.
 pub(crate) fn edited_message(event: &Event, layout: Layout) -> Option<Map<String, Value>> {
-    Some(body(event, Message::of(event, layout)?, layout, false))
+    Some(body(event, &layout.message(event)?, layout, false))
 }
 
 /// A body always has all fields, because an edit leaves missing ones unchanged.
-fn body(event: &Event, message: Message, layout: Layout, maybe_duplicate: bool) -> Map<String, Value> {
+fn body(event: &Event, message: &Message, layout: Layout, maybe_duplicate: bool) -> Map<String, Value> {
     let (text, blocks, attachments) = match layout {
-        Layout::Blocks => message.blocks(maybe_duplicate),
-        Layout::Plain => (message.plain(maybe_duplicate), json!([]), json!([])),
+        Layout::Blocks => blocks(message, maybe_duplicate),
+        Layout::Plain => (plain(message, maybe_duplicate), json!([]), json!([])),
     };
     let mut body = Map::new();
     body.insert("text".to_owned(), text.into());
@@ -103,9 +99,12 @@ fn body(event: &Event, message: Message, layout: Layout, maybe_duplicate: bool) 
 
 /// Returns the text of a reply to the message of an issue. The cause shows what has changed if the summary is the same.
 pub(crate) fn reply_text(event: &Event, maybe_duplicate: bool) -> String {
-    let Event::Issue(issue) = event else { return String::new() };
-    let headline = Message::of_issue(issue, PLAIN).with_notice(event).headline();
-    let mut lines = vec![headline, escape(&issue.cause, PLAIN.long), stale_note(issue).to_owned()];
+    let (Event::Issue(issue), Some(message)) = (event, Layout::Plain.message(event)) else { return String::new() };
+    let mut lines =
+        vec![message.with_notice(event).headline(), text::cut_escaped(&issue.cause, PLAIN_TEXT, escape_html)];
+    if issue.stale && !issue.is_closed() {
+        lines.push(IssueEvent::STALE_NOTE.to_owned());
+    }
     lines.retain(|line| !line.is_empty());
     if maybe_duplicate {
         lines.push(MAYBE_DUPLICATE.to_owned());
@@ -113,144 +112,42 @@ pub(crate) fn reply_text(event: &Event, maybe_duplicate: bool) -> String {
     lines.join("\n")
 }
 
-/// The texts of a message, escaped and cut.
-#[derive(Debug)]
-struct Message {
-    colour: &'static str,
-    /// The severity, or `Resolved`.
-    status: String,
-    summary: String,
-    /// Short texts, shown side by side, with their titles.
-    fields: Vec<(&'static str, String)>,
-    /// Longer texts with their titles.
-    texts: Vec<(&'static str, String)>,
-    footer: String,
+/// Returns the text for phones, the headline, and the blocks next to the coloured bar.
+fn blocks(message: &Message, maybe_duplicate: bool) -> (String, Value, Value) {
+    let text = message.headline();
+    let headline = json!([section(&format!("*{}* · {}", message.status, message.title))]);
+    let titled = |part: &Part| format!("*{}*\n{}", part.title, part.text);
+    let mut details: Vec<Value> = Vec::new();
+    if maybe_duplicate {
+        details.push(section(&format!("_{MAYBE_DUPLICATE}_")));
+    }
+    if !message.fields.is_empty() {
+        let fields: Vec<Value> = message.fields.iter().map(|part| mrkdwn(&titled(part))).collect();
+        details.push(json!({ "type": "section", "fields": fields }));
+    }
+    details.extend(message.texts.iter().map(|part| section(&titled(part))));
+    details.push(json!({ "type": "context", "elements": [mrkdwn(&footer(message, BLOCKS_LINK))] }));
+    let attachment = json!({ "color": format!("#{:06x}", message.color), "fallback": text, "blocks": details });
+    (text, headline, json!([attachment]))
 }
 
-impl Message {
-    /// Returns `None` for kinds of events that the sink does not support.
-    fn of(event: &Event, layout: Layout) -> Option<Self> {
-        let limits = if layout == Layout::Blocks { BLOCKS } else { PLAIN };
-        match event {
-            Event::Issue(issue) => Some(Self::of_issue(issue, limits)),
-            Event::Notification(notification) => Some(Self::of_notification(notification, limits)),
-            Event::Log(_) | Event::Metric(_) => None,
-        }
+/// Returns the whole message as plain text.
+fn plain(message: &Message, maybe_duplicate: bool) -> String {
+    let mut lines = vec![format!("*{}*: {}", message.status, message.title)];
+    if maybe_duplicate {
+        lines.push(MAYBE_DUPLICATE.to_owned());
     }
-
-    fn of_issue(issue: &IssueEvent, limits: Limits) -> Self {
-        let closed = issue.is_closed();
-        let kind = line(issue.key.kind(), NAME);
-        let summary = line(&issue.summary, limits.summary);
-        let lifetime = if closed {
-            let duration = figure::span(issue.at - issue.opened_at);
-            ("Duration", format!("{duration}, from {}", figure::time(issue.opened_at)))
-        } else {
-            ("Since", figure::since(issue.opened_at, issue.at))
-        };
-        let severity = if closed { format!("was {}", issue.severity) } else { issue.severity.to_string() };
-        let changed = format!("{} {}", if closed { "resolved" } else { "updated" }, figure::time(issue.at));
-        let links =
-            issue.links().into_iter().map(|link| format!("<{}|{}> · ", link.url.replace('&', "&amp;"), link.title));
-        let links: String = links.filter(|link| link.len() <= limits.link).collect();
-        let guide = issue.guide_command().map(|command| format!("Guide: `{}` · ", line(&command, NAME)));
-        let guide = guide.unwrap_or_default();
-        let (sequence, episode) = (issue.sequence, issue.episode);
-        Self {
-            colour: if closed { GREEN } else { colour(issue.severity) },
-            status: if closed { "Resolved" } else { title(issue.severity) }.to_owned(),
-            fields: present([("Where", resource(issue.key.resource(), limits.resource)), lifetime]),
-            texts: present([
-                ("Cause", escape(&issue.cause, limits.long)),
-                ("No recent data", stale_note(issue).to_owned()),
-                ("What to do", if closed { String::new() } else { escape(&issue.remedy, limits.long) }),
-                ("Measured", readings(issue, limits.readings)),
-            ]),
-            footer: format!("{guide}{links}{kind} · {severity} · {changed} · event {sequence} · episode {episode}"),
-            summary: if summary.is_empty() { kind } else { summary },
-        }
-    }
-
-    fn of_notification(notification: &Notification, limits: Limits) -> Self {
-        let kind = line(&notification.kind, NAME);
-        let summary = line(&notification.message, limits.summary);
-        // The summary holds a short message completely.
-        let is_complete = !summary.ends_with('…') && !notification.message.trim().contains('\n');
-        let message = if is_complete { String::new() } else { escape(&notification.message, limits.long) };
-        let revision = match notification.revision {
-            0 => String::new(),
-            revision => format!(" · revision {revision}"),
-        };
-        Self {
-            colour: colour(notification.severity),
-            status: title(notification.severity).to_owned(),
-            fields: present([
-                ("Where", resource(&notification.resource, limits.resource)),
-                ("When", figure::time(notification.at)),
-            ]),
-            texts: present([("Message", message)]),
-            footer: format!("{kind} · {}{revision}", notification.severity).trim_start_matches(" · ").to_owned(),
-            summary: match (summary.is_empty(), kind.is_empty()) {
-                (false, _) => summary,
-                (true, false) => kind,
-                (true, true) => "notification without a message".to_owned(),
-            },
-        }
-    }
-
-    /// Puts the reason to notify before the severity.
-    fn with_notice(mut self, event: &Event) -> Self {
-        if let Event::Issue(issue) = event
-            && let Some(notice) = issue.notice()
-        {
-            self.status = format!("{} · {}", notice.title(), self.status);
-        }
-        self
-    }
-
-    fn headline(&self) -> String {
-        format!("{}: {}", self.status, self.summary)
-    }
-
-    /// Returns the text for phones, the headline, and the blocks next to the coloured bar.
-    fn blocks(self, maybe_duplicate: bool) -> (String, Value, Value) {
-        let text = self.headline();
-        let headline = json!([section(&format!("*{}* · {}", self.status, self.summary))]);
-        let mut details: Vec<Value> = Vec::new();
-        if maybe_duplicate {
-            details.push(section(&format!("_{MAYBE_DUPLICATE}_")));
-        }
-        if !self.fields.is_empty() {
-            let fields = self.fields.iter().map(|(title, text)| mrkdwn(&format!("*{title}*\n{text}")));
-            details.push(json!({ "type": "section", "fields": fields.collect::<Vec<_>>() }));
-        }
-        details.extend(self.texts.iter().map(|(title, text)| section(&format!("*{title}*\n{text}"))));
-        details.push(json!({ "type": "context", "elements": [mrkdwn(&self.footer)] }));
-        let attachment = json!({ "color": self.colour, "fallback": text, "blocks": details });
-        (text, headline, json!([attachment]))
-    }
-
-    /// Returns the whole message as plain text.
-    fn plain(self, maybe_duplicate: bool) -> String {
-        let mut lines = vec![format!("*{}*: {}", self.status, self.summary)];
-        if maybe_duplicate {
-            lines.push(MAYBE_DUPLICATE.to_owned());
-        }
-        let separator = |text: &str| if text.contains('\n') { '\n' } else { ' ' };
-        let parts = self.fields.iter().chain(&self.texts);
-        lines.extend(parts.map(|(title, text)| format!("{title}:{}{text}", separator(text))));
-        lines.push(self.footer);
-        lines.join("\n")
-    }
+    lines.extend(message.fields.iter().chain(&message.texts).map(Part::plain_text));
+    lines.push(footer(message, PLAIN_LINK));
+    lines.join("\n")
 }
 
-fn stale_note(issue: &IssueEvent) -> &'static str {
-    if issue.stale && !issue.is_closed() { IssueEvent::STALE_NOTE } else { "" }
-}
-
-/// Returns the texts that are not empty.
-fn present<const N: usize>(texts: [(&'static str, String); N]) -> Vec<(&'static str, String)> {
-    texts.into_iter().filter(|(_, text)| !text.is_empty()).collect()
+/// Returns the command for the guide, the links up to the length `longest_link`, and the footer.
+fn footer(message: &Message, longest_link: usize) -> String {
+    let guide = message.guide_command.iter().map(|command| format!("Guide: `{command}` · "));
+    let link = |link: &Link| format!("<{}|{}> · ", link.url.replace('&', "&amp;"), link.title);
+    let links = message.links.iter().map(link).filter(|link| link.len() <= longest_link);
+    guide.chain(links).chain([message.footer.clone()]).collect()
 }
 
 fn section(text: &str) -> Value {
@@ -260,54 +157,6 @@ fn section(text: &str) -> Value {
 /// Formats `text` as `mrkdwn`. With `verbatim`, Slack does not convert addresses, names and channels to links.
 fn mrkdwn(text: &str) -> Value {
     json!({ "type": "mrkdwn", "text": text, "verbatim": true })
-}
-
-/// Escapes `text` and cuts it to `limit` units of UTF-16.
-fn escape(text: &str, limit: usize) -> String {
-    text::cut_escaped(text, limit, entity)
-}
-
-/// The same on one line.
-fn line(text: &str, limit: usize) -> String {
-    text::line_escaped(text, limit, entity)
-}
-
-/// Returns the entities of the characters that have a special meaning anywhere in a message.
-fn entity(letter: char) -> Option<&'static str> {
-    match letter {
-        '&' => Some("&amp;"),
-        '<' => Some("&lt;"),
-        '>' => Some("&gt;"),
-        _ => None,
-    }
-}
-
-fn resource(resource: &Resource, limit: usize) -> String {
-    if resource.is_empty() { String::new() } else { line(&resource.to_string(), limit) }
-}
-
-fn readings(issue: &IssueEvent, limit: usize) -> String {
-    let shown =
-        |reading: &Reading| format!("• {}: {}", line(&reading.name, NAME), line(&figure::reading(reading), NAME));
-    text::list(issue.evidence.iter().map(shown), MAX_READINGS, limit)
-}
-
-fn colour(severity: Severity) -> &'static str {
-    match severity {
-        Severity::Info => "#439fe0",
-        Severity::Warning => "#daa038",
-        Severity::Error => "#e8590c",
-        Severity::Critical => "#d00000",
-    }
-}
-
-fn title(severity: Severity) -> &'static str {
-    match severity {
-        Severity::Info => "Info",
-        Severity::Warning => "Warning",
-        Severity::Error => "Error",
-        Severity::Critical => "Critical",
-    }
 }
 
 #[cfg(test)]

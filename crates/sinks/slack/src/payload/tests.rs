@@ -1,7 +1,9 @@
-use tidegate_event::{IssueKey, Reading};
+use tidegate_event::{IssueKey, Notification, Reading, Resource, Severity};
 use tidegate_testkit::sample::{self, Episode};
 
 use super::*;
+
+const GREEN: &str = "#2eb886";
 
 /// Returns an issue and a notification with `text` in every field.
 fn events_with(text: &str) -> [Event; 2] {
@@ -38,7 +40,10 @@ fn texts<'a>(value: &'a Value, limit: usize, found: &mut Vec<(&'a str, usize)>) 
 
 #[test]
 fn any_text_fits_slacks_limits_and_is_escaped() {
-    assert_eq!(escape("a & b <!channel> *x* \"é\"", 100), "a &amp; b &lt;!channel&gt; *x* \"é\"");
+    assert_eq!(
+        text::cut_escaped("a & b <!channel> *x* \"é\"", 100, escape_html),
+        "a &amp; b &lt;!channel&gt; *x* \"é\""
+    );
     for unit in ["x", "é", "語", "👩", "&", "<!channel>", "\n", "*_`", "\u{0}\u{1b}", ""] {
         let long = unit.repeat(64 * 1024 / unit.len().max(1));
         for event in [events_with(&long), events_with(unit), events_with(&format!("x{long}"))].into_iter().flatten() {

@@ -1,0 +1,119 @@
+//! Connects a chat to the HTTP sink: reads its secrets, and turns its replies into errors without them.
+
+use std::fmt;
+
+use bytes::Bytes;
+use chrono::{DateTime, Utc};
+use http::Response;
+use tidegate_base::{Revealed, Secret};
+use tidegate_http::{Dialect, ProbeStep, Step, failure, rejection, reveal, url_secrets};
+use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, SinkError, SinkErrorKind};
+
+use crate::conversation::{Answer, Conversation};
+use crate::{Access, Chat, Reply};
+
+/// A [`Chat`] with its address, as a [`Dialect`]. [`ChatBuilder`](crate::ChatBuilder) creates it.
+#[derive(Clone)]
+pub struct ChatDialect<C> {
+    pub(crate) chat: C,
+    pub(crate) profile: Profile,
+    pub(crate) url: Setting,
+    pub(crate) token: Option<Setting>,
+}
+
+/// A secret with the name of its setting.
+#[derive(Clone)]
+pub(crate) struct Setting {
+    pub(crate) key: &'static str,
+    pub(crate) secret: Secret,
+}
+
+/// The values of the secrets for one step.
+struct Secrets {
+    url: Revealed,
+    token: Option<Revealed>,
+}
+
+impl Secrets {
+    fn access(&self) -> Access<'_> {
+        Access { url: &self.url, token: self.token.as_deref() }
+    }
+}
+
+impl<C: Chat> ChatDialect<C> {
+    fn secrets(&self) -> Result<Secrets, SinkError> {
+        let read = |setting: &Setting| reveal(&setting.secret, &format!("the `{}` of {}", setting.key, C::NAME));
+        Ok(Secrets { url: read(&self.url)?, token: self.token.as_ref().map(read).transpose()? })
+    }
+
+    fn read(&self, response: &Response<Bytes>, secrets: &Secrets, now: DateTime<Utc>) -> Result<Answer, SinkError> {
+        let parts = url_secrets(&secrets.url);
+        let masked: Vec<&str> = parts.iter().map(String::as_str).chain(secrets.token.as_deref()).collect();
+        let failed = |kind| failure(kind, C::NAME, response, &masked, now);
+        let reason = || rejection(format!("{} returned {}", C::NAME, response.status()), response, &masked);
+        let body = serde_json::from_slice(response.body()).unwrap_or_default();
+        match self.chat.read(response.status(), &body) {
+            Reply::Accepted(id) => Ok(Answer::Accepted(id)),
+            Reply::NotEditable => Ok(Answer::NotEditable(reason())),
+            Reply::Rejected => Ok(Answer::Rejected(reason())),
+            Reply::Throttled(None) => Err(failed(SinkErrorKind::Throttled)),
+            Reply::Throttled(Some(wait)) => Err(failed(SinkErrorKind::Throttled).with_retry_after(wait)),
+            Reply::Misconfigured(advice) => Err(failed(SinkErrorKind::Misconfigured).with_advice(&advice)),
+            Reply::Failed(kind) => Err(self.with_advice(failed(kind))),
+        }
+    }
+
+    /// Names the setting that can cause an error.
+    fn with_advice(&self, error: SinkError) -> SinkError {
+        let setting = match error.kind() {
+            SinkErrorKind::Unauthorized => self.token.as_ref().unwrap_or(&self.url),
+            SinkErrorKind::Misconfigured | SinkErrorKind::Gone => &self.url,
+            _ => return error,
+        };
+        error.with_advice(&format!("check `{}`", setting.key))
+    }
+}
+
+impl<C: Chat> Dialect for ChatDialect<C> {
+    fn profile(&self) -> &Profile {
+        &self.profile
+    }
+
+    fn step(&self, delivery: &Delivery, responses: &[Response<Bytes>], now: DateTime<Utc>) -> Result<Step, SinkError> {
+        let Some(mut conversation) = Conversation::new(&self.chat, delivery) else {
+            let reason = Reason::new(format!("the {} sink supports issues and notifications only", C::NAME));
+            return Ok(Step::Done(Outcome::Rejected(reason)));
+        };
+        let secrets = self.secrets()?;
+        for response in responses {
+            if let Some(reason) = conversation.handle(self.read(response, &secrets, now)?)? {
+                return Ok(Step::Done(Outcome::Rejected(reason)));
+            }
+        }
+        conversation.step(&secrets.access())
+    }
+
+    fn probe(&self, responses: &[Response<Bytes>], now: DateTime<Utc>) -> Result<ProbeStep, SinkError> {
+        let secrets = self.secrets()?;
+        let probe = Probe::new().with_unproven(format!("{} shows the messages (none was sent)", C::NAME));
+        let Some(response) = responses.first() else {
+            return match self.chat.probe(&secrets.access()) {
+                Some(call) => Ok(ProbeStep::send(call.harmless().build()?)),
+                None => Ok(ProbeStep::Done(probe.blind_to_credentials())),
+            };
+        };
+        Ok(ProbeStep::Done(match self.read(response, &secrets, now)? {
+            Answer::Accepted(_) => probe.with_proven(format!("{} accepts the address and the credentials", C::NAME)),
+            // A service may check the message before the credentials.
+            Answer::NotEditable(_) | Answer::Rejected(_) => {
+                probe.with_proven(format!("a server responds at `{}`", self.url.key)).blind_to_credentials()
+            }
+        }))
+    }
+}
+
+impl<C> fmt::Debug for ChatDialect<C> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ChatDialect").field("destination", self.profile.destination()).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,274 @@
+//! The content of a message, in any chat.
+
+use tidegate_event::{Event, IssueEvent, Link, Notification, Reading, Resource, Severity, figure, text};
+
+use crate::Format;
+
+/// The longest kind of event, name of a reading and the like.
+const NAME: usize = 150;
+const MAX_READINGS: usize = 12;
+/// The room for the status, the titles of parts and links, the notes, and what separates them.
+const RESERVE: usize = 400;
+
+const GREEN: u32 = 0x2e_b886;
+const GREY: u32 = 0x99_9999;
+
+/// A message about an issue, a group or a notification. Its texts are cut and escaped by a [`Format`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Message {
+    /// The severity, such as `Critical` or `Reminder · Critical`, or `Resolved`.
+    pub status: String,
+    /// The severity of the event.
+    pub severity: Severity,
+    /// Whether the issue has ended.
+    pub is_resolved: bool,
+    /// The colour of the status, as `0xRRGGBB`.
+    pub color: u32,
+    /// One line that names the problem. Never empty.
+    pub title: String,
+    /// Short texts of one line, to show side by side.
+    pub fields: Vec<Part>,
+    /// Longer texts: the cause, the remedy and the measured values.
+    pub texts: Vec<Part>,
+    /// The links. Their addresses are not escaped by the format.
+    pub links: Vec<Link>,
+    /// The command that prints the guide to the issue.
+    pub guide_command: Option<String>,
+    /// The kind, the time and the episode, in one line.
+    pub footer: String,
+    /// The key of all messages about one episode or notification: at most 64 letters, digits and hyphens.
+    pub thread: String,
+}
+
+/// A text of a [`Message`] with its title.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Part {
+    /// The title, such as `Cause`.
+    pub title: &'static str,
+    /// The text. Never empty.
+    pub text: String,
+}
+
+impl Message {
+    /// Creates the message about an event. Returns `None` for logs and metrics.
+    pub fn new(event: &Event, format: &Format) -> Option<Self> {
+        match event {
+            Event::Issue(issue) => Some(Self::of_issue(issue, format)),
+            Event::Notification(notification) => Some(Self::of_notification(notification, format)),
+            Event::Log(_) | Event::Metric(_) => None,
+        }
+    }
+
+    /// Puts the reason to notify, such as `Reminder`, before the status. An edit has none, because it stays visible.
+    pub fn with_notice(mut self, event: &Event) -> Self {
+        if let Event::Issue(issue) = event
+            && let Some(notice) = issue.notice()
+        {
+            self.status = format!("{} · {}", notice.title(), self.status);
+        }
+        self
+    }
+
+    /// Adds a note that the message may be a duplicate, because the service did not confirm an earlier one.
+    pub fn with_duplicate_note(mut self, service: &str) -> Self {
+        let text = format!("This may be a duplicate: {service} did not confirm an earlier message.");
+        self.texts.insert(0, Part { title: "Note", text });
+        self
+    }
+
+    /// Returns the status and the title.
+    pub fn headline(&self) -> String {
+        format!("{}: {}", self.status, self.title)
+    }
+
+    /// Returns the fields, the texts, the command for the guide and the footer as lines of plain text.
+    pub fn details(&self) -> String {
+        let mut lines: Vec<String> = self.fields.iter().chain(&self.texts).map(Part::plain_text).collect();
+        lines.extend(self.guide_command.iter().map(|command| format!("Guide: {command}")));
+        lines.push(self.footer.clone());
+        lines.join("\n")
+    }
+
+    /// Returns the headline and the details. It has no links.
+    pub fn plain_text(&self) -> String {
+        format!("{}\n{}", self.headline(), self.details())
+    }
+
+    /// Returns the message without its details, and with `note` in their place.
+    pub(crate) fn shortened(self, note: &str) -> Self {
+        let texts = vec![Part { title: "Note", text: note.to_owned() }];
+        Self { fields: Vec::new(), texts, links: Vec::new(), guide_command: None, ..self }
+    }
+
+    /// Returns what remains of a message after a newer one has replaced it.
+    pub(crate) fn replaced(self) -> Self {
+        Self { status: "Updated".to_owned(), color: GREY, ..self.shortened("A newer message has replaced this one.") }
+    }
+
+    fn of_issue(issue: &IssueEvent, format: &Format) -> Self {
+        let kind = format.line(issue.key.kind(), NAME);
+        let mut message = Self::with_title(issue.severity, [format.line(&issue.summary, format.title), kind.clone()]);
+        message.thread = issue.episode.to_string();
+        message.links = issue.links();
+        message.links.retain(|link| link.url.len() <= format.link);
+        message.guide_command = issue.guide_command().map(|command| format.line(&command, NAME));
+        message.add_field("Where", resource(issue.key.resource(), format));
+        let changed_at = figure::time(issue.at);
+        let change = if issue.is_closed() {
+            "Resolved".clone_into(&mut message.status);
+            message.is_resolved = true;
+            message.color = GREEN;
+            let duration = figure::span(issue.at - issue.opened_at);
+            message.add_field("Duration", format!("{duration}, from {}", figure::time(issue.opened_at)));
+            format!("was {} · resolved {changed_at}", issue.severity)
+        } else {
+            message.add_field("Since", figure::since(issue.opened_at, issue.at));
+            format!("{} · updated {changed_at}", issue.severity)
+        };
+        message.footer = format!("{kind} · {change} · event {} · episode {}", issue.sequence, issue.episode);
+        message.add_texts(issue, format);
+        message
+    }
+
+    /// Adds the texts of an issue. Each leaves room for those that follow it.
+    fn add_texts(&mut self, issue: &IssueEvent, format: &Format) {
+        let remedy = if issue.is_closed() { "" } else { &issue.remedy };
+        let room = self.room(format);
+        let for_remedy = format.cut(remedy, room / 3).encode_utf16().count();
+        self.add_text("Cause", format.cut(&issue.cause, format.text.min(room.saturating_sub(for_remedy))));
+        if issue.stale && !issue.is_closed() {
+            self.add_text("No recent data", IssueEvent::STALE_NOTE.to_owned());
+        }
+        self.add_text("What to do", format.cut(remedy, format.text.min(self.room(format))));
+        let shown = |reading: &Reading| {
+            format!("• {}: {}", format.line(&reading.name, NAME), format.line(&figure::reading(reading), NAME))
+        };
+        let limit = format.list.min(self.room(format));
+        self.add_text("Measured", text::list(issue.evidence.iter().map(shown), MAX_READINGS, limit));
+    }
+
+    fn of_notification(notification: &Notification, format: &Format) -> Self {
+        let kind = format.line(&notification.kind, NAME);
+        let summary = format.line(&notification.message, format.title);
+        let is_complete = !summary.ends_with('…') && !notification.message.trim().contains('\n');
+        let titles = [summary, kind.clone(), "notification without a message".to_owned()];
+        let mut message = Self::with_title(notification.severity, titles);
+        message.thread = tidegate_sink::DeliveryId::new("notification", &notification.id).to_string();
+        message.add_field("Where", resource(&notification.resource, format));
+        message.add_field("When", figure::time(notification.at));
+        let mut footer = vec![kind, notification.severity.to_string()];
+        if notification.revision > 0 {
+            footer.push(format!("revision {}", notification.revision));
+        }
+        footer.retain(|part| !part.is_empty());
+        message.footer = footer.join(" · ");
+        if !is_complete {
+            message.add_text("Message", format.cut(&notification.message, format.text.min(message.room(format))));
+        }
+        message
+    }
+
+    /// Creates a message whose title is the first of `titles` that is not empty.
+    fn with_title(severity: Severity, titles: impl IntoIterator<Item = String>) -> Self {
+        let (status, color) = match severity {
+            Severity::Info => ("Info", 0x43_9fe0),
+            Severity::Warning => ("Warning", 0xda_a038),
+            Severity::Error => ("Error", 0xe8_590c),
+            Severity::Critical => ("Critical", 0xd0_0000),
+        };
+        let title = titles.into_iter().find(|title| !title.is_empty());
+        Self {
+            status: status.to_owned(),
+            severity,
+            is_resolved: false,
+            color,
+            title: title.unwrap_or_else(|| "issue without a summary".to_owned()),
+            fields: Vec::new(),
+            texts: Vec::new(),
+            links: Vec::new(),
+            guide_command: None,
+            footer: String::new(),
+            thread: String::new(),
+        }
+    }
+
+    fn add_field(&mut self, title: &'static str, text: String) {
+        self.fields.extend(Part::new(title, text));
+    }
+
+    fn add_text(&mut self, title: &'static str, text: String) {
+        self.texts.extend(Part::new(title, text));
+    }
+
+    /// Returns the length that is left for more texts.
+    fn room(&self, format: &Format) -> usize {
+        let parts = self.fields.iter().chain(&self.texts).map(|part| &part.text);
+        let texts = parts.chain([&self.title, &self.footer]).chain(&self.guide_command);
+        let used: usize = texts.map(|text| text.encode_utf16().count()).sum();
+        format.total.saturating_sub(RESERVE + used)
+    }
+}
+
+impl Part {
+    fn new(title: &'static str, text: String) -> Option<Self> {
+        (!text.is_empty()).then_some(Self { title, text })
+    }
+
+    /// Returns the title and the text. A text of several lines begins below the title.
+    pub fn plain_text(&self) -> String {
+        let separator = if self.text.contains('\n') { '\n' } else { ' ' };
+        format!("{}:{separator}{}", self.title, self.text)
+    }
+}
+
+fn resource(resource: &Resource, format: &Format) -> String {
+    if resource.is_empty() { String::new() } else { format.line(&resource.to_string(), format.field) }
+}
+
+#[cfg(test)]
+mod tests {
+    use tidegate_event::IssueKey;
+    use tidegate_testkit::sample::{self, Episode};
+
+    use super::*;
+    use crate::escape_markdown;
+
+    fn issue_with(text: &str) -> IssueEvent {
+        let name = &text[..text.floor_char_boundary(1024)];
+        let resource = Resource::new().with_cluster(name).with_node(name).with_part(name);
+        IssueEvent {
+            summary: text.to_owned(),
+            cause: text.to_owned(),
+            remedy: text.into(),
+            evidence: vec![Reading::new(name, 0.5, name).with_limit(0.4); 30],
+            stale: true,
+            ..Episode::of(IssueKey::new(name, resource), sample::episode(1)).open()
+        }
+    }
+
+    #[test]
+    fn a_message_fits_the_total_and_keeps_cause_and_remedy() {
+        for total in [1_500, 2_000, 4_096, 6_000] {
+            for unit in ["x", "👩", "*", "a\n"] {
+                let format = Format::new(total).with_escape(escape_markdown);
+                let message = Message::new(&issue_with(&unit.repeat(9_000)).into(), &format).expect("a message");
+                let text = message.with_duplicate_note("Microsoft Teams").plain_text();
+                assert!(text.encode_utf16().count() <= total, "{total} {unit}: {}", text.encode_utf16().count());
+                assert!(text.contains("Cause:") && text.contains("What to do:"), "{text}");
+            }
+        }
+    }
+
+    #[test]
+    fn every_text_of_a_user_is_escaped() {
+        let format = Format::new(6_000).with_escape(escape_markdown);
+        let link = "[a](https://b.example)\nmore";
+        let notification = Notification::new("id", link, link, sample::at());
+        for event in [issue_with(link).into(), notification.into()] {
+            let text = Message::new(&event, &format).expect("a message").plain_text();
+            assert!(text.contains(r"\[a\]") && !text.contains("[a]"), "{text}");
+        }
+    }
+}
