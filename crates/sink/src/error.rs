@@ -15,7 +15,7 @@ pub struct SinkError {
     of_item: bool,
     unapplied: bool,
     receipt: Option<Box<Receipt>>,
-    context: String,
+    context: Box<str>,
     #[source]
     source: Option<Arc<dyn Error + Send + Sync>>,
 }
@@ -78,7 +78,7 @@ impl SinkError {
             of_item: false,
             unapplied: false,
             receipt: None,
-            context: context.into(),
+            context: context.into().into(),
             source: None,
         }
     }
@@ -119,8 +119,7 @@ impl SinkError {
 
     /// Appends advice for the operator to the message: `…; check the token`.
     pub fn with_advice(mut self, advice: &str) -> Self {
-        self.context.push_str("; ");
-        self.context.push_str(advice);
+        self.context = format!("{}; {advice}", self.context).into();
         self
     }
 
