@@ -37,6 +37,7 @@ pub trait Dialect: Send + Sync {
 }
 
 /// The next step of a delivery.
+#[expect(clippy::large_enum_variant, reason = "a step is used at once and never stored")]
 pub enum Step {
     /// Send a request.
     Send {
