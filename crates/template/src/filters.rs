@@ -108,6 +108,6 @@ fn in_zone(time: DateTime<Utc>, zone: TimeZone) -> Option<DateTime<FixedOffset>>
     Some(time.with_timezone(&FixedOffset::east_opt(offset.try_into().ok()?)?))
 }
 
-fn invalid(message: String) -> Error {
+pub(crate) fn invalid(message: String) -> Error {
     Error::new(ErrorKind::InvalidOperation, message)
 }

@@ -11,10 +11,7 @@ use minijinja_contrib::pycompat;
 use tidegate_event::Labels;
 
 use crate::filters::by_name;
-use crate::syntax::{Token, tags};
-
-/// The filter that [`rewrite_in`] adds.
-pub(crate) const NAMES_FILTER: &str = "|__names";
+use crate::rewrite::NAMES_FILTER;
 
 /// Labels or annotations.
 #[derive(Debug)]
@@ -102,45 +99,4 @@ fn call_method(state: &mut State<'_, '_>, value: &Value, method: &str, arguments
         "items" | "keys" | "values" => pycompat::unknown_method_callback(state, value, method, arguments),
         _ => Err(Error::new(ErrorKind::InvalidOperation, "labels have only the methods get, items, keys and values")),
     }
-}
-
-/// Adds [`NAMES_FILTER`] to each variable after `in`.
-///
-/// The operator has no hook, and finds any name for which a map returns a value, even the empty text of a missing label.
-pub(crate) fn rewrite_in(source: &str) -> String {
-    let mut ends = Vec::new();
-    for tag in tags(source) {
-        let is_operator = |index: &usize| tag[*index].text == "in" && !matches!(tag[index - 1].text, "." | "is");
-        ends.extend((1..tag.len()).filter(is_operator).filter_map(|index| end_of_operand(&tag[index + 1..])));
-    }
-    ends.sort_unstable();
-    let mut rewritten = String::new();
-    let mut start = 0;
-    for end in ends {
-        rewritten.push_str(&source[start..end]);
-        rewritten.push_str(NAMES_FILTER);
-        start = end;
-    }
-    rewritten + &source[start..]
-}
-
-/// Returns the end of the operand that `tokens` start with, such as `alerts[0].labels` or `(labels)`.
-fn end_of_operand(tokens: &[Token<'_>]) -> Option<usize> {
-    let mut end = None;
-    let mut depth = 0_usize;
-    let mut expects_name = true;
-    for token in tokens {
-        match token.text {
-            "(" | "[" => depth += 1,
-            ")" | "]" if depth > 0 => depth -= 1,
-            _ if depth > 0 => {}
-            "." | "|" => {}
-            "not" if end.is_none() => break,
-            _ if expects_name && token.is_word() => {}
-            _ => break,
-        }
-        expects_name = matches!(token.text, "." | "|");
-        end = Some(token.end);
-    }
-    end
 }

@@ -43,6 +43,7 @@ mod context;
 mod filters;
 mod labels;
 mod limits;
+mod rewrite;
 mod sink;
 mod syntax;
 mod templates;

@@ -1,12 +1,12 @@
 //! Limits for the size of a template, and for the time, memory and stack that it takes.
 
-use std::collections::BTreeSet;
 use std::thread;
 
 use minijinja::value::{Rest, Value, ValueKind, ValueOrKwargs};
-use minijinja::{Environment, Error, ErrorKind, State, escape_formatter, filters};
+use minijinja::{Environment, Error, State, escape_formatter, filters, tests};
 
-use crate::filters::by_name;
+use crate::filters::{by_name, invalid};
+use crate::rewrite::{FACTOR_FILTER, STORED_FILTER};
 use crate::syntax::{Token, tags};
 use crate::templates::Problem;
 
@@ -21,8 +21,14 @@ const MAX_OPERATORS: usize = 500;
 
 const OPERATORS: [&str; 16] = ["+", "-", "*", "/", "%", "~", "|", ".", "(", "[", "{", "and", "or", "not", "if", "is"];
 
-/// The most levels of lists and maps in a value that is printed.
+/// The most levels of lists and maps in a value that is printed or assigned.
 const MAX_DEPTH: usize = 64;
+
+/// The largest list that `*` repeats, in steps. `minijinja` charges for the copies as if they were empty.
+const MAX_REPEATED: u64 = 64;
+
+/// The items of an assigned value that count as one step. A loop that appends to a list assigns all of it each time.
+const ITEMS_PER_STEP: u64 = 64;
 
 /// The widest indentation of `tojson`, which is allocated before it is charged.
 const MAX_INDENT: usize = 16;
@@ -36,9 +42,11 @@ const STACK: usize = 128 * 1024 * 1024;
 pub(crate) fn register(environment: &mut Environment<'_>) {
     environment.set_fuel(Some(FUEL));
     environment.set_formatter(|output, state, value| {
-        charge(state, value, 0)?;
+        charge(state, value)?;
         escape_formatter(output, state, value)
     });
+    environment.add_filter(&FACTOR_FILTER[1..], factor);
+    environment.add_filter(&STORED_FILTER[1..], stored);
     for (name, filter) in [
         ("join", Value::from_function(filters::join)),
         ("pprint", Value::from_function(filters::pprint)),
@@ -48,25 +56,66 @@ pub(crate) fn register(environment: &mut Environment<'_>) {
     ] {
         environment.add_filter(name, move |state: &mut State<'_, '_>, arguments: Rest<ValueOrKwargs>| {
             let arguments = arguments.into_values();
-            arguments.iter().try_for_each(|argument| charge(state, argument, 0))?;
+            arguments.iter().try_for_each(|argument| charge(state, argument))?;
             filter.call(state, &arguments)
         });
     }
 }
 
 /// Charges for all that a list or map contains.
-fn charge(state: &State<'_, '_>, value: &Value, depth: usize) -> Result<(), Error> {
+fn charge(state: &State<'_, '_>, value: &Value) -> Result<(), Error> {
+    visit_items(value, 0, &mut |item| state.consume_fuel(steps(item)))
+}
+
+/// Checks an operand of `*`, and returns it.
+fn factor(value: &Value) -> Result<Value, Error> {
+    let mut size = 0;
+    visit_items(value, 0, &mut |item| {
+        size += steps(item);
+        if size > MAX_REPEATED {
+            return Err(invalid(format!("`*` repeats a list of more than {MAX_REPEATED} items or 4 KiB")));
+        }
+        Ok(())
+    })?;
+    Ok(value.clone())
+}
+
+/// Checks the value of a `set`, and returns it. `namespaces` are those whose attributes it sets.
+fn stored(state: &State<'_, '_>, value: &Value, Rest(namespaces): Rest<Value>) -> Result<Value, Error> {
+    let mut size = 0;
+    let mut check = |item: &Value| {
+        // Printing it would never end.
+        if namespaces.iter().any(|namespace| tests::is_sameas(namespace, item)) {
+            return Err(invalid("a namespace cannot contain itself".to_owned()));
+        }
+        size += steps(item);
+        state.consume_fuel(size / ITEMS_PER_STEP)?;
+        size %= ITEMS_PER_STEP;
+        Ok(())
+    };
+    check(value)?;
+    visit_items(value, 0, &mut check)?;
+    Ok(value.clone())
+}
+
+/// Returns the cost of a value without its items.
+fn steps(value: &Value) -> u64 {
+    1 + value.as_str().map_or(0, str::len) as u64 / 64
+}
+
+/// Calls `visit` for the keys and values at all levels of a list or map.
+fn visit_items(value: &Value, depth: usize, visit: &mut impl FnMut(&Value) -> Result<(), Error>) -> Result<(), Error> {
     if !matches!(value.kind(), ValueKind::Seq | ValueKind::Iterable | ValueKind::Map) {
         return Ok(());
     }
     if depth == MAX_DEPTH {
-        return Err(Error::new(ErrorKind::InvalidOperation, format!("a value has more than {MAX_DEPTH} levels")));
+        return Err(invalid(format!("a value has more than {MAX_DEPTH} levels")));
     }
-    for key in value.try_iter()? {
+    for key in value.try_iter().into_iter().flatten() {
         let mapped = (value.kind() == ValueKind::Map).then(|| value.get_item(&key)).transpose()?;
         for item in mapped.iter().chain([&key]) {
-            state.consume_fuel(1 + item.as_str().map_or(0, str::len) as u64 / 64)?;
-            charge(state, item, depth + 1)?;
+            visit(item)?;
+            visit_items(item, depth + 1, visit)?;
         }
     }
     Ok(())
@@ -75,7 +124,7 @@ fn charge(state: &State<'_, '_>, value: &Value, depth: usize) -> Result<(), Erro
 fn tojson(value: &Value, arguments: Rest<ValueOrKwargs>) -> Result<Value, Error> {
     let arguments = by_name(&["indent"], arguments)?;
     if arguments.peek::<usize>("indent").is_ok_and(|indent| indent > MAX_INDENT) {
-        return Err(Error::new(ErrorKind::InvalidOperation, format!("the indentation is more than {MAX_INDENT}")));
+        return Err(invalid(format!("the indentation is more than {MAX_INDENT}")));
     }
     filters::tojson(value, None, arguments)
 }
@@ -95,32 +144,11 @@ pub(crate) fn check(source: &str) -> Result<(), Problem> {
         return Err(Problem { line: None, cause: format!("it has {} bytes; the limit is 64 KiB", source.len()) });
     }
     let at = |token: &Token<'_>, cause| Problem { line: Some(source[..token.end].lines().count()), cause };
-    let tags = tags(source);
-    for tag in &tags {
+    for tag in tags(source) {
         if let Some(token) = tag.iter().filter(|token| OPERATORS.contains(&token.text)).nth(MAX_OPERATORS) {
             let cause = format!("a tag has more than {MAX_OPERATORS} operators, filters and brackets; split it");
             return Err(at(token, cause));
         }
     }
-    match namespace_as_value(&tags) {
-        None => Ok(()),
-        Some(token) => {
-            let name = token.text;
-            Err(at(token, format!("the namespace `{name}` is used as a value; use its attributes: `{name}.NAME`")))
-        }
-    }
-}
-
-/// Finds a namespace that a statement uses as a whole. It could come to contain itself, and printing it would never end.
-fn namespace_as_value<'a>(tags: &'a [Vec<Token<'a>>]) -> Option<&'a Token<'a>> {
-    let assignments = || tags.iter().filter(|tag| tag.first().is_some_and(|token| token.text == "set"));
-    let is_namespace = |tag: &&Vec<Token<'_>>| tag.get(3).is_some_and(|token| token.text == "namespace");
-    let names: BTreeSet<&str> = assignments().filter(is_namespace).map(|tag| tag[1].text).collect();
-    assignments().find_map(|tag| {
-        let is_whole = |index: &usize| {
-            let is_followed = tag.get(index + 1).is_some_and(|next| matches!(next.text, "." | "[" | "="));
-            names.contains(tag[*index].text) && tag[index - 1].text != "." && !is_followed
-        };
-        (1..tag.len()).find(is_whole).map(|index| &tag[index])
-    })
+    Ok(())
 }

@@ -3,7 +3,7 @@ use tidegate_event::{IssueEvent, IssueState, Severity};
 use tidegate_sink::Sink;
 
 use crate::context::{sample, variables};
-use crate::{Templated, filters, labels, limits};
+use crate::{Templated, filters, labels, limits, rewrite};
 
 /// Values for the labels of the samples. A template that divides by a label, or splits it, fails on an empty one.
 const STAND_INS: [&str; 2] = ["1", "1:1:1/1/1-1-1.1.1_1_1 1 1,1,1@1=1"];
@@ -108,7 +108,7 @@ impl Templates {
 
     /// Compiles a template, and renders it for each severity and state.
     fn add(&mut self, name: &'static str, source: &str) -> Result<(), Error> {
-        self.environment.add_template_owned(name, labels::rewrite_in(source))?;
+        self.environment.add_template_owned(name, rewrite::add_filters(source))?;
         let template = self.environment.get_template(name)?;
         for severity in Severity::ALL {
             for state in [IssueState::Open, IssueState::Closed] {
@@ -149,7 +149,7 @@ fn describe(error: &Error) -> Problem {
         ErrorKind::OutOfFuel => format!("it takes too many steps or too much memory (limit: {} steps)", limits::FUEL),
         kind => error.detail().map_or_else(|| kind.to_string(), str::to_owned),
     };
-    let found = location(error).map(|found| found.replace(labels::NAMES_FILTER, ""));
+    let found = location(error).and_then(rewrite::original);
     let found = found.map(|found| format!(" `{}`", found.chars().take(80).collect::<String>().escape_debug()));
     Problem { line: error.line(), cause: cause + &found.unwrap_or_default() }
 }

@@ -46,6 +46,22 @@ fn a_missing_label_is_an_empty_text() {
 }
 
 #[test]
+fn the_checks_of_assignments_and_products_keep_their_results() {
+    assert_results([
+        ("{% set ns = namespace(n=1) %}{% set same = ns %}{% set same.n = 2 %}{{ ns.n }}", "2"),
+        ("{% set ns = namespace() %}{% set ns.inner = namespace(n=1) %}{{ ns.inner.n }}", "1"),
+        ("{% set a, b = 1, 2 if firing else 3 -%} {{ a }}{{ b }}", "12"),
+        ("{% set a | upper %}b{% endset %}{% set c %}d{% endset %}{{ a }}{{ c }}", "Bd"),
+        ("{% set a = labels.team %}{% set b = unknown %}{{ a | default('x') }}{{ b | default('y') }}", "xy"),
+        ("{% set a = 'job' in labels %}{% set b = 2 * firing %}{{ a }}{{ b }}", "True2"),
+        ("{% for a in 'xy' %}{% set outer = loop %}{{ outer.index }}{{ a }}{% endfor %}", "1x2y"),
+        ("{% set ns = namespace(a=[]) %}{% for n in range(100) %}{% set ns.a = ns.a + alerts %}{% endfor %}ok", "ok"),
+        ("{{ 6 / 2 * 3 }} {{ 2 * 3 ** 2 * -firing }} {{ 2 * 5e-1 * 1.5 }} {{ 2 * alerts | length }}", "9.0 -18 1.5 2"),
+        ("{{ '-' * 3 }} {{ ([1, 2] * 2) | join }} {{ range(*[1, 3]) | join }}", "--- 1212 12"),
+    ]);
+}
+
+#[test]
 fn times_are_formatted_in_a_zone() {
     assert_results([
         ("{{ '2027-01-04T23:30:00Z' | datetimeformat }}", "2027-01-04 23:30:00 +00:00"),
@@ -65,19 +81,18 @@ fn render_on_small_stack(template: String) -> String {
 #[test]
 fn templates_at_the_limits_work() {
     let branches = "{%elif 0%}".repeat(6500);
-    let nested = format!("{}ns.x{}", "[".repeat(60), "]".repeat(60));
-    let deep =
-        format!("{{% set ns = namespace(x=1) %}}{{% for n in range(900) %}}{{% set ns.x = {nested} %}}{{% endfor %}}");
+    // `set` limits the depth of a value, but `with` does not.
+    let deep = format!("{{% with x = 1{} %}}", format!(", x = {}x{}", "[".repeat(60), "]".repeat(60)).repeat(8));
     for (template, expected) in [
         ("a".repeat(65_536), "a".repeat(65_536)),
         (format!("{{{{ firing{} }}}}", " + firing".repeat(500)), "501".to_owned()),
         (format!("{{%if 0%}}{branches}{{%else%}}last{{%endif%}}"), "last".to_owned()),
-        (format!("{deep}done"), "done".to_owned()),
+        (format!("{deep}done{{% endwith %}}"), "done".to_owned()),
     ] {
         assert_eq!(render_on_small_stack(template), expected);
     }
-    for usage in ["ns.x", "ns.x | tojson", "ns.x == [ns.x]", "ns.x ~ ''"] {
-        render_on_small_stack(format!("{deep}{{{{ {usage} }}}}"));
+    for usage in ["x", "x | tojson", "x == [x]", "x ~ ''"] {
+        render_on_small_stack(format!("{deep}{{{{ {usage} }}}}{{% endwith %}}"));
     }
 }
 
@@ -94,10 +109,19 @@ fn templates_above_the_limits_are_refused() {
         ("{% if 1 %}".repeat(6000), "recursion limit"),
         ("{% macro m() %}{{ m() }}{% endmacro %}{{ m() }}".to_owned(), "recursion limit"),
         ("{% for n in [1] recursive %}{{ loop([1]) }}{% endfor %}".to_owned(), "recursion limit"),
-        ("{% set ns = namespace() %}{% set ns.x = [ns] %}{{ ns.x }}".to_owned(), "`ns` is used as a value"),
+        ("{% set ns = namespace() %}{% set ns.x = [ns] %}{{ ns.x }}".to_owned(), "cannot contain itself"),
+        (
+            "{% macro m(a) %}{% set a.x = {'b': a} %}{{ a ~ '' }}{% endmacro %}{{ m(namespace()) }}".to_owned(),
+            "cannot contain itself",
+        ),
+        ("{% set ns = namespace() %}{% set ns.x | d(ns, true) %}{% endset %}".to_owned(), "cannot contain itself"),
+        ("{% set a = namespace() %}{% set b = namespace(a=a) %}{% set c, a.b = 1, b %}".to_owned(), "contain itself"),
+        (format!("{{% set a = 1 %}}{}", "{% set a = [a] %}".repeat(65)), "more than 64 levels"),
         ("{{ 'a' * 99999999 }}".to_owned(), "too much memory"),
-        ("{{ [[[[1] * 999] * 999] * 999] * 999 }}".to_owned(), "too much memory"),
-        (format!("{{% set a = 1 %}}{}{{{{ a | tojson }}}}", "{% set a = [a, a] %}".repeat(60)), "too much memory"),
+        ("{{ [[[[1] * 999] * 999] * 999] * 999 ~ '' }}".to_owned(), "more than 64 items"),
+        ("{{ 999 * [999 * [999 * [999 * [1]]]] ~ '' }}".to_owned(), "more than 64 items"),
+        ("{{ (['a' * 99999] * 99999) | upper }}".to_owned(), "more than 64 items or 4 KiB"),
+        (format!("{{% set a = 1 %}}{}{{{{ a ~ 1 }}}}", "{% set a = [a, a] %}".repeat(60)), "too much memory"),
         ("{{ [1] | tojson(999999999) }}".to_owned(), "more than 16"),
         ("{{ summary * 999999 }}".to_owned(), "too much memory"),
     ] {
