@@ -105,11 +105,6 @@ impl AwsBuilder {
     /// [`Invalid`](tidegate_base::setting::SettingErrorKind::Invalid) if the region, the endpoint or the time limit is.
     pub fn build(self) -> Result<AwsConnection, SettingError> {
         let keys = self.config.check()?;
-        if self.client.is_none() {
-            // The SDK chooses the host of the service later.
-            let endpoint = self.config.endpoint.as_deref().unwrap_or("https://amazonaws.com");
-            tidegate_http::check_proxy(endpoint).map_err(|error| error.for_address("endpoint"))?;
-        }
         Ok(AwsConnection::new(self, keys))
     }
 }

@@ -77,8 +77,7 @@ impl HttpTransport {
         HttpTransportBuilder::default()
     }
 
-    /// Checks that `address` is valid and uses HTTPS, or HTTP where that is allowed, and that its proxy variable is valid.
-    /// Sends nothing.
+    /// Checks that `address` is valid and uses HTTPS, or HTTP where that is allowed. Sends nothing.
     ///
     /// # Errors
     /// [`Invalid`](TransportErrorKind::Invalid) otherwise. The message shows a valid form.
@@ -89,8 +88,7 @@ impl HttpTransport {
         };
         let address = address.parse::<Uri>().map_err(invalid)?;
         self.check_uri(&address)?;
-        let address = request::without_credentials(&request::parse(&address)?)?;
-        self.settings.proxies.select(&address).map(drop)
+        request::parse(&address).map(drop)
     }
 
     /// Checks an `endpoint` to which the sink appends `path`.

@@ -106,10 +106,7 @@ impl TransportError {
 
     /// Converts the error to one about the address in the setting `key`.
     pub fn for_address(self, key: &'static str) -> SettingError {
-        let message = match self.reason {
-            Some(TransportReason::Proxy) => "cannot use the proxy".to_owned(),
-            _ => format!("`{key}` is not a valid address"),
-        };
+        let message = format!("`{key}` is not a valid address");
         SettingError::new(SettingErrorKind::Invalid, key, message).with_source(self)
     }
 }

@@ -11,7 +11,6 @@ use tokio::time::timeout;
 use crate::args::CheckArgs;
 use crate::configuration::Configuration;
 use crate::failure::Failure;
-use crate::heartbeat::Heartbeat;
 use crate::query::Request;
 use crate::session::or_stopped;
 use crate::stop::Stop;
@@ -24,8 +23,7 @@ const TIMEOUT: Duration = Duration::from_mins(2);
 pub(crate) async fn run(args: CheckArgs, screen: &Screen) -> Result<String, Failure> {
     let configuration = Configuration::read(args.file(), screen)?;
     let plan = &configuration.plan;
-    // Checks the proxy of the heartbeat.
-    Heartbeat::new(plan)?;
+    configuration.check_proxy().map_err(|error| Failure::failed(&error))?;
     let mut text = format!("{} is valid:\n{}", escape(&configuration.name()), summary::components(plan, args.verbose));
     if let Some(address) = plan.status() {
         summary::server(&mut text, address, plan.status_token(), plan.intake_token());

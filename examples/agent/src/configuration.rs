@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use tidegate::config::{ChangedSection, Config, ConfiguredSource, Plan, PlannedIntegration, Registry};
+use tidegate::http::{TransportError, check_proxy};
 use tidegate::router::Integration;
 use tidegate::sinks::console::{Screen, escape};
 use tidegate::status::{Notifications, Status, StatusErrorKind, StatusPage};
@@ -102,6 +103,12 @@ impl Configuration {
         }
     }
 
+    /// Checks the proxy variables, unless nothing is sent over the network.
+    pub(crate) fn check_proxy(&self) -> Result<(), TransportError> {
+        let is_offline = self.plan.integrations().iter().all(|planned| planned.kind() == "console");
+        if is_offline && self.plan.heartbeat().is_none() { Ok(()) } else { check_proxy() }
+    }
+
     pub(crate) fn integrations(&self) -> Vec<Integration> {
         self.plan.integrations().iter().map(|planned| planned.integration().clone()).collect()
     }
@@ -113,6 +120,10 @@ impl Configuration {
         readings: Option<Readings>,
         screen: &Screen,
     ) -> Result<(Session, Reloader), Failure> {
+        // Destinations that need no proxy must still receive their alerts.
+        if let Err(error) = self.check_proxy() {
+            tracing::warn!(%error, "requests that need the proxy will fail");
+        }
         let mut text = format!("tidegate {} runs with {}:\n", env!("CARGO_PKG_VERSION"), escape(&self.name()));
         for source in self.plan.sources() {
             summary::source(&mut text, source);

@@ -8,7 +8,7 @@ use tidegate::base::error::describe;
 use tidegate::base::{Clock, SystemClock};
 use tidegate::config::{self, Plan};
 use tidegate::event::{EventKind, Name};
-use tidegate::http::{Call, HttpTransport, Transport, check_proxy};
+use tidegate::http::{Call, HttpTransport, Transport};
 use tidegate::router::{Handle, Health, Integration, Snapshot, SourceStatus};
 use tokio::time::{Instant, MissedTickBehavior, interval_at, timeout};
 
@@ -30,9 +30,6 @@ impl Heartbeat {
     /// Returns the heartbeat of a configuration, if it has one.
     pub(crate) fn new(plan: &Plan) -> Result<Option<Self>, Failure> {
         let Some(settings) = plan.heartbeat().cloned() else { return Ok(None) };
-        if let Ok(url) = settings.url().reveal() {
-            check_proxy(&url).map_err(|error| Failure::failed(&error))?;
-        }
         let transport =
             HttpTransport::builder().with_http_allowed().build().map_err(|error| Failure::failed(&error))?;
         let silence = |interval: Duration| {

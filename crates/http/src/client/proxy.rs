@@ -10,13 +10,14 @@ use super::request::basic_credentials;
 use super::{bare_host, has_invalid_port, is_local, peer, port};
 use crate::{TransportError, TransportErrorKind, TransportReason};
 
-/// Checks the proxy variable that applies to requests to `address`. Sends nothing.
+/// Checks the proxy variables that are in effect. Sends nothing.
+///
+/// An invalid variable does not keep a transport or a sink from being built. It fails the requests that would use it.
 ///
 /// # Errors
-/// [`Invalid`](TransportErrorKind::Invalid) if its value cannot be used. The message names the variable.
-pub fn check_proxy(address: &str) -> Result<(), TransportError> {
-    let Ok(address) = address.parse() else { return Ok(()) };
-    Proxies::from_environment().select(&address).map(drop)
+/// [`Invalid`](TransportErrorKind::Invalid) if a value cannot be used. The message names the variable.
+pub fn check_proxy() -> Result<(), TransportError> {
+    Proxies::from_environment().check()
 }
 
 /// The proxy for each scheme. An invalid variable fails only the requests that would use it: `ALL_PROXY` is often set
@@ -80,6 +81,13 @@ impl Proxies {
     pub(super) fn single(address: &str) -> Result<Self, TransportError> {
         let proxy = Proxy::parse(address, None).map_err(|problem| invalid("the proxy address", problem))?;
         Ok(Self { http: Some(Ok(proxy.clone())), https: Some(Ok(proxy)), exceptions: Vec::new() })
+    }
+
+    fn check(self) -> Result<(), TransportError> {
+        if self.exceptions.iter().any(|exception| matches!(exception, Exception { hosts: Hosts::All, port: None })) {
+            return Ok(());
+        }
+        [self.https, self.http].into_iter().flatten().try_for_each(|proxy| proxy.map(drop))
     }
 
     /// Returns the proxy for `address`; `None` for a direct connection.
@@ -218,6 +226,22 @@ mod tests {
             assert_eq!(route(&variables, "http://a.example"), "b:2");
             assert_eq!(route(&variables, "https://a.corp"), "direct");
         }
+    }
+
+    #[test]
+    fn the_check_ignores_variables_that_no_request_uses() {
+        let is_valid = |others: &[&str], value: &str| {
+            let variable = |name: &str| match name {
+                "ALL_PROXY" => Some("socks5://proxy".to_owned()),
+                _ => others.contains(&name).then(|| value.to_owned()),
+            };
+            Proxies::from_variables(variable).check().is_ok()
+        };
+        assert!(is_valid(&["HTTP_PROXY", "HTTPS_PROXY"], "proxy:1"));
+        assert!(is_valid(&["NO_PROXY"], "*"));
+        assert!(!is_valid(&["HTTP_PROXY"], "proxy:1"));
+        assert!(!is_valid(&["HTTPS_PROXY"], "proxy:1"));
+        assert!(!is_valid(&["NO_PROXY"], "corp"));
     }
 
     #[test]

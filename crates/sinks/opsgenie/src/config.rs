@@ -108,8 +108,9 @@ impl OpsgenieConfig {
     pub(crate) fn sink(&self, polls: Vec<Duration>) -> Result<OpsgenieSink, SettingError> {
         let timeout = self.timeout.unwrap_or(TIMEOUT);
         let transport = HttpTransport::builder().build_for_sink(timeout, self.allow_http)?;
-        let endpoint = self.endpoint.as_deref().unwrap_or(self.flavor()?.endpoint(self.region()?));
-        transport.check(endpoint).map_err(|error| error.for_address("endpoint"))?;
+        if let Some(endpoint) = &self.endpoint {
+            transport.check(endpoint).map_err(|error| error.for_address("endpoint"))?;
+        }
         Ok(HttpSink::new(self.dialect(polls)?, transport))
     }
 }

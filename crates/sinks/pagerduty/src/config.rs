@@ -90,8 +90,10 @@ impl PagerDutyConfig {
     pub(crate) fn sink(self) -> Result<PagerDutySink, SettingError> {
         let timeout = self.timeout.unwrap_or(TIMEOUT);
         let transport = HttpTransport::builder().build_for_sink(timeout, self.allow_http)?;
-        let endpoint = self.endpoint.as_deref().unwrap_or(self.region.unwrap_or_default().endpoint());
-        transport.check_endpoint(endpoint, crate::dialect::PATH).map_err(|error| error.for_address("endpoint"))?;
+        if let Some(endpoint) = &self.endpoint {
+            let checked = transport.check_endpoint(endpoint, crate::dialect::PATH);
+            checked.map_err(|error| error.for_address("endpoint"))?;
+        }
         Ok(HttpSink::new(self.dialect()?, transport))
     }
 }
