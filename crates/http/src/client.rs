@@ -112,12 +112,13 @@ impl HttpTransport {
         Self { timeout, answer_limit, ..self.clone() }
     }
 
-    /// Looks up `host` as a request does, for a connection that the caller opens itself.
+    /// Returns the last addresses of `host`. If it has none, looks them up and keeps them for later requests.
     ///
     /// # Errors
-    /// [`Unreachable`](TransportErrorKind::Unreachable) if there is no address within the connect timeout.
-    pub async fn resolve(&self, host: &str, port: u16) -> Result<Vec<SocketAddr>, TransportError> {
-        let mut addresses = self.settings.resolver.resolve(host, self.settings.timeout).await.map_err(|error| {
+    /// [`Unreachable`](TransportErrorKind::Unreachable) if there is no address within `timeout`.
+    pub async fn resolve(&self, host: &str, port: u16, timeout: Duration) -> Result<Vec<SocketAddr>, TransportError> {
+        let name = host.trim_matches(['[', ']']).to_ascii_lowercase();
+        let mut addresses = self.settings.resolver.last_or_resolve(&name, timeout).await.map_err(|error| {
             let unreachable = TransportError::new(TransportErrorKind::Unreachable, format!("no address for {host}"));
             unreachable.with_source(error).with_reason(TransportReason::Dns)
         })?;
@@ -314,6 +315,22 @@ mod tests {
             assert_eq!(describe(&error), "no connection to a.invalid:443: the DNS lookup timed out");
             assert_eq!(error.kind(), TransportErrorKind::Unreachable);
             assert_eq!(start.elapsed().as_secs(), limit);
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn resolve_has_its_own_limit_and_waits_only_for_the_first_lookup() {
+        let lookup = |_| async {
+            tokio::time::sleep(Duration::from_secs(5)).await;
+            Ok(vec![([127, 0, 0, 1], 0).into()])
+        };
+        let builder = HttpTransport::builder().with_timeout(Duration::from_secs(5));
+        let transport = builder.build_with(Resolver::new(lookup)).expect("valid settings");
+        let start = Instant::now();
+        for host in ["A.invalid", "a.invalid"] {
+            let addresses = transport.resolve(host, 2113, Duration::from_secs(10)).await.expect("addresses");
+            assert_eq!(addresses, [([127, 0, 0, 1], 2113).into()]);
+            assert_eq!(start.elapsed().as_secs(), 5);
         }
     }
 

@@ -81,6 +81,15 @@ impl Resolver {
         }
     }
 
+    /// Returns the last addresses of `name`, and looks it up only if there are none.
+    pub(super) async fn last_or_resolve(&self, name: &str, limit: Duration) -> Answer {
+        let host = self.hosts.lock().unwrap_or_else(PoisonError::into_inner).get(name).cloned();
+        match host.and_then(|host| host.borrow().answer.clone()) {
+            Some(Ok(addresses)) => Ok(addresses),
+            _ => self.resolve(name, limit).await,
+        }
+    }
+
     /// Starts a lookup unless one is pending. It outlives the request, so that the next request can use a late answer.
     fn start_lookup(&self, name: &str) -> watch::Receiver<Host> {
         let mut hosts = self.hosts.lock().unwrap_or_else(PoisonError::into_inner);

@@ -26,6 +26,8 @@ pub(crate) use error::{RequestError, RequestErrorKind};
 /// The time limit of the shortest requests. Two thirds of it are for DNS, the connection and the TLS handshake, so that
 /// the error can distinguish a node that cannot be reached from one that does not respond.
 const TIMEOUT: Duration = Duration::from_secs(5);
+/// The additional time for a node without known addresses. A resolver takes 5 s to try its second server.
+const DNS_TIMEOUT: Duration = Duration::from_secs(10);
 /// Longer than the usual polling intervals, and shorter than the 130 s after which a node closes an idle connection.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(75);
 
@@ -81,7 +83,7 @@ impl Client {
 
     /// Returns the expiry date of the certificate that `node` presents to a new connection, in seconds since 1970.
     pub(crate) async fn certificate_not_after(&self, node: &Address) -> Option<u64> {
-        let addresses = self.http.resolve(node.host(), node.port()).await.ok()?;
+        let addresses = self.http.resolve(node.host(), node.port(), DNS_TIMEOUT).await.ok()?;
         self.certificates.not_after(node.host(), &addresses).await
     }
 
@@ -96,6 +98,8 @@ impl Client {
         }
         let invalid = |error| RequestError::new(RequestErrorKind::Connection, format!("invalid request: {error}"));
         let get = builder.body(Bytes::new()).map_err(invalid)?;
+        let resolved = self.http.resolve(get.uri().host().unwrap_or_default(), 0, DNS_TIMEOUT).await;
+        resolved.map_err(|error| RequestError::from_transport(&error, &request))?;
         let response = self.http.limited_to(timeout, request.limit).send(get).await;
         let response = response.map_err(|error| RequestError::from_transport(&error, &request))?;
         let content_type = response.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or("");
