@@ -198,8 +198,11 @@ impl Transport for HttpTransport {
         }
         let start = Instant::now();
         let origin = request.uri().clone();
-        for _ in 0..=MAX_REDIRECTS {
+        for redirects in 0..=MAX_REDIRECTS {
             let response = self.send_once(request.clone(), self.timeout.saturating_sub(start.elapsed())).await?;
+            if redirects > 0 {
+                redirect::check_response(&origin, &response)?;
+            }
             let Some(location) = redirect::location(&response) else { return Ok(response) };
             redirect::follow(&mut request, location, self.settings.tls.client_auth_cert_resolver.has_certs())?;
             self.check_uri(request.uri())?;
@@ -332,6 +335,30 @@ mod tests {
             assert_eq!(addresses, [([127, 0, 0, 1], 2113).into()]);
             assert_eq!(start.elapsed().as_secs(), 5);
         }
+    }
+
+    #[tokio::test]
+    async fn a_redirect_to_a_web_page_is_an_error() {
+        let server = Server::start(|request| {
+            let response = Response::builder().header("content-type", "Text/HTML; charset=utf-8");
+            let (response, body) = match (request.uri().path(), request.uri().query()) {
+                (_, Some(location)) => (response.status(307).header("location", location), ""),
+                ("/login", _) => (response, "\n<!DOCTYPE html><title>Sign in</title>"),
+                // Many web frameworks send any text as HTML.
+                _ => (response, "ok"),
+            };
+            response.body(Bytes::from(body)).expect("a response")
+        })
+        .await;
+        let transport = HttpTransport::builder().with_redirects().build().expect("valid settings");
+        let post = async |path: &str| {
+            let request = Request::post(format!("http://{}{path}", server.address()));
+            transport.send(request.body(Bytes::new()).expect("a request")).await
+        };
+        let error = post("/hook?/login").await.expect_err("a login page");
+        assert!(error.to_string().contains("redirects to a web page"), "{error}");
+        assert!(post("/hook?/moved").await.is_ok());
+        assert!(post("/login").await.is_ok());
     }
 
     #[tokio::test]

@@ -96,7 +96,8 @@ impl HttpTransportBuilder {
     ///
     /// Another host or port receives neither `authorization` nor secret headers, except for `webhook-signature`. The
     /// request fails as [`Unreachable`](TransportErrorKind::Unreachable) if a redirect leads from HTTPS to plain HTTP,
-    /// from another machine to this one, or to another host while there is a client certificate.
+    /// from another machine to this one, or to another host while there is a client certificate. It fails as
+    /// [`Interrupted`](TransportErrorKind::Interrupted) if a redirect leads to a web page, such as a login page.
     pub fn with_redirects(mut self) -> Self {
         self.follows_redirects = true;
         self

@@ -1,7 +1,7 @@
 //! The rules for following 307 and 308, the redirects that keep the method and the body.
 
 use bytes::Bytes;
-use http::header::{AUTHORIZATION, COOKIE, HOST, LOCATION, PROXY_AUTHORIZATION};
+use http::header::{AUTHORIZATION, CONTENT_TYPE, COOKIE, HOST, LOCATION, PROXY_AUTHORIZATION};
 use http::{HeaderMap, Request, Response, StatusCode, Uri};
 use url::Url;
 
@@ -42,6 +42,19 @@ pub(super) fn follow(request: &mut Request<Bytes>, location: &str, has_identity:
     }
     *request.uri_mut() = target;
     Ok(())
+}
+
+/// Rejects a web page at the end of a redirect from `origin`. A login page returns 200 and drops the request.
+pub(super) fn check_response(origin: &Uri, response: &Response<Bytes>) -> Result<(), TransportError> {
+    let content_type = response.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    // Many web frameworks declare a plain `ok` as HTML.
+    let is_page = content_type.to_ascii_lowercase().contains("html") && response.body().contains(&b'<');
+    if !is_page || !response.status().is_success() {
+        return Ok(());
+    }
+    let advice = "exempt the address from the login, or configure the final address";
+    let context = format!("{} redirects to a web page, which may be a login page; {advice}", peer(origin));
+    Err(TransportError::new(TransportErrorKind::Interrupted, context))
 }
 
 /// The service has not applied a request that it redirects, so the request can be retried.
