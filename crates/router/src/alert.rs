@@ -7,6 +7,9 @@ use chrono::{DateTime, Utc};
 use tidegate_detect::IssueDetails;
 use tidegate_event::{IssueKey, Labels, Name, Severity, text};
 
+/// The values of the label `severity` that mean [`Severity::Info`] by default. Other low ones, such as `P4`, count as
+/// warnings: existing configurations rely on that to pass `min_severity = "warning"`.
+const INFO: [&str; 3] = ["info", "none", "low"];
 /// The labels that a message shows as the kind, the severity and the resource.
 const MAPPED: [&str; 5] = ["alertname", "severity", "cluster", "instance", "job"];
 
@@ -59,15 +62,18 @@ impl AlertSettings {
 
     /// Sets the severity for a value of the label `severity`, in any letter case. The empty value stands for a missing label.
     ///
-    /// Other values are parsed as a [`Severity`]. An unknown one is a warning, and is logged once.
+    /// Other values are parsed as a [`Severity`], but only `info`, `none` and `low` are below a warning. Any other value
+    /// is a warning, and is logged once.
     pub fn with_severity(mut self, value: &str, severity: Severity) -> Self {
         self.severities.insert(value.trim().to_lowercase(), severity);
         self
     }
 
-    /// Returns the severity for a value of the label; `None` if it is unknown.
+    /// Returns the severity for a value of the label; `None` if it has no mapping.
     pub(crate) fn severity(&self, value: &str) -> Option<Severity> {
-        self.severities.get(&value.trim().to_lowercase()).copied().or_else(|| value.parse().ok())
+        let value = value.trim().to_lowercase();
+        let parsed = || value.parse().ok().filter(|severity| *severity > Severity::Info || INFO.contains(&&*value));
+        self.severities.get(&value).copied().or_else(parsed)
     }
 
     /// Returns the severity and the texts of an alert.

@@ -309,7 +309,7 @@ impl Alerts {
             tracing::warn!(
                 severity = text::line(value, 60),
                 alert = text::line(key.kind(), 60),
-                "an unknown severity counts as a warning; add it to `severities` of the source `alertmanager`"
+                "this severity counts as a warning; to change that, add it to `severities` of the source `alertmanager`"
             );
         }
     }

@@ -143,6 +143,24 @@ async fn usual_words_are_severities_unless_the_settings_differ() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn only_three_words_are_below_a_warning_unless_the_settings_differ() {
+    let world = World::new();
+    let sink = MockSink::new("ops");
+    let settings = AlertSettings::new().with_severity("sev5", Severity::Info);
+    let router = run(world.router().with_integration(integration("ops", &sink)).with_alert_settings(settings)).await;
+    for (expected, words) in [
+        (Severity::Warning, ["P4", "P5", "notice", "informational"]),
+        (Severity::Info, ["INFO", "none", "low", "sev5"]),
+    ] {
+        for word in words {
+            submit(&router, &[&alert(&world, "Down", word, &format!("severity={word}"))]).await;
+            assert_eq!(last(&sink).key.resource().node.as_deref(), Some(word));
+            assert_eq!(last(&sink).severity, expected, "{word}");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn suspension_closes_only_the_alerts_that_were_resolved() {
     let world = World::new();
     let sink = MockSink::new("ops");
