@@ -18,8 +18,9 @@ const MIB: usize = 1 << 20;
 const MAX_SIZE: usize = 10 * MIB;
 /// The most bytes of all expressions in the process.
 const MAX_TOTAL: usize = 128 * MIB;
-/// The most bytes of text, and the most Unicode classes. The parser needs memory for them before `MAX_SIZE` applies.
+/// The most bytes of text, operators and Unicode classes. The parser needs memory for them before `MAX_SIZE` applies.
 const MAX_LENGTH: usize = MIB;
+const MAX_OPERATORS: usize = 100_000;
 const MAX_UNICODE_CLASSES: usize = 2_000;
 /// The most characters in the classes of an expression that ignores case. The parser looks up each of them.
 const MAX_FOLDED: usize = 50_000_000;
@@ -126,6 +127,10 @@ fn engine(expression: &str) -> Result<Regex, String> {
 }
 
 fn build(expression: &str) -> Result<Regex, String> {
+    let operators = count_operators(expression);
+    if operators > MAX_OPERATORS {
+        return Err(format!("it has {operators} classes, groups and other operators; the maximum is {MAX_OPERATORS}"));
+    }
     // Files and silences can have expressions that only the `regex` crate accepts, such as `(?x) a b`.
     let tree = match go_syntax::translate(expression) {
         Some(translated) => parse(&translated).or_else(|cause| parse(expression).map_err(|_| cause))?,
@@ -140,6 +145,22 @@ fn build(expression: &str) -> Result<Regex, String> {
         Some(_) => format!("it needs more than {} MiB; use smaller repetition counts", MAX_SIZE / MIB),
         None => error.to_string(),
     })
+}
+
+/// Counts the classes, groups, repetitions and anchors. The parser needs several hundred bytes for each.
+///
+/// `|` and escaped punctuation do not count, so that long lists of host names stay valid.
+fn count_operators(expression: &str) -> usize {
+    let mut count = 0;
+    let mut letters = expression.chars();
+    while let Some(letter) = letters.next() {
+        let is_operator = match letter {
+            '\\' => letters.next().is_some_and(|escaped| "dDsSwWpPbBAz".contains(escaped)),
+            _ => ".[(*+?{^$".contains(letter),
+        };
+        count += usize::from(is_operator);
+    }
+    count
 }
 
 fn parse(expression: &str) -> Result<Hir, String> {
@@ -299,6 +320,16 @@ mod tests {
         assert_eq!(patterns.entries.len(), 1);
         assert!(Pattern::compile("(a{1000}){1000}").expect_err("too large").contains("more than 10 MiB"));
         assert!(Pattern::compile(&r"\pL".repeat(2_001)).expect_err("too large").contains("2001 Unicode classes"));
+    }
+
+    #[test]
+    fn operators_are_limited_before_the_parser_runs() {
+        for operator in [".", r"\d", "[a]", "()", "a*", "$"] {
+            let error = Pattern::compile(&operator.repeat(MAX_OPERATORS + 1)).expect_err(operator);
+            assert!(error.contains("100001 classes"), "{operator}: {error}");
+        }
+        assert!(Pattern::compile(&"$".repeat(MAX_OPERATORS)).is_ok());
+        assert_eq!(count_operators(r"(db1\.lan|db2\.lan|a\\d):\d+"), 3);
     }
 
     #[test]
