@@ -96,7 +96,8 @@ impl Registry {
             let Some(tree::Value::Text(kind)) = entries.get(key).map(|node| &node.value) else { return json!(true) };
             let aliases = self.aliases.iter().filter(|(_, of)| *of == kind).map(|(alias, _)| alias);
             let mut keys = recorder.keys(node);
-            keys.insert(key.to_owned(), json!({ "enum": std::iter::once(kind).chain(aliases).collect::<Vec<_>>() }));
+            let words: Vec<&str> = std::iter::once(kind).chain(aliases).map(String::as_str).collect();
+            keys.insert(key.to_owned(), one_of(&words));
             if key == "sink" {
                 keys.insert("source".to_owned(), kinds_schema());
                 return table(keys, &["name", "sink"]);
@@ -105,6 +106,11 @@ impl Registry {
         };
         nodes.iter().map(schema).collect()
     }
+}
+
+/// Returns the schema of one of these words, in quotes or as `{ env = "NAME" }`.
+pub(crate) fn one_of(words: &[&str]) -> Value {
+    json!({ "anyOf": [{ "enum": words }, { "type": "object", "required": ["env"] }] })
 }
 
 fn table(keys: Map<String, Value>, required: &[&str]) -> Value {

@@ -59,7 +59,7 @@ const KINDS: [(&str, EventKind); 4] = [
 
 /// Returns the JSON Schema of `source`.
 pub(crate) fn kinds_schema() -> serde_json::Value {
-    let kind = json!({ "enum": KINDS.map(|(word, _)| word) });
+    let kind = crate::schema::one_of(&KINDS.map(|(word, _)| word));
     json!({ "anyOf": [kind, { "type": "array", "items": kind }] })
 }
 

@@ -10,7 +10,9 @@ use serde::de::{
 use serde::forward_to_deserialize_any;
 use serde_json::{Map, Value, json};
 use tidegate_base::setting::marker;
+use tidegate_event::Severity;
 
+use super::one_of;
 use crate::config_types::{PATH, TEXT_OR_OTHER};
 use crate::units::RATE;
 
@@ -146,11 +148,15 @@ impl<'de> Deserializer<'de> for Tracer<'_> {
 
     fn deserialize_enum<V: Visitor<'de>>(
         self,
-        _: &'static str,
+        name: &'static str,
         variants: &'static [&'static str],
         _: V,
     ) -> Result<V::Value, Error> {
-        self.finish(Found::Value(json!({ "enum": variants })))
+        // A severity has many other spellings, such as `WARN` and `P1`.
+        let is_open = name == "Severity" && variants == Severity::ALL.map(Severity::as_str);
+        let schema =
+            if is_open { json!({ "anyOf": [{ "enum": variants }, { "type": TEXT }] }) } else { one_of(variants) };
+        self.finish(Found::Value(schema))
     }
 
     forward_to_deserialize_any! {

@@ -41,7 +41,7 @@ fn all_keys_are_documented() {
             }
         };
         for schema in schema["items"]["anyOf"].as_array().expect("a schema for each type") {
-            let kind = &schema["properties"][if key == "source" { "type" } else { "sink" }]["enum"][0];
+            let kind = &schema["properties"][if key == "source" { "type" } else { "sink" }]["anyOf"][0]["enum"][0];
             let kind = kind.as_str().expect("the type");
             // The pager exists only in these tests.
             if kind != "pager" {

@@ -9,7 +9,7 @@ use crate::pager::registry;
 fn of<'a>(schema: &'a Value, table: &str, kind: &str) -> &'a Value {
     let key = if table == "source" { "type" } else { "sink" };
     let all = schema["properties"][table]["items"]["anyOf"].as_array().expect("a schema for each type");
-    let found = all.iter().find(|schema| schema["properties"][key]["enum"][0] == kind);
+    let found = all.iter().find(|schema| schema["properties"][key]["anyOf"][0]["enum"][0] == kind);
     &found.expect("the type is registered")["properties"]
 }
 
@@ -19,7 +19,6 @@ fn the_schema_has_the_type_of_each_key() {
     let slack = of(&schema, "integration", "slack");
     assert_eq!(slack["channel_id"], json!({ "type": ["string", "object"] }));
     assert_eq!(slack["muted"], json!({ "type": "boolean" }));
-    assert_eq!(slack["min_severity"], json!({ "enum": ["info", "warning", "error", "critical"] }));
     let duration = json!({ "type": ["string", "object"], "description": "a duration in quotes, such as \"30s\"" });
     assert_eq!(slack["timeout"], duration);
     for table in [slack, &slack["route"]["items"]["properties"]] {
@@ -32,7 +31,19 @@ fn the_schema_has_the_type_of_each_key() {
     let detectors = &schema["properties"]["detector"]["properties"];
     assert_eq!(detectors["core-load"]["properties"]["open"]["properties"]["for"], duration);
     assert_eq!(schema["properties"]["heartbeat"]["properties"]["interval"], duration);
-    assert_eq!(schema["properties"]["mute"]["items"]["properties"]["days"]["items"]["enum"][0], "mon");
+    assert_eq!(schema["properties"]["mute"]["items"]["properties"]["days"]["items"]["anyOf"][0]["enum"][0], "mon");
+}
+
+#[test]
+fn the_schema_accepts_a_variable_for_a_word_and_any_spelling_of_a_severity() {
+    let schema = Registry::standard().schema();
+    let slack = of(&schema, "integration", "slack");
+    let day = &schema["properties"]["mute"]["items"]["properties"]["days"]["items"];
+    for word in [&slack["sink"], &slack["source"]["anyOf"][0], day] {
+        assert_eq!(word["anyOf"][1], json!({ "type": "object", "required": ["env"] }));
+    }
+    let severity = json!([{ "enum": ["info", "warning", "error", "critical"] }, { "type": ["string", "object"] }]);
+    assert_eq!(slack["min_severity"]["anyOf"], severity);
 }
 
 #[test]
