@@ -142,19 +142,21 @@ async fn create(State(api): Shared, body: Body) -> Answer {
 }
 
 async fn update(State(api): Shared, Path(target): Path<Target>, body: Body) -> Answer {
-    let form = api.find_own(&target).await?;
+    let (found, form) = api.find_own(&target).await?;
     let change = Change::read(body).await?;
     form.check_sink(&change.data)?;
     let mut settings = form.settings(&change.data)?;
     form.check_endpoint(&settings)?;
-    form::check_routing_key(&settings)?;
+    // The valid forms of a key depend on the endpoint, which the request need not repeat.
+    let stored = found.settings.into_iter().map(|(key, value)| (key, value.into()));
+    form::check_routing_key(&stored.chain(settings.clone()).collect())?;
     settings.extend(change.description.map(|text| ("description".to_owned(), text.into())));
     api.call(move |store| store.update(&target.integration, settings), form).await?;
     Ok(done())
 }
 
 async fn delete(State(api): Shared, Path(target): Path<Target>) -> Answer {
-    let form = api.find_own(&target).await?;
+    let (_, form) = api.find_own(&target).await?;
     api.call(move |store| store.delete(&target.integration), form).await?;
     Ok(done())
 }
@@ -189,14 +191,14 @@ impl Api {
     }
 
     /// Finds an integration that clients can change.
-    async fn find_own(&self, target: &Target) -> Result<&'static Form, Refusal> {
+    async fn find_own(&self, target: &Target) -> Result<(StoredIntegration, &'static Form), Refusal> {
         let (found, form) = self.find(target).await?.ok_or_else(|| unknown(target))?;
-        match found.file {
+        match &found.file {
             Some(file) => {
                 let reason = format!("{} is defined in {file}; change it there", target.integration);
                 Err(Refusal::new(StatusCode::CONFLICT, reason))
             }
-            None => Ok(form),
+            None => Ok((found, form)),
         }
     }
 

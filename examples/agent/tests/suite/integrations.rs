@@ -137,3 +137,19 @@ async fn data_is_returned_as_it_was_sent() {
     }
     agent.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn key_for_a_stored_endpoint_can_have_any_form() {
+    let server = Slack::start().await.server;
+    let site = Site::new(
+        "[status]\nlisten = \"127.0.0.1:0\"\n[[source]]\ntype = \"alertmanager\"\n\
+         [[integration]]\nname = \"print\"\nsink = \"console\"\n",
+    );
+    let agent = site.start();
+    agent.wait_until_started().await;
+    let data = json!({ "sink": "pagerDuty", "authToken": "first-key", "endpoint": server.url() });
+    let created = call(&agent, 200, &format!("POST {PATH}"), json!({ "data": data })).await;
+    let update = format!("PUT {PATH}/{}", created["id"].as_str().expect("an ID"));
+    call(&agent, 200, &update, json!({ "data": { "authToken": "second-key" } })).await;
+    agent.stop().await;
+}
