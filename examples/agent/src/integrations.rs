@@ -64,6 +64,23 @@ fn read(file: &Path) -> Result<String, String> {
     }
 }
 
+/// Replaces the text of the file. A failure after the rename is undone, or the next reload would apply a refused change.
+fn write_or_undo(
+    file: &Path,
+    before: &str,
+    text: &str,
+    mut replace: impl FnMut(&Path, &[u8]) -> std::io::Result<()>,
+) -> Result<(), String> {
+    let Err(error) = replace(file, text.as_bytes()) else { return Ok(()) };
+    let is_changed = || read(file).is_ok_and(|found| found == text);
+    if is_changed() {
+        // This can also fail after the rename, so only the content shows the result.
+        let _ = replace(file, before.as_bytes());
+    }
+    let note = if is_changed() { "; the change could not be undone, and applies at the next reload" } else { "" };
+    Err(format!("cannot write {}: {error}{note}", file.display()))
+}
+
 /// The keys and values of an `[[integration]]` table.
 type Settings = Map<String, Value>;
 
@@ -134,13 +151,7 @@ impl Integrations {
         // A client may send the same settings again; a reload would restart the agent's components.
         if text != before {
             Created::parse(&file, &text, &self.shared.registry).map_err(|errors| invalid(&errors, &text))?;
-            if let Err(error) = private_file::replace(&file, text.as_bytes()) {
-                // If only the last step has failed, the next reload would apply the refused change.
-                if read(&file).is_ok_and(|found| found == text) {
-                    let _ = private_file::replace(&file, before.as_bytes());
-                }
-                return Err(IntegrationError::Failed(format!("cannot write {}: {error}", file.display())));
-            }
+            write_or_undo(&file, &before, &text, private_file::replace).map_err(IntegrationError::Failed)?;
             *lock(&self.shared.created) = None;
             self.shared.changed.notify_one();
         }
@@ -217,4 +228,31 @@ fn stored(integrations: &[PlannedIntegration], file: &Path, is_configured: bool)
         changed_at,
     };
     integrations.iter().map(describe).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failed_write_is_undone_or_the_error_says_that_it_applies() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let file = folder.path().join(FILE);
+        // Each write fails. The first `renames` of them fail only after the rename.
+        for (mut renames, expected, ending) in
+            [(0, "old", "disk error"), (2, "old", "disk error"), (1, "new", "next reload")]
+        {
+            std::fs::write(&file, "old").expect("written");
+            let replace = |file: &Path, text: &[u8]| {
+                if renames > 0 {
+                    renames -= 1;
+                    private_file::replace(file, text)?;
+                }
+                Err(std::io::Error::other("disk error"))
+            };
+            let error = write_or_undo(&file, "old", "new", replace).expect_err("a failure");
+            assert!(error.ends_with(ending), "{error}");
+            assert_eq!(read(&file).as_deref(), Ok(expected));
+        }
+    }
 }
