@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use tidegate::base::{Clock, SystemClock};
 use tidegate::config::{ConfiguredSource, Plan};
 use tidegate::event::{Name, Resource, Severity};
-use tidegate::router::{DETECTOR_FAILING, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING};
+use tidegate::router::{ALERTS_REFUSED, DETECTOR_FAILING, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING};
 use tidegate::sinks::console::escape;
 
 use crate::route::own_issue;
@@ -25,7 +25,8 @@ pub(crate) fn warnings(plan: &Plan) -> String {
         let subject = cluster.map_or_else(|| "without a cluster".to_owned(), |name| format!("of cluster {name}"));
         warn(&mut text, &subject, &lost(plan, plan.detectors().chain([SOURCE_UNAVAILABLE]), &resources));
     }
-    let own = [DETECTOR_FAILING, SINK_UNAVAILABLE, STORE_FAILING];
+    let refused = plan.accepts_alerts().then_some(ALERTS_REFUSED);
+    let own = [DETECTOR_FAILING, SINK_UNAVAILABLE, STORE_FAILING].into_iter().chain(refused);
     warn(&mut text, "about tidegate itself", &lost(plan, own, &[&Resource::new()]));
     if !text.is_empty() {
         text.push_str("To receive these issues, add a route with match = 'origin=\"tidegate\"', or an integration without filters.\n");

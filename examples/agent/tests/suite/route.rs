@@ -107,7 +107,7 @@ fn check_warns_about_own_issues_without_a_route() {
             ", group_by [site], repeat_interval 4 h, routes: 2\n",
             "    route       {team=\"db\"} except {env=\"dev\"}, group_wait 30 s\n",
             "warning: no integration receives these issues of cluster orders: ",
-            "about tidegate itself: detector-failing, sink-unavailable, store-failing\n",
+            "about tidegate itself: alerts-refused, detector-failing, sink-unavailable, store-failing\n",
         ],
     );
     for file in [file.replace("env=staging", "origin=tidegate"), file + PAGER] {
