@@ -53,7 +53,7 @@ impl Operator {
     }
 }
 
-/// Whether the limit on the memory of all regular expressions applies.
+/// Whether the limits on the operators of a regular expression and on the memory of all apply.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Budget {
     Limited,

@@ -127,10 +127,6 @@ fn engine(expression: &str) -> Result<Regex, String> {
 }
 
 fn build(expression: &str) -> Result<Regex, String> {
-    let operators = count_operators(expression);
-    if operators > MAX_OPERATORS {
-        return Err(format!("it has {operators} classes, groups and other operators; the maximum is {MAX_OPERATORS}"));
-    }
     // Files and silences can have expressions that only the `regex` crate accepts, such as `(?x) a b`.
     let tree = match go_syntax::translate(expression) {
         Some(translated) => parse(&translated).or_else(|cause| parse(expression).map_err(|_| cause))?,
@@ -147,16 +143,23 @@ fn build(expression: &str) -> Result<Regex, String> {
     })
 }
 
-/// Counts the classes, groups, repetitions and anchors. The parser needs several hundred bytes for each.
-///
-/// `|` and escaped punctuation do not count, so that long lists of host names stay valid.
+/// Refuses an expression that would take too much memory in the parser. A list of plain texts needs no parser.
+fn check_operators(expression: &str) -> Result<(), String> {
+    let operators = count_operators(expression);
+    if operators <= MAX_OPERATORS || literals(without_frame(expression)).is_some() {
+        return Ok(());
+    }
+    Err(format!("it has {operators} classes, groups and other operators; the maximum is {MAX_OPERATORS}"))
+}
+
+/// Counts the classes, groups, alternatives, repetitions and anchors. The parser needs several hundred bytes for each.
 fn count_operators(expression: &str) -> usize {
     let mut count = 0;
     let mut letters = expression.chars();
     while let Some(letter) = letters.next() {
         let is_operator = match letter {
             '\\' => letters.next().is_some_and(|escaped| "dDsSwWpPbBAz".contains(escaped)),
-            _ => ".[(*+?{^$".contains(letter),
+            _ => ".[(|*+?{^$".contains(letter),
         };
         count += usize::from(is_operator);
     }
@@ -234,6 +237,9 @@ impl Patterns {
     fn get(&mut self, expression: &str, budget: Budget) -> Result<Arc<Pattern>, String> {
         if let Some(pattern) = self.entries.get(expression).and_then(|(pattern, _)| pattern.upgrade()) {
             return Ok(pattern);
+        }
+        if budget == Budget::Limited {
+            check_operators(expression)?;
         }
         let pattern = Arc::new(Pattern::compile(expression)?);
         let size = size_of::<Pattern>() + expression.len() + pattern.size();
@@ -324,12 +330,16 @@ mod tests {
 
     #[test]
     fn operators_are_limited_before_the_parser_runs() {
-        for operator in [".", r"\d", "[a]", "()", "a*", "$"] {
-            let error = Pattern::compile(&operator.repeat(MAX_OPERATORS + 1)).expect_err(operator);
+        let mut patterns = Patterns::new(MAX_TOTAL);
+        for operator in [".", r"\d", "[a]", "()", "a*", "$", "|"] {
+            let expression = format!(".{}", operator.repeat(MAX_OPERATORS));
+            let error = patterns.get(&expression, Budget::Limited).expect_err(operator);
             assert!(error.contains("100001 classes"), "{operator}: {error}");
         }
-        assert!(Pattern::compile(&"$".repeat(MAX_OPERATORS)).is_ok());
-        assert_eq!(count_operators(r"(db1\.lan|db2\.lan|a\\d):\d+"), 3);
+        assert!(check_operators(&".".repeat(MAX_OPERATORS)).is_ok());
+        assert!(patterns.get(&"a|".repeat(MAX_OPERATORS + 1), Budget::Limited).is_ok());
+        assert!(patterns.get(&"$".repeat(MAX_OPERATORS + 1), Budget::Unlimited).is_ok());
+        assert_eq!(count_operators(r"(db1\.lan|db2\.lan|a\\d):\d+"), 5);
     }
 
     #[test]
