@@ -10,6 +10,7 @@ use tokio::time::timeout;
 
 use crate::args::CheckArgs;
 use crate::configuration::Configuration;
+use crate::context::Context;
 use crate::failure::Failure;
 use crate::query::Request;
 use crate::session::or_stopped;
@@ -20,8 +21,9 @@ use crate::{control, summary};
 const TIMEOUT: Duration = Duration::from_mins(2);
 
 /// Validates a file, and with `--probe` the credentials of its integrations and the figures that its sources measure.
-pub(crate) async fn run(args: CheckArgs, screen: &Screen) -> Result<String, Failure> {
-    let configuration = Configuration::read(args.file(), screen)?;
+pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Failure> {
+    let screen = &context.screen;
+    let configuration = Configuration::read(args.file(), &context.registry)?;
     let plan = &configuration.plan;
     configuration.check_proxy().map_err(|error| Failure::failed(&error))?;
     let mut text = format!("{} is valid:\n{}", escape(&configuration.name()), summary::components(plan, args.verbose));

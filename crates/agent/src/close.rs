@@ -15,6 +15,7 @@ use tokio::time::timeout;
 
 use crate::check::with_timeout;
 use crate::failure::chain;
+use crate::program::PROGRAM;
 use crate::query::Tools;
 
 /// The longest wait for a service that limits the rate.
@@ -32,7 +33,7 @@ pub(crate) async fn left_open(tools: &Tools, integrations: &[String]) -> Result<
     let alerts = tools.state.records().open_alerts(SystemClock::new().now()).await.map_err(|error| chain(&error))?;
     let removed = alerts.iter().filter(|(name, _)| !integrations.iter().any(|known| **known == ***name));
     let warning = |(name, alerts): (&Name, &Vec<Delivery>)| {
-        let advice = format!("to close them, add it again, stop tidegate and run `tidegate close {name}`");
+        let advice = format!("to close them, add it again, stop {PROGRAM} and run `{PROGRAM} close {name}`");
         format!("warning: {name} is not in the file but has open alerts: {}; {advice}\n", alerts.len())
     };
     Ok(removed.map(warning).collect())
@@ -40,7 +41,7 @@ pub(crate) async fn left_open(tools: &Tools, integrations: &[String]) -> Result<
 
 pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, String> {
     if tools.handle.is_some() {
-        return Err("tidegate is running; stop it first, so that it does not open the alerts again".to_owned());
+        return Err(format!("{PROGRAM} is running; stop it first, so that it does not open the alerts again"));
     }
     let name = &*request.integration;
     let integration = tools.integration(name)?;

@@ -1,23 +1,26 @@
 //! A valid configuration, and the program built from it.
 
+use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use tidegate::config::{ChangedSection, Config, ConfiguredSource, Plan, PlannedIntegration, Registry};
 use tidegate::http::{TransportError, check_proxy};
 use tidegate::router::Integration;
-use tidegate::sinks::console::{Screen, escape};
+use tidegate::sinks::console::escape;
 use tidegate::status::{Notifications, Status, StatusErrorKind, StatusPage};
 use tokio::sync::mpsc;
 
 use crate::args::{DEFAULT_FILE, RunArgs};
 use crate::changes;
+use crate::context::Context;
 use crate::failure::Failure;
 use crate::flags;
 use crate::gaps::GapWatch;
 use crate::guide;
 use crate::heartbeat::Heartbeat;
 use crate::integrations::{Created, Integrations};
+use crate::program::PROGRAM;
 use crate::query::Tools;
 use crate::readings::Readings;
 use crate::reload::{self, Listener, Reloader, Requests};
@@ -58,26 +61,17 @@ impl ConfigFile {
     }
 }
 
-/// Returns all components that a configuration can use. Consoles print on `screen`.
-pub(crate) fn registry(screen: &Screen) -> Registry {
-    let registry = Registry::standard().with_console(screen.clone());
-    #[cfg(all(feature = "slow-tests", unix))]
-    let registry = crate::feed::register(registry);
-    registry
-}
-
 impl Configuration {
     /// Reads a configuration file.
-    pub(crate) fn read(path: &Path, screen: &Screen) -> Result<Self, Failure> {
-        Self::build(path, Config::read(path).map_err(Failure::Config)?, screen)
+    pub(crate) fn read(path: &Path, registry: &Registry) -> Result<Self, Failure> {
+        Self::build(path, Config::read(path).map_err(Failure::Config)?, registry)
     }
 
     /// Builds the configuration of a file, with the integrations in its state folder.
-    pub(crate) fn build(path: &Path, config: Config, screen: &Screen) -> Result<Self, Failure> {
-        let registry = registry(screen);
-        let plan = config.build(&registry).map_err(Failure::Config)?;
+    pub(crate) fn build(path: &Path, config: Config, registry: &Registry) -> Result<Self, Failure> {
+        let plan = config.build(registry).map_err(Failure::Config)?;
         let integrations = plan.integrations().to_vec();
-        let created = Created::read(plan.storage().dir(), &registry)?;
+        let created = Created::read(plan.storage().dir(), registry)?;
         let mut names = created.integrations.iter().map(|created| created.integration().name());
         if let Some(name) = names.find(|name| plan.integration(name).is_some()) {
             let file = escape(&path.display().to_string()).into_owned();
@@ -90,8 +84,8 @@ impl Configuration {
     }
 
     /// Builds the default configuration with the given flags.
-    pub(crate) fn from_flags(args: &RunArgs, screen: &Screen) -> Result<Self, Failure> {
-        let plan = flags::build(args, &registry(screen))?.with_default_guide(guide::command());
+    pub(crate) fn from_flags(args: &RunArgs, registry: &Registry) -> Result<Self, Failure> {
+        let plan = flags::build(args, registry)?.with_default_guide(guide::command());
         Ok(Self { file: None, plan })
     }
 
@@ -118,13 +112,13 @@ impl Configuration {
     pub(crate) async fn start(
         self,
         readings: Option<Readings>,
-        screen: &Screen,
+        context: &Context,
     ) -> Result<(Session, Reloader), Failure> {
         // Destinations that need no proxy must still receive their alerts.
         if let Err(error) = self.check_proxy() {
             tracing::warn!(%error, "requests that need the proxy will fail");
         }
-        let mut text = format!("tidegate {} runs with {}:\n", env!("CARGO_PKG_VERSION"), escape(&self.name()));
+        let mut text = format!("{PROGRAM} {} runs with {}:\n", PROGRAM.version(), escape(&self.name()));
         for source in self.plan.sources() {
             summary::source(&mut text, source);
             // The details need a complete measurement, which would delay the start of the other sources in a file.
@@ -143,7 +137,7 @@ impl Configuration {
         let storage = self.plan.storage().clone();
         let stores = Stores::open(&storage).await?;
         let tests = ScheduledTests::new(stores.dir(), schedule(&self.plan));
-        let integrations = Integrations::new(stores.dir(), registry(screen));
+        let integrations = Integrations::new(stores.dir(), context.registry.clone());
         self.file.iter().for_each(|file| integrations.configure(file));
         let requests = Requests::new();
         let session = build(self.plan, &stores, None, &tests, &integrations, requests.sender.clone(), readings).await?;
@@ -155,12 +149,12 @@ impl Configuration {
         text.push_str(&dir.map(|dir| changes::since_last_start(dir, &components)).unwrap_or_default());
         text.push_str(&warnings);
         if is_default && Path::new(DEFAULT_FILE).exists() {
-            text.push_str("note: because of the flags, tidegate.toml is not used; to use it: tidegate run\n");
+            let _ = writeln!(text, "note: because of the flags, {DEFAULT_FILE} is not used; to use it: {PROGRAM} run");
         }
         text.push_str("Press Ctrl-C to stop.\n\n");
-        screen.print(crate::logging::report(tracing::Level::INFO, text));
+        context.screen.print(crate::logging::report(tracing::Level::INFO, text));
         let reloader =
-            Reloader::new(storage, stores, tests, integrations, requests, &session, screen).with_file(self.file);
+            Reloader::new(storage, stores, tests, integrations, requests, &session, context).with_file(self.file);
         Ok((session, reloader))
     }
 }
@@ -182,8 +176,8 @@ pub(crate) async fn build(
     let alerts = plan.alert_settings().cloned().unwrap_or_default();
     let gap_watch = GapWatch::default();
     let gaps = gap_watch.gaps().clone();
-    // The slow tests open many issues in a short time.
-    let is_steady = cfg!(not(feature = "slow-tests"));
+    let is_steady = PROGRAM.has_steady_issues();
+    let registry = managed.registry();
     let mut router =
         plan.into_router().with_detector(gap_watch).with_detector(tests.detector()).with_steady_issues(is_steady);
     if let Some(readings) = readings {
@@ -197,11 +191,8 @@ pub(crate) async fn build(
     if let Some(address) = address {
         let notifications = token.into_iter().fold(Notifications::new(), Notifications::with_token);
         // Any name of an alert is a valid kind.
-        let page = if accepts_alerts {
-            StatusPage::new()
-        } else {
-            StatusPage::new().with_issue_kinds(Registry::standard().issue_kinds())
-        };
+        let page =
+            if accepts_alerts { StatusPage::new() } else { StatusPage::new().with_issue_kinds(registry.issue_kinds()) };
         let page = page_token.into_iter().fold(page, StatusPage::with_token).with_integrations(managed.clone());
         let page = page.with_reload(move || reload::request_over_http(reloads.clone()));
         let status = Status::new(router.handle()).with_notifications(notifications).with_page(page).with_notes(notes);
@@ -214,7 +205,7 @@ pub(crate) async fn build(
         let is_own_port = |(_, former): &Listener| former.local_addr().is_ok_and(|own| own.port() == address.port());
         let bound = bound.map_err(|error| {
             if error.kind() == StatusErrorKind::InUse && former.is_some_and(is_own_port) {
-                return Failure::Failed(format!("`listen` has changed to {address}; restart tidegate to apply it"));
+                return Failure::Failed(format!("`listen` has changed to {address}; restart {PROGRAM} to apply it"));
             }
             Failure::failed(&error)
         })?;
@@ -223,6 +214,7 @@ pub(crate) async fn build(
     }
     let tools = match stores {
         Stores::Disk(_, state) => Some(Arc::new(Tools {
+            registry: registry.clone(),
             state: state.clone(),
             integrations,
             alerts,

@@ -11,6 +11,7 @@ use tidegate::sinks::console::escape;
 
 use crate::args::{DeadCommand, LetterArgs};
 use crate::failure::chain;
+use crate::program::PROGRAM;
 use crate::query::Tools;
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -55,12 +56,12 @@ pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, St
                 records.redeliver(&letters, &mut Random::from_entropy()).await.map_err(|error| chain(&error))?;
             let names: BTreeSet<_> = letters.iter().map(|letter| letter.integration.clone()).collect();
             let Some(handle) = &tools.handle else {
-                return Ok(format!("Dead letters to retry after the next start of tidegate: {count}.\n"));
+                return Ok(format!("Dead letters to retry after the next start of {PROGRAM}: {count}.\n"));
             };
             for name in names {
                 handle.redeliver(name).await.map_err(|error| chain(&error))?;
             }
-            Ok(format!("Dead letters retried now: {count}. `tidegate dead list` shows those rejected again.\n"))
+            Ok(format!("Dead letters retried now: {count}. `{PROGRAM} dead list` shows those rejected again.\n"))
         }
         Request::Drop(selection) => {
             let letters = select(tools, &selection).await?;
@@ -150,7 +151,7 @@ fn find<'a>(letters: &'a [KeptLetter], id: &str) -> Result<&'a KeptLetter, Strin
     let mut found = letters.iter().filter(|kept| !id.is_empty() && kept.letter.id.to_string().starts_with(id));
     match (found.next(), found.next()) {
         (Some(letter), None) => Ok(letter),
-        (None, _) => Err(format!("no dead letter {id:?}; `tidegate dead list` shows all")),
+        (None, _) => Err(format!("no dead letter {id:?}; `{PROGRAM} dead list` shows all")),
         (Some(_), Some(_)) => Err(format!("several dead letters start with {id:?}; add more characters")),
     }
 }

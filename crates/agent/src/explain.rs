@@ -7,9 +7,10 @@ use std::{fs, io};
 use serde::{Deserialize, Serialize};
 use tidegate::event::{EpisodeId, Event, IssueEvent, Name, Origin, figure};
 use tidegate::router::{About, Attempt, History, Holds, Integration, Records};
-use tidegate::sinks::console::{Screen, escape};
+use tidegate::sinks::console::escape;
 
 use crate::args::ExplainArgs;
+use crate::context::Context;
 use crate::failure::{Failure, chain};
 use crate::query::{self, Tools};
 use crate::{dead_letters, holds, route};
@@ -25,7 +26,7 @@ pub(crate) enum Request {
     Event(String),
 }
 
-pub(crate) async fn run(args: ExplainArgs, screen: &Screen) -> Result<String, Failure> {
+pub(crate) async fn run(args: ExplainArgs, context: &Context) -> Result<String, Failure> {
     let request = match (args.issue, args.event) {
         (_, Some(path)) => {
             let read =
@@ -35,7 +36,7 @@ pub(crate) async fn run(args: ExplainArgs, screen: &Screen) -> Result<String, Fa
         }
         (issue, None) => Request::Issue(issue.unwrap_or_default()),
     };
-    query::run(&args.state, query::Request::Explain(request), screen).await
+    query::run(&args.state, query::Request::Explain(request), context).await
 }
 
 pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, String> {

@@ -4,13 +4,13 @@ use std::error::Error;
 use std::fmt;
 use std::process::ExitCode;
 
-use clap::CommandFactory;
 use clap::error::ErrorKind;
 use tidegate::base::error::describe;
 use tidegate::config::ConfigErrors;
 use tidegate::sinks::console::escape;
 
 use crate::args::Args;
+use crate::program::PROGRAM;
 
 #[derive(Debug)]
 pub(crate) enum Failure {
@@ -56,19 +56,19 @@ impl Failure {
                     "dead" | "explain" | "mute" | "repair" => {
                         "To use the stored state without this file: --state-dir FOLDER\n"
                     }
-                    "replay" => "If tidegate is running, this works without the file: --state-dir FOLDER\n",
+                    "replay" => &format!("If {PROGRAM} is running, this works without the file: --state-dir FOLDER\n"),
                     _ => "",
                 };
                 format!("{errors}\n{advice}")
             }
-            Self::Variable(message) | Self::Failed(message) => format!("tidegate: {message}\n"),
+            Self::Variable(message) | Self::Failed(message) => format!("{PROGRAM}: {message}\n"),
         }
     }
 }
 
 /// Formats a message like clap's errors, with the usage of the subcommand.
 fn usage(subcommand: &str, message: &str) -> String {
-    let mut command = Args::command();
+    let mut command = Args::definition();
     command.build();
     let mut command = command.find_subcommand(subcommand).cloned().unwrap_or(command);
     command.error(ErrorKind::ValueValidation, message).render().to_string()

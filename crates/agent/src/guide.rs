@@ -1,20 +1,25 @@
 //! `tidegate guide`: prints the guide to a kind of issue.
 
+use tidegate::config::Registry;
 use tidegate::event::{Guide, text};
 
 use crate::failure::Failure;
+use crate::program::PROGRAM;
 
 /// Returns the location of the guide for a configuration without a URL.
 pub(crate) fn command() -> Guide {
-    Guide::command("tidegate guide")
+    Guide::command(&format!("{PROGRAM} guide"))
 }
 
 /// Returns the section on `kind`, or without one the introduction and all kinds.
-pub(crate) fn run(kind: Option<&str>) -> Result<String, Failure> {
+pub(crate) fn run(kind: Option<&str>, registry: &Registry) -> Result<String, Failure> {
     let Some(kind) = kind else {
         return Ok(format!("{}\nKinds of issue:\n{}\n", tidegate_guide::introduction(), list()));
     };
     tidegate_guide::section(kind).ok_or_else(|| {
+        if registry.issue_kinds().contains(&kind) {
+            return Failure::Failed(format!("the guide has no section on `{kind}`; see the remedy in the alert"));
+        }
         let nearest = text::nearest(kind, tidegate_guide::kinds());
         let suggestion = nearest.map(|nearest| format!("; did you mean `{nearest}`?")).unwrap_or_default();
         let kind = kind.escape_debug();

@@ -8,6 +8,7 @@ use tidegate_import::{MAX_SIZE, NoteKind, from_alertmanager};
 
 use crate::args::ImportArgs;
 use crate::failure::Failure;
+use crate::program::PROGRAM;
 
 /// Writes the converted file. Returns the notes and the next steps.
 pub(crate) fn run(args: &ImportArgs) -> Result<String, Failure> {
@@ -28,7 +29,7 @@ pub(crate) fn run(args: &ImportArgs) -> Result<String, Failure> {
         "review the notes, which are also at the top of the file"
     };
     Ok(format!(
-        "{}\nWrote {output}. Next:\n  1. {first_step}\n  2. tidegate check {output}\n  3. tidegate run {output}\n  \
+        "{}\nWrote {output}. Next:\n  1. {first_step}\n  2. {PROGRAM} check {output}\n  3. {PROGRAM} run {output}\n  \
          4. add the address in [status] to `alerting.alertmanagers` in prometheus.yml\n",
         import.report()
     ))

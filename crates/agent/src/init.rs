@@ -8,16 +8,15 @@ use std::fs::OpenOptions;
 use std::io::{self, ErrorKind, IsTerminal, Write};
 use std::path::Path;
 
-use tidegate::sinks::console::Screen;
-
 pub(crate) use self::settings::Destination;
 use self::settings::{STATUS_ADDRESS, Settings};
 use crate::args::{DEFAULT_FILE, InitArgs, SinkKind};
-use crate::configuration::registry;
+use crate::context::Context;
 use crate::failure::Failure;
+use crate::program::PROGRAM;
 
 /// Writes the file. Asks for the settings if none are given on the command line of a terminal.
-pub(crate) fn run(args: InitArgs, screen: &Screen) -> Result<String, Failure> {
+pub(crate) fn run(args: InitArgs, context: &Context) -> Result<String, Failure> {
     let path = args.file.display().to_string();
     if args.file.exists() {
         return Err(Failure::Failed(format!("{path} exists already; name another file, or edit this one")));
@@ -26,7 +25,7 @@ pub(crate) fn run(args: InitArgs, screen: &Screen) -> Result<String, Failure> {
         return Err(Failure::Failed(format!("cannot write {path}: its folder does not exist")));
     }
     let asks = args.is_empty() && io::stdin().is_terminal() && io::stderr().is_terminal();
-    let registry = registry(screen);
+    let registry = context.registry.clone();
     let mut settings = Settings::from(args);
     if asks {
         questions::ask(&mut settings, &registry).map_err(|error| match error.kind() {
@@ -69,15 +68,15 @@ fn next_steps(settings: &Settings, path: &str) -> String {
     private.extend(settings.may_contain_secret().then_some(path));
     let private = match private.join(", ") {
         names if names.is_empty() => names,
-        names => format!("Only you can read {names}. If another user runs tidegate, change the owner.\n"),
+        names => format!("Only you can read {names}. If another user runs {PROGRAM}, change the owner.\n"),
     };
     let file = if settings.file.as_os_str() == DEFAULT_FILE { String::new() } else { format!(" --config {path}") };
     let missing = settings.secret_files().into_iter().filter(|name| !settings.secret_path(name).exists());
     let mut steps: Vec<String> =
         missing.map(|name| format!("save the secret in the file {name}, next to {path}")).collect();
-    steps.push(format!("tidegate check --probe{file}    # checks the credentials"));
-    steps.push(format!("tidegate test{file}             # sends a test message"));
-    steps.push(format!("tidegate run{file}              # status page: http://{STATUS_ADDRESS}"));
+    steps.push(format!("{PROGRAM} check --probe{file}    # checks the credentials"));
+    steps.push(format!("{PROGRAM} test{file}             # sends a test message"));
+    steps.push(format!("{PROGRAM} run{file}              # status page: http://{STATUS_ADDRESS}"));
     let numbered = (1..).zip(steps).map(|(number, step)| format!("  {number}. {step}\n"));
     format!("Wrote {path}.\n{private}Next:\n{}", numbered.collect::<String>())
 }

@@ -106,7 +106,7 @@ pub(crate) struct Integrations {
 struct Shared {
     /// The state folder; `None` if the state is in memory.
     dir: Option<PathBuf>,
-    registry: Registry,
+    registry: Arc<Registry>,
     configured: Mutex<Vec<StoredIntegration>>,
     /// The integrations in the state folder; `None` until a client reads them after a change.
     created: Mutex<Option<Vec<StoredIntegration>>>,
@@ -116,10 +116,14 @@ struct Shared {
 }
 
 impl Integrations {
-    pub(crate) fn new(dir: Option<&Path>, registry: Registry) -> Self {
+    pub(crate) fn new(dir: Option<&Path>, registry: Arc<Registry>) -> Self {
         let (dir, changed) = (dir.map(Path::to_path_buf), Notify::new());
         let (configured, created, writer) = (Mutex::default(), Mutex::default(), Mutex::default());
         Self { shared: Arc::new(Shared { dir, registry, configured, created, writer, changed }) }
+    }
+
+    pub(crate) fn registry(&self) -> &Arc<Registry> {
+        &self.shared.registry
     }
 
     /// Replaces the integrations of the configuration file. Those in the state folder are read again.

@@ -62,12 +62,13 @@ pub(crate) fn start(screen: &Screen, run: Option<&RunArgs>) -> Result<(), String
     let targets = if with_issues && text.is_empty() { targets.with_target(ISSUES, Level::INFO) } else { targets };
     let subscriber = tracing_subscriber::registry().with(targets);
     let screen = screen.clone();
-    match format {
+    // This fails only if the program has installed its own subscriber, which then receives the messages.
+    let _ = match format {
         LogFormat::Text => {
-            subscriber.with(tracing_subscriber::fmt::layer().with_ansi(false).with_writer(Writer { screen })).init();
+            subscriber.with(tracing_subscriber::fmt::layer().with_ansi(false).with_writer(Writer { screen })).try_init()
         }
-        LogFormat::Json => subscriber.with(json::Lines { screen }).init(),
-    }
+        LogFormat::Json => subscriber.with(json::Lines { screen }).try_init(),
+    };
     Ok(())
 }
 

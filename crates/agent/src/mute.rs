@@ -4,11 +4,12 @@ use serde::{Deserialize, Serialize};
 use tidegate::base::{Clock, SystemClock};
 use tidegate::event::figure;
 use tidegate::router::{Mute, NewMute};
-use tidegate::sinks::console::{Screen, escape};
+use tidegate::sinks::console::escape;
 
 use crate::args::{MuteArgs, MuteCommand, NewMuteArgs};
-use crate::configuration::registry;
+use crate::context::Context;
 use crate::failure::{Failure, chain};
+use crate::program::PROGRAM;
 use crate::query::{self, Tools};
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -19,16 +20,16 @@ pub(crate) enum Request {
     End(String),
 }
 
-pub(crate) async fn run(args: MuteArgs, screen: &Screen) -> Result<String, Failure> {
+pub(crate) async fn run(args: MuteArgs, context: &Context) -> Result<String, Failure> {
     if args.command.is_some() && args.new != NewMuteArgs::default() {
         return Err(Failure::Usage("`list` and `end` cannot be combined with the arguments of a new mute".to_owned()));
     }
     let request = match args.command {
-        None => Request::Add(Box::new(new_mute(args.new, &registry(screen).issue_kinds())?)),
+        None => Request::Add(Box::new(new_mute(args.new, &context.registry.issue_kinds())?)),
         Some(MuteCommand::List) => Request::List,
         Some(MuteCommand::End { id }) => Request::End(id),
     };
-    query::run(&args.state, query::Request::Mute(request), screen).await
+    query::run(&args.state, query::Request::Mute(request), context).await
 }
 
 fn new_mute(args: NewMuteArgs, kinds: &[&str]) -> Result<Mute, Failure> {
@@ -83,7 +84,7 @@ async fn add(tools: &Tools, mute: Mute) -> Result<String, String> {
     let nodes = tools.handle.as_ref().map(|handle| handle.readings().nodes(SystemClock::new().now()));
     let note = nodes.and_then(|nodes| mute.matcher.note(&nodes)).map(|note| format!("note: {note}\n"));
     Ok(format!(
-        "Muted until {end}: {}\nMatching issues that are open now: {open}\n{}To end the mute: tidegate mute end {}\n",
+        "Muted until {end}: {}\nMatching issues that are open now: {open}\n{}To end the mute: {PROGRAM} mute end {}\n",
         escape(&matcher),
         note.unwrap_or_default(),
         mute.id
@@ -97,14 +98,16 @@ async fn end(tools: &Tools, id: &str) -> Result<String, String> {
     let mut found = mutes.iter().filter(is_meant);
     let mute = match (found.next(), found.next()) {
         (Some(mute), None) => mute,
-        (None, _) => return Err(format!("no mute {id:?}; `tidegate mute list` shows all")),
+        (None, _) => return Err(format!("no mute {id:?}; `{PROGRAM} mute list` shows all")),
         (Some(_), Some(_)) => return Err(format!("several mutes start with {id:?}; add more characters")),
     };
-    let (ended, effect) = match &tools.handle {
-        Some(handle) => (handle.unmute(mute.id.clone()).await, "Alerts about issues that are still open are sent now."),
-        None => {
-            (tools.state.records().unmute(&mute.id).await, "Delayed alerts are sent after the next start of tidegate.")
-        }
+    let ended = match &tools.handle {
+        Some(handle) => handle.unmute(mute.id.clone()).await,
+        None => tools.state.records().unmute(&mute.id).await,
+    };
+    let effect = match tools.handle {
+        Some(_) => "Alerts about issues that are still open are sent now.".to_owned(),
+        None => format!("Delayed alerts are sent after the next start of {PROGRAM}."),
     };
     ended.map_err(|error| chain(&error))?;
     Ok(format!("Ended: {}. {effect}\n", escape(&mute.matcher.to_string())))

@@ -2,17 +2,18 @@
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use tidegate::config::{Config, Storage};
+use tidegate::config::{Config, Registry, Storage};
 use tidegate::router::{AlertSettings, Handle, Integration, MuteWindow, StateDir};
-use tidegate::sinks::console::Screen;
 use tidegate::store::StoreErrorKind;
 
 use crate::args::StateArgs;
-use crate::configuration::registry;
+use crate::context::Context;
 use crate::failure::{Failure, chain};
 use crate::integrations::valid_integrations;
+use crate::program::PROGRAM;
 use crate::state::{self, LOGS, failure};
 use crate::{close, control, dead_letters, explain, mute, replay, route, status};
 
@@ -36,6 +37,7 @@ pub(crate) enum Request {
 /// Everything needed to answer a request.
 #[derive(Clone)]
 pub(crate) struct Tools {
+    pub(crate) registry: Arc<Registry>,
     pub(crate) state: StateDir,
     pub(crate) integrations: Vec<Integration>,
     pub(crate) alerts: AlertSettings,
@@ -57,7 +59,7 @@ impl Tools {
             Request::Explain(request) => explain::answer(self, request).await,
             Request::Route(request) => route::answer(self, request).await,
             Request::Status => status::answer(self).await,
-            Request::Reload => Err("tidegate is not running; it reads the configuration when it starts".to_owned()),
+            Request::Reload => Err(format!("{PROGRAM} is not running; it reads the configuration when it starts")),
         }
     }
 
@@ -82,18 +84,20 @@ pub(crate) struct Settings {
 
 impl Settings {
     /// Reads the valid parts of the file, and the integrations in the state folder. Reads no secrets.
-    pub(crate) fn read(config: Option<&Config>, dir: Option<&Path>, screen: &Screen) -> Self {
-        let registry = registry(screen);
-        let (mut planned, errors) = config.map(|config| config.integrations(&registry)).unwrap_or_default();
-        let (created, has_errors) = dir.map(|dir| valid_integrations(dir, &registry)).unwrap_or_default();
+    pub(crate) fn read(config: Option<&Config>, dir: Option<&Path>, context: &Context) -> Self {
+        let Context { registry, screen } = context;
+        let (mut planned, errors) = config.map(|config| config.integrations(registry)).unwrap_or_default();
+        let (created, has_errors) = dir.map(|dir| valid_integrations(dir, registry)).unwrap_or_default();
         planned.extend(created);
         if errors.is_some() || has_errors {
-            screen.say("note: integrations with errors are left out; `tidegate check` lists the errors\n");
+            screen.say(format!("note: integrations with errors are left out; `{PROGRAM} check` lists the errors\n"));
         }
-        let alerts = config.map(|config| config.alert_settings(&registry)).transpose();
-        let windows = config.map(|config| config.mutes(&registry)).transpose();
+        let alerts = config.map(|config| config.alert_settings(registry)).transpose();
+        let windows = config.map(|config| config.mutes(registry)).transpose();
         if alerts.is_err() || windows.is_err() {
-            screen.say("note: the mutes or severities of the file are left out; `tidegate check` lists the errors\n");
+            screen.say(format!(
+                "note: the mutes or severities of the file are left out; `{PROGRAM} check` lists the errors\n"
+            ));
         }
         Self {
             integrations: planned.iter().map(|planned| planned.integration().clone()).collect(),
@@ -142,11 +146,11 @@ pub(crate) fn stored(args: &StateArgs) -> Result<Stored, Failure> {
     let name = dir.display();
     let problem = match std::fs::metadata(&dir) {
         Err(error) if error.kind() == ErrorKind::NotFound && config.is_some() => {
-            format!("{name} does not exist: tidegate has not run with this `state_dir` of {file} yet")
+            format!("{name} does not exist: {PROGRAM} has not run with this `state_dir` of {file} yet")
         }
         Err(error) => format!("cannot read {name}: {error}"),
         Ok(_) if config.is_none() && !LOGS.iter().any(|log| dir.join(log).exists()) => {
-            format!("{name} is not a state folder of tidegate")
+            format!("{name} is not a state folder of {PROGRAM}")
         }
         Ok(_) => return Ok(Stored { dir, storage, config }),
     };
@@ -154,13 +158,14 @@ pub(crate) fn stored(args: &StateArgs) -> Result<Stored, Failure> {
 }
 
 /// Answers a request about the stored state, and prints the answer on standard output.
-pub(crate) async fn run(args: &StateArgs, request: Request, screen: &Screen) -> Result<String, Failure> {
+pub(crate) async fn run(args: &StateArgs, request: Request, context: &Context) -> Result<String, Failure> {
     let Stored { dir, storage, config } = stored(args)?;
     // The running program needs neither the file nor the secrets in the environment of this one.
     let answer = match state::open(&dir, &storage).await {
         Ok(state) => {
-            let Settings { integrations, alerts, windows } = Settings::read(config.as_ref(), Some(&dir), screen);
-            Tools { state, integrations, alerts, windows, handle: None }.answer(request).await
+            let Settings { integrations, alerts, windows } = Settings::read(config.as_ref(), Some(&dir), context);
+            let registry = context.registry.clone();
+            Tools { registry, state, integrations, alerts, windows, handle: None }.answer(request).await
         }
         Err(error) if error.kind() == StoreErrorKind::InUse => control::send(&dir, &request)
             .await

@@ -6,25 +6,29 @@ use std::path::Path;
 use std::time::Duration;
 
 use serde_json::Value;
+use tidegate::config::Registry;
 use tidegate::simulated::Recorder;
-use tidegate::sinks::console::{Screen, escape};
+use tidegate::sinks::console::escape;
 use tidegate::sources::kurrentdb::{GossipResponse, KurrentDb};
 use tokio::time::sleep;
 
 use crate::args::RecordArgs;
 use crate::configuration::Configuration;
+use crate::context::Context;
 use crate::failure::Failure;
+use crate::program::PROGRAM;
 use crate::stop::Stop;
 
 const SHORTEST_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Records until a signal arrives or the time is over.
-pub(crate) async fn run(args: RecordArgs, screen: &Screen) -> Result<String, Failure> {
+pub(crate) async fn run(args: RecordArgs, context: &Context) -> Result<String, Failure> {
+    let screen = &context.screen;
     if args.interval < SHORTEST_INTERVAL {
         let (interval, shortest) = (args.interval.as_secs_f64(), SHORTEST_INTERVAL.as_secs_f64());
         return Err(Failure::Usage(format!("--interval is {interval} s; the shortest is {shortest} s")));
     }
-    let source = source(&args, screen)?;
+    let source = source(&args, &context.registry)?;
     let name = escape(&args.file.display().to_string()).into_owned();
     let failed = |error: std::io::Error| Failure::Failed(format!("cannot write {name}: {error}"));
     let mut stop = Stop::listen()?;
@@ -46,16 +50,16 @@ pub(crate) async fn run(args: RecordArgs, screen: &Screen) -> Result<String, Fai
     }
     recorder.finish().map_err(failed)?;
     let noun = if lines == 1 { "response" } else { "different responses" };
-    Ok(format!("Recorded {lines} {noun} to {name}. To replay them: tidegate simulate --recording {name}\n"))
+    Ok(format!("Recorded {lines} {noun} to {name}. To replay them: {PROGRAM} simulate --recording {name}\n"))
 }
 
 /// Returns the cluster with the nodes on the command line, or one of the configuration file.
-fn source(args: &RecordArgs, screen: &Screen) -> Result<KurrentDb, Failure> {
+fn source(args: &RecordArgs, registry: &Registry) -> Result<KurrentDb, Failure> {
     if !args.nodes.is_empty() {
         let source = KurrentDb::builder("recorded").with_nodes(&args.nodes).build();
         return source.map_err(|error| Failure::Usage(error.to_string()));
     }
-    let configuration = Configuration::read(&args.config, screen)?;
+    let configuration = Configuration::read(&args.config, registry)?;
     let all: Vec<&KurrentDb> = configuration.plan.sources().iter().filter_map(|source| source.kurrentdb()).collect();
     let name = |source: &&KurrentDb| source.cluster().cluster.as_deref().unwrap_or_default().to_owned();
     let is_selected = |source: &&&KurrentDb| args.cluster.as_ref().is_none_or(|cluster| *cluster == name(source));
@@ -64,7 +68,7 @@ fn source(args: &RecordArgs, screen: &Screen) -> Result<KurrentDb, Failure> {
     match (selected.as_slice(), &args.cluster) {
         ([source], _) => Ok((**source).clone()),
         _ if all.is_empty() => Err(Failure::Usage(format!(
-            "{file} has no source of type kurrentdb; add one, or name the nodes: tidegate record {} http://127.0.0.1:2113",
+            "{file} has no source of type kurrentdb; add one, or name the nodes: {PROGRAM} record {} http://127.0.0.1:2113",
             args.file.display()
         ))),
         (_, Some(cluster)) => Err(Failure::Usage(format!("unknown cluster {cluster:?}; {file} has {names}"))),

@@ -8,16 +8,18 @@ use std::time::Duration;
 
 use tidegate::config::{ChangedSection, Difference, Plan, Storage};
 use tidegate::router::{Handle, RouterError};
-use tidegate::sinks::console::{Screen, escape};
+use tidegate::sinks::console::escape;
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::sleep;
 
 use crate::configuration::{ConfigFile, Configuration, build};
+use crate::context::Context;
 use crate::control::Response;
 use crate::failure::Failure;
 use crate::file_watch::FileWatch;
 use crate::integrations::Integrations;
+use crate::program::PROGRAM;
 use crate::query::Tools;
 use crate::scheduled_tests::{ScheduledTests, schedule};
 use crate::session::Session;
@@ -75,7 +77,7 @@ pub(crate) async fn request_over_http(reloads: mpsc::Sender<Request>) -> Result<
 
 async fn send(reloads: &mpsc::Sender<Request>, is_http: bool) -> Response {
     let (reply, result) = oneshot::channel();
-    let stopped = || "tidegate has stopped".to_owned();
+    let stopped = || format!("{PROGRAM} has stopped");
     reloads.send(Request { reply: Some(reply), is_http }).await.map_err(|_| stopped())?;
     result.await.map_err(|_| stopped())?
 }
@@ -96,7 +98,7 @@ pub(crate) struct Reloader {
     /// The tools that answer requests on the control socket.
     tools: Option<watch::Sender<Arc<Tools>>>,
     requests: Requests,
-    screen: Screen,
+    context: Context,
 }
 
 /// A session with a new configuration, which starts when the present one has stopped.
@@ -114,12 +116,13 @@ impl Reloader {
         integrations: Integrations,
         requests: Requests,
         session: &Session,
-        screen: &Screen,
+        context: &Context,
     ) -> Self {
         let tools = session.tools.clone().map(watch::Sender::new);
-        let (listener, screen) = (session.listener.clone(), screen.clone());
+        let listener = session.listener.clone();
+        let context = context.clone();
         let file_watch = None;
-        Self { file: None, file_watch, storage, stores, tests, integrations, listener, tools, requests, screen }
+        Self { file: None, file_watch, storage, stores, tests, integrations, listener, tools, requests, context }
     }
 
     pub(crate) fn with_file(self, file: Option<ConfigFile>) -> Self {
@@ -200,12 +203,12 @@ impl Reloader {
     /// Reads the configuration and applies it. Returns a description of the changes, and another session if one is needed.
     async fn reload(&mut self, handle: &Handle, cause: Cause) -> Result<(Option<Session>, String), Failure> {
         let Some(before) = &self.file else {
-            return Err(Failure::Failed("tidegate runs without a configuration file".to_owned()));
+            return Err(Failure::Failed(format!("{PROGRAM} runs without a configuration file")));
         };
         let configuration = match cause {
-            Cause::Request | Cause::File => Configuration::read(&before.path, &self.screen)?,
+            Cause::Request | Cause::File => Configuration::read(&before.path, &self.context.registry)?,
             // The file may have changes that are not finished.
-            Cause::Api => Configuration::build(&before.path, before.config.clone(), &self.screen)?,
+            Cause::Api => Configuration::build(&before.path, before.config.clone(), &self.context.registry)?,
         };
         let Configuration { file: Some(file), plan } = configuration else {
             return Err(Failure::Failed("there is no configuration file".to_owned()));
@@ -243,7 +246,7 @@ impl Reloader {
             storage if storage.bulk_bytes() != self.storage.bulk_bytes() => "bulk_size",
             _ => return Ok(()),
         };
-        Err(Failure::Failed(format!("`{changed}` has changed; restart tidegate to apply it")))
+        Err(Failure::Failed(format!("`{changed}` has changed; restart {PROGRAM} to apply it")))
     }
 
     /// Applies new and changed integrations to the running router, and adds them to `applied`. Returns whether this
@@ -283,7 +286,7 @@ impl Reloader {
     }
 
     fn report(&self, text: String, request: Request) {
-        self.screen.print(crate::logging::report(tracing::Level::INFO, text.clone()));
+        self.context.screen.print(crate::logging::report(tracing::Level::INFO, text.clone()));
         respond(request, Ok(text));
     }
 }
@@ -317,7 +320,7 @@ fn refuse(failure: &Failure, request: Request) {
         tracing::error!("{failure}");
         failure.to_string()
     };
-    tracing::error!("the configuration was not reloaded; tidegate continues with the previous one");
+    tracing::error!("the configuration was not reloaded; {PROGRAM} continues with the previous one");
     respond(request, Err(format!("not reloaded, the agent continues with its previous configuration: {text}")));
 }
 

@@ -11,6 +11,7 @@ use tidegate::sinks::console::escape;
 
 use crate::args::ReplayArgs;
 use crate::failure::chain;
+use crate::program::PROGRAM;
 use crate::query::Tools;
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -47,7 +48,9 @@ pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, St
             handle.replay(request.integration.as_str()).await.map_err(|error| chain(&error))?;
             text.push_str("They are being sent now.\n");
         }
-        None => text.push_str("They will be sent after the next start of tidegate.\n"),
+        None => {
+            let _ = writeln!(text, "They will be sent after the next start of {PROGRAM}.");
+        }
     }
     Ok(text)
 }

@@ -8,11 +8,13 @@ use tidegate::base::{Clock, SystemClock};
 use tidegate::config::Registry;
 use tidegate::event::{EpisodeId, IssueEvent, IssueKey, Labels, Resource, Severity};
 use tidegate::router::{AlertSettings, Holds, Integration, Selection};
-use tidegate::sinks::console::{Screen, escape};
+use tidegate::sinks::console::escape;
 
 use crate::args::RouteArgs;
+use crate::context::Context;
 use crate::failure::Failure;
 use crate::holds;
+use crate::program::PROGRAM;
 use crate::query::{self, Settings, Tools};
 use crate::summary::row;
 
@@ -20,17 +22,17 @@ use crate::summary::row;
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Request(Labels);
 
-pub(crate) async fn run(args: RouteArgs, screen: &Screen) -> Result<String, Failure> {
+pub(crate) async fn run(args: RouteArgs, context: &Context) -> Result<String, Failure> {
     // As in Prometheus, an empty label is a missing one.
     let labels: Labels = args.labels.into_iter().filter(|(_, value)| !value.is_empty()).collect();
     if labels.is_empty() {
         return Err(Failure::Usage("all labels are empty; an alert needs one with a value".to_owned()));
     }
     let Some(config) = query::config_without_state(&args.state)? else {
-        return query::run(&args.state, query::Request::Route(Request(labels)), screen).await;
+        return query::run(&args.state, query::Request::Route(Request(labels)), context).await;
     };
-    let Settings { integrations, alerts, windows } = Settings::read(Some(&config), None, screen);
-    let issue = issue(labels, &alerts).map_err(Failure::Failed)?;
+    let Settings { integrations, alerts, windows } = Settings::read(Some(&config), None, context);
+    let issue = issue(labels, &alerts, &context.registry).map_err(Failure::Failed)?;
     let text = describe(&issue, &integrations, &holds::of_stopped_agent(Vec::new(), &windows));
     query::print(text + "There is no state folder, so only the mutes in the file were checked, and no inhibitions.\n")
         .await
@@ -40,19 +42,19 @@ pub(crate) async fn answer(tools: &Tools, Request(labels): Request) -> Result<St
     if tools.integrations.is_empty() {
         return Err("this needs a configuration file with a valid integration: use --config".to_owned());
     }
-    let issue = issue(labels, &tools.alerts)?;
+    let issue = issue(labels, &tools.alerts, &tools.registry)?;
     let mut text = describe(&issue, &tools.integrations, &holds::read(tools).await?);
     if tools.handle.is_none() {
-        text.push_str("tidegate is not running, so inhibitions were not checked.\n");
+        let _ = writeln!(text, "{PROGRAM} is not running, so inhibitions were not checked.");
     }
     Ok(text)
 }
 
 /// Returns the issue with this view as labels.
-fn issue(labels: Labels, alerts: &AlertSettings) -> Result<IssueEvent, String> {
+fn issue(labels: Labels, alerts: &AlertSettings, registry: &Registry) -> Result<IssueEvent, String> {
     let now = SystemClock::new().now();
     if labels.value("origin").is_none_or(|origin| &**origin != "tidegate") {
-        return Ok(alerts.preview(labels, &Registry::standard().issue_kinds(), now));
+        return Ok(alerts.preview(labels, &registry.issue_kinds(), now));
     }
     let kind = labels.value("alertname").ok_or("an own issue needs its kind, such as alertname=disk-usage")?;
     let word = labels.value("severity").map_or("warning", |word| word);

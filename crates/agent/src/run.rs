@@ -2,11 +2,11 @@
 
 use std::future::pending;
 
-use tidegate::sinks::console::Screen;
 use tokio::task::JoinSet;
 
 use crate::args::{DEFAULT_FILE, RunArgs};
 use crate::configuration::Configuration;
+use crate::context::Context;
 use crate::failure::Failure;
 use crate::readings::Readings;
 use crate::session::{RELOAD, or_stopped};
@@ -14,7 +14,8 @@ use crate::status_line;
 use crate::stop::Stop;
 
 /// Monitors until stopped. Returns a summary of the end.
-pub(crate) async fn run(args: RunArgs, screen: &Screen) -> Result<String, Failure> {
+pub(crate) async fn run(args: RunArgs, context: &Context) -> Result<String, Failure> {
+    let screen = &context.screen;
     let mut stop = Stop::listen()?;
     let is_default = args.file().is_none();
     if is_default && args.watch_config {
@@ -22,12 +23,12 @@ pub(crate) async fn run(args: RunArgs, screen: &Screen) -> Result<String, Failur
         return Err(Failure::Usage(message));
     }
     let configuration = match args.file() {
-        Some(path) => Configuration::read(path, screen)?,
-        None => Configuration::from_flags(&args, screen)?,
+        Some(path) => Configuration::read(path, &context.registry)?,
+        None => Configuration::from_flags(&args, &context.registry)?,
     };
     // JSON on a terminal is for programs, which cannot handle a line that rewrites itself.
     let readings = (is_default && !args.print.json).then(|| Readings::new(screen.clone(), &args.rules));
-    let (mut session, mut reloader) = match or_stopped(configuration.start(readings, screen), stop.signal()).await {
+    let (mut session, mut reloader) = match or_stopped(configuration.start(readings, context), stop.signal()).await {
         Ok(started) => started?,
         Err(signal) => return Ok(format!("Stopped by {signal} before monitoring began.\n")),
     };

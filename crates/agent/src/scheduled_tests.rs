@@ -15,6 +15,7 @@ use tidegate::event::{Event, IssueKey, Resource, Severity, Signal, time};
 use tidegate::router::{Integration, send_test};
 
 use crate::private_file;
+use crate::program::PROGRAM;
 
 /// The file in the state folder with the results of the last tests.
 const FILE: &str = "last-tests.json";
@@ -202,7 +203,7 @@ fn failed(name: &str, error: &str) -> IssueDetails {
         severity: Severity::Error,
         summary: format!("Test message to integration {name} failed"),
         cause: format!("Integration {name} did not accept its scheduled test message: {error}."),
-        remedy: format!("Run `tidegate test {name}`, and correct the error that it prints.").into(),
+        remedy: format!("Run `{PROGRAM} test {name}`, and correct the error that it prints.").into(),
         evidence: Vec::new(),
     }
 }

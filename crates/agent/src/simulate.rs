@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use std::path::Path;
 use std::time::Duration;
 
-use tidegate::config::Plan;
+use tidegate::config::{Plan, Registry};
 use tidegate::detect::{Detector, NodeFatal, ScavengeFailed};
 use tidegate::event::{IssueEvent, Name, Resource};
 use tidegate::router::{Handle, Health, ISSUE_DIGEST, Integration, IntegrationStatus, RouterBuilder, Snapshot};
@@ -15,9 +15,11 @@ use tokio::time::{Instant, sleep};
 
 use crate::args::{RunArgs, SimulateArgs};
 use crate::configuration::Configuration;
+use crate::context::Context;
 use crate::counter::{self, Counter};
 use crate::failure::Failure;
 use crate::gaps::Gaps;
+use crate::program::PROGRAM;
 use crate::session::{End, Session};
 use crate::status_line;
 use crate::stop::Stop;
@@ -66,12 +68,12 @@ impl Default for Simulation {
 }
 
 /// Plays the simulation to its end and returns a summary.
-pub(crate) async fn run(args: SimulateArgs, screen: &Screen) -> Result<String, Failure> {
+pub(crate) async fn run(args: SimulateArgs, context: &Context) -> Result<String, Failure> {
     let mut stop = Stop::listen()?;
     let counter = Counter::new();
     let end = match args.scenario {
-        Simulation::Cluster(scenario) => play_cluster(scenario, &args, &counter, screen, &mut stop).await?,
-        Simulation::Fault(fault) => play_fault(fault, &args, &counter, screen, &mut stop).await?,
+        Simulation::Cluster(scenario) => play_cluster(scenario, &args, &counter, context, &mut stop).await?,
+        Simulation::Fault(fault) => play_fault(fault, &args, &counter, context, &mut stop).await?,
     };
     result(&end, &counter, args.recording.is_some())
 }
@@ -80,9 +82,10 @@ async fn play_cluster(
     scenario: Scenario,
     args: &SimulateArgs,
     counter: &Counter,
-    screen: &Screen,
+    context: &Context,
     stop: &mut Stop,
 ) -> Result<End, Failure> {
+    let screen = &context.screen;
     let builder = match &args.recording {
         Some(path) => {
             let recording = Recording::read(path).map_err(|error| Failure::Usage(format!("--recording: {error}")))?;
@@ -92,7 +95,7 @@ async fn play_cluster(
     };
     let cluster = builder.with_speed(args.speed).build();
     let cluster = cluster.map_err(|error| Failure::Usage(format!("--{error}")))?;
-    let (mut plan, components) = read_plan(args, screen)?;
+    let (mut plan, components) = read_plan(args, &context.registry)?;
     let mut text = opening(&cluster, args.recording.as_deref());
     if scenario.name() == ISSUE_DIGEST {
         let limit = |one: &Integration| one.policy().clone().with_new_issues_per_minute(DIGEST_LIMIT);
@@ -126,14 +129,15 @@ async fn play_fault(
     fault: Fault,
     args: &SimulateArgs,
     counter: &Counter,
-    screen: &Screen,
+    context: &Context,
     stop: &mut Stop,
 ) -> Result<End, Failure> {
-    let (plan, components) = read_plan(args, screen)?;
+    let screen = &context.screen;
+    let (plan, components) = read_plan(args, &context.registry)?;
     let component = Component::new(fault);
     let session = session(component.add_to(plan.into_router()), counter)?;
-    let version = env!("CARGO_PKG_VERSION");
-    screen.say(format!("tidegate {version} simulates a fault of its own, in real time.\n{components}"));
+    let version = PROGRAM.version();
+    screen.say(format!("{PROGRAM} {version} simulates a fault of its own, in real time.\n{components}"));
 
     let handle = session.router.handle();
     let is_over = Cell::new(false);
@@ -151,10 +155,10 @@ async fn play_fault(
 }
 
 /// Returns the detectors and integrations of the configuration, and their description.
-fn read_plan(args: &SimulateArgs, screen: &Screen) -> Result<(Plan, String), Failure> {
+fn read_plan(args: &SimulateArgs, registry: &Registry) -> Result<(Plan, String), Failure> {
     let configuration = match &args.config {
-        Some(path) => Configuration::read(path, screen)?,
-        None => Configuration::from_flags(&RunArgs::default(), screen)?,
+        Some(path) => Configuration::read(path, registry)?,
+        None => Configuration::from_flags(&RunArgs::default(), registry)?,
     };
     let name = escape(&configuration.name()).into_owned();
     // The simulated cluster is not among the `cluster_ids` of a file.
@@ -205,9 +209,9 @@ fn opening(cluster: &Cluster, recording: Option<&Path>) -> String {
     };
     let seconds = cluster.duration().as_secs_f64();
     format!(
-        "tidegate {} {action} the nodes {nodes}.\n\
+        "{PROGRAM} {} {action} the nodes {nodes}.\n\
          {:.0} minutes take {seconds:.1} s. Until then the nodes respond: curl http://{}{pages}\n",
-        env!("CARGO_PKG_VERSION"),
+        PROGRAM.version(),
         seconds * cluster.speed() / 60.0,
         cluster.addresses()[0],
     )

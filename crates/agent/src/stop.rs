@@ -9,6 +9,7 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 use crate::failure::Failure;
+use crate::program::PROGRAM;
 use crate::reload;
 
 /// Signals within this time are one. `timeout` sends two at once, for example.
@@ -104,7 +105,7 @@ impl Stop {
                 _ = signals.user_1.recv() => "SIGUSR1",
                 _ = signals.user_2.recv() => "SIGUSR2",
             };
-            tracing::warn!("{ignored} is ignored; `tidegate reload` applies a changed configuration");
+            tracing::warn!("{ignored} is ignored; `{PROGRAM} reload` applies a changed configuration");
         }
     }
 

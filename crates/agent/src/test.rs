@@ -10,13 +10,15 @@ use tidegate::sinks::console::{Screen, escape};
 use crate::args::TestArgs;
 use crate::check::{advice, probe};
 use crate::configuration::Configuration;
+use crate::context::Context;
 use crate::failure::Failure;
 use crate::session::or_stopped;
 use crate::stop::Stop;
 
 /// Checks the credentials of the selected integrations and sends a test message to each.
-pub(crate) async fn run(args: TestArgs, screen: &Screen) -> Result<String, Failure> {
-    let configuration = Configuration::read(&args.file.config, screen)?;
+pub(crate) async fn run(args: TestArgs, context: &Context) -> Result<String, Failure> {
+    let screen = &context.screen;
+    let configuration = Configuration::read(&args.file.config, &context.registry)?;
     let all: Vec<&Integration> =
         configuration.plan.integrations().iter().map(PlannedIntegration::integration).collect();
     for name in &args.names {

@@ -21,13 +21,13 @@ fn layers() -> Vec<(&'static str, u8)> {
     rows.flat_map(|(layer, folders)| folders.split('`').skip(1).step_by(2).map(move |folder| (folder, layer))).collect()
 }
 
-/// Returns the layer of the crate in `folder`, a path relative to the workspace.
+/// Returns the layer of the crate in `folder`, a path relative to the workspace. The last row that matches applies.
 fn layer(folder: &str) -> Option<u8> {
     let folder = folder.strip_prefix("crates/").unwrap_or(folder);
     let parent = folder.rsplit_once('/').map(|(parent, _)| format!("{parent}/*"));
     layers()
         .into_iter()
-        .find(|(known, _)| *known == folder || Some(*known) == parent.as_deref())
+        .rfind(|(known, _)| *known == folder || Some(*known) == parent.as_deref())
         .map(|(_, layer)| layer)
 }
 

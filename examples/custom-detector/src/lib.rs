@@ -10,7 +10,7 @@ use tidegate::config::{DurationConfig, Registry};
 use tidegate::detect::{Condition, Detector, Finding, IssueDetails};
 use tidegate::event::{Event, IssueKey, LogRecord, Resource, Severity, Signal, figure, text};
 
-/// The settings in `[detector.projection-faulted]`.
+/// The settings in `[detector.projection-error]`.
 #[derive(Debug, Clone, Deserialize)]
 pub struct LogTextConfig {
     /// The text to search for.
@@ -92,9 +92,14 @@ impl Detector for LogText {
     fn tick(&mut self, _now: DateTime<Utc>, _findings: &mut Vec<Finding>) {}
 }
 
-/// Returns the standard registry with `[detector.projection-faulted]` added.
+/// Returns the standard registry with `[detector.projection-error]` added.
 pub fn registry() -> Registry {
-    Registry::standard().with_detector("projection-faulted", |section| {
+    register(Registry::standard())
+}
+
+/// Adds `[detector.projection-error]` to a registry.
+pub fn register(registry: Registry) -> Registry {
+    registry.with_detector("projection-error", |section| {
         let config: LogTextConfig = section.parse()?;
         if config.text.is_empty() {
             return Err(section.refuse_at("text", "`text` is empty; it must be a part of a log message"));

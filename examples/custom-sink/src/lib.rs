@@ -71,7 +71,12 @@ impl Dialect for Board {
 
 /// Returns the standard registry with `sink = "board"` added.
 pub fn registry() -> Registry {
-    Registry::standard().with_sink("board", |section| {
+    register(Registry::standard())
+}
+
+/// Adds `sink = "board"` to a registry.
+pub fn register(registry: Registry) -> Registry {
+    registry.with_sink("board", |section| {
         let config: BoardConfig = section.parse()?;
         let transport = HttpTransport::new().map_err(|error| section.refuse(error))?;
         transport.check(&config.url).map_err(|error| section.refuse_at("url", error))?;

@@ -8,6 +8,7 @@ use clap::ValueEnum;
 use tidegate::config::{Config, ConfigError, Registry};
 
 use crate::args::{InitArgs, SinkKind};
+use crate::program::PROGRAM;
 
 /// An integration and its destination, such as a channel.
 pub(crate) type Destination = (SinkKind, Option<String>);
@@ -159,7 +160,7 @@ impl Settings {
 
     /// Returns the text of the file. `secret` returns the TOML value of a secret, from its file name and a sample.
     fn text_with(&self, secret: impl Fn(&str, &str) -> String) -> String {
-        let mut text = "# The configuration of tidegate. To validate it: tidegate check\n\n".to_owned();
+        let mut text = format!("# The configuration of {PROGRAM}. To validate it: {PROGRAM} check\n\n");
         // Writing to a String cannot fail.
         text.push_str("[status]                            # the status page and health checks\n");
         let _ = write!(text, "listen = \"{STATUS_ADDRESS}\"\n\n");
@@ -179,7 +180,7 @@ impl Settings {
             let keys = sink.keys(&quote(destination.as_deref().unwrap_or_default()), &secret);
             let _ = write!(text, "[[integration]]\nname = \"{name}\"\nsink = \"{}\"\n{keys}\n", sink.name());
         }
-        text + DETECTORS
+        text + &DETECTORS.replace("tidegate", PROGRAM.name())
     }
 
     fn kurrentdb(&self, password: &str) -> String {

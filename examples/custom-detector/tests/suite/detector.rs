@@ -7,7 +7,7 @@ use tidegate::event::{LogRecord, Resource, Signal};
 use tidegate_example_custom_detector::LogText;
 use tidegate_testkit::sample::{self, Episode};
 
-const KIND: &str = "projection-faulted";
+const KIND: &str = "projection-error";
 
 /// A detector that closes an issue after ten quiet minutes.
 fn detector() -> LogText {

@@ -3,10 +3,11 @@
 const GUIDE: &str = include_str!("../../../../docs/extend.md");
 
 /// The files that the guide quotes.
-const FILES: [&str; 9] = [
+const FILES: [&str; 10] = [
     include_str!("../../board.toml"),
     include_str!("../../src/lib.rs"),
     include_str!("conformance.rs"),
+    include_str!("../../../custom-agent/src/main.rs"),
     include_str!("../../../custom-detector/src/lib.rs"),
     include_str!("../../../custom-detector/src/main.rs"),
     include_str!("../../../custom-detector/tidegate.toml"),

@@ -1,0 +1,28 @@
+//! The arguments of `tidegate check`.
+
+use std::path::{Path, PathBuf};
+
+use super::{DEFAULT_FILE, path};
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct CheckArgs {
+    /// The configuration file
+    #[arg(value_name = "FILE", default_value = DEFAULT_FILE, value_parser = path())]
+    file: PathBuf,
+    /// The same as FILE
+    #[arg(short, long, value_name = "FILE", conflicts_with = "file", value_parser = path())]
+    config: Option<PathBuf>,
+    /// Also list the detectors that the file does not change, with their limits
+    #[arg(short, long)]
+    pub(crate) verbose: bool,
+    /// Also check the credentials of each integration and the values that the monitored nodes report, without sending a
+    /// message
+    #[arg(long)]
+    pub(crate) probe: bool,
+}
+
+impl CheckArgs {
+    pub(crate) fn file(&self) -> &Path {
+        self.config.as_ref().unwrap_or(&self.file)
+    }
+}

@@ -1,0 +1,17 @@
+//! The arguments of `tidegate explain`.
+
+use std::path::PathBuf;
+
+use super::StateArgs;
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct ExplainArgs {
+    #[command(flatten)]
+    pub(crate) state: StateArgs,
+    /// The ID of the issue or a part of it, such as disk-usage or a node; or an episode as printed on the terminal
+    #[arg(value_name = "ISSUE", required_unless_present = "event")]
+    pub(crate) issue: Option<String>,
+    /// Explain the event in this JSON file; - reads standard input
+    #[arg(long, value_name = "FILE", conflicts_with = "issue")]
+    pub(crate) event: Option<PathBuf>,
+}
