@@ -30,7 +30,7 @@ pub(crate) use self::close::CloseArgs;
 pub(crate) use self::dead::{DeadArgs, DeadCommand, LetterArgs};
 pub(crate) use self::explain::ExplainArgs;
 pub(crate) use self::import::ImportArgs;
-pub(crate) use self::init::{InitArgs, SinkKind};
+pub(crate) use self::init::InitArgs;
 pub(crate) use self::mute::{MuteArgs, MuteCommand, NewMuteArgs};
 pub(crate) use self::record::RecordArgs;
 pub(crate) use self::repair::RepairArgs;

@@ -1,5 +1,6 @@
 //! `tidegate init`: writes a first configuration file.
 
+mod integration;
 mod prompt;
 mod questions;
 mod settings;
@@ -8,9 +9,9 @@ use std::fs::OpenOptions;
 use std::io::{self, ErrorKind, IsTerminal, Write};
 use std::path::Path;
 
-pub(crate) use self::settings::Destination;
+use self::integration::Integration;
 use self::settings::{STATUS_ADDRESS, Settings};
-use crate::args::{DEFAULT_FILE, InitArgs, SinkKind};
+use crate::args::{DEFAULT_FILE, InitArgs};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::program::PROGRAM;
@@ -26,7 +27,7 @@ pub(crate) fn run(args: InitArgs, context: &Context) -> Result<String, Failure> 
     }
     let asks = args.is_empty() && io::stdin().is_terminal() && io::stderr().is_terminal();
     let registry = context.registry.clone();
-    let mut settings = Settings::from(args);
+    let mut settings = Settings::new(args, &registry).map_err(Failure::Usage)?;
     if asks {
         questions::ask(&mut settings, &registry).map_err(|error| match error.kind() {
             ErrorKind::UnexpectedEof => Failure::Failed("cancelled; no file was written".to_owned()),
@@ -34,13 +35,12 @@ pub(crate) fn run(args: InitArgs, context: &Context) -> Result<String, Failure> 
         })?;
     }
     if settings.integrations.is_empty() {
-        settings.integrations.push((SinkKind::Console, None));
+        settings.integrations.push(Integration::console());
     }
-    let is_incomplete =
-        |(sink, to): &&Destination| sink.question().is_some() && to.as_ref().is_none_or(|to| to.trim().is_empty());
-    if let Some((sink, _)) = settings.integrations.iter().find(is_incomplete) {
-        let (name, question) = (sink.name(), sink.question().unwrap_or_default());
-        return Err(Failure::Failed(format!("{name} needs a destination: --integration {name}=…, the {question}")));
+    for Integration { sink, setup, destination } in &settings.integrations {
+        if let Some(question) = setup.destination.filter(|_| destination.trim().is_empty()) {
+            return Err(Failure::Failed(format!("{sink} needs a destination: --integration {sink}=…, the {question}")));
+        }
     }
     settings.validate(&registry).map_err(Failure::Usage)?;
     // The secrets come first, so that `init` can be repeated if one cannot be written.

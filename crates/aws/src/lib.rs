@@ -51,6 +51,7 @@ mod name;
 mod no_response;
 mod outcomes;
 mod refusals;
+mod registration;
 mod service;
 mod transport;
 
@@ -64,4 +65,6 @@ pub use meaning::Meaning;
 pub use name::shorten;
 pub use outcomes::Outcomes;
 pub use refusals::{Part, RefusalStreak, Refusals};
+#[doc(hidden)]
+pub use registration::with_aws_setup;
 pub use service::{Operation, Service};

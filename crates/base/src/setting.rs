@@ -1,5 +1,8 @@
 //! Building blocks for the settings type of a sink: serde helpers and one error type.
 //!
+//! For a file, use a [`PathConfig`]. For a table whose values may be secret, such as headers, use a
+//! `BTreeMap<String, Secret>`: each value is text, `{ env = "NAME" }` or `{ file = "path" }`, and is never printed.
+//!
 //! ```
 //! use std::time::Duration;
 //!
@@ -21,6 +24,7 @@
 
 use std::error::Error;
 use std::fmt;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -34,6 +38,7 @@ use crate::units::{parse_duration, parse_size};
 pub mod marker {
     pub const DURATION: &str = "$tidegate::Duration";
     pub const SIZE: &str = "$tidegate::Size";
+    pub const PATH: &str = "$tidegate::Path";
     pub const SECRET: &str = "$tidegate::Secret";
     pub const SECRETS: &str = "$tidegate::Secrets";
 }
@@ -121,6 +126,29 @@ impl SizeConfig {
     }
 }
 
+/// A path in a configuration file. A relative path starts in the folder of that file.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PathConfig(PathBuf);
+
+impl PathConfig {
+    /// Returns the path, joined to the folder of the configuration file.
+    pub fn get(&self) -> &Path {
+        &self.0
+    }
+}
+
+impl From<PathBuf> for PathConfig {
+    fn from(path: PathBuf) -> Self {
+        Self(path)
+    }
+}
+
+impl From<PathConfig> for PathBuf {
+    fn from(config: PathConfig) -> Self {
+        config.0
+    }
+}
+
 /// Deserializes an optional duration, for `#[serde(deserialize_with = "…")]`.
 ///
 /// # Errors
@@ -183,6 +211,13 @@ impl<'de> Deserialize<'de> for SizeConfig {
         let visitor =
             TextVisitor { expected: "a size in quotes, such as \"64MiB\"", parse: |text| parse_size(text).map(Self) };
         deserializer.deserialize_newtype_struct(marker::SIZE, visitor)
+    }
+}
+
+impl<'de> Deserialize<'de> for PathConfig {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let visitor = TextVisitor { expected: "a path in quotes", parse: |text| Ok(Self(text.into())) };
+        deserializer.deserialize_newtype_struct(marker::PATH, visitor)
     }
 }
 

@@ -5,14 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::de::DeserializeOwned;
 use tidegate_detect::{Detector, NodeFatal, ScavengeFailed};
 use tidegate_event::Resource;
-use tidegate_event::text::nearest;
 use tidegate_router::{AlertSettings, MuteWindow};
 
 use crate::document::Document;
+use crate::keys::{DETECTOR, SOURCE};
 use crate::log_sources::limit_to_sources;
 use crate::read::text_of;
+use crate::registry::ALERTMANAGER;
 use crate::report::{Problem, Report};
 use crate::section::Intervals;
+use crate::suggestion::suggestion;
 use crate::tree::{Node, Span, Table, Value};
 use crate::{ConfigErrorKind, ConfigErrors, ConfiguredSource, Plan, PlannedIntegration, Registry, Section, Storage};
 
@@ -24,7 +26,6 @@ mod routes;
 mod server;
 mod storage;
 
-pub(crate) use self::alerts::ALERTMANAGER;
 pub(crate) use self::integration::kinds_schema;
 
 /// The top-level keys.
@@ -44,18 +45,8 @@ const KEYS: [&str; 12] = [
 ];
 /// The longest name of a source or an integration.
 const MAX_NAME: usize = 128;
-/// The keys of every `[[source]]`.
-const SOURCE: &[&str] = &["type", "name"];
-/// The keys of every `[detector.NAME]`.
-const DETECTOR: &[&str] = &["enabled"];
-
 /// The detectors that are active if a source reads the logs of KurrentDB. Other programs write other lines.
 const FOR_KURRENTDB_LOGS: [&str; 2] = [NodeFatal::KIND, ScavengeFailed::KIND];
-
-/// Returns whether all tables of some sort share the key. Such keys hold no secrets.
-pub(crate) fn is_common(key: &str) -> bool {
-    [SOURCE, DETECTOR, integration::COMMON].iter().any(|keys| keys.contains(&key))
-}
 
 pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Result<Plan, ConfigErrors> {
     let builder = Builder { report: &report, registry, root };
@@ -321,11 +312,6 @@ impl<'a> Builder<'a> {
             if valid.is_empty() { "none is built in".to_owned() } else { format!("valid: {}", valid.join(", ")) };
         self.report.record(Problem::new(ConfigErrorKind::UnknownKind, span, message).with_help(help));
     }
-}
-
-/// Returns `; did you mean `NAME`?` if one of `valid` is similar to `found`.
-pub(crate) fn suggestion<'a>(found: &str, valid: impl IntoIterator<Item = &'a str>) -> String {
-    nearest(found, valid).map(|name| format!("; did you mean `{name}`?")).unwrap_or_default()
 }
 
 fn is_of_name(letter: char) -> bool {

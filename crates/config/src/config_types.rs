@@ -1,13 +1,8 @@
-//! Types of secrets and paths in a configuration.
+//! Types of secrets in a configuration.
 
-use std::fmt;
-use std::path::{Path, PathBuf};
-
-use serde::de::{Deserialize, Deserializer, Error, Visitor};
+use serde::de::{Deserialize, Deserializer};
 use tidegate_base::{Secret, setting};
 
-/// The newtype name of [`PathConfig`], which the reader treats specially.
-pub(crate) const PATH: &str = "$tidegate::Path";
 /// The newtype name of the types that accept text next to other forms, and no table. The reader resolves `env` for them.
 pub(crate) const TEXT_OR_OTHER: &str = "$tidegate::TextOrOther";
 
@@ -55,29 +50,6 @@ impl From<SecretsConfig> for Vec<Secret> {
     }
 }
 
-/// A path in a configuration file. A relative path starts in the folder of that file.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PathConfig(PathBuf);
-
-impl PathConfig {
-    /// Returns the path, joined to the folder of the configuration file.
-    pub fn get(&self) -> &Path {
-        &self.0
-    }
-}
-
-impl From<PathBuf> for PathConfig {
-    fn from(path: PathBuf) -> Self {
-        Self(path)
-    }
-}
-
-impl From<PathConfig> for PathBuf {
-    fn from(config: PathConfig) -> Self {
-        config.0
-    }
-}
-
 impl<'de> Deserialize<'de> for SecretConfig {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         Secret::deserialize(deserializer).map(Self)
@@ -88,29 +60,5 @@ impl<'de> Deserialize<'de> for SecretsConfig {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let secrets = setting::secrets(deserializer)?;
         Ok(Self(secrets.into_iter().map(SecretConfig).collect()))
-    }
-}
-
-struct PathVisitor;
-
-impl<'de> Visitor<'de> for PathVisitor {
-    type Value = PathConfig;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a path in quotes")
-    }
-
-    fn visit_str<E: Error>(self, text: &str) -> Result<PathConfig, E> {
-        Ok(PathConfig(text.into()))
-    }
-
-    fn visit_newtype_struct<D: Deserializer<'de>>(self, deserializer: D) -> Result<PathConfig, D::Error> {
-        deserializer.deserialize_str(self)
-    }
-}
-
-impl<'de> Deserialize<'de> for PathConfig {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_newtype_struct(PATH, PathVisitor)
     }
 }

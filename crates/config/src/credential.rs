@@ -1,96 +1,47 @@
 //! Recognises the credentials of other services, which people paste into the wrong key.
 
 use tidegate_base::Secret;
+use tidegate_sink::Credential;
 
-use crate::report::Problem;
-use crate::{ConfigErrorKind, Section};
+use crate::report::{Problem, Report};
+use crate::{ConfigErrorKind, Registry, Section};
 
-/// The sorts of credentials that have a form of their own.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Credential {
-    SlackToken,
-    SlackAppToken,
-    SlackWebhook,
-    Address,
-    WebhookSecret,
-    AwsKeyId,
-    /// The keys of Opsgenie and Jira Service Management.
-    Uuid,
-    /// The keys of PagerDuty, and the signing secrets of Slack.
-    Alphanumeric32,
-}
-
-impl Credential {
-    /// Returns the sort of a secret; `None` for all forms that several services use.
-    fn of(text: &str) -> Option<Self> {
-        let is_uuid = text.split('-').map(str::len).eq([8, 4, 4, 4, 12]);
-        let prefixes = [
-            ("https://hooks.slack.com/", Self::SlackWebhook),
-            ("https://", Self::Address),
-            ("http://", Self::Address),
-            ("xapp-", Self::SlackAppToken),
-            ("xox", Self::SlackToken),
-            ("whsec_", Self::WebhookSecret),
-            ("AKIA", Self::AwsKeyId),
-            ("ASIA", Self::AwsKeyId),
-        ];
-        match prefixes.into_iter().find(|(prefix, _)| text.starts_with(prefix)) {
-            Some((_, found)) => Some(found),
-            None if is_uuid => Some(Self::Uuid),
-            None if text.len() == 32 && text.bytes().all(|byte| byte.is_ascii_alphanumeric()) => {
-                Some(Self::Alphanumeric32)
-            }
-            None => None,
-        }
+/// Warns about each secret of a sink that has the form of another credential. `own` are the credentials of this sink.
+pub(crate) fn check(section: &Section<'_>, own: &[Credential], registry: &Registry) {
+    // A proxy at another `endpoint` can have credentials of any form.
+    if !section.report.reads_secrets || section.has("endpoint") {
+        return;
     }
-
-    fn noun(self) -> &'static str {
-        match self {
-            Self::SlackToken => "the bot token of a Slack app, which starts with xoxb-",
-            Self::SlackAppToken => "an app-level token of Slack",
-            Self::SlackWebhook => "the URL of a Slack webhook, which belongs in `webhook_url`",
-            Self::Address => "a URL",
-            Self::WebhookSecret => "the signing secret of a webhook",
-            Self::AwsKeyId => "the ID of an AWS access key",
-            Self::Uuid => "an API key of Opsgenie or Jira, which is a UUID",
-            Self::Alphanumeric32 => "an integration key of PagerDuty, which has 32 letters and digits",
+    for expected in own {
+        let Some(key) = expected.key else { continue };
+        let Some(text) = secret(section, key).and_then(|secret| secret.reveal().ok()) else { continue };
+        if (expected.matches)(&text) {
+            continue;
+        }
+        if let Some(found) = recognise(&text, key, own, registry) {
+            let message = format!("`{key}` looks like {found}; expected {} ({})", expected.noun, section.label);
+            section.report.warn(Problem::new(ConfigErrorKind::Secret, section.span_of(key), message));
         }
     }
 }
 
-/// Warns if the secret of `key` has the form of another credential than `valid`. It is only a guess, and a proxy at another
-/// `endpoint` can have credentials of any form.
-pub(crate) fn check(section: &Section<'_>, key: &str, secret: Option<&Secret>, valid: Credential) {
-    // A secret that cannot be read is reported elsewhere.
-    let found = secret
-        .filter(|_| section.report.reads_secrets && !section.has("endpoint"))
-        .and_then(|secret| secret.reveal().ok())
-        .and_then(|text| Credential::of(&text));
-    if let Some(found) = found.filter(|found| *found != valid) {
-        let message = format!("`{key}` looks like {}; expected {} ({})", found.noun(), valid.noun(), section.label);
-        section.report.warn(Problem::new(ConfigErrorKind::Secret, section.span_of(key), message));
-    }
+/// Reads the secret of `key`. Errors go to a report of their own, because the factory of the sink has recorded them.
+fn secret(section: &Section<'_>, key: &str) -> Option<Secret> {
+    let report = Report::new(section.report.document);
+    Section::new(&report, section.node, &[], "").common(key)
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn recognises_credentials_by_their_form() {
-        for (text, expected) in [
-            ("xoxb-1-2-abc", Some(Credential::SlackToken)),
-            ("xoxe.xoxb-1-abc", Some(Credential::SlackToken)),
-            ("xapp-1-A0", Some(Credential::SlackAppToken)),
-            ("https://hooks.slack.com/services/T0/B0/x", Some(Credential::SlackWebhook)),
-            ("https://example.org", Some(Credential::Address)),
-            ("eb243592-faa2-4ba2-a551-1afdf565c889", Some(Credential::Uuid)),
-            ("0123456789abcdef0123456789abcdef", Some(Credential::Alphanumeric32)),
-            ("s3cret", None),
-            ("0123456789/0123456789+0123456789", None),
-            ("", None),
-        ] {
-            assert_eq!(Credential::of(text), expected, "{text}");
-        }
+/// Returns the name of the credential with the form of `text`, which is the value of `key`.
+fn recognise(text: &str, key: &str, own: &[Credential], registry: &Registry) -> Option<String> {
+    let matches = |credential: &&Credential| (credential.matches)(text);
+    if let Some(Credential { key: Some(right_key), noun, .. }) = own.iter().find(matches) {
+        return Some(format!("{noun}, which belongs in `{right_key}`"));
     }
+    let mut all = registry.sinks.values().flat_map(|entry| &entry.metadata.credentials);
+    if let Some(found) = all.find(matches) {
+        return Some(found.noun.to_owned());
+    }
+    // An unknown URL in a key for URLs may be that of a proxy or a compatible service.
+    let is_url = text.starts_with("https://") || text.starts_with("http://");
+    (is_url && !key.ends_with("url")).then(|| "a URL".to_owned())
 }

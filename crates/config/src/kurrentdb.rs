@@ -47,7 +47,9 @@ struct CredentialsKeys {
 /// All clusters of a configuration share their connections.
 pub(crate) fn register(registry: Registry) -> Registry {
     let connections = Connections::new();
-    registry.with_source("kurrentdb", move |section| build(section, connections.clone()))
+    let registry = registry.with_source("kurrentdb", move |section| build(section, connections.clone()));
+    let former_names = ["eventstoredb", "eventstore", "esdb"];
+    former_names.into_iter().fold(registry, |registry, name| registry.with_alias(name, "kurrentdb"))
 }
 
 fn build(section: &Section<'_>, connections: Connections) -> Result<ConfiguredSource, Refused> {

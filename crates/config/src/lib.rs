@@ -50,7 +50,9 @@
 //! token under a misspelt key stays hidden.
 //!
 //! # Custom sinks
-//! A factory deserializes its [`Section`] into any serde type. Errors in it are reported like all others:
+//! A [`Registration`](tidegate_sink::Registration) declares a sink as the standard ones do; add it with
+//! [`Registry::with_registration`]. A factory is enough for a sink that needs no storm limit and no entry in `tidegate init`.
+//! It deserializes its [`Section`] into any serde type. Errors in it are reported like all others:
 //! ```
 //! # use async_trait::async_trait;
 //! # use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
@@ -111,7 +113,7 @@
 //! | `min_severity` | `"info"` | lowest severity of issues and notifications: `"info"`, `"warning"`, `"error"`, `"critical"` |
 //! | `min_level` | all | lowest level of logs: `"verbose"`, `"debug"`, `"information"` (or `"info"`), `"warning"`, `"error"`, `"fatal"` |
 //! | `muted` | `false` | deliver no new issues and no notifications |
-//! | `new_issues_per_minute` | 10 for Slack, PagerDuty and Opsgenie | further new issues are listed in one |
+//! | `new_issues_per_minute` | the sink's; 10 if it notifies people | further new issues are listed in one |
 //! | `update_interval` | the sink's | minimum time between two updates of one issue |
 //! | `rate` | the sink's | maximum rate of requests, such as `"10/s"` |
 //! | `linger` | the sink's | maximum time a batch of logs or metrics waits to fill |
@@ -144,23 +146,12 @@
 //! | `kurrentdb` | `cluster`, `nodes`, `credentials = { username, password }`, `ca_file`, `client_certificate`, `client_key`, `allow_http`; for gossip `gossip`, `gossip_interval`, `confirm`, `discover`, `expected_nodes`; for metrics `metrics`, `metrics_interval`, `include`, `exclude`, `physical_cores`, `physical_memory` |
 //! | `tail` | `path` (a file, folder or pattern), `cluster`, `node`, `format` (`"kurrentdb"`, `"json"`, `"text"`), `container_logs`, `join_stack_traces`, `min_level`, `from` (first start at the `"end"` or the `"beginning"`), `interval`; for KurrentDB `series` (`"log"`, `"log-err"`, `"log-stats"`); for JSON `fields = { time, level, message, exception }`; for text `start`, a regular expression for the first line of a record |
 //!
-//! | sink | keys |
-//! |---|---|
-//! | `console` | `format` (`"text"`, `"json"`), `color` (`"auto"`, `"always"`, `"never"`) |
-//! | `slack` | `channel_id` and `token`, or `webhook_url`; `endpoint` |
-//! | `opsgenie` | `api_key`, `flavor` (`"opsgenie"`, `"jsm"`), `region` (`"us"`, `"eu"`), `endpoint` |
-//! | `pagerduty` | `routing_key`, `region`, `links` (tables with `href` and `text`), `endpoint` |
-//! | `webhook` | `url`, `secret` (one or a list), `batch`, `batch_bytes` |
-//! | `cloudwatch-metrics` | `namespace`, `labels`, `on_unconfirmed` (`"auto"`, `"repeat"`, `"drop"`) |
-//! | `cloudwatch-logs` | `group_name`, `create_group`, `oversize` (`"cut"`, `"split"`) |
-//!
-//! All sinks except `console` accept `timeout` and `allow_http`. Both CloudWatch sinks accept `region`, `access_key_id`,
-//! `secret_access_key`, `session_token`, `profile` and `endpoint`; without keys they use the AWS SDK's default credentials.
+//! The keys of a sink are the fields of the settings type in its crate. [`Registry::schema`] returns all keys.
 //!
 //! # Features
-//! One for each type of source and sink, none on by default: `source-host`, `source-kurrentdb`, `source-tail`,
-//! `sink-cloudwatch-logs`, `sink-cloudwatch-metrics`, `sink-console`, `sink-opsgenie`, `sink-pagerduty`, `sink-slack` and
-//! `sink-webhook`. [`Registry::standard`] registers the types whose features are on.
+//! One for each type of source and sink, none on by default: `source-host`, `source-kurrentdb`, `source-tail`, and
+//! `sink-NAME` for `sink = "NAME"`. `all-sinks` enables all sinks. [`Registry::standard`] registers the types whose
+//! features are on.
 //!
 //! # Limits
 //! - A file with syntax errors gets no other checks. Only the first syntax error of each line is reported.
@@ -170,13 +161,8 @@
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod build;
-#[cfg(any(feature = "sink-cloudwatch-logs", feature = "sink-cloudwatch-metrics"))]
-mod cloudwatch;
 mod config;
 mod config_types;
-#[cfg(feature = "sink-console")]
-mod console;
-#[cfg(any(feature = "sink-opsgenie", feature = "sink-pagerduty", feature = "sink-slack"))]
 mod credential;
 mod detectors;
 mod difference;
@@ -185,37 +171,32 @@ mod error;
 mod habits;
 #[cfg(feature = "source-host")]
 mod host;
+mod keys;
 #[cfg(feature = "source-kurrentdb")]
 mod kurrentdb;
 mod log_sources;
 mod nesting;
-#[cfg(feature = "sink-opsgenie")]
-mod opsgenie;
-#[cfg(feature = "sink-pagerduty")]
-mod pagerduty;
 mod plan;
 mod rate_limited;
 mod read;
+mod recorder;
 mod redact;
 mod registry;
 mod report;
 mod schema;
 mod section;
-#[allow(dead_code, reason = "each feature needs some of the functions")]
 mod service;
-#[cfg(feature = "sink-slack")]
-mod slack;
 mod source;
+mod standard;
+mod suggestion;
 mod syntax;
 #[cfg(feature = "source-tail")]
 mod tail;
 mod tree;
 mod units;
-#[cfg(feature = "sink-webhook")]
-mod webhook;
 
 pub use config::Config;
-pub use config_types::{PathConfig, SecretConfig, SecretsConfig};
+pub use config_types::{SecretConfig, SecretsConfig};
 pub use difference::{ChangedSection, Difference};
 pub use error::{ConfigError, ConfigErrorKind, ConfigErrors};
 pub use plan::{Heartbeat, Plan, PlannedIntegration, Storage};
@@ -223,5 +204,5 @@ pub use registry::{Registry, TEST_FAILED};
 pub use report::Refused;
 pub use section::Section;
 pub use source::ConfiguredSource;
-pub use tidegate_base::setting::{DurationConfig, SizeConfig};
+pub use tidegate_base::setting::{DurationConfig, PathConfig, SizeConfig};
 pub use units::RateConfig;

@@ -1,23 +1,28 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use serde::de::DeserializeOwned;
 use tidegate_detect::Detector;
 use tidegate_router::{
     ALERTS_REFUSED, DETECTOR_FAILING, ISSUE_DIGEST, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING,
 };
-use tidegate_sink::Sink;
+use tidegate_sink::{Metadata, Registration, Setup, Sink};
 
+use crate::service::refuse_setting;
 use crate::{ConfiguredSource, Refused, Section};
 
 /// The kind of issue for a failed [test message](crate::PlannedIntegration::test_every).
 pub const TEST_FAILED: &str = "test-failed";
+
+/// The type of the source. It is not in the registry, because the HTTP server receives its alerts.
+pub(crate) const ALERTMANAGER: &str = "alertmanager";
 
 /// The types of sources, sinks and detectors that a configuration can use, each with a factory.
 ///
 /// Registering a type again replaces its factory.
 pub struct Registry {
     pub(crate) sources: BTreeMap<String, Factory<ConfiguredSource>>,
-    pub(crate) sinks: BTreeMap<String, Factory<Box<dyn Sink>>>,
+    pub(crate) sinks: BTreeMap<String, SinkEntry>,
     pub(crate) detectors: BTreeMap<String, DetectorEntry>,
     pub(crate) aliases: BTreeMap<String, String>,
 }
@@ -31,48 +36,15 @@ pub(crate) struct DetectorEntry {
     pub(crate) build: Factory<Box<dyn Detector>>,
 }
 
-/// Other names, and ours: former names of the database, and the sinks in Kurrent Cloud's Terraform provider.
-const ALIASES: [(&str, &str); 7] = [
-    ("eventstoredb", "kurrentdb"),
-    ("eventstore", "kurrentdb"),
-    ("esdb", "kurrentdb"),
-    ("opsGenie", "opsgenie"),
-    ("pagerDuty", "pagerduty"),
-    ("awsCloudWatchLogs", "cloudwatch-logs"),
-    ("awsCloudWatchMetrics", "cloudwatch-metrics"),
-];
+pub(crate) struct SinkEntry {
+    pub(crate) metadata: Metadata,
+    pub(crate) build: Factory<Box<dyn Sink>>,
+}
 
 impl Registry {
     /// Creates a registry without any types.
     pub fn new() -> Self {
-        let aliases = ALIASES.into_iter().map(|(alias, kind)| (alias.to_owned(), kind.to_owned())).collect();
-        Self { sources: BTreeMap::new(), sinks: BTreeMap::new(), detectors: BTreeMap::new(), aliases }
-    }
-
-    /// Creates a registry with the standard detectors, and the sources and sinks whose features are on.
-    pub fn standard() -> Self {
-        let registry = crate::detectors::register(Self::new());
-        #[cfg(feature = "source-host")]
-        let registry = crate::host::register(registry);
-        #[cfg(feature = "source-kurrentdb")]
-        let registry = crate::kurrentdb::register(registry);
-        #[cfg(feature = "source-tail")]
-        let registry = crate::tail::register(registry);
-        #[cfg(feature = "sink-cloudwatch-logs")]
-        let registry = crate::cloudwatch::logs::register(registry);
-        #[cfg(feature = "sink-cloudwatch-metrics")]
-        let registry = crate::cloudwatch::metrics::register(registry);
-        #[cfg(feature = "sink-console")]
-        let registry = crate::console::register(registry);
-        #[cfg(feature = "sink-opsgenie")]
-        let registry = crate::opsgenie::register(registry);
-        #[cfg(feature = "sink-pagerduty")]
-        let registry = crate::pagerduty::register(registry);
-        #[cfg(feature = "sink-slack")]
-        let registry = crate::slack::register(registry);
-        #[cfg(feature = "sink-webhook")]
-        let registry = crate::webhook::register(registry);
-        registry
+        Self { sources: BTreeMap::new(), sinks: BTreeMap::new(), detectors: BTreeMap::new(), aliases: BTreeMap::new() }
     }
 
     /// Registers a source: `factory` builds each `[[source]]` with `type = "kind"`.
@@ -85,14 +57,48 @@ impl Registry {
         self
     }
 
+    /// Registers a sink with its aliases, storm limit, credentials and entry in `tidegate init`.
+    pub fn with_registration<C: DeserializeOwned + 'static>(mut self, registration: Registration<C>) -> Self {
+        let kind = registration.name;
+        for alias in &registration.aliases {
+            self = self.with_alias(*alias, kind);
+        }
+        let metadata = registration.metadata.clone();
+        let build: Factory<Box<dyn Sink>> = Box::new(move |section| {
+            let settings = section.parse()?;
+            registration.build(settings).map_err(|error| refuse_setting(section, &error))
+        });
+        self.sinks.insert(kind.to_owned(), SinkEntry { metadata, build });
+        self
+    }
+
     /// Registers a sink: `factory` builds it for each `[[integration]]` with `sink = "kind"`.
+    ///
+    /// A new type has no storm limit and no entry in `tidegate init`; for these, use
+    /// [`with_registration`](Self::with_registration). A type that is already registered keeps them.
     pub fn with_sink<S: Sink + 'static>(
         mut self,
         kind: impl Into<String>,
         factory: impl Fn(&Section<'_>) -> Result<S, Refused> + Send + Sync + 'static,
     ) -> Self {
-        self.sinks.insert(kind.into(), Box::new(move |section| Ok(Box::new(factory(section)?))));
+        let kind = kind.into();
+        let metadata = self.sinks.remove(&kind).map(|entry| entry.metadata).unwrap_or_default();
+        let build: Factory<Box<dyn Sink>> = Box::new(move |section| Ok(Box::new(factory(section)?)));
+        self.sinks.insert(kind, SinkEntry { metadata, build });
         self
+    }
+
+    /// Removes all sinks, so that a program can offer only those that it registers afterwards.
+    pub fn without_sinks(mut self) -> Self {
+        self.aliases.retain(|_, kind| !self.sinks.contains_key(kind));
+        self.sinks.clear();
+        self
+    }
+
+    /// Returns the sinks that `tidegate init` offers, in alphabetical order.
+    #[doc(hidden)]
+    pub fn setups(&self) -> impl Iterator<Item = (&str, &Setup)> {
+        self.sinks.iter().filter_map(|(kind, entry)| Some((kind.as_str(), entry.metadata.setup.as_ref()?)))
     }
 
     /// Registers a detector that is active only in a configuration with the section `[detector.kind]`.
@@ -147,7 +153,7 @@ impl Registry {
 
     /// Returns all values of `type` in a `[[source]]`.
     pub(crate) fn source_types(&self) -> BTreeSet<String> {
-        self.sources.keys().cloned().chain([crate::build::ALERTMANAGER.to_owned()]).collect()
+        self.sources.keys().cloned().chain([ALERTMANAGER.to_owned()]).collect()
     }
 
     /// Returns the type for a name or alias, in upper or lower case. A registered type comes before an alias.

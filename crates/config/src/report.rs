@@ -5,8 +5,8 @@ use std::collections::HashSet;
 
 use crate::document::{Document, Masks};
 use crate::error::MAX_COLLECTED;
+use crate::recorder::Recorder;
 use crate::redact::{holds_secret, redact};
-use crate::schema::Recorder;
 use crate::tree::{Span, Table, Value};
 use crate::{ConfigError, ConfigErrorKind, ConfigErrors};
 

@@ -2,46 +2,14 @@
 //!
 //! A file with a section of each type is built, while a [`Recorder`] notes the type that each value is deserialized into.
 
-use std::cell::RefCell;
-use std::collections::BTreeMap;
-
-use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
 use crate::build::{build, kinds_schema};
 use crate::document::Document;
+use crate::recorder::{Recorder, one_of};
 use crate::report::Report;
 use crate::tree::{self, Node};
 use crate::{Registry, syntax};
-
-mod tracer;
-
-/// The schemas of the keys that were read from each table.
-#[derive(Debug, Default)]
-pub(crate) struct Recorder {
-    tables: RefCell<BTreeMap<usize, Map<String, Value>>>,
-}
-
-impl Recorder {
-    /// Records that `table` is deserialized into a `T`.
-    pub(crate) fn table<T: DeserializeOwned>(&self, table: &Node) {
-        if let Value::Object(mut schema) = tracer::schema::<T>()
-            && let Some(Value::Object(keys)) = schema.remove("properties")
-        {
-            self.tables.borrow_mut().entry(table.id()).or_default().extend(keys);
-        }
-    }
-
-    /// Records that the value of `key` in `table` is deserialized into a `T`.
-    pub(crate) fn key<T: DeserializeOwned>(&self, table: &Node, key: &str) {
-        self.tables.borrow_mut().entry(table.id()).or_default().insert(key.to_owned(), tracer::schema::<T>());
-    }
-
-    /// Returns the keys of a table.
-    fn keys(&self, table: &Node) -> Map<String, Value> {
-        self.tables.borrow().get(&table.id()).cloned().unwrap_or_default()
-    }
-}
 
 impl Registry {
     /// Returns the JSON Schema of a configuration file with the registered types. Editors use it to complete and check
@@ -106,11 +74,6 @@ impl Registry {
         };
         nodes.iter().map(schema).collect()
     }
-}
-
-/// Returns the schema of one of these words, in quotes or as `{ env = "NAME" }`.
-pub(crate) fn one_of(words: &[&str]) -> Value {
-    json!({ "anyOf": [{ "enum": words }, { "type": "object", "required": ["env"] }] })
 }
 
 fn table(keys: Map<String, Value>, required: &[&str]) -> Value {

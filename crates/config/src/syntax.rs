@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use toml::Spanned;
 use toml::de::{DeTable, Error};
 
-use crate::build::is_common;
 use crate::document::{Document, Masks};
 use crate::habits::{explain, other_format};
+use crate::keys::is_common;
 use crate::redact::holds_secret;
 use crate::report::Problem;
 use crate::tree::{Span, Table};

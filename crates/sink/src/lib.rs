@@ -37,6 +37,8 @@
 //! let sink = Kinds { profile: Profile::new("stdout").with_batch(100) };
 //! assert_eq!(sink.profile().batch(), 100);
 //! ```
+//!
+//! A [`Registration`] makes a sink available in configuration files and in the agent.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod delivery;
@@ -44,6 +46,8 @@ mod error;
 mod function;
 mod outcome;
 mod profile;
+mod registration;
+mod setup;
 mod sink;
 
 pub use delivery::{Delivery, DeliveryId, DeliveryNamespace, Receipt, ReceiptError};
@@ -51,4 +55,10 @@ pub use error::{SinkError, SinkErrorKind};
 pub use function::{SinkFn, sink_fn};
 pub use outcome::{Outcome, Probe, Reason};
 pub use profile::{EventKinds, Keeps, Profile, Rate};
+pub use registration::Registration;
+#[doc(hidden)]
+pub use registration::{Credential, Metadata};
+#[doc(hidden)]
+pub use setup::SecretQuestion;
+pub use setup::Setup;
 pub use sink::Sink;

@@ -94,13 +94,8 @@
 //! | `source-push` | `sources::push`: events from your own program |
 //! | `source-tail` | `sources::tail`: log files |
 //! | `source-tracing` | `sources::tracing`: a `tracing` layer for log records and issues |
-//! | `sink-cloudwatch-logs` | `sinks::cloudwatch_logs`: Amazon CloudWatch Logs |
-//! | `sink-cloudwatch-metrics` | `sinks::cloudwatch_metrics`: Amazon CloudWatch metrics |
-//! | `sink-console` | `sinks::console`: text or JSON lines |
-//! | `sink-opsgenie` | `sinks::opsgenie`: alerts in Opsgenie and Jira Service Management |
-//! | `sink-pagerduty` | `sinks::pagerduty`: alerts in PagerDuty |
-//! | `sink-slack` | `sinks::slack`: messages in Slack |
-//! | `sink-webhook` | `sinks::webhook`: signed JSON over HTTP |
+//! | `sink-NAME`, such as `sink-slack` | a module of [`sinks`] |
+//! | `all-sinks` | all sinks |
 //! | `config` | `config`: builds a router from a TOML file, with the sources and sinks of the enabled features |
 //! | `status` | `status`: the status page, and APIs for notifications and for alerts of Prometheus |
 //! | `store-disk` | `store::DiskLog` and `store::DiskState`: events and state survive restarts |

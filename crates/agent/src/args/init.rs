@@ -2,10 +2,7 @@
 
 use std::path::PathBuf;
 
-use clap::ValueEnum;
-
 use super::{DEFAULT_FILE, path};
-use crate::init::Destination;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct InitArgs {
@@ -28,8 +25,8 @@ pub(crate) struct InitArgs {
     #[arg(long, value_name = "COUNT", requires = "nodes")]
     pub(crate) cores: Option<u32>,
     /// Send alerts to this service, with its channel, URL or region; can be repeated [default: the console]
-    #[arg(long = "integration", value_name = "SINK[=DESTINATION]", value_parser = destination)]
-    pub(crate) integrations: Vec<Destination>,
+    #[arg(long = "integration", value_name = "SINK[=DESTINATION]")]
+    pub(crate) integrations: Vec<String>,
 }
 
 impl InitArgs {
@@ -37,27 +34,4 @@ impl InitArgs {
     pub(crate) fn is_empty(&self) -> bool {
         self.nodes.is_empty() && self.cluster.is_none() && self.integrations.is_empty()
     }
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(crate) enum SinkKind {
-    Slack,
-    Pagerduty,
-    Opsgenie,
-    Webhook,
-    CloudwatchLogs,
-    CloudwatchMetrics,
-    Console,
-}
-
-fn destination(text: &str) -> Result<Destination, String> {
-    let (sink, to) = text.split_once('=').map_or((text, None), |(sink, to)| (sink, Some(to.to_owned())));
-    let names = || SinkKind::value_variants().iter().filter_map(ValueEnum::to_possible_value);
-    let unknown = |_| {
-        format!(
-            "unknown sink; the sinks are {}",
-            names().map(|name| name.get_name().to_owned()).collect::<Vec<_>>().join(", ")
-        )
-    };
-    SinkKind::from_str(sink, true).map(|sink| (sink, to)).map_err(unknown)
 }

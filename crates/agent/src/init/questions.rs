@@ -2,14 +2,13 @@
 
 use std::io;
 
-use clap::ValueEnum;
 use tidegate::base::expand_home;
 use tidegate::config::Registry;
 use tidegate::sinks::console::escape;
 
+use super::integration::{Integration, sink_names};
 use super::prompt;
 use super::settings::{PASSWORD_FILE, Settings};
-use crate::args::SinkKind;
 
 /// Asks for all settings.
 pub(super) fn ask(settings: &mut Settings, registry: &Registry) -> io::Result<()> {
@@ -78,24 +77,26 @@ impl Dialogue<'_> {
 
     /// Returns false if the user adds no more integrations.
     fn ask_for_integration(&mut self) -> io::Result<bool> {
-        let names = SinkKind::value_variants().iter().map(|sink| sink.name()).collect::<Vec<_>>().join(", ");
+        let registry = self.registry;
+        let names = sink_names(registry);
         let number = self.settings.integrations.len();
         let default = if number == 0 { "console" } else { "no more" };
         let mut chosen = None;
         self.ask(&format!("Send alerts to ({names}; empty: {default})"), |_, answer| {
-            chosen = Some(SinkKind::from_str(answer, true).map_err(|_| format!("unknown service {answer:?}"))?);
+            chosen = Some(Integration::find(answer, registry).ok_or_else(|| format!("unknown service {answer:?}"))?);
             Ok(())
         })?;
-        let Some(sink) = chosen else { return Ok(false) };
-        match sink.question() {
-            None => self.settings.integrations.push((sink, None)),
+        let Some(integration) = chosen else { return Ok(false) };
+        let secret = integration.setup.secret;
+        match integration.setup.destination {
+            None => self.settings.integrations.push(integration),
             Some(question) => self.ask(&format!("{question} (empty: back)"), |settings, answer| {
-                settings.integrations.push((sink, Some(answer.to_owned())));
+                settings.integrations.push(Integration { destination: answer.to_owned(), ..integration.clone() });
                 Ok(())
             })?,
         }
-        if let Some((question, file)) = sink.secret_question().zip(self.settings.secret_file(number)) {
-            self.ask_secret(question, &file)?;
+        if let Some((secret, file)) = secret.zip(self.settings.secret_file(number)) {
+            self.ask_secret(secret.question, &file)?;
         }
         Ok(true)
     }

@@ -4,83 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::path::PathBuf;
 
-use clap::ValueEnum;
 use tidegate::config::{Config, ConfigError, Registry};
 
-use crate::args::{InitArgs, SinkKind};
+use super::integration::Integration;
+use crate::args::InitArgs;
 use crate::program::PROGRAM;
-
-/// An integration and its destination, such as a channel.
-pub(crate) type Destination = (SinkKind, Option<String>);
 
 pub(super) const STATUS_ADDRESS: &str = "127.0.0.1:2115";
 
 /// The file with the password of the database user.
 pub(super) const PASSWORD_FILE: &str = "kurrentdb-password";
-
-impl SinkKind {
-    /// Returns the question for the destination, if the sink needs one.
-    pub(super) fn question(self) -> Option<&'static str> {
-        match self {
-            Self::Slack => Some("ID of the Slack channel, such as C0123456789"),
-            Self::Webhook => Some("URL of the webhook, such as https://example.com/hook"),
-            Self::CloudwatchLogs | Self::CloudwatchMetrics => Some("AWS region, such as eu-west-1"),
-            Self::Pagerduty | Self::Opsgenie | Self::Console => None,
-        }
-    }
-
-    /// Returns the keys of the integration. `destination` and `secret` are TOML values.
-    fn keys(self, destination: &str, secret: &str) -> String {
-        match self {
-            Self::Slack => format!("channel_id = {destination}\ntoken = {secret}\n"),
-            Self::Pagerduty => format!(
-                "routing_key = {secret}\n\
-                 region = \"us\"                       # \"eu\" if you log in at NAME.eu.pagerduty.com\n\
-                 # min_severity = \"error\"            # only errors and critical issues\n"
-            ),
-            Self::Opsgenie => format!(
-                "api_key = {secret}\n\
-                 region = \"us\"                       # \"eu\" if you log in at app.eu.opsgenie.com\n\
-                 # min_severity = \"error\"            # only errors and critical issues\n"
-            ),
-            Self::Webhook => format!("url = {destination}\n# secret = {{ file = \"webhook-secret\" }}\n"),
-            Self::CloudwatchLogs => format!(
-                "source = [\"logs\", \"issues\", \"notifications\"]\nregion = {destination}\n\
-                 group_name = \"/tidegate\"            # must exist\n{AWS_KEYS}"
-            ),
-            Self::CloudwatchMetrics => format!(
-                "source = [\"metrics\", \"issues\"]\nregion = {destination}\nnamespace = \"tidegate\"\n{AWS_KEYS}"
-            ),
-            Self::Console => String::new(),
-        }
-    }
-
-    /// Returns the question for the secret, if the sink needs one.
-    pub(super) fn secret_question(self) -> Option<&'static str> {
-        match self {
-            Self::Slack => Some("Bot token of the Slack app"),
-            Self::Pagerduty => Some("Integration key of the PagerDuty service"),
-            Self::Opsgenie => Some("API key of the Opsgenie integration"),
-            _ => None,
-        }
-    }
-
-    /// Returns a secret of the right form, to validate the other keys without the real one.
-    fn sample_secret(self, number: usize) -> String {
-        match self {
-            Self::Slack => "xoxb-1".to_owned(),
-            Self::Opsgenie => format!("00000000-0000-0000-0000-{number:012}"),
-            _ => format!("{number:032}"),
-        }
-    }
-
-    pub(super) fn name(self) -> String {
-        self.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default()
-    }
-}
-
-const AWS_KEYS: &str = "# Without these, the role of this machine or the AWS environment variables are used.\n\
-     # access_key_id = { file = \"aws-key-id\" }\n# secret_access_key = { file = \"aws-secret\" }\n";
 
 const DETECTORS: &str = "# [detector.disk-usage]               # other limits; `tidegate check --verbose` lists them\n\
      # open = { above = \"85%\" }\n";
@@ -95,23 +28,25 @@ pub(super) struct Settings {
     pub(super) ca_file: Option<String>,
     pub(super) cores: Option<u32>,
     pub(super) memory: Option<String>,
-    pub(super) integrations: Vec<Destination>,
+    pub(super) integrations: Vec<Integration>,
     /// The secrets to write, by the name of their file.
     pub(super) secrets: BTreeMap<String, String>,
 }
 
-impl From<InitArgs> for Settings {
-    fn from(InitArgs { file, nodes, host, cluster, user, cores, integrations }: InitArgs) -> Self {
-        Self { file, nodes, host, cluster, user, cores, integrations, ..Self::default() }
-    }
-}
-
 impl Settings {
+    /// Returns the settings of the command line.
+    pub(super) fn new(args: InitArgs, registry: &Registry) -> Result<Self, String> {
+        let InitArgs { file, nodes, host, cluster, user, cores, integrations } = args;
+        let integrations = integrations.iter().map(|text| Integration::parse(text, registry));
+        let integrations = integrations.collect::<Result<_, _>>()?;
+        Ok(Self { file, nodes, host, cluster, user, cores, integrations, ..Self::default() })
+    }
+
     /// Builds the configuration, and returns its warnings or errors. The files with the secrets need not exist.
     pub(super) fn validate(&self, registry: &Registry) -> Result<Vec<String>, String> {
         let mut settings = self.clone();
         if settings.integrations.is_empty() {
-            settings.integrations.push((SinkKind::Console, None));
+            settings.integrations.push(Integration::console());
         }
         // Any password is valid in its file, but not in the configuration, such as one that looks like a variable.
         let answer = |file: &str| self.secrets.get(file).filter(|_| file != PASSWORD_FILE);
@@ -128,7 +63,7 @@ impl Settings {
 
     /// Returns whether the configuration file may contain a secret. The URL of a webhook often is one.
     pub(super) fn may_contain_secret(&self) -> bool {
-        self.has_user_in_nodes() || self.integrations.iter().any(|(sink, _)| *sink == SinkKind::Webhook)
+        self.has_user_in_nodes() || self.integrations.iter().any(|one| one.setup.is_destination_private)
     }
 
     /// Returns the names of the files with secrets that the configuration refers to.
@@ -137,21 +72,21 @@ impl Settings {
         (0..self.integrations.len()).filter_map(|number| self.secret_file(number)).chain(password).collect()
     }
 
-    /// Returns the name of the file with the secret of an integration. Slack channels share one token.
+    /// Returns the name of the file with the secret of an integration.
     pub(super) fn secret_file(&self, number: usize) -> Option<String> {
-        match self.integrations.get(number)?.0 {
-            SinkKind::Slack => Some("slack-token".to_owned()),
-            sink => sink.secret_question().map(|_| format!("{}-key", self.name(sink, number))),
-        }
+        let Integration { sink, setup, .. } = self.integrations.get(number)?;
+        let suffix = setup.secret?.suffix;
+        let owner = if setup.is_secret_shared { sink.clone() } else { self.name(sink, number) };
+        Some(format!("{owner}-{suffix}"))
     }
 
     pub(super) fn secret_path(&self, name: &str) -> PathBuf {
         self.file.with_file_name(name)
     }
 
-    fn name(&self, sink: SinkKind, number: usize) -> String {
-        let earlier = self.integrations.iter().take(number).filter(|(other, _)| *other == sink).count();
-        if earlier == 0 { sink.name() } else { format!("{}-{}", sink.name(), earlier + 1) }
+    fn name(&self, sink: &str, number: usize) -> String {
+        let earlier = self.integrations.iter().take(number).filter(|other| other.sink == sink).count();
+        if earlier == 0 { sink.to_owned() } else { format!("{sink}-{}", earlier + 1) }
     }
 
     pub(super) fn text(&self) -> String {
@@ -174,11 +109,11 @@ impl Settings {
         if !self.nodes.is_empty() {
             text.push_str(&self.kurrentdb(&secret(PASSWORD_FILE, "any password")));
         }
-        for (number, (sink, destination)) in self.integrations.iter().enumerate() {
-            let name = self.name(*sink, number);
-            let secret = secret(&self.secret_file(number).unwrap_or_default(), &sink.sample_secret(number));
-            let keys = sink.keys(&quote(destination.as_deref().unwrap_or_default()), &secret);
-            let _ = write!(text, "[[integration]]\nname = \"{name}\"\nsink = \"{}\"\n{keys}\n", sink.name());
+        for (number, Integration { sink, setup, destination }) in self.integrations.iter().enumerate() {
+            let name = self.name(sink, number);
+            let secret = secret(&self.secret_file(number).unwrap_or_default(), &setup.sample_secret(number));
+            let keys = setup.keys(&quote(destination), &secret);
+            let _ = write!(text, "[[integration]]\nname = \"{name}\"\nsink = \"{sink}\"\n{keys}\n");
         }
         text + &DETECTORS.replace("tidegate", PROGRAM.name())
     }

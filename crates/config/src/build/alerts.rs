@@ -10,9 +10,6 @@ use tidegate_router::{AlertSettings, InhibitRule, Matchers, Selector};
 use super::Builder;
 use crate::{DurationConfig, Section};
 
-/// The type of the source. It is not in the registry, because the HTTP server receives its alerts.
-pub(crate) const ALERTMANAGER: &str = "alertmanager";
-
 #[derive(Deserialize)]
 struct SourceKeys {
     resolve_timeout: Option<DurationConfig>,

@@ -9,45 +9,18 @@ use tidegate_router::{Integration, Policy, Subscription};
 use tidegate_sink::{EventKinds, Sink};
 use tidegate_template::{TemplateError, Templates};
 
-use super::{Builder, Names, routes, suggestion};
+use super::{Builder, Names, routes};
+use crate::credential;
+use crate::keys::INTEGRATION;
 use crate::rate_limited::RateLimited;
 use crate::read::text_of;
 use crate::report::Problem;
+use crate::suggestion::suggestion;
 use crate::tree::{Node, Span, Value};
 use crate::{ConfigErrorKind, DurationConfig, PlannedIntegration, RateConfig, Section};
 
-/// The keys of every `[[integration]]`. They hold no secrets.
-pub(super) const COMMON: &[&str] = &[
-    "name",
-    "description",
-    "source",
-    "sink",
-    "cluster_ids",
-    "min_severity",
-    "min_level",
-    "muted",
-    "update_interval",
-    "new_issues_per_minute",
-    "rate",
-    "concurrency",
-    "linger",
-    "group_by",
-    "group_wait",
-    "group_interval",
-    "repeat_interval",
-    "send_resolved",
-    "own_issues",
-    "route",
-    "text",
-    "test_every",
-];
-
 /// The shortest interval of test messages.
 const MIN_TEST_INTERVAL: Duration = Duration::from_hours(1);
-
-/// The sinks with messages for people, and how many new issues they get per minute by default.
-const FOR_PEOPLE: [&str; 3] = ["slack", "pagerduty", "opsgenie"];
-const NEW_ISSUES: u16 = 10;
 
 /// The values of `source`.
 const KINDS: [(&str, EventKind); 4] = [
@@ -59,7 +32,7 @@ const KINDS: [(&str, EventKind); 4] = [
 
 /// Returns the JSON Schema of `source`.
 pub(crate) fn kinds_schema() -> serde_json::Value {
-    let kind = crate::schema::one_of(&KINDS.map(|(word, _)| word));
+    let kind = crate::recorder::one_of(&KINDS.map(|(word, _)| word));
     json!({ "anyOf": [kind, { "type": "array", "items": kind }] })
 }
 
@@ -78,7 +51,7 @@ impl Builder<'_> {
     }
 
     fn integration(&self, node: &Node, names: &mut Names) -> Option<PlannedIntegration> {
-        let mut section = Section::new(self.report, node, COMMON, "this integration");
+        let mut section = Section::new(self.report, node, INTEGRATION, "this integration");
         let name = section.required::<String>("name", "\"ops\"");
         if let Some(name) = name {
             section.label = format!("integration `{}`", name.escape_debug());
@@ -86,7 +59,8 @@ impl Builder<'_> {
             section.name = name;
         }
         let word = section.required::<String>("sink", "\"console\"");
-        let (subscription, mut policy) = (subscription(&section), policy(&section));
+        let subscription = subscription(&section);
+        let mut policy = policy(&section);
         let new_issues = section.common::<u16>("new_issues_per_minute");
         let selected = section.find("source").map(|node| event_kinds(&section, node));
         let rate = section.common::<RateConfig>("rate");
@@ -105,16 +79,17 @@ impl Builder<'_> {
 
         let word = word?;
         let kind = self.registry.resolve(&word);
-        let Some(factory) = self.registry.sinks.get(kind) else {
+        let Some(entry) = self.registry.sinks.get(kind) else {
             self.unknown_type("sink", &word, self.registry.sinks.keys(), section.span_of("sink"));
             return None;
         };
         kind.clone_into(&mut section.kind);
-        let new_issues = new_issues.or_else(|| FOR_PEOPLE.contains(&kind).then_some(NEW_ISSUES));
-        if let Some(limit) = new_issues.filter(|limit| *limit > 0) {
-            policy = policy.with_new_issues_per_minute(limit.into());
+        let storm_limit = new_issues.unwrap_or(entry.metadata.storm_limit);
+        if storm_limit > 0 {
+            policy = policy.with_new_issues_per_minute(storm_limit.into());
         }
-        let sink = factory(&section);
+        let sink = (entry.build)(&section);
+        credential::check(&section, &entry.metadata.credentials, self.registry);
         section.finish();
         let mut sink = sink.ok()?;
         let kinds = accepted_kinds(&section, selected.as_deref(), sink.profile().kinds());

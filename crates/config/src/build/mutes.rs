@@ -8,10 +8,11 @@ use tidegate_base::TimeZone;
 use tidegate_event::{Resource, time};
 use tidegate_router::{MuteDates, MuteMatcher, MuteSchedule, MuteWindow};
 
+use super::Builder;
 use super::alerts::selector;
-use super::{Builder, suggestion};
 use crate::read::text_of;
 use crate::report::Problem;
+use crate::suggestion::suggestion;
 use crate::tree::{Node, Value};
 use crate::{ConfigErrorKind, Refused, Section};
 

@@ -4,7 +4,7 @@ use serde::de::{self, Expected, Unexpected};
 
 use super::Fault;
 use crate::ConfigErrorKind;
-use crate::build::suggestion;
+use crate::suggestion::suggestion;
 
 /// An error of serde or of a type. Its location is added while it is returned through the tree.
 #[derive(Debug, Clone)]

@@ -3,9 +3,8 @@ use serde::de::{Deserializer, Error as _, IntoDeserializer, Visitor};
 use serde::forward_to_deserialize_any;
 
 use super::ReadError;
-use crate::config_types::PATH;
 use crate::units::RATE;
-use tidegate_base::setting::marker::{DURATION, SECRET, SIZE};
+use tidegate_base::setting::marker::{DURATION, PATH, SECRET, SIZE};
 
 /// Provides a valid value for a missing key, so that the keys after it are checked too. The result is discarded.
 pub(super) struct Filler;

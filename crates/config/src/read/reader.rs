@@ -1,16 +1,16 @@
 use serde::de::value::StrDeserializer;
 use serde::de::{Deserializer, Error as _, IntoDeserializer, Unexpected, Visitor};
 use serde::forward_to_deserialize_any;
+use tidegate_base::setting::marker::{PATH, SECRET, SECRETS};
 
 use super::access::{ListAccess, OneVariant, TableAccess};
 use super::{Fault, MissingFrom, ReadError, Scope, secret};
 use crate::ConfigErrorKind;
-use crate::build::suggestion;
-use crate::config_types::{PATH, TEXT_OR_OTHER};
+use crate::config_types::TEXT_OR_OTHER;
 use crate::report::Problem;
+use crate::suggestion::suggestion;
 use crate::syntax::looks_secret;
 use crate::tree::{Node, Table, Value};
-use tidegate_base::setting::marker::{SECRET, SECRETS};
 
 /// A serde deserializer for one value of the tree.
 #[derive(Clone, Copy)]

@@ -10,7 +10,7 @@ use tidegate_base::{Secret, SecretErrorKind, expand_home};
 use super::text::{INVALID_NAME, is_variable};
 use super::{ReadError, Reader};
 use crate::ConfigErrorKind;
-use crate::build::suggestion;
+use crate::suggestion::suggestion;
 use crate::tree::{Key, Node, Value};
 
 /// Control characters are invalid in HTTP headers. Usually the secret was copied with a second line.

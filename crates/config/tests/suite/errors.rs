@@ -3,9 +3,20 @@
 
 use std::path::Path;
 
-use tidegate_config::{Config, ConfigErrorKind, ConfigErrors};
+use tidegate_config::{Config, ConfigErrorKind, ConfigErrors, Registry};
 
-use crate::pager::registry;
+use crate::pager::with_pager;
+
+/// Returns a registry with a fixed set of sinks. The messages list them, and must not change with a new standard sink.
+fn registry() -> Registry {
+    with_pager(Registry::standard().without_sinks())
+        .with_registration(tidegate_sink_cloudwatch_logs::registration())
+        .with_registration(tidegate_sink_cloudwatch_metrics::registration())
+        .with_registration(tidegate_sink_opsgenie::registration())
+        .with_registration(tidegate_sink_pagerduty::registration())
+        .with_registration(tidegate_sink_slack::registration())
+        .with_registration(tidegate_sink_webhook::registration())
+}
 
 fn errors(text: &str) -> ConfigErrors {
     let config = match Config::parse("tidegate.toml", text) {

@@ -6,6 +6,7 @@ mod errors;
 mod guides;
 mod pager;
 mod plan;
+mod registration;
 mod routes;
 mod schema;
 mod values;

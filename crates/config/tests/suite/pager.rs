@@ -38,8 +38,13 @@ impl Sink for Pager {
 
 /// Returns a registry with all standard types and the sink `pager`.
 pub(crate) fn registry() -> Registry {
+    with_pager(Registry::standard())
+}
+
+/// Adds the sink `pager`, and a console that prints nothing.
+pub(crate) fn with_pager(registry: Registry) -> Registry {
     let screen = Screen::new(Output::nowhere(), Output::nowhere()).expect("a thread");
-    Registry::standard().with_console(screen).with_sink("pager", |section| {
+    registry.with_console(screen).with_sink("pager", |section| {
         let PagerKeys { number, pin, timeout } = section.parse()?;
         if number == 0 {
             return Err(section.refuse("number is 0; it must be the number of a pager"));

@@ -68,12 +68,14 @@ mod config;
 mod pack;
 mod payload;
 mod probe;
+mod registration;
 mod sink;
 mod stream;
 
 pub use builder::CloudWatchLogsBuilder;
 pub use config::CloudWatchLogsConfig;
 pub use payload::Oversize;
+pub use registration::registration;
 pub use sink::CloudWatchLogs;
 
 /// The former name of [`SettingError`](tidegate_base::setting::SettingError).

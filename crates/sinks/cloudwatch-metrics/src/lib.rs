@@ -73,6 +73,7 @@ mod name;
 mod namespace;
 mod piece;
 mod progress;
+mod registration;
 mod request;
 mod sink;
 mod size;
@@ -81,6 +82,7 @@ mod unit;
 
 pub use builder::CloudWatchMetricsBuilder;
 pub use config::CloudWatchMetricsConfig;
+pub use registration::registration;
 pub use sink::CloudWatchMetrics;
 pub use unconfirmed::OnUnconfirmed;
 

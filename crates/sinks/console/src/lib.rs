@@ -55,6 +55,7 @@ mod config;
 mod console;
 mod escape;
 mod output;
+mod registration;
 mod screen;
 mod text;
 
@@ -63,4 +64,5 @@ pub use config::{ConsoleConfig, Format};
 pub use console::Console;
 pub use escape::{escape, escape_json};
 pub use output::Output;
+pub use registration::{registration, registration_with};
 pub use screen::Screen;

@@ -108,12 +108,14 @@ mod conversation;
 mod dialect;
 mod payload;
 mod probe;
+mod registration;
 mod response;
 mod service;
 
 pub use builder::{OpsgenieBuilder, OpsgenieSink};
 pub use config::OpsgenieConfig;
 pub use dialect::Opsgenie;
+pub use registration::registration;
 pub use service::{Flavor, Region};
 
 /// The former name of [`SettingError`](tidegate_base::setting::SettingError).

@@ -73,6 +73,7 @@ mod dialect;
 mod link;
 mod payload;
 mod region;
+mod registration;
 mod response;
 
 pub use builder::{PagerDutyBuilder, PagerDutySink};
@@ -80,6 +81,7 @@ pub use config::PagerDutyConfig;
 pub use dialect::PagerDuty;
 pub use link::Link;
 pub use region::Region;
+pub use registration::registration;
 
 /// The former name of [`SettingError`](tidegate_base::setting::SettingError).
 #[deprecated(note = "use `tidegate_base::setting::SettingError`")]

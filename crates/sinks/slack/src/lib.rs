@@ -82,6 +82,7 @@ mod error_code;
 mod exchange;
 mod pace;
 mod payload;
+mod registration;
 mod response;
 mod search;
 mod webhook;
@@ -90,6 +91,7 @@ pub use builder::{SlackBuilder, SlackSink};
 pub use config::{SlackConfig, Updates};
 pub use dialect::Slack;
 pub use pace::Paced;
+pub use registration::registration;
 
 /// The former name of [`SettingError`](tidegate_base::setting::SettingError).
 #[deprecated(note = "use `tidegate_base::setting::SettingError`")]

@@ -79,6 +79,7 @@ mod builder;
 mod config;
 mod dialect;
 mod payload;
+mod registration;
 mod response;
 mod signature;
 mod sink;
@@ -86,6 +87,7 @@ mod sink;
 pub use builder::WebhookBuilder;
 pub use config::WebhookConfig;
 pub use dialect::Webhook;
+pub use registration::registration;
 pub use sink::WebhookSink;
 
 /// The former name of [`SettingError`](tidegate_base::setting::SettingError).

@@ -43,6 +43,9 @@ fn the_first_file_is_valid_and_never_replaces_another() {
     let other = site.path("other.toml").display().to_string();
     assert_contains(&run(&["init", &other, "--integration", "slack"]).stderr, &["--integration slack=…, the ID of"]);
     assert_contains(&run(&["init", &other, "--integration", "slack="]).stderr, &["--integration slack=…, the ID of"]);
+    let unknown = run(&["init", &other, "--integration", "slak=C0123456789"]);
+    assert_eq!(unknown.code, Some(2), "{unknown:?}");
+    assert_contains(&unknown.stderr, &["unknown sink \"slak\"", "pagerduty, slack"]);
     let invalid = run(&["init", &other, "--node", "not a url", "--integration", "slack=C0123456789"]);
     assert!(invalid.code == Some(2) && !site.path("other.toml").exists(), "{invalid:?}");
     assert_contains(&invalid.stderr, &["not a url"]);

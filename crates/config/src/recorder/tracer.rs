@@ -12,24 +12,29 @@ use serde_json::{Map, Value, json};
 use tidegate_base::setting::marker;
 use tidegate_event::Severity;
 
-use super::one_of;
-use crate::config_types::{PATH, TEXT_OR_OTHER};
+use crate::config_types::TEXT_OR_OTHER;
 use crate::units::RATE;
 
 /// The JSON types of text: in quotes, or `{ env = "NAME" }`.
 const TEXT: [&str; 2] = ["string", "object"];
+
+/// The deepest value that is described. A type can contain itself.
+const MAX_DEPTH: usize = 8;
 
 /// A step to a nested value.
 #[derive(Debug, Clone, Copy)]
 enum Step {
     Key(&'static str),
     Item,
+    /// A value of a table with any keys.
+    Entry,
 }
 
 /// What a type asked for.
 enum Found {
     Table(&'static [&'static str]),
     List,
+    Map,
     Value(Value),
 }
 
@@ -44,7 +49,15 @@ pub(super) fn schema<T: DeserializeOwned>() -> Value {
     describe(&ask, &mut Vec::new())
 }
 
+/// Returns the schema of one of these words, in quotes or as `{ env = "NAME" }`.
+pub(crate) fn one_of(words: &[&str]) -> Value {
+    json!({ "anyOf": [{ "enum": words }, { "type": "object", "required": ["env"] }] })
+}
+
 fn describe(ask: &dyn Fn(&[Step]) -> Found, path: &mut Vec<Step>) -> Value {
+    if path.len() > MAX_DEPTH {
+        return json!(true);
+    }
     let found = ask(path);
     let mut nested = |step| {
         path.push(step);
@@ -59,6 +72,7 @@ fn describe(ask: &dyn Fn(&[Step]) -> Found, path: &mut Vec<Step>) -> Value {
             json!({ "type": "object", "properties": keys, "additionalProperties": false })
         }
         Found::List => json!({ "type": "array", "items": nested(Step::Item) }),
+        Found::Map => json!({ "type": "object", "additionalProperties": nested(Step::Entry) }),
         Found::Value(schema) => schema,
     }
 }
@@ -102,7 +116,6 @@ impl<'de> Deserializer<'de> for Tracer<'_> {
     simple!(deserialize_u8 deserialize_u16 deserialize_u32 deserialize_u64 => { "type": "integer", "minimum": 0 });
     simple!(deserialize_f32 deserialize_f64 => { "type": "number" });
     simple!(deserialize_char deserialize_str deserialize_string => { "type": TEXT });
-    simple!(deserialize_map => { "type": "object" });
 
     /// For types that accept several forms, such as a number or text.
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
@@ -116,7 +129,7 @@ impl<'de> Deserializer<'de> for Tracer<'_> {
     fn deserialize_newtype_struct<V: Visitor<'de>>(self, name: &'static str, visitor: V) -> Result<V::Value, Error> {
         let text = || json!({ "type": TEXT });
         match name {
-            marker::DURATION | marker::SIZE | RATE | PATH | marker::SECRET => self.described(&visitor, text()),
+            marker::DURATION | marker::SIZE | RATE | marker::PATH | marker::SECRET => self.described(&visitor, text()),
             TEXT_OR_OTHER => self.deserialize_any(visitor),
             marker::SECRETS => {
                 self.described(&visitor, json!({ "anyOf": [text(), { "type": "array", "items": text() }] }))
@@ -129,6 +142,15 @@ impl<'de> Deserializer<'de> for Tracer<'_> {
         match self.path {
             [Step::Item, rest @ ..] => visitor.visit_seq(Single(Some(Tracer { path: rest, found: self.found }))),
             _ => self.finish(Found::List),
+        }
+    }
+
+    fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        match self.path {
+            [Step::Entry, rest @ ..] => {
+                visitor.visit_map(Entry { key: Some("key"), value: Some(Tracer { path: rest, found: self.found }) })
+            }
+            _ => self.finish(Found::Map),
         }
     }
 

@@ -1,0 +1,17 @@
+use tidegate_aws::with_aws_setup;
+use tidegate_sink::Registration;
+
+use crate::CloudWatchLogsConfig;
+
+const KEYS: &str = r#"source = ["logs", "issues", "notifications"]
+region = {destination}
+group_name = "/tidegate"            # must exist
+"#;
+
+/// Returns the registration of `sink = "cloudwatch-logs"`.
+pub fn registration() -> Registration<CloudWatchLogsConfig> {
+    let registration = Registration::new("cloudwatch-logs", CloudWatchLogsConfig::build_sink)
+        .with_alias("awsCloudWatchLogs") // the name in Kurrent Cloud
+        .without_storm_limit();
+    with_aws_setup(registration, KEYS)
+}

@@ -1,0 +1,22 @@
+use tidegate_sink::{Registration, Setup};
+
+use crate::PagerDutyConfig;
+
+const KEYS: &str = r#"routing_key = {secret}
+region = "us"                       # "eu" if you log in at NAME.eu.pagerduty.com
+# min_severity = "error"            # only errors and critical issues
+"#;
+
+/// Returns the registration of `sink = "pagerduty"`.
+pub fn registration() -> Registration<PagerDutyConfig> {
+    let sample = "00000000000000000000{number}";
+    let setup = Setup::new(KEYS).with_secret("Integration key of the PagerDuty service", "key", sample);
+    Registration::new("pagerduty", PagerDutyConfig::build_sink)
+        .with_alias("pagerDuty") // the name in Kurrent Cloud
+        .with_credential("routing_key", "an integration key of PagerDuty, which has 32 letters and digits", is_key)
+        .with_setup(setup)
+}
+
+fn is_key(text: &str) -> bool {
+    text.len() == 32 && text.bytes().all(|byte| byte.is_ascii_alphanumeric())
+}

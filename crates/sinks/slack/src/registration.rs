@@ -1,0 +1,45 @@
+use std::time::Duration;
+
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use tidegate_base::Secret;
+use tidegate_base::setting::{self, SettingError};
+use tidegate_sink::{Registration, Setup};
+
+use crate::{SlackConfig, SlackSink, Updates};
+
+/// Returns the registration of `sink = "slack"`. Its settings are those of [`SlackConfig`], and `updates`.
+pub fn registration() -> Registration<impl DeserializeOwned> {
+    let setup = Setup::new("channel_id = {destination}\ntoken = {secret}")
+        .with_destination("ID of the Slack channel, such as C0123456789")
+        .with_secret("Bot token of the Slack app", "token", "xoxb-1")
+        .with_shared_secret();
+    Registration::new("slack", build)
+        .with_credential("token", "the bot token of a Slack app, which starts with xoxb-", |text| {
+            text.starts_with("xox")
+        })
+        .with_credential("webhook_url", "the URL of a Slack webhook", |url| url.starts_with("https://hooks.slack.com/"))
+        .with_unused_credential("an app-level token of Slack", |text| text.starts_with("xapp-"))
+        .with_setup(setup)
+}
+
+/// The keys of [`SlackConfig`], and newer ones. A new public field would break programs that create a `SlackConfig`.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Keys {
+    channel_id: Option<String>,
+    token: Option<Secret>,
+    webhook_url: Option<Secret>,
+    updates: Updates,
+    endpoint: Option<String>,
+    #[serde(deserialize_with = "setting::duration")]
+    timeout: Option<Duration>,
+    allow_http: bool,
+}
+
+fn build(keys: Keys) -> Result<SlackSink, SettingError> {
+    let Keys { channel_id, token, webhook_url, updates, endpoint, timeout, allow_http } = keys;
+    let update_interval = None; // a key of every integration
+    let config = SlackConfig { channel_id, token, webhook_url, endpoint, timeout, allow_http, update_interval };
+    SlackSink::builder().with_config(config).with_updates(updates).build()
+}

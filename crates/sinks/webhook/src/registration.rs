@@ -1,0 +1,14 @@
+use tidegate_sink::{Registration, Setup};
+
+use crate::WebhookConfig;
+
+/// Returns the registration of `sink = "webhook"`.
+pub fn registration() -> Registration<WebhookConfig> {
+    let setup = Setup::new("url = {destination}\n# secret = { file = \"webhook-secret\" }")
+        .with_destination("URL of the webhook, such as https://example.com/hook")
+        .with_private_destination();
+    Registration::new("webhook", WebhookConfig::build_sink)
+        .without_storm_limit()
+        .with_credential("secret", "the signing secret of a webhook", |text| text.starts_with("whsec_"))
+        .with_setup(setup)
+}
