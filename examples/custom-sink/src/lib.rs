@@ -6,11 +6,12 @@ use chrono::{DateTime, Utc};
 use http::{Method, Response};
 use serde::Deserialize;
 use serde_json::json;
+use tidegate::base::setting::{SettingError, SettingErrorKind};
 use tidegate::base::{Revealed, Secret};
 use tidegate::config::Registry;
 use tidegate::event::{Event, EventKind, text};
 use tidegate::http::{Call, Dialect, HttpSink, HttpTransport, ProbeStep, Step, failure, judge, reveal};
-use tidegate::sink::{Delivery, Outcome, Probe, Profile, Reason, SinkError, SinkErrorKind};
+use tidegate::sink::{Delivery, Outcome, Probe, Profile, Reason, Registration, Setup, Sink, SinkError, SinkErrorKind};
 
 /// The settings of an integration with `sink = "board"`.
 #[derive(Deserialize)]
@@ -76,14 +77,20 @@ pub fn registry() -> Registry {
 
 /// Adds `sink = "board"` to a registry.
 pub fn register(registry: Registry) -> Registry {
-    registry.with_sink("board", |section| {
-        let config: BoardConfig = section.parse()?;
-        let transport = HttpTransport::new().map_err(|error| section.refuse(error))?;
-        transport.check(&config.url).map_err(|error| section.refuse_at("url", error))?;
-        let profile = Profile::new(format!("board {}", config.url))
-            .with_kinds([EventKind::Issue].into())
-            .with_concurrency(4)
-            .with_deduplication();
-        Ok(HttpSink::new(Board { profile, config }, transport))
-    })
+    let setup = Setup::new("url = {destination}\ntoken = {secret}")
+        .with_destination("URL of the board, such as https://board.example/api")
+        .with_secret("Token of the board", "token", "sample");
+    // The board notifies nobody, and must show every issue.
+    registry.with_registration(Registration::new("board", build).without_storm_limit().with_setup(setup))
+}
+
+fn build(config: BoardConfig) -> Result<impl Sink, SettingError> {
+    let invalid = |key, message| SettingError::new(SettingErrorKind::Invalid, key, message);
+    let transport = HttpTransport::new().map_err(|error| invalid("sink", error.to_string()))?;
+    transport.check(&config.url).map_err(|error| invalid("url", error.to_string()))?;
+    let profile = Profile::new(format!("board {}", config.url))
+        .with_kinds([EventKind::Issue].into())
+        .with_concurrency(4)
+        .with_deduplication();
+    Ok(HttpSink::new(Board { profile, config }, transport))
 }
