@@ -18,6 +18,8 @@ impl Registry {
         let registry = registry.with_registration(tidegate_sink_cloudwatch_metrics::registration());
         #[cfg(feature = "sink-console")]
         let registry = registry.with_registration(tidegate_sink_console::registration());
+        #[cfg(feature = "sink-discord")]
+        let registry = registry.with_registration(tidegate_sink_discord::registration());
         #[cfg(feature = "sink-opsgenie")]
         let registry = registry.with_registration(tidegate_sink_opsgenie::registration());
         #[cfg(feature = "sink-pagerduty")]

@@ -159,6 +159,8 @@ pub mod sinks {
     pub use tidegate_sink_cloudwatch_metrics as cloudwatch_metrics;
     #[cfg(feature = "sink-console")]
     pub use tidegate_sink_console as console;
+    #[cfg(feature = "sink-discord")]
+    pub use tidegate_sink_discord as discord;
     #[cfg(feature = "sink-opsgenie")]
     pub use tidegate_sink_opsgenie as opsgenie;
     #[cfg(feature = "sink-pagerduty")]

@@ -15,5 +15,5 @@
 mod config;
 mod protocol;
 
-pub use config::DiscordConfig;
+pub use config::{DiscordConfig, registration};
 pub use protocol::Discord;
