@@ -77,7 +77,9 @@ impl<C: Chat> ChatBuilder<C> {
         if let Some(address) = &address {
             transport.check(address).map_err(|error| error.for_address(key))?;
         }
-        let profile = Profile::new(destination(C::NAME, address.as_deref().unwrap_or_default(), &self.channel))
+        let address = address.as_deref().unwrap_or_default();
+        let thread = C::CHANNEL_PARAMETER.and_then(|name| parameter(address, name)).unwrap_or_default();
+        let profile = Profile::new(destination(C::NAME, address, &(self.channel + thread)))
             .with_kinds([EventKind::Issue, EventKind::Notification].into())
             .with_rate(self.chat.rate())
             .with_update_interval(UPDATE_INTERVAL);
@@ -94,6 +96,12 @@ fn destination(service: &str, address: &str, channel: &str) -> String {
     let place = format!("{} {} {channel}", address.host().unwrap_or_default(), address.path());
     let (fingerprint, ..) = DeliveryId::new(service, &place).as_uuid().as_fields();
     format!("{}:{fingerprint:08x}", service.to_lowercase().replace(' ', "-"))
+}
+
+/// Returns the value of the parameter `name` in the query of `address`.
+fn parameter<'a>(address: &'a str, name: &str) -> Option<&'a str> {
+    let (_, query) = address.split_once('?')?;
+    query.split('&').find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='))
 }
 
 impl<C: Chat> fmt::Debug for ChatBuilder<C> {

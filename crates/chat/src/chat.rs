@@ -16,6 +16,8 @@ pub trait Chat: Send + Sync + 'static {
     const FORMAT: Format;
     /// Whether the service can [edit](Self::edit) a message.
     const EDITS: bool = false;
+    /// The parameter in the query of the address that selects a channel or a thread. Another value is another destination.
+    const CHANNEL_PARAMETER: Option<&'static str> = None;
 
     /// Returns the request that posts a new message.
     fn post(&self, access: &Access<'_>, message: &Message) -> Call;

@@ -21,6 +21,7 @@ impl Chat for Discord {
     /// An embed holds 6,000 characters, including three links, and its description 4,096.
     const FORMAT: Format = Format::new(4_096).with_link(600).with_escape(escape_markdown);
     const EDITS: bool = true;
+    const CHANNEL_PARAMETER: Option<&'static str> = Some("thread_id");
 
     fn post(&self, access: &Access<'_>, message: &Message) -> Call {
         // Without `wait`, Discord returns no ID, and 204 even if it saves nothing.
