@@ -5,12 +5,6 @@
 //!
 //! The floor, in the same run, is a write of 1 KB and `fdatasync`: an issue is durable before it is sent.
 
-mod common;
-#[path = "common/paced.rs"]
-mod paced;
-#[path = "common/stores.rs"]
-mod stores;
-
 use std::fs::OpenOptions;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
@@ -18,11 +12,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use tidegate_bench_harness::stores;
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
 use tokio::runtime::Builder;
 use tokio::time::Instant;
 
-use paced::{Delivered, measure, row};
+use tidegate_bench_harness::paced::{Delivered, measure, row};
 
 const ISSUES: usize = 20_000;
 const RATES: [usize; 3] = [1_000, 5_000, 15_000];

@@ -9,22 +9,19 @@
 //!
 //! Found: 59 to 61 MB resident while 1 GB waits, 31 MB of them asked of the allocator.
 
-mod common;
-#[path = "common/stores.rs"]
-mod stores;
-
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
 use peak_alloc::PeakAlloc;
+use tidegate_bench_harness::{common, stores};
 use tidegate_event::{EventKind, LogRecord, Signal};
 use tidegate_router::{Handle, Integration, Router, Subscription};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError, SinkErrorKind};
 use tokio::runtime::Builder;
 
-use common::{AtOnce, Counting};
+use tidegate_bench_harness::common::{AtOnce, Counting};
 
 #[global_allocator]
 static ALLOCATOR: PeakAlloc = PeakAlloc;

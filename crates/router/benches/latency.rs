@@ -16,13 +16,12 @@
 //! times); since due p50 1.2 ms, p99 2.2 ms. Beside two dead sinks p50 29 µs and p99 1.7 ms, beside two live ones 43 µs and
 //! 1.5 ms.
 
-mod common;
-
 use std::future::pending;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use tidegate_bench_harness::common;
 use tidegate_event::{Event, EventKind, Signal};
 use tidegate_router::{Handle, Integration, Router, RouterBuilder, Subscription};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError, SinkErrorKind};
@@ -31,7 +30,7 @@ use tokio::sync::mpsc;
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::Instant;
 
-use common::AtOnce;
+use tidegate_bench_harness::common::AtOnce;
 
 /// How many issues open a second.
 const A_SECOND: usize = 1_000;

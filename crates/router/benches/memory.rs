@@ -4,8 +4,6 @@
 //! Run: `cargo bench -p tidegate-router --bench memory`. It counts allocated bytes. The state is in memory too and counted
 //! separately. The floor is the event itself.
 
-mod common;
-
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,6 +11,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use futures::FutureExt;
 use peak_alloc::PeakAlloc;
+use tidegate_bench_harness::common;
 use tidegate_event::{Event, EventKind, IssueEvent};
 use tidegate_router::{Integration, Policy, Router, Subscription};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Receipt, Sink, SinkError, SinkErrorKind};

@@ -12,14 +12,13 @@
 //!
 //! What was found stands in `docs/benchmarks.md`.
 
-mod common;
-
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use divan::counter::ItemsCount;
 use divan::{Bencher, black_box};
 use futures::{StreamExt, stream};
+use tidegate_bench_harness::common;
 use tidegate_detect::standard;
 use tidegate_event::{Event, EventKind, Signal};
 use tidegate_router::{Handle, Integration, Router, Subscription};
@@ -28,7 +27,7 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
-use common::{AtOnce, Count, Counting};
+use tidegate_bench_harness::common::{AtOnce, Count, Counting};
 
 /// How many sinks there are.
 const LANES: [usize; 3] = [1, 4, 16];

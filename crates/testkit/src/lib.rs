@@ -3,6 +3,7 @@
 //!
 //! | | |
 //! |---|---|
+//! | `acceptance` | all tests for a sink in one call: rules, network faults, secrets, crashes; feature `acceptance` |
 //! | [`conformance`] | a test suite with the rules for every sink |
 //! | [`model`] | mocks of remote services: Slack, PagerDuty, Opsgenie, webhooks, CloudWatch |
 //! | [`faults`] | sinks and stores that fail by script, seed or closure |
@@ -107,6 +108,8 @@ mod clock;
 mod crash;
 mod shared;
 
+#[cfg(feature = "acceptance")]
+pub mod acceptance;
 pub mod conformance;
 pub mod faults;
 #[cfg(feature = "kurrentdb")]

@@ -133,14 +133,22 @@ impl Server {
 
     /// Sets the fault of each request after the end of the script.
     pub fn with_fault(self, fault: Fault) -> Self {
-        self.state.faults.lock().fixed = Some(fault);
+        self.set_fault(fault);
         self
+    }
+
+    pub(crate) fn set_fault(&self, fault: Fault) {
+        self.state.faults.lock().fixed = Some(fault);
     }
 
     /// Sets the source of faults after the end of the script: a closure, or a seeded [`RandomServerFaults`].
     pub fn with_faults(self, faults: impl ServerFaults + 'static) -> Self {
-        self.state.faults.lock().others = Box::new(faults);
+        self.set_faults(faults);
         self
+    }
+
+    pub(crate) fn set_faults(&self, faults: impl ServerFaults + 'static) {
+        self.state.faults.lock().others = Box::new(faults);
     }
 
     /// Sets the clock for the `date` of responses, unless the service sets it. Default: the system clock. Tests with a

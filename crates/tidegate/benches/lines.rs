@@ -7,12 +7,8 @@
 //!
 //! The webhook is a second process. The baseline posts the lines unchanged, in bodies of the same size.
 
-#[path = "../../router/benches/common/mod.rs"]
-mod common;
 #[path = "common/spent.rs"]
 mod spent;
-#[path = "../../router/benches/common/stores.rs"]
-mod stores;
 
 use std::io::{BufRead as _, BufReader, BufWriter, Read as _, Write as _};
 use std::path::Path;
@@ -22,7 +18,6 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use common::Counting;
 use spent::{processor, resident};
 use tidegate::base::Secret;
 use tidegate::event::{Event, EventKind};
@@ -30,6 +25,8 @@ use tidegate::router::{Integration, Policy, Router, RouterBuilder, Subscription}
 use tidegate::sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
 use tidegate::sinks::webhook::WebhookSink;
 use tidegate::sources::tail::{StartFrom, Tail};
+use tidegate_bench_harness::common::Counting;
+use tidegate_bench_harness::stores;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Builder;

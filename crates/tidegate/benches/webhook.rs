@@ -7,12 +7,6 @@
 //!
 //! The baseline sends the same requests without a router. Client, router and webhook share the cores of this machine.
 
-#[path = "../../router/benches/common/mod.rs"]
-mod common;
-#[path = "../../router/benches/common/paced.rs"]
-mod paced;
-#[path = "../../router/benches/common/stores.rs"]
-mod stores;
 #[path = "common/webhook.rs"]
 mod webhook;
 
@@ -20,6 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::{StreamExt, stream};
+use tidegate_bench_harness::common;
 use tidegate_detect::{Detector, Ledger};
 use tidegate_event::Event;
 use tidegate_http::HttpTransport;
@@ -27,8 +22,8 @@ use tidegate_sink::Delivery;
 use tokio::runtime::Builder;
 use tokio::time::Instant;
 
-use common::AtOnce;
-use paced::{Delivered, measure, row};
+use tidegate_bench_harness::common::AtOnce;
+use tidegate_bench_harness::paced::{Delivered, measure, row};
 use webhook::Webhook;
 
 const ISSUES: usize = 20_000;

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 const DESIGN: &str = include_str!("../../../docs/design.md");
 
-/// The tests of every crate may use this one.
+/// The tests of every crate may use this one, and the harnesses in `tests`.
 const TESTKIT: &str = "tidegate-testkit";
 
 /// Returns the layer of each folder in the table, such as `base` or `sources/*`.
@@ -52,7 +52,7 @@ fn errors(metadata: &Value) -> Vec<String> {
         for dependency in package["dependencies"].as_array().expect("a list of dependencies") {
             let to = text(dependency, "name");
             // A crate that depends on itself enables its own features for its tests.
-            if dependency["kind"] == "dev" && (to == from || to == TESTKIT) {
+            if dependency["kind"] == "dev" && (to == from || to == TESTKIT || to.ends_with("-harness")) {
                 continue;
             }
             if let (Some(above), Some(below)) = (layers.get(from), layers.get(to))

@@ -8,15 +8,13 @@ use aws_smithy_runtime_api::client::orchestrator::HttpRequest;
 use aws_smithy_runtime_api::client::result::ConnectorError;
 use aws_smithy_types::body::SdkBody;
 use aws_smithy_types::error::metadata::ErrorMetadata;
+use tidegate_aws_harness::no_hosts;
 use tidegate_base::{Clock, Secret};
 use tidegate_sink::SinkErrorKind::{Throttled, Unavailable};
 use tidegate_testkit::ManualClock;
 
 use super::*;
 use crate::{AwsConnection, Service};
-
-#[path = "../../tests/shared/no_hosts.rs"]
-mod no_hosts;
 
 const SECRET: &str = "s3cret/wJalrXUtnFEMI";
 

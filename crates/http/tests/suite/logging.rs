@@ -1,17 +1,13 @@
 use tidegate_http::{Call, HttpTransport, Transport as _};
 use tidegate_testkit::server::{Fault, Point, Server, text};
 
-use crate::log::Log;
-use crate::process::is_child;
+use tidegate_testkit::acceptance::Log;
 
 const SECRET: &str = "s3cret-t0ken";
 
 #[tokio::test]
 async fn logs_no_secrets() {
-    if !is_child("logging::logs_no_secrets", [("", ""); 0]) {
-        return;
-    }
-    let log = Log::of_the_process();
+    let (log, _guard) = Log::capture();
     let server = Server::start(|_| text(200, SECRET)).await;
     let transport = HttpTransport::builder().without_proxy().build().expect("a transport");
     let faults = [Fault::None, Fault::status(401), Fault::Reset(Point::Request), Fault::Garbage];

@@ -22,7 +22,7 @@ fn delivery() -> Delivery {
 
 async fn outcome(steps: impl IntoIterator<Item = Scripted>, replies: impl IntoIterator<Item = Reply>) -> Outcome {
     let sink = HttpSink::new(ScriptedDialect::new(steps), ScriptedTransport::new(replies));
-    crate::common::deliver(&sink, &delivery()).await
+    tidegate_testkit::acceptance::deliver(&sink, &delivery()).await
 }
 
 async fn failure(steps: impl IntoIterator<Item = Scripted>, replies: impl IntoIterator<Item = Reply>) -> SinkError {

@@ -8,8 +8,8 @@ use tidegate_base::Clock;
 use tidegate_event::{EpisodeId, Event, EventKind, IssueEvent};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError, SinkErrorKind};
 
-use crate::clock::SimulatedClock;
 use crate::detector::LEVEL;
+use tidegate_harness::simulation::clock::SimulatedClock;
 
 /// A sink that counts the received events, and can be unavailable.
 #[derive(Clone)]

@@ -6,11 +6,11 @@ use tidegate_event::{EventKind, LogRecord, Resource, Signal};
 use tidegate_router::{Handle, Integration, Router, Subscription};
 use tidegate_store::DiskLogOptions;
 
-use crate::clock::SimulatedClock;
 use crate::counting_sink::CountingSink;
 use crate::detector::{Level, level};
 use crate::run;
 use crate::stores::{log, state};
+use tidegate_harness::simulation::clock::SimulatedClock;
 
 const LINES: usize = 20_000;
 const ISSUES: usize = 500;

@@ -1,8 +1,6 @@
 //! Long outages of an integration, with stores on a real disk and simulated time: an hour with 20,000 log lines and 500
 //! issues, and a month with 100,000 issues.
 
-#[path = "../simulation/clock.rs"]
-mod clock;
 mod counting_sink;
 mod detector;
 mod hour;

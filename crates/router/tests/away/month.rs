@@ -5,11 +5,11 @@ use tidegate_event::{EventKind, Signal};
 use tidegate_router::{Handle, Integration, Policy, Router, Subscription};
 use tidegate_store::DiskLogOptions;
 
-use crate::clock::SimulatedClock;
 use crate::counting_sink::CountingSink;
 use crate::detector::{Level, level};
 use crate::stores::{log, state};
 use crate::{ALLOCATOR, run};
+use tidegate_harness::simulation::clock::SimulatedClock;
 
 /// The number of issues that open and close each day.
 const ISSUES: usize = 3_334;

@@ -12,7 +12,7 @@ mod machine;
 mod seeds;
 mod stores;
 
-use crate::world::World;
+use tidegate_harness::simulation::world::World;
 
 use self::faults::Fault;
 use self::stores::DiskStores;

@@ -1,16 +1,14 @@
 //! The warning about the end of Opsgenie's API. It is logged once per process, so this test needs its own.
 
-use log::Log;
 use tidegate_base::Secret;
 use tidegate_sink_opsgenie::{Flavor, OpsgenieSink};
-
-#[path = "../../../http/tests/shared/log.rs"]
-mod log;
+use tidegate_testkit::acceptance::Log;
 
 #[test]
 fn the_end_of_the_opsgenie_api_is_logged_once() {
     let log = Log::default();
-    let subscriber = tracing_subscriber::fmt().with_ansi(false).with_writer(log.clone()).finish();
+    let writer = log.clone();
+    let subscriber = tracing_subscriber::fmt().with_ansi(false).with_writer(move || writer.clone()).finish();
     tracing::subscriber::with_default(subscriber, || {
         let build = |flavor| {
             OpsgenieSink::builder().with_api_key(Secret::literal("s3cret")).with_flavor(flavor).build().expect("a sink")

@@ -10,8 +10,8 @@ use tidegate_testkit::server::{Fault, Point, RandomServerFaults, RetryAfter, Ser
 
 use super::SECRET;
 use super::dialect::Desk;
-use crate::common::deliver;
-use crate::network_faults::{assert_faults, assert_unreachable};
+use tidegate_testkit::acceptance::deliver;
+use tidegate_testkit::acceptance::{assert_faults, assert_unreachable};
 
 /// The paths of the requests that the service applied.
 type Applied = Arc<Mutex<BTreeSet<String>>>;

@@ -7,7 +7,7 @@ use tidegate_testkit::server::{Fault, Point, RetryAfter, Server, text};
 use tokio::net::{TcpSocket, TcpStream};
 
 use super::{SECRET, failed, hasty, post_to, send, server, transport, unknown_host};
-use crate::network_faults::ClosedPort;
+use tidegate_testkit::acceptance::ClosedPort;
 
 #[tokio::test]
 async fn transfers_request_and_response_unchanged() {
@@ -36,7 +36,7 @@ async fn returns_error_statuses_as_responses() {
 
 #[tokio::test]
 async fn failed_connections_are_unreachable() {
-    let closed = ClosedPort::new();
+    let closed = ClosedPort::reserve();
     let message = failed(send(&transport(), &closed.url()).await, TransportErrorKind::Unreachable);
     let address = closed.url().replace("http://", "");
     assert_eq!(message, format!("no connection to {address}: connection refused"));

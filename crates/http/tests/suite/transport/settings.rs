@@ -5,8 +5,8 @@ use tidegate_http::{HttpTransport, HttpTransportBuilder, Transport as _, Transpo
 use tidegate_testkit::server::{Fault, Server, text};
 
 use super::{SECRET, builder, failed, message, send, server, transport, unknown_host};
-use crate::network_faults::ClosedPort;
-use crate::process::is_child;
+use tidegate_harness::process::is_child;
+use tidegate_testkit::acceptance::ClosedPort;
 
 fn rejected(builder: HttpTransportBuilder) -> String {
     let error = builder.build().expect_err("an invalid setting");
@@ -99,7 +99,7 @@ async fn errors_name_the_proxy_that_failed() {
         let transport = builder().with_http_allowed().with_proxy(proxy).build().expect("a transport");
         failed(send(&transport, url).await, TransportErrorKind::Unreachable)
     };
-    let closed = ClosedPort::new();
+    let closed = ClosedPort::reserve();
     for url in ["http://desk.invalid", "https://desk.invalid"] {
         let address = closed.url().replace("http://", "");
         assert_eq!(error(closed.url(), url).await, format!("no connection to the proxy {address}: connection refused"));

@@ -4,9 +4,9 @@ use tidegate_testkit::Crash;
 
 use super::machine::{End, Machine};
 use super::stores::DiskStores;
-use crate::crash_everywhere::{check_after_restart, short_schedule};
-use crate::router_process::RouterProcess;
-use crate::world::World;
+use tidegate_harness::simulation::crash_everywhere::{check_after_restart, short_schedule};
+use tidegate_harness::simulation::router_process::RouterProcess;
+use tidegate_harness::simulation::world::World;
 
 /// Runs the schedule and ends the process in `step`. Returns whether there was such a step.
 async fn crash_in(step: u64, end: End) -> Result<bool, String> {

@@ -18,7 +18,7 @@ use tokio::sync::Notify;
 
 use super::expected_log::ExpectedLog;
 use super::faults::Fault;
-use crate::stores::Durable;
+use tidegate_harness::simulation::stores::Durable;
 
 /// Runs the file operations of a store.
 pub(super) trait Driver: Send + 'static {

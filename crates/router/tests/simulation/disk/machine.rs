@@ -8,7 +8,7 @@ use tidegate_store::disk::{DiskStep, File, Files, SimulatedDisk};
 use tidegate_testkit::Crash;
 
 use super::faults::Fault;
-use crate::stores::RandomStoreFaults;
+use tidegate_harness::simulation::stores::RandomStoreFaults;
 
 /// The folders of the stores.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

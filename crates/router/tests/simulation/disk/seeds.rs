@@ -2,8 +2,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use super::faults::Fault;
 use super::world;
-use crate::schedule::{Failure, simulate_in, trace_in};
-use crate::seeds::{Seeds, assert_repeatable};
+use tidegate_harness::simulation::schedule::{Failure, simulate_in, trace_in};
+use tidegate_harness::simulation::seeds::{Seeds, assert_repeatable};
 
 const ON_DISK: Seeds = Seeds { count: 24, simulate: |seed| simulate(seed, None) };
 /// The most schedules tried per fault.

@@ -10,7 +10,7 @@ use super::driven::{DrivenLog, DrivenState, DriverTask};
 use super::expected_log::{ExpectedLog, check_log, load_snapshots};
 use super::faults::Fault;
 use super::machine::{End, Folder, Machine};
-use crate::stores::{Durable, ObservedState, OpenStores, RandomStoreFaults, Stores};
+use tidegate_harness::simulation::stores::{Durable, ObservedState, OpenStores, RandomStoreFaults, Stores};
 
 /// How often the stores may fail to open, before they are opened without faults.
 const MAX_FAILURES: u32 = 3;

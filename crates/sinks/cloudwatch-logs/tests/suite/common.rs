@@ -1,47 +1,20 @@
 use bytes::Bytes;
 use chrono::TimeDelta;
-use http::{Request, Response};
+use http::Request;
 use serde_json::Value;
 use tidegate_aws::AwsConnection;
-use tidegate_event::{EventKind, LogRecord, Resource};
+use tidegate_event::{LogRecord, Resource};
 use tidegate_sink::Delivery;
 use tidegate_sink_cloudwatch_logs::{CloudWatchLogs, CloudWatchLogsBuilder};
 use tidegate_testkit::model::LogsService;
 use tidegate_testkit::{ManualClock, sample};
 
-pub(crate) use crate::client::{KEY, MockClient, SECRET, deliver, is_accepted, kind, over, rejected};
-pub(crate) use crate::service::client;
-use crate::service::{Mock, Reply};
+pub(crate) use tidegate_aws_harness::client::{KEY, MockClient, SECRET, deliver, is_accepted, kind, over, rejected};
+pub(crate) use tidegate_aws_harness::service::{client, logs_error as error, logs_response as response};
 
 pub(crate) const GROUP: &str = "/tidegate/orders";
 /// The log stream of the samples.
 pub(crate) const STREAM: &str = "orders/10.0.0.2_2113";
-
-impl Mock for LogsService {
-    type Sink = CloudWatchLogs;
-
-    const KIND: EventKind = EventKind::Log;
-
-    fn sink(connection: AwsConnection) -> CloudWatchLogs {
-        CloudWatchLogs::builder(connection, GROUP).with_create_group().build().expect("a sink")
-    }
-
-    fn respond(&self, request: &Request<Bytes>) -> Response<Bytes> {
-        self.answer(request)
-    }
-
-    fn error(reply: Reply) -> Response<Bytes> {
-        match reply {
-            Reply::Throttled(delay) => Self::throttled(delay.map(|delay| delay.as_millis().try_into().expect("short"))),
-            Reply::Refused(_) => error("InvalidParameterException"),
-            _ => response(503, r#"{"__type":"ServiceUnavailableException"}"#),
-        }
-    }
-
-    fn complaints(&self) -> Vec<String> {
-        self.complaints()
-    }
-}
 
 /// A mock without a log group.
 pub(crate) fn empty() -> LogsService {
@@ -93,12 +66,6 @@ pub(crate) fn messages(mock: &LogsService, stream: &str) -> Vec<String> {
     objects(mock, stream).iter().map(|event| event["message"].as_str().expect("a message").to_owned()).collect()
 }
 
-pub(crate) fn response(status: u16, body: &str) -> Response<Bytes> {
-    let response = Response::builder().status(status).header("content-type", "application/x-amz-json-1.1");
-    let response = response.header("x-amzn-requestid", "6a0f1c52-7b3d-4e19-8c44-5f2a9d0b1e37");
-    response.body(Bytes::copy_from_slice(body.as_bytes())).expect("a response")
-}
-
-pub(crate) fn error(code: &str) -> Response<Bytes> {
-    response(400, &format!(r#"{{"__type":"{code}","message":"In other words."}}"#))
+pub(crate) fn sink_for(connection: AwsConnection) -> CloudWatchLogs {
+    CloudWatchLogs::builder(connection, GROUP).with_create_group().build().expect("a sink")
 }

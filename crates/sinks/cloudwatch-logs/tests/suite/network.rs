@@ -5,42 +5,24 @@ use aws_smithy_runtime_api::client::http::{SharedHttpConnector, http_client_fn};
 use chrono::TimeDelta;
 use tidegate_aws::AwsBuilder;
 use tidegate_base::{Random, Secret};
-use tidegate_sink::SinkErrorKind::{Misconfigured, Unauthorized, Unavailable, Unconfirmed, Unreachable};
+use tidegate_sink::SinkErrorKind::{Misconfigured, Unauthorized, Unconfirmed, Unreachable};
 use tidegate_sink::{Sink, SinkError};
 use tidegate_sink_cloudwatch_logs::{CloudWatchLogs, CloudWatchLogsBuilder};
-use tidegate_testkit::server::{Fault, Point, RandomServerFaults, text};
+use tidegate_testkit::server::{Fault, Point, RandomServerFaults};
 use tidegate_testkit::{ManualClock, sample};
 
-use crate::client::{connection, to};
 use crate::common::{GROUP, KEY, SECRET, STREAM, deliver, is_accepted, kind, lines, logs, messages, rejected};
-use crate::network_faults::{ClosedPort, assert_faults, assert_unreachable};
-use crate::no_hosts;
-use crate::service::serve;
-
-fn builder(aws: AwsBuilder) -> CloudWatchLogsBuilder {
-    CloudWatchLogs::builder(aws.build().expect("a connection"), GROUP)
-}
+use tidegate_aws_harness::client::{connection, to};
+use tidegate_aws_harness::no_hosts;
+use tidegate_aws_harness::service::serve;
+use tidegate_testkit::acceptance::ClosedPort;
 
 fn sink(url: &str) -> CloudWatchLogs {
     CloudWatchLogs::builder(to(url), GROUP).build().expect("a sink")
 }
 
-#[tokio::test]
-async fn classifies_network_faults() {
-    let server = serve(&logs()).await;
-    let here = sink(&server.url());
-    // Creates the stream, so that each further delivery is one request.
-    assert!(is_accepted(&deliver(&here, &lines(1)[0]).await));
-    let own = [
-        (Fault::status(302), Some(Misconfigured), None),
-        (Fault::status(404), Some(Misconfigured), None),
-        (Fault::status(403), Some(Unauthorized), None),
-        (Fault::status(502), Some(Unavailable), None),
-        (Fault::Garbage, Some(Unconfirmed), None),
-        (Fault::After(text(200, "<html>Please log in.</html>")), Some(Unconfirmed), None),
-    ];
-    assert_faults(&here, &server, own).await;
-    assert_unreachable(sink).await;
+fn builder(aws: AwsBuilder) -> CloudWatchLogsBuilder {
+    CloudWatchLogs::builder(aws.build().expect("a connection"), GROUP)
 }
 
 #[tokio::test]
@@ -114,7 +96,7 @@ async fn errors_name_the_cause_and_the_setting() {
     let wrong_secret = here().with_secret_access_key(Secret::literal("another"));
     let wrong_key = here().with_access_key_id(Secret::literal("AKIDOTHER"));
     let unset = here().with_keys(Secret::literal(KEY), Secret::from_env("TIDEGATE_NOT_SET"));
-    let closed = ClosedPort::new();
+    let closed = ClosedPort::reserve();
     let no_hosts = http_client_fn(|_, _| SharedHttpConnector::new(no_hosts::connector()));
     let unknown_region = connection().with_region("xx-nowhere-1").with_http_client(no_hosts);
     let plain = connection().with_endpoint(server.url().replace("http", "https"));

@@ -14,7 +14,7 @@ use tidegate_testkit::sample;
 use crate::common::{
     MockClient, builder, deliver, error, is_accepted, kind, line, lines, node, operations, rejected, response, sink,
 };
-use crate::recorded::recorded;
+use tidegate_harness::recorded::recorded;
 
 const RECORDED: &str = include_str!("responses/logs.json");
 const NOT_FOUND: &str = "ResourceNotFoundException";

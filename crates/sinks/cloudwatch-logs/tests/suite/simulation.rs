@@ -15,15 +15,15 @@ use tidegate_testkit::model::LogsService;
 use tidegate_testkit::sample;
 use tokio::time::{Instant, sleep};
 
-use crate::client::{MockClient, connection};
-use crate::common::{GROUP, KEY, SECRET, is_accepted, messages, node, response};
-use crate::service::{Reply, SimulatedClock, Simulation, assert_delays};
+use crate::common::{GROUP, KEY, SECRET, is_accepted, messages, node, response, sink_for};
+use tidegate_aws_harness::client::{MockClient, connection};
+use tidegate_aws_harness::service::{Reply, SimulatedClock, Simulation, assert_delays};
 
 const LINES: usize = 2_000;
 const NODES: usize = 10;
 
 fn start(reply: impl FnMut(usize, &Request<Bytes>) -> Reply + Send + 'static) -> Simulation<LogsService> {
-    Simulation::new(|clock| LogsService::new(KEY, SECRET).with_clock(clock), reply)
+    Simulation::new(|clock| LogsService::new(KEY, SECRET).with_clock(clock), sink_for, reply)
 }
 
 /// Publishes 160 lines a second. Those in `old` are three weeks old.

@@ -1,41 +1,12 @@
-use bytes::Bytes;
-use http::{Request, Response};
 use tidegate_aws::AwsConnection;
-use tidegate_event::{EventKind, Labels, Resource, Sample};
+use tidegate_event::{Labels, Resource, Sample};
 use tidegate_sink::Outcome;
 use tidegate_sink_cloudwatch_metrics::CloudWatchMetrics;
 use tidegate_testkit::model::CloudWatchService;
 use tidegate_testkit::{ManualClock, sample};
 
-pub(crate) use crate::client::{KEY, MockClient, SECRET, deliver, is_accepted, kind, over, rejected};
-pub(crate) use crate::service::client;
-use crate::service::{Mock, Reply};
-
-impl Mock for CloudWatchService {
-    type Sink = CloudWatchMetrics;
-
-    const KIND: EventKind = EventKind::Metric;
-
-    fn sink(connection: AwsConnection) -> CloudWatchMetrics {
-        CloudWatchMetrics::builder(connection).build().expect("a sink")
-    }
-
-    fn respond(&self, request: &Request<Bytes>) -> Response<Bytes> {
-        self.answer(request)
-    }
-
-    fn error(reply: Reply) -> Response<Bytes> {
-        match reply {
-            Reply::Throttled(delay) => Self::throttled(delay.map(|delay| delay.as_millis().try_into().expect("short"))),
-            Reply::Refused(datum) => Self::refused(datum),
-            _ => Self::failed(503),
-        }
-    }
-
-    fn complaints(&self) -> Vec<String> {
-        self.complaints()
-    }
-}
+pub(crate) use tidegate_aws_harness::client::{KEY, MockClient, SECRET, deliver, is_accepted, kind, over, rejected};
+pub(crate) use tidegate_aws_harness::service::client;
 
 /// A mock at the time of the samples.
 pub(crate) fn cloudwatch() -> CloudWatchService {
@@ -43,7 +14,7 @@ pub(crate) fn cloudwatch() -> CloudWatchService {
 }
 
 pub(crate) fn sink(client: &MockClient) -> CloudWatchMetrics {
-    CloudWatchService::sink(over(client.clone()))
+    sink_for(over(client.clone()))
 }
 
 pub(crate) fn is_rejected(outcome: &Outcome) -> bool {
@@ -62,4 +33,8 @@ pub(crate) fn metric(number: usize, series: usize) -> Sample {
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a small positive number")]
 pub(crate) fn whole(number: f64) -> usize {
     number.round() as usize
+}
+
+pub(crate) fn sink_for(connection: AwsConnection) -> CloudWatchMetrics {
+    CloudWatchMetrics::builder(connection).build().expect("a sink")
 }

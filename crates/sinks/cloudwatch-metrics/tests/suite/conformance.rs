@@ -1,20 +1,19 @@
-use tidegate_testkit::conformance::Suite;
+use tidegate_aws_harness::service::sink_tests;
+use tidegate_testkit::model::CloudWatchService;
 use tidegate_testkit::sample;
 use tidegate_testkit::server::Fault;
 
-use crate::common::{KEY, SECRET, cloudwatch};
-use crate::service::Served;
+use crate::common::{KEY, SECRET, cloudwatch, sink_for};
 
 #[tokio::test]
-async fn follows_the_rules_for_sinks() {
-    let served = async |fault| Served::new(cloudwatch().with_refused("odd"), fault).await;
-    let suite = Suite::new(async || served(Fault::None).await)
+async fn passes_the_tests_of_every_sink() {
+    let other_key = cloudwatch();
+    other_key.set_key(KEY, "another");
+    let errors = [CloudWatchService::throttled(Some(1)), CloudWatchService::failed(500)];
+    let tests = sink_tests(|| cloudwatch().with_refused("odd"), sink_for)
+        .with_error_responses(errors.map(Fault::Instead))
+        .with_failing([other_key])
         .with_rejected(sample::metric("odd", 1.0))
-        .with_secrets([SECRET])
-        .with_rotation(|sink| sink.mock.set_key("AKIDOTHER", "other"), |sink| sink.mock.set_key(KEY, SECRET))
-        .with_server_faults(served)
-        .await;
-    let report = suite.run().await;
-    println!("{report}");
-    report.assert_passed();
+        .with_rotation(|mock| mock.set_key("AKIDOTHER", "other"), |mock| mock.set_key(KEY, SECRET));
+    tests.run().await;
 }

@@ -3,30 +3,21 @@ use tidegate_aws::AwsBuilder;
 use tidegate_base::{Clock, Secret};
 use tidegate_sink::SinkErrorKind::Unauthorized;
 use tidegate_sink::{Probe, Sink, SinkError};
-use tidegate_testkit::model::CloudWatchService;
 use tidegate_testkit::{ManualClock, sample};
 
-use crate::client::{connection, to};
-use crate::common::{KEY, SECRET, cloudwatch, deliver, is_accepted, kind, whole};
-use crate::network_faults::{assert_faults, assert_unreachable};
-use crate::service::{Mock, serve};
+use crate::common::{KEY, SECRET, cloudwatch, deliver, is_accepted, kind, sink_for, whole};
+use tidegate_aws_harness::client::{connection, to};
+use tidegate_aws_harness::service::serve;
 
 async fn probe(connection: AwsBuilder) -> Result<Probe, SinkError> {
-    CloudWatchService::sink(connection.build().expect("a connection")).probe().await
-}
-
-#[tokio::test]
-async fn classifies_network_faults() {
-    let server = serve(&cloudwatch()).await;
-    assert_faults(&CloudWatchService::sink(to(&server.url())), &server, []).await;
-    assert_unreachable(|url| CloudWatchService::sink(to(url))).await;
+    sink_for(connection.build().expect("a connection")).probe().await
 }
 
 #[tokio::test]
 async fn probe_checks_the_credentials_without_writing() {
     let mock = cloudwatch();
     let server = serve(&mock).await;
-    let probe = CloudWatchService::sink(to(&server.url())).probe().await.expect("a probe");
+    let probe = sink_for(to(&server.url())).probe().await.expect("a probe");
     assert_eq!(probe.proven(), ["the credentials are valid in eu-west-1"]);
     let [write, region] = probe.unproven() else { panic!("{probe:?}") };
     assert!(write.contains("allow cloudwatch:PutMetricData in the namespace tidegate"), "{write}");
@@ -61,7 +52,7 @@ async fn probe_errors_name_the_cause_and_the_setting() {
 async fn accepts_samples_after_the_key_is_restored() {
     let mock = cloudwatch();
     let server = serve(&mock).await;
-    let sink = CloudWatchService::sink(to(&server.url()));
+    let sink = sink_for(to(&server.url()));
     let delivery = sample::delivery(sample::metric("m", 1.0));
     mock.set_key("AKIDOTHER", "other");
     assert_eq!(kind(&deliver(&sink, &delivery).await), Some(Unauthorized));
@@ -75,7 +66,6 @@ async fn reads_error_codes_from_the_body() {
     let mock = cloudwatch().without_query_errors();
     mock.set_allowed(false);
     let server = serve(&mock).await;
-    let outcome =
-        deliver(&CloudWatchService::sink(to(&server.url())), &sample::delivery(sample::metric("m", 1.0))).await;
+    let outcome = deliver(&sink_for(to(&server.url())), &sample::delivery(sample::metric("m", 1.0))).await;
     assert_eq!(kind(&outcome), Some(Unauthorized));
 }

@@ -9,13 +9,17 @@ use tidegate_router::Health;
 use tidegate_testkit::model::CloudWatchService;
 use tokio::time::{Instant, sleep};
 
-use crate::common::{KEY, SECRET, whole};
-use crate::service::{Reply, Simulation, assert_delays};
+use crate::common::{KEY, SECRET, sink_for, whole};
+use tidegate_aws_harness::service::{Reply, Simulation, assert_delays};
 
 const SERIES: usize = 300;
 
 fn start(mut reply: impl FnMut(usize) -> Reply + Send + 'static) -> Simulation<CloudWatchService> {
-    Simulation::new(|clock| CloudWatchService::new(KEY, SECRET).with_clock(clock), move |number, _| reply(number))
+    Simulation::new(
+        |clock| CloudWatchService::new(KEY, SECRET).with_clock(clock),
+        sink_for,
+        move |number, _| reply(number),
+    )
 }
 
 /// Publishes numbered samples, one per series every 15 s.

@@ -7,9 +7,9 @@ use tidegate_testkit::model::CloudWatchService;
 use tidegate_testkit::sample;
 use tidegate_testkit::server::{Fault, Point};
 
-use crate::client::to;
-use crate::common::{MockClient, cloudwatch, is_accepted, is_rejected, kind, over, whole};
-use crate::service::{Mock, Reply, serve};
+use crate::common::{MockClient, cloudwatch, is_accepted, is_rejected, kind, over, sink_for, whole};
+use tidegate_aws_harness::client::to;
+use tidegate_aws_harness::service::{Reply, serve};
 
 const GAUGE: &str = "kurrentdb_sys_cpu";
 const COUNTER: &str = "kurrentdb_io_bytes_total";
@@ -105,7 +105,7 @@ async fn does_not_repeat_counters_of_a_cancelled_delivery() {
     ] {
         let mock = cloudwatch();
         let server = serve(&mock).await;
-        let sink = CloudWatchService::sink(to(&server.url()));
+        let sink = sink_for(to(&server.url()));
         let names = [name, COUNTER];
         let batch = names.map(|name| sample::delivery(sample::metric(name, 1.0)));
         let requests = faults.len();

@@ -16,10 +16,10 @@ use tidegate_testkit::model::{OpsgenieAlert, OpsgenieService, OpsgenieState};
 use tidegate_testkit::sample::{self, Episode};
 use tokio::time::Instant;
 
-use crate::clock::SimulatedClock;
 use crate::common::{
     KEY, body, deliver, deliver_until_accepted, delivered_before, is_accepted, kind, opsgenie, queued,
 };
+use tidegate_harness::simulation::clock::SimulatedClock;
 
 /// The fate of a request.
 #[derive(Debug, Clone, Copy)]

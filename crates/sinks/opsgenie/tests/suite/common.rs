@@ -1,8 +1,5 @@
 //! Dialects, deliveries, responses and the Opsgenie mock.
 
-#[path = "../../../../http/tests/shared/delivery.rs"]
-mod delivery;
-
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -13,14 +10,11 @@ use tidegate_event::{Event, IssueEvent};
 use tidegate_http::Step;
 use tidegate_sink::{Delivery, Outcome, Receipt};
 use tidegate_sink_opsgenie::{Flavor, Opsgenie, OpsgenieSink};
-use tidegate_testkit::conformance::Shown;
-use tidegate_testkit::model::OpsgenieService;
 use tidegate_testkit::sample;
 
-pub(crate) use self::delivery::{
-    deliver, deliver_episode, deliver_until_accepted, kind, message, now, outcome, response, step,
+pub(crate) use tidegate_harness::delivery::{
+    deliver, deliver_until_accepted, kind, message, now, outcome, response, step,
 };
-use crate::mock::Mock;
 
 pub(crate) const KEY: &str = "s3cret-0f-the-integration";
 pub(crate) const REQUEST_ID: &str = "5d2f6b1e-0c3a-4b7e-9a51-2e8f4c6d7a90";
@@ -35,20 +29,6 @@ pub(crate) fn jsm() -> Opsgenie {
         .with_flavor(Flavor::Jsm)
         .build_dialect()
         .expect("a dialect")
-}
-
-impl Mock for OpsgenieService {
-    fn respond(&self, request: &Request<Bytes>) -> Response<Bytes> {
-        self.answer(request)
-    }
-
-    fn complaints(&self) -> Vec<String> {
-        self.complaints()
-    }
-
-    fn shown(&self, issue: &IssueEvent) -> Shown {
-        self.shown(issue)
-    }
 }
 
 /// A delivery about an issue that has an alert.

@@ -11,29 +11,18 @@ mod alerts;
 mod common;
 mod conformance;
 mod conversation;
-#[path = "../../../../http/tests/shared/golden.rs"]
-mod golden;
-#[path = "../../../../http/tests/shared/mock.rs"]
-mod mock;
 mod network;
-#[path = "../../../../http/tests/shared/network_faults.rs"]
-mod network_faults;
 mod promises;
-#[path = "../../../../http/tests/shared/recorded.rs"]
-mod recorded;
 mod requests;
 mod responses;
 mod rules;
 mod simulation;
 
-include!("../../../../http/tests/shared/simulation.rs");
+use tidegate_harness::simulation::world::World;
 
-/// The number of seeds to simulate, unless `TIDEGATE_SEEDS` is set.
-const SEEDS: u64 = 6;
+tidegate_harness::simulation_tests!(crate::world, seeds: 6, crash_step: 10);
 
-/// Returns the sink that takes part in the schedule of `seed`.
-#[expect(clippy::unnecessary_wraps, reason = "the router's own simulation has no such sink")]
-fn guest(seed: u64, clock: clock::SimulatedClock) -> Option<Box<dyn guest::Guest>> {
+fn world(seed: u64) -> World {
     // A separate random sequence keeps the rest of the schedule as in the router's own simulation.
-    Some(Box::new(simulation::SimulatedOpsgenie::new(seed ^ 0x095e, clock)))
+    World::new(seed).with_guest(|clock| simulation::SimulatedOpsgenie::new(seed ^ 0x095e, clock))
 }

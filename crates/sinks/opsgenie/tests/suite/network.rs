@@ -3,18 +3,15 @@
 use std::time::Duration;
 
 use tidegate_base::Secret;
-use tidegate_sink::SinkErrorKind::{Misconfigured, Throttled, Unauthorized, Unconfirmed};
+use tidegate_sink::SinkErrorKind::Unauthorized;
 use tidegate_sink::{Outcome, Sink, SinkErrorKind};
-use tidegate_sink_opsgenie::{Flavor, OpsgenieSink};
-use tidegate_testkit::model::{OpsgenieAlert, OpsgenieService};
+use tidegate_sink_opsgenie::OpsgenieSink;
+use tidegate_testkit::model::OpsgenieService;
 use tidegate_testkit::sample;
-use tidegate_testkit::server::{Fault, Point, RetryAfter, text};
+use tidegate_testkit::server::{Fault, Point, RetryAfter};
 
 use crate::common::{KEY, deliver, is_accepted, kind};
-use crate::mock::{
-    assert_delivers_despite_faults, lose_each_response_of_a_rise, lose_the_first_response_before_a_rise, serve,
-};
-use crate::network_faults::{assert_faults, assert_unreachable};
+use tidegate_testkit::acceptance::serve;
 
 fn service() -> OpsgenieService {
     OpsgenieService::new(KEY)
@@ -27,19 +24,6 @@ fn sink(url: &str) -> OpsgenieSink {
 fn sink_with(url: &str, key: Secret) -> OpsgenieSink {
     let builder = OpsgenieSink::builder().with_api_key(key).with_endpoint(url).with_polls([Duration::ZERO; 3]);
     builder.with_timeout(Duration::from_secs(5)).build().expect("a sink")
-}
-
-#[tokio::test]
-async fn each_fault_has_its_error_kind() {
-    let server = serve(&service()).await;
-    let own = [
-        (Fault::throttled(RetryAfter::None), Some(Throttled), None),
-        (Fault::Instead(text(403, "<html>a proxy</html>")), Some(Unauthorized), None),
-        (Fault::status(302), Some(Misconfigured), None),
-        (Fault::After(text(200, "not an Opsgenie response")), Some(Unconfirmed), None),
-    ];
-    assert_faults(&sink(&server.url()), &server, own).await;
-    assert_unreachable(sink).await;
 }
 
 #[tokio::test]
@@ -63,15 +47,6 @@ async fn a_status_request_is_retried_after_a_5xx_and_fails_the_delivery_after_ot
 }
 
 #[tokio::test]
-async fn delivers_each_issue_as_one_closed_alert_despite_faults() {
-    assert_delivers_despite_faults(service, sink, |service| {
-        let alerts: Vec<_> = service.alerts().iter().map(|alert| (alert.is_open(), alert.count)).collect();
-        assert_eq!(alerts, [(false, 1); 4]);
-    })
-    .await;
-}
-
-#[tokio::test]
 async fn reports_an_invalid_key_without_showing_it() {
     let server = serve(&service()).await;
     let sink = sink_with(&server.url(), Secret::literal("another-s3cret"));
@@ -83,30 +58,4 @@ async fn reports_an_invalid_key_without_showing_it() {
     let missing = sink_with(&server.url(), Secret::from_env("TIDEGATE_NOT_SET"));
     let error = missing.probe().await.expect_err("no key");
     assert_eq!(error.to_string(), "cannot read the `api_key` of Opsgenie: unauthorized");
-}
-
-fn assert_replaced_once(opsgenie: &OpsgenieService, when: &str) {
-    let is_open: Vec<bool> = opsgenie.alerts().iter().map(OpsgenieAlert::is_open).collect();
-    assert_eq!(is_open, [false, true], "{when}");
-}
-
-#[tokio::test]
-async fn a_rise_pages_once_whichever_response_is_lost() {
-    lose_each_response_of_a_rise(service, sink, assert_replaced_once).await;
-}
-
-#[tokio::test]
-async fn a_rise_pages_once_in_jira_service_management_whichever_response_is_lost() {
-    let sink = |url: &str| {
-        let builder = OpsgenieSink::builder().with_flavor(Flavor::Jsm).with_api_key(Secret::literal(KEY));
-        builder.with_endpoint(url).with_polls([Duration::ZERO; 3]).build().expect("a sink")
-    };
-    lose_each_response_of_a_rise(service, sink, assert_replaced_once).await;
-}
-
-#[tokio::test]
-async fn a_rise_after_an_unconfirmed_alert_pages() {
-    let opsgenie = service();
-    lose_the_first_response_before_a_rise(&opsgenie, sink).await;
-    assert_replaced_once(&opsgenie, "");
 }

@@ -11,7 +11,7 @@ use tidegate_testkit::sample;
 
 use crate::common::{body, request};
 use crate::simulation::{NAME, dialect};
-use crate::truth::{Truth, is_sent_to};
+use tidegate_harness::simulation::truth::{Truth, is_sent_to};
 
 fn ensure(holds: bool, error: impl FnOnce() -> String) -> Result<(), String> {
     if holds { Ok(()) } else { Err(error()) }

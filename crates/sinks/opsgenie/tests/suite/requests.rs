@@ -9,7 +9,7 @@ use tidegate_sink_opsgenie::{Opsgenie, OpsgenieSink, Region};
 use tidegate_testkit::sample;
 
 use crate::common::{KEY, delivered_before, jsm, now, opsgenie, queued, request};
-use crate::golden::{self, Golden};
+use tidegate_harness::golden::{self, Golden};
 
 const GOLDEN: Golden = Golden { sensitive: Some("authorization"), masks: &[(KEY, "REDACTED")] };
 

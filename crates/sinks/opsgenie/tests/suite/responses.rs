@@ -15,7 +15,7 @@ use crate::common::{
     KEY, applied, delivered_before, forbidden, is_accepted, jsm, kind, message, not_applied, not_open, now, opsgenie,
     outcome, path, pending, queued, response, step,
 };
-use crate::recorded::{Recorded, recorded};
+use tidegate_harness::recorded::{Recorded, recorded};
 
 const OPSGENIE: &str = include_str!("../responses/opsgenie.json");
 const JSM: &str = include_str!("../responses/jsm.json");

@@ -7,7 +7,9 @@ use serde_json::{Value, json};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError, SinkErrorKind};
 use tidegate_testkit::server;
 
-use crate::disabled_rules::{assert_rules_needed, disabled, is_disabled, not_applied, rejected, without_wait};
+use tidegate_harness::simulation::disabled_rules::{
+    assert_rules_needed, disabled, is_disabled, not_applied, rejected, without_wait,
+};
 
 /// A rule of the sink.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -117,6 +119,7 @@ impl<S: Sink> Sink for Altered<S> {
 }
 
 assert_rules_needed! {
+    crate::world;
     queued_changes_are_polled: Poll, seed 9, "accepted but not applied";
     the_reason_of_a_failed_change_is_evaluated: Reason, seed 8, "accepted but not applied";
     an_alert_closed_by_a_person_is_created_again: Closed, seed 8, "accepted but not applied";

@@ -17,14 +17,14 @@ use tidegate_testkit::Crash;
 use tidegate_testkit::model::OpsgenieService;
 use tidegate_testkit::server;
 
-use crate::clock::SimulatedClock;
 use crate::common::KEY;
-use crate::faulty_transport::{FaultyTransport, NetworkFaults, Service};
-use crate::guest::Guest;
 use crate::promises;
-use crate::retry_after::RetryAfterChecker;
 use crate::rules::{self, Altered};
-use crate::truth::Truth;
+use tidegate_harness::simulation::clock::SimulatedClock;
+use tidegate_harness::simulation::faulty_transport::{FaultyTransport, NetworkFaults, Service};
+use tidegate_harness::simulation::guest::Guest;
+use tidegate_harness::simulation::retry_after::RetryAfterChecker;
+use tidegate_harness::simulation::truth::Truth;
 
 /// The name of the integration.
 pub(crate) const NAME: &str = "opsgenie";

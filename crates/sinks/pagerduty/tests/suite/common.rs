@@ -1,21 +1,15 @@
 //! A dialect, responses and the PagerDuty mock.
 
-#[path = "../../../../http/tests/shared/delivery.rs"]
-mod delivery;
-
 use bytes::Bytes;
 use http::{Request, Response};
 use serde_json::{Value, json};
 use tidegate_base::Secret;
-use tidegate_event::IssueEvent;
 use tidegate_http::Step;
 use tidegate_sink::{Delivery, Outcome};
 use tidegate_sink_pagerduty::{Link, PagerDuty, PagerDutySink};
-use tidegate_testkit::conformance::Shown;
 use tidegate_testkit::model::PagerDutyService;
 
-pub(crate) use self::delivery::{deliver, deliver_episode, deliver_until_accepted, kind, message, now, response, step};
-use crate::mock::Mock;
+pub(crate) use tidegate_harness::delivery::{deliver, deliver_until_accepted, kind, message, now, response, step};
 
 pub(crate) const KEY: &str = "s3cret0key9abcdef0123456789abcde";
 
@@ -28,20 +22,6 @@ pub(crate) fn dialect() -> PagerDuty {
 
 pub(crate) fn service() -> PagerDutyService {
     PagerDutyService::new(KEY)
-}
-
-impl Mock for PagerDutyService {
-    fn respond(&self, request: &Request<Bytes>) -> Response<Bytes> {
-        self.answer(request)
-    }
-
-    fn complaints(&self) -> Vec<String> {
-        self.complaints()
-    }
-
-    fn shown(&self, issue: &IssueEvent) -> Shown {
-        self.shown(issue)
-    }
 }
 
 pub(crate) fn ok() -> Response<Bytes> {
@@ -76,5 +56,5 @@ pub(crate) fn body(delivery: &Delivery, responses: &[Response<Bytes>]) -> Value 
 
 #[track_caller]
 pub(crate) fn outcome(delivery: &Delivery, responses: &[Response<Bytes>]) -> Outcome {
-    delivery::outcome(&dialect(), delivery, responses)
+    tidegate_harness::delivery::outcome(&dialect(), delivery, responses)
 }

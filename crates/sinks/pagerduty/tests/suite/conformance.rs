@@ -1,52 +1,47 @@
-use tidegate_base::Secret;
 use tidegate_event::IssueEvent;
-use tidegate_sink_pagerduty::PagerDutySink;
-use tidegate_testkit::conformance::Suite;
+use tidegate_sink::SinkErrorKind::{Misconfigured, Throttled, Unauthorized, Unconfirmed};
+use tidegate_testkit::acceptance::SinkTests;
 use tidegate_testkit::model::PagerDutyService;
 use tidegate_testkit::sample;
-use tidegate_testkit::server::{Fault, json, text};
+use tidegate_testkit::server::{Fault, Point, RetryAfter, json, text};
 
-use crate::common::{KEY, service};
-use crate::mock::MockedSink;
+use crate::common::{KEY, invalid, service};
+use crate::network::sink;
 
 /// A text that the mock rejects.
 const REJECTED: &str = "rejected text";
 
-type Mocked = MockedSink<PagerDutySink, PagerDutyService>;
-
-async fn mocked(fault: Fault) -> Mocked {
-    Mocked::new(service().with_refused(REJECTED), fault, |url| {
-        PagerDutySink::builder().with_routing_key(Secret::literal(KEY)).with_endpoint(url).build().expect("a sink")
-    })
-    .await
+/// Returns errors with the routing key in the response.
+fn errors() -> impl Iterator<Item = Fault> {
+    let body = serde_json::json!({ "status": KEY, "message": KEY, "errors": ["Invalid routing key", KEY] });
+    let responses = move |status| [json(status, &body), text(status, format!("no such key: {KEY}"))];
+    let echoes = [400, 401, 403, 404, 410, 413, 422, 500].into_iter().flat_map(responses);
+    echoes.chain([invalid(&["Invalid routing key"])]).map(Fault::Instead)
 }
 
-/// Returns sinks whose service fails with the routing key in its response.
-async fn failing() -> Vec<Mocked> {
-    let mut sinks = Vec::new();
-    for status in [400, 401, 403, 404, 410, 413, 422, 500] {
-        let errors = serde_json::json!({ "status": KEY, "message": KEY, "errors": ["Invalid routing key", KEY] });
-        sinks.push(mocked(Fault::Instead(json(status, &errors))).await);
-        sinks.push(mocked(Fault::Instead(text(status, format!("no such key: {KEY}")))).await);
-    }
-    sinks
+fn assert_paged_once_for_each_severity(pagerduty: &PagerDutyService) {
+    let alerts = pagerduty.alerts();
+    let alerts: Vec<_> = alerts.iter().map(|alert| (alert.severity(), alert.is_open())).collect();
+    assert_eq!(alerts, [("warning", false), ("critical", true)]);
 }
 
 #[tokio::test]
-async fn passes_the_conformance_suite() {
-    let suite = Suite::new(async || mocked(Fault::None).await)
-        .with_view(|sink: &Mocked, issue| sink.mock.shown(issue))
-        .with_failing(failing().await)
+async fn passes_the_tests_of_every_sink() {
+    let expected = [
+        (Fault::throttled(RetryAfter::None), Some(Throttled), Some(30)),
+        (Fault::Instead(text(403, "<html>a proxy</html>")), Some(Unauthorized), None),
+        (Fault::status(302), Some(Misconfigured), None),
+        (Fault::Close(Point::HalfBody), Some(Unconfirmed), None),
+        (Fault::After(text(200, "not PagerDuty")), Some(Unconfirmed), None),
+    ];
+    let tests = SinkTests::http(|| service().with_refused(REJECTED), sink)
+        .with_secrets([KEY, "s3cret"])
+        .with_expected(expected)
+        .with_error_responses(errors())
         .with_rejected(IssueEvent { summary: REJECTED.to_owned(), ..sample::issue() })
-        .with_secrets([KEY])
-        .with_deletion(|sink: &Mocked, issue| assert!(sink.mock.resolve_by_hand(&issue.key.id())))
-        .with_rotation(|sink: &Mocked| sink.mock.set_key_good(false), |sink| sink.mock.set_key_good(true))
-        .with_server_faults(mocked)
-        .await;
-    let report = suite.run().await;
-    println!("{report}");
-    report.assert_passed();
+        .with_deletion(|mock, issue| assert!(mock.resolve_by_hand(&issue.key.id())))
+        .with_rotation(|mock| mock.set_key_good(false), |mock| mock.set_key_good(true))
+        .with_check_after_rise(assert_paged_once_for_each_severity);
     // The sink has no notifications, and PagerDuty does not report what happened to an accepted event.
-    let skipped = ["a_notification_is_revised", "what_is_accepted_is_applied"];
-    assert_eq!(report.skipped(), skipped);
+    assert_eq!(tests.run().await, ["a_notification_is_revised", "what_is_accepted_is_applied"]);
 }

@@ -4,45 +4,21 @@ use std::time::Duration;
 
 use tidegate_base::Secret;
 use tidegate_event::IssueEvent;
-use tidegate_sink::SinkErrorKind::{Misconfigured, Throttled, Unauthorized, Unconfirmed};
+use tidegate_sink::SinkErrorKind::Unauthorized;
 use tidegate_sink::{Outcome, Sink};
 use tidegate_sink_pagerduty::PagerDutySink;
-use tidegate_testkit::model::PagerDutyService;
 use tidegate_testkit::sample;
-use tidegate_testkit::server::{Fault, Point, RetryAfter, text};
 
 use crate::common::{KEY, deliver, deliver_until_accepted, kind, service};
-use crate::mock::{
-    assert_delivers_despite_faults, lose_each_response_of_a_rise, lose_the_first_response_before_a_rise, serve,
-};
-use crate::network_faults::{assert_faults, assert_unreachable};
+use tidegate_testkit::acceptance::serve;
 
-fn sink(url: &str) -> PagerDutySink {
+pub(crate) fn sink(url: &str) -> PagerDutySink {
     sink_with(url, Secret::literal(KEY))
 }
 
 fn sink_with(url: &str, key: Secret) -> PagerDutySink {
     let builder = PagerDutySink::builder().with_routing_key(key).with_endpoint(url);
     builder.with_timeout(Duration::from_secs(5)).build().expect("a sink")
-}
-
-#[tokio::test]
-async fn reports_each_fault_by_its_kind() {
-    let server = serve(&service()).await;
-    let own = [
-        (Fault::throttled(RetryAfter::None), Some(Throttled), Some(30)),
-        (Fault::Instead(text(403, "<html>a proxy</html>")), Some(Unauthorized), None),
-        (Fault::status(302), Some(Misconfigured), None),
-        (Fault::Close(Point::HalfBody), Some(Unconfirmed), None),
-        (Fault::After(text(200, "not PagerDuty")), Some(Unconfirmed), None),
-    ];
-    assert_faults(&sink(&server.url()), &server, own).await;
-    assert_unreachable(sink).await;
-}
-
-#[tokio::test]
-async fn delivers_each_issue_as_one_alert_despite_faults() {
-    assert_delivers_despite_faults(service, sink, |_| ()).await;
 }
 
 #[tokio::test]
@@ -86,22 +62,4 @@ async fn sends_less_detail_if_the_event_is_too_large() {
     let statuses: Vec<u16> = pagerduty.requests().iter().map(|request| request.status).collect();
     assert_eq!((statuses, server.received().len()), (vec![413, 202], 2));
     assert_eq!((pagerduty.alerts().len(), pagerduty.complaints()), (1, Vec::new()));
-}
-
-fn assert_paged_once_for_each_severity(pagerduty: &PagerDutyService, when: &str) {
-    let alerts = pagerduty.alerts();
-    let alerts: Vec<_> = alerts.iter().map(|alert| (alert.severity(), alert.is_open())).collect();
-    assert_eq!(alerts, [("warning", false), ("critical", true)], "{when}");
-}
-
-#[tokio::test]
-async fn a_rise_pages_once_whichever_response_is_lost() {
-    lose_each_response_of_a_rise(service, sink, assert_paged_once_for_each_severity).await;
-}
-
-#[tokio::test]
-async fn a_rise_after_an_unconfirmed_alert_pages() {
-    let pagerduty = service();
-    lose_the_first_response_before_a_rise(&pagerduty, sink).await;
-    assert_paged_once_for_each_severity(&pagerduty, "");
 }

@@ -6,7 +6,7 @@ use tidegate_http::{Dialect, ProbeStep};
 use tidegate_testkit::sample;
 
 use crate::common::{KEY, dialect, now, request, response};
-use crate::golden::{self, Golden};
+use tidegate_harness::golden::{self, Golden};
 
 const GOLDEN: Golden = Golden { sensitive: None, masks: &[(KEY, "REDACTED")] };
 

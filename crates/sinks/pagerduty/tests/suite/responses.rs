@@ -11,7 +11,7 @@ use tidegate_sink::SinkErrorKind::{Misconfigured, Throttled, Unauthorized, Unava
 use tidegate_testkit::sample::{self, Episode};
 
 use crate::common::{KEY, body, dialect, invalid, kind, message, now, ok, outcome, response, step};
-use crate::recorded::recorded;
+use tidegate_harness::recorded::recorded;
 
 /// Returns the outcome if PagerDuty always sends this response. An event that is too large is sent twice.
 fn outcome_of(response: &Response<Bytes>) -> Outcome {

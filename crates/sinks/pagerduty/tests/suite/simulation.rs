@@ -5,7 +5,7 @@
 mod flood;
 mod order;
 mod promises;
-pub(crate) mod rules;
+mod rules;
 mod service;
 
 use std::sync::{Arc, Mutex};
@@ -21,12 +21,12 @@ use tidegate_testkit::model::PagerDutyService;
 
 use self::rules::Altered;
 use self::service::{Accepted, ObservedService, TaggedDialect};
-use crate::clock::SimulatedClock;
 use crate::common::KEY;
-use crate::faulty_transport::{FaultyTransport, NetworkFaults};
-use crate::guest::Guest;
-use crate::retry_after::RetryAfterChecker;
-use crate::truth::Truth;
+use tidegate_harness::simulation::clock::SimulatedClock;
+use tidegate_harness::simulation::faulty_transport::{FaultyTransport, NetworkFaults};
+use tidegate_harness::simulation::guest::Guest;
+use tidegate_harness::simulation::retry_after::RetryAfterChecker;
+use tidegate_harness::simulation::truth::Truth;
 
 const NAME: &str = "pagerduty";
 

@@ -1,24 +1,19 @@
 //! Dialects, responses and the Slack mock.
 
-#[path = "../../../../http/tests/shared/delivery.rs"]
-mod delivery;
-
 use bytes::Bytes;
 use http::{Request, Response};
 use serde_json::{Value, json};
 use tidegate_base::Secret;
-use tidegate_event::{Event, IssueEvent};
+use tidegate_event::Event;
 use tidegate_http::{Harmless, Step};
 use tidegate_sink::{Delivery, Receipt};
 use tidegate_sink_slack::{Slack, SlackSink};
-use tidegate_testkit::conformance::Shown;
 use tidegate_testkit::model::SlackService;
 use tidegate_testkit::sample;
 
-pub(crate) use self::delivery::{
+pub(crate) use tidegate_harness::delivery::{
     deliver, deliver_episode, deliver_until_accepted, kind, message, now, outcome, response, step,
 };
-use crate::mock::Mock;
 
 pub(crate) const TOKEN: &str = "xoxb-s3cret-t0ken";
 pub(crate) const HOOK: &str = "https://hooks.slack.com/services/T000/B000/s3cretHook";
@@ -35,20 +30,6 @@ pub(crate) fn webhook() -> Slack {
 /// A mock with two messages per page, so that a search needs several.
 pub(crate) fn service() -> SlackService {
     SlackService::new(CHANNEL, TOKEN).with_page(2)
-}
-
-impl Mock for SlackService {
-    fn respond(&self, request: &Request<Bytes>) -> Response<Bytes> {
-        self.answer(request)
-    }
-
-    fn complaints(&self) -> Vec<String> {
-        self.complaints()
-    }
-
-    fn shown(&self, issue: &IssueEvent) -> Shown {
-        self.shown(issue)
-    }
 }
 
 /// A delivery of a later event, with the receipt of an earlier one.

@@ -1,88 +1,86 @@
 use tidegate_base::Secret;
-use tidegate_event::Notification;
-use tidegate_sink_slack::{SlackBuilder, SlackSink};
-use tidegate_testkit::conformance::{Report, Suite};
+use tidegate_event::{IssueEvent, Notification};
+use tidegate_sink::SinkErrorKind::{Misconfigured, Throttled, Unauthorized, Unconfirmed};
+use tidegate_sink_slack::SlackSink;
+use tidegate_testkit::acceptance::SinkTests;
+use tidegate_testkit::conformance::Shown;
 use tidegate_testkit::model::SlackService;
 use tidegate_testkit::sample;
-use tidegate_testkit::server::{Fault, json, text};
+use tidegate_testkit::server::{Fault, Point, RetryAfter, json, text};
 
-use crate::common::{CHANNEL, TOKEN, service};
-use crate::mock::MockedSink;
+use crate::common::{TOKEN, service};
+use crate::network::fast_sink;
 
 /// A text that the mock rejects.
 const REJECTED: &str = "rejected text";
 
-type Mocked = MockedSink<SlackSink, SlackService>;
-
-async fn mocked(service: SlackService, fault: Fault, build: fn(&str) -> SlackBuilder<SlackSink>) -> Mocked {
-    Mocked::new(service, fault, |url| build(url).build().expect("a sink")).await
+fn webhook(url: &str) -> SlackSink {
+    let url = Secret::literal(format!("{url}/services/T000/B000/s3cretHook"));
+    SlackSink::builder().with_webhook_url(url).build().expect("a sink")
 }
 
-fn bot(url: &str) -> SlackBuilder<SlackSink> {
-    SlackSink::builder().with_channel(CHANNEL).with_token(Secret::literal(TOKEN)).with_endpoint(url)
-}
-
-fn webhook(url: &str) -> SlackBuilder<SlackSink> {
-    SlackSink::builder().with_webhook_url(Secret::literal(format!("{url}/services/T000/B000/s3cretHook")))
-}
-
-/// Returns sinks whose service fails, mostly with the secrets in its response.
-async fn failing(build: fn(&str) -> SlackBuilder<SlackSink>) -> Vec<Mocked> {
+/// Returns errors, mostly with the secrets in the response.
+fn errors() -> [Fault; 6] {
     let echo = format!("no such token: {TOKEN} at s3cretHook");
-    let faults = [
+    [
         Fault::Garbage,
         Fault::Instead(text(403, echo.clone())),
         Fault::Instead(text(404, echo.clone())),
         Fault::Instead(text(500, echo)),
         Fault::Instead(json(200, &serde_json::json!({ "ok": false, "error": "invalid_auth" }))),
         Fault::Instead(json(200, &serde_json::json!({ "ok": false, "error": TOKEN }))),
-    ];
-    let mut sinks = Vec::new();
-    for fault in faults {
-        sinks.push(mocked(service(), fault, build).await);
-    }
-    sinks
+    ]
 }
 
-fn assert_passed(report: &Report) {
-    println!("{report}");
-    report.assert_passed();
+fn assert_notified_and_second_replies_are_marked(slack: &SlackService) {
+    assert_eq!(slack.messages().len(), 1);
+    let replies = slack.replies();
+    assert!(replies[0].starts_with("Critical"), "{replies:?}");
+    assert!(replies[1..].iter().all(|reply| reply.contains("This may be a duplicate")), "{replies:?}");
 }
 
 #[tokio::test]
 async fn bot_passes() {
+    let expected = [
+        (Fault::throttled(RetryAfter::None), Some(Throttled), None),
+        (Fault::Instead(text(403, "<html>a proxy</html>")), Some(Unauthorized), None),
+        (Fault::status(302), Some(Misconfigured), None),
+        (Fault::Close(Point::HalfBody), Some(Unconfirmed), None),
+        (Fault::After(text(200, "not Slack")), Some(Unconfirmed), None),
+    ];
     let rejected = Notification { message: REJECTED.to_owned(), ..sample::notification("odd").with_revision(7) };
-    let suite = Suite::new(async || mocked(service().with_refused(REJECTED), Fault::None, bot).await)
-        .with_view(|sink: &Mocked, issue| sink.mock.shown(issue))
+    let tests = SinkTests::http(|| service().with_refused(REJECTED), fast_sink)
+        .with_secrets([TOKEN])
         .with_lookup()
-        .with_failing(failing(bot).await)
-        .with_server_faults(async |fault| mocked(service(), fault, bot).await)
-        .await
-        .with_deletion(|sink: &Mocked, _| sink.mock.delete_all())
-        .with_rotation(|sink: &Mocked| sink.mock.set_token_good(false), |sink| sink.mock.set_token_good(true))
+        .with_expected(expected)
+        .with_error_responses(errors())
         .with_rejected(rejected)
-        .with_secrets([TOKEN]);
-    assert_passed(&suite.run().await);
+        .with_deletion(|mock, _| mock.delete_all())
+        .with_rotation(|mock| mock.set_token_good(false), |mock| mock.set_token_good(true))
+        .with_check_after_rise(assert_notified_and_second_replies_are_marked);
+    tests.run().await;
 }
 
 #[tokio::test]
 async fn bot_without_search_passes() {
-    let suite = Suite::new(async || mocked(service().without_history(), Fault::None, bot).await)
-        .with_view(|sink: &Mocked, issue| sink.mock.shown(issue))
-        .with_server_faults(async |fault| mocked(service().without_history(), fault, bot).await)
-        .await
-        .with_secrets([TOKEN]);
-    assert_passed(&suite.run().await);
+    // A marked duplicate is no copy.
+    let view = |mock: &SlackService, issue: &IssueEvent| {
+        let shown = mock.shown(issue);
+        let messages = mock.messages();
+        let posts = messages.iter().map(|message| message.history[0].to_string());
+        let episode = issue.episode.to_string();
+        let marked = posts.filter(|post| post.contains(&episode) && post.contains("may be a duplicate")).count();
+        Shown { copies: shown.copies.saturating_sub(marked).max(shown.copies.min(1)), ..shown }
+    };
+    SinkTests::http(|| service().without_history(), fast_sink).with_secrets([TOKEN]).with_view(view).run().await;
 }
 
 #[tokio::test]
 async fn webhook_passes() {
-    let suite = Suite::new(async || mocked(service(), Fault::None, webhook).await)
-        .with_view(|sink: &Mocked, issue| sink.mock.shown_at_webhook(issue))
-        .with_failing(failing(webhook).await)
-        .with_server_faults(async |fault| mocked(service(), fault, webhook).await)
-        .await
-        .with_rotation(|sink: &Mocked| sink.mock.set_token_good(false), |sink| sink.mock.set_token_good(true))
-        .with_secrets(["s3cretHook"]);
-    assert_passed(&suite.run().await);
+    let tests = SinkTests::http(service, webhook)
+        .with_secrets(["s3cretHook"])
+        .with_view(SlackService::shown_at_webhook)
+        .with_error_responses(errors())
+        .with_rotation(|mock| mock.set_token_good(false), |mock| mock.set_token_good(true));
+    tests.run().await;
 }

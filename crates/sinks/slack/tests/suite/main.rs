@@ -5,29 +5,18 @@
 
 mod common;
 mod conformance;
-#[path = "../../../../http/tests/shared/golden.rs"]
-mod golden;
 mod messages;
-#[path = "../../../../http/tests/shared/mock.rs"]
-mod mock;
 mod network;
-#[path = "../../../../http/tests/shared/network_faults.rs"]
-mod network_faults;
 mod pace;
-#[path = "../../../../http/tests/shared/recorded.rs"]
-mod recorded;
 mod requests;
 mod responses;
 mod search;
 mod simulation;
 
-use self::simulation::rules;
+use tidegate_harness::simulation::world::World;
 
-include!("../../../../http/tests/shared/simulation.rs");
+tidegate_harness::simulation_tests!(crate::world, seeds: 6, crash_step: 10);
 
-const SEEDS: u64 = 6;
-
-#[expect(clippy::unnecessary_wraps, reason = "the router's own simulation has no guest")]
-fn guest(seed: u64, clock: clock::SimulatedClock) -> Option<Box<dyn guest::Guest>> {
-    Some(Box::new(simulation::SlackGuest::new(seed, clock)))
+fn world(seed: u64) -> World {
+    World::new(seed).with_guest(|clock| simulation::SlackGuest::new(seed, clock))
 }

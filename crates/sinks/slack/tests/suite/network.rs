@@ -6,17 +6,14 @@ use std::time::Duration;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::{Clock, Random, Secret};
 use tidegate_event::Event;
-use tidegate_sink::SinkErrorKind::{Misconfigured, Throttled, Unauthorized, Unconfirmed};
+use tidegate_sink::SinkErrorKind::Unauthorized;
 use tidegate_sink::{Outcome, Sink, SinkErrorKind};
 use tidegate_sink_slack::SlackSink;
 use tidegate_testkit::sample::{self, Episode};
-use tidegate_testkit::server::{Fault, Point, RandomServerFaults, RetryAfter, text};
+use tidegate_testkit::server::{Fault, Point, RandomServerFaults};
 
 use crate::common::{CHANNEL, TOKEN, deliver, deliver_until_accepted, kind, service};
-use crate::mock::{
-    assert_delivers_despite_faults, lose_each_response_of_a_rise, lose_the_first_response_before_a_rise, serve,
-};
-use crate::network_faults::{assert_faults, assert_unreachable};
+use tidegate_testkit::acceptance::serve;
 
 fn sink(url: &str) -> SlackSink {
     sink_with(url, Secret::literal(TOKEN))
@@ -32,32 +29,13 @@ impl Clock for FastClock {
     }
 }
 
-fn fast_sink(url: &str) -> SlackSink {
+pub(crate) fn fast_sink(url: &str) -> SlackSink {
     sink(url).with_clock(FastClock::default())
 }
 
 fn sink_with(url: &str, token: Secret) -> SlackSink {
     let builder = SlackSink::builder().with_channel(CHANNEL).with_token(token).with_endpoint(url);
     builder.with_timeout(Duration::from_secs(5)).build().expect("a sink")
-}
-
-#[tokio::test]
-async fn reports_each_fault_by_its_kind() {
-    let server = serve(&service()).await;
-    let own = [
-        (Fault::throttled(RetryAfter::None), Some(Throttled), None),
-        (Fault::Instead(text(403, "<html>a proxy</html>")), Some(Unauthorized), None),
-        (Fault::status(302), Some(Misconfigured), None),
-        (Fault::Close(Point::HalfBody), Some(Unconfirmed), None),
-        (Fault::After(text(200, "not Slack")), Some(Unconfirmed), None),
-    ];
-    assert_faults(&sink(&server.url()), &server, own).await;
-    assert_unreachable(sink).await;
-}
-
-#[tokio::test]
-async fn delivers_each_issue_as_one_message_despite_faults() {
-    assert_delivers_despite_faults(service, fast_sink, |_| ()).await;
 }
 
 #[tokio::test]
@@ -125,22 +103,4 @@ async fn rejects_logs_without_a_request() {
     let log: Event = sample::log("a line").into();
     assert!(matches!(deliver(&sink(&server.url()), &sample::delivery(log)).await, Outcome::Rejected(_)));
     assert_eq!(server.received().len(), 0);
-}
-
-#[tokio::test]
-async fn a_rise_notifies_whichever_response_is_lost_and_marks_a_second_reply() {
-    lose_each_response_of_a_rise(service, sink, |slack, when| {
-        assert_eq!(slack.messages().len(), 1, "{when}");
-        let replies = slack.replies();
-        assert!(replies[0].starts_with("Critical"), "{when}");
-        assert!(replies[1..].iter().all(|reply| reply.contains("This may be a duplicate")), "{when}: {replies:?}");
-    })
-    .await;
-}
-
-#[tokio::test]
-async fn a_rise_after_an_unconfirmed_message_notifies() {
-    let slack = service();
-    lose_the_first_response_before_a_rise(&slack, sink).await;
-    assert_eq!((slack.messages().len(), slack.replies().len()), (1, 1));
 }

@@ -14,8 +14,8 @@ use tidegate_testkit::model::{SlackMessage, SlackService};
 use tidegate_testkit::sample::{self, Episode};
 use tokio::time::Instant;
 
-use crate::clock::SimulatedClock;
 use crate::common::{CHANNEL, TOKEN, bot, error};
+use tidegate_harness::simulation::clock::SimulatedClock;
 
 /// Passes requests to the mock. Responses take 100 ms. With `rejects_blocks`, messages must be plain text.
 struct Direct {

@@ -5,7 +5,7 @@ use tidegate_http::{Dialect, ProbeStep};
 use tidegate_testkit::sample;
 
 use crate::common::{TOKEN, bot, error, later as edited, now, request, webhook};
-use crate::golden::{self, Golden};
+use tidegate_harness::golden::{self, Golden};
 
 const GOLDEN: Golden =
     Golden { sensitive: Some("authorization"), masks: &[(TOKEN, "xoxb-REDACTED"), ("s3cretHook", "REDACTED")] };

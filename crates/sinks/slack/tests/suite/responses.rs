@@ -13,7 +13,7 @@ use tidegate_testkit::sample;
 use crate::common::{
     CHANNEL, HOOK, TOKEN, bot, error, kind, later, message, next, now, outcome, response, step, webhook,
 };
-use crate::recorded::{Recorded, recorded};
+use tidegate_harness::recorded::{Recorded, recorded};
 
 fn issue() -> Delivery {
     sample::delivery(sample::issue())

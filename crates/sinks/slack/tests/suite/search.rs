@@ -13,8 +13,8 @@ use tidegate_sink_slack::{Slack, SlackSink};
 use tidegate_testkit::model::{SlackMessage, SlackService};
 use tidegate_testkit::sample::{self, Episode};
 
-use crate::clock::SimulatedClock;
 use crate::common::{CHANNEL, TOKEN, bot, deliver, deliver_episode, deliver_until_accepted, error, next};
+use tidegate_harness::simulation::clock::SimulatedClock;
 
 const NAME: &str = "#on-call";
 

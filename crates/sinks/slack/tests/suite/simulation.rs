@@ -5,7 +5,7 @@
 mod flood;
 mod posts;
 mod promises;
-pub(crate) mod rules;
+mod rules;
 mod service;
 
 use std::sync::{Arc, Mutex};
@@ -23,11 +23,11 @@ use tidegate_testkit::model::SlackService;
 use self::posts::Posts;
 use self::rules::{after, before};
 use self::service::{ObservedService, ObservedTransport};
-use crate::clock::SimulatedClock;
-use crate::faulty_transport::{FaultyTransport, NetworkFaults};
-use crate::guest::Guest;
-use crate::retry_after::RetryAfterChecker;
-use crate::truth::Truth;
+use tidegate_harness::simulation::clock::SimulatedClock;
+use tidegate_harness::simulation::faulty_transport::{FaultyTransport, NetworkFaults};
+use tidegate_harness::simulation::guest::Guest;
+use tidegate_harness::simulation::retry_after::RetryAfterChecker;
+use tidegate_harness::simulation::truth::Truth;
 
 const NAME: &str = "slack";
 const CHANNEL: &str = "C0TIDE00001";

@@ -1,8 +1,5 @@
 //! Sinks with recorded responses, and the receiver mock.
 
-#[path = "../../../../http/tests/shared/delivery.rs"]
-mod delivery;
-
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
 
@@ -10,16 +7,13 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use http::{Request, Response};
 use tidegate_base::Secret;
-use tidegate_event::IssueEvent;
 use tidegate_http::{Transport, TransportError};
 use tidegate_sink::{Delivery, Outcome, Sink};
 use tidegate_sink_webhook::{WebhookBuilder, WebhookSink};
-use tidegate_testkit::conformance::Shown;
 use tidegate_testkit::model::WebhookReceiver;
 use tidegate_testkit::{ManualClock, sample};
 
-pub(crate) use self::delivery::{deliver, deliver_episode, kind, message, now};
-use crate::mock::Mock;
+pub(crate) use tidegate_harness::delivery::{deliver, deliver_episode, kind, message, now};
 
 pub(crate) const SECRET: &str = "whsec_dGlkZWdhdGUtYWNjZXB0YW5jZS1zZWNyZXQtMDE=";
 pub(crate) const OLD_SECRET: &str = "whsec_b2xkLXNlY3JldC1vbGQtc2VjcmV0LTAx";
@@ -36,20 +30,6 @@ pub(crate) fn clock() -> ManualClock {
 /// A mock whose clock agrees with the sink's.
 pub(crate) fn receiver() -> WebhookReceiver {
     WebhookReceiver::new([SECRET]).with_clock(clock())
-}
-
-impl Mock for WebhookReceiver {
-    fn respond(&self, request: &Request<Bytes>) -> Response<Bytes> {
-        self.answer(request)
-    }
-
-    fn complaints(&self) -> Vec<String> {
-        self.complaints()
-    }
-
-    fn shown(&self, issue: &IssueEvent) -> Shown {
-        self.shown(issue)
-    }
 }
 
 type Recording = Result<Response<Bytes>, TransportError>;
@@ -91,7 +71,7 @@ pub(crate) fn sink_over(transport: &RecordedTransport) -> WebhookSink<RecordedTr
 }
 
 pub(crate) fn response(status: u16, body: &str) -> Response<Bytes> {
-    delivery::response(status, &body.into())
+    tidegate_harness::delivery::response(status, &body.into())
 }
 
 /// Delivers `batch` to a receiver with these responses.

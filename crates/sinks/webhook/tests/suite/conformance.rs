@@ -1,54 +1,57 @@
 use async_trait::async_trait;
 use bytes::Bytes;
-use http::{Request, Response, Uri};
+use http::{Request, Response};
 use tidegate_http::{HttpTransport, Transport, TransportError};
+use tidegate_sink::SinkErrorKind::{Gone, Throttled, Unavailable, Unconfirmed};
 use tidegate_sink_webhook::WebhookSink;
-use tidegate_testkit::conformance::Suite;
+use tidegate_testkit::acceptance::SinkTests;
 use tidegate_testkit::model::WebhookReceiver;
 use tidegate_testkit::sample;
-use tidegate_testkit::server::Fault;
+use tidegate_testkit::server::{Fault, RetryAfter};
 
 use crate::common::{SECRET, URL, clock, receiver, webhook};
-use crate::mock::MockedSink;
 
 /// The largest body accepted by the mock.
 const LIMIT: usize = 1_000_000;
 
 /// Sends all requests to the mock, so that every sink has the same destination.
+#[derive(Debug)]
 struct Redirected {
     transport: HttpTransport,
-    to: Uri,
+    to: String,
 }
 
 #[async_trait]
 impl Transport for Redirected {
     async fn send(&self, mut request: Request<Bytes>) -> Result<Response<Bytes>, TransportError> {
-        *request.uri_mut() = self.to.clone();
+        *request.uri_mut() = format!("{}/hook/s3cretPath", self.to).parse().expect("a URL");
         self.transport.send(request).await
     }
 }
 
-type Mocked = MockedSink<WebhookSink<Redirected>, WebhookReceiver>;
+fn sink(url: &str) -> WebhookSink<Redirected> {
+    let transport = Redirected { transport: HttpTransport::new().expect("a transport"), to: url.to_owned() };
+    WebhookSink::new(webhook(URL).build_dialect().expect("a webhook"), transport).with_clock(clock())
+}
 
-async fn mocked(fault: Fault) -> Mocked {
-    Mocked::new(receiver().with_limit(LIMIT), fault, |url| {
-        let to = format!("{url}/hook/s3cretPath").parse().expect("a URL");
-        let transport = Redirected { transport: HttpTransport::new().expect("a transport"), to };
-        WebhookSink::new(webhook(URL).build_dialect().expect("a webhook"), transport).with_clock(clock())
-    })
-    .await
+fn assert_each_event_once_and_in_order(receiver: &WebhookReceiver) {
+    let types: Vec<String> = receiver.messages().into_iter().map(|message| message.r#type).collect();
+    assert_eq!(types, ["issue.opened", "issue.updated", "issue.closed"].repeat(4));
 }
 
 /// The rule about revoked secrets does not apply: it requires a probe that checks the secret. See `network.rs`.
 #[tokio::test]
-async fn passes_the_conformance_suite() {
-    let suite = Suite::new(async || mocked(Fault::None).await)
-        .with_view(|sink: &Mocked, issue| sink.mock.shown(issue))
-        .with_rejected(sample::log(&"x".repeat(LIMIT)))
+async fn passes_the_tests_of_every_sink() {
+    let expected = [
+        (Fault::throttled(RetryAfter::None), Some(Throttled), None),
+        (Fault::status(302), Some(Unavailable), None),
+        (Fault::status(410), Some(Gone), None),
+        (Fault::Garbage, Some(Unconfirmed), None),
+    ];
+    let tests = SinkTests::http(|| receiver().with_limit(LIMIT), sink)
         .with_secrets([SECRET, "s3cretPath"])
-        .with_server_faults(mocked)
-        .await;
-    let report = suite.run().await;
-    println!("{report}");
-    report.assert_passed();
+        .with_expected(expected)
+        .with_rejected(sample::log(&"x".repeat(LIMIT)))
+        .with_check_after_faults(assert_each_event_once_and_in_order);
+    tests.run().await;
 }

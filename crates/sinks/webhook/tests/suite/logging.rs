@@ -4,16 +4,12 @@ use tidegate_testkit::sample::{self, Episode};
 use tidegate_testkit::server::{Fault, Point, text};
 
 use crate::common::{OLD_SECRET, SECRET, clock, receiver, webhook};
-use crate::log::Log;
-use crate::mock::serve;
-use crate::process::is_child;
+use tidegate_testkit::acceptance::Log;
+use tidegate_testkit::acceptance::serve;
 
 #[tokio::test]
 async fn logs_no_secrets_signatures_or_paths() {
-    if !is_child("logging::logs_no_secrets_signatures_or_paths", [("", ""); 0]) {
-        return;
-    }
-    let log = Log::of_the_process();
+    let (log, _guard) = Log::capture();
     let server = serve(&receiver()).await;
     let url = format!("{}/hook/s3cretPath?key=s3cretKey", server.url());
     let builder = webhook(&url).with_secret(Secret::literal(OLD_SECRET));

@@ -5,32 +5,17 @@
 
 mod common;
 mod conformance;
-#[path = "../../../../http/tests/shared/golden.rs"]
-mod golden;
-#[path = "../../../../http/tests/shared/log.rs"]
-mod log;
 mod logging;
-#[path = "../../../../http/tests/shared/mock.rs"]
-mod mock;
 mod network;
-#[path = "../../../../http/tests/shared/network_faults.rs"]
-mod network_faults;
-#[path = "../../../../http/tests/shared/process.rs"]
-mod process;
-#[path = "../../../../http/tests/shared/recorded.rs"]
-mod recorded;
 mod requests;
 mod responses;
 mod signatures;
 mod simulation;
 
-use self::simulation::rules;
+use tidegate_harness::simulation::world::World;
 
-include!("../../../../http/tests/shared/simulation.rs");
+tidegate_harness::simulation_tests!(crate::world, seeds: 8, crash_step: 10);
 
-const SEEDS: u64 = 8;
-
-#[expect(clippy::unnecessary_wraps, reason = "the router's own simulation has no guest")]
-fn guest(seed: u64, clock: clock::SimulatedClock) -> Option<Box<dyn guest::Guest>> {
-    Some(Box::new(simulation::Receiver::new(seed, clock)))
+fn world(seed: u64) -> World {
+    World::new(seed).with_guest(|clock| simulation::Receiver::new(seed, clock))
 }

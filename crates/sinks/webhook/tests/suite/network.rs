@@ -5,15 +5,14 @@ use std::time::Duration;
 
 use tidegate_base::Secret;
 use tidegate_event::EventKind;
-use tidegate_sink::SinkErrorKind::{Gone, Throttled, Unauthorized, Unavailable, Unconfirmed};
+use tidegate_sink::SinkErrorKind::{Unauthorized, Unconfirmed};
 use tidegate_sink::{Delivery, Outcome, Sink};
 use tidegate_sink_webhook::WebhookSink;
 use tidegate_testkit::sample::{self, Episode};
-use tidegate_testkit::server::{Fault, Point, RetryAfter};
+use tidegate_testkit::server::{Fault, Point};
 
 use crate::common::{OLD_SECRET, SECRET, clock, deliver, deliver_episode, kind, logs, message, receiver};
-use crate::mock::{assert_delivers_despite_faults, serve};
-use crate::network_faults::{assert_faults, assert_unreachable};
+use tidegate_testkit::acceptance::serve;
 
 fn sink(url: &str) -> WebhookSink {
     sink_with(url, [SECRET])
@@ -27,26 +26,7 @@ fn sink_with<const N: usize>(url: &str, secrets: [&str; N]) -> WebhookSink {
 }
 
 #[tokio::test]
-async fn reports_each_fault_by_its_kind() {
-    let server = serve(&receiver()).await;
-    let own = [
-        (Fault::throttled(RetryAfter::None), Some(Throttled), None),
-        (Fault::status(302), Some(Unavailable), None),
-        (Fault::status(410), Some(Gone), None),
-        (Fault::Garbage, Some(Unconfirmed), None),
-    ];
-    assert_faults(&sink(&server.url()), &server, own).await;
-    assert_unreachable(sink).await;
-}
-
-#[tokio::test]
-async fn delivers_each_event_once_and_in_order_despite_faults() {
-    let types = ["issue.opened", "issue.updated", "issue.closed"];
-    assert_delivers_despite_faults(receiver, sink, |receiver| {
-        let received: Vec<String> = receiver.messages().into_iter().map(|message| message.r#type).collect();
-        assert_eq!(received, types.repeat(4));
-    })
-    .await;
+async fn sends_its_name_as_the_user_agent() {
     let server = serve(&receiver()).await;
     deliver_episode(&sink(&server.url()), &Episode::new("disk-usage")).await;
     let agent = server.received()[0].request.headers()["user-agent"].clone();

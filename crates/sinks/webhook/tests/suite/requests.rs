@@ -13,7 +13,7 @@ use tidegate_sink_webhook::WebhookSink;
 use tidegate_testkit::{ManualClock, sample};
 
 use crate::common::{OLD_SECRET, RecordedTransport, SECRET, URL, clock, kind, logs, response, sink_over, webhook};
-use crate::golden::{self, Golden};
+use tidegate_harness::golden::{self, Golden};
 
 const GOLDEN: Golden = Golden { sensitive: Some("webhook-signature"), masks: &[] };
 

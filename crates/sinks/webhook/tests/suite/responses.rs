@@ -17,7 +17,7 @@ use crate::common::{
     OLD_SECRET, RecordedTransport, SECRET, URL, clock, kind, logs, message, notifications, now, outcomes, response,
     sink_over, webhook,
 };
-use crate::recorded::recorded;
+use tidegate_harness::recorded::recorded;
 
 async fn outcome(response: Response<Bytes>) -> Outcome {
     outcomes(&[sample::delivery(sample::issue())], [response]).await.remove(0)

@@ -4,7 +4,7 @@
 
 mod bulk;
 mod promises;
-pub(crate) mod rules;
+mod rules;
 
 use std::sync::{Arc, Mutex};
 
@@ -22,12 +22,12 @@ use tidegate_testkit::model::WebhookReceiver;
 use tidegate_testkit::server;
 
 use self::rules::Altered;
-use crate::clock::SimulatedClock;
 use crate::common::{OLD_SECRET, SECRET};
-use crate::faulty_transport::{FaultyTransport, NetworkFaults, Service};
-use crate::guest::Guest;
-use crate::retry_after::RetryAfterChecker;
-use crate::truth::Truth;
+use tidegate_harness::simulation::clock::SimulatedClock;
+use tidegate_harness::simulation::faulty_transport::{FaultyTransport, NetworkFaults, Service};
+use tidegate_harness::simulation::guest::Guest;
+use tidegate_harness::simulation::retry_after::RetryAfterChecker;
+use tidegate_harness::simulation::truth::Truth;
 
 const NAME: &str = "webhook";
 

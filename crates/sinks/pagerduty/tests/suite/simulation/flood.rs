@@ -5,17 +5,17 @@ use std::time::Duration;
 use tidegate_testkit::Crash;
 
 use super::PagerDutyGuest;
-use crate::check;
-use crate::guest::Guest;
-use crate::router_process::RouterProcess;
-use crate::world::{KINDS, Level, NODES, World};
+use tidegate_harness::simulation::check;
+use tidegate_harness::simulation::guest::Guest;
+use tidegate_harness::simulation::router_process::RouterProcess;
+use tidegate_harness::simulation::world::{KINDS, Level, NODES};
 
 /// The number of times that every issue opens or closes, once a second.
 const TURNS: usize = 300;
 
 /// Returns the statuses of PagerDuty's responses.
 async fn flood() -> Result<Vec<u16>, String> {
-    let mut world = World::new(1);
+    let mut world = crate::world(1);
     world.store_faults.stop();
     world.services.faults.stop();
     let mut guest = PagerDutyGuest::new(1, world.clock);

@@ -10,10 +10,10 @@ use tokio::task::JoinHandle;
 
 use super::PagerDutyGuest;
 use super::service::Accepted;
-use crate::guest::Guest;
-use crate::seeds::number;
-use crate::truth::Truth;
-use crate::world::{Level, World};
+use tidegate_harness::simulation::guest::Guest;
+use tidegate_harness::simulation::seeds::number;
+use tidegate_harness::simulation::truth::Truth;
+use tidegate_harness::simulation::world::{Level, World};
 
 /// The number of schedules, unless `TIDEGATE_SEEDS` is set.
 const SEEDS: u64 = 40;
@@ -54,7 +54,7 @@ fn change_issue(world: &mut World, random: &mut Random) {
 
 /// Runs the schedule of `seed`. Returns the events that PagerDuty accepted.
 async fn run(seed: u64) -> Result<Vec<Accepted>, String> {
-    let (mut world, mut random) = (World::new(seed), Random::seeded(seed));
+    let (mut world, mut random) = (crate::world(seed), Random::seeded(seed));
     world.store_faults.stop();
     let mut pagerduty = PagerDutyGuest::new(random.below(u64::MAX), world.clock);
     let mut point = Crash::at(1 + random.below(300));

@@ -10,7 +10,9 @@ use serde_json::Value;
 use tidegate_event::{Event, EventKind};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError, SinkErrorKind};
 
-use crate::disabled_rules::{assert_rules_needed, disabled, is_disabled, not_applied, rejected, without_wait};
+use tidegate_harness::simulation::disabled_rules::{
+    assert_rules_needed, disabled, is_disabled, not_applied, rejected, without_wait,
+};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Rule {
@@ -120,6 +122,7 @@ impl<S: Sink + 'static> Sink for Altered<S> {
 }
 
 assert_rules_needed! {
+    crate::world;
     sends_a_dedup_key: DedupKey, seed 1, "PagerDuty: promise 2: there is no alert";
     resolves_closed_issues: Resolve, seed 0, "PagerDuty: promise 2: an open alert";
     sends_updates: Update, seed 2, "PagerDuty: promise 2: the alert is not up to date";

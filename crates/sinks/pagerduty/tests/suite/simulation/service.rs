@@ -16,7 +16,7 @@ use tidegate_testkit::model::PagerDutyService;
 use tidegate_testkit::server;
 
 use super::rules;
-use crate::faulty_transport::Service;
+use tidegate_harness::simulation::faulty_transport::Service;
 
 /// The header with the tag: sequence and episode of the event.
 const TAG: &str = "x-event";

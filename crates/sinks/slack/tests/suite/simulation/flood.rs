@@ -5,16 +5,15 @@ use std::time::Duration;
 use tidegate_testkit::Crash;
 
 use super::{Mode, SlackGuest};
-use crate::check;
-use crate::guest::Guest;
-use crate::router_process::RouterProcess;
-use crate::world::World;
+use tidegate_harness::simulation::check;
+use tidegate_harness::simulation::guest::Guest;
+use tidegate_harness::simulation::router_process::RouterProcess;
 
 const MESSAGES: usize = 150;
 
 /// Posts and then edits many messages. Returns the methods of the requests that Slack refused.
 async fn flood(mode: Mode) -> Result<Vec<String>, String> {
-    let mut world = World::new(1);
+    let mut world = crate::world(1);
     world.store_faults.stop();
     world.services.faults.stop();
     let mut guest = SlackGuest::with_mode(mode, 1, world.clock);

@@ -12,7 +12,7 @@ use tidegate_testkit::model::{SlackMessage, SlackService};
 use tidegate_testkit::sample;
 
 use super::{Mode, NAME, dialect};
-use crate::truth::{Truth, is_sent_to};
+use tidegate_harness::simulation::truth::{Truth, is_sent_to};
 
 const MAYBE_DUPLICATE: &str = "This may be a duplicate";
 

@@ -3,7 +3,9 @@
 use tidegate_sink::{Delivery, Outcome, SinkError, SinkErrorKind};
 
 use super::{Mode, flood};
-use crate::disabled_rules::{assert_rules_needed, disabled, is_disabled, not_applied, with_disabled, without_wait};
+use tidegate_harness::simulation::disabled_rules::{
+    assert_rules_needed, disabled, is_disabled, not_applied, with_disabled, without_wait,
+};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Rule {
@@ -48,6 +50,7 @@ pub(super) fn after(delivery: &Delivery, outcome: Outcome) -> Outcome {
 }
 
 assert_rules_needed! {
+    crate::world;
     searches_before_posting_again: Search, seed 1, "Slack, Bot: promise 1: 2 messages";
     treats_lost_responses_as_possibly_applied: MaybeApplied, seed 13, "Slack, Bot: promise 1: 2 messages";
     waits_as_long_as_slack_asks: RetryAfter, seed 1, "before the Retry-After time";

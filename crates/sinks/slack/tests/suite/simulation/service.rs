@@ -11,8 +11,8 @@ use tidegate_testkit::server;
 
 use super::posts::Posts;
 use super::rules::Rule;
-use crate::disabled_rules::is_disabled;
-use crate::faulty_transport::{FaultyTransport, Service};
+use tidegate_harness::simulation::disabled_rules::is_disabled;
+use tidegate_harness::simulation::faulty_transport::{FaultyTransport, Service};
 
 /// Records each message that Slack posts.
 pub(crate) struct ObservedService {

@@ -13,9 +13,9 @@ use tidegate_testkit::model::WebhookReceiver;
 use tidegate_testkit::{Crash, sample};
 
 use super::{NAME, ReceiverService, RecordingTransport, webhook};
-use crate::clock::SimulatedClock;
 use crate::common::SECRET;
-use crate::faulty_transport::{FaultyTransport, NetworkFaults};
+use tidegate_harness::simulation::clock::SimulatedClock;
+use tidegate_harness::simulation::faulty_transport::{FaultyTransport, NetworkFaults};
 
 const LINES: usize = 10_000;
 

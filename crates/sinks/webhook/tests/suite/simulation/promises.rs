@@ -9,7 +9,7 @@ use tidegate_router::STORE_FAILING;
 use tidegate_testkit::model::{WebhookMessage, WebhookReceiver};
 
 use super::NAME;
-use crate::truth::{Truth, is_sent_to};
+use tidegate_harness::simulation::truth::{Truth, is_sent_to};
 
 fn ensure(holds: bool, error: impl FnOnce() -> String) -> Result<(), String> {
     if holds { Ok(()) } else { Err(error()) }

@@ -12,7 +12,9 @@ use tidegate_sink::SinkErrorKind::Unauthorized;
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Receipt, Sink, SinkError};
 
 use crate::common::SECRET;
-use crate::disabled_rules::{assert_rules_needed, disabled, is_disabled, rejected, without_wait};
+use tidegate_harness::simulation::disabled_rules::{
+    assert_rules_needed, disabled, is_disabled, rejected, without_wait,
+};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Rule {
@@ -94,6 +96,7 @@ fn after(outcome: Outcome) -> Outcome {
 }
 
 assert_rules_needed! {
+    crate::world;
     uses_the_same_id_for_every_attempt: SameId, seed 0, "promise 1: received in the order";
     signs_each_attempt_at_its_own_time: NewSignature, seed 0, "signed at";
     sends_the_first_accepted_event_as_opened: Opened, seed 0, "an update of an episode that was never opened";

@@ -1,0 +1,245 @@
+//! All tests for a sink in one call. Needs the feature `acceptance` and `#[tokio::test]`.
+//!
+//! [`SinkTests`] takes a function that creates a [`Mock`] of the service, and one that builds the sink for a URL.
+//!
+//! | part | checks |
+//! |---|---|
+//! | conformance | the rules of [`conformance`](crate::conformance) |
+//! | network faults | the kind of error for a closed port and each HTTP fault; whole issues despite random faults |
+//! | lost responses | each request of an opening, a rise in severity, a close and a batch fails once |
+//! | secrets | none is in the log, an error or `Debug` output |
+//! | crashes | the real router crashes at each await; after a restart, the service shows the right state |
+//!
+//! The mock of a chat is a [`Channel`] with a function that handles a request:
+//!
+//! ```
+//! use tidegate_sink::Sink;
+//! use tidegate_testkit::acceptance::{Channel, SinkTests};
+//! use tidegate_testkit::server::text;
+//!
+//! fn board() -> Channel {
+//!     let channel = Channel::new(|channel, request| {
+//!         let body = String::from_utf8_lossy(request.body());
+//!         channel.check_length("the body", &body, 2_000);
+//!         channel.post(&body);
+//!         text(200, "ok")
+//!     });
+//!     channel.without_edits()
+//! }
+//!
+//! async fn test<S: Sink + std::fmt::Debug + 'static>(sink_for_url: fn(&str) -> S) {
+//!     SinkTests::http(board, sink_for_url).with_secrets(["s3cret"]).run().await;
+//! }
+//! ```
+//!
+//! For another protocol, implement [`Endpoint`] for its server and call [`SinkTests::new`].
+#![allow(clippy::expect_used, clippy::panic, reason = "a failed check fails the test")]
+
+mod channel;
+mod crashes;
+mod log;
+mod lost;
+mod mock;
+mod models;
+mod network;
+mod rules;
+
+use std::fmt::{self, Debug};
+use std::rc::Rc;
+
+use futures::FutureExt as _;
+use futures::future::LocalBoxFuture;
+use tidegate_event::{Event, IssueEvent};
+use tidegate_sink::{Sink, SinkErrorKind};
+
+pub use self::channel::Channel;
+#[doc(hidden)]
+pub use self::log::Log;
+#[doc(hidden)]
+pub use self::lost::{deliver, deliver_until_accepted};
+pub use self::mock::{Endpoint, HttpMock, Mock, serve};
+#[doc(hidden)]
+pub use self::network::{ClosedPort, assert_faults, assert_unreachable};
+use crate::conformance::{Report, Shown};
+use crate::server::{Fault, Server};
+
+/// A fault, the kind of error that it must cause, and the time of the retry in seconds.
+pub type Expected = (Fault, Option<SinkErrorKind>, Option<u64>);
+
+type Start<M, E> = Box<dyn Fn(M) -> LocalBoxFuture<'static, E>>;
+type Action<M> = Rc<dyn Fn(&M)>;
+type IssueAction<M, T = ()> = Rc<dyn Fn(&M, &IssueEvent) -> T>;
+
+/// The tests for a sink `S`, with the mock `M` behind the server `E`. See the [module](self).
+#[must_use = "nothing is tested until `run` is called"]
+pub struct SinkTests<S, M, E = Server> {
+    mock: Box<dyn Fn() -> M>,
+    start: Start<M, E>,
+    sink: Box<dyn Fn(&str) -> S>,
+    view: IssueAction<M, Option<Shown>>,
+    lookup: bool,
+    secrets: Vec<String>,
+    rejected: Option<Event>,
+    deletion: Option<IssueAction<M>>,
+    rotation: Option<(Action<M>, Action<M>)>,
+    slow: Vec<M>,
+    failing: Vec<M>,
+    error_responses: Vec<Fault>,
+    expected: Vec<Expected>,
+    after_rise: Action<M>,
+    after_faults: Action<M>,
+}
+
+impl<S: Sink + Debug + 'static, M: HttpMock> SinkTests<S, M> {
+    /// Creates the tests for an HTTP service. `mock` returns an empty service, and `sink` builds the sink for its URL.
+    pub fn http(mock: impl Fn() -> M + 'static, sink: impl Fn(&str) -> S + 'static) -> Self {
+        Self::new(mock, async |mock: M| serve(&mock).await, sink)
+    }
+
+    /// Adds faults of this service with the errors that they must cause.
+    pub fn with_expected(mut self, expected: impl IntoIterator<Item = Expected>) -> Self {
+        self.expected.extend(expected);
+        self
+    }
+
+    /// Adds faults that must fail a delivery in any way, such as responses that repeat a secret.
+    pub fn with_error_responses(mut self, faults: impl IntoIterator<Item = Fault>) -> Self {
+        self.error_responses.extend(faults);
+        self
+    }
+}
+
+impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
+    /// Creates the tests for any protocol. `start` starts a server for a mock, and `sink` builds the sink for its URL.
+    pub fn new<F: Future<Output = E> + 'static>(
+        mock: impl Fn() -> M + 'static,
+        start: impl Fn(M) -> F + 'static,
+        sink: impl Fn(&str) -> S + 'static,
+    ) -> Self {
+        Self {
+            mock: Box::new(mock),
+            start: Box::new(move |mock| start(mock).boxed_local()),
+            sink: Box::new(sink),
+            view: Rc::new(M::view),
+            lookup: false,
+            secrets: Vec::new(),
+            rejected: None,
+            deletion: None,
+            rotation: None,
+            slow: Vec::new(),
+            failing: Vec::new(),
+            error_responses: Vec::new(),
+            expected: Vec::new(),
+            after_rise: Rc::new(|_| ()),
+            after_faults: Rc::new(|_| ()),
+        }
+    }
+
+    /// Sets the secrets of the sink, which must not appear in any output.
+    pub fn with_secrets<T: Into<String>>(mut self, secrets: impl IntoIterator<Item = T>) -> Self {
+        self.secrets = secrets.into_iter().map(Into::into).collect();
+        self
+    }
+
+    /// Replaces [`Mock::view`], for a mock that serves several kinds of sinks.
+    pub fn with_view(mut self, view: impl Fn(&M, &IssueEvent) -> Shown + 'static) -> Self {
+        self.view = Rc::new(move |mock, issue| Some(view(mock, issue)));
+        self
+    }
+
+    /// Declares that the sink looks up unconfirmed deliveries, and so never posts twice.
+    pub fn with_lookup(mut self) -> Self {
+        self.lookup = true;
+        self
+    }
+
+    /// Sets the only event that the mock rejects.
+    pub fn with_rejected(mut self, event: impl Into<Event>) -> Self {
+        self.rejected = Some(event.into());
+        self
+    }
+
+    /// Sets the function that deletes an issue's episode in the service, as a user would.
+    pub fn with_deletion(mut self, delete: impl Fn(&M, &IssueEvent) + 'static) -> Self {
+        self.deletion = Some(Rc::new(delete));
+        self
+    }
+
+    /// Sets two functions: after `revoke` the service refuses the sink's secret, and after `renew` it accepts it.
+    pub fn with_rotation(mut self, revoke: impl Fn(&M) + 'static, renew: impl Fn(&M) + 'static) -> Self {
+        self.rotation = Some((Rc::new(revoke), Rc::new(renew)));
+        self
+    }
+
+    /// Adds mocks that queue requests: an accepted event must be applied already.
+    pub fn with_slow(mut self, mocks: impl IntoIterator<Item = M>) -> Self {
+        self.slow.extend(mocks);
+        self
+    }
+
+    /// Adds mocks that fail every delivery.
+    pub fn with_failing(mut self, mocks: impl IntoIterator<Item = M>) -> Self {
+        self.failing.extend(mocks);
+        self
+    }
+
+    /// Sets assertions about the mock after one warning has become critical despite a lost response.
+    pub fn with_check_after_rise(mut self, check: impl Fn(&M) + 'static) -> Self {
+        self.after_rise = Rc::new(check);
+        self
+    }
+
+    /// Sets assertions about the mock after four issues were opened, updated and closed despite random HTTP faults.
+    pub fn with_check_after_faults(mut self, check: impl Fn(&M) + 'static) -> Self {
+        self.after_faults = Rc::new(check);
+        self
+    }
+
+    /// Runs all tests, and prints each case before it starts. Returns the names of the skipped conformance rules.
+    ///
+    /// # Panics
+    /// If a test fails.
+    pub async fn run(self) -> Vec<&'static str> {
+        let report: Report = self.check_rules().await;
+        println!("{report}");
+        report.assert_passed();
+        self.check_log().await;
+        self.check_network().await;
+        self.check_lost_responses().await;
+        self.check_crashes().await;
+        report.skipped()
+    }
+
+    /// Starts an empty service, and builds a sink for it.
+    async fn rig(&self) -> Rig<S, M, E> {
+        self.rig_for((self.mock)()).await
+    }
+
+    async fn rig_for(&self, mock: M) -> Rig<S, M, E> {
+        let server = (self.start)(mock.clone()).await;
+        let sink = (self.sink)(&server.url());
+        Rig { sink, mock, server }
+    }
+
+    /// Checks that the service shows `issue` once and in its state, and that it has marked all duplicates.
+    fn assert_shown(&self, mock: &M, issue: &IssueEvent) {
+        if let Some(shown) = (self.view)(mock, issue) {
+            assert_eq!(shown, Shown { open: !issue.is_closed(), copies: 1 });
+        }
+        assert_eq!(mock.unmarked_duplicates(), 0, "a repeated message is not marked as a duplicate");
+        assert_eq!(mock.violations(), [""; 0]);
+    }
+}
+
+impl<S, M, E> Debug for SinkTests<S, M, E> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SinkTests").finish_non_exhaustive()
+    }
+}
+
+/// A sink with its service.
+struct Rig<S, M, E> {
+    sink: S,
+    mock: M,
+    server: E,
+}

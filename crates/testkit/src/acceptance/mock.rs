@@ -1,0 +1,84 @@
+//! The traits for the mock of a service and for its server.
+
+use bytes::Bytes;
+use http::{Request, Response};
+use tidegate_event::{Event, IssueEvent};
+
+use crate::conformance::Shown;
+use crate::server::{Fault, Point, Server};
+
+/// The state of a simulated service, in any protocol. Clones share it. The tests skip the checks for which a method
+/// returns `None`.
+pub trait Mock: Clone + Send + Sync + 'static {
+    /// Returns one sentence for each violation of the service's API so far.
+    fn violations(&self) -> Vec<String>;
+
+    /// Returns the state of an issue's episode, if the service has messages or alerts.
+    fn view(&self, _issue: &IssueEvent) -> Option<Shown> {
+        None
+    }
+
+    /// Returns whether people were notified of `issue` at its severity. An edit notifies nobody.
+    fn has_notified(&self, _issue: &IssueEvent) -> Option<bool> {
+        None
+    }
+
+    /// Returns the number of messages that repeat an earlier one without a note about it.
+    fn unmarked_duplicates(&self) -> usize {
+        0
+    }
+
+    /// Returns whether the service has stored a log line or a sample. Each has its own message or name.
+    fn has_stored(&self, _event: &Event) -> Option<bool> {
+        None
+    }
+}
+
+/// The mock of an HTTP service.
+pub trait HttpMock: Mock {
+    /// Applies `request` and returns the response.
+    fn respond(&self, request: &Request<Bytes>) -> Response<Bytes>;
+}
+
+/// Starts a local server for `mock`.
+pub async fn serve(mock: &impl HttpMock) -> Server {
+    let mock = mock.clone();
+    Server::start(move |request| mock.respond(request)).await
+}
+
+/// A running server in front of a [`Mock`].
+pub trait Endpoint: Send + Sync + 'static {
+    /// Returns the address for the sink, such as `smtp://127.0.0.1:2525`.
+    fn url(&self) -> String;
+
+    /// Returns the number of requests so far. The protocol defines a request; for e-mail it is a whole message.
+    fn requests(&self) -> usize;
+
+    /// Handles `skip` more requests, and ends the connection of the next one without a response. `is_applied` is whether
+    /// the service applies that request.
+    fn interrupt(&self, skip: usize, is_applied: bool);
+
+    /// Returns the server if it is the HTTP server of the testkit, which enables the tests with HTTP faults.
+    fn as_http(&self) -> Option<&Server> {
+        None
+    }
+}
+
+impl Endpoint for Server {
+    fn url(&self) -> String {
+        self.url()
+    }
+
+    fn requests(&self) -> usize {
+        self.received().len()
+    }
+
+    fn interrupt(&self, skip: usize, is_applied: bool) {
+        self.script(vec![Fault::None; skip]);
+        self.script([Fault::Reset(if is_applied { Point::Applied } else { Point::Request })]);
+    }
+
+    fn as_http(&self) -> Option<&Server> {
+        Some(self)
+    }
+}

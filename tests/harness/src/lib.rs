@@ -1,0 +1,9 @@
+//! Test code that the router and the HTTP sinks share. Code for embedders belongs in `tidegate-testkit`.
+#![allow(missing_docs, missing_debug_implementations, reason = "test code that is not published")]
+#![allow(clippy::missing_errors_doc, clippy::missing_panics_doc, clippy::new_without_default, reason = "the same")]
+
+pub mod delivery;
+pub mod golden;
+pub mod process;
+pub mod recorded;
+pub mod simulation;
