@@ -30,3 +30,13 @@ fn units_of_the_configuration_keep_their_names() {
     let size: Option<tidegate_config::SizeConfig> = None;
     assert_eq!((duration.map(|duration| duration.get()), size.map(|size| size.bytes())), (None, None));
 }
+
+#[test]
+fn the_testkit_keeps_its_clock_and_its_cluster() {
+    use tidegate_testkit::kurrentdb::{Cluster, ClusterBuilder, Nodes, Recorded, Reply, State, Version, basic, get};
+
+    let builder: ClusterBuilder = Cluster::builder().with_clock(tidegate_testkit::ManualClock::new());
+    assert_eq!(builder.build().state(1), Some(State::Leader));
+    let _: Option<(Nodes, Recorded, Reply, Version)> = None;
+    let _ = (basic("admin", "changeit"), get("/gossip"));
+}

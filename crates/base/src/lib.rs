@@ -25,6 +25,7 @@
 mod address;
 mod clock;
 pub mod error;
+mod manual_clock;
 mod path;
 mod random;
 mod secret;
@@ -35,6 +36,7 @@ mod units;
 
 pub use address::parse_listen_address;
 pub use clock::{Clock, SystemClock};
+pub use manual_clock::ManualClock;
 pub use path::expand_home;
 pub use random::Random;
 pub use secret::{Revealed, Secret, SecretError, SecretErrorKind};

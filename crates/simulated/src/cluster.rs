@@ -12,10 +12,10 @@ use futures::{FutureExt, StreamExt, TryStreamExt};
 use tidegate_base::{Clock, Random};
 use tidegate_detect::Detector;
 use tidegate_event::{ControlPlaneEvent, Cursor, LogRecord, Name, Notification, Resource, Sample, Signal, time};
+use tidegate_mock_kurrentdb as kurrentdb;
 use tidegate_source::{Intake, Source, SourceError, SourceErrorKind};
 use tidegate_source_kurrentdb::{KurrentDb, KurrentDbError};
 use tidegate_source_tail::Clef;
-use tidegate_testkit::kurrentdb;
 use tokio::task::JoinSet;
 
 use crate::names::Names;

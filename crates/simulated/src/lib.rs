@@ -2,7 +2,7 @@
 //! configuration, or to see tidegate at work.
 //!
 //! [`Cluster`] plays a scenario with three nodes: a disk fills up, memory and load rise and fall, the network is
-//! interrupted. The nodes of `tidegate-testkit` gossip, elect leaders and replicate, and respond over HTTP on
+//! interrupted. The nodes of `tidegate-mock-kurrentdb` gossip, elect leaders and replicate, and respond over HTTP on
 //! 127.0.0.1. Everything else is real: the KurrentDB source, the detectors, the router and the integrations.
 //!
 //! ```

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
+use tidegate_base::ManualClock;
 use tidegate_base::Random;
-use tidegate_testkit::ManualClock;
-use tidegate_testkit::kurrentdb::Cluster;
+use tidegate_mock_kurrentdb::Cluster;
 
 use crate::Scenario;
 use crate::scenario::{CHANGE_INTERVAL, Change, Plot, Report};

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::Name;
-use tidegate_testkit::kurrentdb::Recorded;
+use tidegate_mock_kurrentdb::Recorded;
 
 use crate::{Scene, SimulatedError, SimulatedErrorKind};
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use chrono::TimeDelta;
 use tidegate_event::Name;
-use tidegate_testkit::kurrentdb::Cluster;
+use tidegate_mock_kurrentdb::Cluster;
 
 use crate::Scene;
 

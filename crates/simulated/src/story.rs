@@ -7,8 +7,8 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tidegate_base::Random;
 use tidegate_event::{Event, Name, Signal};
+use tidegate_mock_kurrentdb::Cluster;
 use tidegate_source_kurrentdb::KurrentDbBuilder;
-use tidegate_testkit::kurrentdb::Cluster;
 
 use crate::nodes::{CORES, MEMORY, Nodes};
 use crate::recording::Replay;

@@ -104,7 +104,6 @@
 //! assert_eq!(pager.opened_for(sample::issue().episode).len(), 1, "deduplicated");
 //! ```
 
-mod clock;
 mod crash;
 mod shared;
 
@@ -112,8 +111,6 @@ mod shared;
 pub mod acceptance;
 pub mod conformance;
 pub mod faults;
-#[cfg(feature = "kurrentdb")]
-pub mod kurrentdb;
 #[cfg(feature = "mock")]
 pub mod mock;
 pub mod model;
@@ -121,5 +118,7 @@ pub mod sample;
 #[cfg(feature = "server")]
 pub mod server;
 
-pub use clock::ManualClock;
 pub use crash::{Crash, CrashingLog, CrashingState};
+pub use tidegate_base::ManualClock;
+#[cfg(feature = "kurrentdb")]
+pub use tidegate_mock_kurrentdb as kurrentdb;

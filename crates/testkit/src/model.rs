@@ -70,8 +70,6 @@ pub use self::applied::{AppliedEvent, Subject};
 pub use self::batch::{BatchService, Item};
 #[cfg(feature = "cloudwatch")]
 pub use self::cloudwatch::{CloudWatchPoint, CloudWatchRequest, CloudWatchSeries, CloudWatchService};
-#[cfg(feature = "kurrentdb")]
-pub(crate) use self::http::header;
 #[cfg(feature = "server")]
 pub(crate) use self::http::with_header;
 #[cfg(feature = "server")]

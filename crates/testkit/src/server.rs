@@ -33,7 +33,6 @@
 
 mod connection;
 mod fault;
-pub(crate) mod wire;
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -44,6 +43,7 @@ use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use http::{Request, Response};
 use tidegate_base::{Clock, SystemClock};
+pub(crate) use tidegate_mock_kurrentdb::wire;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::{JoinHandle, JoinSet};

@@ -1,11 +1,11 @@
 use std::sync::Mutex;
 use std::time::Duration;
 
+use tidegate_base::ManualClock;
 use tidegate_detect::Condition;
 use tidegate_event::{
     ClusterViews, EpisodeId, IssueEvent, IssueKey, IssueState, LogRecord, Notification, Resource, Sample, Severity,
 };
-use tidegate_testkit::ManualClock;
 
 use super::*;
 use crate::Cluster;

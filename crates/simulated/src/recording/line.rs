@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
+use http::{Response, StatusCode};
 use serde_json::{Map, Value};
 use tidegate_event::Name;
-use tidegate_testkit::kurrentdb::Recorded;
-use tidegate_testkit::server::{json, text};
+use tidegate_mock_kurrentdb::Recorded;
+use tidegate_mock_kurrentdb::wire::with_header;
 
 use super::{Change, Expiry, Step};
 
@@ -69,15 +70,24 @@ fn node(line: &Line) -> Result<Name, String> {
     Ok(if has_port { name.into() } else { format!("{name}:{PORT}").into() })
 }
 
+fn gossip(status: StatusCode, content_type: &str, body: impl Into<bytes::Bytes>) -> Recorded {
+    let mut response = Response::new(body.into());
+    *response.status_mut() = status;
+    Recorded::Gossip(with_header(response, "content-type", content_type))
+}
+
 fn response(line: &Line) -> Result<Recorded, String> {
+    const TEXT: &str = "text/plain; charset=utf-8";
     if line.has("gossip") {
-        let has_members = |value: &Value| value.get("members").is_some_and(Value::is_array).then(|| json(200, value));
-        return line.get("gossip", "an object with the list `members`", has_members).map(Recorded::Gossip);
+        let has_members = |value: &Value| value.get("members").is_some_and(Value::is_array).then(|| value.to_string());
+        let body = line.get("gossip", "an object with the list `members`", has_members)?;
+        return Ok(gossip(StatusCode::OK, "application/json", body));
     }
     if line.has("status") {
         let status = |value: &Value| u16::try_from(value.as_u64()?).ok().filter(|status| (200..600).contains(status));
-        let status = line.get("status", "an HTTP status, such as 503", status)?;
-        return Ok(Recorded::Gossip(text(status, "")));
+        let status =
+            line.get("status", "an HTTP status, such as 503", |value| StatusCode::from_u16(status(value)?).ok())?;
+        return Ok(gossip(status, TEXT, ""));
     }
     if !line.has("error") {
         return Err("expected one of the fields `gossip`, `status`, `error`, `certificate`, `time`, `event`".to_owned());
@@ -88,7 +98,7 @@ fn response(line: &Line) -> Result<Recorded, String> {
         // The simulated nodes do not use TLS.
         "connection reset" | "TLS failed" => Some(Recorded::Closed),
         "no answer" => Some(Recorded::Silent),
-        "invalid response" => Some(Recorded::Gossip(text(200, "This is not gossip."))),
+        "invalid response" => Some(gossip(StatusCode::OK, TEXT, "This is not gossip.")),
         _ => None,
     })
 }

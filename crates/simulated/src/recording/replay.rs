@@ -2,8 +2,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_testkit::ManualClock;
-use tidegate_testkit::kurrentdb::Cluster;
+use tidegate_base::ManualClock;
+use tidegate_mock_kurrentdb::Cluster;
 
 use super::{BEFORE, Change, Expiry, Recording};
 use crate::scenario::Report;

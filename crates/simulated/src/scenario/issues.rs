@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use chrono::TimeDelta;
-use tidegate_testkit::kurrentdb::Cluster;
+use tidegate_mock_kurrentdb::Cluster;
 
 use super::{Change, Curve, Plot, Report, Scenario};
 

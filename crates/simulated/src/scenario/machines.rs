@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tidegate_testkit::kurrentdb::Cluster;
+use tidegate_mock_kurrentdb::Cluster;
 
 use super::issues::{HEALTHY, STEADY, scenario};
 use super::{Change, Curve, Plot, Report, Scenario};

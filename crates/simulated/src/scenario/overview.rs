@@ -1,7 +1,7 @@
 //! The figures pass the limits of the standard detectors only when an issue opens or closes, and otherwise keep so much
 //! distance that the random variations have no effect.
 
-use tidegate_testkit::kurrentdb::Cluster;
+use tidegate_mock_kurrentdb::Cluster;
 
 use super::{Change, Curve, Plot, Report, Scenario};
 

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use tidegate_base::Random;
+use tidegate_mock_kurrentdb::{Cluster, Version};
 use tidegate_source_kurrentdb::KurrentDb;
-use tidegate_testkit::kurrentdb::{Cluster, Version};
 use tokio::time::{Instant, sleep};
 
 use crate::monitor::{Monitor, TokioClock};

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use tidegate_mock_kurrentdb::Cluster as Nodes;
 use tidegate_simulated::{Cluster, Recorder, Recording};
 use tidegate_source_kurrentdb::KurrentDb;
-use tidegate_testkit::kurrentdb::Cluster as Nodes;
 use tokio::time::{Instant, sleep};
 
 use crate::monitor::{Issue, Monitor, TokioClock};

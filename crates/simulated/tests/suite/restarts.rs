@@ -6,9 +6,9 @@ use futures::{FutureExt, StreamExt};
 use tidegate_base::Random;
 use tidegate_detect::{ClusterConsensus, Condition, ConsensusCheck, Detector};
 use tidegate_event::Signal;
+use tidegate_mock_kurrentdb::Cluster;
 use tidegate_source::Source;
 use tidegate_source_kurrentdb::KurrentDb;
-use tidegate_testkit::kurrentdb::Cluster;
 
 const STEP: Duration = Duration::from_millis(100);
 

@@ -2,8 +2,9 @@
 
 use bytes::Bytes;
 use chrono::{DateTime, TimeDelta, Utc};
-use http::{HeaderName, HeaderValue, Request, Response};
+use http::Response;
 use tidegate_base::{Clock, SystemClock};
+pub(crate) use tidegate_mock_kurrentdb::wire::{header, with_header};
 
 use crate::server::wire;
 use crate::shared::Shared;
@@ -88,19 +89,6 @@ pub(super) fn time_to_wait(
 ) -> Option<TimeDelta> {
     let all = std::iter::once(now).chain(earlier);
     all.take_while(|at| now - *at < window).nth(limit).map(|oldest| oldest + window - now)
-}
-
-/// Returns a header as text; empty if it is missing or not text.
-pub(crate) fn header<'a>(request: &'a Request<Bytes>, name: &str) -> &'a str {
-    request.headers().get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
-}
-
-/// Sets a header, unless `value` contains invalid characters.
-pub(crate) fn with_header(mut response: Response<Bytes>, name: &'static str, value: &str) -> Response<Bytes> {
-    if let Ok(value) = HeaderValue::from_str(value) {
-        response.headers_mut().insert(HeaderName::from_static(name), value);
-    }
-    response
 }
 
 /// Adds the `date` of a service with its own clock: a client with another time must accept it.

@@ -5,7 +5,7 @@ use chrono::{DateTime, Utc};
 const SECONDS_PER_DAY: f64 = 86_400.0;
 
 /// Returns a license that expires at `expiry`. All values are text, as in the responses of the server.
-pub(super) fn license(expiry: DateTime<Utc>, now: DateTime<Utc>) -> String {
+pub(crate) fn license(expiry: DateTime<Utc>, now: DateTime<Utc>) -> String {
     let days = ((expiry - now).as_seconds_f64() / SECONDS_PER_DAY).max(0.0);
     let (is_expired, days) = (days <= 0.0, with_separators(days));
     format!(

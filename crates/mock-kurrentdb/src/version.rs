@@ -17,7 +17,7 @@ pub enum Version {
 
 impl Version {
     /// Returns the major version.
-    pub(super) fn major(self) -> u32 {
+    pub(crate) fn major(self) -> u32 {
         match self {
             Self::V23_10 => 23,
             Self::V24_10 => 24,
@@ -27,12 +27,12 @@ impl Version {
     }
 
     /// Returns the default data folder of the packages.
-    pub(super) fn data_folder(self) -> &'static str {
+    pub(crate) fn data_folder(self) -> &'static str {
         if self >= Self::V25_0 { "/var/lib/kurrentdb" } else { "/var/lib/eventstore" }
     }
 
     /// Returns the reported size of `total` bytes of memory. From 25.1 on it is the limit of the garbage collector.
-    pub(super) fn memory_total(self, total: u64) -> u64 {
+    pub(crate) fn memory_total(self, total: u64) -> u64 {
         if self >= Self::V26_1 { total / 5 * 3 + total % 5 * 3 / 5 } else { total }
     }
 }

@@ -1,19 +1,18 @@
 use std::fmt;
 use std::net::SocketAddr;
-use std::sync::MutexGuard;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use http::Request;
+use tidegate_base::ManualClock;
 use tokio::sync::watch;
 
 use super::node::Node;
 use super::response;
 use super::world::World;
 use super::{ClusterBuilder, Recorded, Reply, State};
-use crate::ManualClock;
-use crate::shared::Shared;
 
 /// A simulated KurrentDB cluster. Clones are the same cluster. Nodes have numbers, from 1.
 ///
@@ -21,7 +20,7 @@ use crate::shared::Shared;
 /// All methods with the number of a node panic if there is no such node.
 #[derive(Clone)]
 pub struct Cluster {
-    world: Shared<World>,
+    world: Arc<Mutex<World>>,
     clock: ManualClock,
     /// Counts all changes that may start or end a process.
     changes: watch::Sender<u64>,
@@ -29,9 +28,9 @@ pub struct Cluster {
 
 /// A node that receives the requests to another one.
 #[derive(Clone, Debug)]
-pub(super) struct Diversion {
-    pub(super) cluster: Cluster,
-    pub(super) node: usize,
+pub(crate) struct Diversion {
+    pub(crate) cluster: Cluster,
+    pub(crate) node: usize,
 }
 
 impl Cluster {
@@ -40,8 +39,8 @@ impl Cluster {
         ClusterBuilder::new()
     }
 
-    pub(super) fn new(world: World, clock: ManualClock) -> Self {
-        Self { world: Shared::new(world), clock, changes: watch::Sender::new(0) }
+    pub(crate) fn new(world: World, clock: ManualClock) -> Self {
+        Self { world: Arc::new(Mutex::new(world)), clock, changes: watch::Sender::new(0) }
     }
 
     /// Advances the simulated time.
@@ -111,21 +110,21 @@ impl Cluster {
         self.ask(node, &response::get(path))
     }
 
-    pub(super) fn world(&self) -> MutexGuard<'_, World> {
-        self.world.lock()
+    pub(crate) fn world(&self) -> MutexGuard<'_, World> {
+        self.world.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(super) fn changed(&self) {
+    pub(crate) fn changed(&self) {
         self.changes.send_modify(|count| *count += 1);
     }
 
-    pub(super) fn changes(&self) -> watch::Receiver<u64> {
+    pub(crate) fn changes(&self) -> watch::Receiver<u64> {
         self.changes.subscribe()
     }
 
     /// Reads or changes a node.
     #[expect(clippy::panic, reason = "an invalid number is an error of the test")]
-    pub(super) fn with<T>(&self, number: usize, access: impl FnOnce(&mut Node) -> T) -> T {
+    pub(crate) fn with<T>(&self, number: usize, access: impl FnOnce(&mut Node) -> T) -> T {
         let mut world = self.world();
         let size = world.nodes.len();
         match number.checked_sub(1).and_then(|index| world.nodes.get_mut(index)) {
@@ -135,14 +134,14 @@ impl Cluster {
     }
 
     /// Sets the address of a node.
-    pub(super) fn set_address(&self, node: usize, address: SocketAddr) {
+    pub(crate) fn set_address(&self, node: usize, address: SocketAddr) {
         self.with(node, |node| {
             (node.endpoint.host, node.endpoint.port) = (address.ip().to_string(), address.port());
         });
     }
 
     /// Returns whether a node accepts connections.
-    pub(super) fn listens(&self, node: usize) -> bool {
+    pub(crate) fn listens(&self, node: usize) -> bool {
         let world = self.world();
         let node = &world.nodes[node - 1];
         match &node.faults.recorded {
@@ -152,7 +151,7 @@ impl Cluster {
     }
 
     /// Converts a simulated duration to tokio's time.
-    pub(super) fn in_tokio_time(&self, simulated: Duration) -> Duration {
+    pub(crate) fn in_tokio_time(&self, simulated: Duration) -> Duration {
         let speed = self.world().settings.speed;
         Duration::try_from_secs_f64(simulated.as_secs_f64() / speed).unwrap_or(simulated)
     }

@@ -11,7 +11,7 @@ use super::exposition::{self, Format};
 use super::node::{Process, Trouble};
 use super::world::World;
 use super::{Version, consumers, json, license, projections};
-use crate::model::{header, with_header};
+use crate::wire::{header, with_header};
 
 /// The time after which a node gives up a gossip request that it cannot process.
 const GOSSIP_TIMEOUT: Duration = Duration::from_millis(10_500);
@@ -47,7 +47,7 @@ impl Reply {
     }
 }
 
-pub(super) fn handle(world: &World, index: usize, request: &Request<Bytes>) -> Reply {
+pub(crate) fn handle(world: &World, index: usize, request: &Request<Bytes>) -> Reply {
     let node = &world.nodes[index];
     if let Some(recorded) = &node.faults.recorded {
         return recorded.reply(request);
@@ -148,7 +148,7 @@ fn body(content_type: &str, body: String) -> Response<Bytes> {
     with_header(response, "cache-control", "max-age=0, no-cache, must-revalidate").map(|_| body.into())
 }
 
-pub(super) fn empty(status: u16) -> Response<Bytes> {
+pub(crate) fn empty(status: u16) -> Response<Bytes> {
     let mut response = Response::new(Bytes::new());
     *response.status_mut() = http::StatusCode::from_u16(status).unwrap_or_default();
     with_header(response, "server", "Kestrel")

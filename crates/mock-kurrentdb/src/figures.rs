@@ -16,25 +16,25 @@ const INDEX: [(&str, i64); 4] = [("Opening", 0), ("Rebuilding", 15), ("Initializ
 const SCAVENGE: [(&str, i64, i64); 2] = [("Accumulation", 0, 119), ("Chunk Execution", 120, 600)];
 
 /// The values for the placeholders in the metrics table.
-pub(super) struct Figures {
+pub(crate) struct Figures {
     /// The time of the node in milliseconds since 1970.
-    pub(super) millis: i64,
-    pub(super) statuses: Vec<Status>,
+    pub(crate) millis: i64,
+    pub(crate) statuses: Vec<Status>,
     uptime: f64,
     measured: Vec<(&'static str, String)>,
     labels: Vec<(&'static str, String)>,
 }
 
 /// A status and when it was last active.
-pub(super) struct Status {
-    pub(super) component: &'static str,
-    pub(super) name: String,
+pub(crate) struct Status {
+    pub(crate) component: &'static str,
+    pub(crate) name: String,
     /// In seconds since 1970.
-    pub(super) at: i64,
+    pub(crate) at: i64,
 }
 
 impl Figures {
-    pub(super) fn new(world: &World, node: &Node) -> Self {
+    pub(crate) fn new(world: &World, node: &Node) -> Self {
         let uptime = (world.now - node.started).as_seconds_f64().max(0.0);
         let labels = vec![
             ("@mount", node.host.mount.replace('\\', r"\\").replace('"', "\\\"")),
@@ -57,7 +57,7 @@ impl Figures {
     }
 
     /// Returns the text of a single value.
-    pub(super) fn value(&self, value: &Value) -> String {
+    pub(crate) fn value(&self, value: &Value) -> String {
         match value {
             Value::Measured(name) => {
                 let found = self.measured.iter().find(|(known, _)| known == name);
@@ -73,7 +73,7 @@ impl Figures {
     }
 
     /// Replaces the placeholders in labels.
-    pub(super) fn fill(&self, labels: &str) -> String {
+    pub(crate) fn fill(&self, labels: &str) -> String {
         let fill = |text: String, (name, value): &(&str, String)| text.replace(name, value);
         self.labels.iter().fold(labels.to_owned(), fill)
     }
@@ -136,7 +136,7 @@ fn statuses(node: &Node, now: DateTime<Utc>) -> Vec<Status> {
 }
 
 /// Formats a number like .NET, with exponents below 1E-04 and from 1E+15 on: `2.14E-05`.
-pub(super) fn number(value: f64) -> String {
+pub(crate) fn number(value: f64) -> String {
     if value == 0.0 || (1e-4..1e15).contains(&value.abs()) {
         return value.to_string();
     }

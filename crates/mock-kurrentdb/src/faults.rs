@@ -230,7 +230,7 @@ impl Cluster {
 impl Cluster {
     /// Sets the expiry date of the certificate that a node uses for new TLS connections. Default: the year 4096. Needs
     /// [`serve_tls`](Self::serve_tls).
-    #[cfg(feature = "kurrentdb-tls")]
+    #[cfg(feature = "tls")]
     pub fn set_certificate_expiry(&self, node: usize, expiry: DateTime<Utc>) {
         self.with(node, |node| node.certificate_expiry = Some(expiry));
     }

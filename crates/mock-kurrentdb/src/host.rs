@@ -8,28 +8,28 @@ const GIB: u64 = 1 << 30;
 
 /// The machine of a node.
 #[derive(Debug, Clone)]
-pub(super) struct Host {
+pub(crate) struct Host {
     /// The number of runnable tasks. The load averages follow it.
-    pub(super) tasks: f64,
+    pub(crate) tasks: f64,
     /// The load averages of 1, 5 and 15 minutes.
-    pub(super) load: [f64; 3],
+    pub(crate) load: [f64; 3],
     /// In percent of all processors.
-    pub(super) cpu: f64,
+    pub(crate) cpu: f64,
     /// In seconds.
-    pub(super) gc_pause: f64,
-    pub(super) queue_delay: f64,
-    pub(super) memory_total: u64,
-    pub(super) memory_used: u64,
+    pub(crate) gc_pause: f64,
+    pub(crate) queue_delay: f64,
+    pub(crate) memory_total: u64,
+    pub(crate) memory_used: u64,
     /// The mount point of the data volume.
-    pub(super) mount: String,
-    pub(super) disk_size: u64,
-    pub(super) disk_used: f64,
+    pub(crate) mount: String,
+    pub(crate) disk_size: u64,
+    pub(crate) disk_used: f64,
     /// In bytes per second.
-    pub(super) disk_growth: f64,
+    pub(crate) disk_growth: f64,
 }
 
 impl Host {
-    pub(super) fn new(version: Version) -> Self {
+    pub(crate) fn new(version: Version) -> Self {
         Self {
             tasks: 1.2,
             load: [1.2; 3],
@@ -45,7 +45,7 @@ impl Host {
         }
     }
 
-    pub(super) fn advance(&mut self, time: Duration) {
+    pub(crate) fn advance(&mut self, time: Duration) {
         for (load, minutes) in self.load.iter_mut().zip(LOAD_PERIODS) {
             let weight = (-time.as_secs_f64() / (60.0 * minutes)).exp();
             *load = *load * weight + self.tasks * (1.0 - weight);

@@ -11,14 +11,14 @@ use tokio::task::JoinSet;
 
 use super::Reply;
 use super::cluster::Cluster;
-use crate::server::wire;
+use crate::wire;
 
 /// The listening nodes of a [`Cluster`]. Dropping this closes all ports and connections.
 #[derive(Debug)]
 pub struct Nodes {
     addresses: Vec<SocketAddr>,
     /// The certificate of the authority in PEM; empty without TLS.
-    pub(super) ca_pem: String,
+    pub(crate) ca_pem: String,
     /// One task for each node.
     _listening: JoinSet<()>,
 }
@@ -46,9 +46,9 @@ impl Nodes {
 
 /// The protocol of a listener.
 #[derive(Clone)]
-pub(super) enum Protocol {
+pub(crate) enum Protocol {
     Http,
-    #[cfg(feature = "kurrentdb-tls")]
+    #[cfg(feature = "tls")]
     Https(std::sync::Arc<super::tls::Authority>),
 }
 
@@ -98,7 +98,7 @@ impl Cluster {
         Err(io::Error::new(io::ErrorKind::InvalidInput, message))
     }
 
-    pub(super) fn listen(&self, listeners: Vec<(std::net::TcpListener, Protocol)>) -> io::Result<Nodes> {
+    pub(crate) fn listen(&self, listeners: Vec<(std::net::TcpListener, Protocol)>) -> io::Result<Nodes> {
         let (mut addresses, mut listening) = (Vec::with_capacity(listeners.len()), JoinSet::new());
         for (node, (listener, protocol)) in (1..).zip(listeners) {
             listener.set_nonblocking(true)?;
@@ -149,7 +149,7 @@ async fn serve(stream: TcpStream, protocol: Protocol, cluster: Cluster, node: us
     // The client detects all errors of the connection itself.
     let _ = match protocol {
         Protocol::Http => respond(stream, &cluster, node).await,
-        #[cfg(feature = "kurrentdb-tls")]
+        #[cfg(feature = "tls")]
         Protocol::Https(authority) => {
             let expiry = cluster.with(node, |node| node.certificate_expiry);
             match authority.accept(stream, expiry).await {

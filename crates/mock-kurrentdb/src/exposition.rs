@@ -9,7 +9,7 @@ use super::table::{Family, SCOPES, Value, families};
 use super::world::World;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Format {
+pub(crate) enum Format {
     /// The text format of Prometheus.
     Text,
     /// OpenMetrics.
@@ -17,7 +17,7 @@ pub(super) enum Format {
 }
 
 /// Returns the metrics of a node.
-pub(super) fn render(world: &World, index: usize, format: Format) -> String {
+pub(crate) fn render(world: &World, index: usize, format: Format) -> String {
     let node = &world.nodes[index];
     let figures = Figures::new(world, node);
     let is_old = node.version.major() < 25;

@@ -34,7 +34,7 @@ struct Projection<'a> {
 }
 
 /// Returns the projections of the cluster. All nodes forward the request to the leader; without one there are none.
-pub(super) fn any(world: &World) -> String {
+pub(crate) fn any(world: &World) -> String {
     let mut projections = Vec::new();
     if world.nodes.iter().any(|node| node.is_up() && node.state == State::Leader) {
         let consumers = &world.consumers;

@@ -8,9 +8,9 @@ use super::log::Truncation;
 use super::world::World;
 
 /// The speed of a node that catches up, in bytes per second.
-pub(super) const CATCH_UP_RATE: i64 = 64 * 1024 * 1024;
+pub(crate) const CATCH_UP_RATE: i64 = 64 * 1024 * 1024;
 /// The maximum distance of a follower from its leader in bytes.
-pub(super) const CAUGHT_UP: u64 = 1_024;
+pub(crate) const CAUGHT_UP: u64 = 1_024;
 
 const INITIALIZING: Duration = Duration::from_millis(300);
 const DISCOVERING: Duration = Duration::from_secs(3);
@@ -21,7 +21,7 @@ const RESIGNING: Duration = Duration::from_millis(300);
 /// The time after which a leader without a quorum resigns.
 const WITHOUT_QUORUM: Duration = Duration::from_secs(3);
 /// The size of the events that only one node has, in bytes.
-pub(super) const OWN_EVENTS: i64 = 4_096;
+pub(crate) const OWN_EVENTS: i64 = 4_096;
 /// The time in which a node ends that must truncate its log.
 const TRUNCATING: Duration = Duration::from_secs(6);
 /// After this time without its leader, the return of a node leads to several elections.
@@ -29,7 +29,7 @@ const CUT_OFF: Duration = Duration::from_secs(10);
 
 impl World {
     /// Detects lost connections to other nodes.
-    pub(super) fn check_connections(&mut self, index: usize) {
+    pub(crate) fn check_connections(&mut self, index: usize) {
         let mut lost = Vec::new();
         for other in (0..self.nodes.len()).filter(|other| *other != index) {
             let Some(detection) = self.detection_time(index, other) else {
@@ -69,7 +69,7 @@ impl World {
         }
     }
 
-    pub(super) fn step_down(&mut self, index: usize) {
+    pub(crate) fn step_down(&mut self, index: usize) {
         self.nodes[index].without_quorum_since = None;
         self.lose_leader(index, State::Unknown);
     }
@@ -85,7 +85,7 @@ impl World {
     }
 
     /// Changes to the next state if it is due.
-    pub(super) fn update_state(&mut self, index: usize) {
+    pub(crate) fn update_state(&mut self, index: usize) {
         let node = &self.nodes[index];
         let lasted = |time| node.for_at_least(time, self.now);
         match node.state {
@@ -160,7 +160,7 @@ impl World {
     }
 
     /// Starts a new epoch.
-    pub(super) fn lead(&mut self, index: usize) {
+    pub(crate) fn lead(&mut self, index: usize) {
         if self.nodes[index].state != State::Leader {
             self.consumers.restart();
         }

@@ -7,10 +7,10 @@ use super::{State, Version};
 
 /// A UUID. All zeros mean none.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(super) struct Guid([u8; 16]);
+pub(crate) struct Guid([u8; 16]);
 
 impl Guid {
-    pub(super) fn new(random: &mut Random) -> Self {
+    pub(crate) fn new(random: &mut Random) -> Self {
         let mut bytes = random.bytes::<16>();
         // The version and variant of random UUIDs.
         bytes[6] = bytes[6] & 0x0f | 0x40;
@@ -31,35 +31,35 @@ impl fmt::Display for Guid {
 
 /// The term of a leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Epoch {
-    pub(super) position: i64,
-    pub(super) number: i32,
-    pub(super) id: Guid,
+pub(crate) struct Epoch {
+    pub(crate) position: i64,
+    pub(crate) number: i32,
+    pub(crate) id: Guid,
 }
 
 impl Epoch {
-    pub(super) const NONE: Self = Self { position: -1, number: -1, id: Guid([0; 16]) };
+    pub(crate) const NONE: Self = Self { position: -1, number: -1, id: Guid([0; 16]) };
 }
 
 /// A member in the view of a node.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Entry {
-    pub(super) instance: Guid,
+pub(crate) struct Entry {
+    pub(crate) instance: Guid,
     /// When the member last updated the entry, or when another node marked it as dead, each by its own clock.
-    pub(super) stamp: DateTime<Utc>,
-    pub(super) state: State,
-    pub(super) alive: bool,
+    pub(crate) stamp: DateTime<Utc>,
+    pub(crate) state: State,
+    pub(crate) alive: bool,
     /// The length of its log; -1 if unknown.
-    pub(super) writer: i64,
-    pub(super) epoch: Epoch,
-    pub(super) replica: bool,
+    pub(crate) writer: i64,
+    pub(crate) epoch: Epoch,
+    pub(crate) replica: bool,
     /// `None` for a configured address without a known member.
-    pub(super) version: Option<Version>,
+    pub(crate) version: Option<Version>,
 }
 
 impl Entry {
     /// Creates the entry of a configured address.
-    pub(super) fn placeholder(stamp: DateTime<Utc>) -> Self {
+    pub(crate) fn placeholder(stamp: DateTime<Utc>) -> Self {
         Self {
             instance: Guid::default(),
             stamp,
@@ -72,12 +72,12 @@ impl Entry {
         }
     }
 
-    pub(super) fn is_placeholder(&self) -> bool {
+    pub(crate) fn is_placeholder(&self) -> bool {
         self.version.is_none()
     }
 
     /// Returns whether this entry replaces `other`, if neither comes from the member itself.
-    pub(super) fn is_newer_than(&self, other: &Self) -> bool {
+    pub(crate) fn is_newer_than(&self, other: &Self) -> bool {
         let rank = |entry: &Self| (entry.epoch.number, entry.writer, entry.stamp);
         rank(self) > rank(other)
     }

@@ -8,7 +8,7 @@ use super::world::World;
 
 /// Whether a node has events that the others never received.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(super) enum Truncation {
+pub(crate) enum Truncation {
     #[default]
     None,
     /// The node detects them when it follows a leader, and ends.
@@ -18,7 +18,7 @@ pub(super) enum Truncation {
 }
 
 impl World {
-    pub(super) fn log_truncation_needed(&mut self, index: usize, position: i64) {
+    pub(crate) fn log_truncation_needed(&mut self, index: usize, position: i64) {
         let writer = self.nodes[index].writer;
         let (last, source) = ((writer - LAST_COMMIT).max(0), "KurrentDB.Core.Services.ClusterStorageWriterService");
         let hex = |positions: [i64; 2]| positions.map(|position| format!("{position:X}"));
@@ -42,7 +42,7 @@ impl World {
         );
     }
 
-    pub(super) fn log_truncated(&mut self, index: usize) {
+    pub(crate) fn log_truncated(&mut self, index: usize) {
         let properties = json!({ "SourceContext": "KurrentDB.Core.ClusterVNode" });
         self.log(index, "Truncation successful. Shutting down.", properties);
     }

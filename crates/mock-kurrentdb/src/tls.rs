@@ -19,7 +19,7 @@ use super::serve::{Nodes, Protocol};
 
 impl Cluster {
     /// Lets each node listen like [`serve`](Self::serve), but over HTTPS, with a certificate for 127.0.0.1 from [a new
-    /// authority](Nodes::ca_pem). Needs the feature `kurrentdb-tls`.
+    /// authority](Nodes::ca_pem). Needs the feature `tls`.
     ///
     /// # Errors
     /// If no port is free.
@@ -60,7 +60,7 @@ impl Cluster {
 }
 
 /// The authority of the nodes' certificates.
-pub(super) struct Authority {
+pub(crate) struct Authority {
     issuer: Issuer<'static, KeyPair>,
     /// The key of all nodes.
     key: KeyPair,
@@ -70,7 +70,7 @@ pub(super) struct Authority {
 
 impl Authority {
     /// Accepts a connection with a new certificate, which expires at `expiry`.
-    pub(super) async fn accept(
+    pub(crate) async fn accept(
         &self,
         stream: TcpStream,
         expiry: Option<DateTime<Utc>>,

@@ -6,7 +6,7 @@ use super::figures::number;
 use super::json::LAST_COMMIT;
 
 /// The response of `/subscriptions`, without the figures.
-pub(super) const SUBSCRIPTIONS: &str =
+pub(crate) const SUBSCRIPTIONS: &str =
     r#"[{"eventStreamId":"orders","groupName":"billing"},{"eventStreamId":"$all","groupName":"audit \"eu\""}]"#;
 /// The number of new events in the stream `orders` per second.
 const EVENTS: f64 = 12.5;
@@ -18,27 +18,27 @@ const REPORTED_STATE: u64 = 8 << 20;
 /// The projection `orders-by-customer` and the subscription `billing`, which read the stream `orders`. All others are
 /// idle.
 #[derive(Debug, Clone)]
-pub(super) struct Consumers {
+pub(crate) struct Consumers {
     /// The number of the last event in the stream.
     last: f64,
     /// The number of the last event that the projection has processed, and of the first one since its start.
     projected: f64,
     first_projected: f64,
     /// The reason why the projection is faulted.
-    pub(super) fault: Option<String>,
-    pub(super) is_projection_stalled: bool,
+    pub(crate) fault: Option<String>,
+    pub(crate) is_projection_stalled: bool,
     /// The size of the projection's state in bytes.
-    pub(super) state_size: u64,
+    pub(crate) state_size: u64,
     /// The number of the last event that the subscription has checkpointed.
     checkpointed: f64,
-    pub(super) is_subscription_stalled: bool,
-    pub(super) parked: u64,
+    pub(crate) is_subscription_stalled: bool,
+    pub(crate) parked: u64,
     /// The age of the oldest parked message in seconds.
     parked_age: f64,
 }
 
 impl Consumers {
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let last = 90_211.0;
         Self {
             last,
@@ -55,7 +55,7 @@ impl Consumers {
     }
 
     /// Processes the events of `time`.
-    pub(super) fn advance(&mut self, time: Duration) {
+    pub(crate) fn advance(&mut self, time: Duration) {
         self.last += EVENTS * time.as_secs_f64();
         if self.fault.is_none() && !self.is_projection_stalled {
             self.projected = self.last;
@@ -67,28 +67,28 @@ impl Consumers {
     }
 
     /// Starts the projection on another leader, which counts its events anew.
-    pub(super) fn restart(&mut self) {
+    pub(crate) fn restart(&mut self) {
         self.first_projected = self.projected;
     }
 
     /// Returns the status of the projection, as in the server's statistics.
-    pub(super) fn status(&self) -> &'static str {
+    pub(crate) fn status(&self) -> &'static str {
         if self.fault.is_some() { "Faulted (Enabled)" } else { "Running" }
     }
 
     /// Returns the share of the events that the projection has processed.
-    pub(super) fn progress(&self) -> f64 {
+    pub(crate) fn progress(&self) -> f64 {
         self.projected / self.last
     }
 
     /// Returns the number of events that the projection has processed since its start.
-    pub(super) fn processed(&self) -> f64 {
+    pub(crate) fn processed(&self) -> f64 {
         (self.projected - self.first_projected).floor()
     }
 
     /// Returns the values of a leader with a log of `writer` bytes, for the placeholders in the metrics table. An empty
     /// value is not reported.
-    pub(super) fn measured(&self, writer: i64) -> Vec<(&'static str, String)> {
+    pub(crate) fn measured(&self, writer: i64) -> Vec<(&'static str, String)> {
         let flag = |flag: bool| u8::from(flag).to_string();
         let state_size = if self.state_size < REPORTED_STATE { String::new() } else { self.state_size.to_string() };
         vec![

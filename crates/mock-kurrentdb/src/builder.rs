@@ -2,14 +2,13 @@ use std::fmt;
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_base::{Clock as _, Random};
+use tidegate_base::{Clock as _, ManualClock, Random};
 
 use super::cluster::Cluster;
 use super::entry::{Entry, Epoch, Guid};
 use super::node::{Endpoint, Node, Process};
 use super::world::World;
 use super::{State, Version};
-use crate::ManualClock;
 
 /// The state of a running cluster: the epoch and its start, the length of the log, the uptime of about a day, and the
 /// time from the start to the last scavenge.
@@ -22,19 +21,19 @@ const SEED: u64 = 2_113;
 
 /// The settings of all nodes.
 #[derive(Clone)]
-pub(super) struct Settings {
+pub(crate) struct Settings {
     /// How long a starting node refuses connections, and then does not respond. `None`: a random time.
-    pub(super) start: Option<(Duration, Duration)>,
-    pub(super) shutdown: Duration,
+    pub(crate) start: Option<(Duration, Duration)>,
+    pub(crate) shutdown: Duration,
     /// In bytes per second.
-    pub(super) write_rate: f64,
-    pub(super) secure: bool,
+    pub(crate) write_rate: f64,
+    pub(crate) secure: bool,
     /// Name and password; `None` if everything is public.
-    pub(super) credentials: Option<(String, String)>,
+    pub(crate) credentials: Option<(String, String)>,
     /// The paths that the user may not read.
-    pub(super) forbidden: Vec<String>,
-    pub(super) dns_seeds: Vec<String>,
-    pub(super) speed: f64,
+    pub(crate) forbidden: Vec<String>,
+    pub(crate) dns_seeds: Vec<String>,
+    pub(crate) speed: f64,
 }
 
 impl fmt::Debug for Settings {
@@ -58,7 +57,7 @@ pub struct ClusterBuilder {
 }
 
 impl ClusterBuilder {
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self {
             nodes: 3,
             replicas: 0,

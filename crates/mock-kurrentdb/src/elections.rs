@@ -15,21 +15,21 @@ const REPEATED: TimeDelta = TimeDelta::seconds(2);
 
 /// A running election among the nodes of a network group.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Election {
+pub(crate) struct Election {
     group: usize,
     until: DateTime<Utc>,
 }
 
 /// Elections that the current leader wins again, which changes only the epoch.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Repetitions {
+pub(crate) struct Repetitions {
     left: u64,
     next: DateTime<Utc>,
 }
 
 impl World {
     /// Elects the current leader again five to eight times, as a cluster does after the return of a follower.
-    pub(super) fn repeat_elections(&mut self) {
+    pub(crate) fn repeat_elections(&mut self) {
         self.repetitions = Some(Repetitions { left: 5 + self.random.below(4), next: self.now });
     }
 
@@ -45,7 +45,7 @@ impl World {
         }
     }
 
-    pub(super) fn hold_elections(&mut self) {
+    pub(crate) fn hold_elections(&mut self) {
         self.hold_repeated_election();
         let now = self.now;
         let (done, mut running): (Vec<_>, Vec<_>) = self.elections.drain(..).partition(|one| one.until <= now);

@@ -36,17 +36,17 @@ pub enum State {
 
 impl State {
     /// Returns whether the node follows a leader and does not report that it is behind.
-    pub(super) fn follows(self) -> bool {
+    pub(crate) fn follows(self) -> bool {
         matches!(self, Self::Follower | Self::ReadOnlyReplica)
     }
 
     /// Returns whether the node removes members that are dead for long.
-    pub(super) fn removes_dead_members(self) -> bool {
+    pub(crate) fn removes_dead_members(self) -> bool {
         self > Self::Unknown && self != Self::ReadOnlyLeaderless
     }
 
     /// Returns the name in the metric `statuses`.
-    pub(super) fn status(self) -> String {
+    pub(crate) fn status(self) -> String {
         match self {
             Self::PreLeader => "PreLeader - WaitingForChaser".to_owned(),
             other => other.to_string(),

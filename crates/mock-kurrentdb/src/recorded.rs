@@ -21,7 +21,7 @@ pub enum Recorded {
 }
 
 impl Recorded {
-    pub(super) fn reply(&self, request: &Request<Bytes>) -> Reply {
+    pub(crate) fn reply(&self, request: &Request<Bytes>) -> Reply {
         let response = match self {
             Self::Gossip(response) if request.uri().path() == "/gossip" => response.clone(),
             Self::Gossip(_) => empty(404),

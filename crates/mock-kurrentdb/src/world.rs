@@ -25,25 +25,25 @@ const START_HANGS: Duration = Duration::from_millis(200);
 
 /// The state of the simulation.
 #[derive(Debug)]
-pub(super) struct World {
-    pub(super) now: DateTime<Utc>,
+pub(crate) struct World {
+    pub(crate) now: DateTime<Utc>,
     next_step: DateTime<Utc>,
-    pub(super) settings: Settings,
-    pub(super) nodes: Vec<Node>,
+    pub(crate) settings: Settings,
+    pub(crate) nodes: Vec<Node>,
     /// The network group of each node. Nodes of different groups cannot reach each other.
-    pub(super) groups: Vec<usize>,
-    pub(super) elections: Vec<Election>,
-    pub(super) repetitions: Option<Repetitions>,
+    pub(crate) groups: Vec<usize>,
+    pub(crate) elections: Vec<Election>,
+    pub(crate) repetitions: Option<Repetitions>,
     /// Gossip exchanges without a response.
-    pub(super) pending: Vec<Pending>,
-    pub(super) consumers: Consumers,
+    pub(crate) pending: Vec<Pending>,
+    pub(crate) consumers: Consumers,
     /// The expiry date of the license.
-    pub(super) license: Option<DateTime<Utc>>,
-    pub(super) random: Random,
+    pub(crate) license: Option<DateTime<Utc>>,
+    pub(crate) random: Random,
 }
 
 impl World {
-    pub(super) fn new(now: DateTime<Utc>, settings: Settings, nodes: Vec<Node>, random: Random) -> Self {
+    pub(crate) fn new(now: DateTime<Utc>, settings: Settings, nodes: Vec<Node>, random: Random) -> Self {
         Self {
             now,
             next_step: now + STEP,
@@ -59,7 +59,7 @@ impl World {
         }
     }
 
-    pub(super) fn advance(&mut self, time: Duration) {
+    pub(crate) fn advance(&mut self, time: Duration) {
         let until = self.now.checked_add_signed(TimeDelta::from_std(time).unwrap_or(TimeDelta::MAX));
         let until = until.unwrap_or(DateTime::<Utc>::MAX_UTC);
         while self.next_step <= until {
@@ -107,7 +107,7 @@ impl World {
     }
 
     /// Ends the process of a node, which loses its view.
-    pub(super) fn end(&mut self, index: usize) {
+    pub(crate) fn end(&mut self, index: usize) {
         let node = &mut self.nodes[index];
         (node.process, node.leader, node.without_quorum_since) = (Process::Down, None, None);
         node.faults.trouble = None;
@@ -118,7 +118,7 @@ impl World {
     }
 
     /// Ends the process of a node after `time`, and starts it again if `again`.
-    pub(super) fn stop(&mut self, index: usize, time: Duration, again: bool) {
+    pub(crate) fn stop(&mut self, index: usize, time: Duration, again: bool) {
         let until = self.now + time;
         let node = &mut self.nodes[index];
         (node.process, node.leader) = (Process::Stopping { until, again }, None);
@@ -126,7 +126,7 @@ impl World {
     }
 
     /// Starts the process of a node.
-    pub(super) fn start(&mut self, index: usize) {
+    pub(crate) fn start(&mut self, index: usize) {
         let start = self.settings.start;
         let node = &mut self.nodes[index];
         let (refuses, hangs) =
@@ -160,12 +160,12 @@ impl World {
     }
 
     /// Updates the entry of a node about itself.
-    pub(super) fn refresh(&mut self, index: usize) {
+    pub(crate) fn refresh(&mut self, index: usize) {
         let own = self.nodes[index].own_entry(self.now);
         self.nodes[index].view[index] = Some(own);
     }
 
-    pub(super) fn set_state(&mut self, index: usize, state: State) {
+    pub(crate) fn set_state(&mut self, index: usize, state: State) {
         let now = self.now;
         if self.nodes[index].state == State::Leader && state != State::Leader {
             self.nodes[index].reported = self.consumers.measured(self.nodes[index].writer);
@@ -206,12 +206,12 @@ impl World {
     }
 
     /// Returns whether the network connects two nodes.
-    pub(super) fn is_connected(&self, one: usize, other: usize) -> bool {
+    pub(crate) fn is_connected(&self, one: usize, other: usize) -> bool {
         self.groups[one] == self.groups[other]
     }
 
     /// Returns the time until `one` detects that `other` does not respond; `None` if it responds.
-    pub(super) fn detection_time(&self, one: usize, other: usize) -> Option<Duration> {
+    pub(crate) fn detection_time(&self, one: usize, other: usize) -> Option<Duration> {
         if !self.is_connected(one, other) || self.nodes[other].is_frozen() {
             Some(HEARTBEAT_TIMEOUT)
         } else if self.nodes[other].process.runs() {
@@ -222,11 +222,11 @@ impl World {
         }
     }
 
-    pub(super) fn voters(&self) -> impl Iterator<Item = usize> + '_ {
+    pub(crate) fn voters(&self) -> impl Iterator<Item = usize> + '_ {
         (0..self.nodes.len()).filter(|index| !self.nodes[*index].replica)
     }
 
-    pub(super) fn quorum(&self) -> usize {
+    pub(crate) fn quorum(&self) -> usize {
         self.voters().count() / 2 + 1
     }
 }

@@ -1,17 +1,17 @@
 use std::fmt;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_base::Clock;
 
-use crate::shared::Shared;
+use crate::Clock;
 
-/// A [`Clock`] that moves only when a test moves it. Clones are the same clock.
+/// A [`Clock`] that moves only when a test or a simulation moves it. Clones are the same clock.
 #[derive(Clone)]
 pub struct ManualClock {
-    now: Shared<DateTime<Utc>>,
+    now: Arc<Mutex<DateTime<Utc>>>,
     /// How far the machine's clock is behind `now`.
-    behind: Shared<TimeDelta>,
+    behind: Arc<Mutex<TimeDelta>>,
 }
 
 impl ManualClock {
@@ -25,12 +25,12 @@ impl ManualClock {
 
     /// Creates a clock at `start`.
     pub fn starting_at(start: DateTime<Utc>) -> Self {
-        Self { now: Shared::new(start), behind: Shared::new(TimeDelta::zero()) }
+        Self { now: Arc::new(Mutex::new(start)), behind: Arc::default() }
     }
 
     /// Advances the clock and returns the new time. It stops at the last time that chrono supports.
     pub fn advance(&self, duration: Duration) -> DateTime<Utc> {
-        let mut now = self.now.lock();
+        let mut now = lock(&self.now);
         let delta = TimeDelta::from_std(duration).unwrap_or(TimeDelta::MAX);
         *now = now.checked_add_signed(delta).unwrap_or(DateTime::<Utc>::MAX_UTC);
         *now
@@ -38,18 +38,18 @@ impl ManualClock {
 
     /// Advances the clock to `at`, unless that is in the past.
     pub fn set(&self, at: DateTime<Utc>) {
-        let mut now = self.now.lock();
+        let mut now = lock(&self.now);
         *now = at.max(*now);
     }
 
     /// Sets the machine's clock back: [`system_time`](Clock::system_time) changes, [`now`](Clock::now) does not.
     pub fn set_system_back(&self, duration: Duration) {
-        *self.behind.lock() += TimeDelta::from_std(duration).unwrap_or(TimeDelta::MAX);
+        *lock(&self.behind) += TimeDelta::from_std(duration).unwrap_or(TimeDelta::MAX);
     }
 
     /// Sets the clock back, which a [`Clock`] must never do: for tests of code that receives times from other machines.
     pub fn set_back(&self, duration: Duration) {
-        let mut now = self.now.lock();
+        let mut now = lock(&self.now);
         let delta = TimeDelta::from_std(duration).unwrap_or(TimeDelta::MAX);
         *now = now.checked_sub_signed(delta).unwrap_or(DateTime::<Utc>::MIN_UTC);
     }
@@ -63,16 +63,20 @@ impl Default for ManualClock {
 
 impl Clock for ManualClock {
     fn now(&self) -> DateTime<Utc> {
-        *self.now.lock()
+        *lock(&self.now)
     }
 
     fn system_time(&self) -> DateTime<Utc> {
-        self.now() - *self.behind.lock()
+        self.now() - *lock(&self.behind)
     }
 }
 
 impl fmt::Debug for ManualClock {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "ManualClock({})", *self.now.lock())
+        write!(f, "ManualClock({})", *lock(&self.now))
     }
+}
+
+fn lock<T>(value: &Mutex<T>) -> MutexGuard<'_, T> {
+    value.lock().unwrap_or_else(PoisonError::into_inner)
 }

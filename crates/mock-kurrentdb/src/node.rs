@@ -11,24 +11,24 @@ use super::{Recorded, State, Version};
 
 /// The addresses of a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Endpoint {
-    pub(super) host: String,
-    pub(super) port: u16,
+pub(crate) struct Endpoint {
+    pub(crate) host: String,
+    pub(crate) port: u16,
     /// The address for clients, if it is different.
-    pub(super) advertised: Option<(String, u16)>,
-    pub(super) replication_port: u16,
+    pub(crate) advertised: Option<(String, u16)>,
+    pub(crate) replication_port: u16,
 }
 
 impl Endpoint {
     /// Returns the address for clients.
-    pub(super) fn client(&self) -> (&str, u16) {
+    pub(crate) fn client(&self) -> (&str, u16) {
         self.advertised.as_ref().map_or((&self.host, self.port), |(host, port)| (host, *port))
     }
 }
 
 /// The state of a process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Process {
+pub(crate) enum Process {
     Down,
     /// It accepts connections from `listens` on, and processes requests from `runs` on.
     Starting {
@@ -45,7 +45,7 @@ pub(super) enum Process {
 
 impl Process {
     /// Returns whether it accepts connections.
-    pub(super) fn listens(self, now: DateTime<Utc>) -> bool {
+    pub(crate) fn listens(self, now: DateTime<Utc>) -> bool {
         match self {
             Self::Down => false,
             Self::Starting { listens, .. } => listens <= now,
@@ -54,14 +54,14 @@ impl Process {
     }
 
     /// Returns whether it processes requests.
-    pub(super) fn runs(self) -> bool {
+    pub(crate) fn runs(self) -> bool {
         matches!(self, Self::Running | Self::Stopping { .. })
     }
 }
 
 /// A fault of all responses of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Trouble {
+pub(crate) enum Trouble {
     /// The process hangs: it only accepts connections.
     Frozen,
     /// All responses are 503.
@@ -72,70 +72,70 @@ pub(super) enum Trouble {
 
 /// The injected faults of a node.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Faults {
-    pub(super) trouble: Option<Trouble>,
-    pub(super) slow: Duration,
+pub(crate) struct Faults {
+    pub(crate) trouble: Option<Trouble>,
+    pub(crate) slow: Duration,
     /// Whether replication to it is stopped.
-    pub(super) stalled: bool,
+    pub(crate) stalled: bool,
     /// The node that receives its requests.
-    pub(super) diversion: Option<Diversion>,
+    pub(crate) diversion: Option<Diversion>,
     /// The response that replaces all simulated ones.
-    pub(super) recorded: Option<Recorded>,
+    pub(crate) recorded: Option<Recorded>,
 }
 
 /// A node.
 #[derive(Debug)]
-pub(super) struct Node {
-    pub(super) endpoint: Endpoint,
-    pub(super) version: Version,
+pub(crate) struct Node {
+    pub(crate) endpoint: Endpoint,
+    pub(crate) version: Version,
     /// The version from its next start on.
-    pub(super) next_version: Version,
-    pub(super) replica: bool,
-    pub(super) process: Process,
-    pub(super) started: DateTime<Utc>,
-    pub(super) state: State,
-    pub(super) since: DateTime<Utc>,
-    pub(super) leader: Option<usize>,
+    pub(crate) next_version: Version,
+    pub(crate) replica: bool,
+    pub(crate) process: Process,
+    pub(crate) started: DateTime<Utc>,
+    pub(crate) state: State,
+    pub(crate) since: DateTime<Utc>,
+    pub(crate) leader: Option<usize>,
     /// When an interrupted connection to the leader is available again.
-    pub(super) reconnects_at: DateTime<Utc>,
+    pub(crate) reconnects_at: DateTime<Utc>,
     /// Since when it leads without a quorum.
-    pub(super) without_quorum_since: Option<DateTime<Utc>>,
+    pub(crate) without_quorum_since: Option<DateTime<Utc>>,
     /// Since when the connection to each other node is lost.
-    pub(super) lost: Vec<Option<DateTime<Utc>>>,
+    pub(crate) lost: Vec<Option<DateTime<Utc>>>,
     /// Whether it resigned, and so loses the next election.
-    pub(super) resigned: bool,
-    pub(super) elections: u64,
-    pub(super) instance: Guid,
-    pub(super) writer: i64,
-    pub(super) epoch: Epoch,
+    pub(crate) resigned: bool,
+    pub(crate) elections: u64,
+    pub(crate) instance: Guid,
+    pub(crate) writer: i64,
+    pub(crate) epoch: Epoch,
     /// Its entries about all nodes.
-    pub(super) view: Vec<Option<Entry>>,
+    pub(crate) view: Vec<Option<Entry>>,
     /// Addresses from DNS, which stay in gossip without a member.
-    pub(super) dns_seeds: Vec<(String, Entry)>,
-    pub(super) gossips_at: DateTime<Utc>,
-    pub(super) rounds: u32,
+    pub(crate) dns_seeds: Vec<(String, Entry)>,
+    pub(crate) gossips_at: DateTime<Utc>,
+    pub(crate) rounds: u32,
     /// The difference of its clock.
-    pub(super) skew: TimeDelta,
+    pub(crate) skew: TimeDelta,
     stamped: DateTime<Utc>,
     /// Its past and present states, each with its last time in seconds since 1970.
-    pub(super) statuses: Vec<(String, i64)>,
+    pub(crate) statuses: Vec<(String, i64)>,
     /// The last values that it reported as the leader.
-    pub(super) reported: Vec<(&'static str, String)>,
-    pub(super) truncation: Truncation,
+    pub(crate) reported: Vec<(&'static str, String)>,
+    pub(crate) truncation: Truncation,
     /// The start of the last scavenge.
-    pub(super) scavenged_at: Option<DateTime<Utc>>,
+    pub(crate) scavenged_at: Option<DateTime<Utc>>,
     /// The expiry date of its certificate for new connections.
-    #[cfg(feature = "kurrentdb-tls")]
-    pub(super) certificate_expiry: Option<DateTime<Utc>>,
+    #[cfg(feature = "tls")]
+    pub(crate) certificate_expiry: Option<DateTime<Utc>>,
     /// The lines that it has logged.
-    pub(super) log: Vec<String>,
-    pub(super) faults: Faults,
-    pub(super) host: Host,
-    pub(super) random: Random,
+    pub(crate) log: Vec<String>,
+    pub(crate) faults: Faults,
+    pub(crate) host: Host,
+    pub(crate) random: Random,
 }
 
 impl Node {
-    pub(super) fn new(endpoint: Endpoint, version: Version, now: DateTime<Utc>, mut random: Random) -> Self {
+    pub(crate) fn new(endpoint: Endpoint, version: Version, now: DateTime<Utc>, mut random: Random) -> Self {
         Self {
             endpoint,
             version,
@@ -164,7 +164,7 @@ impl Node {
             reported: Vec::new(),
             truncation: Truncation::default(),
             scavenged_at: None,
-            #[cfg(feature = "kurrentdb-tls")]
+            #[cfg(feature = "tls")]
             certificate_expiry: None,
             log: Vec::new(),
             faults: Faults::default(),
@@ -174,16 +174,16 @@ impl Node {
     }
 
     /// Returns whether its process runs and does not hang.
-    pub(super) fn is_up(&self) -> bool {
+    pub(crate) fn is_up(&self) -> bool {
         self.process.runs() && !self.is_frozen()
     }
 
-    pub(super) fn is_frozen(&self) -> bool {
+    pub(crate) fn is_frozen(&self) -> bool {
         self.faults.trouble == Some(Trouble::Frozen)
     }
 
     /// Returns the time of its own clock, in steps of 100 ns like the server, and later than the last one.
-    pub(super) fn stamp(&mut self, now: DateTime<Utc>) -> DateTime<Utc> {
+    pub(crate) fn stamp(&mut self, now: DateTime<Utc>) -> DateTime<Utc> {
         let tick = |ticks: i64| TimeDelta::nanoseconds(ticks * 100);
         let part = i64::try_from(self.random.below(10_000)).unwrap_or_default();
         let at = now + self.skew + tick(part);
@@ -194,7 +194,7 @@ impl Node {
     }
 
     /// Creates its own entry.
-    pub(super) fn own_entry(&mut self, now: DateTime<Utc>) -> Entry {
+    pub(crate) fn own_entry(&mut self, now: DateTime<Utc>) -> Entry {
         Entry {
             instance: self.instance,
             stamp: self.stamp(now),
@@ -207,21 +207,21 @@ impl Node {
         }
     }
 
-    pub(super) fn set_state(&mut self, state: State, now: DateTime<Utc>) {
+    pub(crate) fn set_state(&mut self, state: State, now: DateTime<Utc>) {
         let seconds = now.timestamp();
         self.record_status(self.state.status(), seconds);
         (self.state, self.since) = (state, now);
         self.record_status(state.status(), seconds);
     }
 
-    pub(super) fn record_status(&mut self, status: String, seconds: i64) {
+    pub(crate) fn record_status(&mut self, status: String, seconds: i64) {
         match self.statuses.iter_mut().find(|(known, _)| *known == status) {
             Some((_, seen)) => *seen = seconds,
             None => self.statuses.push((status, seconds)),
         }
     }
 
-    pub(super) fn for_at_least(&self, time: Duration, now: DateTime<Utc>) -> bool {
+    pub(crate) fn for_at_least(&self, time: Duration, now: DateTime<Utc>) -> bool {
         (now - self.since).to_std().unwrap_or_default() >= time
     }
 }

@@ -18,7 +18,7 @@ const DEAD_REMOVED_AFTER: TimeDelta = TimeDelta::seconds(1_800);
 
 /// An exchange without a response.
 #[derive(Debug)]
-pub(super) struct Pending {
+pub(crate) struct Pending {
     until: DateTime<Utc>,
     from: usize,
     to: usize,
@@ -28,7 +28,7 @@ pub(super) struct Pending {
 
 impl World {
     /// Lets a node exchange its view if its interval has passed.
-    pub(super) fn gossip(&mut self, index: usize) {
+    pub(crate) fn gossip(&mut self, index: usize) {
         if !self.nodes[index].is_up() || self.now < self.nodes[index].gossips_at {
             return;
         }
@@ -66,7 +66,7 @@ impl World {
     }
 
     /// Marks the nodes as dead that did not respond in time.
-    pub(super) fn time_out_exchanges(&mut self) {
+    pub(crate) fn time_out_exchanges(&mut self) {
         let now = self.now;
         let (expired, pending): (Vec<_>, Vec<_>) = self.pending.drain(..).partition(|exchange| exchange.until <= now);
         self.pending = pending;
@@ -86,7 +86,7 @@ impl World {
     }
 
     /// Marks `other` as dead in the view of `index`. Its state stays the same.
-    pub(super) fn mark_dead(&mut self, index: usize, other: usize) {
+    pub(crate) fn mark_dead(&mut self, index: usize, other: usize) {
         let stamp = self.nodes[index].stamp(self.now);
         let entry = self.nodes[index].view[other].as_mut();
         if let Some(entry) = entry.filter(|entry| entry.alive) {

@@ -8,28 +8,28 @@
 
 use std::sync::LazyLock;
 
-pub(super) struct Family {
+pub(crate) struct Family {
     /// `counter`, `gauge` or `histogram`.
-    pub(super) kind: &'static str,
-    pub(super) old_kind: &'static str,
-    pub(super) name: &'static str,
+    pub(crate) kind: &'static str,
+    pub(crate) old_kind: &'static str,
+    pub(crate) name: &'static str,
     /// Whether the name has no prefix.
-    pub(super) bare: bool,
-    pub(super) unit: Option<&'static str>,
-    pub(super) scope: &'static Scope,
-    pub(super) since: u32,
-    pub(super) until: u32,
-    pub(super) leader: bool,
-    pub(super) help: Option<&'static str>,
-    pub(super) series: Vec<Series>,
+    pub(crate) bare: bool,
+    pub(crate) unit: Option<&'static str>,
+    pub(crate) scope: &'static Scope,
+    pub(crate) since: u32,
+    pub(crate) until: u32,
+    pub(crate) leader: bool,
+    pub(crate) help: Option<&'static str>,
+    pub(crate) series: Vec<Series>,
 }
 
-pub(super) struct Series {
-    pub(super) labels: &'static str,
-    pub(super) value: Value,
+pub(crate) struct Series {
+    pub(crate) labels: &'static str,
+    pub(crate) value: Value,
 }
 
-pub(super) enum Value {
+pub(crate) enum Value {
     Fixed(&'static str),
     Growing { base: f64, rate: f64, whole: bool },
     Measured(&'static str),
@@ -39,14 +39,14 @@ pub(super) enum Value {
 
 /// An instrumentation scope.
 #[derive(PartialEq)]
-pub(super) struct Scope {
+pub(crate) struct Scope {
     key: &'static str,
-    pub(super) name: &'static str,
+    pub(crate) name: &'static str,
     /// The labels of its series after the name.
-    pub(super) version: &'static str,
+    pub(crate) version: &'static str,
 }
 
-pub(super) static SCOPES: [Scope; 5] = [
+pub(crate) static SCOPES: [Scope; 5] = [
     Scope { key: "hosting", name: "Microsoft.AspNetCore.Hosting", version: "" },
     Scope { key: "kestrel", name: "Microsoft.AspNetCore.Server.Kestrel", version: "" },
     Scope { key: "core", name: "KurrentDB.Core", version: ",otel_scope_version=\"1.0.0\"" },
@@ -54,7 +54,7 @@ pub(super) static SCOPES: [Scope; 5] = [
     Scope { key: "indexes", name: "KurrentDB.SecondaryIndexes", version: ",otel_scope_version=\"1.0.0\"" },
 ];
 
-pub(super) fn families() -> &'static [Family] {
+pub(crate) fn families() -> &'static [Family] {
     static FAMILIES: LazyLock<Vec<Family>> = LazyLock::new(|| read(include_str!("metrics.txt")));
     &FAMILIES
 }

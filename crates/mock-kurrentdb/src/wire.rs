@@ -1,4 +1,4 @@
-//! A minimal HTTP/1.1: bodies have a `content-length`.
+//! A minimal HTTP/1.1: bodies have a `content-length`. The server of `tidegate-testkit` uses it too.
 
 use std::fmt::Write as _;
 use std::io;
@@ -16,7 +16,7 @@ const LONGEST_HEAD: usize = 64 * 1024;
 const LARGEST_BODY: usize = 64 * 1024 * 1024;
 
 /// Reads the head of a request; `None` if the client closed the connection. `buffer` keeps the data after it.
-pub(crate) async fn read_head(
+pub async fn read_head(
     stream: &mut (impl AsyncRead + Unpin),
     buffer: &mut BytesMut,
 ) -> io::Result<Option<Request<Bytes>>> {
@@ -39,7 +39,7 @@ pub(crate) async fn read_head(
 }
 
 /// Reads the body of `request`, whose length is in its head.
-pub(crate) async fn read_body(
+pub async fn read_body(
     stream: &mut (impl AsyncRead + Unpin),
     buffer: &mut BytesMut,
     request: &mut Request<Bytes>,
@@ -90,12 +90,12 @@ fn parse(head: &[u8]) -> Option<Request<Bytes>> {
 }
 
 /// Returns whether the client closes the connection after this request.
-pub(crate) fn closes(request: &Request<Bytes>) -> bool {
+pub fn closes(request: &Request<Bytes>) -> bool {
     request.headers().get(CONNECTION).is_some_and(|value| value.as_bytes().eq_ignore_ascii_case(b"close"))
 }
 
 /// Returns the head of `response`. Its `content-length` is that of the whole body, even if only a part is sent.
-pub(crate) fn head(response: &Response<Bytes>, now: DateTime<Utc>) -> Vec<u8> {
+pub fn head(response: &Response<Bytes>, now: DateTime<Utc>) -> Vec<u8> {
     let status = response.status();
     let mut head = format!("HTTP/1.1 {} {}\r\n", status.as_u16(), status.canonical_reason().unwrap_or("Unknown"));
     if !response.headers().contains_key(DATE) {
@@ -113,6 +113,19 @@ pub(crate) fn head(response: &Response<Bytes>, now: DateTime<Utc>) -> Vec<u8> {
 }
 
 /// Formats an HTTP date.
-pub(crate) fn date(at: DateTime<Utc>) -> String {
+pub fn date(at: DateTime<Utc>) -> String {
     at.format("%a, %d %b %Y %H:%M:%S GMT").to_string()
+}
+
+/// Returns a header as text; empty if it is missing or not text.
+pub fn header<'a>(request: &'a Request<Bytes>, name: &str) -> &'a str {
+    request.headers().get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
+}
+
+/// Sets a header, unless `value` contains invalid characters.
+pub fn with_header(mut response: Response<Bytes>, name: &'static str, value: &str) -> Response<Bytes> {
+    if let Ok(value) = HeaderValue::from_str(value) {
+        response.headers_mut().insert(HeaderName::from_static(name), value);
+    }
+    response
 }

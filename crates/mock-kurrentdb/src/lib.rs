@@ -1,5 +1,5 @@
-//! A simulated KurrentDB cluster that gossips, elects leaders, replicates and fails, in simulated time. Needs the
-//! feature `kurrentdb`.
+//! A simulated KurrentDB cluster that gossips, elects leaders, replicates and fails, in simulated time.
+//! `tidegate-testkit` re-exports it as `kurrentdb`.
 //!
 //! A test moves the time with [`advance`](Cluster::advance) and sends [requests](Cluster::ask) to the nodes: `/gossip`,
 //! `/metrics`, `/info`, `/license`, `/projections/any` and `/health/live`, in the formats and with the permissions of the
@@ -8,7 +8,7 @@
 //! ```
 //! use std::time::Duration;
 //!
-//! use tidegate_testkit::kurrentdb::{Cluster, State};
+//! use tidegate_mock_kurrentdb::{Cluster, State};
 //!
 //! let cluster = Cluster::builder().build(); // three nodes; node 1 leads
 //! cluster.kill(1);
@@ -42,7 +42,7 @@
 //!
 //! ```
 //! # use std::time::Duration;
-//! # use tidegate_testkit::kurrentdb::Cluster;
+//! # use tidegate_mock_kurrentdb::Cluster;
 //! # tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
 //! let cluster = Cluster::builder().insecure().build();
 //! let nodes = cluster.serve().await.unwrap();
@@ -52,7 +52,7 @@
 //! # });
 //! ```
 //!
-//! With the feature `kurrentdb-tls`, `Cluster::serve_tls` does the same over HTTPS with its own certificates.
+//! With the feature `tls`, `Cluster::serve_tls` does the same over HTTPS with its own certificates.
 //!
 //! # Simulation
 //! Time moves in steps of 100 ms. The durations are those of real clusters, or the documented defaults of the server.
@@ -89,9 +89,11 @@ mod roles;
 mod serve;
 mod state;
 mod table;
-#[cfg(feature = "kurrentdb-tls")]
+#[cfg(feature = "tls")]
 mod tls;
 mod version;
+#[doc(hidden)]
+pub mod wire;
 mod world;
 
 pub use builder::ClusterBuilder;

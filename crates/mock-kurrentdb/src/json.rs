@@ -9,7 +9,7 @@ use super::world::World;
 use super::{State, Version};
 
 /// The distance of the last commit from the end of the log in bytes.
-pub(super) const LAST_COMMIT: i64 = 235;
+pub(crate) const LAST_COMMIT: i64 = 235;
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -51,7 +51,7 @@ struct Member<'a> {
 }
 
 /// Returns the body of `/gossip` of a node.
-pub(super) fn gossip(world: &World, index: usize) -> String {
+pub(crate) fn gossip(world: &World, index: usize) -> String {
     let node = &world.nodes[index];
     let known =
         node.view.iter().zip(&world.nodes).filter_map(|(entry, other)| Some((entry.as_ref()?, &other.endpoint)));
@@ -120,7 +120,7 @@ fn address<'a>(entry: &Entry, host: &'a str, port: u16) -> Member<'a> {
 }
 
 /// Returns the body of `/info` of a node.
-pub(super) fn info(node: &Node) -> String {
+pub(crate) fn info(node: &Node) -> String {
     // Before 24.10 it has four parts.
     let version = format!("{}{}", node.version, if node.version < Version::V24_10 { ".0" } else { "" });
     let db_version =
@@ -143,7 +143,7 @@ pub(super) fn info(node: &Node) -> String {
     )
 }
 
-pub(super) fn to_text(value: &impl Serialize) -> String {
+pub(crate) fn to_text(value: &impl Serialize) -> String {
     // These types cannot fail to serialize.
     serde_json::to_string_pretty(value).unwrap_or_default()
 }
