@@ -1,5 +1,7 @@
 //! Masks secrets in unexpected places, such as a token under `channel_id` or a password in an address.
 
+use tidegate_event::address::Address;
+
 /// Prefixes of the secrets of Slack, Standard Webhooks and AWS.
 const PREFIXES: [&str; 7] = ["xoxb-", "xoxp-", "xoxa-", "xoxe", "xapp-", "whsec_", "AKIA"];
 
@@ -9,7 +11,7 @@ const KEY_LENGTH: usize = 24;
 /// Returns whether `text` contains something that looks like a secret.
 pub(crate) fn holds_secret(text: &str) -> bool {
     // A password may contain the letters at which `redact` splits the text.
-    redact(text) != text || text.split_once("://").is_some_and(|(_, rest)| rest.contains('@'))
+    redact(text) != text || Address::split(text).is_some_and(|address| address.rest.contains('@'))
 }
 
 /// Replaces everything in `text` that looks like a secret by `***`.
@@ -23,7 +25,7 @@ fn is_end(letter: char) -> bool {
 
 /// Masks the user and password of an address, and the path of a Slack webhook, which is a secret as a whole.
 fn address(piece: &str) -> Option<String> {
-    let (scheme, rest) = piece.split_once("://")?;
+    let Address { scheme, rest } = Address::split(piece)?;
     // A password in a connection string may contain `/` or `?`.
     let is_http = scheme.get(..4).is_some_and(|start| start.eq_ignore_ascii_case("http"));
     let user = if is_http { 0 } else { rest.rfind('@').unwrap_or(0) };

@@ -1,5 +1,6 @@
 use std::sync::Arc;
 
+use crate::address::Address;
 use crate::{EventError, EventErrorKind, IssueEvent, IssueKey, Link, Origin, text};
 
 /// The longest URL in bytes. It must fit into the footer of a Slack message, next to two other links.
@@ -72,8 +73,7 @@ impl Guide {
         if url.len() > LONGEST_URL {
             return Err(too_long());
         }
-        let (_, rest) = url.trim().split_once("://").ok_or_else(no_host)?;
-        let host = rest.split(['/', '?']).next().unwrap_or_default();
+        let host = Address::split(url.trim()).ok_or_else(no_host)?.authority();
         if host.is_empty() || host.contains(char::is_whitespace) {
             return Err(no_host());
         }

@@ -57,6 +57,8 @@ mod severity;
 mod signal;
 mod views;
 
+#[doc(hidden)]
+pub mod address;
 pub mod figure;
 pub mod text;
 pub mod time;

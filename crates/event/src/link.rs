@@ -1,6 +1,7 @@
 use std::fmt::Write as _;
 
 use crate::IssueEvent;
+use crate::address::Address;
 
 /// The longest address in bytes. Two of them must fit into the footer of a Slack message.
 const LONGEST: usize = 1_000;
@@ -20,7 +21,7 @@ impl Link {
     pub const SOURCE: &str = "generatorURL";
 
     pub(crate) fn new(title: &'static str, address: &str) -> Option<Self> {
-        let (scheme, rest) = address.trim().split_once("://")?;
+        let Address { scheme, rest } = Address::split(address.trim())?;
         let scheme = ["http", "https"].into_iter().find(|known| known.eq_ignore_ascii_case(scheme))?;
         let mut url = format!("{scheme}://");
         for byte in rest.bytes() {

@@ -6,6 +6,7 @@ use std::fmt;
 use percent_encoding::percent_decode_str;
 use serde::de::{Deserialize, Deserializer, Error, SeqAccess, Visitor};
 use tidegate_base::Secret;
+use tidegate_event::address::Address;
 
 /// Each one also exists with the suffix `+discover`.
 const SCHEMES: [&str; 4] = ["kurrentdb", "esdb", "kurrent", "kdb"];
@@ -32,7 +33,7 @@ pub(super) struct Connection {
 impl Connection {
     /// Parses a connection string; returns `None` for any other text.
     pub(super) fn parse(text: &str) -> Option<Self> {
-        let (scheme, rest) = text.trim().split_once("://")?;
+        let Address { scheme, rest } = Address::split(text.trim())?;
         let scheme = scheme.to_ascii_lowercase();
         let database = scheme.strip_suffix("+discover");
         let discover = database.is_some();

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use http::uri::Scheme;
 use http::{HeaderValue, Uri};
 use ipnet::IpNet;
+use tidegate_event::address::Address;
 
 use super::request::basic_credentials;
 use super::{bare_host, has_invalid_port, is_local, peer, port};
@@ -112,9 +113,10 @@ impl Proxy {
     fn parse(text: &str, default_scheme: Option<&str>) -> Result<Self, &'static str> {
         // People do not encode `DOMAIN\user`, or `@`, `/` and `#` in a password, so a URL parser gets only the rest.
         let text = text.trim();
-        let (scheme, rest) = match text.split_once("://").filter(|(scheme, _)| !scheme.contains([':', '@'])) {
-            Some(parts) => parts,
-            None => (default_scheme.ok_or("it has no scheme")?, text),
+        let Address { scheme, rest } = match Address::split(text).filter(|address| !address.scheme.contains([':', '@']))
+        {
+            Some(address) => address,
+            None => Address { scheme: default_scheme.ok_or("it has no scheme")?, rest: text },
         };
         let scheme = scheme.to_ascii_lowercase();
         if scheme.starts_with("socks") {

@@ -2,6 +2,7 @@
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
+use tidegate_event::address::Address;
 use tidegate_event::{Link, time};
 
 use crate::Alert;
@@ -47,9 +48,7 @@ pub(super) struct Senders(Vec<Sender>);
 impl<'a> SenderId<'a> {
     pub(super) fn of(alert: &'a Alert) -> Self {
         let url = alert.annotations.value(Link::SOURCE).map_or("", |url| url);
-        let rest = url.split_once("://").map_or("", |(_, rest)| rest);
-        let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
-        let host = authority.rsplit('@').next().filter(|host| host.len() <= LONGEST_HOST);
+        let host = Address::split(url).map(Address::host).filter(|host| host.len() <= LONGEST_HOST);
         Self { host: host.unwrap_or_default(), starts_at: alert.starts_at.map(time::truncate) }
     }
 }
