@@ -5,18 +5,17 @@ use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Origin, Resource, time};
 
+use crate::kinds::{self, logged_cause};
 use crate::ledger::content::Content;
 use crate::ledger::entry::Entry;
-use crate::{ClusterConsensus, Condition, Finding};
+use crate::{Condition, Finding};
 
 mod content;
 mod entry;
-mod logged_cause;
 #[cfg(test)]
 mod properties;
 #[cfg(test)]
 mod tests;
-mod title;
 
 /// The minimum time between updates of an episode that only change the measured values.
 const UPDATE_INTERVAL: Duration = Duration::from_mins(5);
@@ -139,7 +138,7 @@ impl Ledger {
     /// Returns whether issues of this kind can be symptoms of another one. Apply their findings last, so that the cause is
     /// known.
     pub fn is_symptom(kind: &str) -> bool {
-        kind == ClusterConsensus::KIND
+        kinds::is_symptom(kind)
     }
 
     /// Returns whether the problem of an open issue is gone. The issue stays open for a while, in case it returns.
@@ -222,14 +221,10 @@ impl Ledger {
         keys.iter().filter_map(|key| self.emit_due(key, now)).collect()
     }
 
-    /// Returns whether `symptom` is a fault in a cluster that is unavailable.
+    /// Returns whether `symptom` is explained by another open issue.
     fn has_open_cause(&self, symptom: &IssueKey) -> bool {
-        if !Self::is_symptom(symptom.kind()) {
-            return false;
-        }
-        let cluster = Resource { node: None, ..symptom.resource().clone() };
-        let outage = self.open.get(&IssueKey::new(ClusterConsensus::UNAVAILABLE, cluster));
-        outage.is_some_and(|entry| entry.gone.is_none())
+        let cause = kinds::cause_of(symptom).and_then(|cause| self.open.get(&cause));
+        cause.is_some_and(|entry| entry.gone.is_none())
     }
 
     fn emit_due(&mut self, key: &IssueKey, now: DateTime<Utc>) -> Option<IssueEvent> {

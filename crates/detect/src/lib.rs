@@ -56,6 +56,8 @@ mod detector;
 mod disk_full;
 mod error;
 mod figure;
+#[doc(hidden)]
+pub mod kinds;
 mod leadership;
 mod ledger;
 mod list;

@@ -2,16 +2,9 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_detect::kinds::NODE_METRICS;
 use tidegate_event::{ClusterViews, Event, Member, Name, Resource, Sample, Signal};
 
-/// The metrics with readings: those that the standard detectors compare with a limit, for each node or volume.
-const METRICS: [&str; 5] = [
-    "tidegate.core_load",
-    "tidegate.memory_usage",
-    "tidegate.disk_usage",
-    "kurrentdb.gc_pause_duration_max_seconds",
-    "kurrentdb.queue_queueing_duration_max_seconds",
-];
 /// The limits for the memory: about 60 MB if all are reached, and 5 kB for a usual node.
 const MAX_NODES: usize = 5_000;
 const MAX_SERIES: usize = 16;
@@ -55,7 +48,7 @@ struct Node {
     member: Option<Member>,
     view: Vec<Member>,
     error: Option<String>,
-    /// By the index of the metric in [`METRICS`], and the part of the node.
+    /// By the index of the metric in [`NODE_METRICS`], and the part of the node.
     series: BTreeMap<(usize, Option<Name>), Series>,
 }
 
@@ -159,7 +152,7 @@ impl Series {
 }
 
 fn index(metric: &str) -> Option<usize> {
-    METRICS.iter().position(|name| *name == metric)
+    NODE_METRICS.iter().position(|name| *name == metric)
 }
 
 fn node_of(resource: &Resource) -> Resource {

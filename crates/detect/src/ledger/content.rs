@@ -2,8 +2,8 @@ use chrono::{DateTime, Utc};
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Labels, Name, Reading, Severity};
 
 use crate::IssueDetails;
+use crate::kinds::title;
 use crate::ledger::entry::Entry;
-use crate::ledger::title;
 
 /// The ends of the causes of unstable issues. The ledger recognises them after a restart.
 pub(super) const UNSTABLE: &str =

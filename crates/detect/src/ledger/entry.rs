@@ -1,8 +1,8 @@
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::{IssueEvent, IssueState, Severity};
 
+use crate::kinds::title;
 use crate::ledger::content::{self, Content};
-use crate::ledger::title;
 
 /// How long the severity must be lower before an issue shows it. Otherwise each rise would notify again.
 const LOWER_AFTER: TimeDelta = TimeDelta::minutes(10);

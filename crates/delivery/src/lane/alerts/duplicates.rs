@@ -2,32 +2,13 @@
 //!
 //! Each lane decides for itself, so that an issue that is muted or filtered out hides no other.
 
-use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_detect::Ledger;
+use chrono::{DateTime, Utc};
+use tidegate_detect::{Ledger, kinds};
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Origin, Resource, Severity};
 
 use super::AlertLane;
 use crate::lane::entry::{Entry, Waiting};
 use crate::lane::subject::Subject;
-
-/// Kinds of issues that one incident opens on the same resource.
-struct Incident {
-    kinds: &'static [&'static str],
-    /// The longest time between their starts. A disk that has been 82 % full for weeks can still fill up suddenly.
-    within: TimeDelta,
-}
-
-const INCIDENTS: [Incident; 2] = [
-    // The forecast looks four hours ahead.
-    Incident { kinds: &["disk-full-soon", "disk-usage"], within: TimeDelta::hours(4) },
-    Incident { kinds: &[NODE_FAULT, RESTARTING, "node-fatal"], within: TimeDelta::minutes(30) },
-];
-const NODE_FAULT: &str = "cluster-consensus";
-/// A node that fails later than this has failed again. The earlier alert may have been acknowledged.
-const NODE_FAULT_WITHIN: TimeDelta = TimeDelta::minutes(2);
-const RESTARTING: &str = "node-restarting";
-/// How long `node-restarting` stays open after the last start, with a margin.
-const RESTARTING_OUTLASTS: TimeDelta = TimeDelta::minutes(16);
 
 impl AlertLane {
     /// Releases the duplicates that no other alert covers any more.
@@ -50,7 +31,7 @@ impl AlertLane {
         if entry.unsent_issue().is_some_and(|issue| self.is_covered(issue)) {
             self.duplicates.insert(key.clone(), None);
         } else if let Some(end) = self.duplicates.get_mut(key) {
-            let delay = if **key.kind() == *RESTARTING { RESTARTING_OUTLASTS } else { TimeDelta::zero() };
+            let delay = kinds::outlasts_incident(key.kind());
             if *end.get_or_insert(now + delay) <= now {
                 self.duplicates.remove(key);
             }
@@ -60,13 +41,12 @@ impl AlertLane {
     /// Returns whether the destination has or gets another alert about the incident, of at least the same severity.
     fn is_covered(&self, issue: &IssueEvent) -> bool {
         let kind = &**issue.key.kind();
-        let Some(incident) = INCIDENTS.iter().find(|incident| incident.kinds.contains(&kind)) else { return false };
-        let within = if kind == NODE_FAULT { NODE_FAULT_WITHIN } else { incident.within };
+        let Some(incident) = kinds::incident(kind) else { return false };
         let covers_as = |other: &str, resource: Resource| {
             let key = IssueKey::new(other, resource);
             let alert = self.index.get(&Subject::Issue(key)).and_then(|id| open_alert(&self.entries[*id]));
             alert.is_some_and(|(episode, severity)| {
-                let is_recent = episode.opened_at().is_some_and(|at| (issue.opened_at - at).abs() <= within);
+                let is_recent = episode.opened_at().is_some_and(|at| (issue.opened_at - at).abs() <= incident.within);
                 is_recent && severity >= issue.severity
             })
         };

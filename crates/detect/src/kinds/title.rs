@@ -37,12 +37,12 @@ const TITLES: [(&str, &str); 30] = [
 ];
 
 /// Returns whether tidegate has written the summary of an issue, and not a user's rule or detector.
-pub(super) fn is_known(key: &IssueKey) -> bool {
+pub(crate) fn is_known(key: &IssueKey) -> bool {
     start(key).is_some()
 }
 
 /// Returns the title, such as `High load on node n1 of cluster orders`; `None` for an unknown kind.
-pub(super) fn of(key: &IssueKey) -> Option<String> {
+pub(crate) fn of(key: &IssueKey) -> Option<String> {
     let start = start(key)?;
     let resource = key.resource();
     if resource.is_empty() || **key.kind() == *"store-failing" {

@@ -6,12 +6,12 @@ use crate::consensus::host;
 use crate::{ClusterConsensus, IssueDetails, LogTruncation, NodeFatal};
 
 /// Kinds of issues that show that a node is down, but not why.
-const OUTAGES: [&str; 3] = [ClusterConsensus::KIND, ClusterConsensus::UNAVAILABLE, "node-restarting"];
+const OUTAGES: [&str; 3] = [ClusterConsensus::KIND, ClusterConsensus::UNAVAILABLE, super::RESTARTING];
 /// Kinds of issues with the reason why a node has stopped, from its log.
 const LOGGED_CAUSES: [&str; 2] = [NodeFatal::KIND, LogTruncation::KIND];
 
 /// Adds one sentence from the latest of the `open` issues that explains `outage`.
-pub(super) fn add<'a>(outage: &IssueKey, details: &mut IssueDetails, open: impl Iterator<Item = &'a IssueEvent>) {
+pub(crate) fn add<'a>(outage: &IssueKey, details: &mut IssueDetails, open: impl Iterator<Item = &'a IssueEvent>) {
     if !OUTAGES.contains(&&**outage.kind()) {
         return;
     }
