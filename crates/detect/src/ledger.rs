@@ -129,12 +129,6 @@ impl Ledger {
         }
     }
 
-    /// The former name of [`skip_lost`](Self::skip_lost).
-    #[deprecated(note = "use `Ledger::skip_lost`")]
-    pub fn leap(&mut self, lost: u64) {
-        self.skip_lost(lost);
-    }
-
     /// Returns whether issues of this kind can be symptoms of another one. Apply their findings last, so that the cause is
     /// known.
     pub fn is_symptom(kind: &str) -> bool {

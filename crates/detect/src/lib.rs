@@ -52,6 +52,7 @@
 
 mod clock;
 mod consensus;
+mod deprecated;
 mod detector;
 mod disk_full;
 mod error;
@@ -76,6 +77,8 @@ mod threshold;
 mod tracker;
 
 pub use consensus::{ClusterConsensus, ClusterConsensusBuilder, ConsensusCheck};
+#[expect(deprecated, reason = "former names stay available")]
+pub use deprecated::{Judgement, Symptom};
 pub use detector::{Condition, Detector, Finding, IssueDetails};
 pub use disk_full::{DiskFullSoon, DiskFullSoonBuilder};
 pub use error::{DetectError, DetectErrorKind};
@@ -87,11 +90,3 @@ pub use replication::{ReplicationLag, ReplicationLagBuilder};
 pub use stalled::{Stalled, StalledBuilder};
 pub use standard::standard;
 pub use threshold::{Figures, Measure, Rule, Threshold, ThresholdBuilder, Wording};
-
-/// The former name of [`IssueDetails`].
-#[deprecated(note = "use `IssueDetails`")]
-pub type Symptom = IssueDetails;
-
-/// The former name of [`ConsensusCheck`].
-#[deprecated(note = "use `ConsensusCheck`")]
-pub type Judgement = ConsensusCheck;

@@ -48,12 +48,6 @@ impl ControlPlaneEvent {
         Self::ALL.iter().copied().find(|event| event.kind() == kind)
     }
 
-    /// The former name of [`from_kind`](Self::from_kind).
-    #[deprecated(note = "use `ControlPlaneEvent::from_kind`")]
-    pub fn of_kind(kind: &str) -> Option<Self> {
-        Self::from_kind(kind)
-    }
-
     /// Returns the notification kind: `instances-provision-failed`, `volumes-provision-failed` or `cluster-available`.
     pub fn kind(self) -> &'static str {
         match self {

@@ -60,12 +60,6 @@ impl Fields {
         if json == "{}" { Self::new() } else { Self { json: json.into() } }
     }
 
-    /// The former name of [`from_trusted_json`](Self::from_trusted_json).
-    #[deprecated(note = "use `Fields::from_trusted_json`")]
-    pub fn from_known_json(json: String) -> Self {
-        Self::from_trusted_json(json)
-    }
-
     /// Removes line breaks. `json` must be an object.
     fn one_line(json: String) -> Self {
         if json.get(1..).is_none_or(|members| members.trim_start().starts_with('}')) {

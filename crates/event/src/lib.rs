@@ -37,6 +37,7 @@
 
 mod control_plane;
 mod cursor;
+mod deprecated;
 mod error;
 mod event;
 mod event_json;
@@ -65,6 +66,8 @@ pub mod time;
 
 pub use control_plane::ControlPlaneEvent;
 pub use cursor::Cursor;
+#[expect(deprecated, reason = "former names stay available")]
+pub use deprecated::ControlPlane;
 pub use error::{EventError, EventErrorKind};
 pub use event::{Event, EventKind};
 pub use fields::Fields;
@@ -82,7 +85,3 @@ pub use sample::{Labels, Sample, SampleKind};
 pub use severity::Severity;
 pub use signal::Signal;
 pub use views::{ClusterViews, Detail, Member, MemberRole, NodeView, View, ViewError, ViewErrorKind};
-
-/// The former name of [`ControlPlaneEvent`].
-#[deprecated(note = "use `ControlPlaneEvent`")]
-pub type ControlPlane = ControlPlaneEvent;

@@ -68,6 +68,7 @@
 
 mod alert;
 mod calls;
+mod deprecated;
 mod engine;
 mod handle;
 mod intake_queue;

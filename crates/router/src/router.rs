@@ -174,17 +174,6 @@ impl RouterBuilder {
         self
     }
 
-    /// Sets the stores, with the journal of state of format 1.
-    #[deprecated(note = "use `with_storage`, and `with_journal` for state of format 1")]
-    pub fn with_stores(
-        self,
-        journal: impl EventLog + 'static,
-        bulk: impl EventLog + 'static,
-        state: impl StateStore + 'static,
-    ) -> Self {
-        self.with_storage(bulk, state).with_journal(journal)
-    }
-
     /// Sets the clock. Default: the system clock.
     pub fn with_clock(mut self, clock: impl Clock + 'static) -> Self {
         self.clock = Arc::new(clock);

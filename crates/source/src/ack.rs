@@ -33,12 +33,6 @@ impl Ack {
         Self { sender: None }
     }
 
-    /// The former name of [`noop`](Self::noop).
-    #[deprecated(note = "use `Ack::noop`")]
-    pub fn nobody() -> Self {
-        Self::noop()
-    }
-
     /// Returns whether a source still waits for it.
     pub fn is_awaited(&self) -> bool {
         self.sender.as_ref().is_some_and(|sender| !sender.is_canceled())

@@ -34,6 +34,7 @@
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod ack;
+mod deprecated;
 mod error;
 mod inspection;
 mod source;
@@ -41,10 +42,8 @@ mod source;
 /// The former name of [`NotAcknowledged`].
 pub use ack::NotAcknowledged as NotTaken;
 pub use ack::{Ack, AckReceiver, NotAcknowledged};
+#[expect(deprecated, reason = "former names stay available")]
+pub use deprecated::Taken;
 pub use error::{SourceError, SourceErrorKind};
 pub use inspection::Inspection;
 pub use source::{Intake, Source};
-
-/// The former name of [`AckReceiver`].
-#[deprecated(note = "use `AckReceiver`")]
-pub type Taken = AckReceiver;

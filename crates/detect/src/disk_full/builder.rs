@@ -130,12 +130,6 @@ impl DiskFullSoonBuilder {
         self
     }
 
-    /// The former name of [`with_max_volumes`](Self::with_max_volumes).
-    #[deprecated(note = "use `with_max_volumes`")]
-    pub fn with_most_volumes(self, max: usize) -> Self {
-        self.with_max_volumes(max)
-    }
-
     /// Sets the recommended action, as a sentence.
     pub fn with_remedy(mut self, remedy: impl Into<Name>) -> Self {
         self.remedy = Remedy::Text(remedy.into());
@@ -155,12 +149,6 @@ impl DiskFullSoonBuilder {
     /// Returns how long the time left must stay above the limit to close the issue.
     pub fn close_after(&self) -> Duration {
         self.close_after
-    }
-
-    /// Returns [`close_above`](Self::close_above) and [`close_after`](Self::close_after).
-    #[deprecated(note = "use `close_above` and `close_after`")]
-    pub fn close(&self) -> (Duration, Duration) {
-        (self.close_above, self.close_after)
     }
 
     /// Returns the time left below which the issue is critical.

@@ -134,12 +134,6 @@ impl ThresholdBuilder {
         self
     }
 
-    /// The former name of [`with_max_series`](Self::with_max_series).
-    #[deprecated(note = "use `with_max_series`")]
-    pub fn with_most_series(self, max: usize) -> Self {
-        self.with_max_series(max)
-    }
-
     /// Returns the rule for opening.
     pub fn open(&self) -> Rule {
         self.open

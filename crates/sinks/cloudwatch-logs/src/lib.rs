@@ -65,6 +65,7 @@
 mod api;
 mod builder;
 mod config;
+mod deprecated;
 mod pack;
 mod payload;
 mod probe;
@@ -74,13 +75,8 @@ mod stream;
 
 pub use builder::CloudWatchLogsBuilder;
 pub use config::CloudWatchLogsConfig;
+#[expect(deprecated, reason = "former names stay available")]
+pub use deprecated::{CloudWatchLogsError, CloudWatchLogsErrorKind};
 pub use payload::Oversize;
 pub use registration::registration;
 pub use sink::CloudWatchLogs;
-
-/// The former name of [`SettingError`](tidegate_base::setting::SettingError).
-#[deprecated(note = "use `tidegate_base::setting::SettingError`")]
-pub type CloudWatchLogsError = tidegate_base::setting::SettingError;
-/// The former name of [`SettingErrorKind`](tidegate_base::setting::SettingErrorKind).
-#[deprecated(note = "use `tidegate_base::setting::SettingErrorKind`")]
-pub type CloudWatchLogsErrorKind = tidegate_base::setting::SettingErrorKind;

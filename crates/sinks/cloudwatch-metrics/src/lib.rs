@@ -68,6 +68,7 @@
 
 mod builder;
 mod config;
+mod deprecated;
 mod issue;
 mod name;
 mod namespace;
@@ -82,13 +83,8 @@ mod unit;
 
 pub use builder::CloudWatchMetricsBuilder;
 pub use config::CloudWatchMetricsConfig;
+#[expect(deprecated, reason = "former names stay available")]
+pub use deprecated::{CloudWatchMetricsError, CloudWatchMetricsErrorKind};
 pub use registration::registration;
 pub use sink::CloudWatchMetrics;
 pub use unconfirmed::OnUnconfirmed;
-
-/// The former name of [`SettingError`](tidegate_base::setting::SettingError).
-#[deprecated(note = "use `tidegate_base::setting::SettingError`")]
-pub type CloudWatchMetricsError = tidegate_base::setting::SettingError;
-/// The former name of [`SettingErrorKind`](tidegate_base::setting::SettingErrorKind).
-#[deprecated(note = "use `tidegate_base::setting::SettingErrorKind`")]
-pub type CloudWatchMetricsErrorKind = tidegate_base::setting::SettingErrorKind;

@@ -53,6 +53,7 @@
 mod colour;
 mod config;
 mod console;
+mod deprecated;
 mod escape;
 mod output;
 mod registration;

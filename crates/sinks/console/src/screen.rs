@@ -91,12 +91,6 @@ impl Screen {
         self.inner.message_terminal
     }
 
-    /// The former name of [`is_message_terminal`](Self::is_message_terminal).
-    #[deprecated(note = "use `is_message_terminal`")]
-    pub fn is_words_terminal(&self) -> bool {
-        self.is_message_terminal()
-    }
-
     /// Returns whether a [status line](Screen::set_status) is visible: events go to a terminal with escape sequences.
     pub fn shows_status(&self) -> bool {
         self.inner.terminal.as_ref().is_some_and(|terminal| !terminal.dumb)

@@ -138,16 +138,7 @@ impl<T> OpsgenieBuilder<T> {
         (self.finish)(self)
     }
 
-    /// Builds the sink.
-    ///
-    /// # Errors
-    /// Those of [`build`](Self::build).
-    #[deprecated(note = "use `OpsgenieSink::builder()` and `build()`")]
-    pub fn build_sink(self) -> Result<OpsgenieSink, SettingError> {
-        self.sink()
-    }
-
-    fn sink(self) -> Result<OpsgenieSink, SettingError> {
+    pub(crate) fn sink(self) -> Result<OpsgenieSink, SettingError> {
         self.config.check()?;
         self.config.sink(self.polls)
     }

@@ -26,12 +26,6 @@ pub struct Opsgenie {
 }
 
 impl Opsgenie {
-    /// Returns a builder for a sink that uses the `key` of an API integration.
-    #[deprecated(note = "use `OpsgenieSink::builder()`, whose `build()` returns the sink")]
-    pub fn builder(key: Secret) -> OpsgenieBuilder {
-        OpsgenieBuilder::for_dialect().with_api_key(key)
-    }
-
     fn key(&self) -> Result<Revealed, SinkError> {
         reveal(&self.key, &format!("the `api_key` of {}", self.flavor.service()))
     }

@@ -105,6 +105,7 @@
 mod builder;
 mod config;
 mod conversation;
+mod deprecated;
 mod dialect;
 mod payload;
 mod probe;
@@ -114,13 +115,8 @@ mod service;
 
 pub use builder::{OpsgenieBuilder, OpsgenieSink};
 pub use config::OpsgenieConfig;
+#[expect(deprecated, reason = "former names stay available")]
+pub use deprecated::{OpsgenieError, OpsgenieErrorKind};
 pub use dialect::Opsgenie;
 pub use registration::registration;
 pub use service::{Flavor, Region};
-
-/// The former name of [`SettingError`](tidegate_base::setting::SettingError).
-#[deprecated(note = "use `tidegate_base::setting::SettingError`")]
-pub type OpsgenieError = tidegate_base::setting::SettingError;
-/// The former name of [`SettingErrorKind`](tidegate_base::setting::SettingErrorKind).
-#[deprecated(note = "use `tidegate_base::setting::SettingErrorKind`")]
-pub type OpsgenieErrorKind = tidegate_base::setting::SettingErrorKind;

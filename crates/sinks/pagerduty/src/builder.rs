@@ -111,16 +111,7 @@ impl<T> PagerDutyBuilder<T> {
         (self.finish)(self)
     }
 
-    /// Builds the sink.
-    ///
-    /// # Errors
-    /// Those of [`build`](Self::build).
-    #[deprecated(note = "use `PagerDutySink::builder()` and `build()`")]
-    pub fn build_sink(self) -> Result<PagerDutySink, SettingError> {
-        self.sink()
-    }
-
-    fn sink(self) -> Result<PagerDutySink, SettingError> {
+    pub(crate) fn sink(self) -> Result<PagerDutySink, SettingError> {
         self.config.check()?;
         self.config.sink()
     }

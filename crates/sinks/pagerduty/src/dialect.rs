@@ -36,12 +36,6 @@ pub struct PagerDuty {
 }
 
 impl PagerDuty {
-    /// Returns a builder for a sink that sends to the integration with `routing_key`.
-    #[deprecated(note = "use `PagerDutySink::builder()`, whose `build()` returns the sink")]
-    pub fn builder(routing_key: Secret) -> PagerDutyBuilder {
-        PagerDutyBuilder::for_dialect().with_routing_key(routing_key)
-    }
-
     pub(crate) fn new(profile: Profile, endpoint: String, routing_key: Secret, links: Vec<Link>) -> Self {
         Self { profile, endpoint, routing_key, links }
     }

@@ -69,6 +69,7 @@
 
 mod builder;
 mod config;
+mod deprecated;
 mod dialect;
 mod link;
 mod payload;
@@ -78,14 +79,9 @@ mod response;
 
 pub use builder::{PagerDutyBuilder, PagerDutySink};
 pub use config::PagerDutyConfig;
+#[expect(deprecated, reason = "former names stay available")]
+pub use deprecated::{PagerDutyError, PagerDutyErrorKind};
 pub use dialect::PagerDuty;
 pub use link::Link;
 pub use region::Region;
 pub use registration::registration;
-
-/// The former name of [`SettingError`](tidegate_base::setting::SettingError).
-#[deprecated(note = "use `tidegate_base::setting::SettingError`")]
-pub type PagerDutyError = tidegate_base::setting::SettingError;
-/// The former name of [`SettingErrorKind`](tidegate_base::setting::SettingErrorKind).
-#[deprecated(note = "use `tidegate_base::setting::SettingErrorKind`")]
-pub type PagerDutyErrorKind = tidegate_base::setting::SettingErrorKind;

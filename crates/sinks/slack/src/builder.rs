@@ -122,16 +122,7 @@ impl<T> SlackBuilder<T> {
         (self.finish)(self)
     }
 
-    /// Builds the sink.
-    ///
-    /// # Errors
-    /// Those of [`build`](Self::build).
-    #[deprecated(note = "use `SlackSink::builder()` and `build()`")]
-    pub fn build_sink(self) -> Result<SlackSink, SettingError> {
-        self.sink()
-    }
-
-    fn sink(self) -> Result<SlackSink, SettingError> {
+    pub(crate) fn sink(self) -> Result<SlackSink, SettingError> {
         self.config.check()?;
         self.config.sink(self.updates)
     }

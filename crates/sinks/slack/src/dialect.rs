@@ -33,18 +33,6 @@ pub(crate) enum Target {
 }
 
 impl Slack {
-    /// Returns a builder for a sink that posts and edits messages with a bot `token`. `channel` is a channel ID.
-    #[deprecated(note = "use `SlackSink::builder()`, whose `build()` returns the sink")]
-    pub fn bot(channel: impl Into<String>, token: Secret) -> SlackBuilder {
-        SlackBuilder::for_dialect().with_channel(channel).with_token(token)
-    }
-
-    /// Returns a builder for a sink that posts each change to the incoming webhook at `url`.
-    #[deprecated(note = "use `SlackSink::builder()`, whose `build()` returns the sink")]
-    pub fn webhook(url: Secret) -> SlackBuilder {
-        SlackBuilder::for_dialect().with_webhook_url(url)
-    }
-
     pub(crate) fn new(profile: Profile, target: Target) -> Self {
         Self { profile, target, searches: Searches::default() }
     }

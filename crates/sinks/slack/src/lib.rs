@@ -77,6 +77,7 @@
 mod builder;
 mod channel;
 mod config;
+mod deprecated;
 mod dialect;
 mod error_code;
 mod exchange;
@@ -89,13 +90,8 @@ mod webhook;
 
 pub use builder::{SlackBuilder, SlackSink};
 pub use config::{SlackConfig, Updates};
+#[expect(deprecated, reason = "former names stay available")]
+pub use deprecated::{SlackError, SlackErrorKind};
 pub use dialect::Slack;
 pub use pace::Paced;
 pub use registration::registration;
-
-/// The former name of [`SettingError`](tidegate_base::setting::SettingError).
-#[deprecated(note = "use `tidegate_base::setting::SettingError`")]
-pub type SlackError = tidegate_base::setting::SettingError;
-/// The former name of [`SettingErrorKind`](tidegate_base::setting::SettingErrorKind).
-#[deprecated(note = "use `tidegate_base::setting::SettingErrorKind`")]
-pub type SlackErrorKind = tidegate_base::setting::SettingErrorKind;

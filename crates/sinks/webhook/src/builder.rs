@@ -108,16 +108,7 @@ impl<T> WebhookBuilder<T> {
         (self.finish)(self)
     }
 
-    /// Builds the sink.
-    ///
-    /// # Errors
-    /// Those of [`build`](Self::build).
-    #[deprecated(note = "use `WebhookSink::builder()` and `build()`")]
-    pub fn build_sink(self) -> Result<WebhookSink, SettingError> {
-        self.sink()
-    }
-
-    fn sink(self) -> Result<WebhookSink, SettingError> {
+    pub(crate) fn sink(self) -> Result<WebhookSink, SettingError> {
         self.config.check()?;
         self.config.sink()
     }

@@ -29,13 +29,6 @@ pub struct Webhook {
 }
 
 impl Webhook {
-    /// Returns a builder for a sink that posts to `url` and signs with `secret`: `whsec_` and 24 to 64 random bytes in
-    /// base64.
-    #[deprecated(note = "use `WebhookSink::builder()`, whose `build()` returns the sink")]
-    pub fn to(url: impl Into<String>, secret: Secret) -> WebhookBuilder {
-        WebhookBuilder::for_dialect().with_url(url).with_secret(secret)
-    }
-
     pub(crate) fn new(profile: Profile, url: String, uri: &Uri, secrets: Vec<Secret>) -> Self {
         Self { profile, host: address::host(uri), url_secrets: url_secrets(&url), url, secrets }
     }

@@ -77,6 +77,7 @@
 mod address;
 mod builder;
 mod config;
+mod deprecated;
 mod dialect;
 mod payload;
 mod registration;
@@ -86,13 +87,8 @@ mod sink;
 
 pub use builder::WebhookBuilder;
 pub use config::WebhookConfig;
+#[expect(deprecated, reason = "former names stay available")]
+pub use deprecated::{WebhookError, WebhookErrorKind};
 pub use dialect::Webhook;
 pub use registration::registration;
 pub use sink::WebhookSink;
-
-/// The former name of [`SettingError`](tidegate_base::setting::SettingError).
-#[deprecated(note = "use `tidegate_base::setting::SettingError`")]
-pub type WebhookError = tidegate_base::setting::SettingError;
-/// The former name of [`SettingErrorKind`](tidegate_base::setting::SettingErrorKind).
-#[deprecated(note = "use `tidegate_base::setting::SettingErrorKind`")]
-pub type WebhookErrorKind = tidegate_base::setting::SettingErrorKind;

@@ -70,6 +70,7 @@ mod builder;
 mod client;
 mod consumers;
 mod cursor;
+mod deprecated;
 mod error;
 #[cfg(feature = "fuzzing")]
 #[doc(hidden)]

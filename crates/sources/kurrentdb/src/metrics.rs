@@ -93,6 +93,5 @@ pub use options::ReaderOptions;
 pub use reader::Reader;
 pub use scrape::{Scrape, Status};
 
-/// The former name of [`MissingFigure`].
-#[deprecated(note = "use `MissingFigure`")]
-pub type Untold = MissingFigure;
+#[expect(deprecated, reason = "former names stay available")]
+pub use crate::deprecated::Untold;

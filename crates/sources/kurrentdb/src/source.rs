@@ -114,12 +114,6 @@ impl KurrentDb {
     pub fn gossip_responses(&self, interval: Duration) -> BoxStream<'static, GossipResponse> {
         responses(&self.inner.nodes, &self.inner.client, interval)
     }
-
-    /// The former name of [`missing_figures`](Self::missing_figures).
-    #[deprecated(note = "use `missing_figures`")]
-    pub fn untold(&self) -> Vec<String> {
-        self.missing_figures()
-    }
 }
 
 impl Inner {

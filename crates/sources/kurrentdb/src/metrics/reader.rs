@@ -61,12 +61,6 @@ impl Reader {
         inputs::missing(scrape, &self.filter, self.version)
     }
 
-    /// The former name of [`missing_figures`](Self::missing_figures).
-    #[deprecated(note = "use `missing_figures`")]
-    pub fn untold(&self) -> Vec<MissingFigure> {
-        self.missing_figures()
-    }
-
     /// Converts the body of a response. `content_type` is empty if the response has none. `at`, the time of the request
     /// by this machine's clock, becomes the timestamp of all samples. Invalid lines are skipped and counted.
     ///

@@ -1,0 +1,11 @@
+//! Former names.
+
+use tidegate_base::setting::{SettingError, SettingErrorKind};
+
+/// The former name of [`SettingError`].
+#[deprecated(note = "use `tidegate_base::setting::SettingError`")]
+pub type CloudWatchMetricsError = SettingError;
+
+/// The former name of [`SettingErrorKind`].
+#[deprecated(note = "use `tidegate_base::setting::SettingErrorKind`")]
+pub type CloudWatchMetricsErrorKind = SettingErrorKind;

@@ -1,0 +1,33 @@
+//! Former names.
+
+use tidegate_base::Secret;
+use tidegate_base::setting::{SettingError, SettingErrorKind};
+
+use crate::{Opsgenie, OpsgenieBuilder, OpsgenieSink};
+
+/// The former name of [`SettingError`].
+#[deprecated(note = "use `tidegate_base::setting::SettingError`")]
+pub type OpsgenieError = SettingError;
+
+/// The former name of [`SettingErrorKind`].
+#[deprecated(note = "use `tidegate_base::setting::SettingErrorKind`")]
+pub type OpsgenieErrorKind = SettingErrorKind;
+
+impl<T> OpsgenieBuilder<T> {
+    /// Builds the sink.
+    ///
+    /// # Errors
+    /// Those of [`build`](Self::build).
+    #[deprecated(note = "use `OpsgenieSink::builder()` and `build()`")]
+    pub fn build_sink(self) -> Result<OpsgenieSink, SettingError> {
+        self.sink()
+    }
+}
+
+impl Opsgenie {
+    /// Returns a builder for a sink that uses the `key` of an API integration.
+    #[deprecated(note = "use `OpsgenieSink::builder()`, whose `build()` returns the sink")]
+    pub fn builder(key: Secret) -> OpsgenieBuilder {
+        OpsgenieBuilder::for_dialect().with_api_key(key)
+    }
+}

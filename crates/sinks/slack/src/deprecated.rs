@@ -1,0 +1,39 @@
+//! Former names.
+
+use tidegate_base::Secret;
+use tidegate_base::setting::{SettingError, SettingErrorKind};
+
+use crate::{Slack, SlackBuilder, SlackSink};
+
+/// The former name of [`SettingError`].
+#[deprecated(note = "use `tidegate_base::setting::SettingError`")]
+pub type SlackError = SettingError;
+
+/// The former name of [`SettingErrorKind`].
+#[deprecated(note = "use `tidegate_base::setting::SettingErrorKind`")]
+pub type SlackErrorKind = SettingErrorKind;
+
+impl<T> SlackBuilder<T> {
+    /// Builds the sink.
+    ///
+    /// # Errors
+    /// Those of [`build`](Self::build).
+    #[deprecated(note = "use `SlackSink::builder()` and `build()`")]
+    pub fn build_sink(self) -> Result<SlackSink, SettingError> {
+        self.sink()
+    }
+}
+
+impl Slack {
+    /// Returns a builder for a sink that posts and edits messages with a bot `token`. `channel` is a channel ID.
+    #[deprecated(note = "use `SlackSink::builder()`, whose `build()` returns the sink")]
+    pub fn bot(channel: impl Into<String>, token: Secret) -> SlackBuilder {
+        SlackBuilder::for_dialect().with_channel(channel).with_token(token)
+    }
+
+    /// Returns a builder for a sink that posts each change to the incoming webhook at `url`.
+    #[deprecated(note = "use `SlackSink::builder()`, whose `build()` returns the sink")]
+    pub fn webhook(url: Secret) -> SlackBuilder {
+        SlackBuilder::for_dialect().with_webhook_url(url)
+    }
+}

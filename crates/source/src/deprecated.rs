@@ -1,0 +1,15 @@
+//! Former names.
+
+use crate::{Ack, AckReceiver};
+
+/// The former name of [`AckReceiver`].
+#[deprecated(note = "use `AckReceiver`")]
+pub type Taken = AckReceiver;
+
+impl Ack {
+    /// The former name of [`noop`](Self::noop).
+    #[deprecated(note = "use `Ack::noop`")]
+    pub fn nobody() -> Self {
+        Self::noop()
+    }
+}
