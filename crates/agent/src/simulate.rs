@@ -102,8 +102,8 @@ async fn play_cluster(
         plan = plan.map_integrations(|one| one.clone().with_policy(limit(&one)));
         let _ = writeln!(text, "In this scenario, each integration has a limit of {DIGEST_LIMIT} new issues a minute.");
     }
-    let detectors = cluster.hurry_all(log_detector(scenario, &plan));
-    let router = plan.map_detectors(|detector| Box::new(cluster.hurry(detector))).into_router();
+    let detectors = cluster.accelerate_all(log_detector(scenario, &plan));
+    let router = plan.map_detectors(|detector| Box::new(cluster.accelerate(detector))).into_router();
     let router = router.with_detectors(detectors).with_source_watching(cluster.clone(), cluster.resources());
     let session = session(router, counter)?;
     screen.say(text + &components);

@@ -8,8 +8,8 @@
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod attempt;
+mod deprecated;
 mod error;
-mod former;
 mod inhibition;
 mod integration;
 mod issue_log;
@@ -27,6 +27,7 @@ mod policy;
 mod record;
 mod record_queries;
 mod records;
+mod removed;
 mod replay;
 mod retention;
 mod route;
@@ -37,8 +38,9 @@ mod silence;
 mod subscription;
 
 pub use attempt::{About, Attempt};
+#[expect(deprecated, reason = "former names stay available")]
+pub use deprecated::Former;
 pub use error::{RouterError, RouterErrorKind, chain, store_error};
-pub use former::Former;
 pub use inhibition::{InhibitRule, Inhibitions};
 pub use integration::{Integration, validate_name};
 pub use issue_log::{issue_changed, mute_ended, mute_started};
@@ -53,10 +55,13 @@ pub use mute_dates::MuteDates;
 pub use mute_window::{MuteSchedule, MuteWindow};
 pub use new_mute::NewMute;
 pub use notifications::{Notifications, load_notification};
-pub use pipeline::{Effects, Hold, Holds, Pipeline, Recipient, RecipientState, SavedGroups, Selection, is_group};
+#[doc(hidden)]
+pub use pipeline::is_group;
+pub use pipeline::{Effects, Hold, Holds, Pipeline, Recipient, RecipientState, SavedGroups, Selection};
 pub use policy::Policy;
 pub use record::Record;
 pub use records::{DeadLetters, History, KeptLetter, Records};
+pub use removed::RemovedIntegrations;
 pub use replay::{Replay, ReplayPlan, Replayed};
 pub use retention::Retention;
 pub use route::{Route, alert_key, integration_of_group, is_alert};

@@ -6,7 +6,7 @@ use tidegate_store::{Change, EventLog, Position, Space, StateStore, StoreError};
 use crate::lane::{AlertLane, BatchLane, LaneRecord, alerts_key, batch_key};
 use crate::logs::end_of;
 use crate::record::Record;
-use crate::{DeadLetter, Events, Former, Integration, Retention};
+use crate::{DeadLetter, Events, Integration, RemovedIntegrations, Retention};
 
 /// The saved deliveries of an integration.
 #[derive(Debug)]
@@ -33,7 +33,7 @@ impl SavedLanes {
         state: &dyn StateStore,
         integration: &Integration,
         events: &Events,
-        former: &mut Former,
+        removed: &mut RemovedIntegrations,
         mut is_changing: bool,
         now: DateTime<Utc>,
         changes: &mut Vec<Change>,
@@ -48,8 +48,8 @@ impl SavedLanes {
         retention.restore(Space::DeadLetter, &letters);
         retention.restore(Space::History, &state.load(Space::History, &prefix).await?);
         if saved.is_some() {
-            former.remove(name);
-        } else if let Some(renamed) = former.take_over(state, name, profile.destination(), changes).await? {
+            removed.remove(name);
+        } else if let Some(renamed) = removed.take_over(state, name, profile.destination(), changes).await? {
             (saved, records, is_changing) = (Some(new()), renamed, true);
         }
         let mut alerts =

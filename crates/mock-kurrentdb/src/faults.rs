@@ -6,7 +6,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 
 use super::cluster::{Cluster, Diversion};
 use super::log::Truncation;
-use super::node::{Faults, Process, Trouble};
+use super::node::{Faults, HttpFault, Process};
 use super::roles::OWN_EVENTS;
 use super::{State, Version};
 
@@ -116,12 +116,12 @@ impl Cluster {
 
     /// Hangs the process of a node: it accepts connections, but does not respond. The others mark it as dead.
     pub fn hang(&self, node: usize) {
-        self.with(node, |node| node.faults.trouble = Some(Trouble::Frozen));
+        self.with(node, |node| node.faults.http = Some(HttpFault::Frozen));
     }
 
     /// Lets the gossip requests of clients to a node fail with 408 after ten seconds. The other nodes are not affected.
     pub fn block(&self, node: usize) {
-        self.with(node, |node| node.faults.trouble = Some(Trouble::Blocked));
+        self.with(node, |node| node.faults.http = Some(HttpFault::Blocked));
     }
 
     /// Removes the permission of the user to read `path`, such as `/metrics`. All nodes respond with 401.
@@ -136,7 +136,7 @@ impl Cluster {
 
     /// Lets all requests of clients to a node fail with 503 and a `Retry-After` of 5 s. Other nodes are not affected.
     pub fn unavailable(&self, node: usize) {
-        self.with(node, |node| node.faults.trouble = Some(Trouble::Unavailable));
+        self.with(node, |node| node.faults.http = Some(HttpFault::Unavailable));
     }
 
     /// Removes all faults of a node's responses, replication and address.

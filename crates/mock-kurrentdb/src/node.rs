@@ -61,7 +61,7 @@ impl Process {
 
 /// A fault of all responses of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Trouble {
+pub(crate) enum HttpFault {
     /// The process hangs: it only accepts connections.
     Frozen,
     /// All responses are 503.
@@ -73,7 +73,7 @@ pub(crate) enum Trouble {
 /// The injected faults of a node.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Faults {
-    pub(crate) trouble: Option<Trouble>,
+    pub(crate) http: Option<HttpFault>,
     pub(crate) slow: Duration,
     /// Whether replication to it is stopped.
     pub(crate) stalled: bool,
@@ -179,7 +179,7 @@ impl Node {
     }
 
     pub(crate) fn is_frozen(&self) -> bool {
-        self.faults.trouble == Some(Trouble::Frozen)
+        self.faults.http == Some(HttpFault::Frozen)
     }
 
     /// Returns the time of its own clock, in steps of 100 ns like the server, and later than the last one.

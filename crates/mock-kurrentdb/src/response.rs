@@ -8,7 +8,7 @@ use bytes::Bytes;
 use http::{Method, Request, Response};
 
 use super::exposition::{self, Format};
-use super::node::{Process, Trouble};
+use super::node::{HttpFault, Process};
 use super::world::World;
 use super::{Version, consumers, json, license, projections};
 use crate::wire::{header, with_header};
@@ -60,7 +60,7 @@ pub(crate) fn handle(world: &World, index: usize, request: &Request<Bytes>) -> R
     }
     let (runs, user, path) = (node.process.runs(), user(world, request), request.uri().path());
     let mut after = node.faults.slow;
-    let response = if node.faults.trouble == Some(Trouble::Unavailable) || (user != User::Anonymous && !runs) {
+    let response = if node.faults.http == Some(HttpFault::Unavailable) || (user != User::Anonymous && !runs) {
         // A node that is starting cannot check credentials.
         with_header(empty(503), "retry-after", "5")
     } else if user == User::Unknown {
@@ -68,7 +68,7 @@ pub(crate) fn handle(world: &World, index: usize, request: &Request<Bytes>) -> R
     } else if world.settings.forbidden.iter().any(|forbidden| forbidden == path) {
         // Unlike invalid credentials, without a header. The server never responds with 403.
         empty(401)
-    } else if path == "/gossip" && (!runs || node.faults.trouble == Some(Trouble::Blocked)) {
+    } else if path == "/gossip" && (!runs || node.faults.http == Some(HttpFault::Blocked)) {
         after += GOSSIP_TIMEOUT;
         empty(408)
     } else {

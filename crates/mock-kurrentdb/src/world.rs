@@ -110,7 +110,7 @@ impl World {
     pub(crate) fn end(&mut self, index: usize) {
         let node = &mut self.nodes[index];
         (node.process, node.leader, node.without_quorum_since) = (Process::Down, None, None);
-        node.faults.trouble = None;
+        node.faults.http = None;
         node.view = vec![None; node.view.len()];
         node.statuses.clear();
         node.reported.clear();

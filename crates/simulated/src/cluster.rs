@@ -22,7 +22,7 @@ use crate::names::Names;
 use crate::scenario::{CONFIRM, GOSSIP_INTERVAL, Report};
 use crate::story::{Play, Story};
 use crate::time::Scale;
-use crate::{ClusterBuilder, Hurried, Progress, Scene};
+use crate::{Accelerated, ClusterBuilder, Progress, Scene};
 
 /// The interval of the simulation in real time.
 const STEP: Duration = Duration::from_millis(10);
@@ -88,13 +88,13 @@ impl Cluster {
     }
 
     /// Lets `detector` use simulated time. Without that, issues that need some minutes neither open nor close.
-    pub fn hurry<D: Detector>(&self, detector: D) -> Hurried<D> {
-        Hurried::new(detector, Arc::clone(&self.inner))
+    pub fn accelerate<D: Detector>(&self, detector: D) -> Accelerated<D> {
+        Accelerated::new(detector, Arc::clone(&self.inner))
     }
 
     /// Lets all `detectors` use simulated time, for `RouterBuilder::with_detectors`.
-    pub fn hurry_all(&self, detectors: impl IntoIterator<Item = Box<dyn Detector>>) -> Vec<Box<dyn Detector>> {
-        detectors.into_iter().map(|detector| Box::new(self.hurry(detector)) as _).collect()
+    pub fn accelerate_all(&self, detectors: impl IntoIterator<Item = Box<dyn Detector>>) -> Vec<Box<dyn Detector>> {
+        detectors.into_iter().map(|detector| Box::new(self.accelerate(detector)) as _).collect()
     }
 
     /// Returns the real duration of the scenario.

@@ -16,7 +16,7 @@
 //! # let chat = MessageService::new("chat");
 //! let router = Router::builder()
 //!     .with_source_watching(cluster.clone(), cluster.resources())
-//!     .with_detectors(cluster.hurry_all(tidegate_detect::standard()))
+//!     .with_detectors(cluster.accelerate_all(tidegate_detect::standard()))
 //!     .with_integration(Integration::new("chat", chat, subscription))
 //!     .build()?;
 //!
@@ -32,7 +32,7 @@
 //!
 //! # Simulated time
 //! The 15 minutes of the scenario take 37.5 s: by default simulated time is 24 times as fast as real time. The nodes,
-//! the source and the detectors ([`Hurried`]) use simulated time, so "for 5 minutes" takes 12.5 s. The integrations use
+//! the source and the detectors ([`Accelerated`]) use simulated time, so "for 5 minutes" takes 12.5 s. The integrations use
 //! real time: rate limits, `Retry-After` and update intervals of real services stay valid.
 //!
 //! Simulated time begins in the past and ends before the present, so the texts of alerts have no times in the future.
@@ -77,10 +77,11 @@
 //! ```
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
+mod accelerated;
 mod builder;
 mod cluster;
+mod deprecated;
 mod error;
-mod hurried;
 mod names;
 mod nodes;
 mod progress;
@@ -89,10 +90,12 @@ mod scenario;
 mod story;
 mod time;
 
+pub use accelerated::Accelerated;
 pub use builder::ClusterBuilder;
 pub use cluster::Cluster;
+#[expect(deprecated, reason = "former names stay available")]
+pub use deprecated::Hurried;
 pub use error::{SimulatedError, SimulatedErrorKind};
-pub use hurried::Hurried;
 pub use progress::{Moment, Progress, Scene};
 pub use recording::{Recorder, Recording};
 pub use scenario::Scenario;

@@ -13,7 +13,7 @@ use crate::IssueDetails;
 enum Move {
     Find {
         issue: usize,
-        what: What,
+        observation: Observation,
         later: i64,
     },
     Tick {
@@ -37,7 +37,7 @@ enum Move {
 }
 
 #[derive(Debug, Clone)]
-enum What {
+enum Observation {
     Met { severity: Severity, value: u8 },
     Cleared,
     Unknown { why: u8 },
@@ -56,15 +56,15 @@ fn keys() -> Vec<IssueKey> {
 
 fn moves() -> impl Strategy<Value = Move> {
     let severity = prop::sample::select(Severity::ALL.to_vec());
-    let what = prop_oneof![
-        5 => (severity, 0..3_u8).prop_map(|(severity, value)| What::Met { severity, value }),
-        2 => Just(What::Cleared),
-        2 => (0..2_u8).prop_map(|why| What::Unknown { why }),
+    let observation = prop_oneof![
+        5 => (severity, 0..3_u8).prop_map(|(severity, value)| Observation::Met { severity, value }),
+        2 => Just(Observation::Cleared),
+        2 => (0..2_u8).prop_map(|why| Observation::Unknown { why }),
     ];
     // Times may decrease, because sources are not synchronised and clocks can be set back.
     let later = prop_oneof![4 => 0..120_000_i64, 1 => -30_000..0_i64, 1 => -900_000..0_i64];
     prop_oneof![
-        12 => (0..8_usize, what, later).prop_map(|(issue, what, later)| Move::Find { issue, what, later }),
+        12 => (0..8_usize, observation, later).prop_map(|(issue, observation, later)| Move::Find { issue, observation, later }),
         3 => (0..400_000_i64).prop_map(|later| Move::Tick { later }),
         1 => (0..4_usize).prop_map(|resource| Move::Retire { resource }),
         1 => (0..4_usize).prop_map(|resource| Move::Reinstate { resource }),
@@ -95,9 +95,9 @@ impl World {
 
     fn make(&mut self, step: &Move) {
         match step {
-            Move::Find { issue, what, later } => {
+            Move::Find { issue, observation, later } => {
                 self.now += later;
-                let finding = Finding { key: keys()[*issue].clone(), condition: condition(what), at: self.at() };
+                let finding = Finding { key: keys()[*issue].clone(), condition: condition(observation), at: self.at() };
                 let retired = self.ledger.is_retired(finding.key.resource());
                 let event = self.ledger.apply(finding);
                 assert!(event.is_none() || !retired, "an event for a retired resource");
@@ -144,17 +144,17 @@ impl World {
     }
 }
 
-fn condition(what: &What) -> Condition {
-    match what {
-        What::Met { severity, value } => Condition::Met(IssueDetails {
+fn condition(observation: &Observation) -> Condition {
+    match observation {
+        Observation::Met { severity, value } => Condition::Met(IssueDetails {
             severity: *severity,
             summary: "Wrong".to_owned(),
             cause: format!("It is {value}."),
             remedy: "Look.".into(),
             evidence: vec![Reading::new("value", f64::from(*value), "1")],
         }),
-        What::Cleared => Condition::Cleared { cause: "Resolved.".to_owned(), evidence: Vec::new() },
-        What::Unknown { why } => Condition::Unknown { why: format!("Reason {why}.") },
+        Observation::Cleared => Condition::Cleared { cause: "Resolved.".to_owned(), evidence: Vec::new() },
+        Observation::Unknown { why } => Condition::Unknown { why: format!("Reason {why}.") },
     }
 }
 

@@ -132,7 +132,7 @@ impl Engine {
     }
 
     fn take_intake(&mut self, source: Option<usize>, intake: Intake, lines: &mut Lines) {
-        let takers = self.pace_setters(&intake);
+        let subscribers = self.pace_setters(&intake);
         for signal in intake.signals {
             self.take_signal(signal, lines);
         }
@@ -156,8 +156,8 @@ impl Engine {
                 }
             }
         }
-        match source.filter(|_| !takers.is_empty()) {
-            Some(source) => lines.paced.push(Paced { source, ack: intake.ack, takers }),
+        match source.filter(|_| !subscribers.is_empty()) {
+            Some(source) => lines.paced.push(Paced { source, ack: intake.ack, subscribers }),
             None => lines.acks.push(intake.ack),
         }
     }
@@ -233,7 +233,7 @@ impl Engine {
     }
 
     fn take_line(&self, event: Event, lines: &mut Lines) {
-        if self.takers(&event).next().is_some() {
+        if self.subscribers(&event).next().is_some() {
             lines.events.push(Arc::new(event));
         }
     }
@@ -284,7 +284,7 @@ impl Engine {
         while let Some((at, episode, key)) = self.closed.pop_front_if(|(at, ..)| excess > 0 || now - *at > KEEP_CLOSED)
         {
             let is_open = self.integrations.values().any(|integration| integration.alerts.has_issue(&key, episode));
-            if is_open || self.former.needs(episode) {
+            if is_open || self.removed_integrations.needs(episode) {
                 needed.push((at, episode, key));
                 continue;
             }
@@ -328,7 +328,7 @@ impl Engine {
     }
 
     /// Returns the integrations that select a log record or sample.
-    pub(super) fn takers(&self, event: &Event) -> impl Iterator<Item = &Name> {
+    pub(super) fn subscribers(&self, event: &Event) -> impl Iterator<Item = &Name> {
         let batches =
             self.integrations.iter().filter_map(|(name, integration)| Some((name, integration.batch.as_ref()?)));
         batches.filter(|(_, batch)| batch.takes(event)).map(|(name, _)| name)
@@ -340,11 +340,11 @@ impl Engine {
         if intake.cursor.is_none() || !intake.ack.is_awaited() {
             return Vec::new();
         }
-        let takers = |signal: &Signal| match signal {
-            Signal::Event(event @ (Event::Log(_) | Event::Metric(_))) => self.takers(event).cloned().collect(),
+        let subscribers = |signal: &Signal| match signal {
+            Signal::Event(event @ (Event::Log(_) | Event::Metric(_))) => self.subscribers(event).cloned().collect(),
             _ => Vec::new(),
         };
-        intake.signals.iter().map(takers).find(|takers| !takers.is_empty()).unwrap_or_default()
+        intake.signals.iter().map(subscribers).find(|subscribers| !subscribers.is_empty()).unwrap_or_default()
     }
 
     /// Completes the acknowledgements of durable lines. `end`: the end of the bulk log after them.

@@ -15,9 +15,9 @@ use tidegate_store::{Change, Chunk, EventLog, Position, StoreError};
 use tokio::task::{AbortHandle, JoinError, JoinSet};
 use tokio::time::Instant;
 
-use super::pace::PATIENCE;
+use super::pace::MAX_WAIT;
 use super::results::Results;
-use super::store_issue::{Store, Trouble};
+use super::store_issue::{Store, StoreFault};
 use super::writer::Writer;
 use super::{Changes, Engine};
 use crate::sink_calls::call;
@@ -31,10 +31,10 @@ pub(super) struct Done {
     integration: Name,
     /// The number of the settings at its start.
     settings: u64,
-    what: What,
+    output: TaskResult,
 }
 
-pub(super) enum What {
+pub(super) enum TaskResult {
     /// With the duration of the call.
     Delivered(Lane, Ticket, Result<Vec<Outcome>, SinkError>, Duration),
     /// With the position from which the chunk was read.
@@ -65,7 +65,7 @@ pub(super) struct IntegrationState {
     pub(super) retention: Retention,
     reading: Option<AbortHandle>,
     /// The error of the last read.
-    pub(super) read_trouble: Option<Trouble>,
+    pub(super) read_fault: Option<StoreFault>,
     is_probing: bool,
     /// The number of the last save of the batch lane, while it is not durable.
     batch_saved_with: Option<u64>,
@@ -98,7 +98,7 @@ impl IntegrationState {
             batch,
             retention,
             reading: None,
-            read_trouble: None,
+            read_fault: None,
             is_probing: false,
             batch_saved_with: None,
             has_answered: false,
@@ -130,7 +130,7 @@ impl IntegrationState {
     pub(super) fn read_to(&self, now: DateTime<Utc>) -> Option<Position> {
         let is_available = match self.gate.health() {
             Health::Working => true,
-            Health::Failing { since, .. } => (now - since).abs() < PATIENCE,
+            Health::Failing { since, .. } => (now - since).abs() < MAX_WAIT,
             Health::Paused { .. } | Health::Stopped { .. } => false,
         };
         is_available.then(|| self.batch.as_ref().map_or(Position::START, BatchLane::position))
@@ -152,9 +152,13 @@ impl IntegrationState {
     }
 
     /// Starts a task.
-    pub(super) fn spawn(&self, tasks: &mut Tasks, work: impl Future<Output = What> + Send + 'static) -> AbortHandle {
+    pub(super) fn spawn(
+        &self,
+        tasks: &mut Tasks,
+        work: impl Future<Output = TaskResult> + Send + 'static,
+    ) -> AbortHandle {
         let (integration, settings) = (self.integration.name().clone(), self.settings);
-        tasks.spawn(async move { Done { integration, settings, what: work.await } })
+        tasks.spawn(async move { Done { integration, settings, output: work.await } })
     }
 
     fn deliver(&self, tasks: &mut Tasks, lane: Lane, ticket: Ticket, batch: Vec<Delivery>) {
@@ -162,7 +166,7 @@ impl IntegrationState {
         self.spawn(tasks, async move {
             let began = Instant::now();
             let result = call(sink.deliver(&batch), timeout).await;
-            What::Delivered(lane, ticket, result, began.elapsed())
+            TaskResult::Delivered(lane, ticket, result, began.elapsed())
         });
     }
 
@@ -214,7 +218,7 @@ impl IntegrationState {
             if chunk.is_err() {
                 tokio::time::sleep(Duration::from_secs(1)).await;
             }
-            What::Read(from, chunk)
+            TaskResult::Read(from, chunk)
         }));
     }
 
@@ -227,19 +231,19 @@ impl IntegrationState {
         self.gate.probed(now);
         self.is_probing = true;
         let (sink, timeout) = (Arc::clone(self.integration.sink()), self.integration.policy().delivery_timeout());
-        self.spawn(tasks, async move { What::Probed(call(sink.probe(), timeout).await) });
+        self.spawn(tasks, async move { TaskResult::Probed(call(sink.probe(), timeout).await) });
         None
     }
 
     /// Records the result of a delivery or probe, which started with these settings.
-    fn finish(&mut self, what: What, settings: u64, now: DateTime<Utc>) -> Vec<Change> {
+    fn finish(&mut self, output: TaskResult, settings: u64, now: DateTime<Utc>) -> Vec<Change> {
         // A result with former settings says nothing about the new ones.
         let is_former = settings != self.settings;
         let mut former = is_former.then(|| self.gate.clone());
         let gate = former.as_mut().unwrap_or(&mut self.gate);
         let mut changes = Vec::new();
-        match what {
-            What::Delivered(lane, ticket, result, duration) => {
+        match output {
+            TaskResult::Delivered(lane, ticket, result, duration) => {
                 self.has_answered |= self.results.add(&result, duration, now) && !is_former;
                 match (lane, &mut self.batch) {
                     (Lane::Alerts, _) => changes = self.alerts.settle(ticket, result, gate, now),
@@ -251,16 +255,16 @@ impl IntegrationState {
                 }
                 self.retention.follow(&mut changes, now);
             }
-            What::Probed(result) => {
+            TaskResult::Probed(result) => {
                 self.is_probing = false;
                 match result {
                     Ok(probe) => gate.probed_well(&probe),
                     Err(error) => gate.failed(&error, now),
                 }
             }
-            What::Read(from, chunk) => self.finish_read(from, chunk, now),
+            TaskResult::Read(from, chunk) => self.finish_read(from, chunk, now),
             // The engine needs all integrations for it.
-            What::Replay(_) => {}
+            TaskResult::Replay(_) => {}
         }
         changes
     }
@@ -278,11 +282,11 @@ impl IntegrationState {
                     tracing::error!(integration = %name, lost = chunk.lost,
                         "log records or samples were lost before they were delivered");
                 }
-                self.read_trouble = None;
+                self.read_fault = None;
             }
             Err(error) => {
-                let since = self.read_trouble.as_ref().map_or(now, |trouble| trouble.since);
-                if self.read_trouble.replace(Trouble::new(Store::Bulk, &error, since)).is_none() {
+                let since = self.read_fault.as_ref().map_or(now, |fault| fault.since);
+                if self.read_fault.replace(StoreFault::new(Store::Bulk, &error, since)).is_none() {
                     tracing::warn!(integration = %name, error = &error as &dyn std::error::Error,
                         "cannot read the log of logs and metrics; trying again");
                 }
@@ -353,7 +357,7 @@ impl Engine {
 
     /// Records the end of a task.
     pub(super) fn finish(&mut self, done: Result<Done, JoinError>) {
-        let Done { integration: name, settings, what } = match done {
+        let Done { integration: name, settings, output } = match done {
             Ok(done) => done,
             // The read of an integration that was removed.
             Err(error) if error.is_cancelled() => return,
@@ -364,22 +368,22 @@ impl Engine {
         };
         let now = self.now();
         let known = self.integrations.get_mut(&name).filter(|integration| settings >= integration.first_settings);
-        match (known, what) {
-            (None, What::Delivered(..)) => {
+        match (known, output) {
+            (None, TaskResult::Delivered(..)) => {
                 if let Some(calls) = self.former_calls.get_mut(&name) {
                     *calls -= 1;
                 }
                 self.former_calls.retain(|_, calls| *calls > 0);
             }
             (None, _) => {}
-            (Some(_), What::Replay(Ok(replayed))) => self.replay(&name, replayed),
-            (Some(_), What::Replay(Err(error))) => {
+            (Some(_), TaskResult::Replay(Ok(replayed))) => self.replay(&name, replayed),
+            (Some(_), TaskResult::Replay(Err(error))) => {
                 tracing::error!(integration = %name, error = &error as &dyn std::error::Error,
                     "cannot read the events to send again; trying again at the next start");
             }
-            (Some(integration), what) => {
-                let is_read = matches!(what, What::Read(..));
-                let changes = integration.finish(what, settings, now);
+            (Some(integration), output) => {
+                let is_read = matches!(output, TaskResult::Read(..));
+                let changes = integration.finish(output, settings, now);
                 self.state.next().add_later(changes);
                 if is_read {
                     self.complete_paced();

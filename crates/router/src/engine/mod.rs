@@ -31,7 +31,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use futures_util::FutureExt;
 use tidegate_base::Random;
 use tidegate_delivery::{
-    BatchLane, Effects, Former, Notifications, Pipeline, Recipient, Unsaved, end_of, later, sooner,
+    BatchLane, Effects, Notifications, Pipeline, Recipient, RemovedIntegrations, Unsaved, end_of, later, sooner,
 };
 use tidegate_detect::{Condition, Detector, Finding, Ledger, Ratios};
 use tidegate_event::{Guide, IssueKey, Name};
@@ -50,7 +50,7 @@ use self::mute_requests::UnsavedMute;
 use self::mutes::Mutes;
 use self::pace::Pace;
 pub(crate) use self::sources::SourceState;
-use self::store_issue::Trouble;
+use self::store_issue::StoreFault;
 use self::writer::{Batch, Writer, Written};
 use crate::handle::Request;
 use crate::intake_queue::{INPUTS, Input, IntakeQueue};
@@ -86,7 +86,7 @@ pub(crate) struct Engine {
     pipeline: Pipeline,
     /// The number of the last settings of an integration.
     settings: u64,
-    former: Former,
+    removed_integrations: RemovedIntegrations,
     /// The running calls of integrations that were removed, and of former destinations.
     former_calls: BTreeMap<Name, usize>,
     /// The calls of sinks, and the reads of the bulk log.
@@ -356,21 +356,22 @@ impl Engine {
     }
 
     /// Returns the errors of the stores, the oldest first.
-    fn troubles(&self) -> Vec<Trouble> {
-        let reads = self.integrations.values().filter_map(|integration| integration.read_trouble.clone());
-        let mut troubles: Vec<Trouble> =
-            self.state.trouble().into_iter().chain(self.bulk.trouble()).chain(reads).collect();
-        troubles.sort_by_key(|trouble| trouble.since);
-        troubles
+    fn store_faults(&self) -> Vec<StoreFault> {
+        let reads = self.integrations.values().filter_map(|integration| integration.read_fault.clone());
+        let mut store_faults: Vec<StoreFault> =
+            self.state.fault().into_iter().chain(self.bulk.fault()).chain(reads).collect();
+        store_faults.sort_by_key(|fault| fault.since);
+        store_faults
     }
 
     /// Opens and closes the issue for a failing store. If issues cannot be saved for long, they are sent without that.
     fn check_stores(&mut self, now: DateTime<Utc>) {
-        if self.state.trouble().is_some_and(|trouble| trouble.has_lasted(now)) {
+        if self.state.fault().is_some_and(|fault| fault.has_lasted(now)) {
             self.unsaved = Unsaved::SendNewIssues;
         }
         let is_open = self.ledger.find(&store_issue::key()).is_some();
-        if let Some(condition) = store_issue::condition(self.troubles(), is_open, &mut self.stores_well_since, now) {
+        if let Some(condition) = store_issue::condition(self.store_faults(), is_open, &mut self.stores_well_since, now)
+        {
             self.report(store_issue::key(), condition);
         }
     }

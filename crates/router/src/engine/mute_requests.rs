@@ -64,8 +64,8 @@ impl Engine {
             }
             MuteChange::End(id) => self.mutes.check_end(id)?,
         }
-        let failure = self.state.trouble().filter(|trouble| trouble.is_failure(now));
-        failure.map_or(Ok(()), |trouble| Err(not_saved(&trouble.why)))
+        let failure = self.state.fault().filter(|fault| fault.is_failure(now));
+        failure.map_or(Ok(()), |fault| Err(not_saved(&fault.why)))
     }
 
     /// Applies the changes that are durable.
@@ -92,11 +92,11 @@ impl Engine {
     /// Refuses the waiting changes if the store has failed or takes too long.
     pub(super) fn refuse_unsaved_mutes(&mut self) {
         let is_late = self.unsaved_mutes.front().is_some_and(|oldest| oldest.since.elapsed() >= SAVE_TIMEOUT);
-        let Some(trouble) = self.state.trouble().filter(|trouble| is_late || trouble.kind.is_some()) else { return };
+        let Some(fault) = self.state.fault().filter(|fault| is_late || fault.kind.is_some()) else { return };
         for UnsavedMute { change, reply, .. } in self.unsaved_mutes.drain(..) {
             // The save is repeated or may still succeed, so a later change must undo it.
             self.state.next().add([self.mutes.record(change.id())]);
-            drop(reply.send(Err(not_saved(&trouble.why))));
+            drop(reply.send(Err(not_saved(&fault.why))));
         }
     }
 

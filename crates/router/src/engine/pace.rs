@@ -12,11 +12,11 @@ use tidegate_source::Ack;
 use tidegate_store::Position;
 
 /// How long an integration may fail until the sources no longer wait for it, and how long an acknowledgement waits.
-pub(super) const PATIENCE: TimeDelta = TimeDelta::minutes(1);
+pub(super) const MAX_WAIT: TimeDelta = TimeDelta::minutes(1);
 /// How long a source is slowed down without a break. Detectors must not see its events much later.
-const LONGEST: TimeDelta = TimeDelta::minutes(10);
+const MAX_SLOWDOWN: TimeDelta = TimeDelta::minutes(10);
 /// The most waiting acknowledgements of a source.
-const MOST: usize = 1024;
+const MAX_HELD_ACKS: usize = 1024;
 
 /// An acknowledgement that waits for the integrations.
 #[derive(Debug)]
@@ -24,14 +24,14 @@ pub(super) struct Paced {
     pub(super) source: usize,
     pub(super) ack: Ack,
     /// The integrations that select the lines.
-    pub(super) takers: Vec<Name>,
+    pub(super) subscribers: Vec<Name>,
 }
 
 /// The events of a source that no integration has read completely.
 #[derive(Debug)]
 struct Backlog {
     end: Position,
-    takers: Vec<Name>,
+    subscribers: Vec<Name>,
     /// The waiting acknowledgements with the end of the log at that time, oldest first.
     held: VecDeque<(Paced, Position, DateTime<Utc>)>,
     since: DateTime<Utc>,
@@ -47,9 +47,9 @@ impl Pace {
     /// Adds acknowledgements whose lines end at `end` of the bulk log.
     pub(super) fn hold(&mut self, paced: Vec<Paced>, end: Position, now: DateTime<Utc>) {
         for paced in paced {
-            let new = || Backlog { end, takers: Vec::new(), held: VecDeque::new(), since: now };
+            let new = || Backlog { end, subscribers: Vec::new(), held: VecDeque::new(), since: now };
             let backlog = self.backlogs.entry(paced.source).or_insert_with(new);
-            (backlog.end, backlog.takers) = (end, paced.takers.clone());
+            (backlog.end, backlog.subscribers) = (end, paced.subscribers.clone());
             backlog.held.push_back((paced, end, now));
         }
     }
@@ -62,19 +62,19 @@ impl Pace {
         now: DateTime<Utc>,
         read_to: impl Fn(&Name) -> Option<Position>,
     ) {
-        let is_read = |takers: &[Name], end: Position| {
-            let mut positions = takers.iter().filter_map(&read_to).peekable();
+        let is_read = |subscribers: &[Name], end: Position| {
+            let mut positions = subscribers.iter().filter_map(&read_to).peekable();
             positions.peek().is_none() || positions.any(|position| position >= end)
         };
         let has_passed = |time: TimeDelta, since: DateTime<Utc>| (now - since).abs() >= time;
         self.backlogs.retain(|_, backlog| {
-            let has_caught_up = is_read(&backlog.takers, backlog.end);
-            let is_free = !is_filling || has_caught_up || has_passed(LONGEST, backlog.since);
+            let has_caught_up = is_read(&backlog.subscribers, backlog.end);
+            let is_free = !is_filling || has_caught_up || has_passed(MAX_SLOWDOWN, backlog.since);
             while let Some((paced, end, since)) = backlog.held.front()
                 && (is_free
-                    || backlog.held.len() > MOST
-                    || has_passed(PATIENCE, *since)
-                    || is_read(&paced.takers, *end))
+                    || backlog.held.len() > MAX_HELD_ACKS
+                    || has_passed(MAX_WAIT, *since)
+                    || is_read(&paced.subscribers, *end))
             {
                 backlog.held.pop_front().into_iter().for_each(|(paced, ..)| paced.ack.complete());
             }

@@ -2,8 +2,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use chrono::DateTime;
 use tidegate_delivery::{
-    BatchLane, Events, Former, Gate, Integration, Pipeline, Record, RouterError, SavedEvents, SavedGroups, SavedLanes,
-    Unsaved, is_group, migrate, store_error as failed,
+    BatchLane, Events, Gate, Integration, Pipeline, Record, RemovedIntegrations, RouterError, SavedEvents, SavedGroups,
+    SavedLanes, Unsaved, is_group, migrate, store_error as failed,
 };
 use tidegate_detect::{Ledger, Ratios};
 use tidegate_event::{Cursor, Event, IssueEvent, Name, Resource};
@@ -71,7 +71,7 @@ impl Engine {
             alerts: Alerts::new(parts.alerts),
             alerts_refused_at: None,
             settings: 0,
-            former: Former::default(),
+            removed_integrations: RemovedIntegrations::default(),
             former_calls: BTreeMap::new(),
             tasks: JoinSet::new(),
             sink_runtime: parts.sink_runtime,
@@ -91,8 +91,10 @@ impl Engine {
         engine.restore_state(&saved).await.map_err(|error| failed("cannot read the open issues", error))?;
         let events = saved.events;
         let mut changes = Vec::new();
-        let former = Former::find(&*engine.stores.state, &integrations, &events, &mut changes).await;
-        engine.former = former.map_err(|error| failed("cannot read old integrations", error))?;
+        let removed_integrations =
+            RemovedIntegrations::find(&*engine.stores.state, &integrations, &events, &mut changes).await;
+        engine.removed_integrations =
+            removed_integrations.map_err(|error| failed("cannot read old integrations", error))?;
         engine.state.next().add_later(changes);
         engine.check_mutes();
         for integration in integrations {
@@ -155,9 +157,10 @@ impl Engine {
         // The removal of an integration of this name may not be saved yet.
         let prefix = format!("{name}/");
         let is_changing = self.state.unsaved().any(|changes| changes.concern(&prefix));
-        let (state, former, mut changes) = (&*self.stores.state, &mut self.former, Vec::new());
+        let (state, removed_integrations, mut changes) =
+            (&*self.stores.state, &mut self.removed_integrations, Vec::new());
         let SavedLanes { alerts, retention, letters, is_known, is_moved } =
-            SavedLanes::load(state, &integration, events, former, is_changing, now, &mut changes).await?;
+            SavedLanes::load(state, &integration, events, removed_integrations, is_changing, now, &mut changes).await?;
         let batch = BatchLane::load(state, self.stores.numbered_bulk(), &integration, &mut changes).await?;
         self.state.next().add(changes);
         let pipeline = groups.claim(&integration, &alerts, is_known, &self.ledger);

@@ -11,14 +11,14 @@ use tidegate_delivery::{
 use tidegate_event::{Event, IssueEvent, Name, Resource};
 use tidegate_store::{Change, Space, StoreError, StoreErrorKind};
 
-use super::integrations::{IntegrationState, What};
+use super::integrations::{IntegrationState, TaskResult};
 use super::sink_issue::issue_key;
-use super::{Engine, Trouble};
+use super::{Engine, StoreFault};
 use crate::handle::{Command, Request};
 use crate::status::{IntegrationStatus, Snapshot, SourceStatus};
 
 /// How long a request waits for the stores. Nothing else happens meanwhile.
-const PATIENCE: Duration = Duration::from_secs(5);
+const STORE_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Engine {
     /// Answers a request. The caller may not wait for the answer any more.
@@ -81,8 +81,11 @@ impl Engine {
         let name = integration.name().clone();
         let state = Arc::clone(&self.stores.state);
         // Only the deliveries of a former integration need them.
-        let saved =
-            if self.former.is_empty() { Ok(SavedEvents::default()) } else { in_time(SavedEvents::load(&*state)).await };
+        let saved = if self.removed_integrations.is_empty() {
+            Ok(SavedEvents::default())
+        } else {
+            in_time(SavedEvents::load(&*state)).await
+        };
         let saved = saved.map_err(|error| unchanged(&name, error))?;
         let added = in_time(self.add_integration(integration, &saved.events, &mut SavedGroups::default())).await;
         added.map_err(|error| unchanged(&name, error))
@@ -204,7 +207,7 @@ impl Engine {
         let request = request.map_err(|error| failed("cannot read the request to send events again", error))?;
         if let (Some(request), Some(integration)) = (request, self.integrations.get(name)) {
             let read = Replayed::read(request, name.clone(), state, bulk, cursor);
-            integration.spawn(&mut self.tasks, async move { What::Replay(read.await) });
+            integration.spawn(&mut self.tasks, async move { TaskResult::Replay(read.await) });
         }
         Ok(())
     }
@@ -251,14 +254,14 @@ impl Engine {
             mutes: self.mutes.list(now),
             expired_silences: self.mutes.expired(),
             inhibitions: self.pipeline.holds().inhibitions().clone(),
-            store_failing: self.failure(now).map(|trouble| trouble.why),
+            store_failing: self.failure(now).map(|fault| fault.why),
             bulk_bytes: self.stores.bulk.size_bytes(),
             refused: self.refused,
         }
     }
 
-    pub(super) fn failure(&self, now: DateTime<Utc>) -> Option<Trouble> {
-        self.troubles().into_iter().find(|trouble| trouble.is_failure(now))
+    pub(super) fn failure(&self, now: DateTime<Utc>) -> Option<StoreFault> {
+        self.store_faults().into_iter().find(|fault| fault.is_failure(now))
     }
 }
 
@@ -294,7 +297,7 @@ fn integration_status((name, integration): (&Name, &IntegrationState)) -> Integr
 /// Waits for the stores, but not for long.
 async fn in_time<T>(work: impl Future<Output = Result<T, StoreError>>) -> Result<T, StoreError> {
     let late = |_| Err(StoreError::new(StoreErrorKind::Io, "the store does not respond"));
-    tokio::time::timeout(PATIENCE, work).await.unwrap_or_else(late)
+    tokio::time::timeout(STORE_TIMEOUT, work).await.unwrap_or_else(late)
 }
 
 fn unchanged(name: &str, error: StoreError) -> RouterError {

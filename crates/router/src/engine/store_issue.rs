@@ -33,7 +33,7 @@ impl fmt::Display for Store {
 
 /// The error of a store.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Trouble {
+pub(super) struct StoreFault {
     store: Store,
     pub(super) since: DateTime<Utc>,
     /// `None` if it does not respond.
@@ -41,7 +41,7 @@ pub(super) struct Trouble {
     pub(super) why: String,
 }
 
-impl Trouble {
+impl StoreFault {
     pub(super) fn new(store: Store, error: &StoreError, since: DateTime<Utc>) -> Self {
         Self { store, since, kind: Some(error.kind()), why: store_error_text(error) }
     }
@@ -68,17 +68,17 @@ pub(super) fn key() -> IssueKey {
 
 /// Returns the condition of the issue, if there is a new one. `well_since`: since when all stores work.
 pub(super) fn condition(
-    mut troubles: Vec<Trouble>,
+    mut store_faults: Vec<StoreFault>,
     is_open: bool,
     well_since: &mut Option<DateTime<Utc>>,
     now: DateTime<Utc>,
 ) -> Option<Condition> {
-    troubles.retain(|trouble| trouble.is_failure(now));
+    store_faults.retain(|fault| fault.is_failure(now));
     // Each integration that reads a store has its own error. The first one stands for all.
     let mut stores = BTreeSet::new();
-    let lasting = troubles.iter().filter(|trouble| trouble.has_lasted(now) && stores.insert(trouble.store));
-    let lasting: Vec<Trouble> = lasting.cloned().collect();
-    if lasting.is_empty() && troubles.is_empty() && is_open {
+    let lasting = store_faults.iter().filter(|fault| fault.has_lasted(now) && stores.insert(fault.store));
+    let lasting: Vec<StoreFault> = lasting.cloned().collect();
+    if lasting.is_empty() && store_faults.is_empty() && is_open {
         let since = *well_since.get_or_insert(now);
         return ((now - since).abs() >= STEADY).then(|| Condition::cleared("All stores accept writes again."));
     }
@@ -86,12 +86,12 @@ pub(super) fn condition(
     (!lasting.is_empty()).then(|| Condition::Met(details(&lasting)))
 }
 
-fn details(lasting: &[Trouble]) -> IssueDetails {
-    let sentence = |trouble: &Trouble| {
-        let (store, since) = (trouble.store, trouble.since.format("%Y-%m-%d %H:%M UTC"));
-        match trouble.kind {
+fn details(lasting: &[StoreFault]) -> IssueDetails {
+    let sentence = |fault: &StoreFault| {
+        let (store, since) = (fault.store, fault.since.format("%Y-%m-%d %H:%M UTC"));
+        match fault.kind {
             None => format!("The {store} has not responded since {since}."),
-            Some(_) => format!("The {store} has failed since {since}: {}.", trouble.why),
+            Some(_) => format!("The {store} has failed since {since}: {}.", fault.why),
         }
     };
     let cause: Vec<String> = lasting.iter().map(sentence).collect();
@@ -99,8 +99,8 @@ fn details(lasting: &[Trouble]) -> IssueDetails {
         [only] => format!("The {} fails", only.store),
         _ => "The stores fail".to_owned(),
     };
-    let kinds: Vec<StoreErrorKind> = lasting.iter().filter_map(|trouble| trouble.kind).collect();
-    let is_only_bulk = lasting.iter().all(|trouble| trouble.store == Store::Bulk);
+    let kinds: Vec<StoreErrorKind> = lasting.iter().filter_map(|fault| fault.kind).collect();
+    let is_only_bulk = lasting.iter().all(|fault| fault.store == Store::Bulk);
     IssueDetails {
         severity: if is_only_bulk { Severity::Warning } else { Severity::Error },
         summary,
@@ -132,8 +132,8 @@ mod tests {
     #[test]
     fn the_cause_has_one_sentence_for_each_store() {
         let since = DateTime::UNIX_EPOCH;
-        let troubles = vec![Trouble::late(Store::Bulk, since); 5];
-        let Some(Condition::Met(details)) = condition(troubles, false, &mut None, since + LASTING) else {
+        let store_faults = vec![StoreFault::late(Store::Bulk, since); 5];
+        let Some(Condition::Met(details)) = condition(store_faults, false, &mut None, since + LASTING) else {
             panic!("met")
         };
         assert_eq!(details.summary, "The store for logs and metrics fails");

@@ -7,7 +7,7 @@ use futures_util::future::BoxFuture;
 use tidegate_store::{Position, StoreError};
 use tokio::time::Instant;
 
-use super::store_issue::{Store, Trouble};
+use super::store_issue::{Store, StoreFault};
 use crate::stores::pause;
 
 /// What one call writes.
@@ -35,7 +35,7 @@ pub(super) struct Writer<B> {
     running: Option<Running<B>>,
     failures: u32,
     retry_at: Option<Instant>,
-    trouble: Option<Trouble>,
+    fault: Option<StoreFault>,
 }
 
 struct Running<B> {
@@ -54,7 +54,7 @@ impl<B: Batch> Writer<B> {
             running: None,
             failures: 0,
             retry_at: None,
-            trouble: None,
+            fault: None,
         }
     }
 
@@ -126,7 +126,7 @@ impl<B: Batch> Writer<B> {
             Ok(end) => {
                 self.durable = self.started;
                 (self.failures, self.retry_at) = (0, None);
-                if self.trouble.take().is_some() {
+                if self.fault.take().is_some() {
                     tracing::warn!(store = %self.store, "the store works again");
                 }
                 return Some((batch, end));
@@ -137,19 +137,19 @@ impl<B: Batch> Writer<B> {
         self.next = batch;
         self.retry_at = Some(Instant::now() + pause(self.failures));
         self.failures += 1;
-        let since = self.trouble.as_ref().map_or(since, |trouble| trouble.since);
-        let trouble = Trouble::new(self.store, &error, since);
-        if self.trouble.as_ref().is_none_or(|before| before.kind != trouble.kind) {
-            tracing::error!(store = %self.store, why = trouble.why, "a store fails; new data stays in memory until it works");
+        let since = self.fault.as_ref().map_or(since, |fault| fault.since);
+        let fault = StoreFault::new(self.store, &error, since);
+        if self.fault.as_ref().is_none_or(|before| before.kind != fault.kind) {
+            tracing::error!(store = %self.store, why = fault.why, "a store fails; new data stays in memory until it works");
         }
-        self.trouble = Some(trouble);
+        self.fault = Some(fault);
         None
     }
 
     /// Returns the error of the store, or that it does not respond.
-    pub(super) fn trouble(&self) -> Option<Trouble> {
-        let late = self.running.as_ref().map(|running| Trouble::late(self.store, running.since));
-        self.trouble.clone().or(late)
+    pub(super) fn fault(&self) -> Option<StoreFault> {
+        let late = self.running.as_ref().map(|running| StoreFault::late(self.store, running.since));
+        self.fault.clone().or(late)
     }
 }
 

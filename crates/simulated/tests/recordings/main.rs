@@ -141,7 +141,7 @@ async fn replay(name: &str, nodes: Nodes, step: usize) -> Vec<(u32, Vec<Issue>)>
         let recording = Recording::parse(&delay(&lines, nodes, offset)).expect("valid");
         let clock = TokioClock::new();
         let cluster = Cluster::builder().with_recording(recording).with_clock(clock).build().expect("valid settings");
-        let detectors = cluster.hurry_all(tidegate_detect::standard());
+        let detectors = cluster.accelerate_all(tidegate_detect::standard());
         let mut monitor = Monitor::open(cluster.clone(), detectors, clock).await;
         monitor.run_until(clock.started + cluster.duration() + Duration::from_secs(1)).await;
         let begins = cluster.scenes()[1].at + Duration::from_secs(offset.into());

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use tidegate_event::{Event, Signal};
-use tidegate_simulated::{Cluster, ClusterBuilder, Hurried, Progress, SimulatedErrorKind};
+use tidegate_simulated::{Accelerated, Cluster, ClusterBuilder, Progress, SimulatedErrorKind};
 use tidegate_source::Source;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
@@ -142,6 +142,6 @@ fn everything_can_be_sent_to_another_thread() {
     fn is_send_and_sync<T: Send + Sync + std::fmt::Debug>() {}
     is_send_and_sync::<Cluster>();
     is_send_and_sync::<Progress>();
-    is_send::<Hurried<Box<dyn tidegate_detect::Detector>>>();
+    is_send::<Accelerated<Box<dyn tidegate_detect::Detector>>>();
     is_send::<ClusterBuilder>();
 }

@@ -56,7 +56,7 @@ async fn a_replay_opens_the_same_issues_as_the_recorded_cluster() {
 
     let (clock, recording) = (TokioClock::new(), Recording::parse(&text).expect("valid"));
     let cluster = Cluster::builder().with_recording(recording).with_clock(clock).build().expect("valid settings");
-    let mut monitor = Monitor::open(cluster.clone(), cluster.hurry_all(tidegate_detect::standard()), clock).await;
+    let mut monitor = Monitor::open(cluster.clone(), cluster.accelerate_all(tidegate_detect::standard()), clock).await;
     monitor.run_until(clock.started + cluster.duration() + SECOND).await;
     let begins = clock.started + cluster.scenes()[1].at.div_f64(cluster.speed());
     let replayed = monitor.issues(begins, cluster.speed());

@@ -24,7 +24,7 @@ async fn play(cluster: &Cluster, chat: &MessageService, pager: &AlertService) {
     let issues = Subscription::new([EventKind::Issue]);
     let router = Router::builder()
         .with_source_watching(cluster.clone(), cluster.resources())
-        .with_detectors(cluster.hurry_all(tidegate_detect::standard()))
+        .with_detectors(cluster.accelerate_all(tidegate_detect::standard()))
         .with_integration(Integration::new("chat", chat.clone(), all).with_policy(immediately))
         .with_integration(Integration::new("pager", pager.clone(), issues))
         .with_random(Random::seeded(5))

@@ -20,7 +20,7 @@ async fn play(scenario: Scenario) -> String {
     let mut detectors = tidegate_detect::standard();
     detectors.push(Box::new(NodeFatal::builder().build().expect("valid settings")));
     detectors.push(Box::new(ScavengeFailed::new()));
-    let detectors = cluster.hurry_all(detectors);
+    let detectors = cluster.accelerate_all(detectors);
     let mut monitor = Monitor::open(cluster.clone(), detectors, clock).await;
     monitor.run_until(clock.started + cluster.duration() + Duration::from_secs(1)).await;
 

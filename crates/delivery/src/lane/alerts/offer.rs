@@ -196,7 +196,7 @@ impl AlertLane {
             && let Some(id) = self.oldest_notification()
         {
             excess = excess.saturating_sub(self.entries[id].waiting_bytes());
-            letters.extend(self.bury(id, now));
+            letters.extend(self.move_to_dead_letters(id, now));
         }
         letters
     }
@@ -209,14 +209,14 @@ impl AlertLane {
     /// Forgets a notification whose event is deleted. If it still waits, it becomes a dead letter.
     pub fn forget(&mut self, notification: u128, now: DateTime<Utc>) -> Option<Change> {
         let id = *self.index.get(&Subject::Notification(notification))?;
-        let letter = self.bury(id, now);
+        let letter = self.move_to_dead_letters(id, now);
         if self.entries[id].in_flight.is_none() {
             self.remove(id);
         }
         letter
     }
 
-    fn bury(&mut self, id: usize, now: DateTime<Utc>) -> Option<Change> {
+    fn move_to_dead_letters(&mut self, id: usize, now: DateTime<Utc>) -> Option<Change> {
         let episode = self.entries[id].episodes.iter_mut().find(|episode| episode.pending.is_some())?;
         let (waiting, prior) = (episode.pending.take()?, episode.delivered.receipt.clone());
         let maybe_applied = episode.delivered.is_seen;

@@ -12,13 +12,13 @@ use crate::{Events, Integration};
 /// Integrations that were removed from the configuration. Their alerts may still be open, so their deliveries stay saved
 /// until an integration with the same name or destination closes them.
 #[derive(Debug, Default)]
-pub struct Former {
+pub struct RemovedIntegrations {
     /// The destinations and the known episodes, by integration.
     integrations: BTreeMap<Name, (Name, BTreeSet<EpisodeId>)>,
 }
 
-impl Former {
-    /// Finds the former integrations with deliveries of known issues. Adds the deletion of the remaining state of all
+impl RemovedIntegrations {
+    /// Finds the removed integrations with deliveries of known issues. Adds the deletion of the remaining state of all
     /// others, except for their dead letters.
     ///
     /// # Errors
@@ -29,9 +29,9 @@ impl Former {
         events: &Events,
         changes: &mut Vec<Change>,
     ) -> Result<Self, StoreError> {
-        let is_former = |key: &str| integrations.iter().all(|one| **one.name() != *owner(key));
+        let is_removed = |key: &str| integrations.iter().all(|one| **one.name() != *owner(key));
         let mut open: BTreeMap<Name, BTreeSet<EpisodeId>> = BTreeMap::new();
-        for (key, _) in state.load(Space::Key, "").await?.into_iter().filter(|(key, _)| is_former(key)) {
+        for (key, _) in state.load(Space::Key, "").await?.into_iter().filter(|(key, _)| is_removed(key)) {
             let name = key.split_once('/').map(|(_, name)| name).filter(|name| name.starts_with(ISSUES));
             if let Some(Event::Issue(issue)) = name.and_then(|name| events.get(name)).map(|event| &**event) {
                 open.entry(owner(&key).into()).or_default().insert(issue.episode);
@@ -39,21 +39,21 @@ impl Former {
                 changes.push(Change::delete(Space::Key, key));
             }
         }
-        let mut former = Self::default();
+        let mut removed = Self::default();
         for (integration, episodes) in open {
             if let Some(LaneRecord { destination, .. }) = LaneRecord::find(state, &alerts_key(&integration)).await? {
                 tracing::warn!(%integration, %destination, alerts = episodes.len(),
                     "a removed integration may have open alerts; add it again to close them");
-                former.integrations.insert(integration, (destination, episodes));
+                removed.integrations.insert(integration, (destination, episodes));
             }
         }
-        let kept: BTreeSet<String> = former.integrations.keys().map(|name| alerts_key(name)).collect();
+        let kept: BTreeSet<String> = removed.integrations.keys().map(|name| alerts_key(name)).collect();
         for space in [Space::Lane, Space::History] {
             let keys = state.load(space, "").await?.into_iter().map(|(key, _)| key);
-            let old = keys.filter(|key| is_former(key) && !kept.contains(key));
+            let old = keys.filter(|key| is_removed(key) && !kept.contains(key));
             changes.extend(old.map(|key| Change::delete(space, key)));
         }
-        Ok(former)
+        Ok(removed)
     }
 
     /// Returns whether there are none.
@@ -70,7 +70,7 @@ impl Former {
         self.integrations.remove(integration);
     }
 
-    /// Moves the deliveries of a former integration with the same `destination` to a new one. Returns them with their new
+    /// Moves the deliveries of a removed integration with the same `destination` to a new one. Returns them with their new
     /// keys.
     pub(crate) async fn take_over(
         &mut self,

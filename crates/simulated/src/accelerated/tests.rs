@@ -56,12 +56,12 @@ fn at(millis: i64) -> DateTime<Utc> {
 }
 
 /// Creates a recorder with simulated time at double speed.
-fn recorder() -> (Hurried<Box<dyn Detector>>, Cluster, Records) {
+fn recorder() -> (Accelerated<Box<dyn Detector>>, Cluster, Records) {
     let records = Records::default();
     let cluster = Cluster::builder().with_speed(2.0).with_clock(ManualClock::new()).build().expect("valid");
     let began = cluster.progress().cluster.scale.simulated_time(start());
     let boxed: Box<dyn Detector> = Box::new(Recorder(Arc::clone(&records), began));
-    (cluster.hurry(boxed), cluster, records)
+    (cluster.accelerate(boxed), cluster, records)
 }
 
 fn take(records: &Records) -> Vec<(&'static str, i64)> {
@@ -72,15 +72,15 @@ fn sample(millis: i64) -> Signal {
     Sample::new("figure", Resource::new(), 1.0, "1", at(millis)).expect("finite").into()
 }
 
-fn observe(hurried: &mut impl Detector, signal: impl Into<Signal>) -> Vec<DateTime<Utc>> {
+fn observe(accelerated: &mut impl Detector, signal: impl Into<Signal>) -> Vec<DateTime<Utc>> {
     let mut findings = Vec::new();
-    hurried.observe(&signal.into(), &mut findings);
+    accelerated.observe(&signal.into(), &mut findings);
     findings.into_iter().map(|finding| finding.at).collect()
 }
 
 #[test]
 fn converts_signals_to_simulated_time_and_findings_back() {
-    let (mut hurried, _cluster, records) = recorder();
+    let (mut accelerated, _cluster, records) = recorder();
     let issue = IssueEvent {
         key: IssueKey::new("recorder", Resource::new()),
         episode: EpisodeId::new(at(0), [0; 10]),
@@ -99,11 +99,11 @@ fn converts_signals_to_simulated_time_and_findings_back() {
     let log = LogRecord::new(Resource::new(), "line", at(2_100));
     let notification = Notification::new("n", "kind", "message", at(2_200));
 
-    assert_eq!(observe(&mut hurried, issue), [at(-3_000), at(-1_500)]);
-    assert_eq!(observe(&mut hurried, sample(2_000)), [at(2_000), at(2_000)]);
-    assert_eq!(observe(&mut hurried, Signal::Views(views)), [at(2_000)]);
-    assert_eq!(observe(&mut hurried, log), [at(2_100)]);
-    assert_eq!(observe(&mut hurried, notification), [at(2_200)]);
+    assert_eq!(observe(&mut accelerated, issue), [at(-3_000), at(-1_500)]);
+    assert_eq!(observe(&mut accelerated, sample(2_000)), [at(2_000), at(2_000)]);
+    assert_eq!(observe(&mut accelerated, Signal::Views(views)), [at(2_000)]);
+    assert_eq!(observe(&mut accelerated, log), [at(2_100)]);
+    assert_eq!(observe(&mut accelerated, notification), [at(2_200)]);
     let expected = [
         ("opened", -6_000),
         ("issue", -3_000),
@@ -118,62 +118,62 @@ fn converts_signals_to_simulated_time_and_findings_back() {
 
 #[test]
 fn signals_without_a_time_stay_the_same() {
-    let (mut hurried, _cluster, records) = recorder();
+    let (mut accelerated, _cluster, records) = recorder();
     let resource = Resource::new().with_node("a");
     for signal in [
         Signal::Gap { resource: resource.clone(), why: "why".to_owned() },
         Signal::Retired { resource: resource.clone(), why: "why".to_owned() },
         Signal::Restored { resource },
     ] {
-        assert_eq!(simulated(&signal, hurried.cluster.scale), signal);
-        assert!(observe(&mut hurried, signal).is_empty());
+        assert_eq!(simulated(&signal, accelerated.cluster.scale), signal);
+        assert!(observe(&mut accelerated, signal).is_empty());
     }
     assert_eq!(take(&records), []);
 }
 
 #[test]
 fn ticks_each_simulated_second() {
-    let (mut hurried, _cluster, records) = recorder();
+    let (mut accelerated, _cluster, records) = recorder();
     let mut findings = Vec::new();
-    hurried.tick(at(0), &mut findings);
-    hurried.tick(at(1_000), &mut findings);
+    accelerated.tick(at(0), &mut findings);
+    accelerated.tick(at(1_000), &mut findings);
     assert_eq!(take(&records), [("tick", 0), ("tick", 1_000), ("tick", 2_000)]);
     assert_eq!(findings.iter().map(|finding| finding.at).collect::<Vec<_>>(), [at(0), at(500), at(1_000)]);
-    observe(&mut hurried, sample(1_700));
+    observe(&mut accelerated, sample(1_700));
     assert_eq!(take(&records), [("tick", 3_000), ("tick", 3_400), ("event", 3_400)]);
-    observe(&mut hurried, sample(1_600));
+    observe(&mut accelerated, sample(1_600));
     assert_eq!(take(&records), [("event", 3_200)], "time does not go back for a late sample");
 }
 
 #[test]
 fn a_large_jump_of_the_clock_is_one_tick() {
-    let (mut hurried, _cluster, records) = recorder();
-    hurried.tick(at(0), &mut Vec::new());
-    hurried.tick(at(3_600_000), &mut Vec::new());
-    hurried.tick(at(0), &mut Vec::new());
+    let (mut accelerated, _cluster, records) = recorder();
+    accelerated.tick(at(0), &mut Vec::new());
+    accelerated.tick(at(3_600_000), &mut Vec::new());
+    accelerated.tick(at(0), &mut Vec::new());
     assert_eq!(take(&records), [("tick", 0), ("tick", 7_200_000), ("tick", 0)]);
 }
 
 #[test]
 fn ticks_wait_for_signals_until_the_end() {
-    let (mut hurried, cluster, records) = recorder();
+    let (mut accelerated, cluster, records) = recorder();
     assert_eq!(cluster.duration(), Duration::from_secs(450));
-    observe(&mut hurried, sample(10_000));
-    hurried.tick(at(60_000), &mut Vec::new());
+    observe(&mut accelerated, sample(10_000));
+    accelerated.tick(at(60_000), &mut Vec::new());
     assert_eq!(take(&records).last(), Some(&("tick", 50_000)), "30 simulated seconds after the last sample");
-    hurried.cluster.position().elapsed = hurried.cluster.story.duration();
-    hurried.tick(at(500_000), &mut Vec::new());
+    accelerated.cluster.position().elapsed = accelerated.cluster.story.duration();
+    accelerated.tick(at(500_000), &mut Vec::new());
     assert_eq!(take(&records).last(), Some(&("tick", 1_000_000)), "the scenario has ended");
 }
 
 #[test]
 fn findings_of_other_detectors_stay_the_same() {
-    let (mut hurried, _cluster, _records) = recorder();
+    let (mut accelerated, _cluster, _records) = recorder();
     let condition = Condition::Unknown { why: String::new() };
     let other = Finding { key: IssueKey::new("other", Resource::new()), condition, at: at(9_999) };
     let mut findings = vec![other.clone()];
-    hurried.observe(&sample(1_000), &mut findings);
-    hurried.tick(at(1_000), &mut findings);
+    accelerated.observe(&sample(1_000), &mut findings);
+    accelerated.tick(at(1_000), &mut findings);
     assert_eq!(findings[0], other);
-    assert_eq!(hurried.kind(), "recorder");
+    assert_eq!(accelerated.kind(), "recorder");
 }

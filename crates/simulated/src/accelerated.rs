@@ -22,8 +22,8 @@ const MAX_TICKS: i64 = 600;
 /// - Before the end of the scenario, ticks are at most 30 simulated seconds ahead of the last sample or round.
 ///   Otherwise a program that is suspended for three seconds would look like a silent cluster.
 ///
-/// [`Cluster::hurry`](crate::Cluster::hurry) creates it.
-pub struct Hurried<D> {
+/// [`Cluster::accelerate`](crate::Cluster::accelerate) creates it.
+pub struct Accelerated<D> {
     detector: D,
     cluster: Arc<Inner>,
     /// The simulated time of the last tick.
@@ -32,7 +32,7 @@ pub struct Hurried<D> {
     last_signal: Option<DateTime<Utc>>,
 }
 
-impl<D: Detector> Hurried<D> {
+impl<D: Detector> Accelerated<D> {
     pub(crate) fn new(detector: D, cluster: Arc<Inner>) -> Self {
         Self { detector, cluster, last_tick: None, last_signal: None }
     }
@@ -69,7 +69,7 @@ impl<D: Detector> Hurried<D> {
     }
 }
 
-impl<D: Detector> Detector for Hurried<D> {
+impl<D: Detector> Detector for Accelerated<D> {
     fn kind(&self) -> &str {
         self.detector.kind()
     }
@@ -100,9 +100,9 @@ impl<D: Detector> Detector for Hurried<D> {
     }
 }
 
-impl<D: Detector> fmt::Debug for Hurried<D> {
+impl<D: Detector> fmt::Debug for Accelerated<D> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Hurried")
+        f.debug_struct("Accelerated")
             .field("kind", &self.detector.kind())
             .field("scale", &self.cluster.scale)
             .finish_non_exhaustive()
