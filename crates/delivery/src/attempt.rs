@@ -68,7 +68,8 @@ impl Attempt {
     pub(crate) fn new(event: &Event, outcome: &Outcome, at: DateTime<Utc>) -> Option<Self> {
         let (about, severity, summary) = match event {
             Event::Issue(issue) => {
-                let (key, episode) = (issue.key.clone().with_annotations(tidegate_event::Labels::new()), issue.episode);
+                let key = issue.key.clone().with_annotations(tidegate_event::Labels::new());
+                let episode = issue.episode;
                 let about = About::Issue { key, episode, sequence: issue.sequence, state: issue.state };
                 (about, issue.severity, &issue.summary)
             }
@@ -86,7 +87,8 @@ impl Attempt {
             Outcome::Failed(error) => (error.kind().to_string(), Some(describe_as(error.context(), error))),
             Outcome::Untouched => ("untouched".to_owned(), None),
         };
-        let (words, summary) = (words.map(|words| shortened(&words, RESPONSE)), shortened(summary, SUMMARY));
+        let words = words.map(|words| shortened(&words, RESPONSE));
+        let summary = shortened(summary, SUMMARY);
         Some(Self { at: time::truncate(at), outcome, words, about, severity, summary })
     }
 

@@ -101,7 +101,8 @@ impl Integration {
                 names if names.is_empty() => "nothing".to_owned(),
                 names => names.join(", "),
             };
-            let (selected, accepted) = (names(self.subscription.kinds()), names(self.sink.profile().kinds()));
+            let selected = names(self.subscription.kinds());
+            let accepted = names(self.sink.profile().kinds());
             let context =
                 format!("the integration `{}` subscribes to {selected}, but its sink accepts {accepted}", self.name);
             return Err(RouterError::new(RouterErrorKind::InvalidSubscription, context));

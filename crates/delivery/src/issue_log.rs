@@ -11,7 +11,8 @@ const TARGET: &str = "tidegate_router::issue_log";
 
 /// Logs that an issue has opened or closed.
 pub fn issue_changed(issue: &IssueEvent) {
-    let (id, summary) = (issue.key.id(), &*issue.summary);
+    let id = issue.key.id();
+    let summary = &*issue.summary;
     if issue.is_closed() {
         tracing::info!(target: TARGET, issue = id, cause = issue.cause, "issue closed: {summary}");
     } else if issue.sequence == 1 {
@@ -27,7 +28,9 @@ pub(crate) fn delivered(integration: &str, issue: &IssueEvent, after: Duration) 
 
 /// Logs that issues are muted.
 pub fn mute_started(mute: &Mute) {
-    let (end, author, reason) = (time::format(mute.end), &*mute.author, &*mute.reason);
+    let end = time::format(mute.end);
+    let author = &*mute.author;
+    let reason = &*mute.reason;
     tracing::info!(target: TARGET, mute = %mute.id, %end, author, reason, "mute started: {}", mute.matcher);
 }
 

@@ -191,7 +191,8 @@ impl Reader {
                     issues.entry(issue.episode).or_insert_with(|| last.unwrap_or(issue).clone());
                 }
                 Event::Notification(notification) => {
-                    let (digest, notification) = (digest(&notification.id), (**notification).clone());
+                    let digest = digest(&notification.id);
+                    let notification = (**notification).clone();
                     let revision = notification.revision;
                     changes.extend(self.notifications.add_digest(digest, revision, Some(notification)).0);
                 }

@@ -210,8 +210,10 @@ impl Record for Mute {
 impl Mute {
     /// Creates a mute that begins now.
     pub fn new(id: impl Into<Name>, matcher: MuteMatcher, now: DateTime<Utc>, end: DateTime<Utc>) -> Self {
-        let (now, end) = (time::truncate(now), time::truncate(end));
-        let (author, reason) = (String::new(), String::new());
+        let now = time::truncate(now);
+        let end = time::truncate(end);
+        let author = String::new();
+        let reason = String::new();
         let annotations = Labels::new();
         Self { id: id.into(), matcher, start: now, end, created_at: now, author, reason, annotations, is_window: false }
     }

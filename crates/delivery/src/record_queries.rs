@@ -83,7 +83,8 @@ impl Records {
             if !issue.is_closed() {
                 "Closed by hand: tidegate no longer reports this issue here. It may persist."
                     .clone_into(&mut closing.cause);
-                (closing.sequence, closing.at) = (issue.sequence.saturating_add(1), now.max(issue.at));
+                closing.sequence = issue.sequence.saturating_add(1);
+                closing.at = now.max(issue.at);
             }
             let delivery = Delivery::new(id, Arc::new(closing.truncated().into())).with_maybe_applied();
             let delivery = Delivery { prior: delivered.receipt, ..delivery };

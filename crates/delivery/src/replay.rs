@@ -105,7 +105,8 @@ impl Records {
         since: DateTime<Utc>,
     ) -> Result<ReplayPlan, RouterError> {
         let failed = |error| store_error("cannot read the events to send again", error);
-        let (name, profile) = (integration.name(), integration.sink().profile());
+        let name = integration.name();
+        let profile = integration.sink().profile();
         let subscription = integration.subscription().clone().limited_to(profile.kinds());
         let events = SavedEvents::load(&**self.state()).await.map_err(failed)?.events;
         let oldest = events.values().map(|event| event.at()).min();

@@ -38,7 +38,8 @@ impl SavedLanes {
         now: DateTime<Utc>,
         changes: &mut Vec<Change>,
     ) -> Result<Self, StoreError> {
-        let (name, profile) = (integration.name(), integration.sink().profile());
+        let name = integration.name();
+        let profile = integration.sink().profile();
         let prefix = format!("{name}/");
         let new = || LaneRecord::new(Position::START, profile.destination().clone());
         let mut saved = LaneRecord::find(state, &alerts_key(name)).await?;
@@ -50,7 +51,9 @@ impl SavedLanes {
         if saved.is_some() {
             removed.remove(name);
         } else if let Some(renamed) = removed.take_over(state, name, profile.destination(), changes).await? {
-            (saved, records, is_changing) = (Some(new()), renamed, true);
+            saved = Some(new());
+            records = renamed;
+            is_changing = true;
         }
         let mut alerts =
             AlertLane::new(name.clone(), integration.subscription().clone(), profile, integration.policy());
@@ -87,7 +90,8 @@ impl BatchLane {
         integration: &Integration,
         changes: &mut Vec<Change>,
     ) -> Result<Option<Self>, StoreError> {
-        let (name, profile) = (integration.name().clone(), integration.sink().profile());
+        let name = integration.name().clone();
+        let profile = integration.sink().profile();
         let saved = LaneRecord::find(state, &batch_key(&name)).await?;
         if !integration.has_batch_lane() {
             changes.extend(saved.map(|_| Change::delete(Space::Lane, batch_key(&name))));
@@ -99,7 +103,8 @@ impl BatchLane {
         let record = record.unwrap_or_else(|| LaneRecord::new(end, profile.destination().clone()));
         // It may just have been deleted, with an integration of this name.
         changes.push(record.put(batch_key(&name)));
-        let (subscription, policy) = (integration.subscription().clone(), integration.policy());
+        let subscription = integration.subscription().clone();
+        let policy = integration.policy();
         let lane = Self::resume(name, subscription, profile, policy, record.position, end);
         Ok(Some(lane.of_log(bulk_number, record.rewound)))
     }

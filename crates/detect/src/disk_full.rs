@@ -66,7 +66,8 @@ impl DiskFullSoon {
             self.settings.remedy.observe(sample);
             return self.volumes.observe_list(&crate::list::VOLUMES, sample, findings);
         }
-        let (at, value) = (sample.at.timestamp_millis(), sample.value());
+        let at = sample.at.timestamp_millis();
+        let value = sample.value();
         let verdict = self.volumes.update(&sample.resource, at, |volume, times| {
             let pair = &mut volume.state.pair;
             let quotient =

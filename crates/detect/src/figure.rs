@@ -128,7 +128,8 @@ mod tests {
 
     #[test]
     fn names_the_resource_of_an_issue() {
-        let (node, nowhere) = (Resource::new().with_node("a"), Resource::new());
+        let node = Resource::new().with_node("a");
+        let nowhere = Resource::new();
         let volume = node.clone().with_part("/var");
         assert_eq!([on(&node), on(&volume), on(&nowhere)], [" on node a", " at /var on node a", ""]);
         assert_eq!([disk(&node), disk(&volume), disk(&nowhere)], ["Disk on node a", "Disk /var on node a", "Disk"]);

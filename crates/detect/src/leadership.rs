@@ -83,7 +83,8 @@ impl Tracked<Leadership> {
             state.quiet_since = Some(at);
         }
         let quiet = at - *state.quiet_since.get_or_insert(at);
-        let (changes, is_open) = (state.changes.len(), self.is_open());
+        let changes = state.changes.len();
+        let is_open = self.is_open();
         if is_open && quiet >= within {
             self.close();
             return Some(Verdict::Cleared { leader: leader.clone() });
@@ -101,7 +102,8 @@ impl Tracked<Leadership> {
 impl UnstableLeadershipBuilder {
     /// Sets how many changes within which time open the issue. Default: 3 within 15 minutes.
     pub fn with_open(mut self, changes: u32, within: Duration) -> Self {
-        (self.changes, self.within) = (changes, within);
+        self.changes = changes;
+        self.within = within;
         self
     }
 
@@ -177,7 +179,8 @@ impl UnstableLeadership {
     fn round(&mut self, views: &ClusterViews, findings: &mut Vec<Finding>) {
         let Some(leader) = leader(views) else { return };
         let settings = &self.settings;
-        let (limit, within) = (usize::try_from(settings.changes).unwrap_or(usize::MAX), to_ms(settings.within));
+        let limit = usize::try_from(settings.changes).unwrap_or(usize::MAX);
+        let within = to_ms(settings.within);
         let at = views.at.timestamp_millis();
         let verdict = self.clusters.update(&views.resource, at, |cluster, times| {
             if cluster.advance(times) { cluster.lead(leader, at, limit, within) } else { None }

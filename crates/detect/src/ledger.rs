@@ -175,7 +175,8 @@ impl Ledger {
             }
             Condition::Met(details) => {
                 let entry = self.open.get_mut(&key)?;
-                let (is_back, content) = (entry.gone.take().is_some(), Content::of(&key, details, entry.is_unstable));
+                let is_back = entry.gone.take().is_some();
+                let content = Content::of(&key, details, entry.is_unstable);
                 let is_steady = self.is_steady && key.origin() == Origin::Own;
                 let content = if is_steady { entry.with_steady_severity(content, at) } else { content };
                 self.update(&key, content, is_back, at)
@@ -328,7 +329,9 @@ impl Ledger {
         if entry.last.severity != event.severity {
             entry.lower = None;
         }
-        (entry.last, entry.emitted_at, entry.pending) = (event.clone(), emitted_at, None);
+        entry.last = event.clone();
+        entry.emitted_at = emitted_at;
+        entry.pending = None;
         if entry.is_waiting() {
             self.waiting.insert(event.key.clone());
         }

@@ -123,7 +123,8 @@ mod tests {
 
     #[test]
     fn keeps_the_resource_and_time_of_the_measurement() {
-        let (used, size) = (sample("system.memory.used", 1.0, 7), sample("system.memory.total", 2.0, 7));
+        let used = sample("system.memory.used", 1.0, 7);
+        let size = sample("system.memory.total", 2.0, 7);
         let mut out = Vec::new();
         let mut ratios = Ratios::standard();
         ratios.observe(&size, &mut out);

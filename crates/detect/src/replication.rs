@@ -86,7 +86,8 @@ impl ReplicationLag {
     }
 
     fn node(&mut self, nodes: &Nodes<'_>, lag: Lag, at: DateTime<Utc>, findings: &mut Vec<Finding>) {
-        let (resource, ms) = (nodes.resource, at.timestamp_millis());
+        let resource = nodes.resource;
+        let ms = at.timestamp_millis();
         let round =
             |node: &mut Tracked<Follower>, times: Times| node.advance(times).then(|| node.round(&self.rules, lag, ms));
         // A leader is only updated if it has a state from when it was a follower.

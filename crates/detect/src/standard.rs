@@ -134,12 +134,14 @@ fn memory(resource: &Resource) -> String {
 impl Wording for Usage {
     fn summary(&self, figures: &Figures<'_>) -> String {
         let share = distinct_percent(figures.value, &figures.limits());
-        let (subject, limit) = ((self.subject)(figures.resource), self.limit(figures.open));
+        let subject = (self.subject)(figures.resource);
+        let limit = self.limit(figures.open);
         format!("{subject} is {share} {} (limit {limit})", self.state)
     }
 
     fn cause(&self, figures: &Figures<'_>) -> String {
-        let (used, size) = (bytes(figures.numerator), bytes(figures.denominator));
+        let used = bytes(figures.numerator);
+        let size = bytes(figures.denominator);
         let share = distinct_percent(figures.value, &figures.limits());
         format!("{used} of {size} used ({share}, {}).", limits(self, figures))
     }

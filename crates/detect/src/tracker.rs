@@ -282,7 +282,8 @@ impl<T: State> Tracker<T> {
 
     /// Removes resources that have been silent for long. Returns the newly silent ones, sorted.
     fn expire(&mut self, now: i64) -> Vec<Resource> {
-        let (mut silent, mut expired) = (Vec::new(), Vec::new());
+        let mut silent = Vec::new();
+        let mut expired = Vec::new();
         self.next_check = i64::MAX;
         self.full = false;
         for (resource, tracked) in &mut self.resources {
@@ -327,7 +328,8 @@ impl<T: State> Tracked<T> {
     /// continues where it stopped.
     pub(crate) fn advance_unordered(&mut self, times: Times) {
         let received_at = if times.is_ticking { times.received_at } else { NEXT_TICK };
-        (self.last, self.received_at) = (self.last.max(Some(times.at)), received_at);
+        self.last = self.last.max(Some(times.at));
+        self.received_at = received_at;
     }
 
     pub(crate) fn is_open(&self) -> bool {

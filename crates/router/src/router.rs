@@ -228,7 +228,8 @@ impl RouterBuilder {
         let (intake_queue, inbox) = IntakeQueue::new();
         let (sender, requests) = mpsc::channel(16);
         let (stop, stopping) = watch::channel(false);
-        let (state, readings) = (Arc::downgrade(&self.state), self.readings.clone());
+        let state = Arc::downgrade(&self.state);
+        let readings = self.readings.clone();
         let started = Arc::default();
         let guide = self.guide.clone();
         let handle = Handle { intake_queue, requests: sender, stop, started, state, readings, detected, guide };
@@ -287,7 +288,8 @@ impl Router {
     pub async fn run(self) -> Result<Leftover, RouterError> {
         let Self { parts, handle, channels } = self;
         handle.started.store(true, Ordering::Relaxed);
-        let (queue, grace) = (handle.intake_queue.clone(), parts.grace);
+        let queue = handle.intake_queue.clone();
+        let grace = parts.grace;
         let ended = Engine::start(parts).await?.run(channels, queue, grace).await;
         // A router without any other handle runs on.
         drop(handle);

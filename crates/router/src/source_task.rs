@@ -38,7 +38,8 @@ impl SourceTask {
             let flow = AssertUnwindSafe(self.flow(cursor, &mut failures)).catch_unwind().await;
             // After a panic, the source is opened again.
             let Ok(error) = flow.unwrap_or_else(|_| Ok(Some(unreachable("the source panicked")))) else { return };
-            let (has_failed, (resume, resumed)) = (error.is_some(), oneshot::channel());
+            let has_failed = error.is_some();
+            let (resume, resumed) = oneshot::channel();
             if self.queue.send(Input::Closed { source: self.number, error, resume }).await.is_err() {
                 return;
             }

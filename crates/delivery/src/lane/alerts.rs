@@ -227,7 +227,8 @@ impl AlertLane {
 
     /// Returns the most events for the next call.
     fn batch_size(&self, now: DateTime<Utc>) -> usize {
-        let (batch, calls) = (self.profile.batch(), self.profile.concurrency());
+        let batch = self.profile.batch();
+        let calls = self.profile.concurrency();
         match (self.profile.has_separate_requests(), self.profile.rate()) {
             (false, _) => batch,
             (true, Some(_)) => 1,

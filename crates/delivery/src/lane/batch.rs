@@ -140,8 +140,12 @@ impl BatchLane {
         // The results of running calls are ignored.
         self.tickets.values_mut().for_each(Vec::clear);
         self.items.clear();
-        (self.bytes, self.free_bytes, self.passed) = (0, 0, 0);
-        (self.position, self.attempted_to, self.held_until) = (first, end, None);
+        self.bytes = 0;
+        self.free_bytes = 0;
+        self.passed = 0;
+        self.position = first;
+        self.attempted_to = end;
+        self.held_until = None;
         self.again = Again::default();
         self.rewound = Some(Rewound { until, salt });
         self.saving.take_if(|saving| matches!(saving, Saving::Cursor(_)));

@@ -191,7 +191,8 @@ impl Entry {
     /// Returns whether the next event is the first one of an issue, or its repetition.
     pub(super) fn has_new_issue(&self) -> bool {
         let is_first = |(episode, waiting): (&Episode, &Waiting)| {
-            let (step, delivered) = (waiting.step(), &episode.delivered);
+            let step = waiting.step();
+            let delivered = &episode.delivered;
             !step.closes && delivered.accepted.is_none() && [0, step.order].contains(&delivered.order)
         };
         matches!(self.subject, Subject::Issue(_)) && self.head().is_some_and(is_first)

@@ -95,7 +95,9 @@ impl IssueLane {
         records: &[(String, Bytes)],
     ) -> (Self, Vec<StoreError>) {
         let mut lane = Self::begin(integration, subscription, profile, policy, position, &Openings::default());
-        (lane.journal.position, lane.end, lane.saved) = (position, end, Some(position));
+        lane.journal.position = position;
+        lane.end = end;
+        lane.saved = Some(position);
         let prefix = format!("{}/{EVENTS}", lane.integration);
         let mut unreadable = Vec::new();
         let (events, others): (Vec<_>, Vec<_>) = records.iter().partition(|(key, _)| key.starts_with(&prefix));

@@ -36,7 +36,8 @@ impl JournalLane {
         end: Position,
         now: DateTime<Utc>,
     ) -> Result<Option<Self>, StoreError> {
-        let (name, profile) = (integration.name(), integration.sink().profile());
+        let name = integration.name();
+        let profile = integration.sink().profile();
         let is_here = |lane: &Lane| lane.destination == *profile.destination();
         let (position, issues_from) = match Lane::find(state, &alerts_key(name)).await?.filter(is_here) {
             Some(lane) => (lane.position, lane.since),

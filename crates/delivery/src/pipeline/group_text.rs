@@ -55,8 +55,8 @@ pub(super) fn describe(key: &IssueKey, members: &Members, ended: &[GroupedAlert]
         ended.iter().all(|alert| of(alert).value(name) == Some(value))
     };
     let (labels, annotations) = members.shared().unwrap_or_else(|| {
-        let (labels, annotations) =
-            first.map(|alert| (alert.labels.clone(), alert.annotations.clone())).unwrap_or_default();
+        let labels = first.map(|alert| alert.labels.clone()).unwrap_or_default();
+        let annotations = first.map(|alert| alert.annotations.clone()).unwrap_or_default();
         (labels, retain(&annotations, |name, value| is_shared(|alert| &alert.annotations, name, value)))
     });
     let labels = retain(&labels, |name, value| is_shared(|alert| &alert.labels, name, value));

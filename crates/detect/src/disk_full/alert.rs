@@ -63,7 +63,8 @@ pub(super) fn no_trend() -> Condition {
 }
 
 pub(super) fn cleared(settings: &DiskFullSoonBuilder, estimate: &Estimate) -> Condition {
-    let (above, held) = (duration(settings.close_above()), held(settings, "for"));
+    let above = duration(settings.close_above());
+    let held = held(settings, "for");
     let cause = format!("{} More than {above} left{held}.", measured(estimate, ""));
     Condition::Cleared { cause, evidence: evidence(estimate, settings.open()) }
 }

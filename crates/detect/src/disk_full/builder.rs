@@ -60,7 +60,8 @@ impl DiskFullSoonBuilder {
     /// Sets the time left above which the issue closes, and how long it must stay above. It cannot be below the opening
     /// limit. Default: 6 hours, for 10 minutes.
     pub fn with_close(mut self, above: Duration, held: Duration) -> Self {
-        (self.close_above, self.close_after) = (above, held);
+        self.close_above = above;
+        self.close_after = held;
         self
     }
 
@@ -213,12 +214,14 @@ impl DiskFullSoonBuilder {
         at_least("close.above", self.close_above, "open.below", self.open)?;
         at_least("window", self.window, "min_data", self.min_data)?;
         if let Some(critical) = self.critical.filter(|critical| *critical > self.open) {
-            let (critical, open) = (duration(critical), duration(self.open));
+            let critical = duration(critical);
+            let open = duration(self.open);
             let context = format!("critical is {critical}; it must be at most open.below, which is {open}");
             return Err(DetectError::new(DetectErrorKind::Contradiction, context));
         }
         if self.window > self.min_data.saturating_mul(MAX_WINDOW_RATIO) {
-            let (least, window) = (duration(self.window / MAX_WINDOW_RATIO), duration(self.window));
+            let least = duration(self.window / MAX_WINDOW_RATIO);
+            let window = duration(self.window);
             let min_data = duration(self.min_data);
             let context = format!("min_data is {min_data}; for a window of {window} it must be at least {least}");
             return Err(DetectError::new(DetectErrorKind::Contradiction, context));
@@ -231,7 +234,8 @@ fn at_least(field: &str, value: Duration, other: &str, least: Duration) -> Resul
     if value >= least {
         return Ok(());
     }
-    let (value, least) = (duration(value), duration(least));
+    let value = duration(value);
+    let least = duration(least);
     let context = format!("{field} is {value}; it must be at least {other}, which is {least}");
     Err(DetectError::new(DetectErrorKind::Contradiction, context))
 }

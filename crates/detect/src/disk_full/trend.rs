@@ -61,7 +61,8 @@ struct Fit {
 impl Fit {
     fn add(&mut self, at: f64, used: f64) {
         self.count += 1.0;
-        let (before_at, before_used) = (at - self.at, used - self.used);
+        let before_at = at - self.at;
+        let before_used = used - self.used;
         self.at += before_at / self.count;
         self.used += before_used / self.count;
         self.at_at += before_at * (at - self.at);
@@ -102,7 +103,9 @@ impl Points {
     /// Returns the lines through the latest points, from a length of `least` up to all points.
     fn lines(&self, least: i64) -> impl Iterator<Item = Line> {
         let end = self.points.back().map_or(0, |point| point.at);
-        let (mut fit, mut gap, mut newer) = (Fit::default(), 0, end);
+        let mut fit = Fit::default();
+        let mut gap = 0;
+        let mut newer = end;
         self.points.iter().rev().enumerate().filter_map(move |(number, point)| {
             fit.add((point.at - end) as f64, point.used);
             gap = gap.max(newer - point.at);

@@ -62,7 +62,8 @@ impl Estimate {
     fn new(rules: &Rules, line: Line, space: Quotient) -> Self {
         let free = (space.denominator - space.numerator - CHUNK).max(0.0);
         let left = if line.rate > 0.0 { free / line.rate } else { f64::INFINITY };
-        let (used, size) = (space.numerator, space.denominator);
+        let used = space.numerator;
+        let size = space.denominator;
         let estimate = Self { line, left, used, size, severity: rules.severity, recovering: false };
         let is_critical = rules.critical.is_some_and(|critical| left < critical || estimate.is_full());
         if is_critical { Self { severity: Severity::Critical, ..estimate } } else { estimate }

@@ -45,7 +45,8 @@ enum Observation {
 
 fn resources() -> Vec<Resource> {
     let cluster = Resource::new().with_cluster("c");
-    let (a, b) = (cluster.clone().with_node("a"), cluster.clone().with_node("b"));
+    let a = cluster.clone().with_node("a");
+    let b = cluster.clone().with_node("b");
     vec![a.clone().with_part("/"), a, b, cluster]
 }
 
@@ -138,7 +139,8 @@ impl World {
         for (resource, why) in retired {
             assert_eq!(ledger.retire(&resource, &why, self.at()), [], "its issues were closed before");
         }
-        let (before, after) = (self.ledger.open().collect::<Vec<_>>(), ledger.open().collect::<Vec<_>>());
+        let before = self.ledger.open().collect::<Vec<_>>();
+        let after = ledger.open().collect::<Vec<_>>();
         assert_eq!(before, after, "the same issues are open");
         self.ledger = ledger;
     }

@@ -54,7 +54,8 @@ fn problem(record: &LogRecord) -> Option<Problem> {
     if !exits && record.level != Some(LogLevel::Fatal) {
         return None;
     }
-    let (severity, summary) = (Severity::Critical, "Fatal error");
+    let severity = Severity::Critical;
+    let summary = "Fatal error";
     Some(Problem { severity, summary, cause: explain(record), repeats: exits })
 }
 

@@ -172,7 +172,8 @@ impl Outages {
 
     /// Processes a sign that a node is running: closes its issue if there was no other line for long enough.
     fn runs(&mut self, resource: &Resource, at: DateTime<Utc>, clock: Clock, findings: &mut Vec<Finding>) {
-        let (enough, subject) = (to_ms(self.settings.quiet), self.subject);
+        let enough = to_ms(self.settings.quiet);
+        let subject = self.subject;
         let resolved = |issue: &mut LoggedIssue| {
             let quiet = issue.quiet(clock, at.timestamp_millis());
             let quiet = (quiet >= enough).then(|| span(TimeDelta::milliseconds(quiet)))?;

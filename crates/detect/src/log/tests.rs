@@ -90,7 +90,8 @@ fn scavenge_issue_opens_on_failure_and_closes_on_completion() {
 #[test]
 fn scavenge_issue_closes_at_level_information() {
     // The lines that a node logs at Information or above.
-    let (begin, end) = ("SCAVENGING: Acquired the chunks lock", "SCAVENGING: Released the chunks lock");
+    let begin = "SCAVENGING: Acquired the chunks lock";
+    let end = "SCAVENGING: Released the chunks lock";
     let failed = [Line(0, begin), Line(1, FAILED), Line(2, end)];
     assert_eq!(scavenge(&failed), ["1 met"]);
     let then = |steps: &[Step]| scavenge(&[&failed, steps].concat());
@@ -238,7 +239,8 @@ proptest! {
     #[test]
     fn scavenge_issue_is_open_exactly_after_a_failure(steps in steps()) {
         let mut detector = ScavengeFailed::new();
-        let (mut open, mut failed_at) = (false, i64::MIN);
+        let mut open = false;
+        let mut failed_at = i64::MIN;
         for step in &steps {
             let cleared = play(&mut detector, std::slice::from_ref(step))
                 .iter()
@@ -246,7 +248,8 @@ proptest! {
             let should_clear = open && matches!(step, Line(now, COMPLETED) if *now > failed_at);
             prop_assert_eq!(cleared, should_clear);
             if let Line(now, FAILED) = step {
-                (open, failed_at) = (true, *now);
+                open = true;
+                failed_at = *now;
             }
             open &= !should_clear;
             prop_assert_eq!(detector.nodes.len(), usize::from(open));

@@ -106,9 +106,11 @@ impl ReplicationLagBuilder {
         for (side, rule, limit) in [("open", self.open, "above"), ("close", self.close, "below")] {
             rule.check(side, limit, "rounds")?;
         }
-        let (open, close) = (self.open.limit(), self.close.limit());
+        let open = self.open.limit();
+        let close = self.close.limit();
         if close > open {
-            let (close, open) = (bytes(close), bytes(open));
+            let close = bytes(close);
+            let open = bytes(open);
             let context = format!("close.below is {close}; it must be at most open.above, which is {open}");
             return Err(DetectError::new(DetectErrorKind::Contradiction, context));
         }

@@ -126,7 +126,8 @@ impl Threshold {
     /// `MaxProjectionStateSize`. Opens above 50 %, below which KurrentDB does not report it. Severity: warning, critical from
     /// 90 %.
     pub fn projection_state_size() -> ThresholdBuilder {
-        let (size, limit) = ("kurrentdb.projection_state_size", "kurrentdb.projection_state_size_bound");
+        let size = "kurrentdb.projection_state_size";
+        let limit = "kurrentdb.projection_state_size_bound";
         let measure = Measure::ratio("tidegate.projection_state_usage", size, limit, "By")
             .with_common_denominator("bound", "LIMIT")
             .with_part("partition {partition} of projection {projection}")
@@ -250,7 +251,8 @@ struct Parked;
 
 impl Wording for Parked {
     fn summary(&self, figures: &Figures<'_>) -> String {
-        let (resource, count) = (capitalized(&figures.resource.to_string()), number(figures.value));
+        let resource = capitalized(&figures.resource.to_string());
+        let count = number(figures.value);
         format!("{resource} has {count} parked {}", if count == "1" { "message" } else { "messages" })
     }
 
@@ -275,7 +277,8 @@ impl Seconds {
 
 impl Wording for Seconds {
     fn summary(&self, figures: &Figures<'_>) -> String {
-        let (resource, limit) = (on(figures.resource), self.limit(figures.open));
+        let resource = on(figures.resource);
+        let limit = self.limit(figures.open);
         format!("{}{resource} is {} (limit {limit})", self.subject, Self::value(figures))
     }
 

@@ -195,7 +195,8 @@ impl ThresholdBuilder {
     fn check_limits(&self) -> Result<(), DetectError> {
         self.open.check("open", "above", "samples")?;
         self.close.check("close", "below", "samples")?;
-        let (open, close) = (self.open.limit(), self.close.limit());
+        let open = self.open.limit();
+        let close = self.close.limit();
         if close > open {
             let context = format!("close.below is {close}; it must be at most open.above, which is {open}");
             return Err(DetectError::new(DetectErrorKind::Contradiction, context));
@@ -203,7 +204,8 @@ impl ThresholdBuilder {
         let Some(critical) = self.critical else { return Ok(()) };
         finite("critical", critical)?;
         if critical < open {
-            let (critical, open) = (decimal(critical), decimal(open));
+            let critical = decimal(critical);
+            let open = decimal(open);
             let context = format!("critical is {critical}; it must be at least open.above, which is {open}");
             return Err(DetectError::new(DetectErrorKind::Contradiction, context));
         }
@@ -219,7 +221,8 @@ pub(crate) fn check_stale_after(stale_after: Duration, interval: Option<Duration
     }
     match interval {
         Some(interval) if stale_after < interval.saturating_mul(3) => {
-            let (stale_after, least) = (duration(stale_after), duration(interval.saturating_mul(3)));
+            let stale_after = duration(stale_after);
+            let least = duration(interval.saturating_mul(3));
             let context = format!(
                 "stale_after is {stale_after}; it must be at least {least}, three times the source's interval of {}",
                 duration(interval)

@@ -24,7 +24,8 @@ impl Series {
     /// Sets the reason for the value. A new one updates an open issue.
     pub(super) fn explain(&mut self, reason: Option<Name>) {
         if self.reason != reason {
-            (self.reason, self.reported) = (reason, None);
+            self.reason = reason;
+            self.reported = None;
         }
     }
 
@@ -74,7 +75,8 @@ impl Tracked<Series> {
             return Verdict::Same;
         }
         self.state.sequence.end();
-        (self.state.reported, self.state.former_limit) = (Some(Box::new(quotient)), None);
+        self.state.reported = Some(Box::new(quotient));
+        self.state.former_limit = None;
         self.open(at);
         Verdict::Met
     }

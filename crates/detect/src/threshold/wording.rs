@@ -78,12 +78,14 @@ pub(super) struct Plain {
 
 impl Wording for Plain {
     fn summary(&self, figures: &Figures<'_>) -> String {
-        let (subject, value) = (capitalized(&self.subject), distinct(figures.value, &figures.limits()));
+        let subject = capitalized(&self.subject);
+        let value = distinct(figures.value, &figures.limits());
         format!("{subject}{} is {value} (limit {})", on(figures.resource), self.limit(figures.open))
     }
 
     fn cause(&self, figures: &Figures<'_>) -> String {
-        let (subject, value) = (capitalized(&self.subject), distinct(figures.value, &figures.limits()));
+        let subject = capitalized(&self.subject);
+        let value = distinct(figures.value, &figures.limits());
         format!("{subject} {value} ({}).", limits(self, figures))
     }
 

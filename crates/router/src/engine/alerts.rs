@@ -181,9 +181,11 @@ impl Alerts {
             let sender = SenderId::of(alert);
             let has_start = alert.starts_at.is_some();
             let report = Report { key, sender, starts_at, ends_at, has_start, now, timeout, delayed_from };
-            if !self.update(report, ledger, &mut effects)
-                && let Err(limit) = self.begin(report, ledger, &mut effects)
-            {
+            let was_open = self.update(report, ledger, &mut effects);
+            if was_open {
+                continue;
+            }
+            if let Err(limit) = self.begin(report, ledger, &mut effects) {
                 refused.get_or_insert(Refusal { count: 0, limit }).count += 1;
             }
         }
@@ -291,7 +293,10 @@ impl Alerts {
         }
         record.ends_at = report.expires_at();
         record.senders.fire(report.sender, ends_at, record.ends_at);
-        effects.changes.extend((!has_ended).then(|| record.save(&id)));
+        // An alert that has ended is saved when it closes, below.
+        if !has_ended {
+            effects.changes.push(record.save(&id));
+        }
         self.log_unknown_severity(key);
         let mut open = OpenAlert::new(key.clone(), record);
         open.render(key, &self.settings, ledger, now, effects);

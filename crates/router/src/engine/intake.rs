@@ -143,7 +143,8 @@ impl Engine {
         let is_behind = !self.bulk.is_done() || self.state.unsaved().any(|changes| changes.lines.due().is_some());
         let now = self.now();
         if let Some(source) = source.and_then(|source| self.sources.get_mut(source)) {
-            (source.unavailable, source.last_data_at) = (None, Some(now));
+            source.unavailable = None;
+            source.last_data_at = Some(now);
             if let Some(cursor) = intake.cursor {
                 source.number += 1;
                 source.cursor = Some(cursor.clone());
@@ -358,7 +359,8 @@ impl Engine {
 
     /// Completes the acknowledgements that need not wait for the integrations any more.
     pub(super) fn complete_paced(&mut self) {
-        let (now, integrations) = (self.now(), &self.integrations);
+        let now = self.now();
+        let integrations = &self.integrations;
         self.pace.complete(self.stores.bulk.is_filling(), now, |name| integrations.get(name)?.read_to(now));
     }
 }

@@ -110,7 +110,8 @@ impl IntegrationState {
 
     /// Applies a changed configuration with the same destination. Running deliveries continue.
     pub(super) fn configure(&mut self, integration: Integration, settings: u64, gate: Gate, now: DateTime<Utc>) {
-        (self.settings, self.has_answered) = (settings, false);
+        self.settings = settings;
+        self.has_answered = false;
         self.alerts.configure(&integration);
         self.alerts.end_backoff(now);
         self.batch.iter_mut().for_each(|batch| batch.configure(&integration));
@@ -157,12 +158,14 @@ impl IntegrationState {
         tasks: &mut Tasks,
         work: impl Future<Output = TaskResult> + Send + 'static,
     ) -> AbortHandle {
-        let (integration, settings) = (self.integration.name().clone(), self.settings);
+        let integration = self.integration.name().clone();
+        let settings = self.settings;
         tasks.spawn(async move { Done { integration, settings, output: work.await } })
     }
 
     fn deliver(&self, tasks: &mut Tasks, lane: Lane, ticket: Ticket, batch: Vec<Delivery>) {
-        let (sink, timeout) = (Arc::clone(self.integration.sink()), self.integration.policy().delivery_timeout());
+        let sink = Arc::clone(self.integration.sink());
+        let timeout = self.integration.policy().delivery_timeout();
         self.spawn(tasks, async move {
             let began = Instant::now();
             let result = call(sink.deliver(&batch), timeout).await;
@@ -212,7 +215,9 @@ impl IntegrationState {
         let Some(batch) = self.batch.as_ref().filter(|batch| self.reading.is_none() && batch.room() > 0) else {
             return;
         };
-        let (bulk, from, max_bytes) = (Arc::clone(bulk), batch.position(), batch.room().min(READ_BYTES));
+        let bulk = Arc::clone(bulk);
+        let from = batch.position();
+        let max_bytes = batch.room().min(READ_BYTES);
         self.reading = Some(self.spawn(tasks, async move {
             let chunk = bulk.read(from, max_bytes).await;
             if chunk.is_err() {
@@ -230,7 +235,8 @@ impl IntegrationState {
         }
         self.gate.probed(now);
         self.is_probing = true;
-        let (sink, timeout) = (Arc::clone(self.integration.sink()), self.integration.policy().delivery_timeout());
+        let sink = Arc::clone(self.integration.sink());
+        let timeout = self.integration.policy().delivery_timeout();
         self.spawn(tasks, async move { TaskResult::Probed(call(sink.probe(), timeout).await) });
         None
     }
@@ -295,7 +301,8 @@ impl IntegrationState {
     }
 
     fn log_health(&mut self) {
-        let (health, integration) = (self.gate.health(), self.integration.name());
+        let health = self.gate.health();
+        let integration = self.integration.name();
         if std::mem::replace(&mut self.last_health, discriminant(&health)) == discriminant(&health) {
             return;
         }
@@ -337,7 +344,8 @@ impl Engine {
     pub(super) fn act_integrations(&mut self, now: DateTime<Utc>) -> Wake {
         // New tasks start in the entered runtime.
         let _entered = self.sink_runtime.as_ref().map(tokio::runtime::Handle::enter);
-        let (tasks, durable) = (&mut self.tasks, self.state.durable());
+        let tasks = &mut self.tasks;
+        let durable = self.state.durable();
         let mut wake = None;
         for (name, integration) in &mut self.integrations {
             // The calls before a removal or another destination must not overlap with new ones.

@@ -133,7 +133,8 @@ impl Engine {
     ) -> Result<Leftover, RouterError> {
         let mut sources = JoinSet::new();
         for (number, state) in self.sources.iter().enumerate() {
-            let (source, resting) = (Arc::clone(&state.source), state.resting.subscribe());
+            let source = Arc::clone(&state.source);
+            let resting = state.resting.subscribe();
             let task = SourceTask { number, source, queue: queue.clone(), random: self.random.fork(), resting };
             sources.spawn(task.run(state.cursor.clone()));
         }
@@ -141,7 +142,8 @@ impl Engine {
         let mut seconds = tokio::time::interval(Duration::from_secs(1));
         seconds.set_missed_tick_behavior(MissedTickBehavior::Skip);
         loop {
-            let (wake, has_room) = (self.act(), self.has_room());
+            let wake = self.act();
+            let has_room = self.has_room();
             tokio::select! {
                 biased;
                 // The router keeps a handle, so this is no error.
@@ -180,7 +182,8 @@ impl Engine {
         self.integrations.values_mut().filter_map(|integration| integration.batch.as_mut()).for_each(BatchLane::flush);
         let mut delivered_at = None;
         loop {
-            let (wake, now) = (self.act(), self.now());
+            let wake = self.act();
+            let now = self.now();
             if now >= deadline || self.integrations.values().all(|integration| integration.is_flushed(end, now)) {
                 let is_saved = self.state.is_done() && self.bulk.is_done();
                 if is_saved || now >= later(*delivered_at.get_or_insert(now), LAST_SAVE) {
@@ -275,7 +278,8 @@ impl Engine {
             });
         }
         if self.bulk.is_ready() {
-            let (bulk, mark) = (Arc::clone(&self.stores.bulk), self.stores.bulk_mark());
+            let bulk = Arc::clone(&self.stores.bulk);
+            let mark = self.stores.bulk_mark();
             self.bulk.start(now, |lines| {
                 let marks = lines.marks.iter().cloned().chain([mark]).collect();
                 let append = Append::new().with_events(lines.events.clone()).with_marks(marks);

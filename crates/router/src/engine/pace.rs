@@ -32,8 +32,16 @@ pub(super) struct Paced {
 struct Backlog {
     end: Position,
     subscribers: Vec<Name>,
-    /// The waiting acknowledgements with the end of the log at that time, oldest first.
-    held: VecDeque<(Paced, Position, DateTime<Utc>)>,
+    /// The waiting acknowledgements, oldest first.
+    held: VecDeque<HeldAck>,
+    since: DateTime<Utc>,
+}
+
+#[derive(Debug)]
+struct HeldAck {
+    paced: Paced,
+    /// The end of its lines in the bulk log.
+    end: Position,
     since: DateTime<Utc>,
 }
 
@@ -49,8 +57,9 @@ impl Pace {
         for paced in paced {
             let new = || Backlog { end, subscribers: Vec::new(), held: VecDeque::new(), since: now };
             let backlog = self.backlogs.entry(paced.source).or_insert_with(new);
-            (backlog.end, backlog.subscribers) = (end, paced.subscribers.clone());
-            backlog.held.push_back((paced, end, now));
+            backlog.end = end;
+            backlog.subscribers.clone_from(&paced.subscribers);
+            backlog.held.push_back(HeldAck { paced, end, since: now });
         }
     }
 
@@ -70,13 +79,12 @@ impl Pace {
         self.backlogs.retain(|_, backlog| {
             let has_caught_up = is_read(&backlog.subscribers, backlog.end);
             let is_free = !is_filling || has_caught_up || has_passed(MAX_SLOWDOWN, backlog.since);
-            while let Some((paced, end, since)) = backlog.held.front()
-                && (is_free
-                    || backlog.held.len() > MAX_HELD_ACKS
-                    || has_passed(MAX_WAIT, *since)
-                    || is_read(&paced.subscribers, *end))
-            {
-                backlog.held.pop_front().into_iter().for_each(|(paced, ..)| paced.ack.complete());
+            let is_due =
+                |held: &HeldAck| has_passed(MAX_WAIT, held.since) || is_read(&held.paced.subscribers, held.end);
+            loop {
+                let is_full = backlog.held.len() > MAX_HELD_ACKS;
+                let Some(held) = backlog.held.pop_front_if(|held| is_free || is_full || is_due(held)) else { break };
+                held.paced.ack.complete();
             }
             !has_caught_up
         });
@@ -85,6 +93,8 @@ impl Pace {
     /// Completes all acknowledgements. Their lines are durable.
     pub(super) fn complete_all(&mut self) {
         let backlogs = std::mem::take(&mut self.backlogs).into_values();
-        backlogs.flat_map(|backlog| backlog.held).for_each(|(paced, ..)| paced.ack.complete());
+        for held in backlogs.flat_map(|backlog| backlog.held) {
+            held.paced.ack.complete();
+        }
     }
 }

@@ -75,7 +75,8 @@ impl Engine {
         let Some(source) = self.sources.get_mut(source).filter(|source| !*source.resting.borrow()) else { return };
         let why = source_error_text(error);
         tracing::warn!(source = %source.name, why, "the source is unavailable; trying again with backoff");
-        (source.opened_at, source.has_issue) = (None, true);
+        source.opened_at = None;
+        source.has_issue = true;
         let since = source.unavailable.as_ref().map_or(now, |(since, _)| *since);
         source.unavailable = Some((since, why.clone()));
         let details = IssueDetails {
@@ -97,7 +98,8 @@ impl Engine {
     /// Opens and closes polled sources when their resources are restored or retired.
     pub(super) fn update_resting(&mut self) {
         for index in 0..self.sources.len() {
-            let (ledger, source) = (&self.ledger, &self.sources[index]);
+            let ledger = &self.ledger;
+            let source = &self.sources[index];
             let rests = source.is_polled
                 && !source.resources.is_empty()
                 && source.resources.iter().all(|resource| ledger.is_retired(resource));
@@ -114,7 +116,8 @@ impl Engine {
         let Some(source) = self.sources.get_mut(source) else { return };
         source.unavailable = None;
         if std::mem::take(&mut source.has_issue) {
-            let (key, condition) = (source.issue_key(), Condition::cleared(format!("Source {} {how}.", source.name)));
+            let key = source.issue_key();
+            let condition = Condition::cleared(format!("Source {} {how}.", source.name));
             self.report(key, condition);
         }
     }

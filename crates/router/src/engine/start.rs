@@ -141,7 +141,8 @@ impl Engine {
     fn restore_position(&mut self, name: &str, number: u64, cursor: Cursor) {
         let is_older = |source: &&mut SourceState| *source.name == *name && number > source.number;
         if let Some(source) = self.sources.iter_mut().find(is_older) {
-            (source.number, source.cursor) = (number, Some(cursor));
+            source.number = number;
+            source.cursor = Some(cursor);
         }
     }
 
@@ -157,8 +158,9 @@ impl Engine {
         // The removal of an integration of this name may not be saved yet.
         let prefix = format!("{name}/");
         let is_changing = self.state.unsaved().any(|changes| changes.concern(&prefix));
-        let (state, removed_integrations, mut changes) =
-            (&*self.stores.state, &mut self.removed_integrations, Vec::new());
+        let state = &*self.stores.state;
+        let removed_integrations = &mut self.removed_integrations;
+        let mut changes = Vec::new();
         let SavedLanes { alerts, retention, letters, is_known, is_moved } =
             SavedLanes::load(state, &integration, events, removed_integrations, is_changing, now, &mut changes).await?;
         let batch = BatchLane::load(state, self.stores.numbered_bulk(), &integration, &mut changes).await?;
@@ -206,7 +208,9 @@ impl Engine {
                 self.emit(event);
             }
         }
-        let (ledger, detectors, known) = (&self.ledger, &self.detectors, self.catalog.raised.len());
+        let ledger = &self.ledger;
+        let detectors = &self.detectors;
+        let known = self.catalog.raised.len();
         self.catalog.raised.retain(|kind| {
             let is_detected = detectors.iter().any(|detector| detector.kind() == &**kind);
             !is_detected && ledger.open().any(|issue| issue.key.kind() == kind)
@@ -222,7 +226,8 @@ impl Engine {
     }
 
     fn orphaned(&self, issue: &IssueEvent) -> Option<String> {
-        let (kind, resource) = (&**issue.key.kind(), issue.key.resource());
+        let kind = &**issue.key.kind();
+        let resource = issue.key.resource();
         let (is_known, what) = match kind {
             _ if self.alerts.contains(&issue.key) => return None,
             ALERTS_REFUSED | STORE_FAILING => return None,

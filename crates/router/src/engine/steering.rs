@@ -101,7 +101,8 @@ impl Engine {
         }
         if before.batch.is_some() != integration.has_batch_lane() {
             let mut changes = Vec::new();
-            let (state, bulk) = (&*self.stores.state, self.stores.numbered_bulk());
+            let state = &*self.stores.state;
+            let bulk = self.stores.numbered_bulk();
             let batch = in_time(BatchLane::load(state, bulk, &integration, &mut changes)).await;
             let batch = batch.map_err(|error| unchanged(&name, error))?;
             self.state.next().add(changes);
@@ -109,7 +110,8 @@ impl Engine {
         }
         let gate = Gate::new(integration.sink().profile(), integration.policy(), self.random.fork());
         self.settings += 1;
-        let (settings, now) = (self.settings, self.now());
+        let settings = self.settings;
+        let now = self.now();
         if let Some(state) = self.integrations.get_mut(&name) {
             state.pipeline.configure(&integration, &self.ledger);
             state.configure(integration, settings, gate, now);
@@ -200,7 +202,8 @@ impl Engine {
 
     /// Starts the replay that was requested for an integration, if any.
     pub(super) async fn start_replay(&mut self, name: &Name) -> Result<(), RouterError> {
-        let (state, bulk) = (Arc::clone(&self.stores.state), Arc::clone(&self.stores.bulk));
+        let state = Arc::clone(&self.stores.state);
+        let bulk = Arc::clone(&self.stores.bulk);
         let cursor = self.integration(name)?.batch.as_ref().map(BatchLane::cursor);
         let key = Replay::key(name);
         let request = in_time(Replay::find(&*state, &key)).await;
@@ -276,7 +279,9 @@ fn source_status(source: &super::SourceState) -> SourceStatus {
 }
 
 fn integration_status((name, integration): (&Name, &IntegrationState)) -> IntegrationStatus {
-    let (alerts, batch, results) = (&integration.alerts, integration.batch.as_ref(), &integration.results);
+    let alerts = &integration.alerts;
+    let batch = integration.batch.as_ref();
+    let results = &integration.results;
     IntegrationStatus {
         name: name.clone(),
         health: integration.gate.health(),

@@ -88,7 +88,8 @@ pub(super) fn condition(
 
 fn details(lasting: &[StoreFault]) -> IssueDetails {
     let sentence = |fault: &StoreFault| {
-        let (store, since) = (fault.store, fault.since.format("%Y-%m-%d %H:%M UTC"));
+        let store = fault.store;
+        let since = fault.since.format("%Y-%m-%d %H:%M UTC");
         match fault.kind {
             None => format!("The {store} has not responded since {since}."),
             Some(_) => format!("The {store} has failed since {since}: {}.", fault.why),

@@ -125,7 +125,8 @@ impl<B: Batch> Writer<B> {
         let error = match result {
             Ok(end) => {
                 self.durable = self.started;
-                (self.failures, self.retry_at) = (0, None);
+                self.failures = 0;
+                self.retry_at = None;
                 if self.fault.take().is_some() {
                     tracing::warn!(store = %self.store, "the store works again");
                 }

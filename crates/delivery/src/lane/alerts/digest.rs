@@ -39,7 +39,8 @@ impl AlertLane {
             let Some(episode) = self.entries[id].episodes.iter_mut().find(|episode| episode.pending.is_some()) else {
                 continue;
             };
-            (episode.delivered.in_digest, episode.pending) = (true, None);
+            episode.delivered.in_digest = true;
+            episode.pending = None;
             self.digest.insert(episode.id);
             self.digested.extend(self.entries[id].issue().cloned());
             self.changed(id, now);

@@ -52,7 +52,8 @@ impl AlertLane {
     /// Delivers a dead letter again, as a new delivery. If there are newer events, the letter stays and is marked as
     /// outdated.
     pub fn offer_letter(&mut self, letter: DeadLetter, has_newer: bool, now: DateTime<Utc>) -> Option<Change> {
-        let (subject, step) = (Subject::of(&letter.event)?, Step::of(&letter.event));
+        let subject = Subject::of(&letter.event)?;
+        let step = Step::of(&letter.event);
         let waiting = Waiting { event: Arc::clone(&letter.event), salt: letter.asked? };
         let id = self.ids.of(identity(&waiting));
         if !self.again.take_on(id, letter.id) {
@@ -218,7 +219,8 @@ impl AlertLane {
 
     fn move_to_dead_letters(&mut self, id: usize, now: DateTime<Utc>) -> Option<Change> {
         let episode = self.entries[id].episodes.iter_mut().find(|episode| episode.pending.is_some())?;
-        let (waiting, prior) = (episode.pending.take()?, episode.delivered.receipt.clone());
+        let waiting = episode.pending.take()?;
+        let prior = episode.delivered.receipt.clone();
         let maybe_applied = episode.delivered.is_seen;
         self.changed(id, now);
         let id = self.ids.of(identity(&waiting));

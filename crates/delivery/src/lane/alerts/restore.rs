@@ -70,7 +70,8 @@ impl AlertLane {
             self.entries[id].keep_for_reminders(event);
             self.schedule(id, now);
             if is_unsent {
-                (self.entries[id].saved_with, self.entries[id].was_muted) = (None, true);
+                self.entries[id].saved_with = None;
+                self.entries[id].was_muted = true;
                 self.changed.insert(id);
             }
         }
@@ -89,7 +90,8 @@ impl AlertLane {
         let id = self.entry_of(subject);
         self.entries[id].saved_with = Some(0);
         let episode = self.entries[id].episode_or_new(episode);
-        (episode.delivered, episode.pending) = (delivered, waiting);
+        episode.delivered = delivered;
+        episode.pending = waiting;
         self.schedule(id, now);
         id
     }

@@ -83,7 +83,8 @@ fn an_event_is_sent_once_it_is_saved() {
 #[test]
 fn the_next_episode_waits_until_the_close_is_saved() {
     let mut fixture = Fixture::new(&Profile::new("ops"));
-    let (first, second) = (episode(1), episode(2));
+    let first = episode(1);
+    let second = episode(2);
     fixture.offer(&event(first.open()), 1, at(0));
     let open = fixture.next(1, at(0)).expect("saved");
     fixture.accept(&open, 2, at(0));
@@ -123,7 +124,8 @@ fn an_issue_that_closed_unseen_is_one_message_and_no_alert() {
 #[test]
 fn after_a_restart_the_open_episode_is_the_last() {
     let mut fixture = Fixture::new(&Profile::new("ops"));
-    let (first, second) = (episode(2), episode(1));
+    let first = episode(2);
+    let second = episode(1);
     let mut events = Events::new();
     let mut offer = |fixture: &mut Fixture, issue: IssueEvent| {
         let name = Subject::Issue(issue.key.clone()).record(issue.episode);
@@ -149,8 +151,8 @@ fn after_a_restart_the_open_episode_is_the_last() {
 #[test]
 fn a_mute_delays_opens_and_updates_and_no_close() {
     let mut fixture = Fixture::new(&Profile::new("ops"));
-    let (known, unseen) =
-        (episode(1), Episode::of(IssueKey::new("disk-usage", sample::node().with_part("/")), sample::episode(2)));
+    let known = episode(1);
+    let unseen = Episode::of(IssueKey::new("disk-usage", sample::node().with_part("/")), sample::episode(2));
     fixture.offer(&event(known.open()), 0, at(0));
     let open = fixture.next(0, at(0)).expect("saved");
     fixture.accept(&open, 0, at(0));
@@ -215,7 +217,8 @@ fn separate_requests_are_divided_among_the_calls_and_count_for_the_rate() {
         }
         std::iter::from_fn(|| fixture.next(1, at(0))).map(|sent| sent.batch.len()).collect::<Vec<_>>()
     };
-    let (together, rate) = (Profile::new("hook"), Rate::new(2, Duration::from_secs(1)));
+    let together = Profile::new("hook");
+    let rate = Rate::new(2, Duration::from_secs(1));
     let separate = together.clone().with_separate_requests();
     assert_eq!(calls(together.clone()), [5, 5, 5, 5]);
     assert_eq!(calls(together.with_rate(rate)), [5, 5]);

@@ -100,7 +100,9 @@ impl BatchLane {
 
     /// Sends a batch of the items that are ready.
     pub(super) fn send(&mut self, gate: &mut Gate, now: DateTime<Utc>) -> Action {
-        let (mut batch, mut bytes, mut others) = (Vec::new(), 0, Vec::new());
+        let mut batch = Vec::new();
+        let mut bytes = 0;
+        let mut others = Vec::new();
         while batch.len() < self.profile.batch()
             && let Some(item) = self.items.pop_front()
         {

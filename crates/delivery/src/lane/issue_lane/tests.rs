@@ -45,9 +45,12 @@ impl Driver {
 
 #[test]
 fn a_program_delivers_a_journal_and_continues_after_a_restart() {
-    let (subscription, profile, policy) = (Subscription::new([EventKind::Issue]), Profile::new("ops"), Policy::new());
+    let subscription = Subscription::new([EventKind::Issue]);
+    let profile = Profile::new("ops");
+    let policy = Policy::new();
     let issue = |kind, number| Episode::of(IssueKey::new(kind, sample::node()), sample::episode(number));
-    let (known, new) = (issue("disk-usage", 1), issue("node-down", 2));
+    let known = issue("disk-usage", 1);
+    let new = issue("node-down", 2);
     let openings = Openings { at: Position::new(5), issues: vec![event(known.open())], salt: 0 };
     let lane = IssueLane::begin("ops".into(), subscription.clone(), &profile, &policy, Position::new(1), &openings);
     let mut driver = Driver::new(lane);
@@ -62,7 +65,8 @@ fn a_program_delivers_a_journal_and_continues_after_a_restart() {
     assert!(driver.next().is_none());
 
     let records: Vec<(String, Bytes)> = driver.records.into_iter().filter(|(key, _)| key != "ops/issues").collect();
-    let (position, end) = (Position::new(6), Position::new(7));
+    let position = Position::new(6);
+    let end = Position::new(7);
     let (lane, unreadable) = IssueLane::resume("ops".into(), subscription, &profile, &policy, position, end, &records);
     assert!(unreadable.is_empty(), "{unreadable:?}");
     let mut driver = Driver::new(lane);

@@ -76,7 +76,8 @@ fn missing_rounds_make_the_state_unknown() {
 
 #[test]
 fn retired_and_restored_clusters_start_again() {
-    let (retired, restored) = (|| Step::Signal(retired(cluster())), || Step::Signal(restored(cluster())));
+    let retired = || Step::Signal(retired(cluster()));
+    let restored = || Step::Signal(restored(cluster()));
     check(vec![
         ("retired", vec![Bad(0), Bad(6), retired(), Tick(999), Bad(1_000)], &["6 met"]),
         ("restored", vec![Bad(0), Bad(6), restored(), Bad(12), Bad(18)], &["6 met", "18 met"]),

@@ -158,7 +158,8 @@ proptest! {
 
     #[test]
     fn opens_as_soon_as_there_is_enough_data(level in 50.5..80.0_f64, minutes_left in 12..720_i32) {
-        let (hours, minutes) = (f64::from(minutes_left) / 60.0, minutes_left.min(300) * 97 / 100);
+        let hours = f64::from(minutes_left) / 60.0;
+        let minutes = minutes_left.min(300) * 97 / 100;
         let rate = (100.0 - level) / f64::from(minutes_left);
         let opened = run(minutes.into(), |now| level + now * rate).first().map(|first| {
             first.split(' ').next().and_then(|minute| minute.parse::<f64>().ok()).expect("a minute")

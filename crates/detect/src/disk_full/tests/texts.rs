@@ -6,7 +6,8 @@ use super::*;
 fn describes_a_filling_volume() {
     let findings = fill(&mut detector(), 0, 190, ramp);
     let place = "/data on node a of cluster orders";
-    let (warning, critical) = (details(&findings[0]), details(findings.last().expect("some")));
+    let warning = details(&findings[0]);
+    let critical = details(findings.last().expect("some"));
     assert_eq!(warning.summary, format!("Disk {place} will be full in about 2 h 30 min (limit 4 h)"));
     assert_eq!(
         warning.cause,

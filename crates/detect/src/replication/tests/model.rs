@@ -64,7 +64,9 @@ proptest! {
 
     #[test]
     fn follower_opens_and_closes_by_the_definition(rounds in rounds(Just(false))) {
-        let (mut open, mut from, mut expected) = (false, 0, Vec::new());
+        let mut open = false;
+        let mut from = 0;
+        let mut expected = Vec::new();
         for now in 0..rounds.len() {
             let seen = &rounds[from..=now];
             // Rounds over the limit count from before the last close; rounds below it, from when the issue opened.

@@ -87,7 +87,8 @@ fn projection_opens_at_once_with_its_reason_and_belongs_to_the_cluster() {
     let labels = "projection=totals;status=Faulted";
     let opened = measure(&mut detector, "kurrentdb.projection_status", labels, 1.0, 60);
     assert_eq!(*opened[0].key.resource(), cluster().with_part("projection totals"));
-    let (details, cause) = (details(&opened[0]), cause(&opened[0]));
+    let details = details(&opened[0]);
+    let cause = cause(&opened[0]);
     assert_eq!(
         (&*details.summary, details.severity),
         ("Projection totals on cluster orders has faulted", Severity::Error)

@@ -114,7 +114,8 @@ fn ignores_closed_issues_and_other_kinds_at_startup() {
 
 #[test]
 fn accepts_numerator_and_denominator_in_any_order() {
-    let (load, cores) = (CORE_LOAD.numerator, CORE_LOAD.denominator);
+    let load = CORE_LOAD.numerator;
+    let cores = CORE_LOAD.denominator;
     let signal = |name, value, seconds| Step::Signal(sample(name, &node("a"), value, seconds));
     assert_eq!(CORE_LOAD.verdicts(&[signal(load, 9.0, 0), signal(cores, 4.0, 0)]), ["0 warning"]);
     assert_eq!(CORE_LOAD.verdicts(&[signal(load, 9.0, 0), signal(cores, 4.0, 1)]), [""; 0]);
@@ -124,7 +125,8 @@ fn accepts_numerator_and_denominator_in_any_order() {
 
 #[test]
 fn ignores_impossible_values() {
-    let (load, cores) = (CORE_LOAD.numerator, CORE_LOAD.denominator);
+    let load = CORE_LOAD.numerator;
+    let cores = CORE_LOAD.denominator;
     let signal = |name, value, seconds| Step::Signal(sample(name, &node("a"), value, seconds));
     for broken in [0.0, -4.0] {
         let steps = [Ratio(0, 3.0), signal(cores, broken, 30), signal(load, 1.0, 30), Tick(61)];

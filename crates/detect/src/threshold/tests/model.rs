@@ -77,7 +77,9 @@ proptest! {
         open in rule(2.0), close in rule(1.0), samples in samples(),
     ) {
         let mut detector = Threshold::core_load().with_open(open).with_close(close).build().expect("valid");
-        let (mut model, mut expected, mut steps) = (Model::default(), Vec::new(), Vec::new());
+        let mut model = Model::default();
+        let mut expected = Vec::new();
+        let mut steps = Vec::new();
         let mut seconds = 1_000;
         for (later, value) in samples {
             seconds += later;

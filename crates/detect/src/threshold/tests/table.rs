@@ -24,7 +24,8 @@ fn chain(parts: &[Vec<Step>]) -> Vec<Step> {
 
 /// Returns the tests of a threshold that opens above `limit` at once and closes after five minutes below it.
 fn at_once_and_consistently(limit: f64) -> Vec<Row> {
-    let (over, under) = (limit + 1.0 / 64.0, limit - 1.0 / 64.0);
+    let over = limit + 1.0 / 64.0;
+    let under = limit - 1.0 / 64.0;
     let calm = |from, to| steady(from, to, 10, under);
     vec![
         row("never over", calm(0, 600), &[]),

@@ -92,7 +92,8 @@ fn several_batches_are_under_way_up_to_the_concurrency() {
     let profile = Profile::new("archive").with_batch(2).with_concurrency(2);
     let mut rig = Rig::with(profile, Policy::new());
     rig.offer_many(6);
-    let (first, second) = (rig.sent(), rig.sent());
+    let first = rig.sent();
+    let second = rig.sent();
     assert_eq!((first.said().join(" "), second.said().join(" ")), ("line 1 line 2".into(), "line 3 line 4".into()));
     rig.rest();
     rig.accept(&second);

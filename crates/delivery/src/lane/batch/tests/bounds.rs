@@ -85,7 +85,8 @@ fn what_is_settled_behind_something_that_is_not_takes_hardly_any_room() {
     let policy = Policy::new().with_buffer_bytes(size() * 2).with_linger(Duration::ZERO);
     let mut rig = Rig::with(Profile::new("archive").with_concurrency(2), policy);
     rig.offer_many(2);
-    let (first, second) = (rig.sent(), rig.sent());
+    let first = rig.sent();
+    let second = rig.sent();
     rig.accept(&second);
     let lines = second.batch.into_iter().map(|item| Arc::strong_count(&item.event));
     assert_eq!(lines.collect::<Vec<_>>(), [1], "the lane holds it no more");

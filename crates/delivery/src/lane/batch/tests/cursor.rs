@@ -7,7 +7,9 @@ use crate::lane::fixture::failure;
 fn the_cursor_is_the_settled_prefix() {
     let mut rig = Rig::with(Profile::new("archive").with_concurrency(3), Policy::new().with_linger(Duration::ZERO));
     rig.offer_many(3);
-    let (first, second, third) = (rig.sent(), rig.sent(), rig.sent());
+    let first = rig.sent();
+    let second = rig.sent();
+    let third = rig.sent();
     rig.accept(&third);
     rig.accept(&second);
     rig.rest();
