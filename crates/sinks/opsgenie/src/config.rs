@@ -41,17 +41,6 @@ pub struct OpsgenieConfig {
 }
 
 impl OpsgenieConfig {
-    /// Returns a builder with these settings.
-    ///
-    /// # Errors
-    /// [`Missing`](SettingErrorKind::Missing) without a key. [`Invalid`](SettingErrorKind::Invalid) for an unknown
-    /// flavor or region.
-    #[deprecated(note = "use `OpsgenieSink::builder().with_config(config)`")]
-    pub fn builder(self) -> Result<OpsgenieBuilder, SettingError> {
-        self.check()?;
-        Ok(OpsgenieBuilder::for_dialect().with_config(self))
-    }
-
     /// Checks the required settings.
     pub(crate) fn check(&self) -> Result<(), SettingError> {
         self.api_key()?;

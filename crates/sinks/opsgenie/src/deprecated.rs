@@ -3,7 +3,7 @@
 use tidegate_base::Secret;
 use tidegate_base::setting::{SettingError, SettingErrorKind};
 
-use crate::{Opsgenie, OpsgenieBuilder, OpsgenieSink};
+use crate::{Opsgenie, OpsgenieBuilder, OpsgenieConfig, OpsgenieSink};
 
 /// The former name of [`SettingError`].
 #[deprecated(note = "use `tidegate_base::setting::SettingError`")]
@@ -29,5 +29,18 @@ impl Opsgenie {
     #[deprecated(note = "use `OpsgenieSink::builder()`, whose `build()` returns the sink")]
     pub fn builder(key: Secret) -> OpsgenieBuilder {
         OpsgenieBuilder::for_dialect().with_api_key(key)
+    }
+}
+
+impl OpsgenieConfig {
+    /// Returns a builder with these settings.
+    ///
+    /// # Errors
+    /// [`Missing`](SettingErrorKind::Missing) without a key. [`Invalid`](SettingErrorKind::Invalid) for an unknown
+    /// flavor or region.
+    #[deprecated(note = "use `OpsgenieSink::builder().with_config(config)`")]
+    pub fn builder(self) -> Result<OpsgenieBuilder, SettingError> {
+        self.check()?;
+        Ok(OpsgenieBuilder::for_dialect().with_config(self))
     }
 }

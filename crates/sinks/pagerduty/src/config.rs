@@ -42,16 +42,6 @@ pub struct PagerDutyConfig {
 }
 
 impl PagerDutyConfig {
-    /// Returns a builder with these settings.
-    ///
-    /// # Errors
-    /// [`Missing`](SettingErrorKind::Missing) if there is no routing key.
-    #[deprecated(note = "use `PagerDutySink::builder().with_config(config)`")]
-    pub fn builder(self) -> Result<PagerDutyBuilder, SettingError> {
-        self.check()?;
-        Ok(PagerDutyBuilder::for_dialect().with_config(self))
-    }
-
     /// Checks the required settings.
     pub(crate) fn check(&self) -> Result<(), SettingError> {
         if self.routing_key.is_none() {

@@ -3,7 +3,7 @@
 use tidegate_base::Secret;
 use tidegate_base::setting::{SettingError, SettingErrorKind};
 
-use crate::{PagerDuty, PagerDutyBuilder, PagerDutySink};
+use crate::{PagerDuty, PagerDutyBuilder, PagerDutyConfig, PagerDutySink};
 
 /// The former name of [`SettingError`].
 #[deprecated(note = "use `tidegate_base::setting::SettingError`")]
@@ -29,5 +29,17 @@ impl PagerDuty {
     #[deprecated(note = "use `PagerDutySink::builder()`, whose `build()` returns the sink")]
     pub fn builder(routing_key: Secret) -> PagerDutyBuilder {
         PagerDutyBuilder::for_dialect().with_routing_key(routing_key)
+    }
+}
+
+impl PagerDutyConfig {
+    /// Returns a builder with these settings.
+    ///
+    /// # Errors
+    /// [`Missing`](SettingErrorKind::Missing) if there is no routing key.
+    #[deprecated(note = "use `PagerDutySink::builder().with_config(config)`")]
+    pub fn builder(self) -> Result<PagerDutyBuilder, SettingError> {
+        self.check()?;
+        Ok(PagerDutyBuilder::for_dialect().with_config(self))
     }
 }

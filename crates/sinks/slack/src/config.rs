@@ -61,17 +61,6 @@ pub enum Updates {
 }
 
 impl SlackConfig {
-    /// Returns a builder with these settings.
-    ///
-    /// # Errors
-    /// [`Missing`](SettingErrorKind::Missing) if neither a channel with a token nor a webhook is set.
-    /// [`Conflict`](SettingErrorKind::Conflict) if a webhook is combined with a token or an endpoint.
-    #[deprecated(note = "use `SlackSink::builder().with_config(config)`")]
-    pub fn builder(self) -> Result<SlackBuilder, SettingError> {
-        self.check()?;
-        Ok(SlackBuilder::for_dialect().with_config(self))
-    }
-
     /// Checks the required settings.
     pub(crate) fn check(&self) -> Result<(), SettingError> {
         let error = |kind, key, message: &str| Err(SettingError::new(kind, key, message));

@@ -3,7 +3,7 @@
 use tidegate_base::Secret;
 use tidegate_base::setting::{SettingError, SettingErrorKind};
 
-use crate::{Slack, SlackBuilder, SlackSink};
+use crate::{Slack, SlackBuilder, SlackConfig, SlackSink};
 
 /// The former name of [`SettingError`].
 #[deprecated(note = "use `tidegate_base::setting::SettingError`")]
@@ -35,5 +35,18 @@ impl Slack {
     #[deprecated(note = "use `SlackSink::builder()`, whose `build()` returns the sink")]
     pub fn webhook(url: Secret) -> SlackBuilder {
         SlackBuilder::for_dialect().with_webhook_url(url)
+    }
+}
+
+impl SlackConfig {
+    /// Returns a builder with these settings.
+    ///
+    /// # Errors
+    /// [`Missing`](SettingErrorKind::Missing) if neither a channel with a token nor a webhook is set.
+    /// [`Conflict`](SettingErrorKind::Conflict) if a webhook is combined with a token or an endpoint.
+    #[deprecated(note = "use `SlackSink::builder().with_config(config)`")]
+    pub fn builder(self) -> Result<SlackBuilder, SettingError> {
+        self.check()?;
+        Ok(SlackBuilder::for_dialect().with_config(self))
     }
 }

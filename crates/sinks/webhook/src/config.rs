@@ -50,16 +50,6 @@ pub struct WebhookConfig {
 }
 
 impl WebhookConfig {
-    /// Returns a builder with these settings.
-    ///
-    /// # Errors
-    /// [`Missing`](SettingErrorKind::Missing) if there is no `url`.
-    #[deprecated(note = "use `WebhookSink::builder().with_config(config)`")]
-    pub fn builder(self) -> Result<WebhookBuilder, SettingError> {
-        self.check()?;
-        Ok(WebhookBuilder::for_dialect().with_config(self))
-    }
-
     /// Checks the required settings.
     pub(crate) fn check(&self) -> Result<(), SettingError> {
         if self.url.is_none() {

@@ -3,7 +3,7 @@
 use tidegate_base::Secret;
 use tidegate_base::setting::{SettingError, SettingErrorKind};
 
-use crate::{Webhook, WebhookBuilder, WebhookSink};
+use crate::{Webhook, WebhookBuilder, WebhookConfig, WebhookSink};
 
 /// The former name of [`SettingError`].
 #[deprecated(note = "use `tidegate_base::setting::SettingError`")]
@@ -30,5 +30,17 @@ impl Webhook {
     #[deprecated(note = "use `WebhookSink::builder()`, whose `build()` returns the sink")]
     pub fn to(url: impl Into<String>, secret: Secret) -> WebhookBuilder {
         WebhookBuilder::for_dialect().with_url(url).with_secret(secret)
+    }
+}
+
+impl WebhookConfig {
+    /// Returns a builder with these settings.
+    ///
+    /// # Errors
+    /// [`Missing`](SettingErrorKind::Missing) if there is no `url`.
+    #[deprecated(note = "use `WebhookSink::builder().with_config(config)`")]
+    pub fn builder(self) -> Result<WebhookBuilder, SettingError> {
+        self.check()?;
+        Ok(WebhookBuilder::for_dialect().with_config(self))
     }
 }
