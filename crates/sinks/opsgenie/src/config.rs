@@ -9,7 +9,7 @@ use tidegate_http::{HttpSink, HttpTransport};
 use tidegate_sink::{Keeps, Profile};
 
 use crate::service::{Flavor, Region, check_endpoint};
-use crate::{Opsgenie, OpsgenieBuilder, OpsgenieSink};
+use crate::{Opsgenie, OpsgenieSink};
 
 /// An alert notifies people when it opens, and they then read its page: more frequent updates have no readers.
 const UPDATE_INTERVAL: Duration = Duration::from_mins(15);
@@ -52,7 +52,7 @@ impl OpsgenieConfig {
     /// Builds the sink.
     ///
     /// # Errors
-    /// Those of [`OpsgenieBuilder::build`].
+    /// Those of [`OpsgenieBuilder::build`](crate::OpsgenieBuilder::build).
     pub fn build_sink(self) -> Result<OpsgenieSink, SettingError> {
         OpsgenieSink::builder().with_config(self).build()
     }
@@ -151,7 +151,7 @@ mod tests {
 
     #[test]
     fn destination_depends_on_service_and_region_only() {
-        let destination = |builder: OpsgenieBuilder<OpsgenieSink>| {
+        let destination = |builder: crate::OpsgenieBuilder<OpsgenieSink>| {
             builder.build_dialect().expect("a dialect").profile().destination().to_string()
         };
         let builder = || OpsgenieSink::builder().with_api_key(Secret::literal("k3y"));

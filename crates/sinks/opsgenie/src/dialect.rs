@@ -8,7 +8,6 @@ use tidegate_base::{Revealed, Secret};
 use tidegate_http::{Dialect, ProbeStep, Step, reveal};
 use tidegate_sink::{Delivery, Outcome, Profile, Reason, SinkError};
 
-use crate::OpsgenieBuilder;
 use crate::conversation::{Context, Conversation, QUICK_POLLS};
 use crate::probe::probe;
 use crate::response::Classifier;

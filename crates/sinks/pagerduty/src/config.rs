@@ -8,7 +8,7 @@ use tidegate_http::{HttpSink, HttpTransport};
 use tidegate_sink::{Keeps, Profile, Rate};
 
 use crate::link::MAX_LINKS;
-use crate::{Link, PagerDuty, PagerDutyBuilder, PagerDutySink, Region};
+use crate::{Link, PagerDuty, PagerDutySink, Region};
 
 /// PagerDuty notifies nobody of a changed alert unless its severity rises, and a higher severity is sent at once.
 const UPDATE_INTERVAL: Duration = Duration::from_mins(15);
@@ -53,7 +53,7 @@ impl PagerDutyConfig {
     /// Builds the sink.
     ///
     /// # Errors
-    /// Those of [`PagerDutyBuilder::build`].
+    /// Those of [`PagerDutyBuilder::build`](crate::PagerDutyBuilder::build).
     pub fn build_sink(self) -> Result<PagerDutySink, SettingError> {
         PagerDutySink::builder().with_config(self).build()
     }
@@ -157,8 +157,9 @@ mod tests {
 
     #[test]
     fn destination_is_the_region_for_any_key_and_endpoint() {
-        let destination =
-            |builder: PagerDutyBuilder<PagerDutySink>| builder.build().expect("a sink").profile().destination().clone();
+        let destination = |builder: crate::PagerDutyBuilder<PagerDutySink>| {
+            builder.build().expect("a sink").profile().destination().clone()
+        };
         assert_eq!(&*destination(PagerDutySink::builder().with_routing_key(Secret::literal("one"))), "pagerduty:us");
         let proxy = PagerDutySink::builder()
             .with_routing_key(Secret::literal("two"))

@@ -11,9 +11,9 @@ use tidegate_event::{Event, Severity};
 use tidegate_http::{Call, Dialect, ProbeStep, Step, reveal};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, Receipt, SinkError, SinkErrorKind};
 
+use crate::Link;
 use crate::payload::{Detail, body, probe_body, resolve};
 use crate::response::{Reply, interpret};
-use crate::{Link, PagerDutyBuilder};
 
 /// The path of events, below the endpoint.
 pub(crate) const PATH: &str = "/v2/enqueue";

@@ -9,7 +9,7 @@ use tidegate_sink::{Profile, Rate};
 
 use crate::channel::Channel;
 use crate::dialect::Target;
-use crate::{Paced, Slack, SlackBuilder, SlackSink};
+use crate::{Paced, Slack, SlackSink};
 
 const ENDPOINT: &str = "https://slack.com/api";
 /// Slack notifies nobody of an edit, but counts it against the app's rate limit.
@@ -24,7 +24,7 @@ const CONCURRENCY: usize = 4;
 
 /// Settings of a Slack sink, as in a configuration file. Requires either `channel_id` and `token`, or `webhook_url`.
 ///
-/// The key `updates` is not included; set it with [`SlackBuilder::with_updates`].
+/// The key `updates` is not included; set it with [`SlackBuilder::with_updates`](crate::SlackBuilder::with_updates).
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 pub struct SlackConfig {
@@ -97,7 +97,7 @@ impl SlackConfig {
     /// Builds the sink.
     ///
     /// # Errors
-    /// Those of [`SlackBuilder::build`].
+    /// Those of [`SlackBuilder::build`](crate::SlackBuilder::build).
     pub fn build_sink(self) -> Result<SlackSink, SettingError> {
         SlackSink::builder().with_config(self).build()
     }

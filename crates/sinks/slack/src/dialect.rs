@@ -11,7 +11,7 @@ use crate::channel::Channel;
 use crate::exchange::{Bot, Exchange, with_form};
 use crate::response::{Body, Method, Reply, interpret, quoted, scopes};
 use crate::search::Searches;
-use crate::{SlackBuilder, Updates, webhook};
+use crate::{Updates, webhook};
 
 /// The longest name of a user or workspace in a message, in characters.
 const MAX_NAME: usize = 80;

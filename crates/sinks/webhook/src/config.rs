@@ -9,7 +9,7 @@ use tidegate_http::HttpTransport;
 use tidegate_sink::Profile;
 
 use crate::signature::Key;
-use crate::{Webhook, WebhookBuilder, WebhookSink, address};
+use crate::{Webhook, WebhookSink, address};
 
 /// Shorter than for sinks that people read.
 const UPDATE_INTERVAL: Duration = Duration::from_mins(1);
@@ -62,7 +62,7 @@ impl WebhookConfig {
     /// Builds the sink.
     ///
     /// # Errors
-    /// Those of [`WebhookBuilder::build`].
+    /// Those of [`WebhookBuilder::build`](crate::WebhookBuilder::build).
     pub fn build_sink(self) -> Result<WebhookSink, SettingError> {
         WebhookSink::builder().with_config(self).build()
     }

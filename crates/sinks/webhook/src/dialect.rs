@@ -8,10 +8,10 @@ use tidegate_base::Secret;
 use tidegate_http::{Call, date, url_secrets};
 use tidegate_sink::{Probe, Profile, SinkError};
 
+use crate::address;
 use crate::payload::Payload;
 use crate::response::{Interpreter, Reply};
 use crate::signature::{keys, signature};
-use crate::{WebhookBuilder, address};
 
 const ID: HeaderName = HeaderName::from_static("webhook-id");
 const TIMESTAMP: HeaderName = HeaderName::from_static("webhook-timestamp");
