@@ -1,0 +1,1 @@
+//! The e-mail sink of tidegate.
