@@ -10,6 +10,7 @@ mod explain;
 mod import;
 mod init;
 mod mute;
+mod preview;
 mod record;
 mod repair;
 mod replay;
@@ -32,6 +33,7 @@ pub(crate) use self::explain::ExplainArgs;
 pub(crate) use self::import::ImportArgs;
 pub(crate) use self::init::InitArgs;
 pub(crate) use self::mute::{MuteArgs, MuteCommand, NewMuteArgs};
+pub(crate) use self::preview::PreviewArgs;
 pub(crate) use self::record::RecordArgs;
 pub(crate) use self::repair::RepairArgs;
 pub(crate) use self::replay::ReplayArgs;
@@ -118,6 +120,11 @@ pub(crate) enum Command {
     ///
     /// Exit codes: 0 all tests passed, 1 a test failed, 2 invalid arguments or configuration.
     Test(TestArgs),
+    /// Print what an integration would send for a sample issue or group
+    ///
+    /// For example: {program} preview ops alertname=NodeDown team=db. Applies the routes, groups and templates of the file,
+    /// and masks the secrets. Sends nothing.
+    Preview(PreviewArgs),
     /// Simulate a KurrentDB cluster with faults, to see alerts arrive
     ///
     /// Plays 15 minutes of a three-node cluster in less than a minute: a disk fills up, memory and load rise, a node
@@ -216,6 +223,7 @@ impl Command {
             Self::Run(_) => "run",
             Self::Check(_) => "check",
             Self::Test(_) => "test",
+            Self::Preview(_) => "preview",
             Self::Simulate(_) => "simulate",
             Self::Record(_) => "record",
             Self::Dead(_) => "dead",

@@ -13,7 +13,8 @@ use crate::failure::Failure;
 use crate::program::PROGRAM;
 use crate::query::{self, Request};
 use crate::{
-    check, close, explain, guide, import, init, logging, mute, record, repair, route, run, session, simulate, test,
+    check, close, explain, guide, import, init, logging, mute, preview, record, repair, route, run, session, simulate,
+    test,
 };
 
 /// Returns the screen for the output of a command, and the one for log messages and errors.
@@ -22,6 +23,7 @@ fn screens(command: &Command) -> io::Result<(Screen, Screen)> {
         command,
         Command::Check(_)
             | Command::Test(_)
+            | Command::Preview(_)
             | Command::Repair(_)
             | Command::Init(_)
             | Command::Import(_)
@@ -73,6 +75,7 @@ async fn dispatch(command: Command, context: &Context) -> Result<String, Failure
         Command::Run(args) => Box::pin(run::run(*args, context)).await,
         Command::Check(args) => check::run(args, context).await,
         Command::Test(args) => test::run(args, context).await,
+        Command::Preview(args) => preview::run(&args, context),
         Command::Simulate(args) => simulate::run(args, context).await,
         Command::Record(args) => record::run(args, context).await,
         Command::Dead(args) => query::run(&args.state, Request::Dead(args.command.into()), context).await,

@@ -103,6 +103,16 @@ impl Configuration {
         if is_offline && self.plan.heartbeat().is_none() { Ok(()) } else { check_proxy() }
     }
 
+    /// Returns the integration that the command line names.
+    pub(crate) fn integration(&self, name: &str) -> Result<&PlannedIntegration, Failure> {
+        self.plan.integration(name).ok_or_else(|| {
+            let names: Vec<_> =
+                self.plan.integrations().iter().map(|planned| &**planned.integration().name()).collect();
+            let advice = if Path::new(name).is_file() { "; to use another file, write --config FILE" } else { "" };
+            Failure::Usage(format!("unknown integration {name:?}; {} has {}{advice}", self.name(), names.join(", ")))
+        })
+    }
+
     pub(crate) fn integrations(&self) -> Vec<Integration> {
         self.plan.integrations().iter().map(|planned| planned.integration().clone()).collect()
     }

@@ -41,6 +41,7 @@ mod integrations;
 mod limits;
 mod logging;
 mod mute;
+mod preview;
 mod private_file;
 mod program;
 mod query;

@@ -1,7 +1,5 @@
 //! `tidegate test`: sends test messages, like the button "Test integration" of Kurrent Cloud.
 
-use std::path::Path;
-
 use tidegate::config::PlannedIntegration;
 use tidegate::event::Severity;
 use tidegate::router::{Integration, TestError, send_test};
@@ -22,13 +20,7 @@ pub(crate) async fn run(args: TestArgs, context: &Context) -> Result<String, Fai
     let all: Vec<&Integration> =
         configuration.plan.integrations().iter().map(PlannedIntegration::integration).collect();
     for name in &args.names {
-        if !all.iter().any(|integration| **integration.name() == **name) {
-            let names: Vec<_> = all.iter().map(|integration| &**integration.name()).collect();
-            let file = configuration.name();
-            let advice = if Path::new(name).is_file() { "; to use another file, write --config FILE" } else { "" };
-            let names = names.join(", ");
-            return Err(Failure::Usage(format!("unknown integration {name:?}; {file} has {names}{advice}")));
-        }
+        configuration.integration(name)?;
     }
     let is_selected =
         |one: &&Integration| args.names.is_empty() || args.names.iter().any(|name| **name == **one.name());

@@ -228,6 +228,7 @@ pub struct PlannedIntegration {
     pub(crate) description: Option<String>,
     pub(crate) test_every: Option<Duration>,
     pub(crate) settings: BTreeMap<String, String>,
+    pub(crate) secrets: Vec<Secret>,
 }
 
 impl PlannedIntegration {
@@ -239,6 +240,11 @@ impl PlannedIntegration {
     /// Returns the type of the sink, such as `console`.
     pub fn kind(&self) -> &str {
         &self.kind
+    }
+
+    /// Returns the secrets of the sink, so that a program can mask them.
+    pub fn secrets(&self) -> &[Secret] {
+        &self.secrets
     }
 
     /// Returns the operator's description.

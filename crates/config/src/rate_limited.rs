@@ -28,4 +28,8 @@ impl Sink for RateLimited {
     async fn probe(&self) -> Result<Probe, SinkError> {
         self.sink.probe().await
     }
+
+    fn preview(&self, delivery: &Delivery) -> Result<String, SinkError> {
+        self.sink.preview(delivery)
+    }
 }

@@ -3,6 +3,8 @@
 use std::cell::RefCell;
 use std::collections::HashSet;
 
+use tidegate_base::Secret;
+
 use crate::document::{Document, Masks};
 use crate::error::MAX_COLLECTED;
 use crate::recorder::Recorder;
@@ -61,6 +63,8 @@ pub(crate) struct Report<'a> {
     recorded: RefCell<HashSet<(Option<usize>, String)>>,
     /// Offsets of the values that were read as a type other than a secret.
     public: RefCell<HashSet<usize>>,
+    /// The secrets that were read since they were last taken.
+    pub(crate) secrets: RefCell<Vec<Secret>>,
     /// Whether secrets are read and checked.
     pub(crate) reads_secrets: bool,
     /// Records the types of the values that are read.
@@ -75,6 +79,7 @@ impl<'a> Report<'a> {
             warnings: RefCell::default(),
             recorded: RefCell::default(),
             public: RefCell::default(),
+            secrets: RefCell::default(),
             reads_secrets: true,
             recorder: None,
         }

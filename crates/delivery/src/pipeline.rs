@@ -11,6 +11,7 @@ mod groups;
 mod hold;
 mod listings;
 mod members;
+mod preview;
 mod recipient;
 mod releases;
 mod saved;

@@ -8,7 +8,7 @@ use http::{Method, Request, Response, StatusCode};
 use tidegate_base::{Clock, SystemClock};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError, SinkErrorKind};
 
-use crate::{Dialect, Harmless, ProbeStep, Progress, Step, Transport};
+use crate::{Dialect, Harmless, ProbeStep, Progress, Step, Transport, preview};
 
 /// The most requests per delivery. A protocol that polls the result of a queued request needs about ten; more means an
 /// endless loop in the dialect.
@@ -182,6 +182,14 @@ impl<D: Dialect, T: Transport> Sink for HttpSink<D, T> {
                 ProbeStep::Done(probe) => return Ok(probe),
             }
         }
+    }
+
+    fn preview(&self, delivery: &Delivery) -> Result<String, SinkError> {
+        Ok(match self.dialect.step(delivery, &[], self.clock.system_time())? {
+            Step::Send { request, .. } => preview(&request),
+            Step::Done(Outcome::Rejected(reason)) => format!("The sink would send nothing: {reason}."),
+            Step::Done(_) => "The sink would send nothing.".to_owned(),
+        })
     }
 }
 

@@ -1,6 +1,7 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use tidegate_event::Event;
 
 use crate::{Delivery, Outcome, Probe, Profile, SinkError};
 
@@ -26,6 +27,22 @@ pub trait Sink: Send + Sync {
     /// # Errors
     /// If the sink would fail now. The error names the fix.
     async fn probe(&self) -> Result<Probe, SinkError>;
+
+    /// Returns what the sink would send for a delivery, as text for people. Sends nothing. By default, it returns the
+    /// texts of the event.
+    ///
+    /// The text can contain a secret that belongs into the body of the request.
+    ///
+    /// # Errors
+    /// If the sink cannot create its request.
+    fn preview(&self, delivery: &Delivery) -> Result<String, SinkError> {
+        Ok(match &*delivery.event {
+            Event::Issue(issue) => format!("{}\n{}\n{}", issue.summary, issue.cause, issue.remedy),
+            Event::Notification(notification) => notification.message.clone(),
+            Event::Log(record) => record.message.clone(),
+            Event::Metric(sample) => format!("{} {}", sample.name, sample.value()),
+        })
+    }
 }
 
 #[async_trait]
@@ -41,6 +58,10 @@ impl<T: Sink + ?Sized> Sink for Box<T> {
     async fn probe(&self) -> Result<Probe, SinkError> {
         (**self).probe().await
     }
+
+    fn preview(&self, delivery: &Delivery) -> Result<String, SinkError> {
+        (**self).preview(delivery)
+    }
 }
 
 #[async_trait]
@@ -55,5 +76,9 @@ impl<T: Sink + ?Sized> Sink for Arc<T> {
 
     async fn probe(&self) -> Result<Probe, SinkError> {
         (**self).probe().await
+    }
+
+    fn preview(&self, delivery: &Delivery) -> Result<String, SinkError> {
+        (**self).preview(delivery)
     }
 }

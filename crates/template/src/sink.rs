@@ -38,4 +38,8 @@ impl<S: Sink> Sink for Templated<S> {
     async fn probe(&self) -> Result<Probe, SinkError> {
         self.sink.probe().await
     }
+
+    fn preview(&self, delivery: &Delivery) -> Result<String, SinkError> {
+        self.sink.preview(&self.render(delivery))
+    }
 }

@@ -12,7 +12,7 @@ pub(crate) struct RouteArgs {
 }
 
 /// Parses `team=db`, or `team="db"` as Prometheus prints it.
-fn parse_label(text: &str) -> Result<(String, String), String> {
+pub(super) fn parse_label(text: &str) -> Result<(String, String), String> {
     let label = text.split_once('=').filter(|(name, _)| !name.is_empty() && !name.ends_with('!'));
     let (name, value) = label.ok_or("expected a name and a value, such as team=db")?;
     let unquoted = value.strip_prefix('"').and_then(|value| value.strip_suffix('"'));

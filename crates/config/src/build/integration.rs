@@ -88,7 +88,9 @@ impl Builder<'_> {
         if storm_limit > 0 {
             policy = policy.with_new_issues_per_minute(storm_limit.into());
         }
+        self.report.secrets.borrow_mut().clear();
         let sink = (entry.build)(&section);
+        let secrets = self.report.secrets.take();
         credential::check(&section, &entry.metadata.credentials, self.registry);
         section.finish();
         let mut sink = sink.ok()?;
@@ -103,7 +105,7 @@ impl Builder<'_> {
         let subscription = routes.into_iter().fold(subscription, Subscription::with_route);
         let integration = Integration::new(section.name.as_str(), sink, subscription).with_policy(policy);
         let settings = section.public_texts();
-        Some(PlannedIntegration { integration, kind: section.kind, description, test_every, settings })
+        Some(PlannedIntegration { integration, kind: section.kind, description, test_every, settings, secrets })
     }
 }
 

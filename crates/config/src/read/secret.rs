@@ -18,10 +18,14 @@ const CONTROL: &str = "contains a line break or another control character; it mu
 
 pub(super) fn read<'a, V: Visitor<'a>>(reader: Reader<'a>, visitor: V) -> Result<V::Value, ReadError> {
     match &reader.node.value {
-        Value::Text(text) => match problem(reader, text.trim()) {
-            Some(problem) => Err(ReadError::new(ConfigErrorKind::Secret, problem)),
-            None => visitor.visit_str(text.trim()),
-        },
+        Value::Text(text) => {
+            let text = text.trim();
+            if let Some(problem) = problem(reader, text) {
+                return Err(ReadError::new(ConfigErrorKind::Secret, problem));
+            }
+            reader.scope.report.secrets.borrow_mut().push(Secret::literal(text));
+            visitor.visit_str(text)
+        }
         Value::Table(table) => match table.entries.as_slice() {
             [(key, node)] => read_external(reader, key, node, visitor),
             _ => Err(ReadError::new(ConfigErrorKind::InvalidValue, "a secret needs exactly one key, `env` or `file`")),
@@ -92,6 +96,7 @@ fn read_external<'a, V: Visitor<'a>>(
     if let Some(problem) = problem {
         return Err(reader.inner(node, None).locate(ReadError::new(ConfigErrorKind::Secret, problem)));
     }
+    reader.scope.report.secrets.borrow_mut().push(secret);
     visitor.visit_map(MapDeserializer::new(std::iter::once((word, value))))
 }
 

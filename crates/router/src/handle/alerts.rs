@@ -47,9 +47,16 @@ impl AlertSettings {
     /// Returns the issue that an alert with these labels would open at `now`, to try it on routes and mutes.
     /// `own_kinds` are the kinds of the router and its detectors.
     pub fn preview(&self, labels: Labels, own_kinds: &[&str], now: DateTime<Utc>) -> IssueEvent {
-        let key = key_of(labels, |kind| own_kinds.contains(&kind));
+        self.preview_alert(&Alert::new(labels), own_kinds, now)
+    }
+
+    /// Like [`preview`](Self::preview), for an alert with annotations.
+    pub fn preview_alert(&self, alert: &Alert, own_kinds: &[&str], now: DateTime<Utc>) -> IssueEvent {
+        let key = key_of(alert.labels.clone(), |kind| own_kinds.contains(&kind));
+        let key = key.with_annotations(alert.annotations.clone());
         let details = self.details(&key);
-        IssueEvent::new(key, EpisodeId::new(now, [0; 10]), details.severity, details.summary, now)
+        let issue = IssueEvent::new(key, EpisodeId::new(now, [0; 10]), details.severity, details.summary, now);
+        IssueEvent { cause: details.cause, ..issue }
     }
 }
 

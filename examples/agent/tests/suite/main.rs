@@ -14,6 +14,7 @@ mod integrations;
 mod log_files;
 mod log_format;
 mod mutes;
+mod preview;
 mod proxy;
 mod record;
 mod reload;
