@@ -26,6 +26,7 @@ mod encoding;
 mod error;
 mod field;
 mod flatten;
+mod go_template;
 mod integration;
 mod interval;
 mod leftover;

@@ -17,12 +17,18 @@ pub(crate) fn variables(issue: &IssueEvent, stand_in: Option<&'static str>) -> V
     let is_group = issue.key.origin() == Origin::Group;
     let group_labels = issue.key.labels().iter().filter(|(name, _)| is_group && !name.starts_with("__"));
     let group_labels: Labels = group_labels.map(|(name, value)| (name.clone(), value.clone())).collect();
+    let alerts_in = |state: IssueState| {
+        content.alerts.iter().filter(|one| one.state == state).map(|one| alert(one, map)).collect::<Value>()
+    };
     let group = minijinja::context! {
         labels => map(&content.labels),
         annotations => map(issue.key.annotations()),
         group_labels => map(&group_labels),
         alerts => content.alerts.iter().map(|one| alert(one, map)).collect::<Value>(),
+        firing_alerts => alerts_in(IssueState::Open),
+        resolved_alerts => alerts_in(IssueState::Closed),
         firing => content.firing,
+        status => status(issue.state),
     };
     merge_maps([group, Value::from(Serde(Context::new(issue)))])
 }
@@ -36,11 +42,17 @@ fn alert(alert: &GroupedAlert, map: impl Fn(&Labels) -> Value) -> Value {
         labels => map(&alert.labels),
         annotations => map(&alert.annotations),
         state => alert.state.as_str(),
+        status => status(alert.state),
         severity => alert.severity.as_str(),
         summary => alert.summary.as_str(),
         starts_at => alert.starts_at.to_rfc3339(),
         ends_at => alert.ends_at.map(|end| end.to_rfc3339()).unwrap_or_default(),
     }
+}
+
+/// Returns Alertmanager's name for a state.
+fn status(state: IssueState) -> &'static str {
+    if state == IssueState::Closed { "resolved" } else { "firing" }
 }
 
 #[derive(Serialize)]

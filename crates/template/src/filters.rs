@@ -6,6 +6,7 @@ use chrono::{DateTime, FixedOffset, Utc};
 use minijinja::value::{Kwargs, Rest, Value, ValueOrKwargs};
 use minijinja::{Environment, Error, ErrorKind, State, filters};
 use minijinja_contrib::filters as contrib;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use tidegate_base::TimeZone;
 
 type Arguments = Rest<ValueOrKwargs>;
@@ -17,6 +18,13 @@ pub(crate) fn register(environment: &mut Environment<'_>) {
     environment.add_filter("truncate", truncate);
     environment.add_filter("filesizeformat", filesizeformat);
     environment.add_filter("datetimeformat", datetimeformat);
+    environment.add_filter("urlquery", urlquery);
+}
+
+/// Encodes a value for the query of a URL. Unlike `urlencode`, it encodes `/`, and writes a space as `+`.
+fn urlquery(text: &str) -> String {
+    const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~').remove(b' ');
+    utf8_percent_encode(text, RESERVED).to_string().replace(' ', "+")
 }
 
 /// Returns all arguments by name. `names` are those of the positional ones.

@@ -10,7 +10,7 @@ use minijinja::{Environment, Error, ErrorKind, State, tests};
 use minijinja_contrib::pycompat;
 use tidegate_event::Labels;
 
-use crate::filters::by_name;
+use crate::filters::{by_name, invalid};
 use crate::rewrite::NAMES_FILTER;
 
 /// Labels or annotations.
@@ -57,6 +57,8 @@ pub(crate) fn register(environment: &mut Environment<'_>) {
     environment.add_filter("default", default);
     environment.add_filter("d", default);
     environment.add_filter("map", map);
+    environment.add_filter("pairs", pairs);
+    environment.add_filter("without", without);
     environment.add_filter(&NAMES_FILTER[1..], names);
     environment.add_test("defined", |value: &Value| !is_missing(value));
     environment.add_test("undefined", is_missing);
@@ -80,6 +82,29 @@ fn map(state: &mut State<'_, '_>, value: Value, arguments: Rest<ValueOrKwargs>) 
     let items = minijinja::filters::map(state, value, arguments)?;
     let replace = |item: Value| fallback.clone().filter(|_| is_missing(&item)).unwrap_or(item);
     Ok(items.into_iter().map(replace).collect())
+}
+
+fn as_labels(value: &Value) -> Result<&LabelMap, Error> {
+    value
+        .downcast_object_ref()
+        .ok_or_else(|| invalid(format!("expected labels or annotations, found {}", value.kind())))
+}
+
+/// Returns the `name` and `value` of each label, sorted by name with `alertname` first.
+fn pairs(value: &Value) -> Result<Value, Error> {
+    let mut pairs: Vec<(&str, &str)> =
+        as_labels(value)?.labels.iter().map(|(name, value)| (&**name, &**value)).collect();
+    pairs.sort_by_key(|(name, _)| (*name != "alertname", *name));
+    Ok(pairs.into_iter().map(|(name, value)| minijinja::context! { name, value }).collect())
+}
+
+/// Removes the label with a name, or those with a list of names.
+fn without(value: &Value, names: &Value) -> Result<Value, Error> {
+    let map = as_labels(value)?;
+    let names: Vec<Value> = if names.as_str().is_some() { vec![names.clone()] } else { names.try_iter()?.collect() };
+    let kept = map.labels.iter().filter(|(name, _)| !names.iter().any(|removed| removed.as_str() == Some(name)));
+    let kept = kept.map(|(name, value)| (name.clone(), value.clone())).collect();
+    Ok(Value::from_object(LabelMap::new(kept, map.stand_in)))
 }
 
 /// Returns the names of labels, and any other value unchanged.

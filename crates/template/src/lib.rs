@@ -27,8 +27,11 @@
 //! | `opened_at` | the time in RFC 3339 |
 //! | `labels`, `annotations` | those of an alert, or those that the alerts of a group share, such as `labels.team`; a missing one is empty, and undefined for `default`, `in` and `is defined`. An own issue has the labels `alertname`, `severity`, `cluster`, `instance`, `part` and `origin` |
 //! | `group_labels` | the values of `group_by`; empty for a single issue |
-//! | `alerts` | the alerts of a group, or a list of one, each with `labels`, `annotations`, `state`, `severity`, `summary`, `starts_at` and `ends_at` (empty while open). A large group lists only some |
+//! | `alerts` | the alerts of a group, or a list of one, each with `labels`, `annotations`, `state`, `status`, `severity`, `summary`, `starts_at` and `ends_at` (empty while open). A large group lists only some |
 //! | `firing` | the number of open alerts, including those that are not listed |
+//! | `firing_alerts`, `resolved_alerts` | the open and the closed ones of `alerts` |
+//! | `status` | `firing` or `resolved`, as in Alertmanager |
+//! | `external_url` | the [URL of the status page](Templates::with_external_url); empty without one |
 //! | `readings` | the measured values, each with `name`, `value`, `limit` and `unit` |
 //!
 //! `{{ opened_at | datetimeformat("%H:%M", tz="Europe/Berlin") }}` formats a time in a time zone.
@@ -43,6 +46,7 @@ mod context;
 mod filters;
 mod labels;
 mod limits;
+mod patterns;
 mod rewrite;
 mod sink;
 mod syntax;

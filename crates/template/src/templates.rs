@@ -3,7 +3,7 @@ use tidegate_event::{IssueEvent, IssueState, Severity};
 use tidegate_sink::Sink;
 
 use crate::context::{sample, variables};
-use crate::{Templated, filters, labels, limits, rewrite};
+use crate::{Templated, filters, labels, limits, patterns, rewrite};
 
 /// Values for the labels of the samples. A template that divides by a label, or splits it, fails on an empty one.
 const STAND_INS: [&str; 2] = ["1", "1:1:1/1/1-1-1.1.1_1_1 1 1,1,1@1=1"];
@@ -35,7 +35,14 @@ impl Templates {
         filters::register(&mut environment);
         labels::register(&mut environment);
         limits::register(&mut environment);
-        Self { environment }
+        patterns::register(&mut environment);
+        Self { environment }.with_external_url("")
+    }
+
+    /// Sets the variable `external_url`, the URL of the status page. Default: empty.
+    pub fn with_external_url(mut self, url: &str) -> Self {
+        self.environment.add_global("external_url", url.to_owned());
+        self
     }
 
     /// Sets the template for the line that names the problem.
@@ -219,6 +226,9 @@ mod tests {
             ("{{ alerts[0].ends_at | datetimeformat(tz='Berlin') }}", "unknown time zone \"Berlin\""),
             ("{{ opened_at | datetimeformat('%Q') }}", "invalid time format \"%Q\""),
             ("{{ summary | datetimeformat }}", "is not a time"),
+            ("{{ summary is matching('(') }}", "invalid regular expression \"(\": unclosed group"),
+            ("{{ ('a' * 9999) | regex_replace('.+', '$0' * 9999) }}", "it takes too many steps"),
+            ("{{ summary | pairs }}", "expected labels or annotations"),
             ("{{ sumary | float }}", "unknown variable"),
             ("{{ sumary | truncate(9) }}", "unknown variable"),
             ("{{ 'a' in lables }}", "unknown variable"),

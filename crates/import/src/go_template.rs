@@ -1,0 +1,86 @@
+//! Translates the Go templates of Alertmanager to Jinja.
+//!
+//! Alertmanager's data has a fixed shape, so the type of each expression is known without running the template.
+
+mod built_in;
+mod fields;
+mod functions;
+mod layout;
+mod output;
+mod printf;
+#[cfg(test)]
+mod tests;
+mod translator;
+mod value;
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use gotmpl::parse::{DefineNode, ListNode, Parser};
+use tidegate_template::Templates;
+
+use crate::MAX_SIZE;
+
+/// The most `else if` and `else with` in a text. The parser recurses for each, and its depth limit does not count them.
+const MAX_BRANCHES: usize = 100;
+
+/// Named templates.
+type Definitions = BTreeMap<String, Rc<ListNode>>;
+
+/// The template files of a configuration.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct GoTemplates {
+    definitions: Rc<Definitions>,
+    receiver: Option<String>,
+}
+
+impl GoTemplates {
+    pub(crate) fn new() -> Self {
+        Self::default()
+    }
+
+    /// Adds the definitions of a file. They replace earlier ones with the same name.
+    pub(crate) fn add_file(&mut self, text: &str) -> Result<(), String> {
+        let (_, definitions) = parse(text)?;
+        self.define(definitions);
+        Ok(())
+    }
+
+    /// Returns the same templates with a value for `.Receiver`.
+    pub(crate) fn for_receiver(&self, name: &str) -> Self {
+        Self { definitions: self.definitions.clone(), receiver: Some(name.to_owned()) }
+    }
+
+    /// Returns a valid Jinja template with the same result, or the reason why there is none.
+    pub(crate) fn translate(&self, text: &str) -> Result<String, String> {
+        let (body, definitions) = parse(text)?;
+        let mut templates = self.clone();
+        templates.define(definitions);
+        let jinja = translator::translate(&templates, &body)?;
+        Templates::new().with_cause(&*jinja).map_err(|error| {
+            let error = error.to_string();
+            format!("its translation is invalid: {}", error.split_once(": ").map_or(&*error, |(_, cause)| cause))
+        })?;
+        Ok(jinja)
+    }
+
+    fn define(&mut self, definitions: Vec<DefineNode>) {
+        for DefineNode { name, body, .. } in definitions {
+            // As in Go, an empty definition replaces no other.
+            if !body.is_empty_tree() || !self.definitions.contains_key(name.as_str()) {
+                Rc::make_mut(&mut self.definitions).insert(name.to_string(), Rc::new(body));
+            }
+        }
+    }
+}
+
+fn parse(text: &str) -> Result<(ListNode, Vec<DefineNode>), String> {
+    if text.len() > MAX_SIZE {
+        return Err("it is larger than the limit of 1 MiB".to_owned());
+    }
+    let continues = |after: &&str| ["if", "with"].iter().any(|keyword| after.trim_start().starts_with(keyword));
+    if text.split("else").skip(1).filter(continues).count() > MAX_BRANCHES {
+        return Err(format!("it has more than {MAX_BRANCHES} `else if` branches"));
+    }
+    Parser::new(text, "{{", "}}").and_then(Parser::parse).map_err(|error| format!("invalid Go template: {error}"))
+}

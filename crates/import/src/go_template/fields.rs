@@ -1,0 +1,112 @@
+//! Translates the fields and methods of Alertmanager's data.
+
+use super::layout;
+use super::value::{Kind, Level, Value};
+
+/// The end of a firing alert in Alertmanager.
+const ZERO_TIME: &str = r#""0001-01-01T00:00:00Z""#;
+
+const NANOSECONDS: f64 = 1e9;
+
+pub(super) fn translate(of: &Value, name: &str, arguments: &[Value], receiver: Option<&str>) -> Result<Value, String> {
+    let found = match (&of.kind, name, arguments) {
+        (Kind::Data, "Receiver", []) => receiver.map(Value::text),
+        (Kind::Data, _, []) => of_data(name),
+        (Kind::Alert, _, []) => of_alert(of, name),
+        (Kind::Alerts, "Firing", []) => Some(with_status(of, "firing")),
+        (Kind::Alerts, "Resolved", []) => Some(with_status(of, "resolved")),
+        (Kind::Labels | Kind::Annotations, _, _) => of_labels(of, name, arguments),
+        (Kind::Pairs, "Names", []) => Some(of.filter(r#"map(attribute="name")"#, Kind::Texts)),
+        (Kind::Pairs, "Values", []) => Some(of.filter(r#"map(attribute="value")"#, Kind::Texts)),
+        (Kind::Pair, "Name", []) => Some(of.attribute("name", Kind::Text)),
+        (Kind::Pair, "Value", []) => Some(of.attribute("value", Kind::Text)),
+        (Kind::Texts, "Join", [separator]) => Some(of.filter(&format!("join({})", separator.code), Kind::Text)),
+        (Kind::Time(_), "Format", [Value { literal: Some(text), .. }]) => Some(layout::format(of, text)?),
+        (Kind::Time(_), "String", []) => Some(of.printed()?),
+        (Kind::Time(_), "Local", []) => {
+            return Err("`.Local` depends on the time zone of the machine; name the zone with `tz`".to_owned());
+        }
+        (Kind::Time(_), _, _) => of_time(of, name, arguments),
+        _ => None,
+    };
+    found.ok_or_else(|| format!("`.{name}` of {} is not supported", of.kind.name()))
+}
+
+fn of_data(name: &str) -> Option<Value> {
+    Some(match name {
+        "Status" => Value::atom("status", Kind::Text),
+        "Alerts" => Value::atom("alerts", Kind::Alerts),
+        "GroupLabels" => Value::atom("group_labels", Kind::Labels),
+        "CommonLabels" => Value::atom("labels", Kind::Labels),
+        "CommonAnnotations" => Value::atom("annotations", Kind::Annotations),
+        "ExternalURL" => Value::atom("external_url", Kind::Text),
+        _ => return None,
+    })
+}
+
+fn of_alert(alert: &Value, name: &str) -> Option<Value> {
+    Some(match name {
+        "Status" => alert.attribute("status", Kind::Text),
+        "Labels" => alert.attribute("labels", Kind::Labels),
+        "Annotations" => alert.attribute("annotations", Kind::Annotations),
+        "GeneratorURL" => alert.attribute("annotations", Kind::Annotations).attribute("generatorURL", Kind::Text),
+        "StartsAt" => alert.attribute("starts_at", Kind::Time(None)),
+        "EndsAt" => {
+            let end = alert.attribute("ends_at", Kind::Text);
+            Value::new(format!("{} or {ZERO_TIME}", end.code), Kind::Time(None), Level::Logic)
+        }
+        _ => return None,
+    })
+}
+
+fn with_status(alerts: &Value, status: &str) -> Value {
+    if alerts.code == "alerts" {
+        return Value::atom(format!("{status}_alerts"), Kind::Alerts);
+    }
+    alerts.filter(&format!(r#"selectattr("status", "eq", "{status}") | list"#), Kind::Alerts)
+}
+
+fn of_labels(labels: &Value, name: &str, arguments: &[Value]) -> Option<Value> {
+    let pairs = labels.whole().filter("pairs", Kind::Pairs);
+    match (name, arguments) {
+        ("SortedPairs", []) => Some(pairs),
+        ("Names" | "Values", []) => translate(&pairs, name, &[], None).ok(),
+        ("Remove", [names @ Value { kind: Kind::Texts, .. }]) => {
+            Some(labels.whole().filter(&format!("without({})", names.code), Kind::Labels))
+        }
+        (_, []) => Some(labels.attribute(name, Kind::Text)),
+        _ => None,
+    }
+}
+
+fn of_time(time: &Value, name: &str, arguments: &[Value]) -> Option<Value> {
+    let seconds = |time: &Value| time.filter(r#"datetimeformat("%s") | int"#, Kind::Number);
+    let part = |text| Some(layout::format(time, text).ok()?.filter("int", Kind::Number));
+    let compare = |operator: &str, other: &Value| {
+        let code = format!("{} {operator} {}", seconds(time).code, seconds(other).code);
+        Some(Value::new(code, Kind::Bool, Level::Comparison))
+    };
+    match (name, arguments) {
+        ("UTC", []) => {
+            let mut utc = time.clone();
+            utc.kind = Kind::Time(None);
+            Some(utc)
+        }
+        ("Unix", []) => Some(seconds(time)),
+        ("UnixMilli", []) => Some(time.filter(r#"datetimeformat("%s%3f") | int"#, Kind::Number)),
+        ("Year", []) => part("2006"),
+        ("Day", []) => part("2"),
+        ("Hour", []) => part("15"),
+        ("Minute", []) => part("4"),
+        ("Second", []) => part("5"),
+        ("IsZero", []) => compare("==", &Value::atom(ZERO_TIME, Kind::Time(None))),
+        ("After", [other @ Value { kind: Kind::Time(_), .. }]) => compare(">", other),
+        ("Before", [other @ Value { kind: Kind::Time(_), .. }]) => compare("<", other),
+        ("Add", [duration]) => {
+            let added = duration.code.parse::<f64>().ok()? / NANOSECONDS;
+            let start = time.filter(r#"datetimeformat("%s%.3f") | float"#, Kind::Number);
+            Some(Value::new(format!("{} + {added}", start.code), time.kind.clone(), Level::Arithmetic))
+        }
+        _ => None,
+    }
+}
