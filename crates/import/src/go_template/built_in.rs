@@ -8,7 +8,7 @@ pub(super) enum BuiltIn {
 
 /// The status, the values that define the group, and the other shared values in parentheses.
 const SUBJECT: &str = concat!(
-    r#"[{{ "FIRING:" ~ firing if firing else "RESOLVED" }}] "#,
+    r#"[{{ "FIRING:" ~ firing if status == "firing" else "RESOLVED" }}] "#,
     r#"{{ group_labels | pairs | map(attribute="value") | join(" ") }} "#,
     r#"{% for other in labels | without(group_labels | list) | pairs %}"#,
     r#"{{ "(" if loop.first else " " }}{{ other.value }}{{ ")" if loop.last else "" }}{% endfor %}"#,
