@@ -71,7 +71,7 @@ impl Builder<'_> {
         let route_defaults = routes::defaults(&section);
         let routes = self.routes(&section);
         let description = section.common("description");
-        let templates = templates(&section);
+        let templates = templates(&section).map(|templates| templates.with_external_url(&self.external_url()));
         let test_every = section.common::<DurationConfig>("test_every").map(DurationConfig::get);
         if test_every.is_some_and(|interval| interval < MIN_TEST_INTERVAL) {
             section.refuse_at("test_every", "`test_every` is too short; it must be at least 1h");

@@ -45,6 +45,14 @@ impl Builder<'_> {
         }
     }
 
+    /// Returns `status.external_url` without a final slash; empty if it is not set.
+    pub(super) fn external_url(&self) -> String {
+        let node = self.root.find("status.external_url");
+        let url =
+            node.and_then(|node| Section::new(self.report, node, &[], "`status`").value::<String>("external_url"));
+        url.unwrap_or_default().trim().trim_end_matches('/').to_owned()
+    }
+
     pub(super) fn guide_url(&self) -> Option<Guide> {
         let section = Section::new(self.report, self.root.get("guide_url")?, &[], "`guide_url`");
         let url = section.value::<String>("guide_url")?;

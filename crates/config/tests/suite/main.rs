@@ -9,4 +9,5 @@ mod plan;
 mod registration;
 mod routes;
 mod schema;
+mod texts;
 mod values;

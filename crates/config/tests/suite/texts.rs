@@ -1,0 +1,59 @@
+//! The variables that templates get from the configuration.
+
+use std::sync::mpsc::{Sender, channel};
+
+use async_trait::async_trait;
+use futures::FutureExt as _;
+use tidegate_config::{Config, Registry};
+use tidegate_event::Event;
+use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
+use tidegate_testkit::sample;
+
+/// Passes on the summary of each issue.
+#[derive(Debug)]
+struct Summaries(Profile, Sender<String>);
+
+#[async_trait]
+impl Sink for Summaries {
+    fn profile(&self) -> &Profile {
+        &self.0
+    }
+
+    async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
+        for delivery in batch {
+            if let Event::Issue(issue) = &*delivery.event {
+                self.1.send(issue.summary.clone()).unwrap();
+            }
+        }
+        Ok(vec![Outcome::Accepted(None); batch.len()])
+    }
+
+    async fn probe(&self) -> Result<Probe, SinkError> {
+        Ok(Probe::new())
+    }
+}
+
+#[test]
+fn templates_get_the_external_url() {
+    let text = r#"
+        status = { listen = ":2115", external_url = "https://alerts.example/" }
+        integration = [{ name = "ops", sink = "summaries", text.summary = "{{ external_url }}/page" }]
+    "#;
+    let (sender, summaries) = channel();
+    let registry =
+        Registry::standard().with_sink("summaries", move |_| Ok(Summaries(Profile::new("summaries"), sender.clone())));
+    let plan = Config::parse("a.toml", text).unwrap().build(&registry).unwrap();
+    let sink = plan.integrations()[0].integration().sink();
+    sink.deliver(&[sample::delivery(sample::issue())]).now_or_never().unwrap().unwrap();
+    assert_eq!(summaries.try_recv().unwrap(), "https://alerts.example/page");
+}
+
+#[test]
+fn an_invalid_external_url_is_reported_once() {
+    let text = r#"
+        status = { listen = ":2115", external_url = { env = "TIDEGATE_UNSET" } }
+        integration = [{ name = "ops", sink = "console", text.summary = "{{ external_url }}" }]
+    "#;
+    let errors = Config::parse("a.toml", text).unwrap().build(&Registry::standard()).unwrap_err();
+    assert_eq!(errors.iter().count(), 1, "{errors}");
+}
