@@ -15,7 +15,7 @@ use crate::failure::Failure;
 use crate::query::Request;
 use crate::session::or_stopped;
 use crate::stop::Stop;
-use crate::{control, summary};
+use crate::{control, import, summary};
 
 /// The timeout of a request, the same as in the router. Sinks that use the network have shorter ones.
 const TIMEOUT: Duration = Duration::from_mins(2);
@@ -35,7 +35,7 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
         text.push_str("Use --verbose to list the limits of all detectors.\n");
     }
     // At the end, where people look.
-    let warnings = summary::warnings(plan) + &left_open(&configuration).await;
+    let warnings = summary::warnings(plan) + &import::warnings(args.file()) + &left_open(&configuration).await;
     if !args.probe {
         return Ok(text + &warnings);
     }

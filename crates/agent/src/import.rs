@@ -4,7 +4,8 @@ use std::fs::{File, OpenOptions};
 use std::io::{self, ErrorKind, Read as _, Write as _};
 use std::path::Path;
 
-use tidegate_import::{MAX_SIZE, NoteKind, from_alertmanager};
+use tidegate::sinks::console::escape;
+use tidegate_import::{MAX_SIZE, NoteKind, from_alertmanager_in, lost_destinations};
 
 use crate::args::ImportArgs;
 use crate::failure::Failure;
@@ -14,7 +15,8 @@ use crate::program::PROGRAM;
 pub(crate) fn run(args: &ImportArgs) -> Result<String, Failure> {
     let (input, output) = (args.file.display(), args.output.display());
     let bytes = read(&args.file).map_err(|error| Failure::Failed(format!("cannot read {input}: {error}")))?;
-    let import = from_alertmanager(&bytes).map_err(|error| Failure::Failed(format!("{input}: {error}")))?;
+    let folder = args.file.parent().unwrap_or(Path::new(""));
+    let import = from_alertmanager_in(&bytes, folder).map_err(|error| Failure::Failed(format!("{input}: {error}")))?;
     create(&args.output, import.toml()).map_err(|error| {
         Failure::Failed(match error.kind() {
             ErrorKind::AlreadyExists => format!("{output} exists already; name another file with --output"),
@@ -33,6 +35,14 @@ pub(crate) fn run(args: &ImportArgs) -> Result<String, Failure> {
          4. add the address in [status] to `alerting.alertmanagers` in prometheus.yml\n",
         import.report()
     ))
+}
+
+/// Returns a warning for each note on a lost destination that is still in a configuration file.
+pub(crate) fn warnings(path: &Path) -> String {
+    // A pipe cannot be read a second time.
+    let text = if path.is_file() { std::fs::read_to_string(path).unwrap_or_default() } else { String::new() };
+    let warning = |note| format!("warning: {} Then remove this note from the top of the file.\n", escape(note));
+    lost_destinations(&text).into_iter().map(warning).collect()
 }
 
 /// Reads at most one byte more than the conversion accepts.

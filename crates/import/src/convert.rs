@@ -3,23 +3,26 @@
 use crate::duration::{self, DAY, MINUTE, SECOND};
 use crate::error::Result;
 use crate::field::{Field, by_name};
+use crate::files::Files;
 use crate::flatten::flatten;
 use crate::interval::Intervals;
 use crate::note::{self, NoteKind, Notes};
 use crate::receiver::{self, Context};
 use crate::route::Route;
+use crate::texts::Texts;
 use crate::toml::Toml;
 use crate::{Import, leftover, matcher};
 
-pub(crate) fn convert(root: &Field<'_>) -> Result<Import> {
+pub(crate) fn convert(root: &Field<'_>, files: Files<'_>) -> Result<Import> {
     let (mut body, mut notes) = (Toml::default(), Notes::default());
     let (global, receivers) = (root.get("global")?, root.list("receivers")?);
     let tree = Route::root(root.require("route")?, &by_name(&receivers)?)?;
     let routes = flatten(&tree, &mut notes)?;
     let intervals = Intervals::read(root, &routes, &mut notes)?;
+    let texts = Texts::read(root, files, &mut notes)?;
 
     write_source(global.as_ref(), &mut body, &mut notes)?;
-    receiver::write(&receivers, &Context { global, routes, intervals }, &mut body, &mut notes)?;
+    receiver::write(&receivers, &Context { global, routes, intervals, texts, files }, &mut body, &mut notes)?;
     for rule in root.list("inhibit_rules")? {
         write_inhibit(&rule, &mut body)?;
     }

@@ -77,6 +77,10 @@ impl<'a> Field<'a> {
         self.items()?.iter().map(Self::text).collect()
     }
 
+    pub(crate) fn number<T: std::str::FromStr>(&self) -> Result<T> {
+        self.text()?.parse().map_err(|_| self.invalid("a whole number"))
+    }
+
     /// Reads a boolean of YAML 1.1, the version that Alertmanager uses.
     pub(crate) fn flag(&self) -> Result<bool> {
         match self.text()?.to_ascii_lowercase().as_str() {

@@ -30,20 +30,16 @@ pub(crate) fn skip(field: &Field<'_>) {
 
 fn explain(key: &str, field: &Field<'_>) -> (NoteKind, &'static str) {
     match key {
-        "channel" => {
-            (Review, "tidegate posts to the default channel of a Slack webhook. Use one webhook for each channel.")
+        "teams" => (Review, "Opsgenie's `teams` are not converted. Set `responders`."),
+        "content" => (Review, "Messages in Discord mention nobody."),
+        "insecure_skip_verify" => {
+            (Review, "tidegate always verifies certificates. For a private authority, set `ca_file`.")
         }
-        "responders" | "teams" => (Review, "tidegate sets no responders. Use the API key of the team."),
-        "priority" | "severity" => (Review, "tidegate derives the priority from the alert's label `severity`."),
+        "html" => (NotConverted, "E-mails have tidegate's layout. Set `text.cause` to change their text."),
         _ if field.path.contains(".http_config") => {
             (Review, "Requests are sent without these HTTP credentials and settings. For a proxy, set HTTPS_PROXY.")
         }
-        _ if key.ends_with("_configs") || key.starts_with("smtp_") => {
-            (Review, "Only Slack, PagerDuty, Opsgenie and webhook receivers are converted.")
-        }
-        _ if key == "templates" || field.text().is_ok_and(|text| text.contains("{{")) => {
-            (NotConverted, "Rewrite Go templates in [integration.text], with `labels.NAME` and `annotations.NAME`.")
-        }
+        _ if key.ends_with("_configs") => (Review, "tidegate cannot send to these services."),
         _ => (NotConverted, "These keys are unused, unknown or have no equivalent."),
     }
 }

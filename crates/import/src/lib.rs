@@ -15,7 +15,7 @@
 //! # Ok::<(), tidegate_import::ImportError>(())
 //! ```
 //!
-//! Each key is either converted or listed in a [`Note`]. The conversion reads no other files and sends no requests.
+//! Each key is either converted or listed in a [`Note`]. The conversion sends no requests.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod blanks;
@@ -25,6 +25,7 @@ mod duration;
 mod encoding;
 mod error;
 mod field;
+mod files;
 mod flatten;
 mod go_template;
 mod integration;
@@ -35,14 +36,16 @@ mod note;
 mod receiver;
 mod route;
 mod sink;
+mod texts;
 mod toml;
 mod week;
 mod yaml;
 
 use std::fmt;
+use std::path::Path;
 
 pub use error::{ImportError, ImportErrorKind};
-pub use note::{Note, NoteKind};
+pub use note::{Note, NoteKind, lost_destinations};
 
 /// The largest file accepted, in bytes.
 pub const MAX_SIZE: usize = 1 << 20;
@@ -77,16 +80,28 @@ impl fmt::Debug for Import {
     }
 }
 
-/// Converts the contents of an `alertmanager.yml`, in UTF-8 or UTF-16.
+/// Converts the contents of an `alertmanager.yml`, in UTF-8 or UTF-16. Reads no other files.
 ///
 /// # Errors
 /// If the file is not YAML, has an invalid value or exceeds a limit such as [`MAX_SIZE`]. Unknown keys become notes.
 pub fn from_alertmanager(bytes: &[u8]) -> Result<Import, ImportError> {
+    import(bytes, files::Files(None))
+}
+
+/// Like [`from_alertmanager`], but also reads the files that it names, such as templates. Relative paths start in `folder`.
+///
+/// # Errors
+/// As for [`from_alertmanager`]. A file that cannot be read becomes a note.
+pub fn from_alertmanager_in(bytes: &[u8], folder: &Path) -> Result<Import, ImportError> {
+    import(bytes, files::Files(Some(folder)))
+}
+
+fn import(bytes: &[u8], files: files::Files<'_>) -> Result<Import, ImportError> {
     if bytes.len() > MAX_SIZE {
         return Err(ImportError::new(ImportErrorKind::Limit, "the file is larger than the limit of 1 MiB"));
     }
     let text = encoding::decode(bytes)?;
-    let convert = |text: &str| convert::convert(&field::Field::root(&yaml::parse(text)?));
+    let convert = |text: &str| convert::convert(&field::Field::root(&yaml::parse(text)?), files);
     convert(&text).map_err(|error| {
         // Special blanks are valid in texts, so they are reported only if they cause the error.
         let is_cause = || {

@@ -8,7 +8,7 @@ use crate::toml::printable;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum NoteKind {
-    /// Alertmanager sends the alerts of a route, but tidegate has no destination for them.
+    /// Alertmanager sends the alerts of a route, but tidegate lacks one or all of their destinations.
     NoDestination,
     /// Alerts may not arrive as intended without a manual change.
     Review,
@@ -21,7 +21,7 @@ pub enum NoteKind {
 impl NoteKind {
     fn heading(self) -> &'static str {
         match self {
-            Self::NoDestination => "WARNING: THESE ROUTES HAVE NO DESTINATION AND SEND NO ALERTS",
+            Self::NoDestination => "WARNING: THESE ROUTES HAVE NO DESTINATION, OR HAVE LOST ONE",
             Self::Review => "Review before you switch",
             Self::NotConverted => "Not converted",
             Self::Difference => "Differences",
@@ -48,7 +48,7 @@ impl Note {
         &self.message
     }
 
-    /// Returns the affected keys, such as `receivers[0].email_configs`. A path includes all keys below it.
+    /// Returns the affected keys, such as `receivers[0].wechat_configs`. A path includes all keys below it.
     pub fn paths(&self) -> &[String] {
         &self.paths
     }
@@ -69,6 +69,13 @@ impl Notes {
             .map(|((kind, message), paths)| Note { kind, message, paths: Vec::from_iter(paths) })
             .collect()
     }
+}
+
+/// Returns the notes of the kind [`NoteKind::NoDestination`] that are still in the comments of a converted file.
+pub fn lost_destinations(toml: &str) -> Vec<&str> {
+    let lines = toml.lines().skip_while(|line| !line.starts_with("# WARNING: THESE ROUTES HAVE NO DESTINATION"));
+    let section = lines.skip(1).take_while(|line| line.starts_with("# - ") || line.starts_with("#  "));
+    section.filter_map(|line| line.strip_prefix("# - ")).collect()
 }
 
 pub(crate) fn report(notes: &[Note]) -> String {

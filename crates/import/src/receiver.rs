@@ -4,10 +4,12 @@ use std::collections::BTreeSet;
 
 use crate::error::{Result, excerpt};
 use crate::field::Field;
+use crate::files::Files;
 use crate::flatten::FlatRoute;
 use crate::integration::Integration;
 use crate::interval::Intervals;
 use crate::note::{NoteKind, Notes};
+use crate::texts::Texts;
 use crate::toml::Toml;
 use crate::yaml::{Node, Value};
 use crate::{leftover, matcher, sink};
@@ -17,6 +19,8 @@ pub(crate) struct Context<'a> {
     pub(crate) global: Option<Field<'a>>,
     pub(crate) routes: Vec<FlatRoute<'a>>,
     pub(crate) intervals: Intervals<'a>,
+    pub(crate) texts: Texts,
+    pub(crate) files: Files<'a>,
 }
 
 pub(crate) fn write(receivers: &[Field<'_>], context: &Context<'_>, toml: &mut Toml, notes: &mut Notes) -> Result<()> {
@@ -33,7 +37,7 @@ pub(crate) fn write(receivers: &[Field<'_>], context: &Context<'_>, toml: &mut T
             leftover::skip(receiver);
             continue;
         }
-        let sinks = sink::read(receiver, context.global.as_ref(), notes)?;
+        let sinks = sink::read(receiver, context, notes)?;
         let has_destination = sinks.iter().any(|sink| sink.is_complete);
         has_integration |= has_destination;
         if receiver.entries()?.iter().all(|(key, node)| key == "name" || is_empty(node)) {
@@ -44,8 +48,12 @@ pub(crate) fn write(receivers: &[Field<'_>], context: &Context<'_>, toml: &mut T
             }
             continue;
         }
-        for flat in &routes {
-            review(flat, has_destination, notes);
+        let lost = lost_entries(receiver, &sinks)?;
+        if !has_destination || !lost.is_empty() {
+            let change = if has_destination { &format!("has lost {}", lost.join(", ")) } else { "was not converted" };
+            for flat in &routes {
+                report_loss(flat, change, notes);
+            }
         }
         for routes in &partition(&routes) {
             for sink in &sinks {
@@ -69,15 +77,23 @@ fn is_empty(node: &Node) -> bool {
     matches!(node.value, Value::Null) || matches!(&node.value, Value::List(items) if items.is_empty())
 }
 
-fn review(flat: &FlatRoute<'_>, has_destination: bool, notes: &mut Notes) {
-    let path = &flat.route.field.path;
-    if !has_destination {
-        let alerts =
-            if flat.matchers.is_empty() { "all other alerts".to_owned() } else { matcher::join(&flat.matchers) };
-        let (receiver, alerts) = (excerpt(flat.route.options.receiver), excerpt(&alerts));
-        let message = format!("The receiver `{receiver}` was not converted. Add an integration for {alerts}.");
-        notes.add(NoteKind::NoDestination, path, &message);
+/// Returns the paths of the destinations of a receiver that are not converted, or lack a value.
+fn lost_entries(receiver: &Field<'_>, sinks: &[sink::Sink]) -> Result<Vec<String>> {
+    let mut lost: Vec<_> = sinks.iter().filter(|sink| !sink.is_complete).map(|sink| sink.path.clone()).collect();
+    for (key, node) in receiver.entries()? {
+        if key.ends_with("_configs") && !node.is_used.get() && !is_empty(node) {
+            lost.push(receiver.child(key, node).path);
+        }
     }
+    Ok(lost)
+}
+
+fn report_loss(flat: &FlatRoute<'_>, change: &str, notes: &mut Notes) {
+    let alerts = if flat.matchers.is_empty() { "all other alerts".to_owned() } else { matcher::join(&flat.matchers) };
+    let receiver = excerpt(flat.route.options.receiver);
+    let message =
+        format!("The receiver `{receiver}` {}. Add an integration for {}.", excerpt(change), excerpt(&alerts));
+    notes.add(NoteKind::NoDestination, &flat.route.field.path, &message);
 }
 
 /// Divides the routes of a receiver into integrations.

@@ -1,12 +1,37 @@
 //! Converts an entry of a receiver, such as one of `slack_configs`, into the keys of a sink.
 
-mod services;
+mod chat;
+mod email;
+mod http;
+mod paging;
+mod pushover;
+mod slack;
+mod templates;
+mod webhook;
 
 use crate::duration;
-use crate::error::Result;
+use crate::error::{Result, excerpt};
 use crate::field::Field;
 use crate::note::{NoteKind, Notes};
+use crate::receiver::Context;
+use crate::texts::Texts;
 use crate::toml::{Toml, quote};
+
+type Convert = fn(&mut Builder<'_>) -> Result<()>;
+
+/// The name of each service in Alertmanager, its sink, and its conversion.
+const SERVICES: [(&str, &str, Convert); 10] = [
+    ("slack", "slack", slack::convert),
+    ("pagerduty", "pagerduty", paging::pagerduty),
+    ("opsgenie", "opsgenie", paging::opsgenie),
+    ("webhook", "webhook", webhook::convert),
+    ("email", "email", email::convert),
+    ("discord", "discord", chat::discord),
+    ("msteams", "teams", chat::teams),
+    ("msteamsv2", "teams", chat::teams),
+    ("telegram", "telegram", chat::telegram),
+    ("pushover", "webhook", pushover::convert),
+];
 
 pub(crate) struct Sink {
     pub(crate) kind: &'static str,
@@ -16,12 +41,15 @@ pub(crate) struct Sink {
     pub(crate) is_complete: bool,
 }
 
-pub(crate) fn read(receiver: &Field<'_>, global: Option<&Field<'_>>, notes: &mut Notes) -> Result<Vec<Sink>> {
+pub(crate) fn read(receiver: &Field<'_>, context: &Context<'_>, notes: &mut Notes) -> Result<Vec<Sink>> {
+    let name = receiver.require("name")?.text()?;
+    let texts = &context.texts.for_receiver(name);
     let mut sinks = Vec::new();
-    for (kind, convert) in services::ALL {
-        for config in receiver.list(&format!("{kind}_configs"))? {
+    for (service, kind, convert) in SERVICES {
+        for config in receiver.list(&format!("{service}_configs"))? {
             let sink = Sink { kind, path: config.path.clone(), keys: Toml::default(), is_complete: true };
-            let mut builder = Builder { config, global, notes, sink };
+            let mut builder =
+                Builder { service, receiver: name, config, context, texts, notes, sink, uses_http_config: false };
             convert(&mut builder)?;
             sinks.push(builder.finish()?);
         }
@@ -46,8 +74,12 @@ impl<'a> Secret<'a> {
 }
 
 struct Builder<'a> {
+    service: &'static str,
+    receiver: &'a str,
+    texts: &'a Texts,
     config: Field<'a>,
-    global: Option<&'a Field<'a>>,
+    context: &'a Context<'a>,
+    uses_http_config: bool,
     notes: &'a mut Notes,
     sink: Sink,
 }
@@ -55,15 +87,20 @@ struct Builder<'a> {
 impl<'a> Builder<'a> {
     /// Reads a key such as `api_url`, or else its global default such as `slack_api_url`.
     fn inherit<T>(&self, key: &str, read: fn(&Field<'a>, &str) -> Result<Option<T>>) -> Result<Option<T>> {
-        match (read(&self.config, key)?, self.global) {
-            (None, Some(global)) => read(global, &format!("{}_{key}", self.sink.kind)),
+        let prefix = if self.service == "email" { "smtp" } else { self.service };
+        match (read(&self.config, key)?, &self.context.global) {
+            (None, Some(global)) => read(global, &format!("{prefix}_{key}")),
             (own, _) => Ok(own),
         }
     }
 
+    fn inherit_text(&self, key: &str) -> Result<Option<&'a str>> {
+        self.inherit(key, |parent, key| parent.read(key, Field::text))
+    }
+
     /// Reads the URL of an API, and removes `path` from its end.
     fn base_url(&self, key: &str, path: &str) -> Result<Option<&'a str>> {
-        let url = self.inherit(key, |parent, key| parent.read(key, Field::text))?;
+        let url = self.inherit_text(key)?;
         Ok(url.map(|url| url.trim_end_matches('/').trim_end_matches(path)))
     }
 
@@ -82,11 +119,44 @@ impl<'a> Builder<'a> {
             None => self.set_missing(key, "the original has no value"),
             Some(Secret::Text(text)) if text.contains("{{") => self.set_missing(key, "the original is a template"),
             Some(Secret::Text(text)) => self.set_text(key, text),
-            Some(Secret::File(path)) => {
-                if !path.starts_with('/') {
-                    self.note(NoteKind::Review, "The path of a secret file is now relative to the converted file.");
-                }
-                self.sink.keys.raw(key, &format!("{{ file = {} }}", quote(path)));
+            Some(file) => self.set_password(key, file),
+        }
+    }
+
+    /// Sets a secret that Alertmanager does not treat as a template.
+    fn set_password(&mut self, key: &str, secret: Secret<'_>) {
+        let value = self.secret_value(secret);
+        self.sink.keys.raw(key, &value);
+    }
+
+    fn secret_value(&mut self, secret: Secret<'_>) -> String {
+        match secret {
+            Secret::Text(text) => quote(text),
+            Secret::File(path) => format!("{{ file = {} }}", self.path_value(path)),
+        }
+    }
+
+    fn path_value(&mut self, path: &str) -> String {
+        if !path.starts_with('/') {
+            self.note(NoteKind::Review, "The path of a secret or a certificate is now relative to the converted file.");
+        }
+        quote(path)
+    }
+
+    /// Returns the text for a key that cannot name a file. If the file cannot be read, the key is set as missing.
+    fn contents(&mut self, key: &str, secret: Secret<'_>) -> Option<String> {
+        let path = match secret {
+            Secret::Text(text) => return Some(text.to_owned()),
+            Secret::File(path) => path,
+        };
+        match self.context.files.read(path) {
+            Ok(text) => {
+                self.note(NoteKind::Difference, &format!("`{key}` was copied from its file, which is not read again."));
+                Some(text.trim().to_owned())
+            }
+            Err(error) => {
+                self.set_missing(key, &format!("cannot read {}: {error}", excerpt(path)));
+                None
             }
         }
     }
@@ -100,12 +170,13 @@ impl<'a> Builder<'a> {
     }
 
     fn finish(mut self) -> Result<Sink> {
+        self.review_global_http_config()?;
         match self.config.read("timeout", duration::read)? {
             Some(0) => self.note(NoteKind::Difference, "A `timeout` of 0 becomes the default time limit."),
             Some(timeout) => self.sink.keys.string("timeout", &duration::format(timeout)),
             None => {}
         }
-        if !self.config.read("send_resolved", Field::flag)?.unwrap_or(self.sink.kind != "slack") {
+        if !self.config.read("send_resolved", Field::flag)?.unwrap_or(!matches!(self.service, "slack" | "email")) {
             self.sink.keys.raw("send_resolved", "false");
         }
         Ok(self.sink)

@@ -32,6 +32,11 @@ impl Toml {
         self.raw(key, &quote(value));
     }
 
+    /// Writes an entry of the map `key`, with a value that is already in TOML syntax.
+    pub(crate) fn entry(&mut self, key: &str, name: &str, value: &str) {
+        self.raw(&format!("{key}.{}", quote(name)), value);
+    }
+
     pub(crate) fn list(&mut self, key: &str, values: &[impl AsRef<str>]) {
         let values: Vec<String> = values.iter().map(|value| quote(value.as_ref())).collect();
         let line = format!("[{}]", values.join(", "));
@@ -62,7 +67,7 @@ pub(crate) fn quote(text: &str) -> String {
     if text.contains(['"', '\\']) && !text.contains('\'') && !text.contains(is_hidden) {
         return format!("'{text}'");
     }
-    format!("\"{}\"", printable(&text.replace('\\', "\\\\").replace('"', "\\\"")))
+    format!("\"{}\"", printable(&text.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")))
 }
 
 /// Escapes the characters that could end a comment or control a terminal.

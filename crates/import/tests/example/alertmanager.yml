@@ -6,6 +6,7 @@ global:
   opsgenie_api_url: https://api.eu.opsgenie.com/
   smtp_smarthost: mail.example.com:587
   smtp_from: alerts@example.com
+  smtp_auth_username: alerts
   smtp_auth_password: made-up
 
 route:
@@ -61,6 +62,8 @@ receivers:
   - name: billing
     email_configs:
       - to: billing@example.com
+    wechat_configs:
+      - to_party: "1"
   - name: archive
     webhook_configs:
       - url: https://archive.example/made-up

@@ -2,6 +2,7 @@
 
 mod errors;
 mod example;
+mod receivers;
 mod routing;
 mod settings;
 
@@ -10,6 +11,18 @@ use toml::de::{DeTable, DeValue};
 
 fn import(yaml: &str) -> Import {
     from_alertmanager(yaml.as_bytes()).unwrap_or_else(|error| panic!("{error}\n{yaml}"))
+}
+
+fn with_receiver(keys: &str) -> Import {
+    import(&receiver_file(keys))
+}
+
+fn receiver_file(keys: &str) -> String {
+    format!("route: {{ receiver: a }}\nreceivers: [{{ name: a, {keys} }}]\n")
+}
+
+fn has_note(import: &Import, path: &str) -> bool {
+    import.toml().contains(path) && import.notes().iter().any(|note| note.paths().contains(&path.to_owned()))
 }
 
 /// Returns a file with one child route, which is on line 3.

@@ -1,16 +1,8 @@
 //! Settings that the example does not cover.
 
-use tidegate_import::{Import, NoteKind};
+use tidegate_import::NoteKind;
 
-use crate::{import, list, parse, text, with_route};
-
-fn with_receiver(keys: &str) -> Import {
-    import(&format!("route: {{ receiver: a }}\nreceivers: [{{ name: a, {keys} }}]"))
-}
-
-fn has_note(import: &Import, path: &str) -> bool {
-    import.toml().contains(path) && import.notes().iter().any(|note| note.paths().contains(&path.to_owned()))
-}
+use crate::{has_note, import, list, parse, text, with_receiver, with_route};
 
 #[test]
 fn converts_each_matcher_syntax() {
@@ -48,7 +40,10 @@ fn routes_without_a_destination_come_first() {
         "email_configs: [to: x]",
         "slak_config: [api_url: x]",
         "webhook_configs: [url_file: /url]",
-        "slack_configs: [{ app_token: t, channel: '#ops' }]",
+        "slack_configs: [app_token: t]",
+        "wechat_configs: [to_party: 1]",
+        "email_configs: [{ to: '{{ .CommonLabels.owner }}', from: a@example.com, smarthost: 'mail:25' }]",
+        "webhook_configs: [{ url: u, http_config: { oauth2: { client_id: c } } }]",
         "pagerduty_configs: [routing_key: '{{ .CommonLabels.key }}']",
     ] {
         let import = with_receiver(keys);
@@ -114,6 +109,8 @@ fn each_receiver_has_its_default_for_send_resolved() {
     for (keys, sends) in [
         ("slack_configs: [api_url: u]", false),
         ("slack_configs: [{ api_url: u, send_resolved: true }]", true),
+        ("email_configs: [{ to: t, from: f, smarthost: 'mail:25' }]", false),
+        ("telegram_configs: [{ bot_token: t, chat_id: 1 }]", true),
         ("pagerduty_configs: [routing_key: k]", true),
         ("opsgenie_configs: [api_key: k]", true),
         ("webhook_configs: [url: u]", true),

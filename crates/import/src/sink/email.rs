@@ -1,0 +1,130 @@
+//! Converts `email_configs`.
+
+use super::templates::is_literal;
+use super::{Builder, Secret};
+use crate::error::Result;
+use crate::field::Field;
+use crate::note::NoteKind;
+use crate::toml::quote;
+
+/// The port on which Alertmanager uses TLS from the start.
+const IMPLICIT_TLS_PORT: u16 = 465;
+/// The headers that the sink writes. They stay in the list of unused keys.
+const OWN_HEADERS: [&str; 11] = [
+    "bcc",
+    "cc",
+    "content-transfer-encoding",
+    "content-type",
+    "date",
+    "from",
+    "in-reply-to",
+    "message-id",
+    "mime-version",
+    "references",
+    "to",
+];
+
+pub(super) fn convert(builder: &mut Builder<'_>) -> Result<()> {
+    server(builder)?;
+    if let Some(from) = address(builder, "from", builder.inherit_text("from")?) {
+        builder.sink.keys.string("from", &from);
+    }
+    if let Some(to) = address(builder, "to", builder.config.read("to", Field::text)?) {
+        builder.sink.keys.list("to", &split(&to));
+    }
+    let subject = headers(builder)?;
+    let subject = builder.text(subject, "subject")?;
+    builder.set_template("summary", subject);
+    builder.copy_text("text", "cause")
+}
+
+fn server(builder: &mut Builder<'_>) -> Result<()> {
+    let parts = builder.inherit_text("smarthost")?.and_then(|smarthost| smarthost.trim().rsplit_once(':'));
+    let server = parts.and_then(|(host, port)| Some((host.trim_matches(['[', ']']), port.parse::<u16>().ok()?)));
+    match server {
+        Some((host, port)) => {
+            builder.sink.keys.string("host", host);
+            builder.sink.keys.raw("port", &port.to_string());
+        }
+        None => builder.set_missing("host", "`smarthost` is not a host with a port, such as mail.example.com:587"),
+    }
+    let flag = |key| builder.inherit(key, |parent, key| parent.read(key, Field::flag));
+    let requires_tls = flag("require_tls")?.unwrap_or(true);
+    let is_implicit = flag("force_implicit_tls")?.unwrap_or(server.is_some_and(|(_, port)| port == IMPLICIT_TLS_PORT));
+    let login = login(builder)?;
+    if is_implicit {
+        builder.sink.keys.string("tls", "implicit");
+    } else if !requires_tls {
+        builder.sink.keys.string("tls", "none");
+        if login.is_some() {
+            builder.sink.keys.raw("allow_unencrypted_login", "true");
+            let message = "The SMTP password is sent unencrypted. If the server supports STARTTLS, remove `tls`.";
+            builder.note(NoteKind::Review, message);
+        }
+    }
+    if let Some((username, password)) = login {
+        builder.sink.keys.string("username", username);
+        match password {
+            Some(password) => builder.set_password("password", password),
+            None => builder.set_secret("password", None),
+        }
+    }
+    if let Some(hello) = builder.inherit_text("hello")? {
+        builder.sink.keys.string("hello", hello);
+    }
+    let tls = builder.inherit("tls_config", Field::get)?;
+    tls.map_or(Ok(()), |tls| builder.set_tls(&tls, &[("ca_file", "ca_file")]))
+}
+
+/// Returns the user name and the password. Without a user name, Alertmanager does not log in.
+fn login<'a>(builder: &Builder<'a>) -> Result<Option<(&'a str, Option<Secret<'a>>)>> {
+    let Some(username) = builder.inherit_text("auth_username")? else { return Ok(None) };
+    let password = match builder.inherit("auth_password", Secret::read)? {
+        None => builder.inherit("auth_secret", Secret::read)?,
+        password => password,
+    };
+    Ok(Some((username, password)))
+}
+
+/// Returns the value of `from` or `to`, or sets the key as missing. The sink has fixed addresses.
+fn address(builder: &mut Builder<'_>, key: &str, text: Option<&str>) -> Option<String> {
+    let Some(text) = text else {
+        builder.set_secret(key, None);
+        return None;
+    };
+    let address = builder.texts.translate(text).ok().filter(|address| is_literal(address));
+    if address.is_none() {
+        builder.set_missing(key, "the original is a template");
+    }
+    address.map(|address| address.trim().to_owned())
+}
+
+/// Splits a list of addresses at the commas outside of quoted names.
+fn split(list: &str) -> Vec<&str> {
+    let mut is_quoted = false;
+    let is_separator = move |letter| {
+        is_quoted ^= letter == '"';
+        letter == ',' && !is_quoted
+    };
+    list.split(is_separator).map(str::trim).filter(|address| !address.is_empty()).collect()
+}
+
+/// Copies the headers, and returns the subject.
+fn headers<'a>(builder: &mut Builder<'a>) -> Result<Option<Field<'a>>> {
+    let Some(headers) = builder.config.get("headers")? else { return Ok(None) };
+    let mut subject = None;
+    for (name, _) in headers.entries()? {
+        if OWN_HEADERS.contains(&name.to_ascii_lowercase().as_str()) {
+            continue;
+        }
+        let Some(header) = headers.get(name)? else { continue };
+        if name.eq_ignore_ascii_case("subject") {
+            subject = Some(header);
+        } else if header.text()?.contains("{{") {
+            builder.notes.add(NoteKind::NotConverted, &header.path, "Only the subject can be a template.");
+        } else {
+            builder.sink.keys.entry("headers", name, &quote(header.text()?.trim()));
+        }
+    }
+    Ok(subject)
+}

@@ -1,0 +1,76 @@
+//! The Go templates of a configuration, with those in its template files.
+
+use std::path::PathBuf;
+use std::rc::Rc;
+
+use crate::error::{Result, excerpt};
+use crate::field::Field;
+use crate::files::{self, Files};
+use crate::go_template::GoTemplates;
+use crate::note::{NoteKind, Notes};
+
+pub(crate) struct Texts {
+    templates: GoTemplates,
+    sources: Rc<String>,
+}
+
+impl Texts {
+    pub(crate) fn read(root: &Field<'_>, files: Files<'_>, notes: &mut Notes) -> Result<Self> {
+        let mut texts = Self { templates: GoTemplates::new(), sources: Rc::default() };
+        for pattern in root.list("templates")? {
+            for path in find(pattern.text()?, files, notes) {
+                if let Err(error) = files::read(&path).and_then(|source| texts.add(&source)) {
+                    let message = format!("Cannot use the templates in {}: {}.", path.display(), excerpt(&error));
+                    notes.add(NoteKind::NotConverted, "templates", &message);
+                }
+            }
+        }
+        Ok(texts)
+    }
+
+    fn add(&mut self, source: &str) -> std::result::Result<(), String> {
+        Rc::make_mut(&mut self.sources).push_str(source);
+        self.templates.add_file(source)
+    }
+
+    /// Returns the same templates with a value for `.Receiver`.
+    pub(crate) fn for_receiver(&self, name: &str) -> Self {
+        Self { templates: self.templates.for_receiver(name), sources: Rc::clone(&self.sources) }
+    }
+
+    /// Translates a Go template to Jinja. The error names the construct that has no translation.
+    pub(crate) fn translate(&self, text: &str) -> std::result::Result<String, String> {
+        self.templates.translate(text)
+    }
+
+    /// Returns a call of one of Alertmanager's default templates, if a file has replaced it.
+    pub(crate) fn replaced_default(&self, name: &str) -> Option<String> {
+        let definition = format!("define \"{name}\"");
+        let is_replaced = self.sources.contains(&definition);
+        is_replaced.then(|| format!("{{{{ template \"{name}\" . }}}}"))
+    }
+}
+
+/// Returns the files of a pattern. The path is often that in a container, so its ends are tried next to the original.
+fn find(pattern: &str, files: Files<'_>, notes: &mut Notes) -> Vec<PathBuf> {
+    let found = files.find(pattern);
+    if !found.is_empty() {
+        return found;
+    }
+    let parts: Vec<_> = pattern.split(['/', '\\']).filter(|part| !part.is_empty()).collect();
+    // A last part without an extension, such as `*`, would match every file in the folder.
+    let shortest = if parts.last().is_some_and(|name| name.contains('.')) { 1 } else { 2 };
+    for length in (shortest..=parts.len().min(3)).rev() {
+        let end = parts[parts.len() - length..].join("/");
+        let found = files.find(&end);
+        if !found.is_empty() {
+            let message = format!("No file matches `{}`, so `{}` was read.", excerpt(pattern), excerpt(&end));
+            notes.add(NoteKind::Difference, "templates", &message);
+            return found;
+        }
+    }
+    let message =
+        format!("No file matches `{}`. Copy the templates next to the original, and import again.", excerpt(pattern));
+    notes.add(NoteKind::NotConverted, "templates", &message);
+    Vec::new()
+}
