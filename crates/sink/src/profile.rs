@@ -19,6 +19,7 @@ use tidegate_event::{EventKind, Name};
 /// | [`keeps`](Profile::keeps) | [`Keeps::Messages`] |
 /// | [`can_edit`](Profile::can_edit) | yes |
 /// | [`has_separate_updates`](Profile::has_separate_updates) | no |
+/// | [`has_whole_groups`](Profile::has_whole_groups) | no |
 #[derive(Debug, Clone, PartialEq)]
 pub struct Profile {
     destination: Name,
@@ -34,6 +35,7 @@ pub struct Profile {
     deduplicates: bool,
     keeps: Keeps,
     updates: Updates,
+    has_whole_groups: bool,
 }
 
 /// What an update does at the service.
@@ -65,6 +67,7 @@ impl Profile {
             deduplicates: false,
             keeps: Keeps::Messages,
             updates: Updates::Edit,
+            has_whole_groups: false,
         }
     }
 
@@ -152,6 +155,18 @@ impl Profile {
     pub fn with_separate_updates(mut self) -> Self {
         self.updates = Updates::Event;
         self
+    }
+
+    /// Declares that the service tracks each alert of a group. The event of a group then lists up to 1,000 open and 1,000
+    /// closed alerts, and no closed ones for a route with `send_resolved = false`.
+    pub fn with_whole_groups(mut self) -> Self {
+        self.has_whole_groups = true;
+        self
+    }
+
+    /// Returns whether the service tracks each alert of a group.
+    pub fn has_whole_groups(&self) -> bool {
+        self.has_whole_groups
     }
 
     /// Returns whether an update leaves the earlier message unchanged.

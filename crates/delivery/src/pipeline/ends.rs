@@ -12,8 +12,6 @@ use crate::record::Record;
 
 /// The start of the record names.
 pub(super) const ENDS: &str = "ends/";
-/// The most closed members that a group shows.
-pub(super) const MAX_ENDED: usize = 20;
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Ends {
@@ -47,12 +45,13 @@ impl Ends {
         *self.last_at.get_or_insert(now)
     }
 
-    /// Records the end of a member. `is_shown`: whether messages list it. `last_at`: the new value of that time.
-    pub(super) fn add(&mut self, member: &IssueEvent, is_shown: bool, last_at: Option<DateTime<Utc>>) {
-        if is_shown {
+    /// Records the end of a member. `last_at`: the new value of that time. `shown`: the most ends that messages list, if they
+    /// list this one.
+    pub(super) fn add(&mut self, member: &IssueEvent, shown: Option<usize>, last_at: Option<DateTime<Utc>>) {
+        if let Some(most) = shown {
             self.forget(member);
             self.alerts.push_front(group_text::ended(member));
-            self.alerts.truncate(MAX_ENDED);
+            self.alerts.truncate(most);
         }
         self.last_at = last_at;
         self.has_changed = true;

@@ -7,6 +7,7 @@ use tidegate_base::Random;
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, IssueState, time};
 
 use super::ends::Ends;
+use super::group_text::Capacity;
 use super::listings::Listings;
 use super::members::Members;
 use super::{Action, Effects, Situation, as_issue, decide, first_due, group_text, was_due};
@@ -24,6 +25,8 @@ pub(super) struct Group {
     /// The last event; `None` until the first message is due.
     pub(super) last: Option<IssueEvent>,
     pub(super) ends: Ends,
+    /// Whether the destination tracks each member.
+    pub(super) is_whole: bool,
     /// The earliest time for the first message. It is too early if that member has left.
     first_due: Option<DateTime<Utc>>,
     /// Whether the last event may be outdated.
@@ -40,6 +43,7 @@ impl Group {
             listings: Listings::default(),
             last: None,
             ends: Ends::default(),
+            is_whole: false,
             first_due: None,
             has_changed: false,
         }
@@ -96,7 +100,9 @@ impl Group {
         } else if self.members.is_empty() {
             last_at.get_or_insert(issue.at);
         }
-        self.ends.add(issue, is_listed || (!is_held && was_due(issue, &self.timing)), last_at);
+        let is_due = is_listed || (!is_held && was_due(issue, &self.timing));
+        let is_shown = is_due && (self.timing.send_resolved || !self.is_whole);
+        self.ends.add(issue, is_shown.then_some(Capacity::new(self.is_whole).ended), last_at);
     }
 
     /// Removes a member without a trace.
@@ -194,7 +200,8 @@ impl Group {
 
     fn next_event(&mut self, random: &mut Random, now: DateTime<Utc>) -> IssueEvent {
         let now = time::truncate(now);
-        let content = group_text::describe(&self.key, &self.members, self.ends.alerts.make_contiguous());
+        let capacity = Capacity::new(self.is_whole);
+        let content = group_text::describe(&self.key, &self.members, self.ends.alerts.make_contiguous(), capacity);
         let episode = self.last.as_ref().map_or_else(|| EpisodeId::new(now, random.bytes()), |last| last.episode);
         let mut event = IssueEvent::new(content.key, episode, content.severity, content.summary, now);
         event.cause = content.cause;

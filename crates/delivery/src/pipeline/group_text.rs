@@ -2,7 +2,6 @@
 
 use tidegate_event::{GroupContent, GroupedAlert, IssueEvent, IssueKey, Labels, Name, Origin, Severity, figure, text};
 
-use super::ends::MAX_ENDED;
 use super::members::Members;
 use crate::ISSUE_DIGEST;
 
@@ -13,9 +12,25 @@ const FIRING: usize = 1_500;
 const CLOSED: usize = 500;
 /// The most lines of a list.
 const LINES: usize = 20;
-/// The most firing alerts for templates and webhooks, and their size in bytes. Each event of a group is saved whole.
-const MAX_ALERTS: usize = 100;
-const MAX_BYTES: usize = 32 * 1024;
+
+/// The most alerts that an event of a group lists. There is a limit because each event is saved whole.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Capacity {
+    firing: usize,
+    firing_bytes: usize,
+    pub(super) ended: usize,
+}
+
+impl Capacity {
+    /// For messages and templates.
+    const USUAL: Self = Self { firing: 100, firing_bytes: 32 * 1024, ended: 20 };
+    /// For a service that tracks each alert.
+    const WHOLE: Self = Self { firing: 1_000, firing_bytes: 1024 * 1024, ended: 1_000 };
+
+    pub(super) fn new(is_whole: bool) -> Self {
+        if is_whole { Self::WHOLE } else { Self::USUAL }
+    }
+}
 
 /// The parts of an event of a group.
 pub(super) struct Content {
@@ -44,8 +59,8 @@ pub(super) fn ended(member: &IssueEvent) -> GroupedAlert {
 }
 
 /// Returns the texts of a group. `ended` has the latest first.
-pub(super) fn describe(key: &IssueKey, members: &Members, ended: &[GroupedAlert]) -> Content {
-    let firing = listed(members);
+pub(super) fn describe(key: &IssueKey, members: &Members, ended: &[GroupedAlert], capacity: Capacity) -> Content {
+    let firing = listed(members, capacity);
     let first = firing.first().or(ended.first());
     let severity = first.map_or(Severity::Info, |alert| alert.severity);
     if is_digest(key) {
@@ -72,15 +87,15 @@ pub(super) fn describe(key: &IssueKey, members: &Members, ended: &[GroupedAlert]
 }
 
 /// Returns the first firing members, at least one.
-fn listed(members: &Members) -> Vec<GroupedAlert> {
+fn listed(members: &Members, capacity: Capacity) -> Vec<GroupedAlert> {
     let mut bytes = 0;
     let has_room = |member: &&IssueEvent| {
         let texts = member.key.labels().iter().chain(member.key.annotations().iter());
-        let fits = bytes < MAX_BYTES;
+        let fits = bytes < capacity.firing_bytes;
         bytes += member.summary.len() + texts.map(|(name, value)| name.len() + value.len()).sum::<usize>();
         fits
     };
-    members.firing().take(MAX_ALERTS).take_while(has_room).map(GroupedAlert::from).collect()
+    members.firing().take(capacity.firing).take_while(has_room).map(GroupedAlert::from).collect()
 }
 
 fn cause_of_one(group: &IssueKey, member: &IssueEvent) -> String {
@@ -122,8 +137,11 @@ fn cause(members: &Members, ended: &[GroupedAlert], labels: &Labels, annotations
     };
     let firing = members.firing_count();
     let closed_limit = if firing == 0 { FIRING + CLOSED } else { CLOSED };
-    let closed_title =
-        if ended.len() < MAX_ENDED { "Closed:\n".to_owned() } else { format!("Closed (the latest {MAX_ENDED}):\n") };
+    let closed_title = if ended.len() < Capacity::USUAL.ended {
+        "Closed:\n".to_owned()
+    } else {
+        format!("Closed (the latest {LINES}):\n")
+    };
     let parts = [
         ("", text::cut(shared, LINE)),
         ("Firing:\n", lines(members.firing().map(firing_line), firing, FIRING)),

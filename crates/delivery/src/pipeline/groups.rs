@@ -17,6 +17,8 @@ use crate::{Integration, Timing};
 
 #[derive(Debug, Default)]
 pub(super) struct Groups {
+    /// Whether the destination tracks each member.
+    pub(super) is_whole: bool,
     all: Slab<Group>,
     /// The group that new members join, by the key that their route gives it. An open group keeps its own key.
     by_identity: HashMap<IssueKey, usize, FixedState>,
@@ -96,6 +98,7 @@ impl Groups {
         // A member that only stays here may have the times of another route.
         let is_routed = routed == Some(id) || current != Some(id);
         let group = &mut self.all[id];
+        group.is_whole = self.is_whole;
         if is_routed || group.identity.is_none() {
             group.timing = timing;
         }
@@ -139,6 +142,7 @@ impl Groups {
         }
         for id in std::mem::take(&mut self.marked) {
             let Some(group) = self.all.get_mut(id) else { continue };
+            group.is_whole = self.is_whole;
             let progress = lane.progress(group.last.as_ref(), durable);
             if progress.is_busy {
                 // An event gets its chance to be sent. Otherwise a group that changes all the time would never be.

@@ -60,6 +60,7 @@ impl RecipientState {
 impl<'a> Recipient<'a> {
     /// Combines the parts of an integration.
     pub fn new(integration: &'a Integration, lane: &'a mut AlertLane, state: &'a mut RecipientState) -> Self {
+        state.groups.is_whole = lane.has_whole_groups();
         Self { integration, lane, state }
     }
 

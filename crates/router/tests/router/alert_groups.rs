@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use chrono::TimeDelta;
 use tidegate_event::Severity;
-use tidegate_router::{InhibitRule, Integration, Mute, MuteMatcher, Policy, Route, Selector};
+use tidegate_router::{InhibitRule, Integration, Mute, MuteMatcher, Policy, Route, RouteSettings, Selector};
+use tidegate_sink::Profile;
 use tidegate_store::Space;
 
 use crate::alerts::{alert, ending, last, matchers, submit};
@@ -90,6 +91,24 @@ async fn large_group_stays_short_and_ends_with_its_integration() {
     router.handle.remove("chat").await.expect("an integration");
     wait(1).await;
     assert_eq!((router.open().await.len(), members(&world)), (50, 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn service_that_tracks_each_alert_gets_whole_groups() {
+    for (send_resolved, listed) in [(true, 150), (false, 120)] {
+        let world = World::new();
+        let hook = MockSink::with(Profile::new("hook").with_whole_groups());
+        let settings = RouteSettings::new().with_group_by(["alertname"]).with_send_resolved(send_resolved);
+        let route = Route::default().with_settings(settings);
+        let integration = Integration::new("hook", hook.clone(), issues_and_notifications().with_route(route));
+        let router = run(world.router().with_integration(integration)).await;
+        let alerts: Vec<_> = (0..150).map(|node| alert(&world, "Down", &node.to_string(), "")).collect();
+        submit(&router, &alerts.iter().collect::<Vec<_>>()).await;
+        let ends: Vec<_> = alerts[..30].iter().map(|alert| ending(&world, alert, 0)).collect();
+        submit(&router, &ends.iter().collect::<Vec<_>>()).await;
+        let content = last(&hook).key.group().cloned().expect("a group");
+        assert_eq!((content.firing, content.alerts.len()), (120, listed));
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -25,6 +25,10 @@ pub(crate) struct Progress {
 }
 
 impl AlertLane {
+    pub(crate) fn has_whole_groups(&self) -> bool {
+        self.profile.has_whole_groups()
+    }
+
     pub(crate) fn limits(&self) -> Limits {
         let update_interval = self.policy.update_interval.unwrap_or(self.profile.update_interval());
         Limits { update_interval, can_edit: self.profile.can_edit() }
