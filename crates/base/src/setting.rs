@@ -40,6 +40,7 @@ pub mod marker {
     pub const SIZE: &str = "$tidegate::Size";
     pub const PATH: &str = "$tidegate::Path";
     pub const SECRET: &str = "$tidegate::Secret";
+    pub const SECRET_OR_OTHER: &str = "$tidegate::SecretOrOther";
     pub const SECRETS: &str = "$tidegate::Secrets";
 }
 

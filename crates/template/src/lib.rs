@@ -53,6 +53,6 @@ mod syntax;
 mod templates;
 
 pub use sink::Templated;
-pub use templates::{TemplateError, Templates};
+pub use templates::{TemplateError, Templates, TextTemplate};
 #[cfg(doc)]
 use tidegate_sink::Sink;

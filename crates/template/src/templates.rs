@@ -1,7 +1,10 @@
+mod text;
+
 use minijinja::{Environment, Error, ErrorKind, UndefinedBehavior};
 use tidegate_event::{IssueEvent, IssueState, Severity};
 use tidegate_sink::Sink;
 
+pub use self::text::TextTemplate;
 use crate::context::{sample, variables};
 use crate::{Templated, filters, labels, limits, patterns, rewrite};
 

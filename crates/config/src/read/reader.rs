@@ -1,7 +1,7 @@
 use serde::de::value::StrDeserializer;
 use serde::de::{Deserializer, Error as _, IntoDeserializer, Unexpected, Visitor};
 use serde::forward_to_deserialize_any;
-use tidegate_base::setting::marker::{PATH, SECRET, SECRETS};
+use tidegate_base::setting::marker::{PATH, SECRET, SECRET_OR_OTHER, SECRETS};
 
 use super::access::{ListAccess, OneVariant, TableAccess};
 use super::{Fault, MissingFrom, ReadError, Scope, secret};
@@ -142,6 +142,9 @@ impl<'a> Deserializer<'a> for Reader<'a> {
     fn deserialize_newtype_struct<V: Visitor<'a>>(self, name: &'static str, visitor: V) -> Result<V::Value, ReadError> {
         match name {
             SECRET => secret::read(self, visitor).map_err(|error| self.locate(error)),
+            SECRET_OR_OTHER if secret::is_reference(self.node) => {
+                secret::read(self, visitor).map_err(|error| self.locate(error))
+            }
             SECRETS => match &self.node.value {
                 Value::List(nodes) => {
                     visitor.visit_seq(ListAccess::new(self, nodes)).map_err(|error| self.locate(error))

@@ -37,6 +37,13 @@ pub(super) fn read<'a, V: Visitor<'a>>(reader: Reader<'a>, visitor: V) -> Result
     }
 }
 
+/// Returns whether a value is `{ env = "NAME" }` or `{ file = "path" }`. With a template, it is an ordinary table.
+pub(super) fn is_reference(node: &Node) -> bool {
+    let Value::Table(table) = &node.value else { return false };
+    let [(key, node)] = table.entries.as_slice() else { return false };
+    matches!(key.name.as_str(), "env" | "file") && matches!(&node.value, Value::Text(text) if !text.contains("{{"))
+}
+
 /// Returns the problem of a secret that is written into the configuration.
 fn problem(reader: Reader<'_>, text: &str) -> Option<String> {
     let variable = text.strip_prefix('$').map(|name| name.trim_start_matches('{').trim_end_matches('}'));

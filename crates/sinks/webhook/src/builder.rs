@@ -1,8 +1,12 @@
+use std::path::PathBuf;
 use std::time::Duration;
 
+use serde_json::Value;
 use tidegate_base::Secret;
 use tidegate_base::setting::SettingError;
 
+use crate::format::FormatName;
+use crate::settings::Options;
 use crate::{Webhook, WebhookConfig, WebhookSink};
 
 /// Builds a webhook sink in code, from a [`WebhookConfig`]. Defaults are listed there.
@@ -12,6 +16,7 @@ use crate::{Webhook, WebhookConfig, WebhookSink};
 #[derive(Debug)]
 pub struct WebhookBuilder<T = Webhook> {
     config: WebhookConfig,
+    options: Options,
     finish: fn(Self) -> Result<T, SettingError>,
 }
 
@@ -24,7 +29,7 @@ impl WebhookSink {
 
 impl<T> Clone for WebhookBuilder<T> {
     fn clone(&self) -> Self {
-        Self { config: self.config.clone(), finish: self.finish }
+        Self { config: self.config.clone(), options: self.options.clone(), finish: self.finish }
     }
 }
 
@@ -36,7 +41,12 @@ impl WebhookBuilder {
 
 impl<T> WebhookBuilder<T> {
     fn new(finish: fn(Self) -> Result<T, SettingError>) -> Self {
-        Self { config: WebhookConfig::default(), finish }
+        Self { config: WebhookConfig::default(), options: Options::default(), finish }
+    }
+
+    pub(crate) fn with_options(mut self, options: Options) -> Self {
+        self.options = options;
+        self
     }
 
     /// Replaces all settings that a [`WebhookConfig`] has.
@@ -90,26 +100,91 @@ impl<T> WebhookBuilder<T> {
         self
     }
 
-    /// Builds the webhook only, for a custom transport.
+    /// Sends `Authorization: Bearer <token>`.
+    pub fn with_bearer_token(mut self, token: Secret) -> Self {
+        self.options.headers.bearer_token = Some(token);
+        self
+    }
+
+    /// Uses basic authentication.
+    pub fn with_basic_auth(mut self, username: impl Into<String>, password: Secret) -> Self {
+        self.options.headers.username = Some(username.into());
+        self.options.headers.password = Some(password);
+        self
+    }
+
+    /// Adds a header to every request. Errors do not show its value, and a redirect does not pass it to another host.
+    pub fn with_header(mut self, name: impl Into<String>, value: Secret) -> Self {
+        self.options.headers.headers.insert(name.into(), value);
+        self
+    }
+
+    /// Trusts the authorities in a PEM file, in addition to the machine's.
+    pub fn with_ca_file(mut self, path: impl Into<PathBuf>) -> Self {
+        self.options.tls.ca_file = Some(path.into());
+        self
+    }
+
+    /// Presents a client certificate. Both files are PEM.
+    pub fn with_client_certificate(mut self, certificate: impl Into<PathBuf>, key: impl Into<PathBuf>) -> Self {
+        self.options.tls.client_certificate = Some(certificate.into());
+        self.options.tls.client_key = Some(key.into());
+        self
+    }
+
+    /// Sends issues and notifications in version 4 of the body of Alertmanager's webhook, one request for each group.
+    pub fn with_alertmanager_format(mut self) -> Self {
+        self.options.format.name = Some(FormatName::Alertmanager);
+        self
+    }
+
+    /// Sets the most alerts in a request in the format of Alertmanager. Default: 0, for no limit.
+    pub fn with_max_alerts(mut self, alerts: usize) -> Self {
+        self.options.format.max_alerts = Some(alerts);
+        self
+    }
+
+    /// Sets `receiver` in the format of Alertmanager. Default: `tidegate`.
+    pub fn with_receiver(mut self, name: impl Into<String>) -> Self {
+        self.options.format.receiver = Some(name.into());
+        self
+    }
+
+    /// Sets `externalURL` in the format of Alertmanager. Default: empty.
+    pub fn with_external_url(mut self, url: impl Into<String>) -> Self {
+        self.options.format.external_url = Some(url.into());
+        self
+    }
+
+    /// Sends issues and notifications as a JSON object with these fields.
+    ///
+    /// Strings at any depth are [templates](tidegate_template::TextTemplate). One that consists of `{{ … | tojson }}` becomes
+    /// that JSON value. `{"env": "NAME"}` and `{"file": "path"}` are replaced by the secret.
+    pub fn with_body<K: Into<String>>(mut self, fields: impl IntoIterator<Item = (K, Value)>) -> Self {
+        self.options.format.body = Some(fields.into_iter().map(|(key, value)| (key.into(), value.into())).collect());
+        self
+    }
+
+    /// Builds the webhook only, for a custom transport. TLS and redirects are then up to that transport.
     ///
     /// # Errors
-    /// If the URL, the size of batches or a secret is invalid. A secret that cannot be read yet is reported at its first use.
+    /// If a setting is invalid, or two exclude each other. A secret that cannot be read yet is reported at its first use.
     pub fn build_dialect(self) -> Result<Webhook, SettingError> {
         self.config.check()?;
-        self.config.webhook()
+        self.config.webhook(self.options)
     }
 
     /// Builds the sink.
     ///
     /// # Errors
     /// Those of [`build_dialect`](Self::build_dialect), if a required setting is missing,
-    /// and if the URL is not allowed or the time limit is zero.
+    /// and if the URL is not allowed, the time limit is zero, or a file for TLS is invalid.
     pub fn build(self) -> Result<T, SettingError> {
         (self.finish)(self)
     }
 
     pub(crate) fn sink(self) -> Result<WebhookSink, SettingError> {
         self.config.check()?;
-        self.config.sink()
+        self.config.sink(self.options)
     }
 }

@@ -8,6 +8,7 @@ use tidegate_base::setting::{self, SettingError, SettingErrorKind};
 use tidegate_http::HttpTransport;
 use tidegate_sink::Profile;
 
+use crate::settings::Options;
 use crate::signature::Key;
 use crate::{Webhook, WebhookSink, address};
 
@@ -24,7 +25,7 @@ const MAX_BATCH: usize = 10_000;
 const MIN_BATCH_BYTES: usize = 1_000;
 const MAX_BATCH_BYTES: usize = 16 * 1024 * 1024;
 
-/// Settings of a webhook sink, as in a configuration file. Requires `url`.
+/// The basic settings of a webhook sink. Requires `url`. [`WebhookSettings`](crate::WebhookSettings) has all keys.
 #[derive(Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 pub struct WebhookConfig {
@@ -67,7 +68,7 @@ impl WebhookConfig {
         WebhookSink::builder().with_config(self).build()
     }
 
-    pub(crate) fn webhook(self) -> Result<Webhook, SettingError> {
+    pub(crate) fn webhook(self, options: Options) -> Result<Webhook, SettingError> {
         let invalid = |key, message: String| Err(SettingError::new(SettingErrorKind::Invalid, key, message));
         let url = self.url.unwrap_or_default();
         let Some(uri) = url.parse::<Uri>().ok().filter(|uri| uri.host().is_some()) else {
@@ -86,23 +87,29 @@ impl WebhookConfig {
                 return invalid("secret", format!("`secret`, which is {secret}, is invalid: {problem}"));
             }
         }
+        let format = options.format.build()?;
         let profile = Profile::new(address::destination(&uri))
             .with_batch(batch)
             .with_batch_bytes(bytes)
             .with_separate_requests()
             .with_issue_concurrency(CONCURRENCY)
-            .with_update_interval(self.update_interval.unwrap_or(UPDATE_INTERVAL))
-            .with_deduplication()
-            .with_separate_updates();
-        Ok(Webhook::new(profile, url, &uri, self.secret))
+            .with_update_interval(self.update_interval.unwrap_or(UPDATE_INTERVAL));
+        Ok(Webhook::new(format.profile(profile), url, &uri, self.secret, options.headers.build()?, format))
     }
 
-    pub(crate) fn sink(self) -> Result<WebhookSink, SettingError> {
-        let timeout = self.timeout.unwrap_or(TIMEOUT);
-        let transport = HttpTransport::builder().with_redirects().build_for_sink(timeout, self.allow_http)?;
+    pub(crate) fn sink(self, options: Options) -> Result<WebhookSink, SettingError> {
+        let mut transport = HttpTransport::builder().with_tls_hints("receiver");
+        if let Some(tls) = options.tls.read()? {
+            transport = transport.with_tls(tls);
+        }
+        // A redirect would pass the body to any host.
+        if !options.format.has_secrets() {
+            transport = transport.with_redirects();
+        }
+        let transport = transport.build_for_sink(self.timeout.unwrap_or(TIMEOUT), self.allow_http)?;
         let url = self.url.as_deref().unwrap_or_default();
         transport.check(url).map_err(|error| error.for_address("url"))?;
-        Ok(WebhookSink::new(self.webhook()?, transport))
+        Ok(WebhookSink::new(self.webhook(options)?, transport))
     }
 }
 

@@ -6,9 +6,11 @@ use http::header::CONTENT_TYPE;
 use http::{HeaderName, Method, Request, Response, Uri};
 use tidegate_base::Secret;
 use tidegate_http::{Call, date, url_secrets};
-use tidegate_sink::{Probe, Profile, SinkError};
+use tidegate_sink::{Delivery, Probe, Profile, SinkError};
 
 use crate::address;
+use crate::format::{Format, Step};
+use crate::headers::{Headers, Masks};
 use crate::payload::Payload;
 use crate::response::{Interpreter, Reply};
 use crate::signature::{keys, signature};
@@ -26,11 +28,20 @@ pub struct Webhook {
     /// The parts of the URL to mask.
     url_secrets: Vec<String>,
     secrets: Vec<Secret>,
+    headers: Headers,
+    format: Format,
 }
 
 impl Webhook {
-    pub(crate) fn new(profile: Profile, url: String, uri: &Uri, secrets: Vec<Secret>) -> Self {
-        Self { profile, host: address::host(uri), url_secrets: url_secrets(&url), url, secrets }
+    pub(crate) fn new(
+        profile: Profile,
+        url: String,
+        uri: &Uri,
+        secrets: Vec<Secret>,
+        headers: Headers,
+        format: Format,
+    ) -> Self {
+        Self { profile, host: address::host(uri), url_secrets: url_secrets(&url), url, secrets, headers, format }
     }
 
     /// Returns the sink's capabilities and limits. They never change.
@@ -38,8 +49,13 @@ impl Webhook {
         &self.profile
     }
 
+    /// Returns the steps that deliver `batch`, in order.
+    pub(crate) fn steps(&self, batch: &[Delivery]) -> Result<Vec<Step>, SinkError> {
+        self.format.steps(batch, self.profile.batch_bytes())
+    }
+
     /// Creates the request of an attempt at `now`.
-    pub(crate) fn request(&self, payload: &Payload, now: DateTime<Utc>) -> Result<Request<Bytes>, SinkError> {
+    pub(crate) fn request(&self, payload: &Payload, now: DateTime<Utc>) -> Result<(Request<Bytes>, Masks), SinkError> {
         let keys = keys(&self.secrets)?;
         let (id, timestamp) = (payload.id(), now.timestamp());
         let mut call = Call::post(&self.url, "")
@@ -50,22 +66,40 @@ impl Webhook {
         if !keys.is_empty() {
             call = call.with_secret_header(SIGNATURE, &signature(&keys, &id, timestamp, payload.body()));
         }
-        call.build()
+        self.finish(call)
     }
 
-    pub(crate) fn interpret(&self, payload: &Payload, response: &Response<Bytes>, now: DateTime<Utc>) -> Reply {
+    /// Adds the configured headers. Returns the request, and the secrets in it.
+    fn finish(&self, call: Call) -> Result<(Request<Bytes>, Masks), SinkError> {
+        let mut masks = self.format.masks()?;
+        let request = self.headers.apply(call, &mut masks)?.build()?;
+        Ok((request, masks))
+    }
+
+    pub(crate) fn interpret(
+        &self,
+        payload: &Payload,
+        response: &Response<Bytes>,
+        masks: &Masks,
+        now: DateTime<Utc>,
+    ) -> Reply {
         let at = (!payload.is_batch()).then(|| payload.at());
-        self.interpreter(now).interpret(response, at)
+        self.interpreter(masks, now).interpret(response, at)
     }
 
     /// Creates the request of a probe, which only checks that the receiver exists.
-    pub(crate) fn probe(&self) -> Result<Request<Bytes>, SinkError> {
+    pub(crate) fn probe(&self) -> Result<(Request<Bytes>, Masks), SinkError> {
         keys(&self.secrets)?;
-        Call::new(Method::HEAD, &self.url, "").build()
+        self.finish(Call::new(Method::HEAD, &self.url, ""))
     }
 
-    pub(crate) fn interpret_probe(&self, response: &Response<Bytes>, now: DateTime<Utc>) -> Result<Probe, SinkError> {
-        self.interpreter(now).check_probe(response)?;
+    pub(crate) fn interpret_probe(
+        &self,
+        response: &Response<Bytes>,
+        masks: &Masks,
+        now: DateTime<Utc>,
+    ) -> Result<Probe, SinkError> {
+        self.interpreter(masks, now).check_probe(response)?;
         let secrets = match self.secrets.len() {
             0 => "there is no `secret`, so requests are not signed".to_owned(),
             1 => "the secret is available and has a valid format".to_owned(),
@@ -84,8 +118,16 @@ impl Webhook {
         }))
     }
 
-    fn interpreter(&self, now: DateTime<Utc>) -> Interpreter<'_> {
-        Interpreter { host: &self.host, secrets: self.url_secrets.iter().map(String::as_str).collect(), now }
+    fn interpreter<'a>(&'a self, masks: &'a Masks, now: DateTime<Utc>) -> Interpreter<'a> {
+        let secrets = self.url_secrets.iter().map(String::as_str).chain(masks.iter().map(|mask| mask.as_str()));
+        let has_credentials = self.headers.has_credentials();
+        Interpreter {
+            host: &self.host,
+            secrets: secrets.collect(),
+            has_credentials,
+            is_signed: !self.secrets.is_empty(),
+            now,
+        }
     }
 }
 

@@ -13,6 +13,9 @@
 //! # Ok::<(), tidegate_base::setting::SettingError>(())
 //! ```
 //!
+//! For other consumers, the sink sends [the body of Alertmanager](WebhookBuilder::with_alertmanager_format) or
+//! [a custom one](WebhookBuilder::with_body). The next two sections describe the default format.
+//!
 //! # Requests
 //! The body is `{"type": …, "timestamp": …, "data": {…}}`. `timestamp` is the time of the event. The body is the same for
 //! every attempt.
@@ -75,20 +78,26 @@
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod address;
+mod alertmanager;
+mod body;
 mod builder;
 mod config;
 mod deprecated;
 mod dialect;
+mod format;
+mod headers;
 mod payload;
 mod registration;
 mod response;
+mod settings;
 mod signature;
 mod sink;
+mod tls;
 
 pub use builder::WebhookBuilder;
 pub use config::WebhookConfig;
 #[expect(deprecated, reason = "former names stay available")]
-pub use deprecated::{WebhookError, WebhookErrorKind};
+pub use deprecated::{WebhookError, WebhookErrorKind, registration};
 pub use dialect::Webhook;
-pub use registration::registration;
+pub use settings::WebhookSettings;
 pub use sink::WebhookSink;

@@ -25,6 +25,8 @@ pub(crate) struct Payload {
     kind: Kind,
     items: Vec<Item>,
     body: Bytes,
+    /// The receipt of its items, once they are accepted.
+    receipt: Option<Receipt>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -57,6 +59,18 @@ struct Item {
 }
 
 impl Payload {
+    /// Creates the payload of the event at `index` of the batch, with a body in another format.
+    pub(crate) fn of_event(index: usize, delivery: &Delivery, body: &impl Serialize, receipt: Option<Receipt>) -> Self {
+        let mut builder = PayloadBuilder::new(Kind::Event);
+        // Cannot fail: all values are valid JSON, and the target is memory.
+        builder.add(index, delivery.id, delivery.event.at(), |bytes| drop(serde_json::to_writer(bytes, body)));
+        Self { receipt, ..builder.build() }
+    }
+
+    pub(crate) fn receipt(&self) -> Option<Receipt> {
+        self.receipt.clone()
+    }
+
     /// Returns the indices of the items in the lane's batch.
     pub(crate) fn indices(&self) -> impl Iterator<Item = usize> {
         self.items.iter().map(|item| item.index)
@@ -160,7 +174,8 @@ impl PayloadBuilder {
             self.body.splice(..head.len(), head.into_bytes());
             self.body.extend_from_slice(TAIL);
         }
-        Payload { kind: self.kind, items: self.items, body: self.body.into() }
+        let receipt = if self.kind == Kind::Event { receipt() } else { None };
+        Payload { kind: self.kind, items: self.items, body: self.body.into(), receipt }
     }
 }
 

@@ -1,13 +1,20 @@
+use tidegate_base::setting::SettingError;
 use tidegate_sink::{Registration, Setup};
 
-use crate::WebhookConfig;
+use crate::{WebhookSettings, WebhookSink};
 
-/// Returns the registration of `sink = "webhook"`.
-pub fn registration() -> Registration<WebhookConfig> {
+impl WebhookSettings {
+    /// Returns the registration of `sink = "webhook"`.
+    pub fn registration() -> Registration<Self> {
+        register(Self::build_sink)
+    }
+}
+
+pub(crate) fn register<C: 'static>(build: fn(C) -> Result<WebhookSink, SettingError>) -> Registration<C> {
     let setup = Setup::new("url = {destination}\n# secret = { file = \"webhook-secret\" }")
         .with_destination("URL of the webhook, such as https://example.com/hook")
         .with_private_destination();
-    Registration::new("webhook", WebhookConfig::build_sink)
+    Registration::new("webhook", build)
         .without_storm_limit()
         .with_credential("secret", "the signing secret of a webhook", |text| text.starts_with("whsec_"))
         .with_setup(setup)

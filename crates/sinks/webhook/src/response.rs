@@ -30,8 +30,11 @@ pub(crate) enum Reply {
 pub(crate) struct Interpreter<'a> {
     /// The host, for messages.
     pub(crate) host: &'a str,
-    /// The parts of the URL to mask.
+    /// The texts to mask.
     pub(crate) secrets: Vec<&'a str>,
+    /// Whether requests have a configured `authorization`.
+    pub(crate) has_credentials: bool,
+    pub(crate) is_signed: bool,
     pub(crate) now: DateTime<Utc>,
 }
 
@@ -47,7 +50,7 @@ impl Interpreter<'_> {
         match response.status().as_u16() {
             200..=299 => Reply::Accepted,
             401 | 403 => {
-                let advice = "compare `secret` with the receiver's";
+                let advice = self.credentials_advice();
                 advised(
                     Unauthorized,
                     &self.skew(response).map_or(advice.to_owned(), |skew| format!("{advice}; {skew}")),
@@ -71,14 +74,17 @@ impl Interpreter<'_> {
     }
 
     /// Checks the response to the `HEAD` request of a probe. Any status shows that the receiver exists, except those of an
-    /// overloaded or missing backend.
+    /// overloaded or missing backend. A 401 counts only if the probe has all that a delivery has: it is not signed.
     pub(crate) fn check_probe(&self, response: &Response<Bytes>) -> Result<(), SinkError> {
-        use SinkErrorKind::{Misconfigured, Throttled, Unavailable};
+        use SinkErrorKind::{Misconfigured, Throttled, Unauthorized, Unavailable};
         if let Some(skew) = self.skew(response) {
             let message = format!("{} would refuse every signature; {skew}", self.name());
             return Err(SinkError::new(Misconfigured, message));
         }
         match response.status() {
+            StatusCode::UNAUTHORIZED if self.has_credentials && !self.is_signed => {
+                Err(self.failure(Unauthorized, response).with_advice(self.credentials_advice()))
+            }
             StatusCode::TOO_MANY_REQUESTS => Err(self.failure(Throttled, response)),
             StatusCode::BAD_GATEWAY | StatusCode::SERVICE_UNAVAILABLE | StatusCode::GATEWAY_TIMEOUT => {
                 Err(self.failure(Unavailable, response))
@@ -91,17 +97,25 @@ impl Interpreter<'_> {
         failure(kind, &self.name(), response, &self.secrets, self.now)
     }
 
+    fn credentials_advice(&self) -> &'static str {
+        match (self.is_signed, self.has_credentials) {
+            (true, false) => "compare `secret` with the receiver's",
+            (true, true) => "compare `secret` and the credentials with the receiver's",
+            (false, _) => "check which credentials or `secret` the receiver requires",
+        }
+    }
+
     fn name(&self) -> String {
         format!("the receiver at {}", self.host)
     }
 
-    /// Describes the difference between the clocks, if it is too large.
+    /// Describes the difference between the clocks, if it is too large for signatures.
     fn skew(&self, response: &Response<Bytes>) -> Option<String> {
         let skew = (self.now - date(response)?).abs();
         let message = || {
             let skew = figure::span(skew);
             format!("its clock differs from this machine's by {skew}, and signatures are valid for 5 min")
         };
-        (skew > MAX_SKEW).then(message)
+        (self.is_signed && skew > MAX_SKEW).then(message)
     }
 }

@@ -9,7 +9,8 @@ use tidegate_http::{HttpTransport, Transport, TransportErrorKind};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
 
 use crate::Webhook;
-use crate::payload::{Payload, payloads, receipt};
+use crate::format::Step;
+use crate::payload::Payload;
 use crate::response::Reply;
 
 /// The time after which a call sends no further requests and returns the rest as untouched. A lane aborts a call after two
@@ -41,12 +42,12 @@ impl<T: Transport> WebhookSink<T> {
     }
 
     async fn post(&self, payload: &Payload) -> Reply {
-        let request = match self.webhook.request(payload, self.clock.system_time()) {
-            Ok(request) => request,
+        let (request, masks) = match self.webhook.request(payload, self.clock.system_time()) {
+            Ok(prepared) => prepared,
             Err(error) => return Reply::Failed(error),
         };
         match self.transport.send(request).await {
-            Ok(response) => self.webhook.interpret(payload, &response, self.clock.system_time()),
+            Ok(response) => self.webhook.interpret(payload, &response, &masks, self.clock.system_time()),
             // The status was 2xx, and the body has no meaning.
             Err(error) if error.kind() == TransportErrorKind::TooLarge => Reply::Accepted,
             Err(error) => Reply::Failed(error.into()),
@@ -62,14 +63,21 @@ impl<T: Transport> Sink for WebhookSink<T> {
 
     async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
         let mut outcomes = vec![Outcome::Untouched; batch.len()];
-        let mut payloads: VecDeque<Payload> = payloads(batch, self.profile().batch_bytes()).into();
+        let mut steps: VecDeque<Step> = self.webhook.steps(batch)?.into();
         let start = self.clock.now();
-        while let Some(payload) = payloads.pop_front() {
+        while let Some(step) = steps.pop_front() {
+            let payload = match step {
+                Step::Post(payload) => payload,
+                Step::Skip(index, receipt) => {
+                    outcomes[index] = Outcome::Accepted(receipt);
+                    continue;
+                }
+            };
             let reply = self.post(&payload).await;
             if matches!(reply, Reply::TooLarge(_)) && payload.len() > 1 {
                 let (first, second) = payload.split();
-                payloads.push_front(second);
-                payloads.push_front(first);
+                steps.push_front(Step::Post(second));
+                steps.push_front(Step::Post(first));
                 continue;
             }
             // Logs and metrics stay in order, so nothing may overtake a refused batch.
@@ -78,7 +86,7 @@ impl<T: Transport> Sink for WebhookSink<T> {
                 Reply::Refused(_) => payload.is_batch(),
                 _ => false,
             };
-            let outcome = outcome(reply, payload.is_batch());
+            let outcome = outcome(reply, &payload);
             for index in payload.indices() {
                 outcomes[index] = outcome.clone();
             }
@@ -90,15 +98,15 @@ impl<T: Transport> Sink for WebhookSink<T> {
     }
 
     async fn probe(&self) -> Result<Probe, SinkError> {
-        let response = self.transport.send(self.webhook.probe()?).await?;
-        self.webhook.interpret_probe(&response, self.clock.system_time())
+        let (request, masks) = self.webhook.probe()?;
+        let response = self.transport.send(request).await?;
+        self.webhook.interpret_probe(&response, &masks, self.clock.system_time())
     }
 }
 
-fn outcome(reply: Reply, is_batch: bool) -> Outcome {
+fn outcome(reply: Reply, payload: &Payload) -> Outcome {
     match reply {
-        Reply::Accepted if is_batch => Outcome::Accepted(None),
-        Reply::Accepted => Outcome::Accepted(receipt()),
+        Reply::Accepted => Outcome::Accepted(payload.receipt()),
         Reply::TooLarge(reason) | Reply::Rejected(reason) => Outcome::Rejected(reason),
         Reply::Refused(error) | Reply::Failed(error) => Outcome::Failed(error),
     }

@@ -3,8 +3,11 @@
 //! The module `simulation` adds the mock to the router's fault simulation. To run the schedule of one seed:
 //! `TIDEGATE_SEED=n cargo test -p tidegate-sink-webhook one_seed`.
 
+mod alertmanager;
+mod body;
 mod common;
 mod conformance;
+mod credentials;
 mod logging;
 mod network;
 mod requests;

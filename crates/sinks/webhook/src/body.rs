@@ -1,0 +1,123 @@
+//! A custom body: a tree of values, whose strings are templates. Templates fill single values, so the JSON is always valid.
+
+mod config;
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+use tidegate_base::Secret;
+use tidegate_base::setting::{SettingError, SettingErrorKind};
+use tidegate_event::IssueEvent;
+use tidegate_http::reveal;
+use tidegate_sink::SinkError;
+use tidegate_template::TextTemplate;
+
+pub(crate) use self::config::BodyConfig;
+use crate::headers::Masks;
+
+/// The text in place of a template that fails. It is escaped, because the receiver may be a chat.
+const FALLBACK: &str = "{{ summary | escape_markdown }}";
+const SECRET_NAME: &str = "a secret in the webhook's `body`";
+
+#[derive(Debug, Clone)]
+pub(crate) struct Body {
+    root: Part,
+    fallback: Box<TextTemplate>,
+    secrets: Vec<Secret>,
+}
+
+#[derive(Debug, Clone)]
+enum Part {
+    Constant(Value),
+    Secret(Secret),
+    Text(Box<TextTemplate>),
+    /// A template whose result is a JSON value.
+    Json(Box<TextTemplate>),
+    List(Vec<Self>),
+    Table(BTreeMap<String, Self>),
+}
+
+impl Body {
+    pub(crate) fn new(table: BTreeMap<String, BodyConfig>) -> Result<Self, SettingError> {
+        if table.is_empty() {
+            let message = "`body` is empty; add a value, such as text = \"{{ summary }}\"";
+            return Err(SettingError::new(SettingErrorKind::Invalid, "body", message));
+        }
+        let mut secrets = Vec::new();
+        let root = compile(BodyConfig::Table(table), "body", &mut secrets)?;
+        Ok(Self { root, fallback: template(FALLBACK, "body")?, secrets })
+    }
+
+    pub(crate) fn masks(&self) -> Result<Masks, SinkError> {
+        self.secrets.iter().map(|secret| Ok(String::from(&*reveal(secret, SECRET_NAME)?).into())).collect()
+    }
+
+    /// Returns the body for an issue. Fails only if a secret cannot be read.
+    pub(crate) fn render(&self, issue: &IssueEvent) -> Result<Value, SinkError> {
+        self.value(&self.root, issue)
+    }
+
+    fn value(&self, part: &Part, issue: &IssueEvent) -> Result<Value, SinkError> {
+        Ok(match part {
+            Part::Constant(value) => value.clone(),
+            Part::Secret(secret) => Value::from(&*reveal(secret, SECRET_NAME)?),
+            Part::Text(template) => self.text(template, issue).into(),
+            Part::Json(template) => {
+                let text = self.text(template, issue);
+                serde_json::from_str(&text).unwrap_or(Value::String(text))
+            }
+            Part::List(parts) => parts.iter().map(|part| self.value(part, issue)).collect::<Result<_, _>>()?,
+            Part::Table(parts) => {
+                let entries = parts.iter().map(|(key, part)| Ok((key.as_str(), self.value(part, issue)?)));
+                entries.collect::<Result<_, SinkError>>()?
+            }
+        })
+    }
+
+    fn text(&self, template: &TextTemplate, issue: &IssueEvent) -> String {
+        template.render(issue).unwrap_or_else(|error| {
+            tracing::warn!(issue = issue.key.id(), %error, "a template failed; sending the summary in its place");
+            self.fallback.render(issue).unwrap_or_else(|_| issue.key.id())
+        })
+    }
+}
+
+/// Compiles the templates below `path`, and collects the secrets.
+fn compile(config: BodyConfig, path: &str, secrets: &mut Vec<Secret>) -> Result<Part, SettingError> {
+    Ok(match config {
+        BodyConfig::Constant(value) => Part::Constant(value),
+        BodyConfig::Secret(secret) => {
+            secrets.push(secret.clone());
+            Part::Secret(secret)
+        }
+        BodyConfig::Text(text) if !text.contains('{') => Part::Constant(text.into()),
+        BodyConfig::Text(text) if is_json(&text) => Part::Json(template(&text, path)?),
+        BodyConfig::Text(text) => Part::Text(template(&text, path)?),
+        BodyConfig::List(items) => {
+            let items = items.into_iter().enumerate();
+            let parts = items.map(|(index, item)| compile(item, &format!("{path}[{index}]"), secrets));
+            Part::List(parts.collect::<Result<_, _>>()?)
+        }
+        BodyConfig::Table(entries) => {
+            let mut parts = BTreeMap::new();
+            for (key, item) in entries {
+                let part = compile(item, &format!("{path}.{}", key.escape_debug()), secrets)?;
+                parts.insert(key, part);
+            }
+            Part::Table(parts)
+        }
+    })
+}
+
+fn template(source: &str, path: &str) -> Result<Box<TextTemplate>, SettingError> {
+    TextTemplate::new("body", source).map(Box::new).map_err(|error| {
+        SettingError::new(SettingErrorKind::Invalid, "body", format!("cannot use `{path}`")).with_source(error)
+    })
+}
+
+/// Returns whether a template is a single `{{ … | tojson }}`.
+fn is_json(source: &str) -> bool {
+    let expression = source.trim().strip_prefix("{{").and_then(|rest| rest.strip_suffix("}}"));
+    let last_filter = expression.filter(|inner| !inner.contains("{{")).and_then(|inner| inner.rsplit_once('|'));
+    last_filter.is_some_and(|(_, filter)| filter.trim() == "tojson")
+}

@@ -1,0 +1,129 @@
+//! The choice of the body: that of tidegate, that of Alertmanager, or a custom one.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use chrono::DateTime;
+use serde::Deserialize;
+use tidegate_base::setting::{SettingError, SettingErrorKind};
+use tidegate_event::{EpisodeId, Event, EventKind, IssueEvent, IssueKey, Labels};
+use tidegate_sink::{Delivery, Profile, Receipt, SinkError};
+
+use crate::alertmanager::Alertmanager;
+use crate::body::{Body, BodyConfig};
+use crate::headers::Masks;
+use crate::payload::{self, Payload};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum FormatName {
+    Tidegate,
+    Alertmanager,
+}
+
+#[derive(Debug, Clone, Default)]
+pub(crate) struct FormatConfig {
+    pub(crate) name: Option<FormatName>,
+    pub(crate) max_alerts: Option<usize>,
+    pub(crate) receiver: Option<String>,
+    pub(crate) external_url: Option<String>,
+    pub(crate) body: Option<BTreeMap<String, BodyConfig>>,
+}
+
+#[derive(Debug, Clone)]
+pub(crate) enum Format {
+    Tidegate,
+    Alertmanager(Alertmanager),
+    Custom(Body),
+}
+
+/// A step of a delivery.
+pub(crate) enum Step {
+    Post(Payload),
+    /// The item at this index of the batch has no news for the receiver.
+    Skip(usize, Option<Receipt>),
+}
+
+impl FormatConfig {
+    pub(crate) fn has_secrets(&self) -> bool {
+        self.body.iter().flat_map(BTreeMap::values).any(BodyConfig::has_secrets)
+    }
+
+    pub(crate) fn build(self) -> Result<Format, SettingError> {
+        let conflict = |key, message: String| Err(SettingError::new(SettingErrorKind::Conflict, key, message));
+        if self.name.is_some() && self.body.is_some() {
+            return conflict("body", "`format` and `body` are both set; keep one of them".to_owned());
+        }
+        if self.name == Some(FormatName::Alertmanager) {
+            return Ok(Format::Alertmanager(Alertmanager {
+                max_alerts: self.max_alerts.filter(|alerts| *alerts > 0).unwrap_or(usize::MAX),
+                receiver: self.receiver.unwrap_or_else(|| "tidegate".to_owned()),
+                external_url: self.external_url.unwrap_or_default(),
+            }));
+        }
+        let keys = [
+            ("max_alerts", self.max_alerts.is_some()),
+            ("receiver", self.receiver.is_some()),
+            ("external_url", self.external_url.is_some()),
+        ];
+        if let Some((key, _)) = keys.into_iter().find(|(_, is_set)| *is_set) {
+            return conflict(key, format!("`{key}` needs `format = \"alertmanager\"`; set it, or remove `{key}`"));
+        }
+        self.body.map_or(Ok(Format::Tidegate), |body| Body::new(body).map(Format::Custom))
+    }
+}
+
+impl Format {
+    /// Adds the capabilities of the receivers of this format.
+    pub(crate) fn profile(&self, profile: Profile) -> Profile {
+        let alerts = [EventKind::Issue, EventKind::Notification].into();
+        match self {
+            Self::Tidegate => profile.with_deduplication().with_separate_updates(),
+            // The end of one alert of a group arrives as an update.
+            Self::Alertmanager(_) => profile.with_kinds(alerts).with_separate_updates().with_whole_groups(),
+            Self::Custom(_) => profile.with_kinds(alerts).without_edits(),
+        }
+    }
+
+    /// Returns the secrets in the body.
+    pub(crate) fn masks(&self) -> Result<Masks, SinkError> {
+        match self {
+            Self::Custom(body) => body.masks(),
+            Self::Tidegate | Self::Alertmanager(_) => Ok(Masks::new()),
+        }
+    }
+
+    /// Returns the steps that deliver `batch`, in order. `max_bytes` limits the batches of logs and metrics.
+    pub(crate) fn steps(&self, batch: &[Delivery], max_bytes: usize) -> Result<Vec<Step>, SinkError> {
+        let issues = batch.iter().enumerate().filter_map(|(index, one)| Some((index, one, as_issue(&one.event)?)));
+        match self {
+            Self::Tidegate => Ok(payload::payloads(batch, max_bytes).into_iter().map(Step::Post).collect()),
+            Self::Alertmanager(format) => {
+                Ok(issues.map(|(index, delivery, issue)| format.step(index, delivery, &issue)).collect())
+            }
+            Self::Custom(body) => issues
+                .map(|(index, delivery, issue)| {
+                    Ok(Step::Post(Payload::of_event(index, delivery, &body.render(&issue)?, payload::receipt())))
+                })
+                .collect(),
+        }
+    }
+}
+
+/// Returns an issue, or a notification as an open issue. Its ID becomes a label, which distinguishes it from others of its
+/// kind.
+fn as_issue(event: &Event) -> Option<Cow<'_, IssueEvent>> {
+    match event {
+        Event::Issue(issue) => Some(Cow::Borrowed(issue)),
+        Event::Notification(notification) => {
+            let mut labels = BTreeMap::from(notification.label_view());
+            labels.insert("notification".into(), notification.id.as_str().into());
+            let key = IssueKey::new(notification.kind.clone(), notification.resource.clone());
+            let key = key.with_labels(Labels::from(labels));
+            let episode = EpisodeId::new(DateTime::UNIX_EPOCH, [0; 10]);
+            let message = notification.message.as_str();
+            Some(Cow::Owned(IssueEvent::new(key, episode, notification.severity, message, notification.at)))
+        }
+        Event::Log(_) | Event::Metric(_) => None,
+    }
+}
