@@ -2,6 +2,7 @@
 #[derive(Debug, Clone)]
 pub struct Setup {
     keys: String,
+    destination_parts: usize,
     #[doc(hidden)]
     pub destination: Option<&'static str>,
     #[doc(hidden)]
@@ -27,6 +28,7 @@ impl Setup {
     pub fn new(keys: impl Into<String>) -> Self {
         Self {
             keys: keys.into(),
+            destination_parts: 1,
             destination: None,
             is_destination_private: false,
             secret: None,
@@ -38,6 +40,13 @@ impl Setup {
     /// the answer follows the name of the sink: `--integration slack=C0123456789`.
     pub fn with_destination(mut self, question: &'static str) -> Self {
         self.destination = Some(question);
+        self
+    }
+
+    /// Declares that the destination has `count` parts, separated by commas. In the keys, `{1}`, `{2}` and so on stand for
+    /// them, at most one in a line. The last part may contain commas.
+    pub fn with_destination_parts(mut self, count: usize) -> Self {
+        self.destination_parts = count.max(1);
         self
     }
 
@@ -65,10 +74,22 @@ impl Setup {
     /// Returns the keys with the TOML values `destination` and `secret`. Each line ends with a line break.
     #[doc(hidden)]
     pub fn keys(&self, destination: &str, secret: &str) -> String {
+        self.keys_for_answer(destination, str::to_owned, secret)
+    }
+
+    /// Returns the [keys](Self::keys) for the answer `destination`. `quote` turns it or its parts into TOML values.
+    #[doc(hidden)]
+    pub fn keys_for_answer(&self, destination: &str, quote: impl Fn(&str) -> String, secret: &str) -> String {
+        let parts: Vec<&str> = destination.splitn(self.destination_parts, ',').map(str::trim).collect();
         let fill = |line: &str| {
+            let mut numbered = (0..self.destination_parts).map(|index| (format!("{{{}}}", index + 1), index));
+            let (placeholder, value) = match numbered.find(|(placeholder, _)| line.contains(placeholder)) {
+                Some((placeholder, index)) => (placeholder, parts.get(index).copied().unwrap_or_default()),
+                None => ("{destination}".to_owned(), destination),
+            };
             // The values are never searched for placeholders.
-            let parts: Vec<String> = line.split("{destination}").map(|part| part.replace("{secret}", secret)).collect();
-            parts.join(destination) + "\n"
+            let pieces: Vec<String> = line.split(&placeholder).map(|piece| piece.replace("{secret}", secret)).collect();
+            pieces.join(&quote(value)) + "\n"
         };
         self.keys.lines().map(fill).collect()
     }
@@ -89,5 +110,13 @@ mod tests {
     fn placeholders_in_answers_stay_text() {
         let setup = Setup::new("to = {destination}\ntoken = {secret}");
         assert_eq!(setup.keys("'{secret}'", "'{destination}'"), "to = '{secret}'\ntoken = '{destination}'\n");
+    }
+
+    #[test]
+    fn the_last_part_of_a_destination_has_the_rest() {
+        let setup = Setup::new("host = {1}\nto = [{2}]").with_destination_parts(2);
+        let keys = |answer| setup.keys_for_answer(answer, |text| format!("'{text}'"), "");
+        assert_eq!(keys("{2}, b,c"), "host = '{2}'\nto = ['b,c']\n");
+        assert_eq!(keys("a"), "host = 'a'\nto = ['']\n");
     }
 }

@@ -112,7 +112,7 @@ impl Settings {
         for (number, Integration { sink, setup, destination }) in self.integrations.iter().enumerate() {
             let name = self.name(sink, number);
             let secret = secret(&self.secret_file(number).unwrap_or_default(), &setup.sample_secret(number));
-            let keys = setup.keys(&quote(destination), &secret);
+            let keys = setup.keys_for_answer(destination, quote, &secret);
             let _ = write!(text, "[[integration]]\nname = \"{name}\"\nsink = \"{sink}\"\n{keys}\n");
         }
         text + &DETECTORS.replace("tidegate", PROGRAM.name())
