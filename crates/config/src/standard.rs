@@ -20,6 +20,8 @@ impl Registry {
         let registry = registry.with_registration(tidegate_sink_console::registration());
         #[cfg(feature = "sink-discord")]
         let registry = registry.with_registration(tidegate_sink_discord::registration());
+        #[cfg(feature = "sink-email")]
+        let registry = registry.with_registration(tidegate_sink_email::registration());
         #[cfg(feature = "sink-opsgenie")]
         let registry = registry.with_registration(tidegate_sink_opsgenie::registration());
         #[cfg(feature = "sink-pagerduty")]

@@ -161,6 +161,8 @@ pub mod sinks {
     pub use tidegate_sink_console as console;
     #[cfg(feature = "sink-discord")]
     pub use tidegate_sink_discord as discord;
+    #[cfg(feature = "sink-email")]
+    pub use tidegate_sink_email as email;
     #[cfg(feature = "sink-opsgenie")]
     pub use tidegate_sink_opsgenie as opsgenie;
     #[cfg(feature = "sink-pagerduty")]

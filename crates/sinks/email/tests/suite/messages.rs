@@ -1,0 +1,55 @@
+//! The headers and the bodies.
+
+use tidegate_event::IssueEvent;
+use tidegate_testkit::acceptance::deliver_until_accepted;
+use tidegate_testkit::sample::{self, Episode};
+
+use crate::mock::Mail;
+use crate::start;
+
+async fn mail_about(issue: IssueEvent) -> Mail {
+    let (server, sink) = start(|_| ()).await;
+    deliver_until_accepted(&sink, issue, None).await;
+    server.state().mails.remove(0)
+}
+
+#[tokio::test]
+async fn each_episode_is_a_thread_that_keeps_its_subject() {
+    let (server, sink) = start(|config| drop(config.headers.insert("X-Team".into(), "db".into()))).await;
+    let disk = Episode::numbered("disk-usage", 1);
+    let receipt = deliver_until_accepted(&sink, IssueEvent { summary: "at 85 %".into(), ..disk.open() }, None).await;
+    deliver_until_accepted(&sink, IssueEvent { summary: "at 60 %".into(), ..disk.close() }, receipt).await;
+    deliver_until_accepted(&sink, Episode::numbered("disk-usage", 2).open(), None).await;
+
+    let [first, reply, other] = &server.state().mails.clone()[..] else { panic!("three messages") };
+    let header = |mail: &Mail, name| mail.header(name).expect(name);
+    assert_eq!(header(first, "Subject"), "[Warning] at 85 %");
+    assert_eq!(header(reply, "Subject"), "Re: [Resolved] at 85 %");
+    assert!(reply.part("text/plain").starts_with("Resolved: at 60 %"));
+    assert_eq!(header(reply, "In-Reply-To"), header(first, "Message-ID"));
+    assert!(header(reply, "References").starts_with(&header(first, "References")));
+    assert_ne!(header(reply, "Message-ID"), header(first, "Message-ID"));
+    assert_ne!(header(other, "References"), header(first, "References"));
+    assert_eq!(header(first, "Auto-Submitted"), "auto-generated");
+    assert_eq!(header(first, "X-Team"), "db");
+}
+
+#[tokio::test]
+async fn texts_add_no_header_command_or_markup() {
+    let text = "a\r\nBcc: c@example.com\u{b}\u{c}\u{85}\u{2028}\r.\r\n.\nQUIT\n<a href=\"x\">=?utf-8?q?b?=";
+    let mail = mail_about(IssueEvent { summary: text.into(), cause: text.into(), ..sample::issue() }).await;
+    assert_eq!(mail.header("Bcc"), None);
+    assert!(!mail.header("Subject").expect("a subject").contains("=?utf-8?q?"));
+    assert!(!mail.raw.replace("\r\n", "").contains(char::is_control), "{:?}", mail.raw);
+    assert!(mail.part("text/plain").contains("\r\n.\r\nQUIT\r\n"));
+    let html = mail.part("text/html");
+    assert!(html.contains("&lt;a href=&quot;x&quot;&gt;") && !html.contains("href=\"x"), "{html}");
+}
+
+#[tokio::test]
+async fn a_huge_text_is_cut() {
+    let text = "a\n".repeat(100_000);
+    let mail = mail_about(IssueEvent { cause: text.clone(), remedy: text.into(), ..sample::issue() }).await;
+    assert!(mail.raw.len() < 100_000, "{}", mail.raw.len());
+    assert!(mail.part("text/plain").contains("What to do:"));
+}
