@@ -29,7 +29,7 @@ impl Registry {
         #[cfg(feature = "sink-slack")]
         let registry = registry.with_registration(tidegate_sink_slack::registration());
         #[cfg(feature = "sink-webhook")]
-        let registry = registry.with_registration(tidegate_sink_webhook::WebhookSettings::registration());
+        let registry = registry.with_registration(tidegate_sink_webhook::registration());
         registry
     }
 

@@ -15,7 +15,7 @@ fn registry() -> Registry {
         .with_registration(tidegate_sink_opsgenie::registration())
         .with_registration(tidegate_sink_pagerduty::registration())
         .with_registration(tidegate_sink_slack::registration())
-        .with_registration(tidegate_sink_webhook::WebhookSettings::registration())
+        .with_registration(tidegate_sink_webhook::registration())
 }
 
 fn errors(text: &str) -> ConfigErrors {

@@ -42,8 +42,7 @@ impl Composer {
         let id = |delivery: DeliveryId| format!("<{delivery}@{domain}>");
         // No message has this ID. It joins the thread even if the first message or its receipt is lost.
         let root = format!("<thread.{}@{domain}>", message.thread);
-        // Mail programs would decode `=?…?=` in the title.
-        let subject = format!("[{}] {}", message.status, start.title.replace("=?", "= ?"));
+        let subject = subject(message, &start.title);
         let mut mail = lettre::Message::builder().from(self.from.clone()).date(now.into());
         mail = mail.message_id(Some(id(delivery)));
         mail = if start.delivery == delivery {
@@ -65,6 +64,12 @@ impl Composer {
         let html = part(ContentType::TEXT_HTML, body::html(message));
         Ok(mail.multipart(MultiPart::alternative().singlepart(plain).singlepart(html))?.formatted())
     }
+}
+
+/// Returns the subject of a message in the thread with `title`.
+pub(crate) fn subject(message: &Message, title: &str) -> String {
+    // Mail programs would decode `=?…?=` in the title.
+    format!("[{}] {}", message.status, title.replace("=?", "= ?"))
 }
 
 /// Encodes a body as short lines of ASCII, which every server accepts.

@@ -13,12 +13,12 @@ use tidegate_sink::{
     Delivery, DeliveryId, Outcome, Probe, Profile, Rate, Reason, Receipt, Sink, SinkError, SinkErrorKind,
 };
 
-use crate::TlsMode;
-use crate::compose::{Composer, FORMAT, ThreadStart};
+use crate::compose::{Composer, FORMAT, ThreadStart, subject};
 use crate::connection::Connection;
 use crate::login::Login;
 use crate::reply::Reply;
 use crate::server::Server;
+use crate::{TlsMode, body};
 
 /// The code of the reply that requests the content.
 const START_CONTENT: u16 = 354;
@@ -252,6 +252,16 @@ impl Sink for EmailSink {
             probe = probe.with_unproven(format!("all recipients exist: {refusal}"));
         }
         Ok(probe.with_unproven("the messages reach the inbox (none was sent)"))
+    }
+
+    fn preview(&self, delivery: &Delivery) -> Result<String, SinkError> {
+        let Some(message) = Message::new(&delivery.event, &FORMAT) else {
+            return Ok("The sink would send nothing.".to_owned());
+        };
+        let to: Vec<String> = self.composer.to.iter().map(Mailbox::to_string).collect();
+        let subject = subject(&message, &message.title);
+        let text = body::plain(&message);
+        Ok(format!("From: {}\nTo: {}\nSubject: {subject}\n\n{text}", self.composer.from, to.join(", ")))
     }
 }
 

@@ -2,9 +2,7 @@
 
 use tidegate_base::Secret;
 use tidegate_base::setting::{SettingError, SettingErrorKind};
-use tidegate_sink::Registration;
 
-use crate::registration::register;
 use crate::{Webhook, WebhookBuilder, WebhookConfig, WebhookSink};
 
 /// The former name of [`SettingError`].
@@ -14,12 +12,6 @@ pub type WebhookError = SettingError;
 /// The former name of [`SettingErrorKind`].
 #[deprecated(note = "use `tidegate_base::setting::SettingErrorKind`")]
 pub type WebhookErrorKind = SettingErrorKind;
-
-/// Returns the registration of `sink = "webhook"` with the keys of a [`WebhookConfig`] only.
-#[deprecated(note = "use `WebhookSettings::registration()`, which has all keys")]
-pub fn registration() -> Registration<WebhookConfig> {
-    register(WebhookConfig::build_sink)
-}
 
 impl<T> WebhookBuilder<T> {
     /// Builds the sink.

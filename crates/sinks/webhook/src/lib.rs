@@ -97,7 +97,8 @@ mod tls;
 pub use builder::WebhookBuilder;
 pub use config::WebhookConfig;
 #[expect(deprecated, reason = "former names stay available")]
-pub use deprecated::{WebhookError, WebhookErrorKind, registration};
+pub use deprecated::{WebhookError, WebhookErrorKind};
 pub use dialect::Webhook;
+pub use registration::registration;
 pub use settings::WebhookSettings;
 pub use sink::WebhookSink;

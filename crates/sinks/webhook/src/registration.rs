@@ -1,20 +1,13 @@
-use tidegate_base::setting::SettingError;
 use tidegate_sink::{Registration, Setup};
 
-use crate::{WebhookSettings, WebhookSink};
+use crate::WebhookSettings;
 
-impl WebhookSettings {
-    /// Returns the registration of `sink = "webhook"`.
-    pub fn registration() -> Registration<Self> {
-        register(Self::build_sink)
-    }
-}
-
-pub(crate) fn register<C: 'static>(build: fn(C) -> Result<WebhookSink, SettingError>) -> Registration<C> {
+/// Returns the registration of `sink = "webhook"`.
+pub fn registration() -> Registration<WebhookSettings> {
     let setup = Setup::new("url = {destination}\n# secret = { file = \"webhook-secret\" }")
         .with_destination("URL of the webhook, such as https://example.com/hook")
         .with_private_destination();
-    Registration::new("webhook", build)
+    Registration::new("webhook", WebhookSettings::build_sink)
         .without_storm_limit()
         .with_credential("secret", "the signing secret of a webhook", |text| text.starts_with("whsec_"))
         .with_setup(setup)

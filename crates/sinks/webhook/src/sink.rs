@@ -102,6 +102,14 @@ impl<T: Transport> Sink for WebhookSink<T> {
         let response = self.transport.send(request).await?;
         self.webhook.interpret_probe(&response, &masks, self.clock.system_time())
     }
+
+    fn preview(&self, delivery: &Delivery) -> Result<String, SinkError> {
+        let Some(Step::Post(payload)) = self.webhook.steps(std::slice::from_ref(delivery))?.into_iter().next() else {
+            return Ok("The sink would send nothing.".to_owned());
+        };
+        let (request, _) = self.webhook.request(&payload, self.clock.system_time())?;
+        Ok(tidegate_http::preview(&request))
+    }
 }
 
 fn outcome(reply: Reply, payload: &Payload) -> Outcome {

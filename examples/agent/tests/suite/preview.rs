@@ -22,6 +22,18 @@ sink = "slack"
 webhook_url = "http://127.0.0.1:9/services/s3cretPath"
 group_by = ["alertname"]
 text = { summary = "{{ summary }} for {{ labels.team }}" }
+[[integration]]
+name = "hook"
+sink = "webhook"
+url = "http://127.0.0.1:9"
+bearer_token = { file = "key" }
+format = "alertmanager"
+[[integration]]
+name = "mail"
+sink = "email"
+host = "127.0.0.1"
+from = "tidegate@example.org"
+to = ["ops@example.org"]
 "#;
 
 fn site() -> Site {
@@ -35,6 +47,13 @@ fn preview_prints_the_request_without_its_secrets() {
     let text = site().succeed(&["preview", "pager"]);
     assert_contains(&text, &["POST 127.0.0.1\n", r#""event_action": "trigger""#, r#""routing_key": "***""#]);
     assert!(!text.contains(KEY), "{text}");
+}
+
+#[test]
+fn preview_prints_webhooks_and_mail() {
+    let site = site();
+    assert_contains(&site.succeed(&["preview", "hook"]), &["authorization: ***\n", r#""version": "4""#]);
+    assert_contains(&site.succeed(&["preview", "mail"]), &["To: ops@example.org\nSubject: [Critical] Disk "]);
 }
 
 #[test]

@@ -47,6 +47,12 @@ fn assert_one_closed_alert_each(mock: &OpsgenieService) {
     assert_eq!(alerts, [(false, 1); 4]);
 }
 
+/// Jira Service Management cannot look up an alert, so a repeated creation raises the count of the alert.
+fn assert_one_closed_alert_each_with_any_count(mock: &OpsgenieService) {
+    let is_open: Vec<bool> = mock.alerts().iter().map(OpsgenieAlert::is_open).collect();
+    assert_eq!(is_open, [false; 4]);
+}
+
 async fn assert_passes(flavor: Flavor) {
     let file = NamedTempFile::new().expect("a file");
     let key: &'static Path = file.path().to_owned().leak();
@@ -59,6 +65,8 @@ async fn assert_passes(flavor: Flavor) {
         (Fault::status(302), Some(Misconfigured), None),
         (Fault::After(text(200, "not an Opsgenie response")), Some(Unconfirmed), None),
     ];
+    let check_after_faults =
+        if flavor == Flavor::Jsm { assert_one_closed_alert_each_with_any_count } else { assert_one_closed_alert_each };
     let tests = SinkTests::http(move || mock(flavor, key), move |url| sink(flavor, key, url))
         .with_secrets([KEY, ROTATED_KEY])
         .with_expected(expected)
@@ -68,7 +76,7 @@ async fn assert_passes(flavor: Flavor) {
         .with_deletion(delete)
         .with_failing([mock(flavor, key).with_filter("Disk"), turned_off])
         .with_check_after_rise(assert_replaced_once)
-        .with_check_after_faults(assert_one_closed_alert_each);
+        .with_check_after_faults(check_after_faults);
     assert_eq!(tests.run().await, ["a_notification_is_revised"], "the sink accepts issues only");
 }
 
