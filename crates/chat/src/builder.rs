@@ -42,7 +42,7 @@ impl<C: Chat> ChatBuilder<C> {
     }
 
     /// Sets the channel, if the address does not determine it. Another channel is another destination, which receives the
-    /// open issues. Only a fingerprint of it is shown.
+    /// open issues. Only a fingerprint of it is shown, and errors mask it unless it is short.
     pub fn with_channel(mut self, channel: impl Into<String>) -> Self {
         self.channel = channel.into();
         self
@@ -79,13 +79,16 @@ impl<C: Chat> ChatBuilder<C> {
         }
         let address = address.as_deref().unwrap_or_default();
         let thread = C::CHANNEL_PARAMETER.and_then(|name| parameter(address, name)).unwrap_or_default();
-        let profile = Profile::new(destination(C::NAME, address, &(self.channel + thread)))
+        let profile = Profile::new(destination(C::NAME, address, &format!("{}{thread}", self.channel)))
             .with_kinds([EventKind::Issue, EventKind::Notification].into())
             .with_rate(self.chat.rate())
             .with_update_interval(UPDATE_INTERVAL);
         let profile = if C::EDITS { profile } else { profile.without_edits() };
         let url = Setting { key, secret: url };
-        Ok(HttpSink::new(ChatDialect { chat: self.chat, profile, url, token: self.token }, transport))
+        Ok(HttpSink::new(
+            ChatDialect { chat: self.chat, profile, url, token: self.token, channel: self.channel },
+            transport,
+        ))
     }
 }
 

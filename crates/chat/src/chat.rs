@@ -42,6 +42,12 @@ pub trait Chat: Send + Sync + 'static {
         Reply::of(status)
     }
 
+    /// Returns the meaning of the response to the [probe](Self::probe). Only [`Reply::Accepted`] proves the credentials.
+    /// Default: as for a message.
+    fn read_probe(&self, status: StatusCode, body: &Value) -> Reply {
+        self.read(status, body)
+    }
+
     /// Returns the highest rate of messages. Default: one a second, in bursts of three.
     fn rate(&self) -> Rate {
         Rate::new(3, Duration::from_secs(3))

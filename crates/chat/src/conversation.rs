@@ -23,7 +23,8 @@ struct Shown {
     /// The earlier messages that must still be shortened.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     replaced: Vec<String>,
-    /// The last attempt posted a message without a confirmation.
+    /// An attempt posted a message without a confirmation. In a chat that edits, this stays set: that message cannot be
+    /// edited, and still shows the issue as open after the close.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     unconfirmed: bool,
 }
@@ -98,7 +99,7 @@ impl<'a, C: Chat> Conversation<'a, C> {
     fn confirm(&mut self) {
         self.shown.severity = Some(self.message.severity);
         self.shown.delivery = Some(self.delivery.id);
-        self.shown.unconfirmed = false;
+        self.shown.unconfirmed &= C::EDITS;
         self.next = Next::Shorten;
     }
 
@@ -110,11 +111,11 @@ impl<'a, C: Chat> Conversation<'a, C> {
             message =
                 message.shortened(&format!("{} rejected the details. The status page of tidegate has them.", C::NAME));
         }
+        if progress.unconfirmed {
+            message = message.with_duplicate_note(C::NAME);
+        }
         let call = match (&self.next, progress.replaced.last()) {
             (Next::Post, _) => {
-                if progress.unconfirmed {
-                    message = message.with_duplicate_note(C::NAME);
-                }
                 progress.unconfirmed = true;
                 self.chat.post(access, &message.with_notice(&self.delivery.event))
             }

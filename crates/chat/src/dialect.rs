@@ -4,13 +4,17 @@ use std::fmt;
 
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
-use http::Response;
+use http::{Response, StatusCode};
+use serde_json::Value;
 use tidegate_base::{Revealed, Secret};
 use tidegate_http::{Dialect, ProbeStep, Step, failure, rejection, reveal, url_secrets};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, SinkError, SinkErrorKind};
 
 use crate::conversation::{Answer, Conversation};
 use crate::{Access, Chat, Reply};
+
+/// The name of a channel can be its only protection. Shorter names are often ordinary words.
+const SHORTEST_MASKED_CHANNEL: usize = 10;
 
 /// A [`Chat`] with its address, as a [`Dialect`]. [`ChatBuilder`](crate::ChatBuilder) creates it.
 #[derive(Clone)]
@@ -19,7 +23,11 @@ pub struct ChatDialect<C> {
     pub(crate) profile: Profile,
     pub(crate) url: Setting,
     pub(crate) token: Option<Setting>,
+    pub(crate) channel: String,
 }
+
+/// [`Chat::read`] or [`Chat::read_probe`].
+type Reader<C> = fn(&C, StatusCode, &Value) -> Reply;
 
 /// A secret with the name of its setting.
 #[derive(Clone)]
@@ -46,13 +54,21 @@ impl<C: Chat> ChatDialect<C> {
         Ok(Secrets { url: read(&self.url)?, token: self.token.as_ref().map(read).transpose()? })
     }
 
-    fn read(&self, response: &Response<Bytes>, secrets: &Secrets, now: DateTime<Utc>) -> Result<Answer, SinkError> {
+    fn read(
+        &self,
+        reader: Reader<C>,
+        response: &Response<Bytes>,
+        secrets: &Secrets,
+        now: DateTime<Utc>,
+    ) -> Result<Answer, SinkError> {
         let parts = url_secrets(&secrets.url);
-        let masked: Vec<&str> = parts.iter().map(String::as_str).chain(secrets.token.as_deref()).collect();
+        let channel = Some(&self.channel).filter(|channel| channel.len() >= SHORTEST_MASKED_CHANNEL);
+        let masked: Vec<&str> =
+            parts.iter().chain(channel).map(String::as_str).chain(secrets.token.as_deref()).collect();
         let failed = |kind| failure(kind, C::NAME, response, &masked, now);
         let reason = || rejection(format!("{} returned {}", C::NAME, response.status()), response, &masked);
         let body = serde_json::from_slice(response.body()).unwrap_or_default();
-        match self.chat.read(response.status(), &body) {
+        match reader(&self.chat, response.status(), &body) {
             Reply::Accepted(id) => Ok(Answer::Accepted(id)),
             Reply::NotEditable => Ok(Answer::NotEditable(reason())),
             Reply::Rejected => Ok(Answer::Rejected(reason())),
@@ -86,7 +102,7 @@ impl<C: Chat> Dialect for ChatDialect<C> {
         };
         let secrets = self.secrets()?;
         for response in responses {
-            if let Some(reason) = conversation.handle(self.read(response, &secrets, now)?)? {
+            if let Some(reason) = conversation.handle(self.read(C::read, response, &secrets, now)?)? {
                 return Ok(Step::Done(Outcome::Rejected(reason)));
             }
         }
@@ -102,7 +118,7 @@ impl<C: Chat> Dialect for ChatDialect<C> {
                 None => Ok(ProbeStep::Done(probe.blind_to_credentials())),
             };
         };
-        Ok(ProbeStep::Done(match self.read(response, &secrets, now)? {
+        Ok(ProbeStep::Done(match self.read(C::read_probe, response, &secrets, now)? {
             Answer::Accepted(_) => probe.with_proven(format!("{} accepts the address and the credentials", C::NAME)),
             // A service may check the message before the credentials.
             Answer::NotEditable(_) | Answer::Rejected(_) => {

@@ -15,6 +15,7 @@ const LINK: usize = 1_000;
 #[derive(Debug, Clone, Copy)]
 pub struct Format {
     pub(crate) total: usize,
+    pub(crate) bytes: Option<usize>,
     pub(crate) title: usize,
     pub(crate) field: usize,
     pub(crate) text: usize,
@@ -27,7 +28,13 @@ impl Format {
     /// Creates a format without escaping, in which all texts of a message together are at most `total` long. The addresses of
     /// links do not count. A `total` below 1,500 leaves no room for the cause, and may be exceeded.
     pub const fn new(total: usize) -> Self {
-        Self { total, title: TITLE, field: FIELD, text: total, list: total, link: LINK, escape: |_| None }
+        Self { total, bytes: None, title: TITLE, field: FIELD, text: total, list: total, link: LINK, escape: |_| None }
+    }
+
+    /// Also limits all texts together to `limit` bytes of UTF-8. A `limit` below 4,000 may be exceeded.
+    pub const fn with_bytes(mut self, limit: usize) -> Self {
+        self.bytes = Some(limit);
+        self
     }
 
     /// Sets the longest title. Default: 200.

@@ -35,7 +35,8 @@
 //! | the close | an edit | a new message |
 //!
 //! - A message that someone has deleted is posted again.
-//! - If the response to a new message is lost, the sink posts it again and marks it as a possible duplicate.
+//! - If the response to a new message is lost, the sink posts it again and marks it as a possible duplicate. A chat
+//!   that edits keeps the mark, also after the close, because the first copy may still show the issue as open.
 //! - If the service rejects a message, the sink tries once more with the title alone.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 

@@ -10,6 +10,10 @@ const MAX_READINGS: usize = 12;
 /// The room for the status, the titles of parts and links, the notes, and what separates them.
 const RESERVE: usize = 400;
 
+const BLUE: u32 = 0x43_9fe0;
+const YELLOW: u32 = 0xda_a038;
+const ORANGE: u32 = 0xe8_590c;
+const RED: u32 = 0xd0_0000;
 const GREEN: u32 = 0x2e_b886;
 const GREY: u32 = 0x99_9999;
 
@@ -54,10 +58,18 @@ pub struct Part {
 impl Message {
     /// Creates the message about an event. Returns `None` for logs and metrics.
     pub fn new(event: &Event, format: &Format) -> Option<Self> {
-        match event {
-            Event::Issue(issue) => Some(Self::of_issue(issue, format)),
-            Event::Notification(notification) => Some(Self::of_notification(notification, format)),
-            Event::Log(_) | Event::Metric(_) => None,
+        let mut format = *format;
+        loop {
+            let message = match event {
+                Event::Issue(issue) => Self::of_issue(issue, &format),
+                Event::Notification(notification) => Self::of_notification(notification, &format),
+                Event::Log(_) | Event::Metric(_) => return None,
+            };
+            let fits = format.bytes.is_none_or(|limit| message.plain_text().len() + RESERVE <= limit);
+            if fits || format.total <= RESERVE {
+                return Some(message);
+            }
+            format.total -= format.total / 8;
         }
     }
 
@@ -76,6 +88,18 @@ impl Message {
         let text = format!("This may be a duplicate: {service} did not confirm an earlier message.");
         self.texts.insert(0, Part { title: "Note", text });
         self
+    }
+
+    /// Returns a circle in the colour of the status, for a service without colours.
+    pub fn symbol(&self) -> char {
+        match self.color {
+            BLUE => '🔵',
+            YELLOW => '🟡',
+            ORANGE => '🟠',
+            RED => '🔴',
+            GREEN => '🟢',
+            _ => '⚪',
+        }
     }
 
     /// Returns the status and the title.
@@ -173,10 +197,10 @@ impl Message {
     /// Creates a message whose title is the first of `titles` that is not empty.
     fn with_title(severity: Severity, titles: impl IntoIterator<Item = String>) -> Self {
         let (status, color) = match severity {
-            Severity::Info => ("Info", 0x43_9fe0),
-            Severity::Warning => ("Warning", 0xda_a038),
-            Severity::Error => ("Error", 0xe8_590c),
-            Severity::Critical => ("Critical", 0xd0_0000),
+            Severity::Info => ("Info", BLUE),
+            Severity::Warning => ("Warning", YELLOW),
+            Severity::Error => ("Error", ORANGE),
+            Severity::Critical => ("Critical", RED),
         };
         let title = titles.into_iter().find(|title| !title.is_empty());
         Self {
@@ -258,6 +282,17 @@ mod tests {
                 assert!(text.encode_utf16().count() <= total, "{total} {unit}: {}", text.encode_utf16().count());
                 assert!(text.contains("Cause:") && text.contains("What to do:"), "{text}");
             }
+        }
+    }
+
+    #[test]
+    fn a_message_fits_the_bytes_and_keeps_cause_and_remedy() {
+        for unit in ["x", "é", "語", "👩"] {
+            let format = Format::new(6_000).with_bytes(4_000);
+            let message = Message::new(&issue_with(&unit.repeat(9_000)).into(), &format).expect("a message");
+            let text = message.with_duplicate_note("ntfy").plain_text();
+            assert!((2_500..=4_000).contains(&text.len()), "{unit}: {}", text.len());
+            assert!(text.contains("Cause:") && text.contains("What to do:"), "{text}");
         }
     }
 

@@ -129,6 +129,28 @@ fn an_unconfirmed_post_is_repeated_with_a_note() {
 }
 
 #[test]
+fn the_duplicate_note_stays_until_the_close() {
+    let disk = Episode::new("disk-usage");
+    let open = disk.open();
+    let mut receipt = attempt(&open, None, &[]).receipt;
+    for issue in [open, disk.update_at(Severity::Warning), disk.update_at(Severity::Critical), disk.close()] {
+        let next = attempt(&issue, receipt, &[200, 200]);
+        assert!(next.requests[0].1.contains("This may be a duplicate"), "{:?}", next.requests);
+        receipt = next.receipt;
+    }
+}
+
+#[test]
+fn the_close_has_the_duplicate_note_only_after_an_unconfirmed_post() {
+    for (statuses, has_note) in [(&[][..], true), (&[200], false), (&[200, 200], false)] {
+        let (disk, receipt) = warning();
+        let rise = attempt(&disk.update_at(Severity::Critical), receipt, statuses);
+        let close = attempt(&disk.close(), rise.receipt, &[200, 200]);
+        assert_eq!(close.requests[0].1.contains("duplicate"), has_note, "{statuses:?}");
+    }
+}
+
+#[test]
 fn a_deleted_message_is_posted_again() {
     let (disk, receipt) = warning();
     let update = attempt(&disk.update_at(Severity::Warning), receipt, &[404, 200]);
