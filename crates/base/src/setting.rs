@@ -42,6 +42,8 @@ pub mod marker {
     pub const SECRET: &str = "$tidegate::Secret";
     pub const SECRET_OR_OTHER: &str = "$tidegate::SecretOrOther";
     pub const SECRETS: &str = "$tidegate::Secrets";
+    /// A type that accepts text next to other forms, and no table. The reader resolves `env` for it.
+    pub const TEXT_OR_OTHER: &str = "$tidegate::TextOrOther";
 }
 
 /// An invalid setting of a sink. The message holds no secret.

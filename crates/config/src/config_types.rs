@@ -1,10 +1,8 @@
 //! Types of secrets in a configuration.
 
 use serde::de::{Deserialize, Deserializer};
+pub(crate) use tidegate_base::setting::marker::TEXT_OR_OTHER;
 use tidegate_base::{Secret, setting};
-
-/// The newtype name of the types that accept text next to other forms, and no table. The reader resolves `env` for them.
-pub(crate) const TEXT_OR_OTHER: &str = "$tidegate::TextOrOther";
 
 /// A secret in a configuration: `"literal"`, `{ env = "NAME" }` or `{ file = "path" }`.
 ///

@@ -22,12 +22,20 @@ impl Registry {
         let registry = registry.with_registration(tidegate_sink_discord::registration());
         #[cfg(feature = "sink-email")]
         let registry = registry.with_registration(tidegate_sink_email::registration());
+        #[cfg(feature = "sink-google-chat")]
+        let registry = registry.with_registration(tidegate_sink_google_chat::registration());
+        #[cfg(feature = "sink-ntfy")]
+        let registry = registry.with_registration(tidegate_sink_ntfy::registration());
         #[cfg(feature = "sink-opsgenie")]
         let registry = registry.with_registration(tidegate_sink_opsgenie::registration());
         #[cfg(feature = "sink-pagerduty")]
         let registry = registry.with_registration(tidegate_sink_pagerduty::registration());
         #[cfg(feature = "sink-slack")]
         let registry = registry.with_registration(tidegate_sink_slack::registration());
+        #[cfg(feature = "sink-teams")]
+        let registry = registry.with_registration(tidegate_sink_teams::registration());
+        #[cfg(feature = "sink-telegram")]
+        let registry = registry.with_registration(tidegate_sink_telegram::registration());
         #[cfg(feature = "sink-webhook")]
         let registry = registry.with_registration(tidegate_sink_webhook::registration());
         registry

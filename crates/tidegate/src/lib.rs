@@ -163,12 +163,20 @@ pub mod sinks {
     pub use tidegate_sink_discord as discord;
     #[cfg(feature = "sink-email")]
     pub use tidegate_sink_email as email;
+    #[cfg(feature = "sink-google-chat")]
+    pub use tidegate_sink_google_chat as google_chat;
+    #[cfg(feature = "sink-ntfy")]
+    pub use tidegate_sink_ntfy as ntfy;
     #[cfg(feature = "sink-opsgenie")]
     pub use tidegate_sink_opsgenie as opsgenie;
     #[cfg(feature = "sink-pagerduty")]
     pub use tidegate_sink_pagerduty as pagerduty;
     #[cfg(feature = "sink-slack")]
     pub use tidegate_sink_slack as slack;
+    #[cfg(feature = "sink-teams")]
+    pub use tidegate_sink_teams as teams;
+    #[cfg(feature = "sink-telegram")]
+    pub use tidegate_sink_telegram as telegram;
     #[cfg(feature = "sink-webhook")]
     pub use tidegate_sink_webhook as webhook;
 }

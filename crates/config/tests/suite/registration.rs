@@ -111,6 +111,17 @@ fn credentials_of_all_registered_sinks_are_recognised() {
 }
 
 #[test]
+fn the_id_of_a_telegram_chat_is_a_number_or_text() {
+    let build = |id| build(&Registry::standard(), "telegram", &format!("chat_id = {id}\ntoken = \"t\""));
+    for id in ["-1001234567890", "\"-1001234567890\"", "\"@ops\""] {
+        build(id).expect(id);
+    }
+    let errors = build("1.5").expect_err("no ID");
+    let errors: String = errors.iter().map(ToString::to_string).collect();
+    assert!(errors.contains("a.toml:4:11") && errors.contains("the ID of a chat"), "{errors}");
+}
+
+#[test]
 fn the_setup_of_each_standard_sink_has_a_question_for_each_placeholder() {
     let registry = Registry::standard();
     assert!(registry.setups().count() >= 7);

@@ -1,0 +1,104 @@
+//! The behaviour that is specific to Microsoft Teams.
+
+use bytes::Bytes;
+use http::Response;
+use serde_json::{Value, json};
+use tidegate_event::{IssueEvent, IssueKey, Labels, Resource, Severity};
+use tidegate_sink::SinkErrorKind::{Misconfigured, Unauthorized};
+use tidegate_sink::{Outcome, Sink, SinkError};
+use tidegate_sink_teams::TeamsConfig;
+use tidegate_testkit::acceptance::{Mock, deliver, deliver_until_accepted, serve};
+use tidegate_testkit::sample::{self, Episode};
+use tidegate_testkit::server::{self, Fault};
+
+use crate::mock::{self, error};
+use crate::{sink, sink_with};
+
+/// Returns the outcome of a delivery for which the service returns `response`.
+async fn outcome(response: Response<Bytes>) -> Outcome {
+    let server = serve(&mock::channel()).await.with_fault(Fault::Instead(response));
+    deliver(&sink(&server.url()), &sample::delivery(sample::issue())).await
+}
+
+async fn failure(response: Response<Bytes>) -> SinkError {
+    match outcome(response).await {
+        Outcome::Failed(error) => error,
+        other => panic!("no failure: {other:?}"),
+    }
+}
+
+/// Delivers the events of one episode, and returns the bodies of the requests.
+async fn bodies(config: TeamsConfig, issues: impl IntoIterator<Item = IssueEvent>) -> Vec<Value> {
+    let channel = mock::channel();
+    let server = serve(&channel).await;
+    let sink = sink_with(config, &server.url());
+    let mut receipt = None;
+    for issue in issues {
+        receipt = deliver_until_accepted(&sink, issue, receipt).await;
+    }
+    assert_eq!(channel.violations(), [""; 0]);
+    server.received().iter().map(|one| serde_json::from_slice(one.request.body()).expect("JSON")).collect()
+}
+
+/// Returns an issue with `text` in all its texts, and with the link to a runbook.
+fn issue_with(text: &str, runbook: &str) -> IssueEvent {
+    let key = IssueKey::new(text, Resource::new().with_node(text));
+    let key = key.with_annotations(Labels::from_iter([("runbook_url", runbook)]));
+    let issue = Episode::of(key, sample::episode(1)).open();
+    IssueEvent { summary: text.to_owned(), cause: text.to_owned(), remedy: text.into(), ..issue }
+}
+
+fn card(body: &Value) -> &Value {
+    &body["attachments"][0]["content"]
+}
+
+/// The mock checks in each request that no element renders Markdown or a mention.
+#[tokio::test]
+async fn the_text_of_a_user_forms_no_mention_and_no_link() {
+    let text = "<at>Ann</at> [Open](https://a.example) **now**";
+    let body = bodies(TeamsConfig::default(), [issue_with(text, "https://wiki.example/disk")]).await.remove(0);
+    assert_eq!(card(&body)["body"].to_string().matches(text).count(), 5, "{body}");
+    let runbook = json!({ "type": "Action.OpenUrl", "title": "Runbook", "url": "https://wiki.example/disk" });
+    assert_eq!(card(&body)["actions"], json!([runbook]));
+}
+
+#[tokio::test]
+async fn the_colour_shows_the_status() {
+    let disk = Episode::new("disk-usage");
+    let issues = [disk.open(), disk.update_at(Severity::Critical), disk.close()];
+    let sent = bodies(TeamsConfig::default(), issues).await;
+    let colors: Vec<&Value> = sent.iter().map(|body| &card(body)["body"][0]["inlines"][0]["color"]).collect();
+    assert_eq!(colors, ["Warning", "Attention", "Good"]);
+}
+
+#[tokio::test]
+async fn an_error_in_the_setup_pauses_and_names_the_fix() {
+    for (status, code, kind, advice) in [
+        (400, "WorkflowTriggerIsNotEnabled", Misconfigured, "turn the workflow on"),
+        (400, "MissingApiVersionParameter", Misconfigured, "copy the whole URL"),
+        (401, "AuthorizationFailed", Unauthorized, "check `webhook_url`"),
+        (404, "WorkflowNotFound", Misconfigured, "check `webhook_url`"),
+    ] {
+        let error = failure(error(status, code)).await;
+        assert!(error.kind() == kind && error.to_string().contains(advice), "{code}: {error:?}");
+    }
+    assert!(matches!(outcome(error(413, "RequestEntityTooLarge")).await, Outcome::Rejected(_)));
+}
+
+#[tokio::test]
+async fn the_probe_posts_nothing_and_fails_only_for_a_clear_error() {
+    let channel = mock::channel();
+    let server = serve(&channel).await;
+    let sink = sink(&server.url());
+    for fault in [Fault::None, Fault::status(404), Fault::status(405), Fault::Instead(server::text(200, ""))] {
+        server.script([fault]);
+        assert!(!sink.probe().await.expect("a probe").proves_credentials());
+    }
+    for (status, code) in
+        [(400, "WorkflowTriggerIsNotEnabled"), (404, "WorkflowNotFound"), (401, "AuthorizationFailed")]
+    {
+        server.script([Fault::Instead(error(status, code))]);
+        sink.probe().await.expect_err(code);
+    }
+    assert_eq!(channel.messages(), [""; 0]);
+}
