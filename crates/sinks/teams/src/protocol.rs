@@ -64,7 +64,9 @@ fn card(message: &Message) -> Value {
         Severity::Warning => "Warning",
         Severity::Error | Severity::Critical => "Attention",
     };
-    let heading = |text: &str, color| json!({ "type": "TextRun", "text": text, "color": color, "size": "Medium", "weight": "Bolder" });
+    let heading = |text: &str, color: &str| -> Value {
+        json!({ "type": "TextRun", "text": text, "color": color, "size": "Medium", "weight": "Bolder" })
+    };
     let bold = |text: &str| json!({ "type": "TextRun", "text": text, "weight": "Bolder" });
     let plain = |text: &str| json!({ "type": "TextRun", "text": text });
     let status = heading(&format!("{}: ", message.status), color);
