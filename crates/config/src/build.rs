@@ -19,6 +19,7 @@ use crate::tree::{Node, Span, Table, Value};
 use crate::{ConfigErrorKind, ConfigErrors, ConfiguredSource, Plan, PlannedIntegration, Registry, Section, Storage};
 
 mod alerts;
+mod fields;
 mod heartbeat;
 mod integration;
 mod mutes;

@@ -168,6 +168,7 @@ mod detectors;
 mod difference;
 mod document;
 mod error;
+mod field_sink;
 mod habits;
 #[cfg(feature = "source-host")]
 mod host;

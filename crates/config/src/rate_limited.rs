@@ -1,5 +1,5 @@
 use async_trait::async_trait;
-use tidegate_sink::{Delivery, Outcome, Probe, Profile, Rate, Sink, SinkError};
+use tidegate_sink::{Delivery, Fields, Outcome, Probe, Profile, Rate, Sink, SinkError};
 
 /// A sink with the `rate` and the `concurrency` of its integration.
 pub(crate) struct RateLimited {
@@ -23,6 +23,10 @@ impl Sink for RateLimited {
 
     async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
         self.sink.deliver(batch).await
+    }
+
+    async fn deliver_with_fields(&self, batch: &[Delivery], fields: &[Fields]) -> Result<Vec<Outcome>, SinkError> {
+        self.sink.deliver_with_fields(batch, fields).await
     }
 
     async fn probe(&self) -> Result<Probe, SinkError> {

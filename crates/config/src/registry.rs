@@ -82,7 +82,9 @@ impl Registry {
         factory: impl Fn(&Section<'_>) -> Result<S, Refused> + Send + Sync + 'static,
     ) -> Self {
         let kind = kind.into();
-        let metadata = self.sinks.remove(&kind).map(|entry| entry.metadata).unwrap_or_default();
+        let mut metadata = self.sinks.remove(&kind).map(|entry| entry.metadata).unwrap_or_default();
+        // The new sink may ignore their values, or have settings with the same names.
+        metadata.fields.clear();
         let build: Factory<Box<dyn Sink>> = Box::new(move |section| Ok(Box::new(factory(section)?)));
         self.sinks.insert(kind, SinkEntry { metadata, build });
         self

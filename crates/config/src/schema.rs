@@ -68,6 +68,11 @@ impl Registry {
             keys.insert(key.to_owned(), one_of(&words));
             if key == "sink" {
                 keys.insert("source".to_owned(), kinds_schema());
+                for field in self.sinks.get(kind).into_iter().flat_map(|entry| &entry.metadata.fields) {
+                    if let (Some(schema), Some(route)) = (keys.get(field.key).cloned(), keys.get_mut("route")) {
+                        route["items"]["properties"][field.key] = schema;
+                    }
+                }
                 return table(keys, &["name", "sink"]);
             }
             table(keys, &["type"])

@@ -34,7 +34,8 @@ pub struct Section<'a> {
     /// The table in words, for messages: ``integration `ops` ``.
     pub(crate) label: String,
     pub(crate) header: Span,
-    pub(crate) common: &'static [&'static str],
+    /// The keys that the factory does not receive.
+    pub(crate) common: Vec<&'static str>,
     pub(crate) intervals: Intervals,
     pub(crate) rule: RefCell<String>,
     parsed: Cell<bool>,
@@ -49,7 +50,7 @@ impl<'a> Section<'a> {
             name: String::new(),
             label: label.to_owned(),
             header: node.span.clone(),
-            common,
+            common: common.to_vec(),
             intervals: Intervals::default(),
             rule: RefCell::default(),
             parsed: Cell::new(false),
@@ -89,7 +90,7 @@ impl<'a> Section<'a> {
         if let Some(recorder) = self.report.recorder {
             recorder.table::<T>(self.node);
         }
-        read(&self.scope(self.common), self.node, None)
+        read(&self.scope(&self.common), self.node, None)
     }
 
     /// Records that the component cannot be built with these settings. Return the result from the factory.

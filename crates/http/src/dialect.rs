@@ -5,7 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use http::{Request, Response};
-use tidegate_sink::{Delivery, Outcome, Probe, Profile, Receipt, SinkError};
+use tidegate_sink::{Delivery, Fields, Outcome, Probe, Profile, Receipt, SinkError};
 
 /// The protocol of a service, as a pure function from the responses so far to the next request or the outcome.
 ///
@@ -27,6 +27,21 @@ pub trait Dialect: Send + Sync {
     /// # Errors
     /// If the delivery failed and may succeed later, as for [`Done`](Step::Done) with [`Outcome::Failed`].
     fn step(&self, delivery: &Delivery, responses: &[Response<Bytes>], now: DateTime<Utc>) -> Result<Step, SinkError>;
+
+    /// Like [`step`](Self::step), with the values of the sink's [`Field`](tidegate_sink::Field)s. By default, it ignores them.
+    ///
+    /// # Errors
+    /// Those of `step`.
+    fn step_with_fields(
+        &self,
+        delivery: &Delivery,
+        fields: &Fields,
+        responses: &[Response<Bytes>],
+        now: DateTime<Utc>,
+    ) -> Result<Step, SinkError> {
+        let _ = fields;
+        self.step(delivery, responses, now)
+    }
 
     /// Returns the next step of a [probe](tidegate_sink::Sink::probe), which checks the address and the credentials. It
     /// should leave nothing visible in the service if the protocol allows that.
@@ -130,6 +145,16 @@ macro_rules! forward {
                 now: DateTime<Utc>,
             ) -> Result<Step, SinkError> {
                 (**self).step(delivery, responses, now)
+            }
+
+            fn step_with_fields(
+                &self,
+                delivery: &Delivery,
+                fields: &Fields,
+                responses: &[Response<Bytes>],
+                now: DateTime<Utc>,
+            ) -> Result<Step, SinkError> {
+                (**self).step_with_fields(delivery, fields, responses, now)
             }
 
             fn probe(&self, responses: &[Response<Bytes>], now: DateTime<Utc>) -> Result<ProbeStep, SinkError> {

@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use http::{Method, Request, Response, StatusCode};
 use tidegate_base::{Clock, SystemClock};
-use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError, SinkErrorKind};
+use tidegate_sink::{Delivery, Fields, Outcome, Probe, Profile, Sink, SinkError, SinkErrorKind};
 
 use crate::{Dialect, Harmless, ProbeStep, Progress, Step, Transport, preview};
 
@@ -64,10 +64,10 @@ impl<D: Dialect, T: Transport> HttpSink<D, T> {
         &self.dialect
     }
 
-    async fn deliver_one(&self, delivery: &Delivery) -> Outcome {
+    async fn deliver_one(&self, delivery: &Delivery, fields: &Fields) -> Outcome {
         let mut exchange = Exchange::new(&self.transport);
         loop {
-            match self.dialect.step(delivery, &exchange.responses, self.clock.system_time()) {
+            match self.dialect.step_with_fields(delivery, fields, &exchange.responses, self.clock.system_time()) {
                 Ok(Step::Send { after, request }) => {
                     if let Err(error) = exchange.send(after, request).await {
                         return exchange.fail(error);
@@ -161,9 +161,14 @@ impl<D: Dialect, T: Transport> Sink for HttpSink<D, T> {
     }
 
     async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
+        self.deliver_with_fields(batch, &[]).await
+    }
+
+    async fn deliver_with_fields(&self, batch: &[Delivery], fields: &[Fields]) -> Result<Vec<Outcome>, SinkError> {
+        let none = Fields::new();
         let mut outcomes = Vec::with_capacity(batch.len());
-        for delivery in batch {
-            let outcome = self.deliver_one(delivery).await;
+        for (index, delivery) in batch.iter().enumerate() {
+            let outcome = self.deliver_one(delivery, fields.get(index).unwrap_or(&none)).await;
             let failed = matches!(outcome, Outcome::Failed(_));
             outcomes.push(outcome);
             if failed {

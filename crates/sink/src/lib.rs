@@ -43,6 +43,7 @@
 
 mod delivery;
 mod error;
+mod field;
 mod function;
 mod outcome;
 mod profile;
@@ -52,6 +53,9 @@ mod sink;
 
 pub use delivery::{Delivery, DeliveryId, DeliveryNamespace, Receipt, ReceiptError};
 pub use error::{SinkError, SinkErrorKind};
+#[doc(hidden)]
+pub use field::Shape;
+pub use field::{Field, Fields};
 pub use function::{SinkFn, sink_fn};
 pub use outcome::{Outcome, Probe, Reason};
 pub use profile::{EventKinds, Keeps, Profile, Rate};

@@ -2,7 +2,7 @@ use std::fmt;
 
 use tidegate_base::setting::SettingError;
 
-use crate::{Setup, Sink};
+use crate::{Field, Setup, Sink};
 
 /// The default of `new_issues_per_minute`: about as many as a person can read.
 const STORM_LIMIT: u16 = 10;
@@ -53,6 +53,7 @@ pub struct Metadata {
     pub storm_limit: u16,
     pub credentials: Vec<Credential>,
     pub setup: Option<Setup>,
+    pub fields: Vec<Field>,
 }
 
 /// The form of a credential.
@@ -106,6 +107,12 @@ impl<C> Registration<C> {
     /// Declares the form of a credential of the service that fits no setting, but is easily copied by mistake.
     pub fn with_unused_credential(mut self, noun: &'static str, matches: fn(&str) -> bool) -> Self {
         self.metadata.credentials.push(Credential { key: None, noun, matches });
+        self
+    }
+
+    /// Adds a key that an integration and its routes can set to a template.
+    pub fn with_field(mut self, field: Field) -> Self {
+        self.metadata.fields.push(field);
         self
     }
 

@@ -3,7 +3,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use tidegate_event::Event;
 
-use crate::{Delivery, Outcome, Probe, Profile, SinkError};
+use crate::{Delivery, Fields, Outcome, Probe, Profile, SinkError};
 
 /// A destination for events, such as a chat channel, an alerting service or a metrics database.
 #[async_trait]
@@ -19,6 +19,16 @@ pub trait Sink: Send + Sync {
     /// # Errors
     /// If the whole batch failed.
     async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError>;
+
+    /// Like [`deliver`](Self::deliver), with the values of the sink's [`Field`](crate::Field)s for each event of `batch`.
+    /// By default, it ignores them. A sink that wraps another one must pass them on.
+    ///
+    /// # Errors
+    /// If the whole batch failed.
+    async fn deliver_with_fields(&self, batch: &[Delivery], fields: &[Fields]) -> Result<Vec<Outcome>, SinkError> {
+        let _ = fields;
+        self.deliver(batch).await
+    }
 
     /// Checks the address and the credentials, if possible without a visible effect.
     ///
@@ -55,6 +65,10 @@ impl<T: Sink + ?Sized> Sink for Box<T> {
         (**self).deliver(batch).await
     }
 
+    async fn deliver_with_fields(&self, batch: &[Delivery], fields: &[Fields]) -> Result<Vec<Outcome>, SinkError> {
+        (**self).deliver_with_fields(batch, fields).await
+    }
+
     async fn probe(&self) -> Result<Probe, SinkError> {
         (**self).probe().await
     }
@@ -72,6 +86,10 @@ impl<T: Sink + ?Sized> Sink for Arc<T> {
 
     async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
         (**self).deliver(batch).await
+    }
+
+    async fn deliver_with_fields(&self, batch: &[Delivery], fields: &[Fields]) -> Result<Vec<Outcome>, SinkError> {
+        (**self).deliver_with_fields(batch, fields).await
     }
 
     async fn probe(&self) -> Result<Probe, SinkError> {

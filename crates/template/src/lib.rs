@@ -53,6 +53,8 @@ mod syntax;
 mod templates;
 
 pub use sink::Templated;
+#[doc(hidden)]
+pub use templates::field::{FieldTemplate, MentionTemplate};
 pub use templates::{TemplateError, Templates, TextTemplate};
 #[cfg(doc)]
 use tidegate_sink::Sink;

@@ -2,7 +2,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use tidegate_event::Event;
-use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
+use tidegate_sink::{Delivery, Fields, Outcome, Probe, Profile, Sink, SinkError};
 
 use crate::Templates;
 
@@ -33,6 +33,11 @@ impl<S: Sink> Sink for Templated<S> {
     async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
         let rendered: Vec<Delivery> = batch.iter().map(|delivery| self.render(delivery)).collect();
         self.sink.deliver(&rendered).await
+    }
+
+    async fn deliver_with_fields(&self, batch: &[Delivery], fields: &[Fields]) -> Result<Vec<Outcome>, SinkError> {
+        let rendered: Vec<Delivery> = batch.iter().map(|delivery| self.render(delivery)).collect();
+        self.sink.deliver_with_fields(&rendered, fields).await
     }
 
     async fn probe(&self) -> Result<Probe, SinkError> {

@@ -8,6 +8,8 @@ pub use self::text::TextTemplate;
 use crate::context::{sample, variables};
 use crate::{Templated, filters, labels, limits, patterns, rewrite};
 
+pub(crate) mod field;
+
 /// Values for the labels of the samples. A template that divides by a label, or splits it, fails on an empty one.
 const STAND_INS: [&str; 2] = ["1", "1:1:1/1/1-1-1.1.1_1_1 1 1,1,1@1=1"];
 

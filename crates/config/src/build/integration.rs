@@ -9,8 +9,9 @@ use tidegate_router::{Integration, Policy, Subscription};
 use tidegate_sink::{EventKinds, Sink};
 use tidegate_template::{TemplateError, Templates};
 
-use super::{Builder, Names, routes};
+use super::{Builder, Names, fields, routes};
 use crate::credential;
+use crate::field_sink::FieldSink;
 use crate::keys::INTEGRATION;
 use crate::rate_limited::RateLimited;
 use crate::read::text_of;
@@ -69,7 +70,11 @@ impl Builder<'_> {
             section.refuse_at("concurrency", "`concurrency` must be from 1 to 256 requests");
         }
         let route_defaults = routes::defaults(&section);
-        let routes = self.routes(&section);
+        let entry = word.as_ref().and_then(|word| self.registry.sinks.get(self.registry.resolve(word)));
+        let declared = entry.map(|entry| entry.metadata.fields.as_slice()).unwrap_or_default();
+        section.common.extend(declared.iter().filter(|field| !field.is_setting).map(|field| field.key));
+        let field_templates = fields::read(&section, declared);
+        let routes = self.routes(&section, declared);
         let description = section.common("description");
         let templates = templates(&section).map(|templates| templates.with_external_url(&self.external_url()));
         let test_every = section.common::<DurationConfig>("test_every").map(DurationConfig::get);
@@ -79,7 +84,7 @@ impl Builder<'_> {
 
         let word = word?;
         let kind = self.registry.resolve(&word);
-        let Some(entry) = self.registry.sinks.get(kind) else {
+        let Some(entry) = entry else {
             self.unknown_type("sink", &word, self.registry.sinks.keys(), section.span_of("sink"));
             return None;
         };
@@ -101,8 +106,12 @@ impl Builder<'_> {
         if let Some(templates) = templates {
             sink = Box::new(templates.apply(sink));
         }
+        if !declared.is_empty() {
+            let text_mentions = fields::text_mentions(&section, declared);
+            sink = Box::new(FieldSink::new(sink, declared, field_templates, &routes, text_mentions));
+        }
         let subscription = subscription(kinds).with_route_defaults(route_defaults);
-        let subscription = routes.into_iter().fold(subscription, Subscription::with_route);
+        let subscription = routes.into_iter().map(|(route, _)| route).fold(subscription, Subscription::with_route);
         let integration = Integration::new(section.name.as_str(), sink, subscription).with_policy(policy);
         let settings = section.public_texts();
         Some(PlannedIntegration { integration, kind: section.kind, description, test_every, settings, secrets })

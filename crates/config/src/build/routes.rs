@@ -4,9 +4,12 @@ use std::time::Duration;
 
 use serde::Deserialize;
 use tidegate_router::{Route, RouteSettings};
+use tidegate_sink::Field;
 
 use super::Builder;
 use super::alerts::selector;
+use super::fields;
+use crate::field_sink::FieldTemplates;
 use crate::{DurationConfig, Section};
 
 /// Alertmanager's word for all labels, so that each alert is sent on its own.
@@ -25,13 +28,16 @@ struct RouteKeys {
 }
 
 impl Builder<'_> {
-    pub(super) fn routes(&self, integration: &Section<'_>) -> Vec<Route> {
+    /// Reads the routes, each with its templates for the `declared` fields of the sink.
+    pub(super) fn routes(&self, integration: &Section<'_>, declared: &[Field]) -> Vec<(Route, FieldTemplates)> {
         integration.declare::<Vec<RouteKeys>>("route");
         let route = |node| {
-            let section = Section::new(self.report, node, &[], &format!("a route of {}", integration.label));
+            let mut section = Section::new(self.report, node, &[], &format!("a route of {}", integration.label));
+            section.common.extend(declared.iter().map(|field| field.key));
+            let templates = fields::read(&section, declared);
             let keys: RouteKeys = section.parse().ok()?;
             let route = Route::new(selector(&section, keys.r#match.as_deref(), keys.except.as_deref()));
-            Some(route.with_settings(settings(&section, keys)))
+            Some((route.with_settings(settings(&section, keys)), templates))
         };
         let nodes = self.tables_in(integration.find("route"), "integration.route");
         nodes.into_iter().take_while(|_| !self.report.is_full()).filter_map(route).collect()

@@ -3,6 +3,7 @@
 mod damage;
 mod documented;
 mod errors;
+mod fields;
 mod guides;
 mod pager;
 mod plan;

@@ -6,14 +6,14 @@ use std::time::Duration;
 use bytes::Bytes;
 use http::{Method, Request, Response};
 use serde::{Deserialize, Serialize};
-use serde_json::json;
+use serde_json::{Value, json};
 use tidegate_event::{Event, IssueEvent, Severity};
 use tidegate_http::{Call, Step};
-use tidegate_sink::{Delivery, Outcome, Reason, Receipt, SinkError, SinkErrorKind};
+use tidegate_sink::{Delivery, Fields, Outcome, Reason, Receipt, SinkError, SinkErrorKind};
 
-use crate::payload;
 use crate::response::{ChangeResponse, ChangeStatus, Classifier, Lookup};
 use crate::service::Flavor;
+use crate::{fields, payload};
 
 /// The number of polls where a longer wait brings little: in a probe, for an alert that may be queued, and in Jira Service
 /// Management, which does not document status requests for the key of an integration.
@@ -98,6 +98,9 @@ struct Results {
 #[derive(Debug)]
 pub(crate) struct Conversation<'a> {
     issue: &'a IssueEvent,
+    fields: &'a Fields,
+    /// The service rejected the alert with its responders.
+    omits_responders: bool,
     alias: String,
     prior: Option<AlertReceipt>,
     context: Context<'a>,
@@ -116,7 +119,7 @@ pub(crate) struct Conversation<'a> {
 
 impl<'a> Conversation<'a> {
     /// Starts a conversation. Returns `None` for an event that is not an issue.
-    pub(crate) fn new(delivery: &'a Delivery, context: Context<'a>) -> Option<Self> {
+    pub(crate) fn new(delivery: &'a Delivery, fields: &'a Fields, context: Context<'a>) -> Option<Self> {
         let Event::Issue(issue) = &*delivery.event else { return None };
         let alias = issue.key.id();
         let receipt = delivery.prior.as_ref().and_then(|receipt| receipt.read::<AlertReceipt>().ok());
@@ -136,6 +139,8 @@ impl<'a> Conversation<'a> {
         };
         Some(Self {
             issue,
+            fields,
+            omits_responders: false,
             alias,
             prior,
             context,
@@ -269,6 +274,14 @@ impl<'a> Conversation<'a> {
 
     /// Evaluates the results once no change is queued. Returns `None` if there are more changes to send.
     fn finish(&mut self) -> Option<Outcome> {
+        // A responder from a label may be invalid. Without responders, the alert still reaches the team of the integration.
+        let was_rejected = self.results.rejected.iter().any(|(change, _)| *change == Change::Create);
+        if was_rejected && !self.omits_responders && !fields::responders(self.fields).is_empty() {
+            self.omits_responders = true;
+            self.results = Results::default();
+            self.next = Next::Change(Change::Create);
+            return None;
+        }
         // If the alert was closed or deleted while the problem persists, a new alert notifies the people on call. One that
         // is closed right after its creation stays closed: the integration may be set up to do that.
         let is_jsm = self.context.classifier.flavor == Flavor::Jsm;
@@ -301,7 +314,21 @@ impl<'a> Conversation<'a> {
         }
         let receipt =
             AlertReceipt { alias: self.alias.clone(), severity: Some(self.issue.severity), unconfirmed: false };
-        Some(Outcome::Accepted(Receipt::new(&receipt).ok()))
+        let mut receipt = Receipt::new(&receipt).ok();
+        if self.omits_responders {
+            receipt =
+                receipt.map(|receipt| receipt.with_note("created without `responders`: the service rejected them"));
+        }
+        Some(Outcome::Accepted(receipt))
+    }
+
+    fn creation(&self) -> Value {
+        let mut body = payload::create(self.issue, self.fields);
+        let responders = fields::responders(self.fields);
+        if !responders.is_empty() && !self.omits_responders {
+            body["responders"] = json!(responders);
+        }
+        body
     }
 
     /// Returns the receipt for the next attempt, in case this one fails. Once the new alert is requested, a retry must not
@@ -358,7 +385,7 @@ impl<'a> Conversation<'a> {
                 let id = self.queued.get(index).map(|(_, id)| id.as_str()).unwrap_or_default();
                 (Method::GET, status_path(id), None)
             }
-            Next::Change(Change::Create) => (Method::POST, "/v2/alerts".to_owned(), Some(payload::create(issue))),
+            Next::Change(Change::Create) => (Method::POST, "/v2/alerts".to_owned(), Some(self.creation())),
             Next::Change(Change::Message) => {
                 (Method::PUT, alert("/message"), Some(json!({ "message": payload::message(issue) })))
             }
@@ -366,9 +393,9 @@ impl<'a> Conversation<'a> {
                 (Method::PUT, alert("/description"), Some(json!({ "description": payload::description(issue) })))
             }
             Next::Change(Change::Priority) => {
-                (Method::PUT, alert("/priority"), Some(json!({ "priority": payload::priority(issue.severity) })))
+                (Method::PUT, alert("/priority"), Some(json!({ "priority": fields::priority(issue, self.fields) })))
             }
-            Next::Change(Change::Note) => (Method::POST, alert("/notes"), Some(payload::note(issue))),
+            Next::Change(Change::Note) => (Method::POST, alert("/notes"), Some(payload::note(issue, self.fields))),
             Next::Change(Change::Close) => (Method::POST, alert("/close"), Some(payload::close(issue))),
         };
         let call = Call::new(method, self.context.endpoint, &path);

@@ -6,7 +6,7 @@ use chrono::{DateTime, Utc};
 use http::Response;
 use tidegate_base::{Revealed, Secret};
 use tidegate_http::{Dialect, ProbeStep, Step, reveal};
-use tidegate_sink::{Delivery, Outcome, Profile, Reason, SinkError};
+use tidegate_sink::{Delivery, Fields, Outcome, Profile, Reason, SinkError};
 
 use crate::conversation::{Context, Conversation, QUICK_POLLS};
 use crate::probe::probe;
@@ -45,8 +45,18 @@ impl Dialect for Opsgenie {
     }
 
     fn step(&self, delivery: &Delivery, responses: &[Response<Bytes>], now: DateTime<Utc>) -> Result<Step, SinkError> {
+        self.step_with_fields(delivery, &Fields::new(), responses, now)
+    }
+
+    fn step_with_fields(
+        &self,
+        delivery: &Delivery,
+        fields: &Fields,
+        responses: &[Response<Bytes>],
+        now: DateTime<Utc>,
+    ) -> Result<Step, SinkError> {
         let key = self.key()?;
-        let Some(mut conversation) = Conversation::new(delivery, self.context(&key, now)) else {
+        let Some(mut conversation) = Conversation::new(delivery, fields, self.context(&key, now)) else {
             let reason = Reason::new(format!("{} accepts issues only", self.flavor.service()));
             return Ok(Step::Done(Outcome::Rejected(reason)));
         };

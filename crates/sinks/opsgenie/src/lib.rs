@@ -107,6 +107,7 @@ mod config;
 mod conversation;
 mod deprecated;
 mod dialect;
+mod fields;
 mod payload;
 mod probe;
 mod registration;

@@ -3,6 +3,9 @@
 use serde_json::{Map, Value, json};
 use tidegate_event::text::{self, cut, line};
 use tidegate_event::{IssueEvent, Reading, Severity, figure};
+use tidegate_sink::Fields;
+
+use crate::fields;
 
 /// The `source` of each request. Without it, the service shows the IP address.
 const SOURCE: &str = "tidegate";
@@ -11,6 +14,7 @@ const SOURCE: &str = "tidegate";
 const MESSAGE: usize = 130;
 const ENTITY: usize = 512;
 const TAG: usize = 50;
+const MAX_TAGS: usize = 20;
 // A description is limited to 15,000 and a note to 25,000. The sum of these parts is lower.
 const CAUSE: usize = 7_000;
 const REMEDY: usize = 3_500;
@@ -23,13 +27,13 @@ const DETAIL: usize = 1_200;
 const READINGS: usize = 20;
 
 /// Returns the body that creates an alert. Fields that an update cannot set contain only constant values.
-pub(crate) fn create(issue: &IssueEvent) -> Value {
+pub(crate) fn create(issue: &IssueEvent, fields: &Fields) -> Value {
     let mut body = json!({
         "message": message(issue),
         "alias": issue.key.id(),
         "description": description(issue),
-        "priority": priority(issue.severity),
-        "tags": tags(issue),
+        "priority": fields::priority(issue, fields),
+        "tags": tags(issue, fields),
         "details": details(issue),
         "source": SOURCE,
     });
@@ -64,8 +68,8 @@ pub(crate) fn description(issue: &IssueEvent) -> String {
 }
 
 /// Returns the body of a note that updates an alert whose fields cannot be changed.
-pub(crate) fn note(issue: &IssueEvent) -> Value {
-    let headline = format!("Now {} ({}): {}", issue.severity, priority(issue.severity), message(issue));
+pub(crate) fn note(issue: &IssueEvent, fields: &Fields) -> Value {
+    let headline = format!("Now {} ({}): {}", issue.severity, fields::priority(issue, fields), message(issue));
     json!({ "source": SOURCE, "note": paragraphs([headline, description(issue)]) })
 }
 
@@ -94,12 +98,12 @@ pub(crate) fn priority(severity: Severity) -> &'static str {
     }
 }
 
-fn tags(issue: &IssueEvent) -> Vec<String> {
+fn tags(issue: &IssueEvent, fields: &Fields) -> Vec<String> {
     let cluster = issue.key.resource().cluster.as_deref().unwrap_or_default();
     let mut tags: Vec<String> = Vec::new();
-    for tag in [SOURCE, issue.key.kind(), cluster] {
+    for tag in [SOURCE, issue.key.kind(), cluster].into_iter().chain(fields::tags(fields)) {
         let tag = line(tag, TAG);
-        if !tag.is_empty() && !tags.contains(&tag) {
+        if !tag.is_empty() && !tags.contains(&tag) && tags.len() < MAX_TAGS {
             tags.push(tag);
         }
     }

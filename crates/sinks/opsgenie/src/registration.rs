@@ -1,6 +1,6 @@
 use tidegate_sink::{Registration, Setup};
 
-use crate::OpsgenieConfig;
+use crate::{OpsgenieConfig, fields};
 
 const KEYS: &str = r#"api_key = {secret}
 region = "us"                       # "eu" if you log in at app.eu.opsgenie.com
@@ -11,10 +11,11 @@ region = "us"                       # "eu" if you log in at app.eu.opsgenie.com
 pub fn registration() -> Registration<OpsgenieConfig> {
     let sample = "00000000-0000-0000-0000-{number}";
     let setup = Setup::new(KEYS).with_secret("API key of the Opsgenie integration", "key", sample);
-    Registration::new("opsgenie", OpsgenieConfig::build_sink)
+    let registration = Registration::new("opsgenie", OpsgenieConfig::build_sink)
         .with_alias("opsGenie") // the name in Kurrent Cloud
         .with_credential("api_key", "an API key of Opsgenie or Jira, which is a UUID", is_uuid)
-        .with_setup(setup)
+        .with_setup(setup);
+    fields::declared().into_iter().fold(registration, Registration::with_field)
 }
 
 fn is_uuid(text: &str) -> bool {

@@ -9,11 +9,11 @@ use serde_json::{Map, Value};
 use tidegate_base::{Revealed, Secret};
 use tidegate_event::{Event, Severity};
 use tidegate_http::{Call, Dialect, ProbeStep, Step, reveal};
-use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, Receipt, SinkError, SinkErrorKind};
+use tidegate_sink::{Delivery, Fields, Outcome, Probe, Profile, Reason, Receipt, SinkError, SinkErrorKind};
 
-use crate::Link;
 use crate::payload::{Detail, body, probe_body, resolve};
 use crate::response::{Reply, interpret};
+use crate::{Link, fields};
 
 /// The path of events, below the endpoint.
 pub(crate) const PATH: &str = "/v2/enqueue";
@@ -56,6 +56,16 @@ impl Dialect for PagerDuty {
     }
 
     fn step(&self, delivery: &Delivery, responses: &[Response<Bytes>], now: DateTime<Utc>) -> Result<Step, SinkError> {
+        self.step_with_fields(delivery, &Fields::new(), responses, now)
+    }
+
+    fn step_with_fields(
+        &self,
+        delivery: &Delivery,
+        fields: &Fields,
+        responses: &[Response<Bytes>],
+        now: DateTime<Utc>,
+    ) -> Result<Step, SinkError> {
         let Event::Issue(issue) = &*delivery.event else {
             return Ok(Step::Done(Outcome::Rejected(Reason::new("the PagerDuty sink supports issues only"))));
         };
@@ -85,7 +95,9 @@ impl Dialect for PagerDuty {
         };
         // If the response is lost, the incident may exist. The retry must only trigger, unless the severity rises again.
         let opens_incident = delivery.prior.is_none() || delivery.raises_severity();
-        let call = self.call(body(issue, &self.links, detail), &key);
+        let mut body = body(issue, &self.links, detail);
+        fields::apply(&mut body, fields, detail);
+        let call = self.call(body, &key);
         let request = call.with_progress(receipt.filter(|_| opens_incident)).build()?;
         Ok(Step::Send { after, request })
     }

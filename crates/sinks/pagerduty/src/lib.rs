@@ -71,6 +71,7 @@ mod builder;
 mod config;
 mod deprecated;
 mod dialect;
+mod fields;
 mod link;
 mod payload;
 mod region;

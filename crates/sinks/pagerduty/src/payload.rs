@@ -10,10 +10,10 @@ use crate::link::MAX_LINKS;
 /// The longest summary PagerDuty accepts. All limits of texts are in units of UTF-16.
 const SUMMARY: usize = 1_024;
 /// The longest name of a node, a kind and the like. PagerDuty documents no limit for them; this is the one of a `dedup_key`.
-const NAME: usize = 255;
+pub(crate) const NAME: usize = 255;
 /// The longest text in the details. There are three, with at most three bytes of JSON per unit, so an event stays far below
 /// PagerDuty's limit of 512 KB.
-const LONG: usize = 8_000;
+pub(crate) const LONG: usize = 8_000;
 /// The longest resource, which has three names.
 const RESOURCE: usize = 800;
 const MAX_READINGS: usize = 20;

@@ -1,6 +1,6 @@
 use tidegate_sink::{Registration, Setup};
 
-use crate::PagerDutyConfig;
+use crate::{PagerDutyConfig, fields};
 
 const KEYS: &str = r#"routing_key = {secret}
 region = "us"                       # "eu" if you log in at NAME.eu.pagerduty.com
@@ -11,10 +11,11 @@ region = "us"                       # "eu" if you log in at NAME.eu.pagerduty.co
 pub fn registration() -> Registration<PagerDutyConfig> {
     let sample = "00000000000000000000{number}";
     let setup = Setup::new(KEYS).with_secret("Integration key of the PagerDuty service", "key", sample);
-    Registration::new("pagerduty", PagerDutyConfig::build_sink)
+    let registration = Registration::new("pagerduty", PagerDutyConfig::build_sink)
         .with_alias("pagerDuty") // the name in Kurrent Cloud
         .with_credential("routing_key", "an integration key of PagerDuty, which has 32 letters and digits", is_key)
-        .with_setup(setup)
+        .with_setup(setup);
+    fields::declared().into_iter().fold(registration, Registration::with_field)
 }
 
 fn is_key(text: &str) -> bool {

@@ -1,11 +1,54 @@
 //! The channel of a sink. Slack posts to a name, but edits and searches only by ID.
 
+use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tidegate_base::setting::{SettingError, SettingErrorKind};
+use tidegate_sink::{Delivery, Field, Fields};
 
 /// The longest name of a channel, in characters.
 const MAX_NAME: usize = 80;
+/// The most channels whose IDs are kept. Labels can name any number of channels.
+const MAX_CHANNELS: usize = 1_000;
+
+const KEY: &str = "channel";
+
+pub(crate) fn field() -> Field {
+    let expected = "the ID of a channel, such as \"C0123456789\", or its name, such as \"#ops\"";
+    Field::checked_text(KEY, expected, |text| as_channel_id(text).is_some()).with_setting()
+}
+
+/// Converts a value of `channel` to one of `channel_id`, which needs the `#`. Returns `None` for a template.
+pub(crate) fn as_channel_id(text: &str) -> Option<String> {
+    let channel = if is_id(text) || text.starts_with('#') { text.to_owned() } else { format!("#{text}") };
+    (!text.contains('{') && (is_id(&channel) || is_name(&channel))).then_some(channel)
+}
+
+/// Returns the value of `channel` for a delivery. After the first message, it is `in_receipt`, so that an issue stays in
+/// its channel.
+pub(crate) fn selected(delivery: &Delivery, fields: &Fields, in_receipt: Option<String>) -> Option<String> {
+    if delivery.prior.is_some() { in_receipt } else { fields.text(KEY).map(str::to_owned) }
+}
+
+/// The channels that `channel` has selected, by name. Clones share them.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Channels(Arc<Mutex<HashMap<String, Channel>>>);
+
+impl Channels {
+    pub(crate) fn get(&self, name: &str) -> Option<Channel> {
+        let channel = Channel::new(as_channel_id(name)?).ok()?;
+        let mut channels = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if channels.len() > MAX_CHANNELS {
+            channels.clear();
+        }
+        Some(channels.entry(channel.configured.clone()).or_insert(channel).clone())
+    }
+}
+
+/// Returns the note for the delivery history about a channel that Slack has refused.
+pub(crate) fn refusal_note(channel: &str) -> String {
+    format!("posted to the default channel, because Slack refused the channel {channel:?}")
+}
 
 /// A channel's ID, or its name with `#`. Clones share the ID that Slack has returned for the name.
 #[derive(Debug, Clone)]

@@ -5,9 +5,9 @@ use chrono::{DateTime, Utc};
 use http::Response;
 use tidegate_base::Secret;
 use tidegate_http::{Call, Dialect, ProbeStep, Step, reveal};
-use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, SinkError, SinkErrorKind};
+use tidegate_sink::{Delivery, Fields, Outcome, Probe, Profile, Reason, SinkError, SinkErrorKind};
 
-use crate::channel::Channel;
+use crate::channel::{Channel, Channels};
 use crate::exchange::{Bot, Exchange, with_form};
 use crate::response::{Body, Method, Reply, interpret, quoted, scopes};
 use crate::search::Searches;
@@ -23,6 +23,7 @@ pub struct Slack {
     profile: Profile,
     target: Target,
     searches: Searches,
+    channels: Channels,
 }
 
 /// The destination of messages, with its credentials.
@@ -34,7 +35,7 @@ pub(crate) enum Target {
 
 impl Slack {
     pub(crate) fn new(profile: Profile, target: Target) -> Self {
-        Self { profile, target, searches: Searches::default() }
+        Self { profile, target, searches: Searches::default(), channels: Channels::default() }
     }
 }
 
@@ -44,16 +45,26 @@ impl Dialect for Slack {
     }
 
     fn step(&self, delivery: &Delivery, responses: &[Response<Bytes>], now: DateTime<Utc>) -> Result<Step, SinkError> {
+        self.step_with_fields(delivery, &Fields::new(), responses, now)
+    }
+
+    fn step_with_fields(
+        &self,
+        delivery: &Delivery,
+        fields: &Fields,
+        responses: &[Response<Bytes>],
+        now: DateTime<Utc>,
+    ) -> Result<Step, SinkError> {
         let (channel, token, endpoint, updates) = match &self.target {
             Target::Bot { channel, token, endpoint, updates } => {
                 (channel, reveal(token, "Slack's `token`")?, endpoint, *updates)
             }
             Target::Webhook { url } => {
-                return webhook::step(&reveal(url, "Slack's `webhook_url`")?, delivery, responses, now);
+                return webhook::step(&reveal(url, "Slack's `webhook_url`")?, delivery, fields, responses, now);
             }
         };
-        let bot = Bot { endpoint, channel, token: &token, updates, searches: &self.searches };
-        let Some(mut exchange) = Exchange::new(delivery, bot, responses.len(), now)? else {
+        let bot = Bot { endpoint, channel, token: &token, updates, searches: &self.searches, channels: &self.channels };
+        let Some(mut exchange) = Exchange::new(delivery, fields, bot, responses.len(), now)? else {
             return Ok(Step::Done(unsupported()));
         };
         for response in responses {

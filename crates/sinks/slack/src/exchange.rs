@@ -8,16 +8,16 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use tidegate_event::{Event, Severity};
 use tidegate_http::{Call, url_encoded};
-use tidegate_sink::{Delivery, Outcome, Receipt, SinkError, SinkErrorKind};
+use tidegate_sink::{Delivery, Fields, Outcome, Receipt, SinkError, SinkErrorKind};
 
-use crate::Updates;
-use crate::channel::Channel;
+use crate::channel::{self, Channel, Channels};
 use crate::pace::Counted;
 use crate::payload::{Layout, Tag, edited_message, message, reply_text};
 use crate::response::{
     Body, HistoryMessage, Method, Reply, has_invalid_cursor, interpret, refuses_token, shows_metadata,
 };
 use crate::search::{Searches, search_fields};
+use crate::{Updates, mention};
 
 /// The most pages searched by a delivery. A message older than 1,000 others is posted again.
 const MAX_PAGES: usize = 20;
@@ -35,14 +35,17 @@ struct MessageId {
     /// The last attempt failed while it posted a reply.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     unconfirmed_reply: bool,
+    /// The value of `channel`, if the message is not in the default channel.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    selected: Option<String>,
 }
 
 impl MessageId {
     fn new(channel: String, ts: String, severity: Option<Severity>) -> Self {
-        Self { channel, ts, severity, unconfirmed_reply: false }
+        Self { channel, ts, severity, unconfirmed_reply: false, selected: None }
     }
 
-    /// Reads the receipt of a delivery. After an unconfirmed first post, it only has the severity.
+    /// Reads the receipt of a delivery. After an unconfirmed first post, it only has the severity and the selected channel.
     fn prior(delivery: &Delivery) -> Self {
         delivery.prior.as_ref().and_then(|receipt| receipt.read().ok()).unwrap_or_default()
     }
@@ -56,7 +59,9 @@ impl MessageId {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Bot<'a> {
     pub(crate) endpoint: &'a str,
+    /// The default channel.
     pub(crate) channel: &'a Channel,
+    pub(crate) channels: &'a Channels,
     pub(crate) token: &'a str,
     pub(crate) updates: Updates,
     pub(crate) searches: &'a Searches,
@@ -87,7 +92,12 @@ impl Action {
 #[derive(Debug)]
 pub(crate) struct Exchange<'a> {
     delivery: &'a Delivery,
+    fields: &'a Fields,
     bot: Bot<'a>,
+    /// The channel of the message, if it is not the default one.
+    selected: Option<Channel>,
+    /// The selected channel, after Slack has refused it.
+    refused: Option<Channel>,
     tag: Tag,
     now: DateTime<Utc>,
     action: Action,
@@ -108,14 +118,21 @@ impl<'a> Exchange<'a> {
     /// the sink does not support.
     pub(crate) fn new(
         delivery: &'a Delivery,
+        fields: &'a Fields,
         bot: Bot<'a>,
         responses: usize,
         now: DateTime<Utc>,
     ) -> Result<Option<Self>, SinkError> {
         let Some(tag) = Tag::of(&delivery.event) else { return Ok(None) };
+        let prior = MessageId::prior(delivery);
+        let selected =
+            channel::selected(delivery, fields, prior.selected.clone()).and_then(|name| bot.channels.get(&name));
         let mut exchange = Self {
             delivery,
+            fields,
             bot,
+            selected: selected.filter(|selected| selected.configured() != bot.channel.configured()),
+            refused: None,
             tag,
             now,
             action: Action::Post,
@@ -126,10 +143,9 @@ impl<'a> Exchange<'a> {
             called: Vec::new(),
             responses,
         };
-        let prior = MessageId::prior(delivery);
         if prior.is_known() {
-            if !bot.channel.has_id() {
-                bot.channel.set_id(&prior.channel);
+            if !exchange.channel().has_id() {
+                exchange.channel().set_id(&prior.channel);
             }
             exchange.action = Action::Edit(prior);
         } else if delivery.maybe_applied {
@@ -149,6 +165,11 @@ impl<'a> Exchange<'a> {
                 self.action = Action::Reply(id.clone());
                 Ok(None)
             }
+            // One wrong channel must neither lose the message nor pause the messages to all other channels.
+            (_, Reply::Failed(error)) if self.selected.is_some() && error.kind() == SinkErrorKind::Misconfigured => {
+                self.use_default_channel().map(|()| None)
+            }
+            (Action::Post, Reply::Rejected(_)) if self.selected.is_some() => self.use_default_channel().map(|()| None),
             (_, Reply::Failed(error)) => Err(error),
             (Action::Reply(_), Reply::NotEditable(_) | Reply::InvalidLayout(_) | Reply::Rejected(_))
                 if self.delivery.must_notify() =>
@@ -159,7 +180,7 @@ impl<'a> Exchange<'a> {
             // If nobody must be notified, the edit is enough if Slack refuses the reply.
             (Action::Edit(id), Reply::Ok(_)) | (Action::Reply(id), _) => {
                 let receipt = MessageId::new(id.channel.clone(), id.ts.clone(), severity(&self.delivery.event));
-                Ok(Some(Outcome::Accepted(Receipt::new(&receipt).ok())))
+                Ok(Some(Outcome::Accepted(self.receipt(receipt))))
             }
             (Action::Post, Reply::Ok(body)) => self.handle_post(*body).map(Some),
             (Action::Edit(id), Reply::NotEditable(_)) => {
@@ -176,15 +197,36 @@ impl<'a> Exchange<'a> {
         }
     }
 
+    fn channel(&self) -> &Channel {
+        self.selected.as_ref().unwrap_or(self.bot.channel)
+    }
+
+    fn use_default_channel(&mut self) -> Result<(), SinkError> {
+        self.refused = self.selected.take();
+        self.maybe_duplicate = None;
+        self.pages = 0;
+        self.action = Action::Post;
+        if self.delivery.maybe_applied { self.search() } else { Ok(()) }
+    }
+
+    fn with_selected(&self, id: MessageId) -> MessageId {
+        MessageId { selected: self.selected.as_ref().map(|channel| channel.configured().to_owned()), ..id }
+    }
+
+    fn receipt(&self, id: MessageId) -> Option<Receipt> {
+        let refused = self.refused.as_ref().map(Channel::configured);
+        receipt(&self.with_selected(id), self.maybe_duplicate.as_deref(), refused)
+    }
+
     fn handle_post(&self, body: Body) -> Result<Outcome, SinkError> {
         let Some(ts) = body.ts.filter(|ts| !ts.is_empty()) else {
             let message = "Slack confirmed the message without its `ts`";
             return Err(SinkError::new(SinkErrorKind::Unconfirmed, message));
         };
-        let channel = body.channel.unwrap_or_else(|| self.bot.channel.id_or_name());
-        self.bot.channel.set_id(&channel);
+        let channel = body.channel.unwrap_or_else(|| self.channel().id_or_name());
+        self.channel().set_id(&channel);
         let id = MessageId::new(channel, ts, severity(&self.delivery.event));
-        Ok(Outcome::Accepted(receipt(&id, self.maybe_duplicate.as_deref())))
+        Ok(Outcome::Accepted(self.receipt(id)))
     }
 
     /// Ends the search, because the delivery has ended.
@@ -235,7 +277,7 @@ impl<'a> Exchange<'a> {
                 self.action = Action::Search(String::new());
                 return Ok(());
             }
-            _ if !self.bot.channel.has_id() => {
+            _ if !self.channel().has_id() => {
                 self.post_again("the search for an earlier copy needs the channel's ID, but `channel_id` is a name");
                 return Ok(());
             }
@@ -260,7 +302,7 @@ impl<'a> Exchange<'a> {
         let cursor = body.response_metadata.map(|metadata| metadata.next_cursor).filter(|cursor| !cursor.is_empty());
         match (found, cursor) {
             (Some(found), _) => {
-                self.action = Action::Edit(MessageId::new(self.bot.channel.id_or_name(), found.ts.clone(), None));
+                self.action = Action::Edit(MessageId::new(self.channel().id_or_name(), found.ts.clone(), None));
             }
             (None, Some(cursor)) if self.pages < MAX_PAGES => self.action = Action::Search(cursor),
             (None, Some(_)) => self.post_again("the last 1,000 messages have no earlier copy, but older ones may"),
@@ -279,21 +321,14 @@ impl<'a> Exchange<'a> {
         let call = match &self.action {
             Action::Edit(id) => call("/chat.update").with_json(&self.edit(id)),
             Action::Search(cursor) => {
-                let mut fields = search_fields(&self.bot.channel.id_or_name(), &self.tag, self.now);
+                let mut fields = search_fields(&self.channel().id_or_name(), &self.tag, self.now);
                 if !cursor.is_empty() {
                     fields.push(("cursor", cursor.clone()));
                 }
                 with_form(call("/conversations.history"), &fields)
             }
             Action::Post => call("/chat.postMessage").with_json(&self.post()),
-            Action::Reply(id) => call("/chat.postMessage").with_json(&json!({
-                "channel": id.channel,
-                "thread_ts": id.ts,
-                "reply_broadcast": self.delivery.must_notify(),
-                "text": reply_text(&self.delivery.event, MessageId::prior(self.delivery).unconfirmed_reply),
-                "unfurl_links": false,
-                "unfurl_media": false,
-            })),
+            Action::Reply(id) => call("/chat.postMessage").with_json(&self.reply(id)),
         };
         if let Action::Search(cursor) = &self.action {
             self.bot.searches.record(&self.tag.id, Some(cursor));
@@ -316,11 +351,27 @@ impl<'a> Exchange<'a> {
             Action::Reply(id) => MessageId { severity: prior.severity, unconfirmed_reply: true, ..id.clone() },
             _ => return None,
         };
-        Receipt::new(&progress).ok()
+        Receipt::new(&self.with_selected(progress)).ok()
+    }
+
+    fn reply(&self, id: &MessageId) -> Value {
+        let mut body = json!({
+            "channel": id.channel,
+            "thread_ts": id.ts,
+            "reply_broadcast": self.delivery.must_notify(),
+            "text": reply_text(&self.delivery.event, MessageId::prior(self.delivery).unconfirmed_reply),
+            "unfurl_links": false,
+            "unfurl_media": false,
+        });
+        if let Some(body) = body.as_object_mut().filter(|_| self.delivery.must_notify()) {
+            mention::add(body, self.fields);
+        }
+        body
     }
 
     fn edit(&self, id: &MessageId) -> Map<String, Value> {
         let mut body = edited_message(&self.delivery.event, self.layout).unwrap_or_default();
+        mention::add(&mut body, self.fields);
         body.insert("channel".to_owned(), id.channel.clone().into());
         body.insert("ts".to_owned(), id.ts.clone().into());
         body
@@ -328,7 +379,8 @@ impl<'a> Exchange<'a> {
 
     fn post(&self) -> Map<String, Value> {
         let mut body = message(&self.delivery.event, self.layout, self.maybe_duplicate.is_some()).unwrap_or_default();
-        body.insert("channel".to_owned(), self.bot.channel.configured().into());
+        mention::add(&mut body, self.fields);
+        body.insert("channel".to_owned(), self.channel().configured().into());
         body.insert("unfurl_links".to_owned(), false.into());
         body.insert("unfurl_media".to_owned(), false.into());
         body
@@ -349,13 +401,13 @@ fn severity(event: &Event) -> Option<Severity> {
     if let Event::Issue(issue) = event { Some(issue.severity) } else { None }
 }
 
-/// Creates the receipt of a posted message. The delivery history shows why it may be a duplicate.
-pub(crate) fn receipt(value: &impl Serialize, maybe_duplicate: Option<&str>) -> Option<Receipt> {
+/// Creates the receipt of a posted message. The delivery history shows why it may be a duplicate, and the channel that
+/// Slack has `refused`.
+pub(crate) fn receipt(value: &impl Serialize, maybe_duplicate: Option<&str>, refused: Option<&str>) -> Option<Receipt> {
     let receipt = Receipt::new(value).ok()?;
-    Some(match maybe_duplicate {
-        Some(reason) => receipt.with_note(format!("posted as a possible duplicate: {reason}")),
-        None => receipt,
-    })
+    let duplicate = maybe_duplicate.map(|reason| format!("posted as a possible duplicate: {reason}"));
+    let notes: Vec<String> = refused.map(channel::refusal_note).into_iter().chain(duplicate).collect();
+    Some(if notes.is_empty() { receipt } else { receipt.with_note(notes.join("; ")) })
 }
 
 /// Sets the body to `fields` as a form. Every method accepts forms, but only some accept JSON.

@@ -81,6 +81,7 @@ mod deprecated;
 mod dialect;
 mod error_code;
 mod exchange;
+mod mention;
 mod pace;
 mod payload;
 mod registration;

@@ -3,12 +3,12 @@ use std::time::Duration;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tidegate_base::Secret;
-use tidegate_base::setting::{self, SettingError};
+use tidegate_base::setting::{self, SettingError, SettingErrorKind};
 use tidegate_sink::{Registration, Setup};
 
-use crate::{SlackConfig, SlackSink, Updates};
+use crate::{SlackConfig, SlackSink, Updates, channel, mention};
 
-/// Returns the registration of `sink = "slack"`. Its settings are those of [`SlackConfig`], and `updates`.
+/// Returns the registration of `sink = "slack"`. Its settings are those of [`SlackConfig`], `updates`, `channel` and `mention`.
 pub fn registration() -> Registration<impl DeserializeOwned> {
     let setup = Setup::new("channel_id = {destination}\ntoken = {secret}")
         .with_destination("ID of the Slack channel, such as C0123456789")
@@ -20,6 +20,8 @@ pub fn registration() -> Registration<impl DeserializeOwned> {
         })
         .with_credential("webhook_url", "the URL of a Slack webhook", |url| url.starts_with("https://hooks.slack.com/"))
         .with_unused_credential("an app-level token of Slack", |text| text.starts_with("xapp-"))
+        .with_field(channel::field())
+        .with_field(mention::field())
         .with_setup(setup)
 }
 
@@ -28,6 +30,7 @@ pub fn registration() -> Registration<impl DeserializeOwned> {
 #[serde(default)]
 struct Keys {
     channel_id: Option<String>,
+    channel: Option<String>,
     token: Option<Secret>,
     webhook_url: Option<Secret>,
     updates: Updates,
@@ -38,7 +41,13 @@ struct Keys {
 }
 
 fn build(keys: Keys) -> Result<SlackSink, SettingError> {
-    let Keys { channel_id, token, webhook_url, updates, endpoint, timeout, allow_http } = keys;
+    let Keys { mut channel_id, channel, token, webhook_url, updates, endpoint, timeout, allow_http } = keys;
+    if let (None, Some(channel), Some(_)) = (&channel_id, channel, &token) {
+        let message = "`channel_id` is missing; unless `channel` is a fixed name or ID, set it to the default channel, such \
+                       as \"#ops\"";
+        let missing = || SettingError::new(SettingErrorKind::Missing, "channel_id", message);
+        channel_id = Some(channel::as_channel_id(&channel).ok_or_else(missing)?);
+    }
     let update_interval = None; // a key of every integration
     let config = SlackConfig { channel_id, token, webhook_url, endpoint, timeout, allow_http, update_interval };
     SlackSink::builder().with_config(config).with_updates(updates).build()

@@ -3,38 +3,62 @@
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use http::{Response, StatusCode};
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tidegate_http::{Call, ProbeStep, Step};
-use tidegate_sink::{Delivery, Outcome, Probe, SinkError, SinkErrorKind};
+use tidegate_sink::{Delivery, Fields, Outcome, Probe, SinkError, SinkErrorKind};
 
 use crate::dialect::unsupported;
 use crate::exchange::receipt;
 use crate::pace::Counted;
 use crate::payload::{Layout, message};
 use crate::response::{Method, Reply, describe, interpret_webhook};
+use crate::{channel, mention};
+
+/// The receipt of a message.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+struct Posted {
+    /// The value of `channel`, if the message is not in the channel of the webhook.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    selected: Option<String>,
+    /// Always true. With a receipt, the next message of the issue is not marked as a possible duplicate.
+    #[serde(rename = "told")]
+    is_posted: bool,
+}
 
 pub(crate) fn step(
     url: &str,
     delivery: &Delivery,
+    fields: &Fields,
     responses: &[Response<Bytes>],
     now: DateTime<Utc>,
 ) -> Result<Step, SinkError> {
     let maybe_duplicate = delivery.maybe_applied && delivery.prior.is_none();
-    let layout = match responses {
-        [] => Layout::Blocks,
-        [.., last] => match interpret_webhook(last, url, now) {
-            // With a receipt, the next message of the issue is not marked as a possible duplicate.
+    let prior: Posted = delivery.prior.as_ref().and_then(|receipt| receipt.read().ok()).unwrap_or_default();
+    let mut selected = channel::selected(delivery, fields, prior.selected);
+    let mut refused = None;
+    let mut layout = Layout::Blocks;
+    for response in responses {
+        match interpret_webhook(response, url, now) {
             Reply::Ok(_) => {
                 let reason = maybe_duplicate.then_some("a webhook cannot search for an earlier copy");
-                return Ok(Step::Done(Outcome::Accepted(receipt(&json!({ "told": true }), reason))));
+                let receipt = receipt(&Posted { selected, is_posted: true }, reason, refused.as_deref());
+                return Ok(Step::Done(Outcome::Accepted(receipt)));
             }
-            Reply::Failed(error) => return Err(error),
-            Reply::InvalidLayout(_) if responses.len() == 1 => Layout::Plain,
-            Reply::InvalidLayout(reason) | Reply::NotEditable(reason) | Reply::Rejected(reason) => {
+            Reply::InvalidLayout(_) if layout == Layout::Blocks => layout = Layout::Plain,
+            Reply::Failed(error) if selected.is_none() || error.kind() != SinkErrorKind::Misconfigured => {
+                return Err(error);
+            }
+            Reply::InvalidLayout(reason) | Reply::NotEditable(reason) | Reply::Rejected(reason)
+                if selected.is_none() =>
+            {
                 return Ok(Step::Done(Outcome::Rejected(reason)));
             }
-        },
-    };
+            // One wrong channel must neither lose the message nor pause the messages to all other channels.
+            _ => refused = selected.take(),
+        }
+    }
     let Some(mut body) = message(&delivery.event, layout, maybe_duplicate) else {
         return Ok(Step::Done(unsupported()));
     };
@@ -43,6 +67,10 @@ pub(crate) fn step(
     if layout == Layout::Plain {
         body.remove("blocks");
         body.remove("attachments");
+    }
+    mention::add(&mut body, fields);
+    if let Some(channel) = selected {
+        body.insert("channel".to_owned(), channel.into());
     }
     let counted = Counted { method: Method::Post, further: !responses.is_empty() };
     Ok(Step::send(counted.on(Call::post(url, "").with_json(&body).harmless().build()?)))

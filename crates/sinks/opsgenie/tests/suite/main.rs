@@ -11,6 +11,7 @@ mod alerts;
 mod common;
 mod conformance;
 mod conversation;
+mod fields;
 mod network;
 mod promises;
 mod requests;

@@ -6,6 +6,7 @@
 mod alerts;
 mod common;
 mod conformance;
+mod fields;
 mod network;
 mod requests;
 mod responses;

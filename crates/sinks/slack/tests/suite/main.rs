@@ -5,6 +5,7 @@
 
 mod common;
 mod conformance;
+mod fields;
 mod messages;
 mod network;
 mod pace;

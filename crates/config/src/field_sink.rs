@@ -1,0 +1,142 @@
+//! Renders the fields of a sink for each event, from the templates of its route and its integration.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use async_trait::async_trait;
+use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, IssueState, Name, Notification, Severity};
+use tidegate_router::{Route, Selector};
+use tidegate_sink::{Delivery, Field, Fields, Outcome, Probe, Profile, Shape, Sink, SinkError};
+use tidegate_template::{FieldTemplate, MentionTemplate};
+
+/// The fields that an integration or a route sets, by key.
+pub(crate) type FieldTemplates = BTreeMap<&'static str, Value>;
+
+pub(crate) type TemplateTable = BTreeMap<String, FieldTemplate>;
+
+/// The templates of one field.
+#[derive(Clone)]
+pub(crate) enum Value {
+    Text(FieldTemplate),
+    List(Vec<FieldTemplate>),
+    Map(TemplateTable),
+    Tables {
+        tables: Vec<TemplateTable>,
+        is_valid: fn(&BTreeMap<String, String>) -> bool,
+    },
+    /// Each template with the lowest severity that it applies to, the highest first.
+    Mentions(Vec<(Severity, MentionTemplate)>),
+}
+
+/// A sink that receives the values of its fields.
+pub(crate) struct FieldSink {
+    sink: Box<dyn Sink>,
+    declared: Vec<Field>,
+    defaults: FieldTemplates,
+    routes: Vec<(Selector, FieldTemplates)>,
+    text_mentions: Vec<MentionTemplate>,
+}
+
+impl FieldSink {
+    pub(crate) fn new(
+        sink: Box<dyn Sink>,
+        declared: &[Field],
+        defaults: FieldTemplates,
+        routes: &[(Route, FieldTemplates)],
+        text_mentions: Vec<MentionTemplate>,
+    ) -> Self {
+        let routes = routes.iter().map(|(route, templates)| (route.selector().clone(), templates.clone())).collect();
+        Self { sink, declared: declared.to_vec(), defaults, routes, text_mentions }
+    }
+
+    fn render(&self, event: &Event) -> Fields {
+        let issue = match event {
+            Event::Issue(issue) => Cow::Borrowed(&**issue),
+            Event::Notification(notification) => Cow::Owned(as_issue(notification)),
+            Event::Log(_) | Event::Metric(_) => return Fields::new(),
+        };
+        let route = self.route(&issue);
+        let mut fields = Fields::new();
+        for Field { key, shape, .. } in &self.declared {
+            let mut values = route.into_iter().chain([&self.defaults]).filter_map(|templates| templates.get(key));
+            fields = values.find_map(|value| value.render(key, &issue, fields.clone())).unwrap_or(fields);
+            if matches!((shape, event), (Shape::Mentions { .. }, Event::Issue(_))) {
+                let in_texts = self.text_mentions.iter().filter_map(|template| template.render(&issue)).flatten();
+                let all: Vec<String> = fields.list(key).iter().cloned().chain(in_texts.map(str::to_owned)).collect();
+                fields = fields.with_list(key, all);
+            }
+        }
+        fields
+    }
+
+    /// Returns the templates of the first route that matches.
+    fn route(&self, issue: &IssueEvent) -> Option<&FieldTemplates> {
+        // A group may lack the labels that its route matches, but each of its alerts has them.
+        let member = issue.key.group().and_then(|group| group.alerts.first());
+        let labels = member.map_or_else(|| issue.label_view(), |member| member.labels.clone());
+        self.routes.iter().find(|(selector, _)| selector.matches(&labels)).map(|(_, templates)| templates)
+    }
+}
+
+impl Value {
+    /// Adds the value to `fields`. Returns `None` if it has no usable result, so that the default applies.
+    fn render(&self, key: &'static str, issue: &IssueEvent, fields: Fields) -> Option<Fields> {
+        let render_table = |table: &TemplateTable| -> BTreeMap<String, String> {
+            table.iter().filter_map(|(name, template)| Some((name.clone(), template.render(issue)?))).collect()
+        };
+        match self {
+            Self::Text(template) => Some(fields.with_text(key, template.render(issue)?)),
+            Self::List(templates) => {
+                let texts: Vec<_> = templates.iter().filter_map(|template| template.render(issue)).collect();
+                (templates.is_empty() || !texts.is_empty()).then(|| fields.with_list(key, texts))
+            }
+            Self::Map(table) => {
+                let map = render_table(table);
+                (table.is_empty() || !map.is_empty()).then(|| fields.with_map(key, map))
+            }
+            Self::Tables { tables, is_valid } => {
+                let valid: Vec<_> = tables.iter().map(render_table).filter(is_valid).collect();
+                (tables.is_empty() || !valid.is_empty()).then(|| fields.with_tables(key, valid))
+            }
+            Self::Mentions(_) if issue.is_closed() => None,
+            Self::Mentions(templates) => match templates.iter().find(|(lowest, _)| *lowest <= issue.severity) {
+                Some((_, template)) => Some(fields.with_list(key, template.render(issue)?)),
+                None => Some(fields),
+            },
+        }
+    }
+}
+
+/// Converts a notification, so that templates have the same variables as for an open issue.
+fn as_issue(notification: &Notification) -> IssueEvent {
+    IssueEvent {
+        key: IssueKey::new(notification.kind.clone(), notification.resource.clone()),
+        episode: EpisodeId::new(notification.at, [0; 10]),
+        sequence: 1,
+        state: IssueState::Open,
+        severity: notification.severity,
+        summary: notification.message.clone(),
+        cause: String::new(),
+        remedy: Name::default(),
+        evidence: Vec::new(),
+        stale: false,
+        opened_at: notification.at,
+        at: notification.at,
+    }
+}
+
+#[async_trait]
+impl Sink for FieldSink {
+    fn profile(&self) -> &Profile {
+        self.sink.profile()
+    }
+
+    async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
+        let fields: Vec<Fields> = batch.iter().map(|delivery| self.render(&delivery.event)).collect();
+        self.sink.deliver_with_fields(batch, &fields).await
+    }
+
+    async fn probe(&self) -> Result<Probe, SinkError> {
+        self.sink.probe().await
+    }
+}

@@ -1,0 +1,104 @@
+//! The keys `channel` and `mention`.
+
+use bytes::Bytes;
+use http::Response;
+use serde_json::{Value, json};
+use tidegate_event::{IssueEvent, Severity};
+use tidegate_http::{Dialect as _, Step};
+use tidegate_sink::{Delivery, Fields, Outcome, Receipt};
+use tidegate_sink_slack::Slack;
+use tidegate_testkit::sample::{self, Episode};
+
+use crate::common::{CHANNEL, bot, error, now, ok, response, webhook};
+
+fn body(slack: &Slack, delivery: &Delivery, fields: &Fields, responses: &[Response<Bytes>]) -> Value {
+    match slack.step_with_fields(delivery, fields, responses, now()) {
+        Ok(Step::Send { request, .. }) => serde_json::from_slice(request.body()).expect("JSON"),
+        other => panic!("no request: {other:?}"),
+    }
+}
+
+fn receipt(slack: &Slack, delivery: &Delivery, fields: &Fields, responses: &[Response<Bytes>]) -> Receipt {
+    match slack.step_with_fields(delivery, fields, responses, now()) {
+        Ok(Step::Done(Outcome::Accepted(Some(receipt)))) => receipt,
+        other => panic!("no receipt: {other:?}"),
+    }
+}
+
+fn channel(name: &str) -> Fields {
+    Fields::new().with_text("channel", name)
+}
+
+fn plain(status: u16, code: &'static str) -> Response<Bytes> {
+    Response::builder().status(status).body(Bytes::from(code)).expect("a response")
+}
+
+fn posted_in_db() -> Response<Bytes> {
+    response(200, &json!({ "ok": true, "channel": "C0DB", "ts": "1.1" }))
+}
+
+#[test]
+fn an_issue_stays_in_the_channel_of_its_first_message() {
+    let episode = Episode::new("disk-usage");
+    let open = sample::delivery(episode.open());
+    for (slack, accepted, expected) in [(bot(), posted_in_db(), "C0DB"), (webhook(), plain(200, "ok"), "#db")] {
+        assert_eq!(body(&slack, &open, &channel("#db"), &[])["channel"], "#db");
+        let close = sample::delivery(episode.close()).with_prior(receipt(&slack, &open, &channel("#db"), &[accepted]));
+        assert_eq!(body(&slack, &close, &channel("#web"), &[])["channel"], expected);
+    }
+}
+
+#[test]
+fn a_deleted_message_is_replaced_in_its_channel_and_one_in_an_archived_channel_in_the_default() {
+    let episode = Episode::new("disk-usage");
+    let prior = receipt(&bot(), &sample::delivery(episode.open()), &channel("db"), &[posted_in_db()]);
+    let update = sample::delivery(episode.update()).with_prior(prior);
+    assert_eq!(body(&bot(), &update, &channel("#web"), &[error("message_not_found")])["channel"], "#db");
+    assert_eq!(body(&bot(), &update, &channel("#web"), &[error("is_archived")])["channel"], CHANNEL);
+}
+
+#[test]
+fn a_search_reads_the_selected_channel() {
+    let slack = bot();
+    let open = sample::delivery(sample::issue());
+    receipt(&slack, &open, &channel("#db"), &[posted_in_db()]);
+    let step = slack.step_with_fields(&open.with_maybe_applied(), &channel("#db"), &[], now());
+    assert!(matches!(step, Ok(Step::Send { request, .. }) if request.body().starts_with(b"channel=C0DB&")));
+}
+
+#[test]
+fn a_refused_channel_falls_back_to_the_default() {
+    let open = sample::delivery(sample::issue());
+    let fields = channel("#typo");
+    for (slack, responses, expected) in [
+        (bot(), [error("channel_not_found"), ok("1.1")], json!(CHANNEL)),
+        (webhook(), [plain(404, "channel_not_found"), plain(200, "ok")], Value::Null),
+    ] {
+        assert_eq!(body(&slack, &open, &fields, &responses[..1])["channel"], expected);
+        let receipt = receipt(&slack, &open, &fields, &responses);
+        assert!(receipt.note().is_some_and(|note| note.contains("#typo")) && !receipt.as_str().contains("#typo"));
+        let twice = [responses[0].clone(), responses[0].clone()];
+        assert!(slack.step_with_fields(&open, &fields, &twice, now()).is_err());
+    }
+}
+
+#[test]
+fn only_the_configured_mentions_are_not_escaped() {
+    let issue = IssueEvent { summary: "ask <@U1>, not <!channel>".to_owned(), ..sample::issue() };
+    let fields = Fields::new().with_list("mention", ["<!here>", "<@U1>", "<!here>"]);
+    for slack in [bot(), webhook()] {
+        let body = body(&slack, &sample::delivery(issue.clone()), &fields, &[]);
+        assert_eq!(body["text"], "<!here> Warning: ask <@U1>, not &lt;!channel&gt;");
+        assert_eq!(body["blocks"][0]["text"]["text"], "<!here> *Warning* · ask <@U1>, not &lt;!channel&gt;");
+    }
+}
+
+#[test]
+fn the_reply_about_a_higher_severity_has_the_mention() {
+    let episode = Episode::new("disk-usage");
+    let prior = receipt(&bot(), &sample::delivery(episode.open()), &Fields::new(), &[ok("1.1")]);
+    let rise = sample::delivery(episode.update_at(Severity::Critical)).with_prior(prior);
+    let reply = body(&bot(), &rise, &Fields::new().with_list("mention", ["<!channel>"]), &[ok("1.1")]);
+    assert_eq!(reply["thread_ts"], "1.1");
+    assert!(reply["text"].as_str().is_some_and(|text| text.starts_with("<!channel> ")), "{reply}");
+}

@@ -1,0 +1,130 @@
+//! The templates of a sink's [fields](tidegate_sink::Field).
+
+use std::hash::{BuildHasher as _, RandomState};
+use std::ops::Range;
+
+use tidegate_event::IssueEvent;
+
+use super::{TemplateError, Templates, describe};
+use crate::context::variables;
+use crate::limits;
+
+/// The template of one value.
+#[derive(Debug, Clone)]
+pub struct FieldTemplate {
+    name: &'static str,
+    source: Source,
+    is_valid: fn(&str) -> bool,
+}
+
+#[derive(Debug, Clone)]
+enum Source {
+    Literal(String),
+    Compiled(Box<Templates>),
+}
+
+impl FieldTemplate {
+    /// Compiles the template of the key `name`.
+    ///
+    /// # Errors
+    /// Those of [`Templates::with_summary`].
+    pub fn new(name: &'static str, source: &str) -> Result<Self, TemplateError> {
+        let source = if ["{{", "{%", "{#"].iter().any(|tag| source.contains(tag)) {
+            Source::Compiled(Box::new(Templates::new().with(name, source)?))
+        } else {
+            Source::Literal(source.trim().to_owned())
+        };
+        Ok(Self { name, source, is_valid: |_| true })
+    }
+
+    /// Accepts only the results that pass `is_valid`.
+    pub fn with_check(mut self, is_valid: fn(&str) -> bool) -> Self {
+        self.is_valid = is_valid;
+        self
+    }
+
+    /// Returns the text of a template without tags.
+    pub fn literal(&self) -> Option<&str> {
+        if let Source::Literal(text) = &self.source { Some(text) } else { None }
+    }
+
+    /// Returns the trimmed result; `None` if it is empty or invalid, or the template fails. It logs the last two.
+    pub fn render(&self, issue: &IssueEvent) -> Option<String> {
+        let text = self.try_render(issue).filter(|text| !text.is_empty())?;
+        if !(self.is_valid)(&text) {
+            let value = tidegate_event::text::line(&text, 80);
+            tracing::warn!(
+                issue = issue.key.id(),
+                key = self.name,
+                value,
+                "a template gave an invalid value; using the default"
+            );
+            return None;
+        }
+        Some(text)
+    }
+
+    fn try_render(&self, issue: &IssueEvent) -> Option<String> {
+        let templates = match &self.source {
+            Source::Literal(text) => return Some(text.clone()),
+            Source::Compiled(templates) => templates,
+        };
+        let rendered = limits::on_large_stack(|| {
+            let template = templates.environment.get_template(self.name);
+            let text = template.and_then(|template| template.render(variables(issue, None)));
+            text.map_err(|error| TemplateError::new(self.name, &describe(&error)).to_string())
+        });
+        let log =
+            |error: &String| tracing::warn!(issue = issue.key.id(), error, "a template failed; using the default");
+        Some(rendered.flatten().inspect_err(log).ok()?.trim().to_owned())
+    }
+}
+
+/// A template whose result is the mentions that are written in it.
+///
+/// Each mention is replaced by a random number before the template is compiled. A label cannot contain that number, so it
+/// can select a mention through a condition, but never add one.
+#[derive(Debug, Clone)]
+pub struct MentionTemplate {
+    template: FieldTemplate,
+    /// Each number with its mention.
+    mentions: Vec<(String, String)>,
+}
+
+impl MentionTemplate {
+    /// Compiles a template. `find` returns the byte ranges of the mentions in a text, in order.
+    ///
+    /// # Errors
+    /// Those of [`Templates::with_summary`].
+    pub fn new(name: &'static str, source: &str, find: fn(&str) -> Vec<Range<usize>>) -> Result<Self, TemplateError> {
+        // Errors must quote the original text.
+        FieldTemplate::new(name, source)?;
+        let random = RandomState::new();
+        let mut mentions = Vec::new();
+        let mut marked = String::new();
+        let mut end = 0;
+        for range in find(source) {
+            let (Some(before), Some(mention)) = (source.get(end..range.start), source.get(range.clone())) else {
+                continue;
+            };
+            let number = format!("{:020}", random.hash_one(mention));
+            marked.extend([before, &number]);
+            mentions.push((number, mention.to_owned()));
+            end = range.end;
+        }
+        marked.push_str(&source[end..]);
+        Ok(Self { template: FieldTemplate::new(name, &marked)?, mentions })
+    }
+
+    /// Returns whether the template contains a mention.
+    pub fn has_mentions(&self) -> bool {
+        !self.mentions.is_empty()
+    }
+
+    /// Returns the mentions for an issue; `None` if the template fails.
+    pub fn render(&self, issue: &IssueEvent) -> Option<Vec<&str>> {
+        let text = self.template.try_render(issue)?;
+        let found = self.mentions.iter().filter(|(number, _)| text.contains(number));
+        Some(found.map(|(_, mention)| mention.as_str()).collect())
+    }
+}
