@@ -139,4 +139,8 @@ impl Sink for FieldSink {
     async fn probe(&self) -> Result<Probe, SinkError> {
         self.sink.probe().await
     }
+
+    fn preview(&self, delivery: &Delivery) -> Result<String, SinkError> {
+        self.sink.preview_with_fields(delivery, &self.render(&delivery.event))
+    }
 }

@@ -33,6 +33,10 @@ impl Sink for RateLimited {
         self.sink.probe().await
     }
 
+    fn preview_with_fields(&self, delivery: &Delivery, fields: &Fields) -> Result<String, SinkError> {
+        self.sink.preview_with_fields(delivery, fields)
+    }
+
     fn preview(&self, delivery: &Delivery) -> Result<String, SinkError> {
         self.sink.preview(delivery)
     }

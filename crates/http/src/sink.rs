@@ -190,7 +190,11 @@ impl<D: Dialect, T: Transport> Sink for HttpSink<D, T> {
     }
 
     fn preview(&self, delivery: &Delivery) -> Result<String, SinkError> {
-        Ok(match self.dialect.step(delivery, &[], self.clock.system_time())? {
+        self.preview_with_fields(delivery, &Fields::new())
+    }
+
+    fn preview_with_fields(&self, delivery: &Delivery, fields: &Fields) -> Result<String, SinkError> {
+        Ok(match self.dialect.step_with_fields(delivery, fields, &[], self.clock.system_time())? {
             Step::Send { request, .. } => preview(&request),
             Step::Done(Outcome::Rejected(reason)) => format!("The sink would send nothing: {reason}."),
             Step::Done(_) => "The sink would send nothing.".to_owned(),

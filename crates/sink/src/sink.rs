@@ -53,6 +53,15 @@ pub trait Sink: Send + Sync {
             Event::Metric(sample) => format!("{} {}", sample.name, sample.value()),
         })
     }
+
+    /// Like [`preview`](Self::preview), with the values of the sink's [`Field`](crate::Field)s. By default, it ignores them.
+    ///
+    /// # Errors
+    /// If the sink cannot create its request.
+    fn preview_with_fields(&self, delivery: &Delivery, fields: &Fields) -> Result<String, SinkError> {
+        let _ = fields;
+        self.preview(delivery)
+    }
 }
 
 #[async_trait]
@@ -76,6 +85,10 @@ impl<T: Sink + ?Sized> Sink for Box<T> {
     fn preview(&self, delivery: &Delivery) -> Result<String, SinkError> {
         (**self).preview(delivery)
     }
+
+    fn preview_with_fields(&self, delivery: &Delivery, fields: &Fields) -> Result<String, SinkError> {
+        (**self).preview_with_fields(delivery, fields)
+    }
 }
 
 #[async_trait]
@@ -98,5 +111,9 @@ impl<T: Sink + ?Sized> Sink for Arc<T> {
 
     fn preview(&self, delivery: &Delivery) -> Result<String, SinkError> {
         (**self).preview(delivery)
+    }
+
+    fn preview_with_fields(&self, delivery: &Delivery, fields: &Fields) -> Result<String, SinkError> {
+        (**self).preview_with_fields(delivery, fields)
     }
 }

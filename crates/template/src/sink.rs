@@ -44,6 +44,10 @@ impl<S: Sink> Sink for Templated<S> {
         self.sink.probe().await
     }
 
+    fn preview_with_fields(&self, delivery: &Delivery, fields: &Fields) -> Result<String, SinkError> {
+        self.sink.preview_with_fields(&self.render(delivery), fields)
+    }
+
     fn preview(&self, delivery: &Delivery) -> Result<String, SinkError> {
         self.sink.preview(&self.render(delivery))
     }

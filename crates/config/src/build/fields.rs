@@ -24,8 +24,8 @@ struct BySeverity {
 }
 
 /// Reads the fields that an integration or a route sets.
-pub(super) fn read(section: &Section<'_>, declared: &[Field]) -> FieldTemplates {
-    declared.iter().filter_map(|field| Some((field.key, value(section, field)?))).collect()
+pub(super) fn read(section: &Section<'_>, declared: &[Field], external_url: &str) -> FieldTemplates {
+    declared.iter().filter_map(|field| Some((field.key, value(section, field, external_url)?))).collect()
 }
 
 /// Returns the templates in `text` that contain mentions.
@@ -38,9 +38,11 @@ pub(super) fn text_mentions(section: &Section<'_>, declared: &[Field]) -> Vec<Me
     keys.into_iter().filter_map(compile).filter(MentionTemplate::has_mentions).collect()
 }
 
-fn value(section: &Section<'_>, field: &Field) -> Option<Value> {
+fn value(section: &Section<'_>, field: &Field, external_url: &str) -> Option<Value> {
     let compile = |source: &String| {
-        FieldTemplate::new(field.key, source).map_err(|error| section.refuse_at(field.key, error)).ok()
+        let template =
+            FieldTemplate::new(field.key, source).map_err(|error| section.refuse_at(field.key, error)).ok()?;
+        Some(template.with_external_url(external_url))
     };
     let compile_table = |table: &Table| -> Option<TemplateTable> {
         table.iter().map(|(name, source)| Some((name.clone(), compile(source)?))).collect()

@@ -73,7 +73,7 @@ impl Builder<'_> {
         let entry = word.as_ref().and_then(|word| self.registry.sinks.get(self.registry.resolve(word)));
         let declared = entry.map(|entry| entry.metadata.fields.as_slice()).unwrap_or_default();
         section.common.extend(declared.iter().filter(|field| !field.is_setting).map(|field| field.key));
-        let field_templates = fields::read(&section, declared);
+        let field_templates = fields::read(&section, declared, &self.external_url());
         let routes = self.routes(&section, declared);
         let description = section.common("description");
         let templates = templates(&section).map(|templates| templates.with_external_url(&self.external_url()));

@@ -34,7 +34,7 @@ impl Builder<'_> {
         let route = |node| {
             let mut section = Section::new(self.report, node, &[], &format!("a route of {}", integration.label));
             section.common.extend(declared.iter().map(|field| field.key));
-            let templates = fields::read(&section, declared);
+            let templates = fields::read(&section, declared, &self.external_url());
             let keys: RouteKeys = section.parse().ok()?;
             let route = Route::new(selector(&section, keys.r#match.as_deref(), keys.except.as_deref()));
             Some((route.with_settings(settings(&section, keys)), templates))

@@ -177,3 +177,23 @@ fn the_schema_has_the_fields_in_routes() {
     let opsgenie = &sinks.iter().find(|sink| sink["properties"]["responders"].is_object()).unwrap()["properties"];
     assert_eq!(opsgenie["route"]["items"]["properties"]["responders"], opsgenie["responders"]);
 }
+
+#[test]
+fn a_preview_has_the_fields_with_the_external_url() {
+    let file = r#"
+status = { listen = "127.0.0.1:9464", external_url = "https://tidegate.example.com" }
+
+[[integration]]
+name = "ops"
+sink = "pagerduty"
+routing_key = "00000000000000000000000000000000"
+rate = "1/s"
+text.summary = "changed"
+details = { page = "{{ external_url }}/issues" }
+"#;
+    let plan = Config::parse("tidegate.toml", file).unwrap().build(&Registry::standard()).unwrap();
+    let delivery = Delivery::new(DeliveryId::new("ops", "1"), Arc::new(alert(Severity::Error, &[]).into()));
+    let preview = plan.integrations()[0].integration().sink().preview(&delivery).unwrap();
+    assert!(preview.contains(r#""page": "https://tidegate.example.com/issues""#), "{preview}");
+    assert!(preview.contains(r#""summary": "changed""#), "{preview}");
+}

@@ -43,6 +43,14 @@ impl FieldTemplate {
         self
     }
 
+    /// Sets the variable `external_url`.
+    pub fn with_external_url(mut self, url: &str) -> Self {
+        if let Source::Compiled(templates) = self.source {
+            self.source = Source::Compiled(Box::new(templates.with_external_url(url)));
+        }
+        self
+    }
+
     /// Returns the text of a template without tags.
     pub fn literal(&self) -> Option<&str> {
         if let Source::Literal(text) = &self.source { Some(text) } else { None }

@@ -36,7 +36,8 @@ fn an_alert_has_the_fields_and_an_update_keeps_the_priority() {
 #[test]
 fn a_rejected_alert_is_created_again_without_responders() {
     let open = sample::delivery(sample::issue());
-    let invalid = || response(422, &json!({ "message": "Request body is not processable.", "requestId": "r" }));
+    let invalid =
+        || response(422, &json!({ "message": "Invalid", "errors": { "responders": "invalid" }, "requestId": "r" }));
     let again = body(&open, &[invalid()]);
     assert_eq!((&again["priority"], &again["responders"]), (&json!("P1"), &Value::Null));
     let accepted = step(&open, &[invalid(), queued(), applied()]);

@@ -24,11 +24,12 @@ fn fields_change_only_their_parts_of_a_trigger() {
         .with_text("group", "eu")
         .with_map("details", [("team".to_owned(), "db".to_owned())].into());
     let episode = Episode::new("disk-usage");
-    let mut expected = body(episode.open(), &Fields::new());
+    let open = episode.open();
+    let mut expected = body(open.clone(), &Fields::new());
     for (key, value) in [("severity", "critical"), ("class", "disk"), ("component", "data volume"), ("group", "eu")] {
         expected["payload"][key] = json!(value);
     }
     expected["payload"]["custom_details"]["team"] = json!("db");
-    assert_eq!(body(episode.open(), &fields), expected);
+    assert_eq!(body(open, &fields), expected);
     assert_eq!(body(episode.close(), &fields), body(episode.close(), &Fields::new()));
 }
