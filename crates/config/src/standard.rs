@@ -22,12 +22,16 @@ impl Registry {
         let registry = registry.with_registration(tidegate_sink_discord::registration());
         #[cfg(feature = "sink-email")]
         let registry = registry.with_registration(tidegate_sink_email::registration());
+        #[cfg(feature = "sink-gcp-logging")]
+        let registry = registry.with_registration(tidegate_sink_gcp_logging::registration());
         #[cfg(feature = "sink-google-chat")]
         let registry = registry.with_registration(tidegate_sink_google_chat::registration());
         #[cfg(feature = "sink-ntfy")]
         let registry = registry.with_registration(tidegate_sink_ntfy::registration());
         #[cfg(feature = "sink-opsgenie")]
         let registry = registry.with_registration(tidegate_sink_opsgenie::registration());
+        #[cfg(feature = "sink-otlp")]
+        let registry = registry.with_registration(tidegate_sink_otlp::registration());
         #[cfg(feature = "sink-pagerduty")]
         let registry = registry.with_registration(tidegate_sink_pagerduty::registration());
         #[cfg(feature = "sink-slack")]

@@ -163,12 +163,16 @@ pub mod sinks {
     pub use tidegate_sink_discord as discord;
     #[cfg(feature = "sink-email")]
     pub use tidegate_sink_email as email;
+    #[cfg(feature = "sink-gcp-logging")]
+    pub use tidegate_sink_gcp_logging as gcp_logging;
     #[cfg(feature = "sink-google-chat")]
     pub use tidegate_sink_google_chat as google_chat;
     #[cfg(feature = "sink-ntfy")]
     pub use tidegate_sink_ntfy as ntfy;
     #[cfg(feature = "sink-opsgenie")]
     pub use tidegate_sink_opsgenie as opsgenie;
+    #[cfg(feature = "sink-otlp")]
+    pub use tidegate_sink_otlp as otlp;
     #[cfg(feature = "sink-pagerduty")]
     pub use tidegate_sink_pagerduty as pagerduty;
     #[cfg(feature = "sink-slack")]

@@ -8,7 +8,7 @@ use tidegate_config::Config;
 use crate::pager::registry;
 
 /// Valid secrets for the keys in the documentation, which refer to variables and files that do not exist here.
-const SECRETS: [(&str, &str); 10] = [
+const SECRETS: [(&str, &str); 11] = [
     ("access_key_id", "AKIA0123456789ABCDEF"),
     ("secret_access_key", "0123456789/0123456789+0123456789"),
     ("session_token", "0123456789"),
@@ -19,6 +19,7 @@ const SECRETS: [(&str, &str); 10] = [
     ("secret", "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3"),
     ("password", "changeit"),
     ("pin", "1234"),
+    ("service_account_key", r#"{\"client_email\":\"\",\"private_key\":\"\",\"token_uri\":\"\"}"#),
 ];
 
 fn pages(folder: &Path) -> Vec<PathBuf> {

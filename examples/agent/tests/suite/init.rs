@@ -11,13 +11,15 @@ use rustix::termios::{LocalModes, tcgetattr};
 use crate::common::site::Site;
 use crate::common::{Ended, assert_contains, run, tidegate, wait_until};
 
-const SINKS: [&str; 7] = [
+const SINKS: [&str; 9] = [
     "slack=C0123456789",
     "pagerduty",
     "opsgenie",
     "webhook=https://example.com/hook",
     "cloudwatch-logs=eu-west-1",
     "cloudwatch-metrics=eu-west-1",
+    "gcp-logging=my-project",
+    "otlp=https://collector.example:4318",
     "console",
 ];
 
@@ -35,6 +37,10 @@ fn the_first_file_is_valid_and_never_replaces_another() {
     site.write("slack-token", "xoxb-1");
     site.write("pagerduty-key", "0123456789abcdef0123456789abcdef");
     site.write("opsgenie-key", "01234567-89ab-cdef-0123-456789abcdef");
+    site.write(
+        "gcp-logging-key.json",
+        r#"{"client_email":"a","private_key":"b","token_uri":"https://oauth2.example"}"#,
+    );
     let checked = run(&["check", &file]);
     assert_eq!(checked.code, Some(0), "{checked:?}");
     assert_contains(&checked.stdout, &["slack:C0123456789", "kurrentdb", "pagerduty"]);

@@ -1,0 +1,257 @@
+//! Encodes events as export requests. The numbers are the fields in
+//! <https://github.com/open-telemetry/opentelemetry-proto>.
+
+use std::collections::BTreeMap;
+
+use chrono::{DateTime, Utc};
+use serde_json::{Map, Value, json};
+use tidegate_event::{Event, EventKind, IssueEvent, LogLevel, LogRecord, Notification, Sample, SampleKind, Severity};
+use tidegate_sink::Delivery;
+
+use crate::protobuf::Writer;
+
+/// The attribute for the part of a node. It is no resource attribute, because Prometheus would merge the series of all parts.
+const PART: &str = "tidegate.part";
+const CUMULATIVE: u64 = 2;
+
+/// A type of data with its own path.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Signal {
+    Logs,
+    Metrics,
+}
+
+impl Signal {
+    pub(crate) const ALL: [Self; 2] = [Self::Logs, Self::Metrics];
+
+    pub(crate) fn of(event: &Event) -> Self {
+        if event.kind() == EventKind::Metric { Self::Metrics } else { Self::Logs }
+    }
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Logs => "logs",
+            Self::Metrics => "metrics",
+        }
+    }
+
+    pub(crate) fn path(self) -> &'static str {
+        match self {
+            Self::Logs => "/v1/logs",
+            Self::Metrics => "/v1/metrics",
+        }
+    }
+}
+
+/// Encodes deliveries of one signal. The events of a node keep their order. `configured` are further resource attributes.
+pub(crate) fn encode(mut deliveries: Vec<&Delivery>, configured: &BTreeMap<String, String>) -> Vec<u8> {
+    let mut out = Writer::with_capacity(deliveries.iter().map(|delivery| delivery.event.size_bytes()).sum());
+    deliveries.sort_by_key(|delivery| origin(delivery));
+    // The requests for logs and metrics have the same outer fields.
+    for of_node in deliveries.chunk_by(|one, next| origin(one) == origin(next)) {
+        out.message(1, |out| {
+            out.message(1, |out| resource(out, of_node[0], configured));
+            out.message(2, |out| scope(out, of_node));
+        });
+    }
+    out.into_bytes()
+}
+
+/// Returns the cluster and the node.
+fn origin(delivery: &Delivery) -> (Option<&str>, Option<&str>) {
+    let resource = delivery.event.resource();
+    (resource.cluster.as_deref(), resource.node.as_deref())
+}
+
+fn resource(out: &mut Writer, delivery: &Delivery, configured: &BTreeMap<String, String>) {
+    let (cluster, node) = origin(delivery);
+    let own =
+        [("service.name", cluster.or(Some("tidegate"))), ("service.instance.id", node), ("tidegate.cluster", cluster)];
+    for (name, value) in own {
+        if let Some(value) = value.filter(|_| !configured.contains_key(name)) {
+            text_attribute(out, 1, name, value);
+        }
+    }
+    for (name, value) in configured {
+        text_attribute(out, 1, name, value);
+    }
+}
+
+fn scope(out: &mut Writer, deliveries: &[&Delivery]) {
+    out.message(1, |out| out.text(1, "tidegate"));
+    let mut samples = Vec::new();
+    for delivery in deliveries {
+        match &*delivery.event {
+            Event::Log(line) => Record::of_line(line).write(out, delivery),
+            Event::Issue(issue) => Record::of_issue(issue).write(out, delivery),
+            Event::Notification(notification) => Record::of_notification(notification).write(out, delivery),
+            Event::Metric(sample) => samples.push(sample),
+        }
+    }
+    samples.sort_by_key(|sample| identity(sample));
+    for points in samples.chunk_by(|one, next| identity(one) == identity(next)) {
+        out.message(2, |out| metric(out, points));
+    }
+}
+
+/// The content of a log record.
+struct Record<'a> {
+    severity: Option<(u64, &'static str)>,
+    body: &'a str,
+    attributes: Map<String, Value>,
+}
+
+impl<'a> Record<'a> {
+    fn of_line(line: &'a LogRecord) -> Self {
+        let mut attributes = line.fields.to_map();
+        if let Some(exception) = &line.exception {
+            attributes.insert("exception.stacktrace".to_owned(), exception.as_str().into());
+        }
+        if !line.flags.is_empty() {
+            attributes.insert("tidegate.flags".to_owned(), json!(line.flags));
+        }
+        let severity = line.level.map(|level| match level {
+            LogLevel::Verbose => (1, "verbose"),
+            LogLevel::Debug => (5, "debug"),
+            LogLevel::Information => (9, "information"),
+            LogLevel::Warning => (13, "warning"),
+            LogLevel::Error => (17, "error"),
+            LogLevel::Fatal => (21, "fatal"),
+        });
+        Self { severity, body: &line.message, attributes }
+    }
+
+    fn of_issue(issue: &'a IssueEvent) -> Self {
+        let attributes = [
+            ("type", json!("issue")),
+            ("kind", json!(issue.key.kind())),
+            ("state", json!(issue.state)),
+            ("cause", json!(issue.cause)),
+            ("remedy", json!(issue.remedy)),
+            ("labels", json!(issue.label_view())),
+            ("stale", json!(issue.stale)),
+            ("issue", json!(issue.key.id())),
+            ("episode", json!(issue.episode)),
+            ("sequence", json!(issue.sequence)),
+        ];
+        Self::own(issue.severity, &issue.summary, attributes)
+    }
+
+    fn of_notification(notification: &'a Notification) -> Self {
+        let attributes = [
+            ("type", json!("notification")),
+            ("kind", json!(notification.kind)),
+            ("notification", json!(notification.id)),
+            ("revision", json!(notification.revision)),
+        ];
+        Self::own(notification.severity, &notification.message, attributes)
+    }
+
+    fn own(severity: Severity, body: &'a str, attributes: impl IntoIterator<Item = (&'static str, Value)>) -> Self {
+        let number = match severity {
+            Severity::Info => 9,
+            Severity::Warning => 13,
+            Severity::Error => 17,
+            Severity::Critical => 21,
+        };
+        let attributes = attributes.into_iter().map(|(name, value)| (format!("tidegate.{name}"), value)).collect();
+        Self { severity: Some((number, severity.as_str())), body, attributes }
+    }
+
+    fn write(&self, out: &mut Writer, delivery: &Delivery) {
+        let mut buffer = [0; 36];
+        let id = delivery.id.as_uuid().hyphenated().encode_lower(&mut buffer);
+        let own = [("log.record.uid", Some(&*id)), (PART, delivery.event.resource().part.as_deref())];
+        out.message(2, |out| {
+            out.fixed(1, nanoseconds(delivery.event.at()));
+            if let Some((number, text)) = self.severity {
+                out.number(2, number);
+                out.text(3, text);
+            }
+            out.message(5, |out| out.text(1, self.body));
+            for (name, value) in &self.attributes {
+                attribute(out, 6, name, |out| any_value(out, value));
+            }
+            for (name, value) in own {
+                if let Some(value) = value.filter(|_| !self.attributes.contains_key(name)) {
+                    text_attribute(out, 6, name, value);
+                }
+            }
+        });
+    }
+}
+
+/// Returns the properties that the points of a metric share: name, unit, and whether it is a counter.
+fn identity(sample: &Sample) -> (&str, &str, bool) {
+    (&sample.name, &sample.unit, sample.kind == Some(SampleKind::Counter))
+}
+
+fn metric(out: &mut Writer, points: &[&Sample]) {
+    let (name, unit, is_counter) = identity(points[0]);
+    out.text(1, name);
+    // Counts have the unit `1` too, for which Prometheus would append `_ratio` to the name.
+    if unit != "1" {
+        out.text(3, unit);
+    }
+    // A sum or a gauge.
+    out.message(if is_counter { 7 } else { 5 }, |out| {
+        for sample in points {
+            out.message(1, |out| point(out, sample));
+        }
+        if is_counter {
+            out.number(2, CUMULATIVE);
+            out.number(3, true.into()); // monotonic
+        }
+    });
+}
+
+fn point(out: &mut Writer, sample: &Sample) {
+    out.fixed(3, nanoseconds(sample.at));
+    out.fixed(4, sample.value().to_bits());
+    for (name, value) in sample.labels.iter() {
+        text_attribute(out, 7, name, value);
+    }
+    if let Some(part) = sample.resource.part.as_deref().filter(|_| sample.labels.value(PART).is_none()) {
+        text_attribute(out, 7, PART, part);
+    }
+}
+
+/// Returns 0, which means unknown, for a time before 1970 or after 2262.
+fn nanoseconds(at: DateTime<Utc>) -> u64 {
+    at.timestamp_nanos_opt().and_then(|nanoseconds| nanoseconds.try_into().ok()).unwrap_or(0)
+}
+
+fn attribute(out: &mut Writer, field: u64, name: &str, value: impl FnOnce(&mut Writer)) {
+    out.message(field, |out| {
+        out.text(1, name);
+        out.message(2, value);
+    });
+}
+
+fn text_attribute(out: &mut Writer, field: u64, name: &str, value: &str) {
+    attribute(out, field, name, |out| out.text(1, value));
+}
+
+fn any_value(out: &mut Writer, value: &Value) {
+    match value {
+        Value::Null => {}
+        Value::String(text) => out.text(1, text),
+        Value::Bool(flag) => out.number(2, (*flag).into()),
+        Value::Number(number) => match (number.as_i64(), number.as_f64()) {
+            (Some(integer), _) => out.number(3, integer.cast_unsigned()),
+            (None, Some(float)) if number.is_f64() => out.fixed(4, float.to_bits()),
+            // A double would lose digits of an integer above 2^63.
+            _ => out.text(1, &number.to_string()),
+        },
+        Value::Array(items) => out.message(5, |out| {
+            for item in items {
+                out.message(1, |out| any_value(out, item));
+            }
+        }),
+        Value::Object(members) => out.message(6, |out| {
+            for (name, member) in members {
+                attribute(out, 1, name, |out| any_value(out, member));
+            }
+        }),
+    }
+}

@@ -1,0 +1,82 @@
+//! Reads the responses to export requests: <https://opentelemetry.io/docs/specs/otlp/#otlphttp-response>.
+
+use bytes::Bytes;
+use chrono::{DateTime, Utc};
+use http::header::CONTENT_TYPE;
+use http::{Response, StatusCode};
+use tidegate_http::{Verdict, excerpt, failure, rejection};
+use tidegate_sink::{Reason, SinkError, SinkErrorKind};
+
+use crate::payload::Signal;
+use crate::protobuf::{read_bytes, read_number};
+
+pub(crate) const PROTOBUF: &str = "application/x-protobuf";
+const SERVICE: &str = "the OTLP endpoint";
+
+/// The meaning of a response.
+#[derive(Debug)]
+pub(crate) enum Reply {
+    Accepted,
+    /// A partial success, which does not name the rejected items. Without any, the message is a warning.
+    Partial {
+        rejected: u64,
+        message: String,
+    },
+    TooLarge(Reason),
+    Rejected(Reason),
+    /// The path of the signal does not exist.
+    NotFound(SinkError),
+    Failed(SinkError),
+}
+
+impl Reply {
+    pub(crate) fn read(mut response: Response<Bytes>, signal: Signal, secrets: &[&str], now: DateTime<Utc>) -> Self {
+        let status = response.status();
+        let content_type = response.headers().get(CONTENT_TYPE);
+        let is_protobuf = content_type.is_some_and(|value| value.as_bytes().starts_with(PROTOBUF.as_bytes()));
+        let mut rejected = 0;
+        if is_protobuf {
+            let mut body: &[u8] = response.body();
+            if status.is_success() {
+                body = read_bytes(body, 1).unwrap_or_default();
+                rejected = read_number(body, 1).unwrap_or(0);
+            }
+            // A partial success and a `google.rpc.Status` have their message in the same field.
+            *response.body_mut() = Bytes::copy_from_slice(read_bytes(body, 2).unwrap_or_default());
+        }
+        let reason = || {
+            let message = format!("{SERVICE} returned {status} for a request with this event");
+            rejection(message, &response, secrets)
+        };
+        let error = |kind| failure(kind, SERVICE, &response, secrets, now);
+        match Verdict::of(status) {
+            Verdict::Accepted if is_protobuf && (rejected > 0 || !response.body().is_empty()) => {
+                Self::Partial { rejected, message: excerpt(&response, secrets) }
+            }
+            Verdict::Accepted if response.body().trim_ascii_start().starts_with(b"<") => {
+                let context = format!("{SERVICE} returned a web page; check `endpoint`");
+                Self::Failed(SinkError::new(SinkErrorKind::Unconfirmed, context))
+            }
+            Verdict::Accepted => Self::Accepted,
+            Verdict::Rejected if status == StatusCode::PAYLOAD_TOO_LARGE => Self::TooLarge(reason()),
+            Verdict::Failed(SinkErrorKind::Unavailable) if is_protobuf && is_final(status) => Self::Rejected(reason()),
+            Verdict::Rejected if status != StatusCode::UNSUPPORTED_MEDIA_TYPE => Self::Rejected(reason()),
+            Verdict::Rejected => {
+                Self::Failed(error(SinkErrorKind::Misconfigured).with_advice("use the port for HTTP, not for gRPC"))
+            }
+            Verdict::Failed(kind) if status == StatusCode::NOT_FOUND => {
+                let advice = format!("check `endpoint`, or remove \"{}\" from `source`", signal.name());
+                Self::NotFound(error(kind).with_advice(&advice))
+            }
+            Verdict::Failed(kind @ SinkErrorKind::Unauthorized) => {
+                Self::Failed(error(kind).with_advice("check `headers`, or `username` and `password`"))
+            }
+            Verdict::Failed(kind) => Self::Failed(error(kind)),
+        }
+    }
+}
+
+/// Returns whether OTLP forbids a retry. This applies to the errors of the server itself, not to those of a proxy.
+fn is_final(status: StatusCode) -> bool {
+    status.is_server_error() && !matches!(status.as_u16(), 502..=504)
+}

@@ -1,0 +1,175 @@
+use std::collections::{BTreeMap, VecDeque};
+use std::fmt;
+use std::io::Write as _;
+use std::sync::{Mutex, PoisonError};
+
+use async_trait::async_trait;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use chrono::{DateTime, TimeDelta, Utc};
+use flate2::Compression;
+use flate2::write::GzEncoder;
+use http::HeaderName;
+use http::header::{CONTENT_ENCODING, CONTENT_TYPE};
+use tidegate_base::{Clock as _, Secret, SystemClock};
+use tidegate_http::{Call, HttpTransport, Transport as _, reveal, url_secrets};
+use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, Sink, SinkError, SinkErrorKind};
+
+use crate::payload::{Signal, encode};
+use crate::response::{PROTOBUF, Reply};
+
+/// The time after which a call sends no further requests. A lane aborts a call after two minutes, and would then repeat the
+/// accepted items as well.
+const CALL_TIME: TimeDelta = TimeDelta::seconds(30);
+/// The shortest time between two warnings about partial successes.
+const WARNING_INTERVAL: TimeDelta = TimeDelta::minutes(1);
+/// The shortest word of a header that is masked. Shorter ones are tenants or ordinary words.
+const SHORTEST_SECRET: usize = 6;
+
+/// A [`Sink`] that exports to an OTLP endpoint. [`OtlpConfig::build_sink`](crate::OtlpConfig::build_sink) creates it.
+pub struct OtlpSink {
+    pub(crate) profile: Profile,
+    pub(crate) endpoint: String,
+    pub(crate) headers: Vec<(HeaderName, Secret)>,
+    pub(crate) login: Option<(String, Secret)>,
+    pub(crate) resource_attributes: BTreeMap<String, String>,
+    pub(crate) gzip: bool,
+    pub(crate) transport: HttpTransport,
+    pub(crate) clock: SystemClock,
+    pub(crate) partial: Mutex<PartialSuccesses>,
+}
+
+/// The partial successes since the start.
+#[derive(Debug, Default)]
+pub(crate) struct PartialSuccesses {
+    rejected: u64,
+    next_warning: Option<DateTime<Utc>>,
+}
+
+impl OtlpSink {
+    async fn export(&self, signal: Signal, body: Vec<u8>) -> Result<Reply, SinkError> {
+        let mut call = Call::post(&self.endpoint, signal.path()).with_header(CONTENT_TYPE, PROTOBUF);
+        call = if self.gzip {
+            call.with_header(CONTENT_ENCODING, "gzip").with_body(compress(&body)?)
+        } else {
+            call.with_body(body)
+        };
+        let mut secrets = url_secrets(&self.endpoint);
+        for (name, secret) in &self.headers {
+            let value = reveal(secret, &format!("the header {name}"))?;
+            call = call.with_secret_header(name.clone(), &value);
+            secrets.extend(value.split(' ').filter(|word| word.len() >= SHORTEST_SECRET).map(str::to_owned));
+        }
+        if let Some((username, password)) = &self.login {
+            let password = reveal(password, "`password`")?;
+            let credentials = STANDARD.encode(format!("{username}:{}", &*password));
+            call = call.with_authorization("Basic", &credentials);
+            secrets.extend([credentials, (*password).to_owned()]);
+        }
+        let response = self.transport.send(call.build()?).await?;
+        let secrets: Vec<&str> = secrets.iter().map(String::as_str).collect();
+        Ok(Reply::read(response, signal, &secrets, self.clock.system_time()))
+    }
+
+    /// Returns the outcome of each of the `items` in a request.
+    fn outcome(&self, reply: Reply, items: usize) -> Outcome {
+        match reply {
+            Reply::Accepted => Outcome::Accepted(None),
+            Reply::Partial { rejected, message } if rejected >= items as u64 => {
+                Outcome::Rejected(Reason::new("the OTLP endpoint rejected the event").with_answer(message))
+            }
+            // OTLP forbids a retry, which would duplicate the accepted items.
+            Reply::Partial { rejected, message } => {
+                self.warn(rejected, &message);
+                Outcome::Accepted(None)
+            }
+            Reply::TooLarge(reason) | Reply::Rejected(reason) => Outcome::Rejected(reason),
+            Reply::NotFound(error) | Reply::Failed(error) => Outcome::Failed(error),
+        }
+    }
+
+    fn warn(&self, rejected: u64, response: &str) {
+        let now = self.clock.now();
+        let mut partial = self.partial.lock().unwrap_or_else(PoisonError::into_inner);
+        partial.rejected = partial.rejected.saturating_add(rejected);
+        if partial.next_warning.is_none_or(|next| next <= now) {
+            partial.next_warning = Some(now + WARNING_INTERVAL);
+            tracing::warn!(
+                destination = %self.profile.destination(),
+                rejected_since_start = partial.rejected,
+                response,
+                "the OTLP endpoint reported a partial success; rejected events are not sent again"
+            );
+        }
+    }
+}
+
+#[async_trait]
+impl Sink for OtlpSink {
+    fn profile(&self) -> &Profile {
+        &self.profile
+    }
+
+    async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
+        let mut outcomes = vec![Outcome::Untouched; batch.len()];
+        let indices_of = |signal| (0..batch.len()).filter(|index| Signal::of(&batch[*index].event) == signal).collect();
+        let mut requests: VecDeque<(Signal, Vec<usize>)> = Signal::ALL.map(|one| (one, indices_of(one))).into();
+        requests.retain(|(_, indices)| !indices.is_empty());
+        let start = self.clock.now();
+        while let Some((signal, mut indices)) = requests.pop_front() {
+            let body = encode(indices.iter().map(|index| &batch[*index]).collect(), &self.resource_attributes);
+            let reply = self.export(signal, body).await.unwrap_or_else(Reply::Failed);
+            if matches!(reply, Reply::TooLarge(_)) && indices.len() > 1 {
+                requests.push_front((signal, indices.split_off(indices.len() / 2)));
+                requests.push_front((signal, indices));
+                continue;
+            }
+            let outcome = self.outcome(reply, indices.len());
+            for index in indices {
+                outcomes[index] = outcome.clone();
+            }
+            if matches!(outcome, Outcome::Failed(_)) || self.clock.now() - start > CALL_TIME {
+                break;
+            }
+        }
+        Ok(outcomes)
+    }
+
+    /// Sends an empty request for each signal. Many services support only one of them.
+    async fn probe(&self) -> Result<Probe, SinkError> {
+        let mut probe = Probe::new();
+        let mut missing = 0;
+        for signal in Signal::ALL {
+            let name = signal.name();
+            probe = match self.export(signal, Vec::new()).await? {
+                Reply::Accepted | Reply::Partial { .. } => probe.with_proven(format!("the endpoint accepts {name}")),
+                Reply::TooLarge(_) | Reply::Rejected(_) => {
+                    probe.with_unproven(format!("the endpoint accepts {name}: it rejects an empty request"))
+                }
+                Reply::NotFound(_) => {
+                    missing += 1;
+                    probe.with_unproven(format!("the endpoint accepts {name}: it has no path {}", signal.path()))
+                }
+                Reply::Failed(error) => return Err(error),
+            };
+        }
+        if missing == Signal::ALL.len() {
+            let context = "the OTLP endpoint returned 404 Not Found for /v1/logs and /v1/metrics; check `endpoint`";
+            return Err(SinkError::new(SinkErrorKind::Misconfigured, context));
+        }
+        Ok(if probe.proven().is_empty() { probe.blind_to_credentials() } else { probe })
+    }
+}
+
+fn compress(body: &[u8]) -> Result<Vec<u8>, SinkError> {
+    let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
+    let compressed = encoder.write_all(body).and_then(|()| encoder.finish());
+    compressed
+        .map_err(|error| SinkError::new(SinkErrorKind::Unreachable, "cannot compress a request").with_source(error))
+}
+
+impl fmt::Debug for OtlpSink {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("OtlpSink").field("destination", self.profile.destination()).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,131 @@
+//! The behaviour that is specific to OTLP.
+
+use tidegate_base::Secret;
+use tidegate_event::{Event, EventKind};
+use tidegate_sink::{Outcome, Sink, SinkErrorKind};
+use tidegate_sink_otlp::OtlpConfig;
+use tidegate_testkit::acceptance::{Log, serve};
+use tidegate_testkit::sample;
+use tidegate_testkit::server::{Fault, text};
+
+use crate::mock::{Collector, protobuf};
+use crate::{config, sink};
+
+fn lines(count: u32) -> Vec<Event> {
+    (0..count).map(|number| sample::event(EventKind::Log, number)).collect()
+}
+
+async fn outcomes(events: Vec<Event>, faults: impl IntoIterator<Item = Fault>) -> Vec<Outcome> {
+    let server = serve(&Collector::default()).await;
+    server.script(faults);
+    let batch: Vec<_> = events.into_iter().map(sample::delivery).collect();
+    sink(&server.url()).deliver(&batch).await.expect("outcomes")
+}
+
+/// A partial success with one rejected item.
+fn one_too_old() -> Fault {
+    Fault::After(protobuf(200, b"\x0a\x0b\x08\x01\x12\x07too old"))
+}
+
+#[tokio::test]
+async fn a_partial_success_is_logged_once_a_minute_and_not_retried() {
+    let (log, _guard) = Log::capture();
+    let server = serve(&Collector::default()).await.with_fault(one_too_old());
+    let sink = sink(&server.url());
+    let batch: Vec<_> = lines(2).into_iter().map(sample::delivery).collect();
+    for _ in 0..2 {
+        let outcomes = sink.deliver(&batch).await.expect("outcomes");
+        assert!(matches!(outcomes[..], [Outcome::Accepted(_), Outcome::Accepted(_)]), "{outcomes:?}");
+    }
+    let log = log.text();
+    assert_eq!(log.matches("partial success").count(), 1, "{log}");
+    assert!(log.contains("too old"), "{log}");
+}
+
+#[tokio::test]
+async fn a_partial_success_that_rejects_everything_is_a_rejection() {
+    let outcomes = outcomes(lines(1), [one_too_old()]).await;
+    let [Outcome::Rejected(reason)] = &outcomes[..] else { panic!("{outcomes:?}") };
+    assert_eq!(reason.answer.as_deref(), Some("too old"));
+}
+
+#[tokio::test]
+async fn only_the_final_errors_of_the_server_are_not_retried() {
+    let status = b"\x08\x0d\x12\x07invalid";
+    for (response, kind) in [
+        (protobuf(400, status), None),
+        (protobuf(500, status), None),
+        (protobuf(503, status), Some(SinkErrorKind::Unavailable)),
+        (text(500, "a proxy failed"), Some(SinkErrorKind::Unavailable)),
+        (text(415, "gRPC only"), Some(SinkErrorKind::Misconfigured)),
+        (text(200, "<!doctype html>"), Some(SinkErrorKind::Unconfirmed)),
+    ] {
+        match outcomes(lines(1), [Fault::Instead(response)]).await.remove(0) {
+            Outcome::Rejected(reason) if kind.is_none() => assert_eq!(reason.answer.as_deref(), Some("invalid")),
+            Outcome::Failed(error) => assert_eq!(Some(error.kind()), kind),
+            other => panic!("{other:?} instead of {kind:?}"),
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_failure_of_metrics_does_not_repeat_the_logs() {
+    let events = vec![sample::event(EventKind::Metric, 1), sample::event(EventKind::Log, 1)];
+    let outcomes = outcomes(events, [Fault::None, Fault::status(404)]).await;
+    let [Outcome::Failed(error), Outcome::Accepted(_)] = &outcomes[..] else { panic!("{outcomes:?}") };
+    assert!(error.context().ends_with("remove \"metrics\" from `source`"), "{error}");
+}
+
+#[tokio::test]
+async fn no_line_overtakes_a_failed_one() {
+    let outcomes = outcomes(lines(2), [Fault::status(413), Fault::status(503)]).await;
+    assert!(matches!(outcomes[..], [Outcome::Failed(_), Outcome::Untouched]), "{outcomes:?}");
+}
+
+#[tokio::test]
+async fn the_probe_requires_one_of_the_signals() {
+    let server = serve(&Collector::default()).await;
+    let sink = sink(&server.url());
+    server.script([Fault::None, Fault::status(404)]);
+    assert_eq!(sink.probe().await.expect("a probe").proven(), ["the endpoint accepts logs"]);
+    server.script([Fault::status(422), Fault::status(404)]);
+    assert!(!sink.probe().await.expect("a probe").proves_credentials());
+    server.script([Fault::status(404), Fault::status(404)]);
+    assert_eq!(sink.probe().await.expect_err("no path").kind(), SinkErrorKind::Misconfigured);
+}
+
+#[tokio::test]
+async fn a_login_is_sent_and_masked() {
+    let server = serve(&Collector::default()).await.with_fault(Fault::Echo(http::StatusCode::FORBIDDEN));
+    let mut config = config(&server.url());
+    config.username = Some("123".to_owned());
+    config.password = Some(Secret::literal("s3cret"));
+    let error = config.build_sink().expect("a sink").probe().await.expect_err("forbidden");
+    assert_eq!(server.received()[0].request.headers()["authorization"], "Basic MTIzOnMzY3JldA==");
+    assert!(!error.context().contains("MTIzOnMzY3JldA"), "{error}");
+}
+
+#[test]
+fn invalid_settings_name_their_key() {
+    fn add_header(config: &mut OtlpConfig, name: &str) {
+        config.headers.insert(name.to_owned(), Secret::literal("value"));
+    }
+    type Change = fn(&mut OtlpConfig);
+    let table: [(Change, &str); 8] = [
+        (|config| config.endpoint = None, "endpoint"),
+        (|config| config.endpoint = Some("https://collector.example/v1/metrics".to_owned()), "endpoint"),
+        (|config| config.endpoint = Some("http://collector.example".to_owned()), "endpoint"),
+        (|config| config.username = Some("123".to_owned()), "password"),
+        (|config| config.password = Some(Secret::literal("s3cret")), "username"),
+        (|config| add_header(config, "Authorization: s3cret"), "headers"),
+        (|config| add_header(config, "Content-Type"), "headers"),
+        (|config| config.ca_file = Some(std::path::PathBuf::from("Cargo.toml").into()), "ca_file"),
+    ];
+    for (change, key) in table {
+        let mut config = config("https://collector.example");
+        change(&mut config);
+        let error = config.build_sink().expect_err(key);
+        assert_eq!(error.key(), key);
+        assert!(!format!("{error:?}").contains("s3cret"), "{error:?}");
+    }
+}
