@@ -30,7 +30,7 @@ pub(super) struct Form {
 
 const ROUTING_KEY: Field = ("authToken", "routing_key");
 
-const FORMS: [Form; 5] = [
+const FORMS: [Form; 6] = [
     Form {
         id: "slack",
         name: "Slack",
@@ -74,6 +74,15 @@ const FORMS: [Form; 5] = [
         sources: &["metrics"],
         texts: &[("namespace", "namespace"), ("region", "region")],
         secrets: &[("accessKeyId", "access_key_id"), ("secretAccessKey", "secret_access_key")],
+        unused: &[],
+    },
+    Form {
+        id: "gcpLogging",
+        name: "Google Cloud Logging",
+        sink: "gcp-logging",
+        sources: &["logs"],
+        texts: &[("gcpProjectId", "project_id"), ("logId", "log_id")],
+        secrets: &[("gcpServiceAccountPrivateKey", "service_account_key")],
         unused: &[],
     },
 ];

@@ -123,11 +123,19 @@ async fn data_is_returned_as_it_was_sent() {
         "sink": "awsCloudWatchLogs", "source": "logs", "clusterIds": ["c", "a", "b"], "groupName": "g",
         "region": "eu-west-1", "endpoint": endpoint
     });
-    for (data, secrets) in [(chat, &["token"][..]), (logs, &["accessKeyId", "secretAccessKey"])] {
+    let google = json!({
+        "sink": "gcpLogging", "source": "logs", "gcpProjectId": "my-project", "logId": "orders", "endpoint": endpoint
+    });
+    let key = json!({ "client_email": "a", "private_key": "b", "token_uri": endpoint }).to_string();
+    for (data, secrets, secret) in [
+        (chat, &["token"][..], TOKEN),
+        (logs, &["accessKeyId", "secretAccessKey"], TOKEN),
+        (google, &["gcpServiceAccountPrivateKey"], &key),
+    ] {
         let mut sent = data.clone();
         let mut expected = data;
         for name in secrets {
-            sent[name] = TOKEN.into();
+            sent[name] = secret.into();
             expected[format!("{name}Display")] = "***".into();
         }
         let created = call(&agent, 200, &format!("POST {PATH}"), json!({ "description": "", "data": sent })).await;
