@@ -10,7 +10,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use http::HeaderName;
-use http::header::{CONTENT_ENCODING, CONTENT_TYPE};
+use http::header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE};
 use tidegate_base::{Clock as _, Secret, SystemClock};
 use tidegate_http::{Call, HttpTransport, Transport as _, reveal, url_secrets};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, Sink, SinkError, SinkErrorKind};
@@ -52,7 +52,8 @@ impl OtlpSink {
         call = if self.gzip {
             call.with_header(CONTENT_ENCODING, "gzip").with_body(compress(&body)?)
         } else {
-            call.with_body(body)
+            // The client leaves out a length of 0, which some gateways refuse with 411.
+            call.with_header(CONTENT_LENGTH, &body.len().to_string()).with_body(body)
         };
         let mut secrets = url_secrets(&self.endpoint);
         for (name, secret) in &self.headers {

@@ -88,6 +88,7 @@ async fn the_probe_requires_one_of_the_signals() {
     let sink = sink(&server.url());
     server.script([Fault::None, Fault::status(404)]);
     assert_eq!(sink.probe().await.expect("a probe").proven(), ["the endpoint accepts logs"]);
+    assert_eq!(server.received()[0].request.headers()["content-length"], "0");
     server.script([Fault::status(422), Fault::status(404)]);
     assert!(!sink.probe().await.expect("a probe").proves_credentials());
     server.script([Fault::status(404), Fault::status(404)]);
