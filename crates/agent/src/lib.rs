@@ -7,7 +7,7 @@
 //! use tidegate_agent_lib::Agent;
 //!
 //! fn main() -> ExitCode {
-//!     let registry = Registry::standard(); // add your components with `with_sink` and the like
+//!     let registry = Registry::standard(); // add your components with `with_registration` and the like
 //!     Agent::new("shop-agent", env!("CARGO_PKG_VERSION"), registry).run()
 //! }
 //! ```

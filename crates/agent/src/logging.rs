@@ -109,7 +109,11 @@ fn targets(text: &str) -> Result<Targets, String> {
             Some(target) if is_sdk(target) && level > Level::INFO => {
                 return Err(format!("{directive:?} would log keys; the highest level of the AWS SDK is info"));
             }
-            Some(target) => targets.with_target(target, level),
+            // The modules of this crate are also known by the name of the program.
+            Some(target) => match target.strip_prefix("tidegate::") {
+                Some(module) => targets.with_target(format!("{}::{module}", env!("CARGO_CRATE_NAME")), level),
+                None => targets.with_target(target, level),
+            },
             None => targets.with_default(level),
         };
     }

@@ -22,6 +22,9 @@ const INSTANCES: [&str; 2] = ["node1:2113", "node2:2113"];
 /// How long a resolved sample has lasted.
 const DURATION: TimeDelta = TimeDelta::minutes(25);
 
+/// Shorter values, such as those of headers, are ordinary parts of a text.
+const SHORTEST_SECRET: usize = 4;
+
 pub(crate) fn run(args: &PreviewArgs, context: &Context) -> Result<String, Failure> {
     let configuration = Configuration::read(&args.file.config, &context.registry)?;
     let planned = configuration.integration(&args.name)?;
@@ -74,6 +77,7 @@ fn alert(args: &PreviewArgs, instance: &str) -> Alert {
 
 fn without_secrets(text: &str, planned: &PlannedIntegration) -> String {
     let revealed: Vec<_> = planned.secrets().iter().filter_map(|secret| secret.reveal().ok()).collect();
-    let secrets: Vec<&str> = revealed.iter().map(|secret| &**secret).collect();
+    let secrets: Vec<&str> =
+        revealed.iter().map(|secret| &**secret).filter(|secret| secret.len() >= SHORTEST_SECRET).collect();
     masked(text, &secrets)
 }

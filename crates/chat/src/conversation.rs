@@ -86,11 +86,13 @@ impl<'a, C: Chat> Conversation<'a, C> {
                 self.confirm();
             }
             (Next::Edit(_), Answer::Accepted(_)) => self.confirm(),
-            (Next::Edit(_), Answer::NotEditable(_)) => {
+            (_, Answer::Rejected(_)) if !self.is_shortened => self.is_shortened = true,
+            // If even the short form is rejected, the cause is not the text. The message would stay open.
+            (Next::Edit(_), Answer::NotEditable(_) | Answer::Rejected(_)) => {
                 self.shown.id = None;
+                self.is_shortened = false;
                 self.next = Next::Post;
             }
-            (_, Answer::Rejected(_)) if !self.is_shortened => self.is_shortened = true,
             (_, Answer::NotEditable(reason) | Answer::Rejected(reason)) => return Ok(Some(reason)),
         }
         Ok(None)

@@ -94,6 +94,8 @@ pub fn escape_html(letter: char) -> Option<&'static str> {
 }
 
 /// Escapes emphasis, code, links and quotes of Markdown with a backslash.
+///
+/// It does not prevent mentions such as `@channel`, or links from bare URLs. Disable these in the request.
 pub fn escape_markdown(letter: char) -> Option<&'static str> {
     const ESCAPED: [&str; 11] = [r"\\", r"\*", r"\_", r"\~", r"\`", r"\|", r"\[", r"\]", r"\<", r"\>", r"\#"];
     ESCAPED.into_iter().find(|escaped| escaped.ends_with(letter))

@@ -167,6 +167,7 @@ mod credential;
 mod detectors;
 mod difference;
 mod document;
+mod earlier_defaults;
 mod error;
 mod field_sink;
 mod habits;

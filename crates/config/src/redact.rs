@@ -19,11 +19,14 @@ pub(crate) fn redact(text: &str) -> String {
     text.split_inclusive(is_end).map(|piece| address(piece).unwrap_or_else(|| words(piece))).collect()
 }
 
+/// Parts of the addresses of webhooks, after the host.
+const WEBHOOK_PARTS: [&str; 4] = ["/webhooks/", "/hooks/", "sig=", "token="];
+
 fn is_end(letter: char) -> bool {
     letter.is_whitespace() || matches!(letter, '"' | '\'' | '`')
 }
 
-/// Masks the user and password of an address, and the path of a Slack webhook, which is a secret as a whole.
+/// Masks the user and password of an address, and the path of a chat's webhook, which is a secret as a whole.
 fn address(piece: &str) -> Option<String> {
     let Address { scheme, rest } = Address::split(piece)?;
     // A password in a connection string may contain `/` or `?`.
@@ -33,7 +36,9 @@ fn address(piece: &str) -> Option<String> {
     let start = rest.char_indices().find(|one| is_path(*one)).map_or(rest.len(), |(at, _)| at);
     let (authority, path) = rest.split_at(start);
     let (user, host) = authority.rsplit_once('@').map_or(("", authority), |(_, host)| ("***@", host));
-    let path = if host.eq_ignore_ascii_case("hooks.slack.com") && path.len() > 1 {
+    let is_webhook =
+        host.eq_ignore_ascii_case("hooks.slack.com") || WEBHOOK_PARTS.iter().any(|part| path.contains(part));
+    let path = if is_webhook && path.len() > 1 {
         format!("/***{}", path.get(path.trim_end_matches(is_end).len()..).unwrap_or_default())
     } else {
         words(path)
@@ -107,6 +112,13 @@ mod tests {
             "TIDEGATE_SLACK_TOKEN_OF_OPS_2",
         ] {
             assert_eq!(redact(text), text);
+        }
+    }
+
+    #[test]
+    fn masks_the_path_and_query_of_webhooks() {
+        for rest in ["api/webhooks/1/s3c-r_et", "invoke?sig=s3c-r_et", "v1/spaces/A/messages?key=k&token=s3c-r_et"] {
+            assert_eq!(redact(&format!("https://chat.example/{rest}")), "https://chat.example/***");
         }
     }
 }

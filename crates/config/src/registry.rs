@@ -9,7 +9,7 @@ use tidegate_router::{
 use tidegate_sink::{Metadata, Registration, Setup, Sink};
 
 use crate::service::refuse_setting;
-use crate::{ConfiguredSource, Refused, Section};
+use crate::{ConfiguredSource, Refused, Section, earlier_defaults};
 
 /// The kind of issue for a failed [test message](crate::PlannedIntegration::test_every).
 pub const TEST_FAILED: &str = "test-failed";
@@ -53,7 +53,9 @@ impl Registry {
         kind: impl Into<String>,
         factory: impl Fn(&Section<'_>) -> Result<ConfiguredSource, Refused> + Send + Sync + 'static,
     ) -> Self {
-        self.sources.insert(kind.into(), Box::new(factory));
+        let kind = kind.into();
+        self.aliases.extend(earlier_defaults::aliases(&kind));
+        self.sources.insert(kind, Box::new(factory));
         self
     }
 
@@ -82,7 +84,9 @@ impl Registry {
         factory: impl Fn(&Section<'_>) -> Result<S, Refused> + Send + Sync + 'static,
     ) -> Self {
         let kind = kind.into();
-        let mut metadata = self.sinks.remove(&kind).map(|entry| entry.metadata).unwrap_or_default();
+        self.aliases.extend(earlier_defaults::aliases(&kind));
+        let mut metadata =
+            self.sinks.remove(&kind).map_or_else(|| earlier_defaults::metadata(&kind), |entry| entry.metadata);
         // The new sink may ignore their values, or have settings with the same names.
         metadata.fields.clear();
         let build: Factory<Box<dyn Sink>> = Box::new(move |section| Ok(Box::new(factory(section)?)));

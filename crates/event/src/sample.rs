@@ -18,6 +18,15 @@ impl Labels {
         Self::default()
     }
 
+    /// Returns the same fingerprint as Prometheus: FNV-1a of the names and values, each followed by the byte 255.
+    #[doc(hidden)]
+    pub fn fingerprint(&self) -> String {
+        let bytes = self.iter().flat_map(<[&Name; 2]>::from).flat_map(|text| text.bytes().chain([0xff]));
+        let hash =
+            bytes.fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3));
+        format!("{hash:016x}")
+    }
+
     /// Returns whether there are no labels.
     pub fn is_empty(&self) -> bool {
         self.pairs.is_none()

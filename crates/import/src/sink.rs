@@ -169,6 +169,10 @@ impl<'a> Builder<'a> {
         }
     }
 
+    fn sends_resolved(&self) -> Result<bool> {
+        Ok(self.config.read("send_resolved", Field::flag)?.unwrap_or(!matches!(self.service, "slack" | "email")))
+    }
+
     fn finish(mut self) -> Result<Sink> {
         self.review_global_http_config()?;
         match self.config.read("timeout", duration::read)? {
@@ -176,7 +180,7 @@ impl<'a> Builder<'a> {
             Some(timeout) => self.sink.keys.string("timeout", &duration::format(timeout)),
             None => {}
         }
-        if !self.config.read("send_resolved", Field::flag)?.unwrap_or(!matches!(self.service, "slack" | "email")) {
+        if !self.sends_resolved()? {
             self.sink.keys.raw("send_resolved", "false");
         }
         Ok(self.sink)

@@ -40,7 +40,9 @@ impl Texts {
 
     /// Translates a Go template to Jinja. The error names the construct that has no translation.
     pub(crate) fn translate(&self, text: &str) -> std::result::Result<String, String> {
-        self.templates.translate(text)
+        let jinja = self.templates.translate(text)?;
+        let prefix = if reads(&jinja, "group_labels") { GROUP_LABELS } else { "" };
+        Ok(format!("{prefix}{}", jinja.trim_start()))
     }
 
     /// Returns a call of one of Alertmanager's default templates, if a file has replaced it.
@@ -49,6 +51,17 @@ impl Texts {
         let is_replaced = self.sources.contains(&definition);
         is_replaced.then(|| format!("{{{{ template \"{name}\" . }}}}"))
     }
+}
+
+/// With `group_by: ['...']`, an alert is sent on its own, and Alertmanager's group has all its labels.
+const GROUP_LABELS: &str = r#"{% set group_labels = group_labels if kind == "alert-group" else labels %}"#;
+
+/// Returns whether a template may read a variable.
+pub(crate) fn reads(jinja: &str, variable: &str) -> bool {
+    let tags = jinja.split('{').skip(1).filter(|tag| tag.starts_with('%') || tag.contains("}}"));
+    let code = tags.filter_map(|tag| tag.split('}').next());
+    code.flat_map(|code| code.split(|letter: char| !letter.is_alphanumeric() && letter != '_'))
+        .any(|word| word == variable)
 }
 
 /// Returns the files of a pattern. The path is often that in a container, so its ends are tried next to the original.

@@ -29,6 +29,12 @@ impl Integration {
         let Some(integration) = Self::find(name, registry) else {
             return Err(format!("unknown sink {name:?} in --integration; the sinks are {}", sink_names(registry)));
         };
+        if integration.setup.destination.is_none() && !destination.is_empty() {
+            eprintln!(
+                "warning: {} has no destination in --integration; the value after = is ignored",
+                integration.sink
+            );
+        }
         Ok(Self { destination: destination.to_owned(), ..integration })
     }
 }

@@ -166,3 +166,11 @@ fn a_rejected_message_is_sent_once_more_without_details() {
     assert_eq!(has_cause, [true, false]);
     assert!(matches!(first.outcome, Some(Outcome::Rejected(_))));
 }
+
+#[test]
+fn a_close_is_posted_if_the_service_rejects_every_edit() {
+    let (disk, receipt) = warning();
+    let close = attempt(&disk.close(), receipt, &[400, 400, 200]);
+    assert_eq!(close.paths(), ["/1", "/1", "/new"]);
+    assert!(matches!(close.outcome, Some(Outcome::Accepted(_))));
+}

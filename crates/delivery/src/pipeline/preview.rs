@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use tidegate_event::{IssueEvent, IssueState};
 
-use super::group_text;
+use super::group_text::{self, Capacity};
 use super::members::Members;
 use crate::Integration;
 
@@ -27,7 +27,7 @@ impl Integration {
                 members.insert(&Arc::new(issue.clone().into()), false);
             }
         }
-        let content = group_text::describe(&key, &members, &ended);
+        let content = group_text::describe(&key, &members, &ended, Capacity::new(false));
         Ok(IssueEvent {
             key: content.key,
             state: if members.is_empty() { IssueState::Closed } else { IssueState::Open },

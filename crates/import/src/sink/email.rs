@@ -51,14 +51,15 @@ fn server(builder: &mut Builder<'_>) -> Result<()> {
     let flag = |key| builder.inherit(key, |parent, key| parent.read(key, Field::flag));
     let requires_tls = flag("require_tls")?.unwrap_or(true);
     let is_implicit = flag("force_implicit_tls")?.unwrap_or(server.is_some_and(|(_, port)| port == IMPLICIT_TLS_PORT));
-    let login = login(builder)?;
+    let login = login(builder, is_implicit || requires_tls)?;
     if is_implicit {
         builder.sink.keys.string("tls", "implicit");
     } else if !requires_tls {
         builder.sink.keys.string("tls", "none");
         if login.is_some() {
             builder.sink.keys.raw("allow_unencrypted_login", "true");
-            let message = "The SMTP password is sent unencrypted. If the server supports STARTTLS, remove `tls`.";
+            let message = "The SMTP password is sent unencrypted. If the server supports STARTTLS, remove `tls`. \
+                           If it offers no login, remove `username` and `password`; otherwise no mail is sent.";
             builder.note(NoteKind::Review, message);
         }
     }
@@ -77,10 +78,11 @@ fn server(builder: &mut Builder<'_>) -> Result<()> {
 }
 
 /// Returns the user name and the password. Without a user name, Alertmanager does not log in.
-fn login<'a>(builder: &Builder<'a>) -> Result<Option<(&'a str, Option<Secret<'a>>)>> {
+fn login<'a>(builder: &Builder<'a>, has_tls: bool) -> Result<Option<(&'a str, Option<Secret<'a>>)>> {
     let Some(username) = builder.inherit_text("auth_username")? else { return Ok(None) };
     let password = match builder.inherit("auth_password", Secret::read)? {
-        None => builder.inherit("auth_secret", Secret::read)?,
+        // This is the secret of CRAM-MD5, which Alertmanager never sends.
+        None if has_tls => builder.inherit("auth_secret", Secret::read)?,
         password => password,
     };
     Ok(Some((username, password)))

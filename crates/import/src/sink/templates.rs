@@ -4,12 +4,25 @@ use super::Builder;
 use crate::error::{Result, excerpt};
 use crate::field::Field;
 use crate::note::NoteKind;
+use crate::texts::reads;
+
+/// Without `send_resolved`, Alertmanager passes only the firing alerts to a template.
+const ONLY_FIRING: &str = "{% set alerts = firing_alerts or alerts %}";
 
 impl Builder<'_> {
     /// Translates the template at `path`. If that fails, a note of the given kind lists it.
     pub(super) fn translate(&mut self, path: &str, text: &str, kind: NoteKind) -> Option<String> {
         match self.texts.translate(text) {
-            Ok(jinja) => Some(jinja.trim().to_owned()).filter(|jinja| !jinja.is_empty()),
+            Ok(jinja) => {
+                if reads(&jinja, "external_url") {
+                    let message = "`.ExternalURL` is empty until you set `external_url` in [status]. Links to \
+                                   Alertmanager's pages no longer work.";
+                    self.notes.add(NoteKind::Difference, path, message);
+                }
+                let hides_resolved = reads(&jinja, "alerts") && matches!(self.sends_resolved(), Ok(false));
+                let prefix = if hides_resolved { ONLY_FIRING } else { "" };
+                Some(format!("{prefix}{}", jinja.trim())).filter(|jinja| !jinja.is_empty())
+            }
             Err(error) => {
                 let message =
                     format!("The default is used, because the template cannot be translated: {}.", excerpt(&error));

@@ -40,8 +40,8 @@ impl Chat for Discord {
         let wait = body["retry_after"].as_f64().and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
         match body["code"].as_u64() {
             _ if status.is_success() => Reply::Accepted(body["id"].as_str().map(str::to_owned)),
-            // The message is unknown, or older than an hour and edited too often.
-            Some(10_008 | 30_046) => Reply::NotEditable,
+            // The message is unknown, edited too often, or in an archived thread.
+            Some(10_008 | 30_046 | 50_083) => Reply::NotEditable,
             _ if status == StatusCode::TOO_MANY_REQUESTS => Reply::Throttled(wait),
             // The channel, the webhook or its token is unknown.
             Some(10_003 | 10_015 | 50_027) => Reply::Misconfigured("copy the URL into `webhook_url` again".to_owned()),

@@ -26,8 +26,6 @@ pub(crate) struct Composer {
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct ThreadStart {
     pub(crate) delivery: DeliveryId,
-    /// Replies repeat the title, because Gmail starts a new thread for another subject.
-    pub(crate) title: String,
 }
 
 impl Composer {
@@ -42,7 +40,7 @@ impl Composer {
         let id = |delivery: DeliveryId| format!("<{delivery}@{domain}>");
         // No message has this ID. It joins the thread even if the first message or its receipt is lost.
         let root = format!("<thread.{}@{domain}>", message.thread);
-        let subject = subject(message, &start.title);
+        let subject = subject(message);
         let mut mail = lettre::Message::builder().from(self.from.clone()).date(now.into());
         mail = mail.message_id(Some(id(delivery)));
         mail = if start.delivery == delivery {
@@ -66,10 +64,10 @@ impl Composer {
     }
 }
 
-/// Returns the subject of a message in the thread with `title`.
-pub(crate) fn subject(message: &Message, title: &str) -> String {
+/// Returns the subject, with the present status and title.
+pub(crate) fn subject(message: &Message) -> String {
     // Mail programs would decode `=?…?=` in the title.
-    format!("[{}] {}", message.status, title.replace("=?", "= ?"))
+    format!("[{}] {}", message.status, message.title.replace("=?", "= ?"))
 }
 
 /// Encodes a body as short lines of ASCII, which every server accepts.

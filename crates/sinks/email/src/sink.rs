@@ -154,8 +154,7 @@ impl EmailSink {
         if progress.unconfirmed {
             message = message.with_duplicate_note("the mail server");
         }
-        let start =
-            progress.start.get_or_insert_with(|| ThreadStart { delivery: delivery.id, title: message.title.clone() });
+        let start = progress.start.get_or_insert(ThreadStart { delivery: delivery.id });
         let mail = match self.composer.compose(&message, delivery.id, start, self.clock.system_time()) {
             Ok(mail) => mail,
             Err(error) => return Ok(Outcome::Rejected(Reason::new(format!("cannot build the message: {error}")))),
@@ -259,7 +258,7 @@ impl Sink for EmailSink {
             return Ok("The sink would send nothing.".to_owned());
         };
         let to: Vec<String> = self.composer.to.iter().map(Mailbox::to_string).collect();
-        let subject = subject(&message, &message.title);
+        let subject = subject(&message);
         let text = body::plain(&message);
         Ok(format!("From: {}\nTo: {}\nSubject: {subject}\n\n{text}", self.composer.from, to.join(", ")))
     }

@@ -139,7 +139,11 @@ impl Alert {
         let is_own = alert.labels.value("origin").is_some_and(|origin| &**origin == "tidegate");
         let mut annotations = Map::from(alert.annotations.clone());
         if is_own {
-            annotations.entry("summary".into()).or_insert_with(|| alert.summary.as_str().into());
+            // Some consumers match the end of an alert by its summary, so that must not contain the measured value.
+            let is_notification = alert.labels.value("notification").is_some();
+            let summary = if is_notification { alert.summary.clone() } else { subject(&alert.labels) };
+            annotations.entry("summary".into()).or_insert_with(|| summary.into());
+            annotations.entry("message".into()).or_insert_with(|| alert.summary.as_str().into());
         }
         let ends_at = alert.ends_at.or(group.is_closed().then_some(group.at));
         Self {
@@ -159,15 +163,16 @@ impl Alert {
     }
 }
 
-/// Returns the fingerprint of Prometheus: FNV-1a of the names and values, each followed by the byte 255.
-///
+/// Returns the kind and the resource of an own issue.
+fn subject(labels: &Labels) -> String {
+    let values = ["alertname", "cluster", "instance", "part"].into_iter().filter_map(|name| labels.value(name));
+    values.map(|value| &**value).collect::<Vec<_>>().join(" ")
+}
+
 /// The severity of an own issue can change, so it is left out. Otherwise the alert with the old one would never resolve.
 fn fingerprint(labels: &Labels, is_own: bool) -> String {
     let labels = labels.iter().filter(|(name, _)| !is_own || &***name != "severity");
-    let bytes = labels.flat_map(<[&Name; 2]>::from).flat_map(|text| text.bytes().chain([0xff]));
-    let hash =
-        bytes.fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3));
-    format!("{hash:016x}")
+    labels.map(|(name, value)| (name.clone(), value.clone())).collect::<Labels>().fingerprint()
 }
 
 /// Returns the entries that all `maps` have.

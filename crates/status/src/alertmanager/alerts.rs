@@ -107,7 +107,7 @@ impl Alert {
             labels: key.labels().clone(),
             generator_url: annotations.remove(Link::SOURCE).filter(|url| is_web_address(url)),
             annotations,
-            fingerprint: fingerprint(key),
+            fingerprint: key.labels().fingerprint(),
             starts_at: time::format(alert.starts_at),
             ends_at: time::format(alert.ends_at),
             updated_at: time::format(alert.updated_at),
@@ -128,7 +128,8 @@ impl Status {
         // A hold is one reason, but clients expect all silences, and the inhibition too.
         let silences = silences.iter().filter(|silence| silence.matcher.matches_issue(&issue.key));
         let silenced_by = silences.map(|silence| silence.id.clone()).collect();
-        let inhibited_by = holds.inhibitions().source_of(&issue.key).map(fingerprint).into_iter().collect();
+        let inhibited_by =
+            holds.inhibitions().source_of(&issue.key).map(|source| source.labels().fingerprint()).into_iter().collect();
         let other_mute = |hold| match hold {
             Hold::Mute(mute) if !mute.is_silence() => Some(mute.id.clone()),
             _ => None,
@@ -150,12 +151,4 @@ impl Status {
 /// An invalid address does not refuse an alert, but clients show it as a link.
 fn is_web_address(url: &str) -> bool {
     url.is_ascii() && url.parse::<Uri>().is_ok_and(|uri| matches!(uri.scheme_str(), Some("http" | "https")))
-}
-
-/// Returns the same fingerprint as Prometheus: FNV-1a of the names and values, each followed by the byte 255.
-fn fingerprint(key: &IssueKey) -> String {
-    let bytes = key.labels().iter().flat_map(<[&Name; 2]>::from).flat_map(|text| text.bytes().chain([0xff]));
-    let hash =
-        bytes.fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3));
-    format!("{hash:016x}")
 }

@@ -14,7 +14,7 @@ async fn mail_about(issue: IssueEvent) -> Mail {
 }
 
 #[tokio::test]
-async fn each_episode_is_a_thread_that_keeps_its_subject() {
+async fn each_episode_is_a_thread_whose_subjects_are_current() {
     let (server, sink) = start(|config| drop(config.headers.insert("X-Team".into(), "db".into()))).await;
     let disk = Episode::numbered("disk-usage", 1);
     let receipt = deliver_until_accepted(&sink, IssueEvent { summary: "at 85 %".into(), ..disk.open() }, None).await;
@@ -24,7 +24,7 @@ async fn each_episode_is_a_thread_that_keeps_its_subject() {
     let [first, reply, other] = &server.state().mails.clone()[..] else { panic!("three messages") };
     let header = |mail: &Mail, name| mail.header(name).expect(name);
     assert_eq!(header(first, "Subject"), "[Warning] at 85 %");
-    assert_eq!(header(reply, "Subject"), "Re: [Resolved] at 85 %");
+    assert_eq!(header(reply, "Subject"), "Re: [Resolved] at 60 %");
     assert!(reply.part("text/plain").starts_with("Resolved: at 60 %"));
     assert_eq!(header(reply, "In-Reply-To"), header(first, "Message-ID"));
     assert!(header(reply, "References").starts_with(&header(first, "References")));

@@ -142,13 +142,14 @@ async fn own_issue_is_one_alert_whose_fingerprint_outlasts_its_severity() {
     let disk = Episode::new("disk-usage");
     let issue = disk.open();
     let opened = lane.send(issue.clone()).await;
-    assert_eq!(opened["commonAnnotations"]["summary"], issue.summary);
+    assert_eq!(opened["commonAnnotations"]["message"], issue.summary);
     assert_eq!(opened["commonAnnotations"]["description"], issue.cause);
     assert_eq!(lane.send(disk.update()).await, Value::Null);
     let worse = lane.send(disk.update_at(Severity::Critical)).await;
     assert_eq!(worse["commonLabels"]["severity"], "critical");
     assert_eq!(worse["alerts"][0]["fingerprint"], opened["alerts"][0]["fingerprint"]);
-    let closed = lane.send(disk.close()).await;
+    let closed = lane.send(IssueEvent { summary: "Recovered".into(), ..disk.close() }).await;
+    assert_eq!(closed["commonAnnotations"]["summary"], opened["commonAnnotations"]["summary"]);
     assert_eq!((&closed["status"], &closed["groupKey"]), (&json!("resolved"), &opened["groupKey"]));
 }
 
