@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use tidegate_event::{IssueEvent, Labels, Severity};
+use tidegate_event::{GroupContent, IssueEvent, IssueState, Labels, Severity};
 use tidegate_import::{Import, from_alertmanager_in, lost_destinations};
 use tidegate_template::Templates;
 use tidegate_testkit::sample::Episode;
@@ -208,4 +208,34 @@ fn a_lost_destination_is_reported_until_its_note_is_removed() {
     let note = "The receiver `a` has lost receivers[0].sns_configs. Add an integration for all other alerts.";
     assert_eq!(lost_destinations(import.toml()), [note]);
     assert!(lost_destinations(&import.toml().replace(&format!("# - {note}\n"), "")).is_empty());
+}
+
+/// Returns the cause that an imported Slack text has for `issue`.
+fn slack_cause(keys: &str, issue: &IssueEvent) -> String {
+    let import = with_receiver(&format!("slack_configs: [{{ api_url: 'https://a.example', {keys} }}]"));
+    let template = template(&import, "cause").expect("a template");
+    Templates::new().with_cause(template).expect("valid").render(issue).cause
+}
+
+fn alert(instance: &str) -> IssueEvent {
+    let labels = Labels::from_iter([("alertname", "Down"), ("instance", instance)]);
+    let issue = Episode::new("Down").open();
+    IssueEvent { key: issue.key.with_labels(labels), ..issue }
+}
+
+#[test]
+fn a_single_alert_has_all_labels_as_group_labels() {
+    assert_eq!(slack_cause("text: 'on {{ .GroupLabels.instance }}'", &alert("a")), "on a");
+}
+
+#[test]
+fn without_send_resolved_a_text_lists_only_firing_alerts() {
+    let ended = IssueEvent { state: IssueState::Closed, ..alert("b") };
+    let content = GroupContent::new(Labels::new(), 1, vec![(&alert("a")).into(), (&ended).into()]);
+    let issue = Episode::new("alert-group").open();
+    let group =
+        IssueEvent { key: issue.key.with_labels(Labels::from_iter([("job", "db")])).with_group(content), ..issue };
+    let text = "text: '{{ range .Alerts }}{{ .Labels.instance }};{{ end }}'";
+    assert_eq!(slack_cause(text, &group), "a;");
+    assert_eq!(slack_cause(&format!("{text}, send_resolved: true"), &group), "a;b;");
 }
