@@ -1,4 +1,4 @@
-//! What a registry applied by name before sinks had a registration. Programs that register these names with
+//! Aliases and storm limits for standard names, kept for compatibility. Programs that register these names with
 //! `with_source` or `with_sink` rely on it. New sinks do not belong here.
 
 use tidegate_sink::Metadata;

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use async_trait::async_trait;
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, IssueState, Name, Notification, Severity};
 use tidegate_router::{Route, Selector};
-use tidegate_sink::{Delivery, Field, Fields, Outcome, Probe, Profile, Shape, Sink, SinkError};
+use tidegate_sink::{Delivery, Field, FieldValues, Outcome, Probe, Profile, Shape, Sink, SinkError};
 use tidegate_template::{FieldTemplate, MentionTemplate};
 
 /// The fields that an integration or a route sets, by key.
@@ -49,14 +49,14 @@ impl FieldSink {
         Self { sink, declared: declared.to_vec(), defaults, routes, text_mentions }
     }
 
-    fn render(&self, event: &Event) -> Fields {
+    fn render(&self, event: &Event) -> FieldValues {
         let issue = match event {
             Event::Issue(issue) => Cow::Borrowed(&**issue),
             Event::Notification(notification) => Cow::Owned(as_issue(notification)),
-            Event::Log(_) | Event::Metric(_) => return Fields::new(),
+            Event::Log(_) | Event::Metric(_) => return FieldValues::new(),
         };
         let route = self.route(&issue);
-        let mut fields = Fields::new();
+        let mut fields = FieldValues::new();
         for Field { key, shape, .. } in &self.declared {
             let mut values = route.into_iter().chain([&self.defaults]).filter_map(|templates| templates.get(key));
             fields = values.find_map(|value| value.render(key, &issue, fields.clone())).unwrap_or(fields);
@@ -78,9 +78,33 @@ impl FieldSink {
     }
 }
 
+/// Returns whether the issues of an integration can have different recipients.
+pub(crate) fn recipients_differ(
+    declared: &[Field],
+    defaults: &FieldTemplates,
+    routes: &[(Route, FieldTemplates)],
+) -> bool {
+    declared.iter().filter(|field| field.selects_recipients).any(|field| {
+        let is_in_route = routes.iter().any(|(_, templates)| templates.contains_key(field.key));
+        is_in_route || defaults.get(field.key).is_some_and(Value::has_tags)
+    })
+}
+
 impl Value {
+    /// Returns whether a template has tags. A table of mentions by severity needs none.
+    fn has_tags(&self) -> bool {
+        let has_tags = |template: &FieldTemplate| template.literal().is_none();
+        match self {
+            Self::Text(template) => has_tags(template),
+            Self::List(templates) => templates.iter().any(has_tags),
+            Self::Map(table) => table.values().any(has_tags),
+            Self::Tables { tables, .. } => tables.iter().flat_map(BTreeMap::values).any(has_tags),
+            Self::Mentions(templates) => templates.iter().any(|(_, template)| !template.is_literal()),
+        }
+    }
+
     /// Adds the value to `fields`. Returns `None` if it has no usable result, so that the default applies.
-    fn render(&self, key: &'static str, issue: &IssueEvent, fields: Fields) -> Option<Fields> {
+    fn render(&self, key: &'static str, issue: &IssueEvent, fields: FieldValues) -> Option<FieldValues> {
         let render_table = |table: &TemplateTable| -> BTreeMap<String, String> {
             table.iter().filter_map(|(name, template)| Some((name.clone(), template.render(issue)?))).collect()
         };
@@ -132,7 +156,7 @@ impl Sink for FieldSink {
     }
 
     async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
-        let fields: Vec<Fields> = batch.iter().map(|delivery| self.render(&delivery.event)).collect();
+        let fields: Vec<FieldValues> = batch.iter().map(|delivery| self.render(&delivery.event)).collect();
         self.sink.deliver_with_fields(batch, &fields).await
     }
 

@@ -1,5 +1,5 @@
 use async_trait::async_trait;
-use tidegate_sink::{Delivery, Fields, Outcome, Probe, Profile, Rate, Sink, SinkError};
+use tidegate_sink::{Delivery, FieldValues, Outcome, Probe, Profile, Rate, Sink, SinkError};
 
 /// A sink with the `rate` and the `concurrency` of its integration.
 pub(crate) struct RateLimited {
@@ -25,7 +25,7 @@ impl Sink for RateLimited {
         self.sink.deliver(batch).await
     }
 
-    async fn deliver_with_fields(&self, batch: &[Delivery], fields: &[Fields]) -> Result<Vec<Outcome>, SinkError> {
+    async fn deliver_with_fields(&self, batch: &[Delivery], fields: &[FieldValues]) -> Result<Vec<Outcome>, SinkError> {
         self.sink.deliver_with_fields(batch, fields).await
     }
 
@@ -33,7 +33,7 @@ impl Sink for RateLimited {
         self.sink.probe().await
     }
 
-    fn preview_with_fields(&self, delivery: &Delivery, fields: &Fields) -> Result<String, SinkError> {
+    fn preview_with_fields(&self, delivery: &Delivery, fields: &FieldValues) -> Result<String, SinkError> {
         self.sink.preview_with_fields(delivery, fields)
     }
 

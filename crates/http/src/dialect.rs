@@ -5,7 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use http::{Request, Response};
-use tidegate_sink::{Delivery, Fields, Outcome, Probe, Profile, Receipt, SinkError};
+use tidegate_sink::{Delivery, FieldValues, Outcome, Probe, Profile, Receipt, SinkError};
 
 /// The protocol of a service, as a pure function from the responses so far to the next request or the outcome.
 ///
@@ -35,7 +35,7 @@ pub trait Dialect: Send + Sync {
     fn step_with_fields(
         &self,
         delivery: &Delivery,
-        fields: &Fields,
+        fields: &FieldValues,
         responses: &[Response<Bytes>],
         now: DateTime<Utc>,
     ) -> Result<Step, SinkError> {
@@ -150,7 +150,7 @@ macro_rules! forward {
             fn step_with_fields(
                 &self,
                 delivery: &Delivery,
-                fields: &Fields,
+                fields: &FieldValues,
                 responses: &[Response<Bytes>],
                 now: DateTime<Utc>,
             ) -> Result<Step, SinkError> {

@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use http::{Method, Request, Response, StatusCode};
 use tidegate_base::{Clock, SystemClock};
-use tidegate_sink::{Delivery, Fields, Outcome, Probe, Profile, Sink, SinkError, SinkErrorKind};
+use tidegate_sink::{Delivery, FieldValues, Outcome, Probe, Profile, Sink, SinkError, SinkErrorKind};
 
 use crate::{Dialect, Harmless, ProbeStep, Progress, Step, Transport, preview};
 
@@ -64,7 +64,7 @@ impl<D: Dialect, T: Transport> HttpSink<D, T> {
         &self.dialect
     }
 
-    async fn deliver_one(&self, delivery: &Delivery, fields: &Fields) -> Outcome {
+    async fn deliver_one(&self, delivery: &Delivery, fields: &FieldValues) -> Outcome {
         let mut exchange = Exchange::new(&self.transport);
         loop {
             match self.dialect.step_with_fields(delivery, fields, &exchange.responses, self.clock.system_time()) {
@@ -164,8 +164,8 @@ impl<D: Dialect, T: Transport> Sink for HttpSink<D, T> {
         self.deliver_with_fields(batch, &[]).await
     }
 
-    async fn deliver_with_fields(&self, batch: &[Delivery], fields: &[Fields]) -> Result<Vec<Outcome>, SinkError> {
-        let none = Fields::new();
+    async fn deliver_with_fields(&self, batch: &[Delivery], fields: &[FieldValues]) -> Result<Vec<Outcome>, SinkError> {
+        let none = FieldValues::new();
         let mut outcomes = Vec::with_capacity(batch.len());
         for (index, delivery) in batch.iter().enumerate() {
             let outcome = self.deliver_one(delivery, fields.get(index).unwrap_or(&none)).await;
@@ -190,10 +190,10 @@ impl<D: Dialect, T: Transport> Sink for HttpSink<D, T> {
     }
 
     fn preview(&self, delivery: &Delivery) -> Result<String, SinkError> {
-        self.preview_with_fields(delivery, &Fields::new())
+        self.preview_with_fields(delivery, &FieldValues::new())
     }
 
-    fn preview_with_fields(&self, delivery: &Delivery, fields: &Fields) -> Result<String, SinkError> {
+    fn preview_with_fields(&self, delivery: &Delivery, fields: &FieldValues) -> Result<String, SinkError> {
         Ok(match self.dialect.step_with_fields(delivery, fields, &[], self.clock.system_time())? {
             Step::Send { request, .. } => preview(&request),
             Step::Done(Outcome::Rejected(reason)) => format!("The sink would send nothing: {reason}."),

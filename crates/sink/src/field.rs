@@ -20,6 +20,8 @@ pub struct Field {
     pub expected: &'static str,
     #[doc(hidden)]
     pub is_setting: bool,
+    #[doc(hidden)]
+    pub selects_recipients: bool,
 }
 
 /// The type of a [`Field`].
@@ -61,7 +63,7 @@ impl Field {
 
     /// Declares the mentions of a chat: a template, or a table of templates by severity.
     ///
-    /// `find` returns the byte ranges of the mentions in a text, in order. The value is a [list](Fields::list) of the
+    /// `find` returns the byte ranges of the mentions in a text, in order. The value is a [list](FieldValues::list) of the
     /// mentions that are written in this template or in those of the texts. A variable cannot add one.
     pub fn mentions(key: &'static str, expected: &'static str, find: fn(&str) -> Vec<Range<usize>>) -> Self {
         Self::new(key, expected, Shape::Mentions { find })
@@ -73,14 +75,21 @@ impl Field {
         self
     }
 
+    /// Declares that the value decides who is notified. If it differs between issues, the integration has no storm limit by
+    /// default, because its one digest would not reach the recipients of the issues in it.
+    pub fn for_recipients(mut self) -> Self {
+        self.selects_recipients = true;
+        self
+    }
+
     fn new(key: &'static str, expected: &'static str, shape: Shape) -> Self {
-        Self { key, shape, expected, is_setting: false }
+        Self { key, shape, expected, is_setting: false, selects_recipients: false }
     }
 }
 
 /// The values of the [`Field`]s for one event. A field that is not set, is empty or has failed has no value.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Fields {
+pub struct FieldValues {
     values: BTreeMap<&'static str, Value>,
 }
 
@@ -92,7 +101,7 @@ enum Value {
     Tables(Vec<Table>),
 }
 
-impl Fields {
+impl FieldValues {
     /// Creates a set without values.
     pub const fn new() -> Self {
         Self { values: BTreeMap::new() }

@@ -55,7 +55,7 @@ pub use delivery::{Delivery, DeliveryId, DeliveryNamespace, Receipt, ReceiptErro
 pub use error::{SinkError, SinkErrorKind};
 #[doc(hidden)]
 pub use field::Shape;
-pub use field::{Field, Fields};
+pub use field::{Field, FieldValues};
 pub use function::{SinkFn, sink_fn};
 pub use outcome::{Outcome, Probe, Reason};
 pub use profile::{EventKinds, Keeps, Profile, Rate};

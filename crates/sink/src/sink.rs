@@ -3,7 +3,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use tidegate_event::Event;
 
-use crate::{Delivery, Fields, Outcome, Probe, Profile, SinkError};
+use crate::{Delivery, FieldValues, Outcome, Probe, Profile, SinkError};
 
 /// A destination for events, such as a chat channel, an alerting service or a metrics database.
 #[async_trait]
@@ -25,7 +25,7 @@ pub trait Sink: Send + Sync {
     ///
     /// # Errors
     /// If the whole batch failed.
-    async fn deliver_with_fields(&self, batch: &[Delivery], fields: &[Fields]) -> Result<Vec<Outcome>, SinkError> {
+    async fn deliver_with_fields(&self, batch: &[Delivery], fields: &[FieldValues]) -> Result<Vec<Outcome>, SinkError> {
         let _ = fields;
         self.deliver(batch).await
     }
@@ -58,7 +58,7 @@ pub trait Sink: Send + Sync {
     ///
     /// # Errors
     /// If the sink cannot create its request.
-    fn preview_with_fields(&self, delivery: &Delivery, fields: &Fields) -> Result<String, SinkError> {
+    fn preview_with_fields(&self, delivery: &Delivery, fields: &FieldValues) -> Result<String, SinkError> {
         let _ = fields;
         self.preview(delivery)
     }
@@ -74,7 +74,7 @@ impl<T: Sink + ?Sized> Sink for Box<T> {
         (**self).deliver(batch).await
     }
 
-    async fn deliver_with_fields(&self, batch: &[Delivery], fields: &[Fields]) -> Result<Vec<Outcome>, SinkError> {
+    async fn deliver_with_fields(&self, batch: &[Delivery], fields: &[FieldValues]) -> Result<Vec<Outcome>, SinkError> {
         (**self).deliver_with_fields(batch, fields).await
     }
 
@@ -86,7 +86,7 @@ impl<T: Sink + ?Sized> Sink for Box<T> {
         (**self).preview(delivery)
     }
 
-    fn preview_with_fields(&self, delivery: &Delivery, fields: &Fields) -> Result<String, SinkError> {
+    fn preview_with_fields(&self, delivery: &Delivery, fields: &FieldValues) -> Result<String, SinkError> {
         (**self).preview_with_fields(delivery, fields)
     }
 }
@@ -101,7 +101,7 @@ impl<T: Sink + ?Sized> Sink for Arc<T> {
         (**self).deliver(batch).await
     }
 
-    async fn deliver_with_fields(&self, batch: &[Delivery], fields: &[Fields]) -> Result<Vec<Outcome>, SinkError> {
+    async fn deliver_with_fields(&self, batch: &[Delivery], fields: &[FieldValues]) -> Result<Vec<Outcome>, SinkError> {
         (**self).deliver_with_fields(batch, fields).await
     }
 
@@ -113,7 +113,7 @@ impl<T: Sink + ?Sized> Sink for Arc<T> {
         (**self).preview(delivery)
     }
 
-    fn preview_with_fields(&self, delivery: &Delivery, fields: &Fields) -> Result<String, SinkError> {
+    fn preview_with_fields(&self, delivery: &Delivery, fields: &FieldValues) -> Result<String, SinkError> {
         (**self).preview_with_fields(delivery, fields)
     }
 }

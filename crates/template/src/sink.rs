@@ -2,7 +2,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use tidegate_event::Event;
-use tidegate_sink::{Delivery, Fields, Outcome, Probe, Profile, Sink, SinkError};
+use tidegate_sink::{Delivery, FieldValues, Outcome, Probe, Profile, Sink, SinkError};
 
 use crate::Templates;
 
@@ -35,7 +35,7 @@ impl<S: Sink> Sink for Templated<S> {
         self.sink.deliver(&rendered).await
     }
 
-    async fn deliver_with_fields(&self, batch: &[Delivery], fields: &[Fields]) -> Result<Vec<Outcome>, SinkError> {
+    async fn deliver_with_fields(&self, batch: &[Delivery], fields: &[FieldValues]) -> Result<Vec<Outcome>, SinkError> {
         let rendered: Vec<Delivery> = batch.iter().map(|delivery| self.render(delivery)).collect();
         self.sink.deliver_with_fields(&rendered, fields).await
     }
@@ -44,7 +44,7 @@ impl<S: Sink> Sink for Templated<S> {
         self.sink.probe().await
     }
 
-    fn preview_with_fields(&self, delivery: &Delivery, fields: &Fields) -> Result<String, SinkError> {
+    fn preview_with_fields(&self, delivery: &Delivery, fields: &FieldValues) -> Result<String, SinkError> {
         self.sink.preview_with_fields(&self.render(delivery), fields)
     }
 

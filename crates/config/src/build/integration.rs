@@ -11,7 +11,7 @@ use tidegate_template::{TemplateError, Templates};
 
 use super::{Builder, Names, fields, routes};
 use crate::credential;
-use crate::field_sink::FieldSink;
+use crate::field_sink::{FieldSink, recipients_differ};
 use crate::keys::INTEGRATION;
 use crate::rate_limited::RateLimited;
 use crate::read::text_of;
@@ -89,7 +89,9 @@ impl Builder<'_> {
             return None;
         };
         kind.clone_into(&mut section.kind);
-        let storm_limit = new_issues.unwrap_or(entry.metadata.storm_limit);
+        // One digest cannot notify the recipients of all its issues.
+        let has_one_audience = !recipients_differ(declared, &field_templates, &routes);
+        let storm_limit = new_issues.unwrap_or(if has_one_audience { entry.metadata.storm_limit } else { 0 });
         if storm_limit > 0 {
             policy = policy.with_new_issues_per_minute(storm_limit.into());
         }

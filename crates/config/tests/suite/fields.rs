@@ -11,12 +11,12 @@ use tidegate_config::{Config, Registry};
 use tidegate_event::{
     EpisodeId, Event, GroupContent, IssueEvent, IssueKey, IssueState, Labels, Notification, Origin, Resource, Severity,
 };
-use tidegate_sink::{Delivery, DeliveryId, Fields, Outcome, Probe, Profile, Registration, Sink, SinkError};
+use tidegate_sink::{Delivery, DeliveryId, FieldValues, Outcome, Probe, Profile, Registration, Sink, SinkError};
 
 #[derive(Clone)]
 struct Recorder {
     profile: Profile,
-    received: Arc<Mutex<Vec<Fields>>>,
+    received: Arc<Mutex<Vec<FieldValues>>>,
 }
 
 #[async_trait]
@@ -29,7 +29,7 @@ impl Sink for Recorder {
         panic!("the fields were dropped")
     }
 
-    async fn deliver_with_fields(&self, _: &[Delivery], fields: &[Fields]) -> Result<Vec<Outcome>, SinkError> {
+    async fn deliver_with_fields(&self, _: &[Delivery], fields: &[FieldValues]) -> Result<Vec<Outcome>, SinkError> {
         self.received.lock().unwrap().extend_from_slice(fields);
         Ok(vec![Outcome::Accepted(None)])
     }
@@ -40,7 +40,7 @@ impl Sink for Recorder {
 }
 
 /// Returns the values that a sink with the fields of Slack, PagerDuty and Opsgenie receives.
-fn fields(keys: &str, event: impl Into<Event>) -> Fields {
+fn fields(keys: &str, event: impl Into<Event>) -> FieldValues {
     #[derive(Deserialize)]
     struct Keys {
         #[serde(rename = "channel")]
@@ -196,4 +196,23 @@ details = { page = "{{ external_url }}/issues" }
     let preview = plan.integrations()[0].integration().sink().preview(&delivery).unwrap();
     assert!(preview.contains(r#""page": "https://tidegate.example.com/issues""#), "{preview}");
     assert!(preview.contains(r#""summary": "changed""#), "{preview}");
+}
+
+#[test]
+fn an_integration_with_several_audiences_has_no_storm_limit_by_default() {
+    let policy = |keys: &str| {
+        let text = format!(
+            "[[integration]]\nname = 'ops'\nsink = 'slack'\nwebhook_url = 'https://hooks.slack.com/services/x'\n{keys}"
+        );
+        let plan = Config::parse("tidegate.toml", text).unwrap().build(&Registry::standard()).unwrap();
+        format!("{:?}", plan.integrations()[0].integration().policy())
+    };
+    for (keys, limit) in [
+        ("channel = '#ops'\nmention = { critical = '<!here>' }", "Some(10)"),
+        ("channel = '#{{ labels.team }}'", "None"),
+        ("[[integration.route]]\nmatch = 'team=db'\nmention = '<!here>'", "None"),
+        ("channel = '#{{ labels.team }}'\nnew_issues_per_minute = 5", "Some(5)"),
+    ] {
+        assert!(policy(keys).contains(&format!("new_issues_per_minute: {limit}")), "{keys}: {}", policy(keys));
+    }
 }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tidegate_event::{Event, IssueEvent, Severity};
 use tidegate_http::{Call, Step};
-use tidegate_sink::{Delivery, Fields, Outcome, Reason, Receipt, SinkError, SinkErrorKind};
+use tidegate_sink::{Delivery, FieldValues, Outcome, Reason, Receipt, SinkError, SinkErrorKind};
 
 use crate::response::{ChangeResponse, ChangeStatus, Classifier, Lookup};
 use crate::service::Flavor;
@@ -98,7 +98,7 @@ struct Results {
 #[derive(Debug)]
 pub(crate) struct Conversation<'a> {
     issue: &'a IssueEvent,
-    fields: &'a Fields,
+    fields: &'a FieldValues,
     /// The service rejected the alert with its responders.
     omits_responders: bool,
     alias: String,
@@ -119,7 +119,7 @@ pub(crate) struct Conversation<'a> {
 
 impl<'a> Conversation<'a> {
     /// Starts a conversation. Returns `None` for an event that is not an issue.
-    pub(crate) fn new(delivery: &'a Delivery, fields: &'a Fields, context: Context<'a>) -> Option<Self> {
+    pub(crate) fn new(delivery: &'a Delivery, fields: &'a FieldValues, context: Context<'a>) -> Option<Self> {
         let Event::Issue(issue) = &*delivery.event else { return None };
         let alias = issue.key.id();
         let receipt = delivery.prior.as_ref().and_then(|receipt| receipt.read::<AlertReceipt>().ok());

@@ -6,7 +6,7 @@ use chrono::{DateTime, Utc};
 use http::Response;
 use tidegate_base::{Revealed, Secret};
 use tidegate_http::{Dialect, ProbeStep, Step, reveal};
-use tidegate_sink::{Delivery, Fields, Outcome, Profile, Reason, SinkError};
+use tidegate_sink::{Delivery, FieldValues, Outcome, Profile, Reason, SinkError};
 
 use crate::conversation::{Context, Conversation, QUICK_POLLS};
 use crate::probe::probe;
@@ -45,13 +45,13 @@ impl Dialect for Opsgenie {
     }
 
     fn step(&self, delivery: &Delivery, responses: &[Response<Bytes>], now: DateTime<Utc>) -> Result<Step, SinkError> {
-        self.step_with_fields(delivery, &Fields::new(), responses, now)
+        self.step_with_fields(delivery, &FieldValues::new(), responses, now)
     }
 
     fn step_with_fields(
         &self,
         delivery: &Delivery,
-        fields: &Fields,
+        fields: &FieldValues,
         responses: &[Response<Bytes>],
         now: DateTime<Utc>,
     ) -> Result<Step, SinkError> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use tidegate_event::IssueEvent;
-use tidegate_sink::{Field, Fields};
+use tidegate_sink::{Field, FieldValues};
 
 const PRIORITY: &str = "priority";
 const RESPONDERS: &str = "responders";
@@ -16,7 +16,7 @@ pub(crate) fn declared() -> [Field; 3] {
     let responder = "a `type` (team, user, escalation or schedule) and one of `name`, `username`, `id`";
     [
         Field::checked_text(PRIORITY, "one of P1, P2, P3, P4, P5", |text| parse_priority(text).is_some()),
-        Field::tables(RESPONDERS, responder, is_responder),
+        Field::tables(RESPONDERS, responder, is_responder).for_recipients(),
         Field::list(TAGS),
     ]
 }
@@ -33,16 +33,16 @@ fn is_responder(table: &BTreeMap<String, String>) -> bool {
 }
 
 /// Returns the configured priority, or else that of the severity.
-pub(crate) fn priority(issue: &IssueEvent, fields: &Fields) -> &'static str {
+pub(crate) fn priority(issue: &IssueEvent, fields: &FieldValues) -> &'static str {
     fields.text(PRIORITY).and_then(parse_priority).unwrap_or(crate::payload::priority(issue.severity))
 }
 
-pub(crate) fn responders(fields: &Fields) -> &[BTreeMap<String, String>] {
+pub(crate) fn responders(fields: &FieldValues) -> &[BTreeMap<String, String>] {
     let all = fields.tables(RESPONDERS);
     &all[..all.len().min(MAX_RESPONDERS)]
 }
 
 /// Returns the configured tags. One template can give several, separated by commas.
-pub(crate) fn tags(fields: &Fields) -> impl Iterator<Item = &str> {
+pub(crate) fn tags(fields: &FieldValues) -> impl Iterator<Item = &str> {
     fields.list(TAGS).iter().flat_map(|tags| tags.split(',')).map(str::trim)
 }

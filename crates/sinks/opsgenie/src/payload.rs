@@ -3,7 +3,7 @@
 use serde_json::{Map, Value, json};
 use tidegate_event::text::{self, cut, line};
 use tidegate_event::{IssueEvent, Reading, Severity, figure};
-use tidegate_sink::Fields;
+use tidegate_sink::FieldValues;
 
 use crate::fields;
 
@@ -27,7 +27,7 @@ const DETAIL: usize = 1_200;
 const READINGS: usize = 20;
 
 /// Returns the body that creates an alert. Fields that an update cannot set contain only constant values.
-pub(crate) fn create(issue: &IssueEvent, fields: &Fields) -> Value {
+pub(crate) fn create(issue: &IssueEvent, fields: &FieldValues) -> Value {
     let mut body = json!({
         "message": message(issue),
         "alias": issue.key.id(),
@@ -68,7 +68,7 @@ pub(crate) fn description(issue: &IssueEvent) -> String {
 }
 
 /// Returns the body of a note that updates an alert whose fields cannot be changed.
-pub(crate) fn note(issue: &IssueEvent, fields: &Fields) -> Value {
+pub(crate) fn note(issue: &IssueEvent, fields: &FieldValues) -> Value {
     let headline = format!("Now {} ({}): {}", issue.severity, fields::priority(issue, fields), message(issue));
     json!({ "source": SOURCE, "note": paragraphs([headline, description(issue)]) })
 }
@@ -98,7 +98,7 @@ pub(crate) fn priority(severity: Severity) -> &'static str {
     }
 }
 
-fn tags(issue: &IssueEvent, fields: &Fields) -> Vec<String> {
+fn tags(issue: &IssueEvent, fields: &FieldValues) -> Vec<String> {
     let cluster = issue.key.resource().cluster.as_deref().unwrap_or_default();
     let mut tags: Vec<String> = Vec::new();
     for tag in [SOURCE, issue.key.kind(), cluster].into_iter().chain(fields::tags(fields)) {

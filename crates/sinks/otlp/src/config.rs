@@ -136,7 +136,7 @@ impl fmt::Debug for OtlpConfig {
 
 /// Returns the registration of `sink = "otlp"`.
 pub fn registration() -> Registration<OtlpConfig> {
-    let keys = r#"source = ["logs", "metrics", "issues", "notifications"]
+    let keys = r#"source = ["logs", "issues", "notifications"]    # add "metrics" if the endpoint accepts them
 endpoint = {destination}
 # headers = { Authorization = { file = "otlp-authorization" } }
 "#;

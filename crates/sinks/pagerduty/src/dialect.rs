@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 use tidegate_base::{Revealed, Secret};
 use tidegate_event::{Event, Severity};
 use tidegate_http::{Call, Dialect, ProbeStep, Step, reveal};
-use tidegate_sink::{Delivery, Fields, Outcome, Probe, Profile, Reason, Receipt, SinkError, SinkErrorKind};
+use tidegate_sink::{Delivery, FieldValues, Outcome, Probe, Profile, Reason, Receipt, SinkError, SinkErrorKind};
 
 use crate::payload::{Detail, body, probe_body, resolve};
 use crate::response::{Reply, interpret};
@@ -56,13 +56,13 @@ impl Dialect for PagerDuty {
     }
 
     fn step(&self, delivery: &Delivery, responses: &[Response<Bytes>], now: DateTime<Utc>) -> Result<Step, SinkError> {
-        self.step_with_fields(delivery, &Fields::new(), responses, now)
+        self.step_with_fields(delivery, &FieldValues::new(), responses, now)
     }
 
     fn step_with_fields(
         &self,
         delivery: &Delivery,
-        fields: &Fields,
+        fields: &FieldValues,
         responses: &[Response<Bytes>],
         now: DateTime<Utc>,
     ) -> Result<Step, SinkError> {

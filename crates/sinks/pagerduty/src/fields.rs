@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value};
 use tidegate_event::text::{cut, line};
-use tidegate_sink::{Field, Fields};
+use tidegate_sink::{Field, FieldValues};
 
 use crate::payload::{Detail, LONG, NAME};
 
@@ -20,7 +20,7 @@ fn is_severity(text: &str) -> bool {
 }
 
 /// Sets the configured values in the body of a trigger event.
-pub(crate) fn apply(body: &mut Map<String, Value>, fields: &Fields, detail: Detail) {
+pub(crate) fn apply(body: &mut Map<String, Value>, fields: &FieldValues, detail: Detail) {
     let Some(payload) = body.get_mut("payload") else { return };
     if let Some(severity) = fields.text(SEVERITY).filter(|text| is_severity(text)) {
         payload[SEVERITY] = severity.to_ascii_lowercase().into();

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tidegate_base::setting::{SettingError, SettingErrorKind};
-use tidegate_sink::{Delivery, Field, Fields};
+use tidegate_sink::{Delivery, Field, FieldValues};
 
 /// The longest name of a channel, in characters.
 const MAX_NAME: usize = 80;
@@ -15,7 +15,7 @@ const KEY: &str = "channel";
 
 pub(crate) fn field() -> Field {
     let expected = "the ID of a channel, such as \"C0123456789\", or its name, such as \"#ops\"";
-    Field::checked_text(KEY, expected, |text| as_channel_id(text).is_some()).with_setting()
+    Field::checked_text(KEY, expected, |text| as_channel_id(text).is_some()).with_setting().for_recipients()
 }
 
 /// Converts a value of `channel` to one of `channel_id`, which needs the `#`. Returns `None` for a template.
@@ -25,9 +25,13 @@ pub(crate) fn as_channel_id(text: &str) -> Option<String> {
 }
 
 /// Returns the value of `channel` for a delivery. After the first message, it is `in_receipt`, so that an issue stays in
-/// its channel.
-pub(crate) fn selected(delivery: &Delivery, fields: &Fields, in_receipt: Option<String>) -> Option<String> {
-    if delivery.prior.is_some() { in_receipt } else { fields.text(KEY).map(str::to_owned) }
+/// its channel. Only a higher severity selects the channel again, because it may be meant for other people.
+pub(crate) fn selected(delivery: &Delivery, fields: &FieldValues, in_receipt: Option<String>) -> Option<String> {
+    if delivery.prior.is_some() && !delivery.raises_severity() {
+        in_receipt
+    } else {
+        fields.text(KEY).map(str::to_owned)
+    }
 }
 
 /// The channels that `channel` has selected, by name. Clones share them.

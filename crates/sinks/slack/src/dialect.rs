@@ -5,7 +5,7 @@ use chrono::{DateTime, Utc};
 use http::Response;
 use tidegate_base::Secret;
 use tidegate_http::{Call, Dialect, ProbeStep, Step, reveal};
-use tidegate_sink::{Delivery, Fields, Outcome, Probe, Profile, Reason, SinkError, SinkErrorKind};
+use tidegate_sink::{Delivery, FieldValues, Outcome, Probe, Profile, Reason, SinkError, SinkErrorKind};
 
 use crate::channel::{Channel, Channels};
 use crate::exchange::{Bot, Exchange, with_form};
@@ -45,13 +45,13 @@ impl Dialect for Slack {
     }
 
     fn step(&self, delivery: &Delivery, responses: &[Response<Bytes>], now: DateTime<Utc>) -> Result<Step, SinkError> {
-        self.step_with_fields(delivery, &Fields::new(), responses, now)
+        self.step_with_fields(delivery, &FieldValues::new(), responses, now)
     }
 
     fn step_with_fields(
         &self,
         delivery: &Delivery,
-        fields: &Fields,
+        fields: &FieldValues,
         responses: &[Response<Bytes>],
         now: DateTime<Utc>,
     ) -> Result<Step, SinkError> {

@@ -8,11 +8,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use tidegate_event::{Event, Severity};
 use tidegate_http::{Call, url_encoded};
-use tidegate_sink::{Delivery, Fields, Outcome, Receipt, SinkError, SinkErrorKind};
+use tidegate_sink::{Delivery, FieldValues, Outcome, Receipt, SinkError, SinkErrorKind};
 
 use crate::channel::{self, Channel, Channels};
 use crate::pace::Counted;
-use crate::payload::{Layout, Tag, edited_message, message, reply_text};
+use crate::payload::{Layout, Tag, edited_message, message, moved_message, reply_text};
 use crate::response::{
     Body, HistoryMessage, Method, Reply, has_invalid_cursor, interpret, refuses_token, shows_metadata,
 };
@@ -71,6 +71,8 @@ pub(crate) struct Bot<'a> {
 #[derive(Debug)]
 enum Action {
     Edit(MessageId),
+    /// Edit the message for the last time, before the issue is posted to another channel.
+    Leave(MessageId),
     /// Search the channel's history, from a cursor; empty for the first page.
     Search(String),
     Post,
@@ -81,7 +83,7 @@ enum Action {
 impl Action {
     fn method(&self) -> Method {
         match self {
-            Self::Edit(_) => Method::Update,
+            Self::Edit(_) | Self::Leave(_) => Method::Update,
             Self::Search(_) => Method::History,
             Self::Post | Self::Reply(_) => Method::Post,
         }
@@ -92,12 +94,14 @@ impl Action {
 #[derive(Debug)]
 pub(crate) struct Exchange<'a> {
     delivery: &'a Delivery,
-    fields: &'a Fields,
+    fields: &'a FieldValues,
     bot: Bot<'a>,
     /// The channel of the message, if it is not the default one.
     selected: Option<Channel>,
     /// The selected channel, after Slack has refused it.
     refused: Option<Channel>,
+    /// Whether a higher severity has selected another channel.
+    is_moving: bool,
     tag: Tag,
     now: DateTime<Utc>,
     action: Action,
@@ -118,7 +122,7 @@ impl<'a> Exchange<'a> {
     /// the sink does not support.
     pub(crate) fn new(
         delivery: &'a Delivery,
-        fields: &'a Fields,
+        fields: &'a FieldValues,
         bot: Bot<'a>,
         responses: usize,
         now: DateTime<Utc>,
@@ -127,12 +131,16 @@ impl<'a> Exchange<'a> {
         let prior = MessageId::prior(delivery);
         let selected =
             channel::selected(delivery, fields, prior.selected.clone()).and_then(|name| bot.channels.get(&name));
+        let selected = selected.filter(|selected| selected.configured() != bot.channel.configured());
+        let is_other = selected.as_ref().map(Channel::configured) != prior.selected.as_deref();
+        let is_moving = delivery.raises_severity() && prior.is_known() && is_other;
         let mut exchange = Self {
             delivery,
             fields,
             bot,
-            selected: selected.filter(|selected| selected.configured() != bot.channel.configured()),
+            selected,
             refused: None,
+            is_moving,
             tag,
             now,
             action: Action::Post,
@@ -143,7 +151,9 @@ impl<'a> Exchange<'a> {
             called: Vec::new(),
             responses,
         };
-        if prior.is_known() {
+        if is_moving {
+            exchange.action = Action::Leave(prior);
+        } else if prior.is_known() {
             if !exchange.channel().has_id() {
                 exchange.channel().set_id(&prior.channel);
             }
@@ -161,6 +171,11 @@ impl<'a> Exchange<'a> {
         let reply = interpret(method, response, self.bot.token, self.now);
         match (&mut self.action, reply) {
             (Action::Search(_), reply) => self.handle_search(reply, response).map(|()| None),
+            // The new channel is notified even if the old message cannot be edited.
+            (Action::Leave(_), _) => {
+                self.action = Action::Post;
+                Ok(None)
+            }
             (Action::Edit(id), Reply::Ok(_)) if needs_reply(self.delivery, self.bot.updates) => {
                 self.action = Action::Reply(id.clone());
                 Ok(None)
@@ -320,6 +335,12 @@ impl<'a> Exchange<'a> {
         let call = |path| Call::post(self.bot.endpoint, path).with_bearer(self.bot.token);
         let call = match &self.action {
             Action::Edit(id) => call("/chat.update").with_json(&self.edit(id)),
+            Action::Leave(id) => {
+                let mut body = moved_message(&self.delivery.event, self.channel().configured());
+                body.insert("channel".to_owned(), id.channel.clone().into());
+                body.insert("ts".to_owned(), id.ts.clone().into());
+                call("/chat.update").with_json(&body)
+            }
             Action::Search(cursor) => {
                 let mut fields = search_fields(&self.channel().id_or_name(), &self.tag, self.now);
                 if !cursor.is_empty() {
@@ -345,7 +366,7 @@ impl<'a> Exchange<'a> {
         let prior = MessageId::prior(self.delivery);
         let progress = match &self.action {
             // If the retry finds the message and the severity has risen since, an edit is not enough.
-            Action::Post if !prior.is_known() => {
+            Action::Post if !prior.is_known() || self.is_moving => {
                 MessageId { severity: Some(severity(&self.delivery.event)?), ..MessageId::default() }
             }
             Action::Reply(id) => MessageId { severity: prior.severity, unconfirmed_reply: true, ..id.clone() },
@@ -397,7 +418,7 @@ fn is_temporary(error: &SinkError) -> bool {
     matches!(error.kind(), SinkErrorKind::Unavailable | SinkErrorKind::Unconfirmed | SinkErrorKind::Unreachable)
 }
 
-fn severity(event: &Event) -> Option<Severity> {
+pub(crate) fn severity(event: &Event) -> Option<Severity> {
     if let Event::Issue(issue) = event { Some(issue.severity) } else { None }
 }
 

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use serde_json::{Map, Value};
-use tidegate_sink::{Field, Fields};
+use tidegate_sink::{Field, FieldValues};
 
 const KEY: &str = "mention";
 
@@ -14,7 +14,7 @@ const MAX_MENTIONS: usize = 20;
 pub(crate) fn field() -> Field {
     let expected = "<!channel>, <!here>, a user such as <@U0123456789>, or a group such as <!subteam^S0123456789>, without \
                     variables";
-    Field::mentions(KEY, expected, find)
+    Field::mentions(KEY, expected, find).for_recipients()
 }
 
 fn find(text: &str) -> Vec<Range<usize>> {
@@ -38,9 +38,9 @@ fn is_mention(text: &str) -> bool {
 
 /// Adds the mentions to the body of a message or a reply.
 ///
-/// A mention from a template of the texts stays in its position. The headline gets those that it lacks, because Slack may
-/// not notify people about a mention in an attachment, and long texts are cut.
-pub(crate) fn add(body: &mut Map<String, Value>, fields: &Fields) {
+/// A mention from a template of the texts stays in its position. Mentions that are missing from the headline are
+/// added to it, because Slack may not notify people about a mention in an attachment, and long texts are cut.
+pub(crate) fn add(body: &mut Map<String, Value>, fields: &FieldValues) {
     let mentions = fields.list(KEY).iter().take(MAX_MENTIONS);
     for mention in mentions.rev() {
         let escaped = mention.replace('<', "&lt;").replace('>', "&gt;");

@@ -81,6 +81,13 @@ pub(crate) fn edited_message(event: &Event, layout: Layout) -> Option<Map<String
     Some(body(event, &layout.message(event)?, layout, false))
 }
 
+/// Returns the body of the last edit of a message whose issue continues in another channel.
+pub(crate) fn moved_message(event: &Event, channel: &str) -> Map<String, Value> {
+    let title = Layout::Plain.message(event).map(|message| message.title).unwrap_or_default();
+    let text = format!("Moved to {}: {title}", text::line_escaped(channel, PLAIN_TEXT, escape_html));
+    Map::from_iter([("text".into(), text.into()), ("blocks".into(), json!([])), ("attachments".into(), json!([]))])
+}
+
 /// A body always has all fields, because an edit leaves missing ones unchanged.
 fn body(event: &Event, message: &Message, layout: Layout, maybe_duplicate: bool) -> Map<String, Value> {
     let (text, blocks, attachments) = match layout {

@@ -5,11 +5,12 @@ use chrono::{DateTime, Utc};
 use http::{Response, StatusCode};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
+use tidegate_event::Severity;
 use tidegate_http::{Call, ProbeStep, Step};
-use tidegate_sink::{Delivery, Fields, Outcome, Probe, SinkError, SinkErrorKind};
+use tidegate_sink::{Delivery, FieldValues, Outcome, Probe, SinkError, SinkErrorKind};
 
 use crate::dialect::unsupported;
-use crate::exchange::receipt;
+use crate::exchange::{receipt, severity};
 use crate::pace::Counted;
 use crate::payload::{Layout, message};
 use crate::response::{Method, Reply, describe, interpret_webhook};
@@ -22,6 +23,9 @@ struct Posted {
     /// The value of `channel`, if the message is not in the channel of the webhook.
     #[serde(skip_serializing_if = "Option::is_none")]
     selected: Option<String>,
+    /// The severity of an issue. [`Delivery::raises_severity`] reads it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    severity: Option<Severity>,
     /// Always true. With a receipt, the next message of the issue is not marked as a possible duplicate.
     #[serde(rename = "told")]
     is_posted: bool,
@@ -30,7 +34,7 @@ struct Posted {
 pub(crate) fn step(
     url: &str,
     delivery: &Delivery,
-    fields: &Fields,
+    fields: &FieldValues,
     responses: &[Response<Bytes>],
     now: DateTime<Utc>,
 ) -> Result<Step, SinkError> {
@@ -43,7 +47,11 @@ pub(crate) fn step(
         match interpret_webhook(response, url, now) {
             Reply::Ok(_) => {
                 let reason = maybe_duplicate.then_some("a webhook cannot search for an earlier copy");
-                let receipt = receipt(&Posted { selected, is_posted: true }, reason, refused.as_deref());
+                let receipt = receipt(
+                    &Posted { selected, severity: severity(&delivery.event), is_posted: true },
+                    reason,
+                    refused.as_deref(),
+                );
                 return Ok(Step::Done(Outcome::Accepted(receipt)));
             }
             Reply::InvalidLayout(_) if layout == Layout::Blocks => layout = Layout::Plain,

@@ -8,8 +8,8 @@ use tidegate_sink::{Registration, Setup};
 
 use crate::Teams;
 
-/// Half of the usual limit, because a workflow posts only five messages a minute.
-const STORM_LIMIT: u16 = 5;
+/// The sink sends only three cards a minute. With more new issues, its queue would grow.
+const STORM_LIMIT: u16 = 3;
 
 /// Settings of a Microsoft Teams sink, as in a configuration file. Requires `webhook_url`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]

@@ -124,6 +124,11 @@ impl MentionTemplate {
         Ok(Self { template: FieldTemplate::new(name, &marked)?, mentions })
     }
 
+    /// Returns whether the template has no tags.
+    pub fn is_literal(&self) -> bool {
+        self.template.literal().is_some()
+    }
+
     /// Returns whether the template contains a mention.
     pub fn has_mentions(&self) -> bool {
         !self.mentions.is_empty()

@@ -26,7 +26,7 @@ fn texts_keep_the_documented_limits() {
     let with_guide = with_guide.with_guide(Guide::page(&format!("https://{}", "a".repeat(492))).expect("valid"));
     assert!(description(&with_guide).contains("\n\nGuide: https://"));
     for issue in [longest, with_command, with_guide] {
-        let body = create(&issue, &Fields::new());
+        let body = create(&issue, &FieldValues::new());
         let text = |name: &str| width(body[name].as_str().unwrap_or_default());
         for (name, limit) in
             [("message", 130), ("alias", 512), ("description", 15_000), ("entity", 512), ("source", 100)]
@@ -34,11 +34,11 @@ fn texts_keep_the_documented_limits() {
             assert!((1..=limit).contains(&text(name)), "{name}: {}", text(name));
         }
         assert!(body["tags"].as_array().is_some_and(|tags| tags.len() <= 20));
-        assert!(tags(&issue, &Fields::new()).iter().all(|tag| width(tag) <= 50));
+        assert!(tags(&issue, &FieldValues::new()).iter().all(|tag| width(tag) <= 50));
         let details: usize = details(&issue).iter().map(|(name, value)| width(name) + width(&value.to_string())).sum();
         assert!(details <= 8_000, "{details}");
         let closed = IssueEvent { state: IssueState::Closed, ..issue.clone() };
-        for body in [note(&issue, &Fields::new()), close(&closed)] {
+        for body in [note(&issue, &FieldValues::new()), close(&closed)] {
             assert!(width(body["note"].as_str().unwrap_or_default()) <= 25_000);
         }
         assert!(description(&issue).contains('…') && message(&issue).ends_with('…'));
@@ -50,7 +50,7 @@ fn an_issue_without_texts_has_a_headline_and_no_empty_fields() {
     let issue = Episode::of(IssueKey::new("", Resource::new()), sample::episode(1)).open();
     let issue = IssueEvent { summary: " \n".into(), cause: "\0".into(), remedy: "".into(), evidence: vec![], ..issue };
     assert_eq!(message(&issue), "Issue without a summary");
-    let body = create(&issue, &Fields::new());
+    let body = create(&issue, &FieldValues::new());
     assert!(body.get("entity").is_none(), "{body}");
     assert_eq!(body["tags"], json!(["tidegate"]));
     assert!(!description(&issue).contains("What to do") && !description(&issue).contains("\n\n\n"));

@@ -4,14 +4,14 @@ use bytes::Bytes;
 use http::Response;
 use serde_json::{Value, json};
 use tidegate_http::{Dialect as _, Step};
-use tidegate_sink::{Delivery, Fields, Outcome};
+use tidegate_sink::{Delivery, FieldValues, Outcome};
 use tidegate_testkit::sample::{self, Episode};
 
 use crate::common::{self, applied, delivered_before, now, opsgenie, queued, response};
 
 fn step(delivery: &Delivery, responses: &[Response<Bytes>]) -> Step {
     let team = [("type", "team"), ("name", "dba")].map(|(key, value)| (key.to_owned(), value.to_owned()));
-    let fields = Fields::new().with_text("priority", "p1").with_list("tags", ["eu, orders,db"]);
+    let fields = FieldValues::new().with_text("priority", "p1").with_list("tags", ["eu, orders,db"]);
     let fields = fields.with_tables("responders", vec![team.into()]);
     opsgenie().step_with_fields(delivery, &fields, responses, now()).expect("a step")
 }

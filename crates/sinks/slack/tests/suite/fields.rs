@@ -5,28 +5,28 @@ use http::Response;
 use serde_json::{Value, json};
 use tidegate_event::{IssueEvent, Severity};
 use tidegate_http::{Dialect as _, Step};
-use tidegate_sink::{Delivery, Fields, Outcome, Receipt};
+use tidegate_sink::{Delivery, FieldValues, Outcome, Receipt};
 use tidegate_sink_slack::Slack;
 use tidegate_testkit::sample::{self, Episode};
 
 use crate::common::{CHANNEL, bot, error, now, ok, response, webhook};
 
-fn body(slack: &Slack, delivery: &Delivery, fields: &Fields, responses: &[Response<Bytes>]) -> Value {
+fn body(slack: &Slack, delivery: &Delivery, fields: &FieldValues, responses: &[Response<Bytes>]) -> Value {
     match slack.step_with_fields(delivery, fields, responses, now()) {
         Ok(Step::Send { request, .. }) => serde_json::from_slice(request.body()).expect("JSON"),
         other => panic!("no request: {other:?}"),
     }
 }
 
-fn receipt(slack: &Slack, delivery: &Delivery, fields: &Fields, responses: &[Response<Bytes>]) -> Receipt {
+fn receipt(slack: &Slack, delivery: &Delivery, fields: &FieldValues, responses: &[Response<Bytes>]) -> Receipt {
     match slack.step_with_fields(delivery, fields, responses, now()) {
         Ok(Step::Done(Outcome::Accepted(Some(receipt)))) => receipt,
         other => panic!("no receipt: {other:?}"),
     }
 }
 
-fn channel(name: &str) -> Fields {
-    Fields::new().with_text("channel", name)
+fn channel(name: &str) -> FieldValues {
+    FieldValues::new().with_text("channel", name)
 }
 
 fn plain(status: u16, code: &'static str) -> Response<Bytes> {
@@ -85,7 +85,7 @@ fn a_refused_channel_falls_back_to_the_default() {
 #[test]
 fn only_the_configured_mentions_are_not_escaped() {
     let issue = IssueEvent { summary: "ask <@U1>, not <!channel>".to_owned(), ..sample::issue() };
-    let fields = Fields::new().with_list("mention", ["<!here>", "<@U1>", "<!here>"]);
+    let fields = FieldValues::new().with_list("mention", ["<!here>", "<@U1>", "<!here>"]);
     for slack in [bot(), webhook()] {
         let body = body(&slack, &sample::delivery(issue.clone()), &fields, &[]);
         assert_eq!(body["text"], "<!here> Warning: ask <@U1>, not &lt;!channel&gt;");
@@ -96,9 +96,29 @@ fn only_the_configured_mentions_are_not_escaped() {
 #[test]
 fn the_reply_about_a_higher_severity_has_the_mention() {
     let episode = Episode::new("disk-usage");
-    let prior = receipt(&bot(), &sample::delivery(episode.open()), &Fields::new(), &[ok("1.1")]);
+    let prior = receipt(&bot(), &sample::delivery(episode.open()), &FieldValues::new(), &[ok("1.1")]);
     let rise = sample::delivery(episode.update_at(Severity::Critical)).with_prior(prior);
-    let reply = body(&bot(), &rise, &Fields::new().with_list("mention", ["<!channel>"]), &[ok("1.1")]);
+    let reply = body(&bot(), &rise, &FieldValues::new().with_list("mention", ["<!channel>"]), &[ok("1.1")]);
     assert_eq!(reply["thread_ts"], "1.1");
     assert!(reply["text"].as_str().is_some_and(|text| text.starts_with("<!channel> ")), "{reply}");
+}
+
+#[test]
+fn a_higher_severity_moves_the_issue_to_its_channel() {
+    let episode = Episode::new("disk-usage");
+    let warning = sample::delivery(episode.update_at(Severity::Warning));
+    let critical = sample::delivery(episode.update_at(Severity::Critical));
+    let pager = channel("#pager");
+
+    let rise = critical.clone().with_prior(receipt(&bot(), &warning, &channel("#db"), &[posted_in_db()]));
+    let left = body(&bot(), &rise, &pager, &[]);
+    assert_eq!(left["channel"], "C0DB");
+    assert!(left["text"].as_str().expect("a text").starts_with("Moved to #pager: "), "{left}");
+    assert_eq!(body(&bot(), &rise, &pager, &[ok("1.1")])["channel"], "#pager");
+    let posted = response(200, &json!({ "ok": true, "channel": "C0PAGER", "ts": "2.2" }));
+    let close = sample::delivery(episode.close()).with_prior(receipt(&bot(), &rise, &pager, &[ok("1.1"), posted]));
+    assert_eq!(body(&bot(), &close, &pager, &[])["channel"], "C0PAGER");
+
+    let rise = critical.with_prior(receipt(&webhook(), &warning, &channel("#db"), &[plain(200, "ok")]));
+    assert_eq!(body(&webhook(), &rise, &pager, &[])["channel"], "#pager");
 }
