@@ -19,7 +19,7 @@ use crate::{channel, mention};
 /// The receipt of a message.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
-struct Posted {
+struct WebhookReceipt {
     /// The value of `channel`, if the message is not in the channel of the webhook.
     #[serde(skip_serializing_if = "Option::is_none")]
     selected: Option<String>,
@@ -39,7 +39,7 @@ pub(crate) fn step(
     now: DateTime<Utc>,
 ) -> Result<Step, SinkError> {
     let maybe_duplicate = delivery.maybe_applied && delivery.prior.is_none();
-    let prior: Posted = delivery.prior.as_ref().and_then(|receipt| receipt.read().ok()).unwrap_or_default();
+    let prior: WebhookReceipt = delivery.prior.as_ref().and_then(|receipt| receipt.read().ok()).unwrap_or_default();
     let mut selected = channel::selected(delivery, fields, prior.selected);
     let mut refused = None;
     let mut layout = Layout::Blocks;
@@ -48,7 +48,7 @@ pub(crate) fn step(
             Reply::Ok(_) => {
                 let reason = maybe_duplicate.then_some("a webhook cannot search for an earlier copy");
                 let receipt = receipt(
-                    &Posted { selected, severity: severity(&delivery.event), is_posted: true },
+                    &WebhookReceipt { selected, severity: severity(&delivery.event), is_posted: true },
                     reason,
                     refused.as_deref(),
                 );
