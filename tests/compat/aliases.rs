@@ -32,6 +32,13 @@ fn units_of_the_configuration_keep_their_names() {
 }
 
 #[test]
+fn paths_of_the_configuration_keep_their_name() {
+    let path = tidegate_config::PathConfig::from(std::path::PathBuf::from("a"));
+    assert_eq!(path.get(), std::path::Path::new("a"));
+    assert_eq!(std::path::PathBuf::from(path), std::path::Path::new("a"));
+}
+
+#[test]
 fn the_testkit_keeps_its_clock_and_its_cluster() {
     use tidegate_testkit::kurrentdb::{Cluster, ClusterBuilder, Nodes, Recorded, Reply, State, Version, basic, get};
 

@@ -55,7 +55,6 @@ pub use mute_dates::MuteDates;
 pub use mute_window::{MuteSchedule, MuteWindow};
 pub use new_mute::NewMute;
 pub use notifications::{Notifications, load_notification};
-#[doc(hidden)]
 pub use pipeline::is_group;
 pub use pipeline::{Effects, Hold, Holds, Pipeline, Recipient, RecipientState, SavedGroups, Selection};
 pub use policy::Policy;

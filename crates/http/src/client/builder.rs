@@ -1,4 +1,5 @@
 use std::fmt;
+use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -39,6 +40,10 @@ pub struct HttpTransportBuilder {
     tls_peer: Option<&'static str>,
     follows_redirects: bool,
 }
+
+// The TLS configuration has trait objects without these bounds. The builder never calls them.
+impl UnwindSafe for HttpTransportBuilder {}
+impl RefUnwindSafe for HttpTransportBuilder {}
 
 #[derive(Clone)]
 enum Trust {

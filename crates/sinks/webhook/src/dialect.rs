@@ -1,4 +1,5 @@
 use std::fmt;
+use std::panic::{RefUnwindSafe, UnwindSafe};
 
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
@@ -31,6 +32,10 @@ pub struct Webhook {
     headers: Headers,
     format: Format,
 }
+
+// Templates have trait objects without these bounds. They do not change after they are compiled.
+impl UnwindSafe for Webhook {}
+impl RefUnwindSafe for Webhook {}
 
 impl Webhook {
     pub(crate) fn new(
