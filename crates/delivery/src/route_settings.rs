@@ -15,6 +15,7 @@ use tidegate_event::{Name, figure};
 /// | `group_wait` | [of the policy](crate::Policy::with_group_wait) | delay of the first message |
 /// | `group_interval` | none | delay of a message about a new member, of a close, and after a hold |
 /// | `repeat_interval` | never | time after which an open alert notifies again |
+/// | `escalate_after` | at once | time for which an issue must be open and not acknowledged before it is sent |
 /// | `send_resolved` | true | whether a close may send a new message |
 /// | `own_issues` | false | whether `group_by` and `group_wait` apply to tidegate's own issues too |
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -23,6 +24,7 @@ pub struct RouteSettings {
     group_wait: Option<Duration>,
     group_interval: Option<Duration>,
     repeat_interval: Option<Duration>,
+    escalate_after: Option<Duration>,
     send_resolved: Option<bool>,
     own_issues: Option<bool>,
 }
@@ -44,13 +46,21 @@ pub struct Timing {
     pub group_interval: Option<Duration>,
     /// The time after which an open alert notifies again.
     pub repeat_interval: Option<Duration>,
+    /// The time for which an issue must be open and not acknowledged before it is sent.
+    pub escalate_after: Duration,
     /// Whether a close may send a new message.
     pub send_resolved: bool,
 }
 
 impl Default for Timing {
     fn default() -> Self {
-        Self { group_wait: Duration::ZERO, group_interval: None, repeat_interval: None, send_resolved: true }
+        Self {
+            group_wait: Duration::ZERO,
+            group_interval: None,
+            repeat_interval: None,
+            escalate_after: Duration::ZERO,
+            send_resolved: true,
+        }
     }
 }
 
@@ -91,6 +101,12 @@ impl RouteSettings {
         self
     }
 
+    /// Sends an issue only if it is still open, not held and not acknowledged after this time. Zero sends it at once.
+    pub fn with_escalate_after(mut self, delay: Duration) -> Self {
+        self.escalate_after = Some(delay);
+        self
+    }
+
     /// Sets whether a close may send a new message. A message that can be edited shows the close in any case.
     pub fn with_send_resolved(mut self, sends: bool) -> Self {
         self.send_resolved = Some(sends);
@@ -121,6 +137,7 @@ impl RouteSettings {
             group_wait: self.group_wait.or(defaults.group_wait).unwrap_or(group_wait),
             group_interval: self.group_interval.or(defaults.group_interval),
             repeat_interval: self.repeat_interval.or(defaults.repeat_interval),
+            escalate_after: self.escalate_after.or(defaults.escalate_after).unwrap_or_default(),
             send_resolved: self.send_resolved.or(defaults.send_resolved).unwrap_or(true),
         }
     }
@@ -143,6 +160,7 @@ impl fmt::Display for RouteSettings {
             ("group_wait", self.group_wait.map(span)),
             ("group_interval", self.group_interval.map(span)),
             ("repeat_interval", self.repeat_interval.map(span)),
+            ("escalate_after", self.escalate_after.map(span)),
             ("send_resolved", self.send_resolved.map(|sends| sends.to_string())),
             ("own_issues", self.own_issues.map(|applies| applies.to_string())),
         ];
@@ -158,6 +176,7 @@ impl fmt::Display for Timing {
             group_wait: Some(self.group_wait),
             group_interval: self.group_interval,
             repeat_interval: self.repeat_interval,
+            escalate_after: Some(self.escalate_after).filter(|delay| !delay.is_zero()),
             send_resolved: Some(self.send_resolved),
             ..RouteSettings::new()
         };

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::{GroupContent, Guide, Labels, Name, Notice, Resource};
+use crate::{Acknowledgement, GroupContent, Guide, Labels, Name, Notice, Resource};
 
 /// The maximum length of an id: PagerDuty's `dedup_key` is the shortest field that holds it (255, Events API v2).
 const LONGEST: usize = 255;
@@ -26,10 +26,13 @@ struct Inner {
     digest: [u8; 16],
     annotations: Labels,
     // `IssueEvent` cannot hold the following fields, because programs create it with all its fields. They are not part of
-    // the identity, and only the group is stored.
+    // the identity, and only the group and the acknowledgement are in the JSON form.
     group: Option<Arc<GroupContent>>,
     guide: Option<Guide>,
     notice: Option<Notice>,
+    acknowledgement: Option<Arc<Acknowledgement>>,
+    /// The address of the page of the episode.
+    url: Option<Name>,
 }
 
 impl IssueKey {
@@ -71,6 +74,26 @@ impl IssueKey {
 
     pub(crate) fn notice(&self) -> Option<Notice> {
         self.inner.notice
+    }
+
+    pub(crate) fn with_acknowledgement(mut self, acknowledgement: Option<Acknowledgement>) -> Self {
+        if self.acknowledgement() != acknowledgement.as_ref() {
+            Arc::make_mut(&mut self.inner).acknowledgement = acknowledgement.map(Arc::new);
+        }
+        self
+    }
+
+    pub(crate) fn acknowledgement(&self) -> Option<&Acknowledgement> {
+        self.inner.acknowledgement.as_deref()
+    }
+
+    pub(crate) fn with_url(mut self, url: Option<Name>) -> Self {
+        Arc::make_mut(&mut self.inner).url = url;
+        self
+    }
+
+    pub(crate) fn url(&self) -> Option<&str> {
+        self.inner.url.as_deref()
     }
 
     pub(crate) fn with_guide(mut self, guide: Guide) -> Self {
@@ -235,6 +258,8 @@ struct Wire {
     annotations: Labels,
     #[serde(default)]
     group: Option<GroupContent>,
+    #[serde(default)]
+    acknowledgement: Option<Acknowledgement>,
 }
 
 #[derive(Serialize)]
@@ -248,6 +273,8 @@ struct WireRef<'a> {
     annotations: &'a Labels,
     #[serde(skip_serializing_if = "Option::is_none")]
     group: Option<&'a GroupContent>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    acknowledgement: Option<&'a Acknowledgement>,
     /// For readers that cannot compute the id. It is ignored when the key is read.
     id: String,
 }
@@ -255,14 +282,17 @@ struct WireRef<'a> {
 impl Serialize for IssueKey {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let Inner { kind, resource, labels, annotations, .. } = &*self.inner;
-        WireRef { kind, resource, labels, annotations, group: self.group(), id: self.id() }.serialize(serializer)
+        let acknowledgement = self.acknowledgement();
+        WireRef { kind, resource, labels, annotations, group: self.group(), acknowledgement, id: self.id() }
+            .serialize(serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for IssueKey {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let Wire { kind, resource, labels, annotations, group } = Wire::deserialize(deserializer)?;
+        let Wire { kind, resource, labels, annotations, group, acknowledgement } = Wire::deserialize(deserializer)?;
         let key = Self::new(kind, resource).with_labels(labels).with_annotations(annotations);
+        let key = key.with_acknowledgement(acknowledgement);
         Ok(group.into_iter().fold(key, Self::with_group))
     }
 }

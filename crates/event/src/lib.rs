@@ -35,6 +35,7 @@
 //! at most 255 bytes, so it fits PagerDuty's `dedup_key` (255) and Opsgenie's alias (512 characters).
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
+mod acknowledgement;
 mod control_plane;
 mod cursor;
 mod deprecated;
@@ -64,6 +65,7 @@ pub mod figure;
 pub mod text;
 pub mod time;
 
+pub use acknowledgement::Acknowledgement;
 pub use control_plane::ControlPlaneEvent;
 pub use cursor::Cursor;
 #[expect(deprecated, reason = "former names stay available")]

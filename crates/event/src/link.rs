@@ -6,11 +6,13 @@ use crate::address::Address;
 /// The longest address in bytes. Two of them must fit into the footer of a Slack message.
 const LONGEST: usize = 1_000;
 
+const DETAILS: &str = "Details";
+
 /// A link in an alert.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Link {
-    /// `Guide`, `Runbook` or `Source`.
+    /// `Details`, `Guide`, `Runbook` or `Source`.
     pub title: &'static str,
     /// An HTTP or HTTPS address. Blanks, quotes, `<`, `>`, `|` and everything but ASCII are percent-encoded.
     pub url: String,
@@ -37,13 +39,27 @@ impl Link {
 }
 
 impl IssueEvent {
-    /// Returns the links to the [guide](Self::guide_url), and to the annotations `runbook_url` and `generatorURL`.
+    /// Sets the address of the status page, to which [`url`](Self::url) is relative. The router does this for a delivery;
+    /// it is not part of the JSON form.
+    pub fn with_external_url(mut self, external_url: &str) -> Self {
+        let page = format!("{}/issues/{}", external_url.trim_end_matches('/'), self.episode);
+        self.key = self.key.with_url(Link::new(DETAILS, &page).map(|link| link.url.into()));
+        self
+    }
+
+    /// Returns the address of the page of this episode, if the router has an external URL.
+    pub fn url(&self) -> Option<&str> {
+        self.key.url()
+    }
+
+    /// Returns the links to the [page](Self::url), to the [guide](Self::guide_url), and to the annotations `runbook_url` and `generatorURL`.
     ///
     /// Addresses with more than 1,000 bytes, or with another scheme than HTTP and HTTPS, are left out.
     pub fn links(&self) -> Vec<Link> {
         let annotation = |title, name| Link::new(title, self.key.annotations().value(name)?);
         let guide = self.guide_url().map(|url| Link { title: "Guide", url });
-        [guide, annotation("Runbook", "runbook_url"), annotation("Source", Link::SOURCE)]
+        let page = self.url().map(|url| Link { title: DETAILS, url: url.to_owned() });
+        [page, guide, annotation("Runbook", "runbook_url"), annotation("Source", Link::SOURCE)]
             .into_iter()
             .flatten()
             .collect()

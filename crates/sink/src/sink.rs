@@ -3,7 +3,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use tidegate_event::Event;
 
-use crate::{Delivery, FieldValues, Outcome, Probe, Profile, SinkError};
+use crate::{Delivery, FieldValues, Listener, Outcome, Probe, Profile, SinkError};
 
 /// A destination for events, such as a chat channel, an alerting service or a metrics database.
 #[async_trait]
@@ -62,6 +62,12 @@ pub trait Sink: Send + Sync {
         let _ = fields;
         self.preview(delivery)
     }
+
+    /// Returns the listener for the responses of people, such as clicks on buttons. By default, there is none. A sink that
+    /// wraps another one must pass it on.
+    fn listener(&self) -> Option<Arc<dyn Listener>> {
+        None
+    }
 }
 
 #[async_trait]
@@ -89,6 +95,10 @@ impl<T: Sink + ?Sized> Sink for Box<T> {
     fn preview_with_fields(&self, delivery: &Delivery, fields: &FieldValues) -> Result<String, SinkError> {
         (**self).preview_with_fields(delivery, fields)
     }
+
+    fn listener(&self) -> Option<Arc<dyn Listener>> {
+        (**self).listener()
+    }
 }
 
 #[async_trait]
@@ -115,5 +125,9 @@ impl<T: Sink + ?Sized> Sink for Arc<T> {
 
     fn preview_with_fields(&self, delivery: &Delivery, fields: &FieldValues) -> Result<String, SinkError> {
         (**self).preview_with_fields(delivery, fields)
+    }
+
+    fn listener(&self) -> Option<Arc<dyn Listener>> {
+        (**self).listener()
     }
 }
