@@ -9,6 +9,7 @@
 //! | [`faults`] | sinks and stores that fail by script, seed or closure |
 //! | [`Crash`] | the end of a process at any await point, and its effect on the stores |
 //! | [`ManualClock`] | a clock that moves only when a test moves it |
+//! | [`TestResponder`] | the router for the tests of a listener |
 //! | `mock` | [mockall](https://docs.rs/mockall) mocks of all traits; feature `mock`, enabled by default |
 //! | [`sample`] | events and deliveries |
 //! | `server` | an HTTP server with injected faults, for the mocks of HTTP services; feature `server` |
@@ -105,6 +106,7 @@
 //! ```
 
 mod crash;
+mod responder;
 mod shared;
 
 #[cfg(feature = "acceptance")]
@@ -119,6 +121,7 @@ pub mod sample;
 pub mod server;
 
 pub use crash::{Crash, CrashingLog, CrashingState};
+pub use responder::TestResponder;
 pub use tidegate_base::ManualClock;
 #[cfg(feature = "kurrentdb")]
 pub use tidegate_mock_kurrentdb as kurrentdb;
