@@ -55,6 +55,7 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
     let storage = storage::read(&report, root);
     let status = builder.status();
     let guide = builder.guide_url().or(status.guide);
+    let external_url = Some(builder.external_url()).filter(|url| !url.is_empty());
     let intake_token = builder.intake_token();
     let heartbeat = builder.heartbeat();
     let mut alerts = None;
@@ -78,6 +79,7 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
         alerts,
         inhibit_rules,
         guide,
+        external_url,
         status: status.address,
         status_token: status.token,
         intake_token,

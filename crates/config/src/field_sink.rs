@@ -2,11 +2,12 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use async_trait::async_trait;
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, IssueState, Name, Notification, Severity};
 use tidegate_router::{Route, Selector};
-use tidegate_sink::{Delivery, Field, FieldValues, Outcome, Probe, Profile, Shape, Sink, SinkError};
+use tidegate_sink::{Delivery, Field, FieldValues, Listener, Outcome, Probe, Profile, Shape, Sink, SinkError};
 use tidegate_template::{FieldTemplate, MentionTemplate};
 
 /// The fields that an integration or a route sets, by key.
@@ -162,6 +163,10 @@ impl Sink for FieldSink {
 
     async fn probe(&self) -> Result<Probe, SinkError> {
         self.sink.probe().await
+    }
+
+    fn listener(&self) -> Option<Arc<dyn Listener>> {
+        self.sink.listener()
     }
 
     fn preview(&self, delivery: &Delivery) -> Result<String, SinkError> {

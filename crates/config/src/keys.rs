@@ -23,6 +23,7 @@ pub(crate) const INTEGRATION: &[&str] = &[
     "group_wait",
     "group_interval",
     "repeat_interval",
+    "escalate_after",
     "send_resolved",
     "own_issues",
     "route",

@@ -1,5 +1,7 @@
+use std::sync::Arc;
+
 use async_trait::async_trait;
-use tidegate_sink::{Delivery, FieldValues, Outcome, Probe, Profile, Rate, Sink, SinkError};
+use tidegate_sink::{Delivery, FieldValues, Listener, Outcome, Probe, Profile, Rate, Sink, SinkError};
 
 /// A sink with the `rate` and the `concurrency` of its integration.
 pub(crate) struct RateLimited {
@@ -31,6 +33,10 @@ impl Sink for RateLimited {
 
     async fn probe(&self) -> Result<Probe, SinkError> {
         self.sink.probe().await
+    }
+
+    fn listener(&self) -> Option<Arc<dyn Listener>> {
+        self.sink.listener()
     }
 
     fn preview_with_fields(&self, delivery: &Delivery, fields: &FieldValues) -> Result<String, SinkError> {

@@ -38,6 +38,7 @@ pub struct RouterBuilder {
     pub(crate) alerts: AlertSettings,
     pub(crate) inhibit_rules: Vec<InhibitRule>,
     pub(crate) guide: Option<Guide>,
+    pub(crate) external_url: Option<String>,
     /// The journal of state of format 1.
     pub(crate) journal: Option<Arc<dyn EventLog>>,
     pub(crate) bulk: Arc<dyn EventLog>,
@@ -61,6 +62,7 @@ impl Default for RouterBuilder {
             alerts: AlertSettings::default(),
             inhibit_rules: Vec::new(),
             guide: None,
+            external_url: None,
             journal: None,
             bulk: Arc::new(MemoryLog::bounded(BULK_BYTES)),
             state: Arc::new(MemoryState::new()),
@@ -153,6 +155,13 @@ impl RouterBuilder {
     /// It is not stored, so it also applies to the next events of issues that were open before the start.
     pub fn with_guide(mut self, guide: Guide) -> Self {
         self.guide = Some(guide);
+        self
+    }
+
+    /// Sets the HTTP or HTTPS address at which people reach the status page. Each alert then
+    /// [links](tidegate_event::IssueEvent::url) to the page of its episode. Default: none.
+    pub fn with_external_url(mut self, url: impl Into<String>) -> Self {
+        self.external_url = Some(url.into());
         self
     }
 

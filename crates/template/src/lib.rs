@@ -23,6 +23,9 @@
 //! | `state` | `open` or `closed` |
 //! | `cluster`, `node`, `part` | the affected resource; empty if it has none |
 //! | `id` | the ID of the issue, the same in each episode |
+//! | `episode` | the ID of this episode |
+//! | `url` | the URL of the page of this episode; empty if the router has no external URL |
+//! | `acknowledgement` | such as `Acknowledged by anna: restarting the node`; empty while there is none |
 //! | `guide` | the URL of the [guide](tidegate_event::Guide)'s section on this issue, or the command that prints it; empty without either |
 //! | `opened_at` | the time in RFC 3339 |
 //! | `labels`, `annotations` | those of an alert, or those that the alerts of a group share, such as `labels.team`; a missing one is empty, and undefined for `default`, `in` and `is defined`. An own issue has the labels `alertname`, `severity`, `cluster`, `instance`, `part` and `origin` |

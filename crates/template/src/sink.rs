@@ -2,7 +2,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use tidegate_event::Event;
-use tidegate_sink::{Delivery, FieldValues, Outcome, Probe, Profile, Sink, SinkError};
+use tidegate_sink::{Delivery, FieldValues, Listener, Outcome, Probe, Profile, Sink, SinkError};
 
 use crate::Templates;
 
@@ -42,6 +42,10 @@ impl<S: Sink> Sink for Templated<S> {
 
     async fn probe(&self) -> Result<Probe, SinkError> {
         self.sink.probe().await
+    }
+
+    fn listener(&self) -> Option<Arc<dyn Listener>> {
+        self.sink.listener()
     }
 
     fn preview_with_fields(&self, delivery: &Delivery, fields: &FieldValues) -> Result<String, SinkError> {

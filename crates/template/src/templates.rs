@@ -182,7 +182,7 @@ fn may_depend_on_labels(error: &Error) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use tidegate_event::{GroupContent, IssueKey, Labels, Origin, Resource};
+    use tidegate_event::{Acknowledgement, GroupContent, IssueKey, Labels, Origin, Resource};
     use tidegate_testkit::sample::Episode;
 
     use super::*;
@@ -201,6 +201,18 @@ mod tests {
         assert_eq!((rendered.summary.as_str(), &rendered.cause), ("WARNING orders: disk-usage", &open.cause));
         assert_eq!(*rendered.remedy, *format!("{} See https://wiki.example.com/disk-usage", open.remedy));
         assert_eq!(templates.render(&closed).summary, "OK orders: disk-usage");
+    }
+
+    #[test]
+    fn texts_have_the_episode_its_page_and_its_acknowledgement() {
+        let templates = Templates::new().with_cause("{{ episode }}|{{ url }}|{{ acknowledgement }}").expect("valid");
+        let issue = Episode::new("disk-usage").open();
+        let episode = issue.episode;
+        assert_eq!(templates.render(&issue).cause, format!("{episode}||"));
+        let acknowledgement = Acknowledgement::new("anna", issue.at);
+        let issue = issue.with_external_url("https://t.example").with_acknowledgement(Some(acknowledgement));
+        let expected = format!("{episode}|https://t.example/issues/{episode}|Acknowledged by anna");
+        assert_eq!(templates.render(&issue).cause, expected);
     }
 
     #[test]

@@ -23,6 +23,7 @@ struct RouteKeys {
     group_wait: Option<DurationConfig>,
     group_interval: Option<DurationConfig>,
     repeat_interval: Option<DurationConfig>,
+    escalate_after: Option<DurationConfig>,
     send_resolved: Option<bool>,
     own_issues: Option<bool>,
 }
@@ -53,6 +54,7 @@ pub(super) fn defaults(integration: &Section<'_>) -> RouteSettings {
         group_wait: integration.common("group_wait"),
         group_interval: integration.common("group_interval"),
         repeat_interval: integration.common("repeat_interval"),
+        escalate_after: integration.common("escalate_after"),
         send_resolved: integration.common("send_resolved"),
         own_issues: integration.common("own_issues"),
     };
@@ -76,6 +78,9 @@ fn settings(section: &Section<'_>, keys: RouteKeys) -> RouteSettings {
             section.refuse_at("repeat_interval", "`repeat_interval` must be at least 1s; for no reminders, remove it");
         }
         settings = settings.with_repeat_interval(interval.get());
+    }
+    if let Some(delay) = keys.escalate_after {
+        settings = settings.with_escalate_after(delay.get());
     }
     if let Some(sends) = keys.send_resolved {
         settings = settings.with_send_resolved(sends);

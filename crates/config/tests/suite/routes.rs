@@ -13,6 +13,7 @@ group_by = ["cluster"]
 group_wait = "30s"
 group_interval = "5m"
 repeat_interval = "4h"
+escalate_after = "15m"
 send_resolved = false
 own_issues = true
 
@@ -21,6 +22,7 @@ group_by = ["..."]
 group_wait = "0"
 group_interval = "1s"
 repeat_interval = "1m"
+escalate_after = "0"
 send_resolved = true
 own_issues = false
 
@@ -39,6 +41,7 @@ fn a_route_has_only_the_settings_that_it_names() {
         .with_group_wait(Duration::from_secs(30))
         .with_group_interval(Duration::from_mins(5))
         .with_repeat_interval(Duration::from_hours(4))
+        .with_escalate_after(Duration::from_mins(15))
         .with_send_resolved(false)
         .with_own_issues(true);
     assert_eq!(*subscription.route_defaults(), defaults);
@@ -47,6 +50,7 @@ fn a_route_has_only_the_settings_that_it_names() {
         .with_group_wait(Duration::ZERO)
         .with_group_interval(Duration::from_secs(1))
         .with_repeat_interval(Duration::from_mins(1))
+        .with_escalate_after(Duration::ZERO)
         .with_send_resolved(true)
         .with_own_issues(false);
     let found: Vec<_> = subscription.routes().iter().map(|route| route.settings().clone()).collect();

@@ -9,12 +9,13 @@ use tidegate_delivery::{
     Action, AlertLane, BatchLane, Gate, Health, Integration, Next, READ_BYTES, Recipient, RecipientState, Replayed,
     Retention, Ticket, Unsaved, sooner,
 };
-use tidegate_event::{Event, Guide, IssueEvent, Name};
+use tidegate_event::Name;
 use tidegate_sink::{Delivery, Outcome, Probe, SinkError};
 use tidegate_store::{Change, Chunk, EventLog, Position, StoreError};
 use tokio::task::{AbortHandle, JoinError, JoinSet};
 use tokio::time::Instant;
 
+use super::links::Links;
 use super::pace::MAX_WAIT;
 use super::results::Results;
 use super::store_issue::{Store, StoreFault};
@@ -177,7 +178,7 @@ impl IntegrationState {
     fn send_alerts(
         &mut self,
         tasks: &mut Tasks,
-        guide: Option<&Guide>,
+        links: &Links,
         durable: u64,
         unsaved: Unsaved,
         now: DateTime<Utc>,
@@ -185,7 +186,7 @@ impl IntegrationState {
         let unsaved = if self.saved_with > durable { Unsaved::Wait } else { unsaved };
         loop {
             match self.alerts.next(&mut self.gate, durable, unsaved, now) {
-                Next::Deliver(ticket, batch) => self.deliver(tasks, Lane::Alerts, ticket, with_guide(batch, guide)),
+                Next::Deliver(ticket, batch) => self.deliver(tasks, Lane::Alerts, ticket, links.add_to(batch)),
                 Next::Wait(wake) => return wake,
             }
         }
@@ -326,19 +327,6 @@ impl Drop for IntegrationState {
     }
 }
 
-/// Adds the location of the guide to the issues that it explains. Other events are not copied.
-fn with_guide(mut batch: Vec<Delivery>, guide: Option<&Guide>) -> Vec<Delivery> {
-    let Some(guide) = guide else { return batch };
-    for delivery in &mut batch {
-        if let Event::Issue(issue) = &*delivery.event
-            && Guide::explains(&issue.key)
-        {
-            delivery.event = Arc::new(IssueEvent::clone(issue).with_guide(guide.clone()).into());
-        }
-    }
-    batch
-}
-
 impl Engine {
     /// Starts everything that the integrations can do now. Returns when something else is due.
     pub(super) fn act_integrations(&mut self, now: DateTime<Utc>) -> Wake {
@@ -352,7 +340,7 @@ impl Engine {
             if self.former_calls.contains_key(name) {
                 continue;
             }
-            wake = sooner(wake, integration.send_alerts(tasks, self.guide.as_ref(), durable, self.unsaved, now));
+            wake = sooner(wake, integration.send_alerts(tasks, &self.links, durable, self.unsaved, now));
             wake = sooner(wake, integration.send_lines(tasks, &mut self.state, now));
             integration.read_lines(tasks, &self.stores.bulk);
             if !self.is_stopping {

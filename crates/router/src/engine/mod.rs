@@ -11,6 +11,7 @@ mod detectors;
 mod error_text;
 mod intake;
 mod integrations;
+mod links;
 mod mute_requests;
 mod mutes;
 mod pace;
@@ -34,7 +35,7 @@ use tidegate_delivery::{
     BatchLane, Effects, Notifications, Pipeline, Recipient, RemovedIntegrations, Unsaved, end_of, later, sooner,
 };
 use tidegate_detect::{Condition, Detector, Finding, Ledger, Ratios};
-use tidegate_event::{Guide, IssueKey, Name};
+use tidegate_event::{IssueKey, Name};
 use tidegate_store::{Append, Position};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
@@ -46,6 +47,7 @@ use self::catalog::Catalog;
 use self::changes::Changes;
 use self::intake::{Closed, Lines};
 use self::integrations::{Done, IntegrationState};
+use self::links::Links;
 use self::mute_requests::UnsavedMute;
 use self::mutes::Mutes;
 use self::pace::Pace;
@@ -76,7 +78,7 @@ pub(crate) struct Engine {
     closed: Closed,
     sources: Vec<SourceState>,
     integrations: BTreeMap<Name, IntegrationState>,
-    guide: Option<Guide>,
+    links: Links,
     mutes: Mutes,
     /// The oldest first.
     unsaved_mutes: VecDeque<UnsavedMute>,

@@ -14,6 +14,7 @@ use super::alerts::Alerts;
 use super::catalog::Catalog;
 use super::intake::closed_entry;
 use super::integrations::IntegrationState;
+use super::links::Links;
 use super::mutes::Mutes;
 use super::pace::Pace;
 use super::sink_issue::issue_key;
@@ -65,7 +66,7 @@ impl Engine {
             closed: VecDeque::new(),
             sources: parts.sources,
             integrations: BTreeMap::new(),
-            guide: parts.guide,
+            links: Links { guide: parts.guide, external_url: parts.external_url },
             mutes,
             unsaved_mutes: VecDeque::new(),
             alerts: Alerts::new(parts.alerts),

@@ -1,8 +1,9 @@
 use std::fmt;
+use std::sync::Arc;
 
 use async_trait::async_trait;
 use futures::future::{BoxFuture, FutureExt, pending};
-use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, Sink, SinkError};
+use tidegate_sink::{Delivery, Listener, Outcome, Probe, Profile, Reason, Sink, SinkError};
 
 use super::{Fault, Faults};
 use crate::Crash;
@@ -128,6 +129,10 @@ impl<S: Sink> Sink for FaultySink<S> {
 
     async fn probe(&self) -> Result<Probe, SinkError> {
         self.sink.probe().await
+    }
+
+    fn listener(&self) -> Option<Arc<dyn Listener>> {
+        self.sink.listener()
     }
 }
 

@@ -1,0 +1,33 @@
+//! The links of an alert. They are added to each delivery and not stored, so a changed address applies at once.
+
+use std::sync::Arc;
+
+use tidegate_event::{Event, Guide, IssueEvent};
+use tidegate_sink::Delivery;
+
+pub(super) struct Links {
+    pub(super) guide: Option<Guide>,
+    pub(super) external_url: Option<String>,
+}
+
+impl Links {
+    /// Adds the links to the issues. Events without links are not copied.
+    pub(super) fn add_to(&self, mut batch: Vec<Delivery>) -> Vec<Delivery> {
+        for delivery in &mut batch {
+            let Event::Issue(issue) = &*delivery.event else { continue };
+            let guide = self.guide.as_ref().filter(|_| Guide::explains(&issue.key));
+            if guide.is_none() && self.external_url.is_none() {
+                continue;
+            }
+            let mut issue = IssueEvent::clone(issue);
+            if let Some(guide) = guide {
+                issue = issue.with_guide(guide.clone());
+            }
+            if let Some(url) = &self.external_url {
+                issue = issue.with_external_url(url);
+            }
+            delivery.event = Arc::new(issue.into());
+        }
+        batch
+    }
+}
