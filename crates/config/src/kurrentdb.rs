@@ -47,9 +47,7 @@ struct CredentialsKeys {
 /// All clusters of a configuration share their connections.
 pub(crate) fn register(registry: Registry) -> Registry {
     let connections = Connections::new();
-    let registry = registry.with_source("kurrentdb", move |section| build(section, connections.clone()));
-    let former_names = ["eventstoredb", "eventstore", "esdb"];
-    former_names.into_iter().fold(registry, |registry, name| registry.with_alias(name, "kurrentdb"))
+    registry.with_source("kurrentdb", move |section| build(section, connections.clone()))
 }
 
 fn build(section: &Section<'_>, connections: Connections) -> Result<ConfiguredSource, Refused> {
