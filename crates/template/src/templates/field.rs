@@ -5,9 +5,7 @@ use std::ops::Range;
 
 use tidegate_event::IssueEvent;
 
-use super::{TemplateError, Templates, describe};
-use crate::context::variables;
-use crate::limits;
+use super::{TemplateError, TextTemplate};
 
 /// The template of one value.
 #[derive(Debug, Clone)]
@@ -20,17 +18,17 @@ pub struct FieldTemplate {
 #[derive(Debug, Clone)]
 enum Source {
     Literal(String),
-    Compiled(Box<Templates>),
+    Compiled(Box<TextTemplate>),
 }
 
 impl FieldTemplate {
     /// Compiles the template of the key `name`.
     ///
     /// # Errors
-    /// Those of [`Templates::with_summary`].
+    /// Those of [`TextTemplate::new`].
     pub fn new(name: &'static str, source: &str) -> Result<Self, TemplateError> {
         let source = if ["{{", "{%", "{#"].iter().any(|tag| source.contains(tag)) {
-            Source::Compiled(Box::new(Templates::new().with(name, source)?))
+            Source::Compiled(Box::new(TextTemplate::new(name, source)?))
         } else {
             Source::Literal(source.trim().to_owned())
         };
@@ -45,8 +43,8 @@ impl FieldTemplate {
 
     /// Sets the variable `external_url`.
     pub fn with_external_url(mut self, url: &str) -> Self {
-        if let Source::Compiled(templates) = self.source {
-            self.source = Source::Compiled(Box::new(templates.with_external_url(url)));
+        if let Source::Compiled(template) = self.source {
+            self.source = Source::Compiled(Box::new(template.with_external_url(url)));
         }
         self
     }
@@ -73,18 +71,14 @@ impl FieldTemplate {
     }
 
     fn try_render(&self, issue: &IssueEvent) -> Option<String> {
-        let templates = match &self.source {
+        let template = match &self.source {
             Source::Literal(text) => return Some(text.clone()),
-            Source::Compiled(templates) => templates,
+            Source::Compiled(template) => template,
         };
-        let rendered = limits::on_large_stack(|| {
-            let template = templates.environment.get_template(self.name);
-            let text = template.and_then(|template| template.render(variables(issue, None)));
-            text.map_err(|error| TemplateError::new(self.name, &describe(&error)).to_string())
-        });
-        let log =
-            |error: &String| tracing::warn!(issue = issue.key.id(), error, "a template failed; using the default");
-        Some(rendered.flatten().inspect_err(log).ok()?.trim().to_owned())
+        let log = |error: &TemplateError| {
+            tracing::warn!(issue = issue.key.id(), %error, "a template failed; using the default");
+        };
+        Some(template.render(issue).inspect_err(log).ok()?.trim().to_owned())
     }
 }
 
@@ -103,7 +97,7 @@ impl MentionTemplate {
     /// Compiles a template. `find` returns the byte ranges of the mentions in a text, in order.
     ///
     /// # Errors
-    /// Those of [`Templates::with_summary`].
+    /// Those of [`TextTemplate::new`].
     pub fn new(name: &'static str, source: &str, find: fn(&str) -> Vec<Range<usize>>) -> Result<Self, TemplateError> {
         // Errors must quote the original text.
         FieldTemplate::new(name, source)?;

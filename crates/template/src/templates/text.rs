@@ -25,6 +25,12 @@ impl TextTemplate {
         Ok(Self { name, templates: templates.with(name, source)? })
     }
 
+    /// Sets the variable `external_url`.
+    pub(super) fn with_external_url(mut self, url: &str) -> Self {
+        self.templates = self.templates.with_external_url(url);
+        self
+    }
+
     /// Returns the text for an issue.
     ///
     /// # Errors
