@@ -19,7 +19,7 @@
 //! | `LogsService` | Amazon CloudWatch Logs |
 //! | `OpsgenieService` | Opsgenie and Jira Service Management, with their queue |
 //! | `PagerDutyService` | PagerDuty's Events API v2 |
-//! | `SlackService` | Slack |
+//! | `SlackService` | Slack, with Socket Mode |
 //! | `WebhookReceiver` | a receiver of Standard Webhooks |
 //!
 //! ```
@@ -80,6 +80,6 @@ pub use self::opsgenie::{OpsgenieAlert, OpsgenieRequest, OpsgenieService, Opsgen
 #[cfg(feature = "server")]
 pub use self::pagerduty::{PagerDutyAlert, PagerDutyRequest, PagerDutyService};
 #[cfg(feature = "server")]
-pub use self::slack::{SlackMessage, SlackRequest, SlackService};
+pub use self::slack::{SlackClick, SlackMessage, SlackRequest, SlackService, SlackSocketMode};
 #[cfg(feature = "server")]
 pub use self::webhook::{WebhookMessage, WebhookReceiver, WebhookRequest};

@@ -1,7 +1,9 @@
 mod body;
 mod channel;
+mod click;
 mod limits;
 mod message;
+mod socket_mode;
 
 use std::collections::BTreeSet;
 
@@ -12,7 +14,10 @@ use serde_json::{Value, json};
 use tidegate_event::IssueEvent;
 
 use self::channel::Channel;
+pub use self::click::SlackClick;
 pub use self::message::SlackMessage;
+use self::socket_mode::App;
+pub use self::socket_mode::SlackSocketMode;
 use super::http::{Mock, header, http_mock, with_header};
 use crate::conformance::Shown;
 use crate::server::{json as json_response, text};
@@ -22,6 +27,8 @@ use crate::shared::Shared;
 const SCOPES: [&str; 4] = ["chat:write", "chat:write.public", "channels:history", "metadata.message:read"];
 /// The path of incoming webhooks. They need no token: the URL is the secret.
 const WEBHOOKS: &str = "/services/";
+/// The path of the `response_url` of a click. It needs no token either.
+const RESPONSES: &str = "/actions/";
 
 /// A mock of Slack: one channel with its messages, and the limits that Slack enforces.
 ///
@@ -34,6 +41,8 @@ const WEBHOOKS: &str = "/services/";
 /// | `chat.update` | edits it as Slack does: omitted attachments stay, blocks are removed by a new text |
 /// | `conversations.history` | returns pages of messages, newest first; metadata only if requested and allowed |
 /// | `auth.test` | returns team, user and scopes |
+/// | `apps.connections.open` | returns the address of a WebSocket, after [`start_socket_mode`](Self::start_socket_mode) |
+/// | `/actions/…` | the `response_url` of a [click](SlackSocketMode::click): shows a text to the user |
 /// | `/services/…` | an incoming webhook: posts a new message every time and returns no `ts` |
 /// | a [refused](Self::with_refused) text | fails with `restricted_text`, a code that clients do not recognise |
 ///
@@ -77,6 +86,7 @@ struct Slack {
     limits_rates: bool,
     /// The app is distributed outside the Marketplace.
     is_distributed: bool,
+    app: Option<Shared<App>>,
 }
 
 http_mock!(SlackService, SlackRequest);
@@ -92,6 +102,7 @@ impl SlackService {
             channel: Channel::new(channel.into()),
             limits_rates: false,
             is_distributed: false,
+            app: None,
         }))
     }
 
@@ -182,6 +193,11 @@ impl SlackService {
 impl Mock<Slack, SlackRequest> {
     fn respond(&mut self, request: &Request<Bytes>, now: DateTime<Utc>) -> (Response<Bytes>, SlackRequest) {
         let path = request.uri().path();
+        if let Some((_, envelope)) = path.split_once(RESPONSES) {
+            let response = self.reply_to_click(envelope, request);
+            let error = (!response.status().is_success()).then(|| "invalid_url".to_owned());
+            return (response, SlackRequest { method: "response_url".to_owned(), at: now, error });
+        }
         let is_webhook = path.contains(WEBHOOKS);
         let method = if is_webhook { "webhook" } else { path.rsplit('/').next().unwrap_or_default() };
         let result = self.apply(method, request, now);
@@ -199,6 +215,13 @@ impl Mock<Slack, SlackRequest> {
 
     fn apply(&mut self, method: &str, request: &Request<Bytes>, now: DateTime<Utc>) -> Result<Value, Refusal> {
         let token = header(request, "authorization").strip_prefix("Bearer ");
+        if method == "apps.connections.open" {
+            return match &self.service.app {
+                _ if token == Some(&*self.service.token) => Err(Refusal::new("not_allowed_token_type")),
+                Some(app) if self.service.token_good => app.lock().open(token, header(request, "host")),
+                _ => Err(Refusal::new("invalid_auth")),
+            };
+        }
         if !self.service.token_good || (method != "webhook" && token != Some(&*self.service.token)) {
             return Err(Refusal::new("invalid_auth"));
         }
@@ -231,6 +254,17 @@ impl Mock<Slack, SlackRequest> {
                 Err(Refusal::new("unknown_method"))
             }
         }
+    }
+
+    fn reply_to_click(&mut self, envelope: &str, request: &Request<Bytes>) -> Response<Bytes> {
+        let click = self.service.app.as_ref().and_then(|app| app.lock().click(envelope));
+        let Some(click) = click else { return text(404, "invalid_url") };
+        let body: Value = serde_json::from_slice(request.body()).unwrap_or_default();
+        if body["replace_original"] != false || body["response_type"] != "ephemeral" {
+            self.complaints.push(format!("the reply to a click replaces the message or is visible to all: {body}"));
+        }
+        click.set_reply(body["text"].as_str().unwrap_or_default());
+        json_response(200, &json!({ "ok": true }))
     }
 
     fn read(&mut self, method: &str, request: &Request<Bytes>) -> Result<Value, Refusal> {

@@ -9,7 +9,7 @@ const PAGE: u64 = 100;
 /// The channel of the workspace.
 #[derive(Debug)]
 pub(super) struct Channel {
-    id: String,
+    pub(super) id: String,
     pub(super) messages: Vec<SlackMessage>,
     /// The texts of replies to messages.
     pub(super) replies: Vec<String>,

@@ -14,6 +14,8 @@ const FIELDS: usize = 10;
 const BLOCKS: usize = 50;
 /// All texts in the blocks of one list together. Not documented.
 const ALL_BLOCKS: usize = 13_200;
+/// A `block_id` or `action_id`.
+const ID: usize = 255;
 const ATTACHMENTS: usize = 100;
 /// The payload of the metadata, in bytes of JSON.
 const METADATA: usize = 8_000;
@@ -52,6 +54,7 @@ fn fits(value: &Value, limit: usize) -> bool {
         Value::Array(items) => items.iter().all(|item| fits(item, limit)),
         Value::Object(map) => map.iter().all(|(key, value)| match (key.as_str(), value) {
             ("text", Value::String(text)) => !text.trim().is_empty() && utf16_length(text) <= limit,
+            ("block_id" | "action_id", Value::String(id)) => utf16_length(id) <= ID,
             ("fields", Value::Array(fields)) => fields.len() <= FIELDS && fits(value, FIELD),
             _ => fits(value, limit),
         }),

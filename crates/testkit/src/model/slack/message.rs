@@ -1,4 +1,4 @@
-use serde_json::Value;
+use serde_json::{Value, json};
 
 /// The colour that Slack shows for `good`.
 const GREEN: [&str; 2] = ["good", "#2eb886"];
@@ -50,8 +50,43 @@ impl SlackMessage {
         self.body()["metadata"]["event_payload"]["id"].as_str()
     }
 
+    /// Returns the labels of the buttons and of the options in menus.
+    pub fn buttons(&self) -> Vec<String> {
+        self.actions().into_iter().map(|(label, _)| label).collect()
+    }
+
+    /// Returns each button and each option of a menu: its label, and the action that Slack sends for a click.
+    pub(super) fn actions(&self) -> Vec<(String, Value)> {
+        let label = |element: &Value| element["text"]["text"].as_str().unwrap_or_default().to_owned();
+        let attached = items(&self.body()["attachments"]).flat_map(|attachment| items(&attachment["blocks"]));
+        let blocks = items(&self.body()["blocks"]).chain(attached);
+        let mut actions = Vec::new();
+        for block in blocks.filter(|block| block["type"] == "actions") {
+            for element in items(&block["elements"]) {
+                let mut action = json!({
+                    "type": element["type"], "block_id": block["block_id"], "action_id": element["action_id"],
+                    "action_ts": self.ts,
+                });
+                for option in items(&element["options"]) {
+                    action["selected_option"] = option.clone();
+                    actions.push((label(option), action.clone()));
+                }
+                if element["type"] == "button" {
+                    action["text"] = element["text"].clone();
+                    action["value"] = element["value"].clone();
+                    actions.push((label(element), action));
+                }
+            }
+        }
+        actions
+    }
+
     /// Returns whether the current content contains `part`, including the metadata.
     pub fn mentions(&self, part: &str) -> bool {
         self.body().to_string().contains(part)
     }
+}
+
+fn items(list: &Value) -> impl Iterator<Item = &Value> {
+    list.as_array().into_iter().flatten()
 }
