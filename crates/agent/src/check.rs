@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tidegate::config::ConfiguredSource;
 use tidegate::router::Integration;
-use tidegate::sink::{SinkError, SinkErrorKind};
+use tidegate::sink::{Probe, SinkError, SinkErrorKind};
 use tidegate::sinks::console::{Screen, escape};
 use tokio::time::timeout;
 
@@ -97,7 +97,16 @@ async fn probe_source(source: &ConfiguredSource, screen: &Screen) -> bool {
 pub(crate) async fn probe(integration: &Integration, screen: &Screen) -> bool {
     let sink = integration.sink();
     screen.say(format!("{} ({}):\n", integration.name(), escape(sink.profile().destination())));
-    match with_timeout(sink.probe()).await {
+    if !print_probe(with_timeout(sink.probe()).await, screen) {
+        return false;
+    }
+    let Some(listener) = sink.listener() else { return true };
+    print_probe(with_timeout(listener.probe()).await, screen)
+}
+
+/// Prints the result of a probe. Returns whether it has passed.
+fn print_probe(result: Result<Probe, SinkError>, screen: &Screen) -> bool {
+    match result {
         Ok(probe) => {
             for fact in probe.proven() {
                 screen.say(format!("  ok           {}\n", escape(fact)));

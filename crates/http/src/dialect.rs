@@ -5,7 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use http::{Request, Response};
-use tidegate_sink::{Delivery, FieldValues, Outcome, Probe, Profile, Receipt, SinkError};
+use tidegate_sink::{Delivery, FieldValues, Listener, Outcome, Probe, Profile, Receipt, SinkError};
 
 /// The protocol of a service, as a pure function from the responses so far to the next request or the outcome.
 ///
@@ -49,6 +49,11 @@ pub trait Dialect: Send + Sync {
     /// # Errors
     /// If the sink could not deliver at present. The error includes advice for the operator.
     fn probe(&self, responses: &[Response<Bytes>], now: DateTime<Utc>) -> Result<ProbeStep, SinkError>;
+
+    /// Returns the sink's [listener](tidegate_sink::Sink::listener), which has its own transport. By default, there is none.
+    fn listener(&self) -> Option<Arc<dyn Listener>> {
+        None
+    }
 }
 
 /// The next step of a delivery.
@@ -159,6 +164,10 @@ macro_rules! forward {
 
             fn probe(&self, responses: &[Response<Bytes>], now: DateTime<Utc>) -> Result<ProbeStep, SinkError> {
                 (**self).probe(responses, now)
+            }
+
+            fn listener(&self) -> Option<Arc<dyn Listener>> {
+                (**self).listener()
             }
         }
     };

@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use http::{Method, Request, Response, StatusCode};
 use tidegate_base::{Clock, SystemClock};
-use tidegate_sink::{Delivery, FieldValues, Outcome, Probe, Profile, Sink, SinkError, SinkErrorKind};
+use tidegate_sink::{Delivery, FieldValues, Listener, Outcome, Probe, Profile, Sink, SinkError, SinkErrorKind};
 
 use crate::{Dialect, Harmless, ProbeStep, Progress, Step, Transport, preview};
 
@@ -187,6 +187,10 @@ impl<D: Dialect, T: Transport> Sink for HttpSink<D, T> {
                 ProbeStep::Done(probe) => return Ok(probe),
             }
         }
+    }
+
+    fn listener(&self) -> Option<Arc<dyn Listener>> {
+        self.dialect.listener()
     }
 
     fn preview(&self, delivery: &Delivery) -> Result<String, SinkError> {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use tidegate_event::{Acknowledgement, EpisodeId, IssueKey, Name};
 
-use crate::SinkError;
+use crate::{Probe, SinkError};
 
 /// Receives the responses of people from a service. See [`Sink::listener`](crate::Sink::listener).
 #[async_trait]
@@ -23,6 +23,16 @@ pub trait Listener: Send + Sync {
     /// Connects and passes responses to `responder`, until the connection fails. The router then calls it again with
     /// backoff, and opens an issue if that keeps failing. It may be cancelled at any await.
     async fn listen(&self, responder: &dyn Responder) -> SinkError;
+
+    /// Checks the listener's own credentials, without receiving responses. By default, it checks nothing.
+    ///
+    /// [`Sink::probe`](crate::Sink::probe) must not include this check, because its failure delays alerts.
+    ///
+    /// # Errors
+    /// If the listener could not connect at present.
+    async fn probe(&self) -> Result<Probe, SinkError> {
+        Ok(Probe::new())
+    }
 }
 
 /// The router, as a [`Listener`] sees it.
