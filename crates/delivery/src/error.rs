@@ -29,7 +29,7 @@ pub enum RouterErrorKind {
     /// The sink accepts none of the events to which the integration subscribes.
     #[error("invalid subscription")]
     InvalidSubscription,
-    /// There is no such integration, resource, mute or record.
+    /// There is no such integration, resource, issue, mute or record.
     #[error("not found")]
     NotFound,
     /// The integration was removed and still finishes its deliveries; try again.
@@ -50,6 +50,9 @@ pub enum RouterErrorKind {
     /// There are too many alerts or mutes.
     #[error("the limit is reached")]
     Full,
+    /// The acknowledgement has no author, or has ended.
+    #[error("invalid acknowledgement")]
+    InvalidAcknowledgement,
 }
 
 impl RouterError {

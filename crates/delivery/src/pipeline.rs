@@ -5,6 +5,7 @@
 
 mod decide;
 mod ends;
+mod escalations;
 mod group;
 mod group_text;
 mod groups;
@@ -21,6 +22,7 @@ mod targets;
 use std::collections::{BTreeSet, HashMap};
 use std::mem::take;
 use std::sync::Arc;
+use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_base::Random;
@@ -28,7 +30,10 @@ use tidegate_detect::Ledger;
 use tidegate_event::{Event, IssueEvent, IssueKey, Origin};
 use tidegate_store::Change;
 
-pub(crate) use decide::{Action, Decision, Limits, Received, Situation, close_due, decide, first_due, was_due};
+pub(crate) use decide::{
+    Action, Decision, Fingerprint, Limits, Received, Situation, close_due, decide, first_due, was_due,
+};
+pub(crate) use escalations::is_early;
 pub use hold::{Hold, Holds};
 pub use recipient::{Recipient, RecipientState};
 pub use saved::SavedGroups;
@@ -89,11 +94,10 @@ impl Pipeline {
     ) -> Effects {
         let mut effects = Effects::default();
         let events = self.take_changed(recipients, ledger, now);
+        let skipped: Vec<Duration> = events.iter().map(|event| skipped_delay(recipients, event, now)).collect();
         for recipient in recipients {
-            for (event, issue) in events.iter().filter_map(|event| Some((event, as_issue(event)?))) {
-                let Some(path) = recipient.select(issue, now) else { continue };
-                let is_held = recipient.hold(&self.holds, issue, &path, now, &mut effects);
-                recipient.group(event, &path, is_held, now, &mut effects);
+            for (event, skipped) in events.iter().zip(&skipped) {
+                recipient.process(&self.holds, event, *skipped, now, &mut effects);
             }
             recipient.decide_groups(&self.holds, &mut self.random, durable, now, &mut effects);
             effects.wake = sooner(effects.wake, recipient.wake());
@@ -148,8 +152,9 @@ impl Pipeline {
         ledger: &Ledger,
         now: DateTime<Utc>,
     ) -> Vec<Arc<Event>> {
+        let has_new_failure = recipients.iter().any(Recipient::has_new_failure);
         for recipient in recipients {
-            self.marked.extend(recipient.take_marked(now));
+            self.marked.extend(recipient.take_marked(has_new_failure, now));
         }
         let mut events = take(&mut self.events);
         let marked = take(&mut self.marked);
@@ -161,6 +166,15 @@ impl Pipeline {
 /// Returns whether an issue stands for several others in one integration: a group of alerts, or the digest.
 pub fn is_group(issue: &IssueKey) -> bool {
     issue.origin() == Origin::Group || **issue.kind() == *crate::ISSUE_DIGEST
+}
+
+/// Returns the longest `escalate_after` that does not apply to an event, because an earlier destination is failing.
+fn skipped_delay(recipients: &[Recipient<'_>], event: &Event, now: DateTime<Utc>) -> Duration {
+    let Some(issue) = as_issue(event).filter(|_| recipients.iter().any(Recipient::is_failing)) else {
+        return Duration::ZERO;
+    };
+    let steps = recipients.iter().filter_map(|recipient| recipient.escalation_step(issue));
+    escalations::skipped(issue, steps.collect(), now)
 }
 
 fn as_issue(event: &Event) -> Option<&IssueEvent> {

@@ -3,7 +3,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
-use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Origin, Resource, time};
+use tidegate_event::{Acknowledgement, EpisodeId, IssueEvent, IssueKey, Name, Origin, Resource, time};
 
 use crate::kinds::{self, logged_cause};
 use crate::ledger::content::Content;
@@ -44,6 +44,7 @@ const RETURNS_WITHIN: TimeDelta = TimeDelta::hours(1);
 /// - For the kinds of issue that tidegate detects itself, a closed event names the former problem, such as `Problem with node
 ///   n1`, instead of the summary that was true while it was open. A summary that changes in more than its numbers is sent
 ///   after at most 30 s.
+/// - The events of an episode carry its [acknowledgement](Ledger::acknowledge), until the severity rises or its time is over.
 /// - Findings on a [retired](Ledger::retire) resource are ignored.
 ///
 /// Times are truncated to milliseconds, and never decrease within an episode. Equal findings and seeds give equal
@@ -203,7 +204,7 @@ impl Ledger {
         }
     }
 
-    /// Returns the delayed updates and closes that are due, sorted by key.
+    /// Returns the delayed updates and closes that are due, sorted by key, then the ends of acknowledgements.
     pub fn tick(&mut self, now: DateTime<Utc>) -> Vec<IssueEvent> {
         let interval = self.update_interval;
         self.closed_at.retain(|_, closed| now - *closed < RETURNS_WITHIN);
@@ -213,7 +214,31 @@ impl Ledger {
         self.waiting.retain(|key| self.open.get(key).is_some_and(Entry::is_waiting));
         let is_due = |key: &&IssueKey| self.open.get(key).is_some_and(due);
         let keys: Vec<IssueKey> = self.waiting.iter().filter(is_due).cloned().collect();
-        keys.iter().filter_map(|key| self.emit_due(key, now)).collect()
+        let mut events: Vec<IssueEvent> = keys.iter().filter_map(|key| self.emit_due(key, now)).collect();
+        let has_expired =
+            |key: &&IssueKey| self.open.get(key).is_some_and(|entry| entry.has_expired_acknowledgement(now));
+        let expired: Vec<IssueKey> = self.waiting.iter().filter(has_expired).cloned().collect();
+        events.extend(expired.iter().filter_map(|key| self.acknowledge(key, None, now)));
+        events
+    }
+
+    /// Sets or removes the acknowledgement of an open issue. Returns the update if that is a change.
+    pub fn acknowledge(
+        &mut self,
+        key: &IssueKey,
+        acknowledgement: Option<Acknowledgement>,
+        at: DateTime<Utc>,
+    ) -> Option<IssueEvent> {
+        let entry = self.open.get_mut(key).filter(|entry| entry.last.acknowledgement() != acknowledgement.as_ref())?;
+        let mut event = entry.last.clone().with_acknowledgement(acknowledgement);
+        event.sequence = event.sequence.saturating_add(1);
+        event.at = time::truncate(at).max(event.at);
+        // A delayed update keeps its time.
+        entry.last = event.clone();
+        if entry.is_waiting() {
+            self.waiting.insert(key.clone());
+        }
+        Some(event)
     }
 
     /// Returns whether `symptom` is explained by another open issue.

@@ -5,15 +5,17 @@ use std::time::Duration;
 
 use tidegate_delivery::{load_notification, validate_name};
 use tidegate_detect::{Condition, IssueDetails};
-use tidegate_event::{Event, Guide, IssueKey, Name, Notification, Resource, Signal};
+use tidegate_event::{EpisodeId, Event, Guide, IssueKey, Name, Notification, Resource, Signal};
 use tidegate_source::{Ack, Intake};
 use tidegate_store::StateStore;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::Instant;
 
+use crate::engine::AcknowledgementChange;
 use crate::intake_queue::{Input, IntakeQueue};
 use crate::{AlertStatus, Integration, Mute, MuteWindow, Readings, Records, RouterError, RouterErrorKind, Snapshot};
 
+mod acknowledgements;
 mod alerts;
 
 /// How long a call waits for the start of the router, which may run in another task.
@@ -26,6 +28,7 @@ const HANDOVER_POLL: Duration = Duration::from_millis(20);
 pub(crate) enum Request {
     Change(Command, oneshot::Sender<Result<(), RouterError>>),
     Mute(MuteChange, oneshot::Sender<Result<(), RouterError>>),
+    Acknowledgement(EpisodeId, AcknowledgementChange, oneshot::Sender<Result<(), RouterError>>),
     Snapshot(oneshot::Sender<Snapshot>),
     Alerts(oneshot::Sender<Vec<AlertStatus>>),
     Integrations(oneshot::Sender<Vec<Integration>>),

@@ -1,7 +1,8 @@
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{IssueEvent, Name, Resource};
+use tidegate_event::{EpisodeId, IssueEvent, Name, Resource};
 
 use crate::{Calls, Health, Holds, Inhibitions, Mute, Silence};
 
@@ -36,7 +37,10 @@ impl Snapshot {
     /// Returns the holds at `now`, which explain why an issue is not sent.
     pub fn holds(&self, now: DateTime<Utc>) -> Holds {
         let active = self.mutes.iter().filter(|mute| mute.is_active(now));
-        Holds::new(active.cloned().collect(), self.inhibitions.clone())
+        let holds = Holds::new(active.cloned().collect(), self.inhibitions.clone());
+        self.integrations
+            .iter()
+            .fold(holds, |holds, one| holds.with_escalations(one.name.clone(), one.escalations.clone()))
     }
 }
 
@@ -80,6 +84,8 @@ pub struct IntegrationStatus {
     pub health: Health,
     /// The number of issues and notifications that wait or are being sent.
     pub issues_waiting: usize,
+    /// The episodes that `escalate_after` holds, each with the time at which it escalates unless it is acknowledged.
+    pub escalations: BTreeMap<EpisodeId, DateTime<Utc>>,
     /// The number of logs and metrics that wait or are being sent.
     pub batch_waiting: usize,
     /// Their approximate size in memory.

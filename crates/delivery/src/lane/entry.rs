@@ -9,7 +9,9 @@ use tidegate_store::{Change, Space, StoreError};
 
 use super::queue::{Turn, rank};
 use super::subject::{Step, Subject};
-use crate::pipeline::{Action, Decision, Limits, Received, Situation, close_due, decide, first_due, is_group};
+use crate::pipeline::{
+    Action, Decision, Fingerprint, Limits, Received, Situation, close_due, decide, first_due, is_group,
+};
 use crate::record::Record;
 use crate::{STORE_FAILING, Timing};
 
@@ -43,6 +45,9 @@ pub(crate) struct Delivered {
     /// The time of the last accepted event that was more than an edit, if edits have followed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) notified_at: Option<DateTime<Utc>>,
+    /// The acknowledgement in the last accepted event.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) acknowledgement: Option<Fingerprint>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) receipt: Option<Receipt>,
     /// The number of attempts, for the history.
@@ -67,7 +72,13 @@ pub(crate) struct Continued {
 impl Delivered {
     pub(super) fn received(&self) -> Option<Received> {
         let (severity, at) = self.accepted?;
-        Some(Received { severity, at, notified_at: self.notified_at.unwrap_or(at) })
+        let notified_at = self.notified_at.unwrap_or(at);
+        Some(Received { severity, at, notified_at, acknowledgement: self.acknowledgement })
+    }
+
+    /// Returns whether the destination has the alert as this earlier episode.
+    pub(super) fn is_continuing(&self, episode: EpisodeId) -> bool {
+        self.continues.as_ref().is_some_and(|first| first.episode == episode)
     }
 }
 
@@ -263,7 +274,8 @@ impl Entry {
 
     fn situation(&self, issue: &IssueEvent, has_changed: bool, now: DateTime<Utc>) -> Situation {
         let first_due = first_due(issue, &self.timing, now);
-        Situation::Open { severity: issue.severity, first_due, has_new_member: false, has_changed }
+        let acknowledgement = issue.acknowledgement().map(Fingerprint::of);
+        Situation::Open { severity: issue.severity, first_due, has_new_member: false, has_changed, acknowledgement }
     }
 
     /// Returns when the reminder of an issue without a waiting event is due.
@@ -271,7 +283,7 @@ impl Entry {
         let episode = self.episodes.last().filter(|_| self.is_idle() && !self.is_muted)?;
         let Event::Issue(issue) = &**episode.latest.as_ref()? else { return None };
         // After a rejection, the next attempt is the next reminder.
-        let rejected = episode.rejected_at.map(|at| Received { severity: issue.severity, at, notified_at: at });
+        let rejected = episode.rejected_at.map(|at| Received::of(issue, at));
         let received = rejected.or(episode.delivered.received())?;
         let situation = self.situation(issue, false, now);
         decide(Some(received), situation, &self.timing, limits, now).map(|decision| decision.at)
@@ -293,25 +305,30 @@ impl Entry {
         // The close may have replaced an update.
         episode.delivered.accepted_order.saturating_add(1) == waiting.step().order
             && closed.severity == returned.severity
+            && episode.delivered.acknowledgement.is_none()
             && closed.summary == returned.summary
             && closed.key.annotations() == returned.key.annotations()
+    }
+
+    /// Returns whether the close of another episode waits for `group_interval`, so that `next` would continue its alert.
+    pub(super) fn can_continue(&self, next: EpisodeId, now: DateTime<Utc>) -> bool {
+        let ([last], Some((_, waiting))) = (self.episodes.as_slice(), self.head()) else { return false };
+        let Event::Issue(closed) = &*waiting.event else { return false };
+        let is_waiting = closed.is_closed() && last.delivered.order < u64::from(closed.sequence);
+        let is_in_time = last.delivered.accepted.is_some() && now < close_due(closed.at, &self.timing, now);
+        last.id != next && is_waiting && is_in_time && !self.is_group() && self.in_flight.is_none()
     }
 
     /// Lets a new episode continue the alert of the last one, whose close waits for `group_interval`. Returns that episode.
     /// The event waits only if its content is new to the destination.
     pub(super) fn continue_alert(&mut self, returned: &Waiting, now: DateTime<Utc>) -> Option<EpisodeId> {
         let next = returned.step();
-        if next.closes || self.is_group() || self.in_flight.is_some() {
+        if next.closes || !self.can_continue(next.episode, now) {
             return None;
         }
         let is_known = self.has_content_of(&returned.event);
         let [last] = self.episodes.as_mut_slice() else { return None };
         let Event::Issue(closed) = &*last.pending.as_ref()?.event else { return None };
-        let is_waiting = closed.is_closed() && last.delivered.order < u64::from(closed.sequence);
-        let is_in_time = last.delivered.accepted.is_some() && now < close_due(closed.at, &self.timing, now);
-        if last.id == next.episode || !is_waiting || !is_in_time {
-            return None;
-        }
         let first = || Box::new(Continued { episode: closed.episode, opened_at: closed.opened_at, sequence: 0 });
         let continued = last.delivered.continues.get_or_insert_with(first);
         continued.sequence = continued.sequence.saturating_add(closed.sequence);

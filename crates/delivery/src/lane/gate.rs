@@ -257,6 +257,11 @@ impl Gate {
         self.unavailable_from().is_some_and(|from| from <= now)
     }
 
+    /// Returns whether the integration is paused or stopped, or its deliveries have failed for `duration`.
+    pub(crate) fn has_failed_for(&self, duration: Duration, now: DateTime<Utc>) -> bool {
+        self.shut.is_some() || self.failing_since.is_some_and(|since| later(since, duration) <= now)
+    }
+
     /// Returns when the failure has lasted long enough to open an issue.
     pub fn unavailable_from(&self) -> Option<DateTime<Utc>> {
         let shut = self.shut.map(|shut| shut.since);

@@ -3,8 +3,10 @@
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_event::{IssueEvent, Notice, Severity};
+use serde::{Deserialize, Serialize};
+use tidegate_event::{Acknowledgement, IssueEvent, Notice, Severity};
 
+use crate::lane::digest;
 use crate::{Timing, later};
 
 /// The open alert that the destination has.
@@ -15,6 +17,28 @@ pub(crate) struct Received {
     pub(crate) at: DateTime<Utc>,
     /// When it accepted the last event that was more than an edit.
     pub(crate) notified_at: DateTime<Utc>,
+    pub(crate) acknowledgement: Option<Fingerprint>,
+}
+
+/// The hash of an acknowledgement, to detect a change.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Fingerprint(u64);
+
+impl Received {
+    /// Returns the state after a notification with this event.
+    pub(crate) fn of(issue: &IssueEvent, at: DateTime<Utc>) -> Self {
+        let acknowledgement = issue.acknowledgement().map(Fingerprint::of);
+        Self { severity: issue.severity, at, notified_at: at, acknowledgement }
+    }
+}
+
+impl Fingerprint {
+    pub(crate) fn of(acknowledgement: &Acknowledgement) -> Self {
+        let start = acknowledgement.at.timestamp_millis();
+        let end = acknowledgement.until.map_or(0, |until| until.timestamp_millis());
+        let text = format!("{start} {end} {}\n{}", acknowledgement.author, acknowledgement.note);
+        Self(u64::try_from(digest(&text) >> 64).unwrap_or_default())
+    }
 }
 
 /// The present state of an issue or a group.
@@ -28,6 +52,7 @@ pub(crate) enum Situation {
         has_new_member: bool,
         /// Whether its texts or values may differ from those of the destination.
         has_changed: bool,
+        acknowledgement: Option<Fingerprint>,
     },
     /// All its members are held.
     Held,
@@ -86,16 +111,24 @@ pub(crate) fn decide(
         (Some(received), Situation::Open { severity, .. }) if severity > received.severity => {
             due(Action::RaiseSeverity, now)
         }
-        (Some(received), Situation::Open { has_new_member, has_changed, .. }) => {
+        (Some(received), Situation::Open { has_new_member, has_changed, acknowledgement, .. }) => {
             // The clock may have been set back.
             let notified_at = received.notified_at.min(now);
-            let reminder = timing.repeat_interval.map(|interval| later(notified_at, interval));
+            let repeat_interval = timing.repeat_interval.filter(|_| acknowledgement.is_none());
+            let reminder = repeat_interval.map(|interval| later(notified_at, interval));
+            let is_urgent = acknowledgement != received.acknowledgement;
+            if has_new_member && is_urgent {
+                // An edit would list the member, and then it would not be new any more.
+                return due(Action::AnnounceMember, now);
+            }
             if has_new_member {
                 let interval = timing.group_interval.unwrap_or(limits.update_interval);
                 let at = later(notified_at, interval);
                 return due(Action::AnnounceMember, reminder.map_or(at, |reminder| reminder.min(at)));
             }
             let edit = (has_changed && limits.can_edit).then(|| later(received.at.min(now), limits.update_interval));
+            // The end of an acknowledgement is not worth a new message.
+            let edit = if is_urgent && (limits.can_edit || acknowledgement.is_some()) { Some(now) } else { edit };
             match (reminder, edit) {
                 (Some(reminder), Some(edit)) if edit.max(now) < reminder => due(Action::Edit, edit),
                 (Some(reminder), _) => due(Action::Remind, reminder),
@@ -106,7 +139,7 @@ pub(crate) fn decide(
 }
 
 /// Returns when tidegate received an issue. An alert can have begun long before.
-fn received_at(issue: &IssueEvent) -> DateTime<Utc> {
+pub(super) fn received_at(issue: &IssueEvent) -> DateTime<Utc> {
     issue.episode.opened_at().unwrap_or(issue.opened_at)
 }
 

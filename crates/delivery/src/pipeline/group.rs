@@ -10,7 +10,7 @@ use super::ends::Ends;
 use super::group_text::Capacity;
 use super::listings::Listings;
 use super::members::Members;
-use super::{Action, Effects, Situation, as_issue, decide, first_due, group_text, was_due};
+use super::{Action, Effects, Fingerprint, Situation, as_issue, decide, first_due, group_text, was_due};
 use crate::lane::{AlertLane, Progress};
 use crate::{Timing, later};
 
@@ -62,12 +62,9 @@ impl Group {
     /// Adds or updates an open member.
     pub(super) fn put(&mut self, event: &Arc<Event>, is_held: bool, now: DateTime<Utc>, effects: &mut Effects) {
         let Some(issue) = as_issue(event) else { return };
-        if let Some(ended_at) = self.listings.get_mut(&issue.key).and_then(|listing| listing.ended_at.take()) {
-            // Within `group_interval`, a member that returns is no news.
-            let received_at = first_due(issue, &Timing::default(), now);
-            if later(ended_at, self.timing.group_interval.unwrap_or_default()) <= received_at {
-                effects.changes.extend(self.listings.expire(&issue.key));
-            }
+        let ended_at = self.listings.get_mut(&issue.key).and_then(|listing| listing.ended_at.take());
+        if ended_at.is_some_and(|ended_at| !self.returns_in_time(issue, ended_at, now)) {
+            effects.changes.extend(self.listings.expire(&issue.key));
         }
         self.listings.follow(issue, &mut effects.changes);
         let before = self.members.remove(&issue.key);
@@ -81,6 +78,18 @@ impl Group {
             self.first_due = Some(self.first_due.map_or(due, |earliest| earliest.min(due)));
             self.ends.revoke(issue);
         }
+    }
+
+    /// Returns whether a member returns within `group_interval`, which is no news.
+    fn returns_in_time(&self, issue: &IssueEvent, ended_at: DateTime<Utc>, now: DateTime<Utc>) -> bool {
+        let received_at = first_due(issue, &Timing::default(), now);
+        received_at < later(ended_at, self.timing.group_interval.unwrap_or_default())
+    }
+
+    /// Returns whether an event lists an open issue, or an earlier episode that it continues.
+    pub(super) fn covers(&self, issue: &IssueEvent, now: DateTime<Utc>) -> bool {
+        let Some(listing) = self.listings.get(&issue.key).filter(|listing| !listing.is_expired()) else { return false };
+        listing.ended_at.is_none_or(|ended_at| self.returns_in_time(issue, ended_at, now))
     }
 
     /// Removes a member that has closed.
@@ -147,7 +156,8 @@ impl Group {
         }
         lane.queue_group(self.last.clone()?, decision.action, self.timing, now);
         // An edit that waits for a retry becomes the reminder when that is due.
-        let received = progress.received.filter(|_| decision.action == Action::Edit)?;
+        let may_remind = decision.action == Action::Edit && self.members.acknowledgement().is_none();
+        let received = progress.received.filter(|_| may_remind)?;
         Some(later(received.notified_at.min(now), self.timing.repeat_interval?))
     }
 
@@ -169,6 +179,7 @@ impl Group {
             first_due: self.first_due.filter(|_| self.last.is_none()).unwrap_or(now),
             has_new_member: self.listings.has_new(&self.members, progress.accepted),
             has_changed: self.has_changed || progress.is_pending,
+            acknowledgement: self.members.acknowledgement().map(Fingerprint::of),
         }
     }
 
@@ -185,6 +196,7 @@ impl Group {
             last.severity == event.severity
                 && last.summary == event.summary
                 && last.cause == event.cause
+                && last.acknowledgement() == event.acknowledgement()
                 && last.key.group().is_none_or(|content| Some(content) == event.key.group())
         };
         // A new member can replace one that has left, beyond the end of the list.
@@ -203,7 +215,8 @@ impl Group {
         let capacity = Capacity::new(self.is_whole);
         let content = group_text::describe(&self.key, &self.members, self.ends.alerts.make_contiguous(), capacity);
         let episode = self.last.as_ref().map_or_else(|| EpisodeId::new(now, random.bytes()), |last| last.episode);
-        let mut event = IssueEvent::new(content.key, episode, content.severity, content.summary, now);
+        let event = IssueEvent::new(content.key, episode, content.severity, content.summary, now);
+        let mut event = event.with_acknowledgement(self.members.acknowledgement().cloned());
         event.cause = content.cause;
         event.remedy = content.remedy;
         if let Some(last) = &self.last {

@@ -11,6 +11,7 @@ use tidegate_detect::Ledger;
 use tidegate_event::{Event, IssueEvent, IssueKey};
 
 use super::group::Group;
+use super::members::Members;
 use super::{Effects, as_issue, group_text};
 use crate::lane::AlertLane;
 use crate::{Integration, Timing};
@@ -70,6 +71,20 @@ impl Groups {
     /// Returns whether a message has listed an issue. It then stays in that group.
     pub(super) fn lists(&self, member: &IssueKey) -> bool {
         self.of_member.get(member).is_some_and(|id| self.all[*id].listings.contains(member))
+    }
+
+    /// Returns whether the alert of a group covers an issue. `identity`: the group of its route, if it has one.
+    pub(super) fn has_alert(&self, issue: &IssueEvent, identity: Option<&IssueKey>, now: DateTime<Utc>) -> bool {
+        let id = self.of_member.get(&issue.key).or_else(|| self.by_identity.get(identity?));
+        id.is_some_and(|id| self.all[*id].covers(issue, now))
+    }
+
+    /// Returns whether the destination has accepted an event that lists an issue, with at least its severity.
+    pub(super) fn has_accepted(&self, issue: &IssueEvent, lane: &AlertLane) -> bool {
+        let Some(group) = self.of_member.get(&issue.key).map(|id| &self.all[*id]) else { return false };
+        let progress = lane.progress(group.last.as_ref(), 0);
+        progress.received.is_some_and(|received| received.severity >= issue.severity)
+            && group.listings.get(&issue.key).is_some_and(|listing| listing.is_in(progress.accepted))
     }
 
     /// Adds, updates or ends a member. `identity`: the group of its route, if it has one.
@@ -174,9 +189,9 @@ impl Groups {
         self.timers.first().map(|(at, _)| *at)
     }
 
-    /// Returns the last events of the open groups.
-    pub(super) fn open(&self) -> impl Iterator<Item = &IssueEvent> {
-        self.all.iter().filter_map(|(_, group)| group.last.as_ref())
+    /// Returns the last events and the members of the open groups.
+    pub(super) fn open(&self) -> impl Iterator<Item = (&IssueEvent, &Members)> {
+        self.all.iter().filter_map(|(_, group)| Some((group.last.as_ref()?, &group.members)))
     }
 
     /// Returns all groups, because their integration is removed.

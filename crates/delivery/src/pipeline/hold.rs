@@ -1,8 +1,10 @@
 //! Step 2: why an issue is held back.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
-use tidegate_event::{IssueEvent, IssueKey};
+use chrono::{DateTime, Utc};
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, figure};
 
 use crate::{ALERT_GROUP, ISSUE_DIGEST, Inhibitions, Mute};
 
@@ -14,6 +16,10 @@ pub enum Hold<'a> {
     Mute(&'a Mute),
     /// This open issue inhibits it.
     Inhibited(&'a IssueKey),
+    /// The integration has an `escalate_after`, and receives the issue at this time.
+    Escalation(DateTime<Utc>),
+    /// The integration has an `escalate_after`, and the issue is acknowledged.
+    Acknowledged,
 }
 
 /// The mutes in effect, and the open issues that inhibit others.
@@ -21,19 +27,34 @@ pub enum Hold<'a> {
 pub struct Holds {
     pub(super) mutes: Vec<Mute>,
     pub(super) inhibitions: Inhibitions,
+    /// By integration. Empty in the pipeline, where each integration has its own.
+    escalations: BTreeMap<Name, BTreeMap<EpisodeId, DateTime<Utc>>>,
 }
 
 impl Holds {
     /// Creates the holds of the active `mutes`, with the earliest end first, and of `inhibitions`.
     pub fn new(mutes: Vec<Mute>, inhibitions: Inhibitions) -> Self {
-        Self { mutes, inhibitions }
+        Self { mutes, inhibitions, escalations: BTreeMap::new() }
     }
 
-    /// Returns why `integration` does not receive an issue: the mute that lasts longest, or else an inhibition.
+    /// Adds the episodes that the `escalate_after` of an integration holds, each with the time of its escalation.
+    #[must_use]
+    pub fn with_escalations(mut self, integration: Name, times: BTreeMap<EpisodeId, DateTime<Utc>>) -> Self {
+        self.escalations.insert(integration, times);
+        self
+    }
+
+    /// Returns why `integration` does not receive an issue: the mute that lasts longest, an inhibition, or `escalate_after`.
     pub fn reason(&self, issue: &IssueEvent, integration: &str) -> Option<Hold<'_>> {
         let labels = issue.label_view();
         let mute = self.mutes.iter().rfind(|mute| mute.matcher.holds(&issue.key, &labels, Some(integration)));
-        mute.map(Hold::Mute).or_else(|| self.inhibitions.inhibitor(&issue.key, &labels).map(Hold::Inhibited))
+        let inhibition = || self.inhibitions.inhibitor(&issue.key, &labels).map(Hold::Inhibited);
+        mute.map(Hold::Mute).or_else(inhibition).or_else(|| self.escalation(issue, integration))
+    }
+
+    fn escalation(&self, issue: &IssueEvent, integration: &str) -> Option<Hold<'_>> {
+        let at = self.escalations.get(integration)?.get(&issue.episode)?;
+        Some(if issue.acknowledgement().is_some() { Hold::Acknowledged } else { Hold::Escalation(*at) })
     }
 
     /// Returns whether a mute of the kind `alert-group` holds the members of a group.
@@ -58,6 +79,8 @@ impl fmt::Display for Hold<'_> {
         match self {
             Self::Mute(mute) => f.write_str(&mute.describe()),
             Self::Inhibited(source) => write!(f, "inhibited by {source}"),
+            Self::Escalation(at) => write!(f, "escalates at {}", figure::time(*at)),
+            Self::Acknowledged => f.write_str("does not escalate while it is acknowledged"),
         }
     }
 }

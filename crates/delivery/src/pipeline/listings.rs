@@ -38,8 +38,12 @@ impl Listing {
         Self { group, member, since, until: None, ended_at: None }
     }
 
-    fn is_in(&self, sequence: u32) -> bool {
+    pub(super) fn is_in(&self, sequence: u32) -> bool {
         self.since <= sequence && self.until.is_none_or(|until| sequence < until)
+    }
+
+    pub(super) fn is_expired(&self) -> bool {
+        self.since == EXPIRED
     }
 
     fn name(&self) -> String {
@@ -69,6 +73,10 @@ impl Listings {
         self.changed.insert(member.clone());
         self.unconfirmed.insert(member.clone());
         self.all.insert(member, listing);
+    }
+
+    pub(super) fn get(&self, member: &IssueKey) -> Option<&Listing> {
+        self.all.get(member)
     }
 
     pub(super) fn get_mut(&mut self, member: &IssueKey) -> Option<&mut Listing> {

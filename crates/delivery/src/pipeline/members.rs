@@ -1,11 +1,12 @@
 //! The open members of a group. No operation takes longer for a larger group, apart from finding the oldest member.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
+use chrono::{DateTime, Utc};
 use foldhash::fast::FixedState;
-use tidegate_event::{Event, IssueEvent, IssueKey, Labels, Name, Severity};
+use tidegate_event::{Acknowledgement, Event, IssueEvent, IssueKey, Labels, Name, Severity};
 
 use super::as_issue;
 
@@ -15,6 +16,8 @@ pub(super) struct Members {
     all: HashMap<IssueKey, Option<Severity>, FixedState>,
     /// The members that are not held, the most severe first.
     firing: BTreeMap<(Reverse<Severity>, IssueKey), Arc<Event>>,
+    /// The firing members with an acknowledgement, by its time.
+    acknowledged: BTreeSet<(DateTime<Utc>, IssueKey)>,
     labels: Counts,
     annotations: Counts,
 }
@@ -30,6 +33,7 @@ impl Members {
         self.all.insert(issue.key.clone(), (!is_held).then_some(issue.severity));
         if !is_held {
             self.firing.insert((Reverse(issue.severity), issue.key.clone()), Arc::clone(event));
+            self.acknowledged.extend(issue.acknowledgement().map(|given| (given.at, issue.key.clone())));
             self.labels.add(&issue.label_view());
             self.annotations.add(issue.key.annotations());
         }
@@ -40,6 +44,9 @@ impl Members {
         let severity = self.all.remove(key)??;
         let event = self.firing.remove(&(Reverse(severity), key.clone()))?;
         let issue = as_issue(&event)?;
+        if let Some(given) = issue.acknowledgement() {
+            self.acknowledged.remove(&(given.at, key.clone()));
+        }
         self.labels.remove(&issue.label_view());
         self.annotations.remove(issue.key.annotations());
         Some(event)
@@ -62,6 +69,12 @@ impl Members {
     /// Returns the members that are not held: the most severe first, then by kind and resource.
     pub(super) fn firing(&self) -> impl Iterator<Item = &IssueEvent> {
         self.firing.values().filter_map(|event| as_issue(event))
+    }
+
+    /// Returns the latest acknowledgement, if all firing members have one.
+    pub(super) fn acknowledgement(&self) -> Option<&Acknowledgement> {
+        let (_, latest) = self.acknowledged.last().filter(|_| self.acknowledged.len() == self.firing.len())?;
+        self.find_firing(latest)?.acknowledgement()
     }
 
     pub(super) fn firing_count(&self) -> usize {

@@ -1,23 +1,32 @@
 //! The steps of the pipeline for one integration.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_base::Random;
 use tidegate_detect::Ledger;
-use tidegate_event::{Event, IssueEvent, IssueKey};
+use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey};
 
+use super::escalations::{self, Escalations, Step};
 use super::groups::Groups;
 use super::releases::Releases;
 use super::saved::close_abandoned;
 use super::{Effects, Holds, Selection, as_issue};
-use crate::{AlertLane, Integration, sooner};
+use crate::{AlertLane, Gate, Integration, sooner};
+
+/// How long deliveries must fail until the next step of an escalation does not wait. A single retry must not wake anyone.
+const FAILING_FOR: Duration = Duration::from_secs(30);
 
 /// The state of the pipeline for one integration: its groups, and the issues that it holds back.
 #[derive(Debug)]
 pub struct RecipientState {
     pub(super) groups: Groups,
     pub(super) releases: Releases,
+    pub(super) escalations: Escalations,
+    /// Whether the integration was failing in the last run.
+    pub(super) was_failing: bool,
     /// The ends of listed members from before a restart. They follow the open members in the first run.
     pub(super) ended: Vec<Arc<Event>>,
     /// Whether the destination may have open issues that the lane lacks, from a router that could not save.
@@ -30,10 +39,11 @@ pub struct Recipient<'a> {
     integration: &'a Integration,
     lane: &'a mut AlertLane,
     state: &'a mut RecipientState,
+    is_failing: bool,
 }
 
 /// The way of an issue to one integration.
-pub(super) struct Path {
+struct Path {
     selection: Selection,
     /// The key that its route gives its group.
     identity: Option<IssueKey>,
@@ -48,7 +58,22 @@ impl RecipientState {
 
     /// Returns the last events of the open groups.
     pub fn open_groups(&self) -> impl Iterator<Item = &IssueEvent> {
-        self.groups.open()
+        self.groups.open().map(|(last, _)| last)
+    }
+
+    /// Returns the open groups with their present acknowledgement. A destination that cannot edit gets no event for its end.
+    pub fn present_groups(&self) -> impl Iterator<Item = IssueEvent> {
+        self.groups.open().map(|(last, members)| last.clone().with_acknowledgement(members.acknowledgement().cloned()))
+    }
+
+    /// Returns the last events of the firing members of a group.
+    pub fn members(&self, group: EpisodeId) -> impl Iterator<Item = &IssueEvent> {
+        self.groups.open().filter(move |(last, _)| last.episode == group).flat_map(|(_, members)| members.firing())
+    }
+
+    /// Returns the episodes that `escalate_after` holds, each with the time of its escalation.
+    pub fn escalations(&self) -> BTreeMap<EpisodeId, DateTime<Utc>> {
+        self.escalations.times()
     }
 
     /// Closes the groups, because the integration is removed or has another destination. Nobody receives these events.
@@ -61,19 +86,79 @@ impl<'a> Recipient<'a> {
     /// Combines the parts of an integration.
     pub fn new(integration: &'a Integration, lane: &'a mut AlertLane, state: &'a mut RecipientState) -> Self {
         state.groups.is_whole = lane.has_whole_groups();
-        Self { integration, lane, state }
+        Self { integration, lane, state, is_failing: false }
     }
 
-    /// Returns the issues that this integration must look at again.
-    pub(super) fn take_marked(&mut self, now: DateTime<Utc>) -> Vec<IssueKey> {
+    /// Reads from the gate whether the integration is failing. Then the next step of an escalation does not wait.
+    #[must_use]
+    pub fn with_gate(mut self, gate: &Gate, now: DateTime<Utc>) -> Self {
+        self.is_failing = gate.has_failed_for(FAILING_FOR, now);
+        self
+    }
+
+    pub(super) fn is_failing(&self) -> bool {
+        self.is_failing
+    }
+
+    pub(super) fn has_new_failure(&self) -> bool {
+        self.is_failing && !self.state.was_failing
+    }
+
+    /// Returns the issues that this integration must look at again. `has_new_failure`: any integration has begun to fail.
+    pub(super) fn take_marked(&mut self, has_new_failure: bool, now: DateTime<Utc>) -> Vec<IssueKey> {
+        self.state.was_failing = self.is_failing;
         let mut marked = self.state.releases.take_due(now);
+        marked.extend(self.state.escalations.take_due(now));
+        if has_new_failure {
+            marked.extend(self.state.escalations.unacknowledged().cloned());
+        }
         marked.extend(self.lane.take_digested());
         marked
     }
 
+    /// Returns the position of the integration in the escalation of an issue; `None` if it does not select the issue.
+    pub(super) fn escalation_step(&self, issue: &IssueEvent) -> Option<Step> {
+        let escalate_after = self.integration.select(issue).ok()?.timing.escalate_after;
+        let has_accepted = || self.lane.has_accepted(issue) || self.state.groups.has_accepted(issue, self.lane);
+        Some(Step { escalate_after, has_failed: self.is_failing && !has_accepted() })
+    }
+
+    /// Selects, holds and groups an event. An `escalate_after` up to `skipped` does not apply.
+    pub(super) fn process(
+        &mut self,
+        holds: &Holds,
+        event: &Arc<Event>,
+        skipped: Duration,
+        now: DateTime<Utc>,
+        effects: &mut Effects,
+    ) {
+        let Some(issue) = as_issue(event) else { return };
+        self.state.escalations.forget(&issue.key);
+        let Some(path) = self.select(issue, now) else { return };
+        let is_held = self.hold(holds, issue, &path, now, effects);
+        if !self.awaits_escalation(issue, &path, skipped, now) {
+            return self.group(event, &path, is_held, now, effects);
+        }
+        // Outside of the lane and the groups, it hides no duplicate, and its close is not sent.
+        self.lane.drop_unsent(&issue.key, now);
+        self.state.groups.remove(&issue.key);
+        self.state.escalations.hold(issue, escalations::due(issue, path.selection.timing.escalate_after, now));
+    }
+
+    /// Returns whether `escalate_after` holds an issue. It holds none that the destination has.
+    fn awaits_escalation(&self, issue: &IssueEvent, path: &Path, skipped: Duration, now: DateTime<Utc>) -> bool {
+        let delay = path.selection.timing.escalate_after;
+        let is_skipped = delay <= skipped && issue.acknowledgement().is_none();
+        !issue.is_closed()
+            && !is_skipped
+            && escalations::is_early(issue, delay, now)
+            && !self.lane.has_alert(issue, now)
+            && !self.state.groups.has_alert(issue, path.identity.as_ref(), now)
+    }
+
     /// Returns the way of an issue; `None` if the integration does not receive it. An issue stays on the way of its first
     /// message, so that it is open exactly once.
-    pub(super) fn select(&mut self, issue: &IssueEvent, now: DateTime<Utc>) -> Option<Path> {
+    fn select(&mut self, issue: &IssueEvent, now: DateTime<Utc>) -> Option<Path> {
         let integration = self.integration;
         let kept = || integration.subscription().route(integration.policy(), issue);
         if self.lane.digest().contains(&issue.episode) {
@@ -98,7 +183,7 @@ impl<'a> Recipient<'a> {
     }
 
     /// Returns whether an issue is held back.
-    pub(super) fn hold(
+    fn hold(
         &mut self,
         holds: &Holds,
         issue: &IssueEvent,
@@ -115,14 +200,7 @@ impl<'a> Recipient<'a> {
     }
 
     /// Passes an issue to its group, or to the lane if it is a group of one. The lane decides on those itself.
-    pub(super) fn group(
-        &mut self,
-        event: &Arc<Event>,
-        path: &Path,
-        is_held: bool,
-        now: DateTime<Utc>,
-        effects: &mut Effects,
-    ) {
+    fn group(&mut self, event: &Arc<Event>, path: &Path, is_held: bool, now: DateTime<Utc>, effects: &mut Effects) {
         let Some(issue) = as_issue(event) else { return };
         if !path.is_grouped {
             self.state.groups.remove(&issue.key);
@@ -145,15 +223,12 @@ impl<'a> Recipient<'a> {
     ) {
         self.state.may_know = false;
         for event in std::mem::take(&mut self.state.ended) {
-            let Some(issue) = as_issue(&event) else { continue };
-            let Some(path) = self.select(issue, now) else { continue };
-            let is_held = self.hold(holds, issue, &path, now, effects);
-            self.group(&event, &path, is_held, now, effects);
+            self.process(holds, &event, Duration::ZERO, now, effects);
         }
         self.state.groups.decide(self.lane, random, durable, now, effects);
     }
 
     pub(super) fn wake(&self) -> Option<DateTime<Utc>> {
-        sooner(self.state.groups.wake(), self.state.releases.wake())
+        sooner(self.state.groups.wake(), sooner(self.state.releases.wake(), self.state.escalations.wake()))
     }
 }

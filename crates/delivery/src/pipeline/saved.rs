@@ -11,6 +11,7 @@ use tidegate_event::{EpisodeId, Event, IssueKey};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
 use super::ends::{ENDS, Ends};
+use super::escalations::Escalations;
 use super::group::Group;
 use super::groups::Groups;
 use super::listings::{LISTED, Listing};
@@ -134,6 +135,8 @@ impl SavedGroups {
         let mut state = RecipientState {
             groups: Groups::default(),
             releases: Releases::new(lane.destination()),
+            escalations: Escalations::default(),
+            was_failing: false,
             ended: Vec::new(),
             may_know,
         };

@@ -73,15 +73,18 @@ impl Content {
     pub(super) fn into_event(self, key: IssueKey, episode: EpisodeId, at: DateTime<Utc>) -> IssueEvent {
         let Self { severity, summary, cause, remedy, evidence, annotations, stale } = self;
         let key = key.with_annotations(annotations);
-        IssueEvent { cause, remedy, evidence, stale, ..IssueEvent::new(key, episode, severity, summary, at) }
+        // A detector may reuse the key of an earlier episode.
+        let event = IssueEvent::new(key, episode, severity, summary, at).with_acknowledgement(None);
+        IssueEvent { cause, remedy, evidence, stale, ..event }
     }
 
-    /// Creates the event after `last`. Its time is not before that of `last`.
+    /// Creates the event after `last`. Its time is not before that of `last`. A higher severity ends the acknowledgement.
     pub(super) fn into_next(self, last: &IssueEvent, at: DateTime<Utc>) -> IssueEvent {
+        let acknowledgement = last.acknowledgement().filter(|_| self.severity <= last.severity).cloned();
         IssueEvent {
             sequence: last.sequence.saturating_add(1),
             opened_at: last.opened_at,
-            ..self.into_event(last.key.clone(), last.episode, at.max(last.at))
+            ..self.into_event(last.key.clone(), last.episode, at.max(last.at)).with_acknowledgement(acknowledgement)
         }
     }
 }

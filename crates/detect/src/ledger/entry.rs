@@ -41,9 +41,18 @@ impl Entry {
         Content { severity: if is_kept { self.last.severity } else { content.severity }, ..content }
     }
 
-    /// Returns whether an update or the close is delayed.
+    /// Returns whether an update, the close or the end of the acknowledgement is due later.
     pub(super) fn is_waiting(&self) -> bool {
-        self.pending.is_some() || self.lower.is_some() || self.gone.is_some()
+        self.pending.is_some() || self.lower.is_some() || self.gone.is_some() || self.acknowledged_until().is_some()
+    }
+
+    /// Returns whether the time of the acknowledgement is over.
+    pub(super) fn has_expired_acknowledgement(&self, now: DateTime<Utc>) -> bool {
+        self.acknowledged_until().is_some_and(|until| until <= now)
+    }
+
+    fn acknowledged_until(&self) -> Option<DateTime<Utc>> {
+        self.last.acknowledgement()?.until
     }
 
     /// Returns whether the severity has been lower for long enough.

@@ -120,8 +120,8 @@ impl IntegrationState {
         self.integration = integration;
     }
 
-    pub(super) fn recipient(&mut self) -> Recipient<'_> {
-        Recipient::new(&self.integration, &mut self.alerts, &mut self.pipeline)
+    pub(super) fn recipient(&mut self, now: DateTime<Utc>) -> Recipient<'_> {
+        Recipient::new(&self.integration, &mut self.alerts, &mut self.pipeline).with_gate(&self.gate, now)
     }
 
     pub(super) fn is_idle(&self) -> bool {

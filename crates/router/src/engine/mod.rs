@@ -4,6 +4,7 @@
 //! the position of the source. Only then the source gets its acknowledgement, and the integrations their events. So a
 //! crash never separates what belongs together.
 
+mod acknowledgements;
 mod alerts;
 mod catalog;
 mod changes;
@@ -16,6 +17,7 @@ mod mute_requests;
 mod mutes;
 mod pace;
 mod refusal_issue;
+mod requests;
 mod results;
 mod sink_issue;
 mod sources;
@@ -41,6 +43,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior};
 
+pub(crate) use self::acknowledgements::AcknowledgementChange;
 use self::alerts::Alerts;
 pub(crate) use self::alerts::{Refusal, size as alert_size};
 use self::catalog::Catalog;
@@ -48,9 +51,9 @@ use self::changes::Changes;
 use self::intake::{Closed, Lines};
 use self::integrations::{Done, IntegrationState};
 use self::links::Links;
-use self::mute_requests::UnsavedMute;
 use self::mutes::Mutes;
 use self::pace::Pace;
+use self::requests::UnsavedRequest;
 pub(crate) use self::sources::SourceState;
 use self::store_issue::StoreFault;
 use self::writer::{Batch, Writer, Written};
@@ -81,7 +84,7 @@ pub(crate) struct Engine {
     links: Links,
     mutes: Mutes,
     /// The oldest first.
-    unsaved_mutes: VecDeque<UnsavedMute>,
+    unsaved_requests: VecDeque<UnsavedRequest>,
     alerts: Alerts,
     /// When a new alert was last refused.
     alerts_refused_at: Option<DateTime<Utc>>,
@@ -249,7 +252,7 @@ impl Engine {
     fn run_pipeline(&mut self) -> Option<DateTime<Utc>> {
         let now = self.now();
         let mut recipients: Vec<Recipient<'_>> =
-            self.integrations.values_mut().map(IntegrationState::recipient).collect();
+            self.integrations.values_mut().map(|integration| integration.recipient(now)).collect();
         let effects = self.pipeline.run(&mut recipients, &self.ledger, self.state.durable(), now);
         for integration in self.integrations.values_mut() {
             if integration.alerts.take_save_request() {
@@ -303,11 +306,11 @@ impl Engine {
         if let Some((changes, _)) = self.state.settle(result) {
             self.unsaved = Unsaved::Wait;
             self.write_lines(changes.lines);
-            self.apply_saved_mutes();
+            self.confirm_saved_requests();
             // The saved events go out before the pipeline replaces them by later ones.
             self.act_integrations(self.now());
         } else {
-            self.refuse_unsaved_mutes();
+            self.refuse_unsaved_requests();
         }
     }
 
@@ -337,7 +340,7 @@ impl Engine {
             self.alerts.postpone(now);
         }
         self.check_stores(now);
-        self.refuse_unsaved_mutes();
+        self.refuse_unsaved_requests();
         self.check_mutes();
         for integration in self.integrations.values_mut() {
             let mut letters = integration.alerts.clean_up(now);

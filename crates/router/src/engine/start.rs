@@ -68,7 +68,7 @@ impl Engine {
             integrations: BTreeMap::new(),
             links: Links { guide: parts.guide, external_url: parts.external_url },
             mutes,
-            unsaved_mutes: VecDeque::new(),
+            unsaved_requests: VecDeque::new(),
             alerts: Alerts::new(parts.alerts),
             alerts_refused_at: None,
             settings: 0,

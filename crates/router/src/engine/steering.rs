@@ -26,6 +26,7 @@ impl Engine {
         match request {
             Request::Change(command, reply) => drop(reply.send(self.execute(command).await)),
             Request::Mute(change, reply) => self.request_mute_change(change, reply),
+            Request::Acknowledgement(episode, change, reply) => self.request_acknowledgement(episode, &change, reply),
             Request::Snapshot(reply) => drop(reply.send(self.snapshot())),
             Request::Alerts(reply) => drop(reply.send(self.alerts.list(&self.ledger))),
             Request::Pause(reply) => _ = reply.send(self.pause()),
@@ -247,7 +248,8 @@ impl Engine {
 
     fn snapshot(&self) -> Snapshot {
         let now = self.now();
-        let mut issues: Vec<IssueEvent> = self.open_issues().cloned().collect();
+        let groups = self.integrations.values().flat_map(|state| state.pipeline.present_groups());
+        let mut issues: Vec<IssueEvent> = self.ledger.open().cloned().chain(groups).collect();
         issues.sort_by(|a, b| a.key.cmp(&b.key));
         Snapshot {
             issues,
@@ -286,6 +288,7 @@ fn integration_status((name, integration): (&Name, &IntegrationState)) -> Integr
         name: name.clone(),
         health: integration.gate.health(),
         issues_waiting: alerts.waiting(),
+        escalations: integration.pipeline.escalations(),
         batch_waiting: batch.map_or(0, BatchLane::waiting),
         waiting_bytes: alerts.waiting_bytes() + batch.map_or(0, BatchLane::waiting_bytes),
         delivered: results.delivered,

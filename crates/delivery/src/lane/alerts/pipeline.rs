@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{Event, IssueEvent, IssueKey};
+use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey};
 
 use super::AlertLane;
 use crate::Timing;
-use crate::lane::entry::Waiting;
+use crate::lane::entry::{Entry, Waiting};
 use crate::lane::subject::{Step, Subject};
-use crate::pipeline::{Action, Limits, Received};
+use crate::pipeline::{Action, Fingerprint, Limits, Received};
 
 /// The state of the delivery of a group.
 #[derive(Debug, Clone, Copy, Default)]
@@ -87,7 +87,7 @@ impl AlertLane {
     /// Returns the state of the delivery of the group whose last event is `last`.
     pub(crate) fn progress(&self, last: Option<&IssueEvent>, durable: u64) -> Progress {
         let Some(last) = last else { return Progress::default() };
-        let entry = self.index.get(&Subject::Issue(last.key.clone())).map(|id| &self.entries[*id]);
+        let entry = self.find(&last.key);
         let episode = entry.and_then(|entry| entry.episodes.iter().find(|episode| episode.id == last.episode));
         let (Some(entry), Some(episode)) = (entry, episode) else { return Progress::default() };
         let is_pending = episode.pending.is_some();
@@ -105,10 +105,39 @@ impl AlertLane {
             progress.accepted = last.sequence;
             // A rejected event is a dead letter. The same decision again would only add another one.
             if let Some(at) = episode.rejected_at.or(progress.received.is_none().then_some(last.at)) {
-                progress.received = Some(Received { severity: last.severity, at, notified_at: at });
+                progress.received = Some(Received::of(last, at));
+            }
+            // A restart forgets the rejection.
+            if let Some(received) = &mut progress.received {
+                received.acknowledgement = last.acknowledgement().map(Fingerprint::of);
             }
         }
         progress
+    }
+
+    fn find(&self, issue: &IssueKey) -> Option<&Entry> {
+        self.index.get(&Subject::Issue(issue.clone())).map(|id| &self.entries[*id])
+    }
+
+    /// Returns whether the destination may have an alert for an open issue: its own, one that it continues, or the digest.
+    pub(crate) fn has_alert(&self, issue: &IssueEvent, now: DateTime<Utc>) -> bool {
+        let Some(entry) = self.find(&issue.key) else { return false };
+        let is_known = entry.episodes.iter().any(|episode| episode.id == issue.episode);
+        (is_known && entry.unsent_issue().is_none()) || entry.can_continue(issue.episode, now)
+    }
+
+    /// Returns whether the destination has accepted an event of an issue with at least its severity.
+    pub(crate) fn has_accepted(&self, issue: &IssueEvent) -> bool {
+        let mut episodes = self.find(&issue.key).into_iter().flat_map(|entry| &entry.episodes);
+        let accepted =
+            episodes.find(|episode| episode.id == issue.episode).and_then(|episode| episode.delivered.accepted);
+        accepted.is_some_and(|(severity, _)| severity >= issue.severity)
+    }
+
+    /// Returns the episode that continues the alert of the episode `first`. It reads all entries.
+    pub fn continuation(&self, first: EpisodeId) -> Option<EpisodeId> {
+        let mut episodes = self.entries.iter().flat_map(|(_, entry)| &entry.episodes);
+        episodes.find(|episode| episode.delivered.is_continuing(first)).map(|episode| episode.id)
     }
 
     /// Returns the groups whose delivery has ended since the last call.

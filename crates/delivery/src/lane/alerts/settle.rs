@@ -9,7 +9,7 @@ use crate::issue_log;
 use crate::lane::entry::Entry;
 use crate::lane::outcomes::Outcomes;
 use crate::lane::{DeadLetter, Gate, Ticket, later};
-use crate::pipeline::{Action, is_group};
+use crate::pipeline::{Action, Fingerprint, is_group};
 
 impl AlertLane {
     /// Records the result of a delivery. Returns the changes of history and dead letters.
@@ -70,6 +70,9 @@ impl AlertLane {
                 delivered.notified_at = delivered.received().filter(|_| is_edit).map(|received| received.notified_at);
                 delivered.accepted = Some((step.severity, time::truncate(now)));
                 delivered.accepted_order = step.order;
+                if let Event::Issue(issue) = &*delivery.event {
+                    delivered.acknowledgement = issue.acknowledgement().map(Fingerprint::of);
+                }
                 episode.rejected_at = None;
                 delivered.receipt = receipt.or(delivered.receipt.take());
                 let letter = self.again.settled(delivery.id);

@@ -1,0 +1,88 @@
+//! Part of step 2: holds an issue until nobody has acknowledged it for `escalate_after`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use chrono::{DateTime, Utc};
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey};
+
+use super::decide::received_at;
+use crate::later;
+
+/// The open issues that one integration does not receive yet.
+#[derive(Debug, Default)]
+pub(super) struct Escalations {
+    /// With the episode, and the time of its escalation.
+    waiting: BTreeMap<IssueKey, (EpisodeId, DateTime<Utc>)>,
+    timers: BTreeSet<(DateTime<Utc>, IssueKey)>,
+}
+
+/// An integration that selects an issue.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Step {
+    pub(super) escalate_after: Duration,
+    /// Whether it is failing, and has not accepted the issue.
+    pub(super) has_failed: bool,
+}
+
+impl Escalations {
+    /// Holds an issue. An acknowledged one needs no timer, because the end of the acknowledgement is an event.
+    pub(super) fn hold(&mut self, issue: &IssueEvent, due: DateTime<Utc>) {
+        self.waiting.insert(issue.key.clone(), (issue.episode, due));
+        if issue.acknowledgement().is_none() {
+            self.timers.insert((due, issue.key.clone()));
+        }
+    }
+
+    pub(super) fn forget(&mut self, issue: &IssueKey) {
+        if let Some((_, due)) = self.waiting.remove(issue) {
+            self.timers.remove(&(due, issue.clone()));
+        }
+    }
+
+    /// Returns the issues that are not acknowledged.
+    pub(super) fn unacknowledged(&self) -> impl Iterator<Item = &IssueKey> {
+        self.timers.iter().map(|(_, issue)| issue)
+    }
+
+    pub(super) fn times(&self) -> BTreeMap<EpisodeId, DateTime<Utc>> {
+        self.waiting.values().copied().collect()
+    }
+
+    /// Returns the issues whose time has come.
+    pub(super) fn take_due(&mut self, now: DateTime<Utc>) -> Vec<IssueKey> {
+        let mut due = Vec::new();
+        while self.wake().is_some_and(|at| at <= now) {
+            due.extend(self.timers.pop_first().map(|(_, issue)| issue));
+        }
+        due
+    }
+
+    pub(super) fn wake(&self) -> Option<DateTime<Utc>> {
+        self.timers.first().map(|(at, _)| *at)
+    }
+}
+
+/// Returns when an issue escalates, unless it is acknowledged.
+pub(super) fn due(issue: &IssueEvent, escalate_after: Duration, now: DateTime<Utc>) -> DateTime<Utc> {
+    later(received_at(issue).min(now), escalate_after)
+}
+
+/// Returns whether an integration with this `escalate_after` must not receive an issue at `now`.
+pub(crate) fn is_early(issue: &IssueEvent, escalate_after: Duration, now: DateTime<Utc>) -> bool {
+    !escalate_after.is_zero() && (issue.acknowledgement().is_some() || now < due(issue, escalate_after, now))
+}
+
+/// Returns the longest `escalate_after` that does not apply to an issue, because the step before it has failed.
+pub(super) fn skipped(issue: &IssueEvent, mut steps: Vec<Step>, now: DateTime<Utc>) -> Duration {
+    steps.sort();
+    let mut skipped = Duration::ZERO;
+    for failed in steps.iter().filter(|step| step.has_failed) {
+        let delay = failed.escalate_after;
+        if delay <= skipped || due(issue, delay, now) <= now {
+            let next = steps.iter().map(|step| step.escalate_after).find(|next| *next > delay);
+            skipped = next.unwrap_or(skipped);
+        }
+    }
+    skipped
+}

@@ -1,0 +1,106 @@
+//! Requests to acknowledge issues. An acknowledgement is part of the events of its issue, so the ledger keeps it.
+
+use chrono::{DateTime, Utc};
+use tidegate_event::{Acknowledgement, EpisodeId, IssueEvent, time};
+
+use super::Engine;
+use super::requests::{ACKNOWLEDGEMENT_STAYS, Reply, Requested};
+use crate::{RouterError, RouterErrorKind};
+
+/// A request to give an acknowledgement, or to take it back.
+#[derive(Debug)]
+pub(crate) enum AcknowledgementChange {
+    Give(Acknowledgement),
+    /// With the author.
+    TakeBack(String),
+}
+
+impl Engine {
+    /// Changes the acknowledgement of an issue, or of the members of a group. Replies once that is saved.
+    pub(super) fn request_acknowledgement(&mut self, episode: EpisodeId, change: &AcknowledgementChange, reply: Reply) {
+        // The caller has stopped waiting, and may have reported an error.
+        if reply.is_closed() {
+            return;
+        }
+        match self.change_acknowledgement(episode, change) {
+            // A repeated request waits too, because the first one may not be saved yet.
+            Ok(before) => self.await_save(Requested::Acknowledgement(before), reply),
+            Err(error) => drop(reply.send(Err(error))),
+        }
+    }
+
+    /// Returns the previous events of the issues that have changed.
+    fn change_acknowledgement(
+        &mut self,
+        episode: EpisodeId,
+        change: &AcknowledgementChange,
+    ) -> Result<Vec<IssueEvent>, RouterError> {
+        let now = self.now();
+        let mut issues = self.issues_of(episode)?;
+        let acknowledgement = match change {
+            AcknowledgementChange::Give(new) => {
+                validate(new, now)?;
+                issues.retain(|issue| issue.acknowledgement().is_none_or(|old| replaces(new, old)));
+                Some(new)
+            }
+            AcknowledgementChange::TakeBack(_) => {
+                issues.retain(|issue| issue.acknowledgement().is_some());
+                None
+            }
+        };
+        self.check_store(ACKNOWLEDGEMENT_STAYS)?;
+        for issue in &issues {
+            let event = self.ledger.acknowledge(&issue.key, acknowledgement.cloned(), now);
+            self.emit(event);
+        }
+        Ok(issues)
+    }
+
+    /// Returns the open issues that an episode stands for: its issue, or the firing members of its group.
+    pub(super) fn issues_of(&self, episode: EpisodeId) -> Result<Vec<IssueEvent>, RouterError> {
+        let continued = || self.integrations.values().find_map(|state| state.alerts.continuation(episode));
+        let find = |episode| self.ledger.open().find(|issue| issue.episode == episode);
+        if let Some(issue) = find(episode).or_else(|| find(continued()?)) {
+            return Ok(vec![issue.clone()]);
+        }
+        let members = self.integrations.values().flat_map(|state| state.pipeline.members(episode));
+        let open = |member: &IssueEvent| self.ledger.find(&member.key).filter(|issue| issue.episode == member.episode);
+        let members: Vec<IssueEvent> = members.filter_map(open).cloned().collect();
+        if members.is_empty() {
+            let context = format!("there is no open issue with the episode {episode}");
+            return Err(RouterError::new(RouterErrorKind::NotFound, context));
+        }
+        Ok(members)
+    }
+
+    /// Gives issues the acknowledgement of their event `before`, because the change could not be saved.
+    pub(super) fn restore_acknowledgements(&mut self, before: &[IssueEvent]) {
+        let now = self.now();
+        for before in before {
+            let Some(issue) = self.ledger.find(&before.key).filter(|issue| issue.episode == before.episode) else {
+                continue;
+            };
+            let acknowledgement = before.acknowledgement().filter(|_| issue.severity <= before.severity);
+            let event = self.ledger.acknowledge(&before.key, acknowledgement.cloned(), now);
+            self.emit(event);
+        }
+    }
+}
+
+fn validate(acknowledgement: &Acknowledgement, now: DateTime<Utc>) -> Result<(), RouterError> {
+    let invalid = |context| Err(RouterError::new(RouterErrorKind::InvalidAcknowledgement, context));
+    if acknowledgement.author.trim().is_empty() {
+        return invalid("the author is empty; give the name of the person".to_owned());
+    }
+    match acknowledgement.until {
+        Some(until) if until <= now => invalid(format!("the end {} is not in the future", time::format(until))),
+        _ => Ok(()),
+    }
+}
+
+/// Returns whether an acknowledgement has a new note or end. Otherwise the first one stays: a pager reports ours as its own.
+fn replaces(new: &Acknowledgement, old: &Acknowledgement) -> bool {
+    let has_new_note = !new.note.is_empty() && new.note != old.note;
+    let has_new_end = new.until.is_some() && new.until != old.until;
+    new.origin.is_none() && (has_new_note || has_new_end)
+}

@@ -1,0 +1,43 @@
+//! The calls for acknowledgements.
+
+use tidegate_event::{Acknowledgement, EpisodeId, text};
+
+use super::{Handle, Request};
+use crate::RouterError;
+use crate::engine::AcknowledgementChange;
+
+/// The most characters of an author and of a note, as for a mute.
+const LONGEST_AUTHOR: usize = 100;
+const LONGEST_NOTE: usize = 500;
+
+impl Handle {
+    /// Acknowledges an open issue, or the firing members of a group. Returns once that is durable.
+    ///
+    /// Reminders and escalation stop until the severity rises or the acknowledgement ends. The author is cut to 100
+    /// characters, the note to 500. An earlier acknowledgement stays, unless this one has no origin and a new note or end.
+    ///
+    /// # Errors
+    /// When the episode is not open ([`NotFound`](crate::RouterErrorKind::NotFound)). When the author is empty or the end has
+    /// passed ([`InvalidAcknowledgement`](crate::RouterErrorKind::InvalidAcknowledgement)). When the store fails or takes more
+    /// than 8 s ([`Store`](crate::RouterErrorKind::Store)). Nothing has changed then.
+    pub async fn acknowledge(
+        &self,
+        episode: EpisodeId,
+        mut acknowledgement: Acknowledgement,
+    ) -> Result<(), RouterError> {
+        acknowledgement.author = text::line(&acknowledgement.author, LONGEST_AUTHOR);
+        acknowledgement.note = text::line(&acknowledgement.note, LONGEST_NOTE);
+        self.ask(|reply| Request::Acknowledgement(episode, AcknowledgementChange::Give(acknowledgement), reply)).await?
+    }
+
+    /// Takes back the acknowledgement of an issue or a group, if it has one. Returns once that is durable.
+    ///
+    /// Reminders and escalations that are overdue are sent at once.
+    ///
+    /// # Errors
+    /// When the episode is not open, or the store fails, as for [`acknowledge`](Self::acknowledge).
+    pub async fn unacknowledge(&self, episode: EpisodeId, author: impl Into<String> + Send) -> Result<(), RouterError> {
+        let author = text::line(&author.into(), LONGEST_AUTHOR);
+        self.ask(|reply| Request::Acknowledgement(episode, AcknowledgementChange::TakeBack(author), reply)).await?
+    }
+}
