@@ -1,6 +1,7 @@
 //! The router on simulated time, with scripted sources, sinks and stores. The fault simulation adds random faults and
 //! crashes.
 
+mod acknowledgements;
 mod alert_groups;
 mod alert_limits;
 mod alert_senders;
@@ -9,6 +10,7 @@ mod build;
 mod dead_letters;
 mod digest;
 mod duplicates;
+mod escalations;
 mod failing_detectors;
 mod feed;
 mod handle;

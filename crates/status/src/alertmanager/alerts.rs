@@ -120,8 +120,10 @@ impl Alert {
 impl Status {
     /// An alert is suppressed if it is held for all its receivers.
     fn new(issue: &IssueEvent, receivers: &[Receiver], holds: &Holds, silences: &[&Mute]) -> Self {
+        // An alert that waits for its escalation is active.
+        let suppresses = |hold: &Hold<'_>| matches!(hold, Hold::Mute(_) | Hold::Inhibited(_));
         let reasons: Option<Vec<Hold<'_>>> =
-            receivers.iter().map(|receiver| holds.reason(issue, &receiver.name)).collect();
+            receivers.iter().map(|receiver| holds.reason(issue, &receiver.name).filter(suppresses)).collect();
         let Some(reasons) = reasons else {
             return Self { state: "active", silenced_by: Vec::new(), inhibited_by: Vec::new(), muted_by: Vec::new() };
         };

@@ -1,0 +1,237 @@
+//! Integrations with `escalate_after`.
+
+use std::time::Duration;
+
+use chrono::TimeDelta;
+use tidegate_detect::IssueDetails;
+use tidegate_event::{IssueKey, Severity};
+use tidegate_router::{Hold, Mute, MuteMatcher, Policy, RouteSettings, RouterBuilder};
+use tidegate_sink::SinkErrorKind;
+use tokio::time::Instant;
+
+use crate::acknowledgements::{acknowledge, lasting, timeline, with_settings};
+use crate::alerts::{ending, last, submit};
+use crate::mock_sink::{MockSink, Response};
+use crate::world::{World, resource, run, wait};
+
+/// A chat at once, a pager after 15 minutes, and a phone after 30.
+struct Chain {
+    world: World,
+    start: Instant,
+    settings: RouteSettings,
+    chat: MockSink,
+    pager: MockSink,
+    phone: MockSink,
+}
+
+impl Chain {
+    fn new(settings: RouteSettings) -> Self {
+        let [chat, pager, phone] = ["chat", "pager", "phone"].map(MockSink::new);
+        Self { world: World::new(), start: Instant::now(), settings, chat, pager, phone }
+    }
+
+    fn router(&self) -> RouterBuilder {
+        let after = |minutes| self.settings.clone().with_escalate_after(Duration::from_mins(minutes));
+        let builder = self.world.router().with_integration(with_settings("chat", &self.chat, after(0)));
+        let builder = builder.with_integration(with_settings("pager", &self.pager, after(15)));
+        builder.with_integration(with_settings("phone", &self.phone, after(30)))
+    }
+
+    fn timeline(&self, sink: &MockSink) -> Vec<String> {
+        timeline(sink, self.start)
+    }
+}
+
+fn single_and_grouped() -> [RouteSettings; 2] {
+    [RouteSettings::new(), RouteSettings::new().with_group_by(["alertname"])]
+}
+
+#[tokio::test(start_paused = true)]
+async fn restarts_neither_repeat_nor_postpone_a_step_and_an_acknowledgement_stops_the_next() {
+    for settings in single_and_grouped() {
+        let chain = Chain::new(settings.with_group_wait(Duration::from_mins(2)));
+        let down = lasting(&chain.world, "a");
+        let mut router = run(chain.router()).await;
+        submit(&router, &[&down]).await;
+        for _ in 0..2 {
+            wait(600).await;
+            router.crash().await;
+            router = run(chain.router()).await;
+        }
+        acknowledge(&chain.world, &router, last(&chain.chat).episode).await;
+        wait(1_200).await;
+        submit(&router, &[&ending(&chain.world, &down, 0)]).await;
+        assert_eq!(chain.timeline(&chain.pager)[..2], ["15 open", "20 open anna"]);
+        assert!(last(&chain.pager).is_closed() && chain.pager.calls().len() == 3);
+        assert!(chain.phone.calls().is_empty());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn end_of_an_acknowledgement_escalates_at_once() {
+    for settings in single_and_grouped() {
+        let chain = Chain::new(settings.with_group_interval(Duration::from_mins(5)));
+        let router = run(chain.router()).await;
+        submit(&router, &[&lasting(&chain.world, "a")]).await;
+        acknowledge(&chain.world, &router, last(&chain.chat).episode).await;
+        wait(1_200).await;
+        router.handle.unacknowledge(last(&chain.chat).episode, "anna").await.expect("saved");
+        wait(1_200).await;
+        assert_eq!(chain.timeline(&chain.pager), ["20 open"]);
+        assert_eq!(chain.timeline(&chain.phone), ["30 open"]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn snapshot_explains_the_hold_and_a_rise_ends_it() {
+    let chain = Chain::new(RouteSettings::new());
+    let router = run(chain.router()).await;
+    let due = chain.world.now() + TimeDelta::minutes(15);
+    let assert_hold = async |expected| {
+        let snapshot = router.handle.snapshot().await.expect("the router runs");
+        assert_eq!(snapshot.holds(chain.world.now()).reason(&snapshot.issues[0], "pager"), expected);
+    };
+    router.publish(chain.world.level("a", 0.9)).await;
+    router.handle.retell("pager").await.expect("an integration");
+    wait(1).await;
+    assert_hold(Some(Hold::Escalation(due))).await;
+    acknowledge(&chain.world, &router, last(&chain.chat).episode).await;
+    assert_hold(Some(Hold::Acknowledged)).await;
+    wait(1_200).await;
+    router.publish(chain.world.level("a", 0.99)).await;
+    wait(1).await;
+    assert_hold(None).await;
+    assert_eq!(chain.timeline(&chain.pager), ["20 open"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn muted_issue_escalates_after_its_mute_unless_it_is_acknowledged() {
+    for settings in single_and_grouped() {
+        for (acknowledges, expected) in [(false, vec!["20 open"]), (true, vec![])] {
+            let chain = Chain::new(settings.clone());
+            let router = run(chain.router()).await;
+            submit(&router, &[&lasting(&chain.world, "a")]).await;
+            let now = chain.world.now();
+            let mute = Mute::new("m", MuteMatcher::new().with_integration("pager"), now, now + TimeDelta::minutes(20));
+            router.handle.mute(mute).await.expect("saved");
+            wait(1_000).await;
+            if acknowledges {
+                acknowledge(&chain.world, &router, last(&chain.chat).episode).await;
+            }
+            wait(600).await;
+            assert_eq!(chain.timeline(&chain.pager), expected);
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_the_step_after_a_failing_one_does_not_wait() {
+    for settings in single_and_grouped() {
+        for (failing, pager, phone) in [
+            (&["chat"][..], vec!["0 open"], "30 open"),
+            (&["pager"], vec![], "15 open"),
+            (&["chat", "pager"], vec![], "1 open"),
+        ] {
+            let chain = Chain::new(settings.clone());
+            for (name, sink) in [("chat", &chain.chat), ("pager", &chain.pager)] {
+                if failing.contains(&name) {
+                    sink.always(Response::Fail(SinkErrorKind::Unavailable));
+                }
+            }
+            let router = run(chain.router()).await;
+            wait(5).await;
+            submit(&router, &[&lasting(&chain.world, "a")]).await;
+            wait(1_810).await;
+            // The issue about the failing integration follows.
+            assert_eq!(chain.timeline(&chain.pager).first().map(String::as_str), pager.first().copied());
+            assert_eq!(chain.timeline(&chain.phone)[0], phone, "{failing:?}");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn neither_a_retry_nor_a_failure_after_the_delivery_escalates() {
+    for settings in single_and_grouped() {
+        let chain = Chain::new(settings);
+        chain.chat.next([Response::Fail(SinkErrorKind::Unavailable)]);
+        let router = run(chain.router()).await;
+        submit(&router, &[&lasting(&chain.world, "a")]).await;
+        wait(60).await;
+        chain.chat.always(Response::Fail(SinkErrorKind::Unavailable));
+        router.publish(chain.world.level("b", 0.9)).await;
+        wait(120).await;
+        assert_eq!(chain.pager.calls().len(), 1);
+        assert_eq!(last(&chain.pager).summary, "The level is high");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn issue_escalates_while_the_store_fails() {
+    for settings in single_and_grouped() {
+        let chain = Chain::new(settings);
+        let router = run(chain.router()).await;
+        submit(&router, &[&lasting(&chain.world, "a")]).await;
+        wait(600).await;
+        chain.world.state.fail_saves(true);
+        wait(360).await;
+        assert_eq!(chain.timeline(&chain.pager), ["15 open"]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn issue_that_returns_continues_an_escalated_alert() {
+    for settings in single_and_grouped() {
+        let chain = Chain::new(settings.with_group_interval(Duration::from_mins(5)));
+        let router = run(chain.router()).await;
+        let first = lasting(&chain.world, "a");
+        submit(&router, &[&first]).await;
+        wait(1_000).await;
+        submit(&router, &[&ending(&chain.world, &first, 0)]).await;
+        submit(&router, &[&lasting(&chain.world, "a")]).await;
+        wait(600).await;
+        assert!(chain.pager.accepted().iter().all(|event| event.ends_with("open")), "{:?}", chain.pager.accepted());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn reload_applies_a_new_time_to_open_issues() {
+    let chain = Chain::new(RouteSettings::new());
+    let router = run(chain.router()).await;
+    submit(&router, &[&lasting(&chain.world, "a")]).await;
+    wait(300).await;
+    for (name, sink, minutes) in [("pager", &chain.pager, 20), ("phone", &chain.phone, 1)] {
+        let settings = RouteSettings::new().with_escalate_after(Duration::from_mins(minutes));
+        router.handle.replace(with_settings(name, sink, settings)).await.expect("an integration");
+    }
+    wait(1_800).await;
+    assert_eq!(chain.timeline(&chain.pager), ["20 open"]);
+    assert_eq!(chain.timeline(&chain.phone), ["5 open"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn acknowledged_issue_hides_no_duplicate() {
+    let chain = Chain::new(RouteSettings::new());
+    let router = run(chain.router()).await;
+    let raise = async |kind| {
+        let details = IssueDetails::new(Severity::Warning, "A problem");
+        router.handle.raise(IssueKey::new(kind, resource("a")), details).await.expect("a free kind");
+        wait(1).await;
+    };
+    raise("disk-full-soon").await;
+    acknowledge(&chain.world, &router, last(&chain.chat).episode).await;
+    raise("disk-usage").await;
+    wait(960).await;
+    assert_eq!(chain.pager.accepted(), ["disk-usage a open"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn digest_of_escalated_issues_does_not_wait_again() {
+    let (world, pager, start) = (World::new(), MockSink::new("pager"), Instant::now());
+    let late = with_settings("pager", &pager, RouteSettings::new().with_escalate_after(Duration::from_mins(15)));
+    let router =
+        run(world.router().with_integration(late.with_policy(Policy::new().with_new_issues_per_minute(1)))).await;
+    router.handle.publish(["a", "b", "c"].map(|node| world.level(node, 0.9))).await.expect("the router runs");
+    wait(1_000).await;
+    assert_eq!(timeline(&pager, start), ["15 open", "15 open"]);
+    assert_eq!(last(&pager).summary, "2 more issues are open");
+}
