@@ -5,10 +5,13 @@ use tidegate_event::{EpisodeId, Event, IssueKey, IssueState, Severity, time};
 use tidegate_sink::{Outcome, Receipt};
 use tidegate_store::{Change, Space};
 
+use crate::StoryKind;
 use crate::record::Record;
 
 /// How many attempts are kept for each integration and episode.
 const KEPT: u32 = 20;
+/// How many of them are the first ones, which show when people were notified. The others are the latest.
+const FIRST: u32 = 5;
 /// The longest kept response, in bytes.
 const RESPONSE: usize = 1024;
 /// The longest kept summary, in bytes.
@@ -32,6 +35,10 @@ pub struct Attempt {
     pub severity: Severity,
     /// The summary or message of the event, truncated.
     pub summary: String,
+    /// [`Notified`](StoryKind::Notified), [`Reminded`](StoryKind::Reminded) or [`Escalated`](StoryKind::Escalated); `None`
+    /// for an edit, a close or a notification.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub purpose: Option<StoryKind>,
 }
 
 /// The event of an [`Attempt`].
@@ -89,12 +96,13 @@ impl Attempt {
         };
         let words = words.map(|words| shortened(&words, RESPONSE));
         let summary = shortened(summary, SUMMARY);
-        Some(Self { at: time::truncate(at), outcome, words, about, severity, summary })
+        Some(Self { at: time::truncate(at), outcome, words, about, severity, summary, purpose: None })
     }
 
-    /// Returns the change that saves it for the episode or notification `of`. It replaces the attempt before the last 20.
+    /// Returns the change that saves it for the episode or notification `of`.
     pub(crate) fn change(&self, integration: &str, of: &str, number: u32) -> Change {
-        self.put(format!("{integration}/{of}/{:02}", number % KEPT))
+        let slot = number.checked_sub(FIRST).map_or(number, |later| FIRST + later % (KEPT - FIRST));
+        self.put(format!("{integration}/{of}/{slot:02}"))
     }
 
     /// Returns the common part of the keys of an episode: everything before the number.

@@ -35,6 +35,7 @@ mod route_settings;
 mod saved_events;
 mod saved_lanes;
 mod silence;
+mod story;
 mod subscription;
 
 pub use attempt::{About, Attempt};
@@ -68,6 +69,7 @@ pub use route_settings::{RouteSettings, Timing};
 pub use saved_events::{Events, SavedEvents, SourcePosition, forget_issue, save_issue};
 pub use saved_lanes::{SavedLanes, deletions};
 pub use silence::Silence;
+pub use story::{StoryEntry, StoryKind, StoryLog};
 pub use subscription::Subscription;
 
 /// The kind of the issue that lists the alerts of a [group](Route::with_group_by).

@@ -73,6 +73,7 @@ mod engine;
 mod handle;
 mod intake_queue;
 mod readings;
+mod response_times;
 mod router;
 mod sink_calls;
 mod source_task;
@@ -86,6 +87,7 @@ pub use alert::{Alert, AlertSettings};
 pub use calls::Calls;
 pub use handle::Handle;
 pub use readings::{NodeStatus, Readings};
+pub use response_times::ResponseTimes;
 pub use router::{Router, RouterBuilder};
 pub use sink_calls::is_in_sink_call;
 #[cfg(feature = "disk")]
@@ -97,7 +99,7 @@ pub use tidegate_delivery::{
     Health, History, Hold, Holds, ISSUE_DIGEST, InhibitRule, Inhibitions, Integration, KeptLetter, Matcher,
     MatcherError, Matchers, Mute, MuteDates, MuteMatcher, MuteSchedule, MuteWindow, NewMute, Operator, Policy, Records,
     ReplayPlan, Route, RouteSettings, RouterError, RouterErrorKind, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE,
-    STORE_FAILING, Selection, Selector, Silence, Subscription, Ticket, Timing,
+    STORE_FAILING, Selection, Selector, Silence, StoryEntry, StoryKind, Subscription, Ticket, Timing,
 };
 #[allow(deprecated)]
 pub use tidegate_delivery::{IssueLane, Openings};

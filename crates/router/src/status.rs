@@ -2,9 +2,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{EpisodeId, IssueEvent, Name, Resource};
+use tidegate_event::{EpisodeId, IssueEvent, Name, Resource, Severity};
 
-use crate::{Calls, Health, Holds, Inhibitions, Mute, Silence};
+use crate::{Calls, Health, Holds, Inhibitions, Mute, ResponseTimes, Silence};
 
 /// The state of a router.
 #[derive(Debug, Clone)]
@@ -31,6 +31,10 @@ pub struct Snapshot {
     pub bulk_bytes: Option<u64>,
     /// The number of invalid signals, such as issue events from a source.
     pub refused: u64,
+    /// The times until the first acknowledgement of issues since the start, by their severity at that moment.
+    pub times_to_acknowledge: BTreeMap<Severity, ResponseTimes>,
+    /// The durations of the issues that have closed since the start, by their last severity.
+    pub times_to_resolve: BTreeMap<Severity, ResponseTimes>,
 }
 
 impl Snapshot {

@@ -31,10 +31,11 @@ fn words_without_end_are_cut_between_characters() {
 }
 
 #[test]
-fn the_twenty_first_takes_the_place_of_the_first() {
+fn the_first_five_and_the_last_fifteen_are_kept() {
     let attempt = attempt(&Outcome::Untouched);
     let keys: Vec<String> = (0..45).map(|number| attempt.change("ops", "episode", number).key).collect();
-    assert_eq!((&*keys[1], &keys[21], &keys[41]), ("ops/episode/01", &keys[1], &keys[1]));
+    assert_eq!((&*keys[5], &keys[20], &keys[35]), ("ops/episode/05", &keys[5], &keys[5]));
+    assert!(keys[5..].iter().all(|key| !keys[..5].contains(key)));
     assert!(keys.iter().all(|key| Attempt::group(key) == "ops/episode"));
     let bits = keys.iter().fold(0, |bits, key| bits | Attempt::bit(key));
     let mut all: Vec<String> = Attempt::keys("ops/episode", bits).collect();

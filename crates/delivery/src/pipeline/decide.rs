@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use tidegate_event::{Acknowledgement, IssueEvent, Notice, Severity};
 
 use crate::lane::digest;
-use crate::{Timing, later};
+use crate::{StoryKind, Timing, later};
 
 /// The open alert that the destination has.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -85,6 +85,16 @@ pub(crate) struct Decision {
 }
 
 impl Action {
+    /// Returns how the story of an issue shows the action, if it notifies people.
+    pub(crate) fn purpose(self, timing: &Timing) -> Option<StoryKind> {
+        match self {
+            Self::Open if !timing.escalate_after.is_zero() => Some(StoryKind::Escalated),
+            Self::Open | Self::RaiseSeverity | Self::AnnounceMember => Some(StoryKind::Notified),
+            Self::Remind => Some(StoryKind::Reminded),
+            _ => None,
+        }
+    }
+
     pub(crate) fn notice(self) -> Option<Notice> {
         match self {
             Self::AnnounceMember => Some(Notice::NewAlert),

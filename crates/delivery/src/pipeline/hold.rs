@@ -62,6 +62,11 @@ impl Holds {
         self.mutes.iter().any(|mute| is_for_groups(mute) && mute.matcher.matches(group, integration))
     }
 
+    /// Returns the active mutes.
+    pub fn mutes(&self) -> &[Mute] {
+        &self.mutes
+    }
+
     /// Returns the open issues that inhibit others.
     pub fn inhibitions(&self) -> &Inhibitions {
         &self.inhibitions

@@ -2,11 +2,13 @@
 
 use std::time::Duration;
 
+use chrono::{DateTime, Utc};
 use tidegate_event::{EventKind, IssueEvent, IssueKey, Labels, Name, Origin, Resource};
 
+use super::decide::received_at;
 use crate::lane::digest;
 use crate::mute::is_about_tidegate;
-use crate::{ALERT_GROUP, ISSUE_DIGEST, Integration, Policy, Route, Subscription, Timing, alert_key};
+use crate::{ALERT_GROUP, ISSUE_DIGEST, Integration, Policy, Route, Subscription, Timing, alert_key, later};
 
 /// The label of a group with the digest of its destination and route.
 const GROUP: &str = "__group__";
@@ -21,6 +23,14 @@ pub struct Selection {
     pub group: Option<Labels>,
     /// The times of its messages.
     pub timing: Timing,
+}
+
+impl Selection {
+    /// Returns when an issue escalates, unless it is acknowledged or ends before; `None` without `escalate_after`.
+    pub fn escalates_at(&self, issue: &IssueEvent) -> Option<DateTime<Utc>> {
+        let delay = Some(self.timing.escalate_after).filter(|delay| !delay.is_zero())?;
+        Some(later(received_at(issue), delay))
+    }
 }
 
 impl Integration {

@@ -50,6 +50,9 @@ impl Engine {
         };
         self.check_store(ACKNOWLEDGEMENT_STAYS)?;
         for issue in &issues {
+            if let AcknowledgementChange::TakeBack(author) = change {
+                self.state.next().add([self.stories.take_back(issue.episode, author, now)]);
+            }
             let event = self.ledger.acknowledge(&issue.key, acknowledgement.cloned(), now);
             self.emit(event);
         }
@@ -82,6 +85,7 @@ impl Engine {
             };
             let acknowledgement = before.acknowledgement().filter(|_| issue.severity <= before.severity);
             let event = self.ledger.acknowledge(&before.key, acknowledgement.cloned(), now);
+            self.state.next().add(event.as_ref().and_then(|event| self.stories.undo(event)));
             self.emit(event);
         }
     }

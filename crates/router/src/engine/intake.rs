@@ -268,6 +268,7 @@ impl Engine {
     pub(super) fn save_event(&mut self, event: &IssueEvent) {
         issue_changed(event);
         self.state.next().add([save_issue(event)]);
+        self.state.next().add(self.stories.observe(event, self.stores.clock.now()));
         if event.is_closed() {
             self.closed.push_back(closed_entry(event));
         }

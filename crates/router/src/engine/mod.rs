@@ -24,6 +24,7 @@ mod sources;
 mod start;
 mod steering;
 mod store_issue;
+mod stories;
 mod writer;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -56,6 +57,7 @@ use self::pace::Pace;
 use self::requests::UnsavedRequest;
 pub(crate) use self::sources::SourceState;
 use self::store_issue::StoreFault;
+use self::stories::Stories;
 use self::writer::{Batch, Writer, Written};
 use crate::handle::Request;
 use crate::intake_queue::{INPUTS, Input, IntakeQueue};
@@ -79,6 +81,7 @@ pub(crate) struct Engine {
     notifications: Notifications,
     catalog: Catalog,
     closed: Closed,
+    stories: Stories,
     sources: Vec<SourceState>,
     integrations: BTreeMap<Name, IntegrationState>,
     links: Links,
@@ -348,6 +351,7 @@ impl Engine {
             self.state.next().add_later(letters);
         }
         self.forget_closed(now);
+        self.state.next().add_later(self.stories.log.expire(now));
         self.complete_paced();
         self.release_bulk();
         if self.state.is_done() && (now - self.store_checked_at).abs() >= STORE_CHECK {

@@ -67,6 +67,7 @@ impl Engine {
         let is_changing = |id: &Name| unsaved().any(|change| change.id() == id);
         let checked = self.mutes.check(now, is_changing);
         self.state.next().add_later(checked.changes);
+        self.state.next().add_later(checked.ended.into_iter().map(|mute| self.stories.log.mute_ended(mute, now)));
         if let Some(active) = checked.active {
             self.pipeline.set_mutes(active, &self.ledger);
         }

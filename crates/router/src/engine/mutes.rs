@@ -34,6 +34,8 @@ pub(super) struct Checked {
     pub(super) changes: Vec<Change>,
     /// The active mutes, the earliest end first, if they have changed.
     pub(super) active: Option<Vec<Mute>>,
+    /// The mutes that are no longer active, also those that ended while the router was stopped.
+    pub(super) ended: Vec<Mute>,
 }
 
 impl Mutes {
@@ -119,20 +121,23 @@ impl Mutes {
         while self.expired.front().is_some_and(|oldest| self.is_full() || now - oldest.end >= RETENTION) {
             changes.extend(self.forget(0));
         }
-        Checked { changes, active: self.update_active(now).then(|| self.active.clone()) }
+        let Some(before) = self.update_active(now) else { return Checked { changes, active: None, ended } };
+        let others: Vec<Mute> = difference(&before, &self.active).cloned().collect();
+        let others: Vec<Mute> = difference(&others, &ended).cloned().collect();
+        ended.extend(others);
+        Checked { changes, active: Some(self.active.clone()), ended }
     }
 
-    /// Returns whether the active mutes have changed.
-    fn update_active(&mut self, now: DateTime<Utc>) -> bool {
+    /// Returns the mutes that were active before, if they have changed.
+    fn update_active(&mut self, now: DateTime<Utc>) -> Option<Vec<Mute>> {
         let mut active = self.list(now);
         active.retain(|mute| mute.is_active(now));
         if active == self.active {
-            return false;
+            return None;
         }
         difference(&active, &self.active).for_each(mute_started);
         difference(&self.active, &active).for_each(mute_ended);
-        self.active = active;
-        true
+        Some(std::mem::replace(&mut self.active, active))
     }
 
     /// Keeps a mute that has ended for the list if it is a silence. Returns the changes to save.

@@ -19,6 +19,7 @@ use super::mutes::Mutes;
 use super::pace::Pace;
 use super::sink_issue::issue_key;
 use super::store_issue::Store;
+use super::stories::Stories;
 use super::writer::Writer;
 use super::{Engine, SourceState};
 use crate::stores::{Stores, number_of};
@@ -56,6 +57,9 @@ impl Engine {
             pipeline: Pipeline::new(parts.inhibit_rules, &ledger, random.fork()),
             ledger,
             random,
+            stories: Stories::load(&*stores.state, &saved.events)
+                .await
+                .map_err(|error| failed("cannot read the stories", error))?,
             stores,
             detectors: parts.detectors,
             ratios: Ratios::standard(),

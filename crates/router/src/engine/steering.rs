@@ -262,6 +262,8 @@ impl Engine {
             store_failing: self.failure(now).map(|fault| fault.why),
             bulk_bytes: self.stores.bulk.size_bytes(),
             refused: self.refused,
+            times_to_acknowledge: self.stories.times_to_acknowledge.clone(),
+            times_to_resolve: self.stories.times_to_resolve.clone(),
         }
     }
 

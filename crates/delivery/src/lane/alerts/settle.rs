@@ -52,7 +52,9 @@ impl AlertLane {
         };
         self.settled_groups.extend(entry.issue().filter(|issue| is_group(issue) && !step.closes).cloned());
         let episode = &mut entry.episodes[index];
-        if let Some(attempt) = Attempt::new(&delivery.event, &outcome, now) {
+        if let Some(mut attempt) = Attempt::new(&delivery.event, &outcome, now) {
+            let action = episode.action.filter(|_| matches!(*delivery.event, Event::Issue(_)));
+            attempt.purpose = action.and_then(|action| action.purpose(&entry.timing));
             changes.push(attempt.change(&self.integration, &record, episode.delivered.attempts));
         }
         let is_done = matches!(outcome, Outcome::Accepted(_) | Outcome::Rejected(_));

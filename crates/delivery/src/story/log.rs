@@ -1,0 +1,179 @@
+//! The saved parts of stories: the responses of people, and the mutes that have ended.
+//!
+//! A mute is saved once, not for each issue, because it can hold thousands.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::sync::Arc;
+
+use chrono::{DateTime, TimeDelta, Utc};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use tidegate_event::{Acknowledgement, EpisodeId, time};
+use tidegate_store::{Change, Space, StateStore, StoreError};
+
+use super::{StoryEntry, StoryKind};
+use crate::record::Record;
+use crate::{Mute, size};
+
+/// The start of the keys of responses, which continue with the episode, and that of mutes. A number follows.
+const RESPONSES: &str = "story/issue/";
+const MUTES: &str = "story/mute/";
+/// Longer than closed issues are kept, because the time counts from the response.
+const MAX_AGE: TimeDelta = TimeDelta::days(30);
+const MAX_RESPONSE_BYTES: usize = 16 << 20;
+/// Each story reads all mutes.
+const MAX_MUTE_BYTES: usize = 1 << 20;
+
+#[derive(Serialize, Deserialize)]
+struct EndedMute {
+    #[serde(with = "time")]
+    at: DateTime<Utc>,
+    mute: Mute,
+}
+
+/// The time in both kinds of records.
+#[derive(Deserialize)]
+struct Kept {
+    #[serde(with = "time")]
+    at: DateTime<Utc>,
+}
+
+impl Record for EndedMute {
+    const SPACE: Space = Space::Snapshot;
+}
+
+impl Record for StoryEntry {
+    const SPACE: Space = Space::Snapshot;
+}
+
+/// Writes the records for [`Records::stories`](crate::Records::stories), and limits them by age and size.
+#[derive(Debug)]
+pub struct StoryLog {
+    responses: Shelf,
+    mutes: Shelf,
+}
+
+impl StoryLog {
+    /// Reads the keys of the saved records.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn load(state: &dyn StateStore) -> Result<Self, StoreError> {
+        Ok(Self { responses: Shelf::load(state, RESPONSES).await?, mutes: Shelf::load(state, MUTES).await? })
+    }
+
+    /// Returns whether an episode was acknowledged at any time.
+    pub fn was_acknowledged(&self, episode: EpisodeId) -> bool {
+        self.last_key(episode).is_some()
+    }
+
+    /// Returns the change that deletes the last response to an episode.
+    pub fn forget_last(&mut self, episode: EpisodeId) -> Option<Change> {
+        let key = self.last_key(episode)?;
+        self.responses.keys.remove(&key);
+        Some(Change::delete(Space::Snapshot, &*key))
+    }
+
+    fn last_key(&self, episode: EpisodeId) -> Option<Arc<str>> {
+        let prefix = prefix(episode);
+        self.responses.keys.range(Arc::from(&*prefix)..).take_while(|key| key.starts_with(&prefix)).last().cloned()
+    }
+
+    /// Returns the change that records an acknowledgement.
+    pub fn acknowledged(&mut self, episode: EpisodeId, given: &Acknowledgement, at: DateTime<Utc>) -> Change {
+        let Acknowledgement { author, note, until, .. } = given.clone();
+        let entry = StoryEntry { author, note, until, ..StoryEntry::new(StoryKind::Acknowledged, at) };
+        self.responses.add(&prefix(episode), &entry, at)
+    }
+
+    /// Returns the change that records the end of an acknowledgement: who took it back, or else its cause, such as `the
+    /// severity has risen`. The other text is empty.
+    pub fn unacknowledged(&mut self, episode: EpisodeId, author: &str, cause: &str, at: DateTime<Utc>) -> Change {
+        let entry = StoryEntry::new(StoryKind::Unacknowledged, at);
+        let entry = StoryEntry { author: author.to_owned(), note: cause.to_owned(), ..entry };
+        self.responses.add(&prefix(episode), &entry, at)
+    }
+
+    /// Returns the change that records a mute that has ended by `now`.
+    pub fn mute_ended(&mut self, mut mute: Mute, now: DateTime<Utc>) -> Change {
+        mute.end = mute.end.min(now);
+        self.mutes.add(MUTES, &EndedMute { at: now, mute }, now)
+    }
+
+    /// Returns the deletions of the oldest records above the limits.
+    pub fn expire(&mut self, now: DateTime<Utc>) -> Vec<Change> {
+        let mut changes = self.responses.expire(MAX_RESPONSE_BYTES, now);
+        changes.extend(self.mutes.expire(MAX_MUTE_BYTES, now));
+        changes
+    }
+}
+
+/// The keys of one kind of record.
+#[derive(Debug, Default)]
+struct Shelf {
+    keys: BTreeSet<Arc<str>>,
+    /// The time, key and size of each record, oldest first.
+    order: VecDeque<(DateTime<Utc>, Arc<str>, usize)>,
+    bytes: usize,
+    /// The number in the last key.
+    number: u64,
+}
+
+impl Shelf {
+    async fn load(state: &dyn StateStore, prefix: &str) -> Result<Self, StoreError> {
+        let mut shelf = Self::default();
+        for (key, value) in state.load(Space::Snapshot, prefix).await? {
+            let number = key.rsplit('/').next().and_then(|number| number.parse().ok());
+            shelf.number = shelf.number.max(number.unwrap_or_default());
+            // An unreadable record counts as the oldest.
+            let at = serde_json::from_slice::<Kept>(&value).map_or(DateTime::<Utc>::MIN_UTC, |kept| kept.at);
+            shelf.note(&Change::put(Space::Snapshot, key, value), at);
+        }
+        shelf.order.make_contiguous().sort_unstable();
+        Ok(shelf)
+    }
+
+    fn add(&mut self, prefix: &str, record: &(impl Record + Serialize), at: DateTime<Utc>) -> Change {
+        self.number = self.number.saturating_add(1);
+        let change = record.put(format!("{prefix}{:012}", self.number));
+        self.note(&change, at);
+        change
+    }
+
+    fn note(&mut self, change: &Change, at: DateTime<Utc>) {
+        let key = Arc::<str>::from(&*change.key);
+        self.keys.insert(Arc::clone(&key));
+        self.order.push_back((at, key, size(change)));
+        self.bytes += size(change);
+    }
+
+    fn expire(&mut self, max_bytes: usize, now: DateTime<Utc>) -> Vec<Change> {
+        let mut deletions = Vec::new();
+        while let Some((_, key, bytes)) =
+            self.order.pop_front_if(|(at, ..)| self.bytes > max_bytes || now - *at > MAX_AGE)
+        {
+            self.bytes -= bytes;
+            self.keys.remove(&key);
+            deletions.push(Change::delete(Space::Snapshot, &*key));
+        }
+        deletions
+    }
+}
+
+fn prefix(episode: EpisodeId) -> String {
+    format!("{RESPONSES}{episode}/")
+}
+
+pub(super) async fn responses(state: &dyn StateStore, episode: EpisodeId) -> Result<Vec<StoryEntry>, StoreError> {
+    read(state, &prefix(episode)).await
+}
+
+pub(super) async fn ended_mutes(state: &dyn StateStore) -> Result<Vec<Mute>, StoreError> {
+    Ok(read::<EndedMute>(state, MUTES).await?.into_iter().map(|ended| ended.mute).collect())
+}
+
+/// Reads records in the order in which they were written. Unreadable ones are left out.
+async fn read<T: Record + DeserializeOwned>(state: &dyn StateStore, prefix: &str) -> Result<Vec<T>, StoreError> {
+    let records = state.load(T::SPACE, prefix).await?;
+    Ok(records.iter().filter_map(|(key, value)| T::read(key, value).ok()).collect())
+}
