@@ -3,6 +3,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
+use tidegate_detect::Ledger;
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Severity};
 use tidegate_sink::{Delivery, Receipt};
 use tidegate_store::{Change, Space, StoreError};
@@ -269,7 +270,13 @@ impl Entry {
             return at_once(action);
         }
         let situation = if issue.is_closed() { Situation::Ended(issue.at) } else { self.situation(issue, true, now) };
-        decide(episode.delivered.received(), situation, &self.timing, limits, now)
+        decide(episode.delivered.received(), situation, &self.timing_of(issue), limits, now)
+    }
+
+    /// Returns the times for an event. Nobody needs a reminder of a problem that has ended.
+    fn timing_of(&self, issue: &IssueEvent) -> Timing {
+        let repeat_interval = self.timing.repeat_interval.filter(|_| !Ledger::is_recovering(issue));
+        Timing { repeat_interval, ..self.timing }
     }
 
     fn situation(&self, issue: &IssueEvent, has_changed: bool, now: DateTime<Utc>) -> Situation {
@@ -286,7 +293,7 @@ impl Entry {
         let rejected = episode.rejected_at.map(|at| Received::of(issue, at));
         let received = rejected.or(episode.delivered.received())?;
         let situation = self.situation(issue, false, now);
-        decide(Some(received), situation, &self.timing, limits, now).map(|decision| decision.at)
+        decide(Some(received), situation, &self.timing_of(issue), limits, now).map(|decision| decision.at)
     }
 
     /// Keeps the latest event of an episode if reminders need it.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use chrono::{DateTime, Utc};
+use tidegate_detect::Ledger;
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, figure};
 
 use crate::{ALERT_GROUP, ISSUE_DIGEST, Inhibitions, Mute};
@@ -20,6 +21,8 @@ pub enum Hold<'a> {
     Escalation(DateTime<Utc>),
     /// The integration has an `escalate_after`, and the issue is acknowledged.
     Acknowledged,
+    /// The integration has an `escalate_after`, and the issue stays open only in case its problem returns.
+    Recovering,
 }
 
 /// The mutes in effect, and the open issues that inhibit others.
@@ -54,7 +57,11 @@ impl Holds {
 
     fn escalation(&self, issue: &IssueEvent, integration: &str) -> Option<Hold<'_>> {
         let at = self.escalations.get(integration)?.get(&issue.episode)?;
-        Some(if issue.acknowledgement().is_some() { Hold::Acknowledged } else { Hold::Escalation(*at) })
+        Some(match issue.acknowledgement() {
+            Some(_) => Hold::Acknowledged,
+            None if Ledger::is_recovering(issue) => Hold::Recovering,
+            None => Hold::Escalation(*at),
+        })
     }
 
     /// Returns whether a mute of the kind `alert-group` holds the members of a group.
@@ -86,6 +93,7 @@ impl fmt::Display for Hold<'_> {
             Self::Inhibited(source) => write!(f, "inhibited by {source}"),
             Self::Escalation(at) => write!(f, "escalates at {}", figure::time(*at)),
             Self::Acknowledged => f.write_str("does not escalate while it is acknowledged"),
+            Self::Recovering => f.write_str("does not escalate unless the problem returns"),
         }
     }
 }

@@ -110,7 +110,7 @@ impl<'a> Recipient<'a> {
         let mut marked = self.state.releases.take_due(now);
         marked.extend(self.state.escalations.take_due(now));
         if has_new_failure {
-            marked.extend(self.state.escalations.unacknowledged().cloned());
+            marked.extend(self.state.escalations.scheduled().cloned());
         }
         marked.extend(self.lane.take_digested());
         marked
@@ -148,7 +148,7 @@ impl<'a> Recipient<'a> {
     /// Returns whether `escalate_after` holds an issue. It holds none that the destination has.
     fn awaits_escalation(&self, issue: &IssueEvent, path: &Path, skipped: Duration, now: DateTime<Utc>) -> bool {
         let delay = path.selection.timing.escalate_after;
-        let is_skipped = delay <= skipped && issue.acknowledgement().is_none();
+        let is_skipped = delay <= skipped && !escalations::is_suspended(issue);
         !issue.is_closed()
             && !is_skipped
             && escalations::is_early(issue, delay, now)

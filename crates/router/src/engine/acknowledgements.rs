@@ -70,7 +70,12 @@ impl Engine {
         let open = |member: &IssueEvent| self.ledger.find(&member.key).filter(|issue| issue.episode == member.episode);
         let members: Vec<IssueEvent> = members.filter_map(open).cloned().collect();
         if members.is_empty() {
-            let context = format!("there is no open issue with the episode {episode}");
+            let mut groups = self.integrations.values().flat_map(|state| state.pipeline.open_groups());
+            let context = if groups.any(|group| group.episode == episode) {
+                format!("all alerts of the group {episode} are muted, inhibited or resolved")
+            } else {
+                format!("there is no open issue with the episode {episode}")
+            };
             return Err(RouterError::new(RouterErrorKind::NotFound, context));
         }
         Ok(members)

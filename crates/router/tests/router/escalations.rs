@@ -235,3 +235,16 @@ async fn digest_of_escalated_issues_does_not_wait_again() {
     assert_eq!(timeline(&pager, start), ["15 open", "15 open"]);
     assert_eq!(last(&pager).summary, "2 more issues are open");
 }
+
+#[tokio::test(start_paused = true)]
+async fn problem_that_has_ended_neither_escalates_nor_reminds_until_it_returns() {
+    let chain = Chain::new(RouteSettings::new().with_repeat_interval(Duration::from_mins(12)));
+    let router = run(chain.router()).await;
+    // The second episode is unstable, so it stays open for 15 minutes after its problem.
+    for (value, minutes) in [(0.9, 1), (0.1, 1), (0.9, 10), (0.1, 10), (0.9, 1)] {
+        router.publish(chain.world.level("a", value)).await;
+        wait(minutes * 60).await;
+    }
+    assert_eq!(chain.timeline(&chain.chat), ["0 open", "1 closed", "2 open", "12 open", "22 reminder"]);
+    assert_eq!(chain.timeline(&chain.pager), ["22 open"]);
+}
