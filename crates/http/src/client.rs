@@ -5,6 +5,7 @@ mod proxy;
 mod redirect;
 mod request;
 mod resolver;
+mod upgrade;
 
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};

@@ -2,6 +2,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use http::HeaderValue;
 use rcgen::{BasicConstraints, CertificateParams, IsCa, KeyPair, date_time_ymd};
 use tidegate_http::TransportErrorKind;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -12,7 +13,7 @@ use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::PrivatePkcs8KeyDer;
 
-use super::{SECRET, builder, failed, send, server, transport};
+use super::{SECRET, builder, failed, post_to, send, server, transport};
 
 /// Starts a service with a self-signed certificate for `host`. Returns its address and the certificate as PEM.
 async fn service_for(host: &str) -> (SocketAddr, String) {
@@ -35,7 +36,16 @@ async fn service_with(params: &CertificateParams) -> (SocketAddr, String) {
     tokio::spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
             let Ok(mut stream) = acceptor.accept(stream).await else { continue };
-            let _ = stream.read(&mut [0; 4096]).await;
+            let mut request = [0; 4096];
+            let _ = stream.read(&mut request).await;
+            if String::from_utf8_lossy(&request).contains("upgrade: echo") {
+                let _ =
+                    stream.write_all(b"HTTP/1.1 101 OK\r\nconnection: upgrade\r\nupgrade: echo\r\n\r\nhello ").await;
+                let byte = stream.read_u8().await.expect("a byte");
+                let _ = stream.write_u8(byte).await;
+                let _ = stream.shutdown().await;
+                continue;
+            }
             let _ = stream.write_all(b"HTTP/1.1 204 No Content\r\n\r\n").await;
             let _ = stream.shutdown().await;
         }
@@ -50,6 +60,26 @@ async fn rejects_certificates_of_unknown_authorities() {
     let message = failed(send(&transport(), &url).await, TransportErrorKind::Certificate);
     assert!(message.contains(&format!("localhost:{}", address.port())), "{message}");
     assert!(message.contains("certificate"), "{message}");
+}
+
+#[tokio::test]
+async fn upgrades_follow_the_rules_of_other_requests() {
+    let (address, pem) = service_for("localhost").await;
+    let request = || post_to(&format!("https://localhost:{}", address.port()), "");
+    let echo = || HeaderValue::from_static("echo");
+    let error = transport().upgrade(request(), echo()).await.err().expect("an unknown authority");
+    assert_eq!(error.kind(), TransportErrorKind::Certificate);
+
+    let transport = builder().with_certificates(pem).build().expect("a transport");
+    let mut connection = transport.upgrade(request(), echo()).await.expect("an upgrade").into_body();
+    connection.write_u8(b'x').await.expect("an open connection");
+    connection.flush().await.expect("an open connection");
+    let mut text = String::new();
+    connection.read_to_string(&mut text).await.expect("text");
+    assert_eq!(text, "hello x");
+
+    let error = transport.upgrade(request(), HeaderValue::from_static("other")).await.err().expect("no upgrade");
+    assert!(error.to_string().ends_with("returned 204 No Content instead of upgrading the connection"), "{error}");
 }
 
 #[tokio::test]
