@@ -4,6 +4,7 @@ use tidegate_base::Secret;
 use tidegate_base::setting::SettingError;
 use tidegate_http::{HasBuilder, HttpSink, HttpTransport};
 
+use crate::listener::ButtonSettings;
 use crate::{Paced, Slack, SlackConfig, Updates};
 
 /// A Slack sink with a network connection.
@@ -17,6 +18,7 @@ pub type SlackSink = HttpSink<Slack, Paced<HttpTransport>>;
 pub struct SlackBuilder<T = Slack> {
     config: SlackConfig,
     updates: Updates,
+    buttons: ButtonSettings,
     finish: fn(Self) -> Result<T, SettingError>,
 }
 
@@ -30,7 +32,7 @@ impl HasBuilder for Slack {
 
 impl<T> Clone for SlackBuilder<T> {
     fn clone(&self) -> Self {
-        Self { config: self.config.clone(), updates: self.updates, finish: self.finish }
+        Self { config: self.config.clone(), updates: self.updates, buttons: self.buttons.clone(), finish: self.finish }
     }
 }
 
@@ -42,7 +44,7 @@ impl SlackBuilder {
 
 impl<T> SlackBuilder<T> {
     fn new(finish: fn(Self) -> Result<T, SettingError>) -> Self {
-        Self { config: SlackConfig::default(), updates: Updates::default(), finish }
+        Self { config: SlackConfig::default(), updates: Updates::default(), buttons: ButtonSettings::default(), finish }
     }
 
     /// Replaces all settings that a [`SlackConfig`] has.
@@ -54,6 +56,19 @@ impl<T> SlackBuilder<T> {
     /// Sets the bot token, to post and edit messages. It needs a [channel](Self::with_channel).
     pub fn with_token(mut self, token: Secret) -> Self {
         self.config.token = Some(token);
+        self
+    }
+
+    /// Adds buttons to the messages of open issues. `token` is an app-level token with the scope `connections:write`, of
+    /// the same app as the [bot token](Self::with_token).
+    pub fn with_app_token(mut self, token: Secret) -> Self {
+        self.buttons.app_token = Some(token);
+        self
+    }
+
+    /// Limits the buttons to these member IDs, such as `U0123456789`. By default, everyone who sees a message may click.
+    pub fn with_allowed_users(mut self, users: impl IntoIterator<Item = impl Into<String>>) -> Self {
+        self.buttons.allowed_users = Some(users.into_iter().map(Into::into).collect());
         self
     }
 
@@ -104,13 +119,14 @@ impl<T> SlackBuilder<T> {
     }
 
     /// Builds the dialect only, for a custom transport. The transport must accept responses of several MiB, and keep
-    /// Slack's rate limits with [`Paced`].
+    /// Slack's rate limits with [`Paced`]. The listener for the buttons does not use it.
     ///
     /// # Errors
-    /// If the channel is neither an ID nor a name with `#`, or a webhook should reply in threads.
+    /// If the channel is neither an ID nor a name with `#`, a webhook should reply in threads or have buttons, or the
+    /// allowed users are not member IDs.
     pub fn build_dialect(self) -> Result<Slack, SettingError> {
         self.config.check()?;
-        self.config.dialect(self.updates)
+        self.config.dialect(self.updates, self.buttons)
     }
 
     /// Builds the sink.
@@ -124,6 +140,6 @@ impl<T> SlackBuilder<T> {
 
     pub(crate) fn sink(self) -> Result<SlackSink, SettingError> {
         self.config.check()?;
-        self.config.sink(self.updates)
+        self.config.sink(self.updates, self.buttons)
     }
 }

@@ -9,9 +9,10 @@ use tidegate_sink::{Profile, Rate};
 
 use crate::channel::Channel;
 use crate::dialect::Target;
+use crate::listener::{ButtonSettings, SocketMode};
 use crate::{Paced, Slack, SlackSink};
 
-const ENDPOINT: &str = "https://slack.com/api";
+pub(crate) const ENDPOINT: &str = "https://slack.com/api";
 /// Slack notifies nobody of an edit, but counts it against the app's rate limit.
 const UPDATE_INTERVAL: Duration = Duration::from_mins(5);
 const TIMEOUT: Duration = Duration::from_secs(15);
@@ -24,7 +25,7 @@ const CONCURRENCY: usize = 4;
 
 /// Settings of a Slack sink, as in a configuration file. Requires either `channel_id` and `token`, or `webhook_url`.
 ///
-/// The key `updates` is not included; set it with [`SlackBuilder::with_updates`](crate::SlackBuilder::with_updates).
+/// The keys `updates`, `app_token` and `allowed_users` are not included; set them with the [builder](crate::SlackBuilder).
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 pub struct SlackConfig {
@@ -106,7 +107,12 @@ impl SlackConfig {
         self.endpoint.as_deref().unwrap_or(ENDPOINT)
     }
 
-    pub(crate) fn dialect(self, updates: Updates) -> Result<Slack, SettingError> {
+    pub(crate) fn dialect(self, updates: Updates, buttons: ButtonSettings) -> Result<Slack, SettingError> {
+        buttons.check(self.webhook_url.is_some())?;
+        let listener = match buttons.app_token {
+            Some(token) => Some(SocketMode::new(token, buttons.allowed_users, self.endpoint(), self.transport()?)),
+            None => None,
+        };
         let channel = self.channel_id.clone().map(Channel::new).transpose()?;
         let destination = match (&self.channel_id, &self.webhook_url) {
             (Some(channel), Some(_)) => format!("slack-webhook:{channel}"),
@@ -130,15 +136,18 @@ impl SlackConfig {
             (Some(channel), Some(token), None) => Target::Bot { channel, token, endpoint, updates },
             _ => return Err(SettingError::new(SettingErrorKind::Missing, "token", "`token` is missing")),
         };
-        Ok(Slack::new(profile, target))
+        Ok(Slack::new(profile, target, listener))
     }
 
-    pub(crate) fn sink(self, updates: Updates) -> Result<SlackSink, SettingError> {
-        let timeout = self.timeout.unwrap_or(TIMEOUT);
-        let transport = HttpTransport::builder().with_answer_limit(RESPONSE_LIMIT);
-        let transport = transport.build_for_sink(timeout, self.allow_http)?;
+    fn transport(&self) -> Result<HttpTransport, SettingError> {
+        let builder = HttpTransport::builder().with_answer_limit(RESPONSE_LIMIT);
+        builder.build_for_sink(self.timeout.unwrap_or(TIMEOUT), self.allow_http)
+    }
+
+    pub(crate) fn sink(self, updates: Updates, buttons: ButtonSettings) -> Result<SlackSink, SettingError> {
+        let transport = self.transport()?;
         self.check_address(&transport)?;
-        Ok(HttpSink::new(self.dialect(updates)?, Paced::new(transport)))
+        Ok(HttpSink::new(self.dialect(updates, buttons)?, Paced::new(transport)))
     }
 
     /// Checks the address. A webhook URL that cannot be read yet is reported at its first use.

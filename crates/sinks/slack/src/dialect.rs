@@ -1,14 +1,17 @@
 use std::fmt;
+use std::panic::{RefUnwindSafe, UnwindSafe};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use http::Response;
 use tidegate_base::Secret;
 use tidegate_http::{Call, Dialect, ProbeStep, Step, reveal};
-use tidegate_sink::{Delivery, FieldValues, Outcome, Probe, Profile, Reason, SinkError, SinkErrorKind};
+use tidegate_sink::{Delivery, FieldValues, Listener, Outcome, Probe, Profile, Reason, SinkError, SinkErrorKind};
 
 use crate::channel::{Channel, Channels};
 use crate::exchange::{Bot, Exchange, with_form};
+use crate::listener::SocketMode;
 use crate::response::{Body, Method, Reply, interpret, quoted, scopes};
 use crate::search::Searches;
 use crate::{Updates, webhook};
@@ -24,7 +27,12 @@ pub struct Slack {
     target: Target,
     searches: Searches,
     channels: Channels,
+    listener: Option<Arc<dyn Listener>>,
 }
+
+// The HTTP client of the listener has trait objects without these bounds. The dialect never calls it.
+impl UnwindSafe for Slack {}
+impl RefUnwindSafe for Slack {}
 
 /// The destination of messages, with its credentials.
 #[derive(Clone)]
@@ -34,8 +42,9 @@ pub(crate) enum Target {
 }
 
 impl Slack {
-    pub(crate) fn new(profile: Profile, target: Target) -> Self {
-        Self { profile, target, searches: Searches::default(), channels: Channels::default() }
+    pub(crate) fn new(profile: Profile, target: Target, listener: Option<SocketMode>) -> Self {
+        let listener = listener.map(|listener| Arc::new(listener) as Arc<dyn Listener>);
+        Self { profile, target, searches: Searches::default(), channels: Channels::default(), listener }
     }
 }
 
@@ -63,7 +72,16 @@ impl Dialect for Slack {
                 return webhook::step(&reveal(url, "Slack's `webhook_url`")?, delivery, fields, responses, now);
             }
         };
-        let bot = Bot { endpoint, channel, token: &token, updates, searches: &self.searches, channels: &self.channels };
+        let buttons = self.listener.as_ref().map(|_| &**self.profile.destination());
+        let bot = Bot {
+            endpoint,
+            channel,
+            token: &token,
+            updates,
+            buttons,
+            searches: &self.searches,
+            channels: &self.channels,
+        };
         let Some(mut exchange) = Exchange::new(delivery, fields, bot, responses.len(), now)? else {
             return Ok(Step::Done(unsupported()));
         };
@@ -74,6 +92,10 @@ impl Dialect for Slack {
             }
         }
         Ok(Step::send(exchange.request()?))
+    }
+
+    fn listener(&self) -> Option<Arc<dyn Listener>> {
+        self.listener.clone()
     }
 
     fn probe(&self, responses: &[Response<Bytes>], now: DateTime<Utc>) -> Result<ProbeStep, SinkError> {

@@ -22,12 +22,33 @@ pub(crate) enum Class {
 }
 
 const NEW_TOKEN: &str = "install the app again, and copy its new bot token into `token`";
+const NEW_APP_TOKEN: &str = "`app_token` must be an app-level token with the scope connections:write, which begins with \
+                             xapp-; create one under Basic Information in the settings of the app";
 const NEW_WEBHOOK: &str = "create a new webhook for the channel and set `webhook_url`";
 const RESTRICTED: &str = "the workspace or the channel does not allow the app to post: change its posting permissions, or set another `channel_id`";
+
+const APP_TOKEN_ERRORS: [&str; 9] = [
+    "not_authed",
+    "invalid_auth",
+    "token_revoked",
+    "token_expired",
+    "account_inactive",
+    "missing_scope",
+    "not_allowed_token_type",
+    "user_removed_from_team",
+    "team_disabled",
+];
 
 /// Returns the class of `code` as an error of `method`, and advice for the operator, which may be empty. An unknown code is a
 /// problem of the message, not of the sink.
 pub(crate) fn classify(method: Method, code: &str) -> (Class, &'static str) {
+    if method == Method::Connect && APP_TOKEN_ERRORS.contains(&code) {
+        return (Class::TokenRefused(Unauthorized), NEW_APP_TOKEN);
+    }
+    classify_for_bot(method, code)
+}
+
+fn classify_for_bot(method: Method, code: &str) -> (Class, &'static str) {
     match code {
         "not_authed" => {
             (Class::TokenRefused(Unauthorized), "Slack received no token: check `token`, and the proxy if there is one")

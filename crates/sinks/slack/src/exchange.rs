@@ -17,7 +17,7 @@ use crate::response::{
     Body, HistoryMessage, Method, Reply, has_invalid_cursor, interpret, refuses_token, shows_metadata,
 };
 use crate::search::{Searches, search_fields};
-use crate::{Updates, mention};
+use crate::{Updates, buttons, mention};
 
 /// The most pages searched by a delivery. A message older than 1,000 others is posted again.
 const MAX_PAGES: usize = 20;
@@ -64,6 +64,8 @@ pub(crate) struct Bot<'a> {
     pub(crate) channels: &'a Channels,
     pub(crate) token: &'a str,
     pub(crate) updates: Updates,
+    /// The destination that the buttons name; `None` for messages without buttons.
+    pub(crate) buttons: Option<&'a str>,
     pub(crate) searches: &'a Searches,
 }
 
@@ -393,14 +395,25 @@ impl<'a> Exchange<'a> {
     fn edit(&self, id: &MessageId) -> Map<String, Value> {
         let mut body = edited_message(&self.delivery.event, self.layout).unwrap_or_default();
         mention::add(&mut body, self.fields);
+        self.add_buttons(&mut body);
         body.insert("channel".to_owned(), id.channel.clone().into());
         body.insert("ts".to_owned(), id.ts.clone().into());
         body
     }
 
+    /// Adds the buttons below the headline, because Slack collapses long attachments.
+    fn add_buttons(&self, body: &mut Map<String, Value>) {
+        if let (Some(destination), Layout::Blocks) = (self.bot.buttons, self.layout)
+            && let Some(Value::Array(blocks)) = body.get_mut("blocks")
+        {
+            blocks.extend(buttons::block(self.delivery, destination));
+        }
+    }
+
     fn post(&self) -> Map<String, Value> {
         let mut body = message(&self.delivery.event, self.layout, self.maybe_duplicate.is_some()).unwrap_or_default();
         mention::add(&mut body, self.fields);
+        self.add_buttons(&mut body);
         body.insert("channel".to_owned(), self.channel().configured().into());
         body.insert("unfurl_links".to_owned(), false.into());
         body.insert("unfurl_media".to_owned(), false.into());

@@ -30,6 +30,12 @@
 //! method, such as the pages of a search, those are [limited](Paced) to 45 a minute as well, except with an `endpoint`
 //! on this machine.
 //!
+//! # Buttons
+//!
+//! With an [app-level token](SlackBuilder::with_app_token), the message of an open issue has the button *Acknowledge* and
+//! the menu *Mute*. The sink's [listener](tidegate_sink::Sink::listener) receives the clicks by Socket Mode, which needs no
+//! open port. Slack sends each click to only one connection of an app, so each router needs its own app.
+//!
 //! # Scopes of the token
 //!
 //! | scope | purpose |
@@ -55,7 +61,7 @@
 //! | any other error | rejected |
 //!
 //! All texts are escaped, so that a log line cannot mention a channel or forge a link. They are then cut to Slack's limits
-//! and marked with `…`. The token and the webhook URL appear in no error, `Debug` output or receipt.
+//! and marked with `…`. The tokens and the webhook URL appear in no error, `Debug` output or receipt.
 //!
 //! # Limits
 //! - Without search (a webhook, or a token without the scopes), each response lost after Slack posted the message adds a
@@ -75,18 +81,21 @@
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod builder;
+mod buttons;
 mod channel;
 mod config;
 mod deprecated;
 mod dialect;
 mod error_code;
 mod exchange;
+mod listener;
 mod mention;
 mod pace;
 mod payload;
 mod registration;
 mod response;
 mod search;
+mod socket;
 mod webhook;
 
 pub use builder::{SlackBuilder, SlackSink};

@@ -16,9 +16,9 @@ const ESCAPED: Format = Format::new(13_200).with_escape(escape_html);
 const BLOCKS: Format = ESCAPED.with_title(500).with_text(2_500).with_field(600).with_list(1_500);
 const PLAIN: Format = ESCAPED.with_title(400).with_text(PLAIN_TEXT).with_field(300).with_list(600);
 const PLAIN_TEXT: usize = 900;
-/// The longest link with its markup.
-const BLOCKS_LINK: usize = 1_200;
-const PLAIN_LINK: usize = 200;
+/// The room for all links with their markup. The footer has at most 3,000 characters.
+const BLOCKS_LINKS: usize = 2_400;
+const PLAIN_LINKS: usize = 500;
 
 /// The layout of a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -112,6 +112,11 @@ pub(crate) fn reply_text(event: &Event, maybe_duplicate: bool) -> String {
     if issue.stale && !issue.is_closed() {
         lines.push(IssueEvent::STALE_NOTE.to_owned());
     }
+    if let Some(acknowledgement) = issue.acknowledgement().filter(|_| !issue.is_closed()) {
+        lines.push(text::line_escaped(&acknowledgement.to_string(), PLAIN_TEXT, escape_html));
+    }
+    let page = issue.links().into_iter().find(|link| Some(&*link.url) == issue.url());
+    lines.extend(page.as_ref().map(link));
     lines.retain(|line| !line.is_empty());
     if maybe_duplicate {
         lines.push(MAYBE_DUPLICATE.to_owned());
@@ -133,7 +138,7 @@ fn blocks(message: &Message, maybe_duplicate: bool) -> (String, Value, Value) {
         details.push(json!({ "type": "section", "fields": fields }));
     }
     details.extend(message.texts.iter().map(|part| section(&titled(part))));
-    details.push(json!({ "type": "context", "elements": [mrkdwn(&footer(message, BLOCKS_LINK))] }));
+    details.push(json!({ "type": "context", "elements": [mrkdwn(&footer(message, BLOCKS_LINKS))] }));
     let attachment = json!({ "color": format!("#{:06x}", message.color), "fallback": text, "blocks": details });
     (text, headline, json!([attachment]))
 }
@@ -145,16 +150,25 @@ fn plain(message: &Message, maybe_duplicate: bool) -> String {
         lines.push(MAYBE_DUPLICATE.to_owned());
     }
     lines.extend(message.fields.iter().chain(&message.texts).map(Part::plain_text));
-    lines.push(footer(message, PLAIN_LINK));
+    lines.push(footer(message, PLAIN_LINKS));
     lines.join("\n")
 }
 
-/// Returns the command for the guide, the links up to the length `longest_link`, and the footer.
-fn footer(message: &Message, longest_link: usize) -> String {
+/// Returns the command for the guide, the links that fit into `room`, and the footer.
+fn footer(message: &Message, mut room: usize) -> String {
     let guide = message.guide_command.iter().map(|command| format!("Guide: `{command}` · "));
-    let link = |link: &Link| format!("<{}|{}> · ", link.url.replace('&', "&amp;"), link.title);
-    let links = message.links.iter().map(link).filter(|link| link.len() <= longest_link);
-    guide.chain(links).chain([message.footer.clone()]).collect()
+    let mut footer: String = guide.collect();
+    for link in message.links.iter().map(|one| format!("{} · ", link(one))) {
+        if let Some(left) = room.checked_sub(link.len()) {
+            room = left;
+            footer.push_str(&link);
+        }
+    }
+    footer + &message.footer
+}
+
+fn link(link: &Link) -> String {
+    format!("<{}|{}>", link.url.replace('&', "&amp;"), link.title)
 }
 
 fn section(text: &str) -> Value {

@@ -6,9 +6,11 @@ use tidegate_base::Secret;
 use tidegate_base::setting::{self, SettingError, SettingErrorKind};
 use tidegate_sink::{Registration, Setup};
 
+use crate::listener::ButtonSettings;
 use crate::{SlackConfig, SlackSink, Updates, channel, mention};
 
-/// Returns the registration of `sink = "slack"`. Its settings are those of [`SlackConfig`], `updates`, `channel` and `mention`.
+/// Returns the registration of `sink = "slack"`. Its settings are those of [`SlackConfig`], `updates`, `channel`, `mention`,
+/// `app_token` and `allowed_users`.
 pub fn registration() -> Registration<impl DeserializeOwned> {
     let setup = Setup::new("channel_id = {destination}\ntoken = {secret}")
         .with_destination("ID of the Slack channel, such as C0123456789")
@@ -19,7 +21,7 @@ pub fn registration() -> Registration<impl DeserializeOwned> {
             text.starts_with("xox")
         })
         .with_credential("webhook_url", "the URL of a Slack webhook", |url| url.starts_with("https://hooks.slack.com/"))
-        .with_unused_credential("an app-level token of Slack", |text| text.starts_with("xapp-"))
+        .with_credential("app_token", "an app-level token of Slack", |text| text.starts_with("xapp-"))
         .with_field(channel::field())
         .with_field(mention::field())
         .with_setup(setup)
@@ -33,6 +35,8 @@ struct Keys {
     channel: Option<String>,
     token: Option<Secret>,
     webhook_url: Option<Secret>,
+    app_token: Option<Secret>,
+    allowed_users: Option<Vec<String>>,
     updates: Updates,
     endpoint: Option<String>,
     #[serde(deserialize_with = "setting::duration")]
@@ -41,7 +45,18 @@ struct Keys {
 }
 
 fn build(keys: Keys) -> Result<SlackSink, SettingError> {
-    let Keys { mut channel_id, channel, token, webhook_url, updates, endpoint, timeout, allow_http } = keys;
+    let Keys {
+        mut channel_id,
+        channel,
+        token,
+        webhook_url,
+        app_token,
+        allowed_users,
+        updates,
+        endpoint,
+        timeout,
+        allow_http,
+    } = keys;
     if let (None, Some(channel), Some(_)) = (&channel_id, channel, &token) {
         let message = "`channel_id` is missing; unless `channel` is a fixed name or ID, set it to the default channel, such \
                        as \"#ops\"";
@@ -50,5 +65,6 @@ fn build(keys: Keys) -> Result<SlackSink, SettingError> {
     }
     let update_interval = None; // a key of every integration
     let config = SlackConfig { channel_id, token, webhook_url, endpoint, timeout, allow_http, update_interval };
-    SlackSink::builder().with_config(config).with_updates(updates).build()
+    config.check()?;
+    config.sink(updates, ButtonSettings { app_token, allowed_users })
 }

@@ -25,6 +25,7 @@ pub(crate) enum Method {
     Update,
     History,
     AuthTest,
+    Connect,
 }
 
 /// The meaning of a response.
@@ -56,6 +57,7 @@ pub(crate) struct Body {
     pub(crate) response_metadata: Option<ResponseMetadata>,
     pub(crate) team: Option<String>,
     pub(crate) user: Option<String>,
+    pub(crate) url: Option<String>,
 }
 
 /// A message in a channel's history.
@@ -118,6 +120,7 @@ fn interpret_error(
             Method::Update => "the edit",
             Method::History => "the search of the channel",
             Method::AuthTest => "the token",
+            Method::Connect => "the connection for the buttons",
         };
         rejection(format!("Slack rejected {subject}: {shown}"), response, &[token])
     };

@@ -5,7 +5,7 @@ use chrono::{DateTime, Utc};
 use http::{Response, StatusCode};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use tidegate_event::Severity;
+use tidegate_event::{Event, Severity};
 use tidegate_http::{Call, ProbeStep, Step};
 use tidegate_sink::{Delivery, FieldValues, Outcome, Probe, SinkError, SinkErrorKind};
 
@@ -76,12 +76,20 @@ pub(crate) fn step(
         body.remove("blocks");
         body.remove("attachments");
     }
-    mention::add(&mut body, fields);
+    if !is_acknowledgement(delivery) {
+        mention::add(&mut body, fields);
+    }
     if let Some(channel) = selected {
         body.insert("channel".to_owned(), channel.into());
     }
     let counted = Counted { method: Method::Post, further: !responses.is_empty() };
     Ok(Step::send(counted.on(Call::post(url, "").with_json(&body).harmless().build()?)))
+}
+
+/// Returns whether a message only reports that someone works on the issue. It must not wake the others.
+fn is_acknowledgement(delivery: &Delivery) -> bool {
+    let Event::Issue(issue) = &*delivery.event else { return false };
+    issue.acknowledgement().is_some() && !issue.is_closed() && delivery.prior.is_some() && !delivery.must_notify()
 }
 
 /// Sends an empty message. A working webhook refuses it with a specific code and posts nothing.

@@ -1,4 +1,4 @@
-use tidegate_event::{IssueKey, Notification, Reading, Resource, Severity};
+use tidegate_event::{IssueKey, Labels, Notification, Reading, Resource, Severity};
 use tidegate_testkit::sample::{self, Episode};
 
 use super::*;
@@ -66,6 +66,17 @@ fn any_text_fits_slacks_limits_and_is_escaped() {
             assert!(blocks["metadata"].to_string().len() < 1_000, "{}", blocks["metadata"]);
         }
     }
+}
+
+#[test]
+fn long_links_fit_into_the_footer() {
+    let url = format!("https://example.org/{}", "a".repeat(920));
+    let annotations = Labels::from_iter([("generatorURL", url.clone()), ("runbook_url", url.clone())]);
+    let key = sample::key("disk-usage").with_annotations(annotations);
+    let issue = Episode::of(key, sample::episode(1)).open().with_external_url(&url);
+    let message = Layout::Blocks.message(&issue.into()).expect("a message");
+    let footer = footer(&message, BLOCKS_LINKS);
+    assert!(footer.len() <= 3_000 && footer.contains("|Details>") && footer.contains("|Runbook>"), "{footer}");
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use http::Response;
 use serde_json::{Value, json};
-use tidegate_event::{IssueEvent, Severity};
+use tidegate_event::{Acknowledgement, IssueEvent, Severity};
 use tidegate_http::{Dialect as _, Step};
 use tidegate_sink::{Delivery, FieldValues, Outcome, Receipt};
 use tidegate_sink_slack::Slack;
@@ -101,6 +101,17 @@ fn the_reply_about_a_higher_severity_has_the_mention() {
     let reply = body(&bot(), &rise, &FieldValues::new().with_list("mention", ["<!channel>"]), &[ok("1.1")]);
     assert_eq!(reply["thread_ts"], "1.1");
     assert!(reply["text"].as_str().is_some_and(|text| text.starts_with("<!channel> ")), "{reply}");
+}
+
+#[test]
+fn the_message_of_a_webhook_about_an_acknowledgement_mentions_nobody() {
+    let episode = Episode::new("disk-usage");
+    let fields = FieldValues::new().with_list("mention", ["<!channel>"]);
+    let posted = Response::new(Bytes::from("ok"));
+    let prior = receipt(&webhook(), &sample::delivery(episode.open()), &fields, &[posted]);
+    let issue = episode.update().with_acknowledgement(Some(Acknowledgement::new("anna", now())));
+    let body = body(&webhook(), &sample::delivery(issue).with_prior(prior), &fields, &[]).to_string();
+    assert!(body.contains("anna") && !body.contains("<!channel>"), "{body}");
 }
 
 #[test]
