@@ -18,6 +18,7 @@
 
 mod agent;
 mod args;
+mod chains;
 mod changes;
 mod check;
 mod close;

@@ -109,7 +109,7 @@ pub(crate) fn group_of(selection: &Selection) -> Option<String> {
 }
 
 /// Lists labels as `{team="db"}`. Names that begin with `__` are internal.
-fn list(labels: &Labels) -> String {
+pub(crate) fn list(labels: &Labels) -> String {
     let labels = labels.iter().filter(|(name, _)| !name.starts_with("__"));
     let labels: Vec<_> = labels.map(|(name, value)| format!("{name}={value:?}")).collect();
     format!("{{{}}}", labels.join(", "))

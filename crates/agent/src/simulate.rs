@@ -171,6 +171,13 @@ fn read_plan(args: &SimulateArgs, registry: &Registry) -> Result<(Plan, String),
         // Writing to a String cannot fail.
         let _ = writeln!(text, "warning: {} is muted and receives nothing", planned.integration().name());
     }
+    for planned in plan.integrations().iter().filter(|planned| planned.integration().sink().listener().is_some()) {
+        let name = planned.integration().name();
+        let _ = writeln!(
+            text,
+            "warning: {name} receives responses; an agent with the same app or bot misses some meanwhile"
+        );
+    }
     text.push_str("Press Ctrl-C to stop; open issues are closed first.\n\n");
     Ok((plan, text))
 }

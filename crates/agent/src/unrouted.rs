@@ -1,4 +1,4 @@
-//! The warning about own issues that no integration receives.
+//! The warnings about issues that no integration receives, or none at once.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -9,6 +9,7 @@ use tidegate::event::{Name, Resource, Severity};
 use tidegate::router::{ALERTS_REFUSED, DETECTOR_FAILING, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING};
 use tidegate::sinks::console::escape;
 
+use crate::chains;
 use crate::route::own_issue;
 
 /// The most kinds that a warning names.
@@ -31,7 +32,7 @@ pub(crate) fn warnings(plan: &Plan) -> String {
     if !text.is_empty() {
         text.push_str("To receive these issues, add a route with match = 'origin=\"tidegate\"', or an integration without filters.\n");
     }
-    text
+    text + &chains::warnings(plan)
 }
 
 /// Returns the kinds that no integration receives for any of the resources.

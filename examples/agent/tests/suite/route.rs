@@ -115,3 +115,18 @@ fn check_warns_about_own_issues_without_a_route() {
         assert!(!text.contains("warning"), "{text}");
     }
 }
+
+#[test]
+fn check_warns_about_a_chain_without_a_first_step() {
+    let pager = format!("{PAGER}escalate_after = \"15m\"\n");
+    let chat = "[[integration]]\nname = \"chat\"\nsink = \"console\"\n";
+    for source in ["host", "alertmanager"] {
+        let start = format!("[status]\nlisten = \"127.0.0.1:0\"\n[[source]]\ntype = \"{source}\"\n{pager}{chat}");
+        let site = Site::new(&format!("{start}[[integration.route]]\nmatch = \"severity=warning\"\n"));
+        let expected = ["warning: no integration is notified at once of", "the first is pager, after 15 min"];
+        assert_contains(&site.succeed(&["check"]), &expected);
+        assert_contains(&site.succeed(&["route", "severity=critical"]), &["escalate_after 15 min"]);
+        let text = Site::new(&start).succeed(&["check"]);
+        assert!(!text.contains("warning"), "{text}");
+    }
+}
