@@ -4,7 +4,8 @@ use std::fmt;
 use serde::de::DeserializeOwned;
 use tidegate_detect::Detector;
 use tidegate_router::{
-    ALERTS_REFUSED, DETECTOR_FAILING, ISSUE_DIGEST, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING,
+    ALERTS_REFUSED, DETECTOR_FAILING, ISSUE_DIGEST, LISTENER_UNAVAILABLE, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE,
+    STORE_FAILING,
 };
 use tidegate_sink::{Metadata, Registration, Setup, Sink};
 
@@ -149,6 +150,7 @@ impl Registry {
             ALERTS_REFUSED,
             DETECTOR_FAILING,
             ISSUE_DIGEST,
+            LISTENER_UNAVAILABLE,
             SINK_UNAVAILABLE,
             SOURCE_UNAVAILABLE,
             STORE_FAILING,

@@ -80,6 +80,8 @@ pub const ALERTS_REFUSED: &str = "alerts-refused";
 pub const DETECTOR_FAILING: &str = "detector-failing";
 /// The kind of the issue that lists other issues, if many open at once.
 pub const ISSUE_DIGEST: &str = "issue-digest";
+/// The kind of the issue for an integration whose [listener](tidegate_sink::Listener) has no connection.
+pub const LISTENER_UNAVAILABLE: &str = "listener-unavailable";
 /// The kind of the issue for an unavailable integration.
 pub const SINK_UNAVAILABLE: &str = "sink-unavailable";
 /// The kind of the issue for an unavailable source.

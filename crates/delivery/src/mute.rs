@@ -1,10 +1,12 @@
 //! Mutes, which delay alerts.
 
+use std::collections::BTreeSet;
 use std::fmt;
+use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_event::{IssueKey, Labels, Name, Origin, Resource, figure, text, time};
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Labels, Name, Origin, Resource, figure, text, time};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
 use crate::error::store_error;
@@ -12,7 +14,7 @@ use crate::record::Record;
 use crate::records::Records;
 use crate::{
     ALERTS_REFUSED, DETECTOR_FAILING, Matchers, RouterError, RouterErrorKind, SINK_UNAVAILABLE, STORE_FAILING,
-    Selector, validate_name,
+    Selector, later, validate_name,
 };
 
 /// The start of the record names.
@@ -26,6 +28,11 @@ const MAX_MUTES: usize = 5_000;
 const MAX_BYTES: usize = 16 << 20;
 /// The approximate bytes of a label matcher, apart from its texts.
 const MATCHER_OVERHEAD: usize = 64;
+/// The end of a mute that lasts until its episodes are resolved: 1 January 9999, which every time zone can show.
+const NO_END: DateTime<Utc> = match DateTime::from_timestamp(253_370_764_800, 0) {
+    Some(end) => end,
+    None => DateTime::<Utc>::MAX_UTC,
+};
 
 /// Selects the issues of a mute, and the integrations that do not receive them. All criteria that are set must match.
 ///
@@ -48,6 +55,9 @@ pub struct MuteMatcher {
     /// Whether `labels` can match tidegate's own issues too. A silence of Alertmanager's API covers only alerts.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub own_issues: bool,
+    /// The episodes. The router ends the mute once all of them are resolved.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub episodes: BTreeSet<EpisodeId>,
 }
 
 impl MuteMatcher {
@@ -88,7 +98,11 @@ impl MuteMatcher {
 
     /// Returns whether there are no criteria.
     pub fn is_empty(&self) -> bool {
-        self.kind.is_none() && self.resource.is_empty() && self.integration.is_none() && self.labels.is_empty()
+        self.kind.is_none()
+            && self.resource.is_empty()
+            && self.integration.is_none()
+            && self.labels.is_empty()
+            && self.episodes.is_empty()
     }
 
     /// Returns whether `integration` does not receive this issue.
@@ -104,21 +118,35 @@ impl MuteMatcher {
     /// Returns whether the issue with this [view as labels](tidegate_event::IssueEvent::label_view) is muted for
     /// `integration`, or without one for any.
     ///
-    /// An issue that shows that alerts may be lost, such as `store-failing`, matches only if its kind is named.
+    /// An issue that shows that alerts may be lost, such as `store-failing`, matches only if its kind is named. A
+    /// matcher with [`episodes`](Self::episodes) matches no key; use [`holds_episode`](Self::holds_episode).
     pub fn holds(&self, issue: &IssueKey, labels: &Labels, integration: Option<&str>) -> bool {
+        self.episodes.is_empty()
+            && self.matches_criteria(issue, labels, integration)
+            && (!is_about_tidegate(issue) || self.kind.is_some() || self.labels.matchers.names(issue.kind()))
+    }
+
+    /// Like [`holds`](Self::holds), for one episode of an issue.
+    pub fn holds_episode(&self, issue: &IssueEvent, labels: &Labels, integration: Option<&str>) -> bool {
+        if self.episodes.is_empty() {
+            return self.holds(&issue.key, labels, integration);
+        }
+        self.episodes.contains(&issue.episode) && self.matches_criteria(&issue.key, labels, integration)
+    }
+
+    fn matches_criteria(&self, issue: &IssueKey, labels: &Labels, integration: Option<&str>) -> bool {
         let sees_labels = issue.origin() == Origin::Alert || (self.own_issues && issue.origin() == Origin::Own);
         !self.is_empty()
             && self.kind.as_ref().is_none_or(|kind| kind == issue.kind())
             && self.integration.as_deref().zip(integration).is_none_or(|(muted, name)| muted == name)
             && (self.resource.is_empty() || self.resource.covers(issue.resource()))
             && (self.labels.is_empty() || (sees_labels && self.labels.matches(labels)))
-            && (!is_about_tidegate(issue) || self.kind.is_some() || self.labels.matchers.names(issue.kind()))
     }
 
     /// Returns a note for the user if the cluster or node is none of the monitored `nodes`, such as after a typo.
     pub fn note(&self, nodes: &[Resource]) -> Option<&'static str> {
         let named = Resource { part: None, ..self.resource.clone() };
-        let is_known = named.is_empty() || nodes.iter().any(|node| named.covers(node));
+        let is_known = named.is_empty() || !self.episodes.is_empty() || nodes.iter().any(|node| named.covers(node));
         (!is_known).then_some("no monitored node matches; use the names of the cluster and node in the alerts")
     }
 
@@ -127,7 +155,8 @@ impl MuteMatcher {
         let names = [&self.kind, &self.integration, &self.resource.cluster, &self.resource.node, &self.resource.part];
         let names = names.into_iter().flatten().map(|name| name.len());
         let matchers = self.labels.except.iter().chain([&self.labels.matchers]).flat_map(Matchers::as_slice);
-        matchers.map(|matcher| MATCHER_OVERHEAD + matcher.name().len() + matcher.value().len()).chain(names).sum()
+        let matchers = matchers.map(|matcher| MATCHER_OVERHEAD + matcher.name().len() + matcher.value().len());
+        matchers.chain(names).sum::<usize>() + self.episodes.len() * size_of::<EpisodeId>()
     }
 }
 
@@ -140,8 +169,17 @@ pub(crate) fn is_about_tidegate(issue: &IssueKey) -> bool {
 /// Writes the matcher for people: `disk-usage on node n3, for ops-slack`.
 impl fmt::Display for MuteMatcher {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let episodes = match self.episodes.len() {
+            0 => None,
+            1 => Some("one episode".to_owned()),
+            count => Some(format!("{count} episodes")),
+        };
+        if let Some(episodes) = &episodes {
+            write!(f, "{episodes} of ")?;
+        }
         let subject = match &self.kind {
             Some(kind) => &**kind,
+            None if episodes.is_some() => "a group",
             None if self.labels.is_empty() => "all issues",
             None if self.own_issues => "issues and alerts",
             None => "alerts",
@@ -218,6 +256,36 @@ impl Mute {
         Self { id: id.into(), matcher, start: now, end, created_at: now, author, reason, annotations, is_window: false }
     }
 
+    /// Creates the mute of an episode, whose `members` are its issue or those of its group. Without a `duration`, it lasts
+    /// until they are resolved.
+    #[doc(hidden)]
+    pub fn of_episode(
+        episode: EpisodeId,
+        members: &[IssueEvent],
+        duration: Option<Duration>,
+        now: DateTime<Utc>,
+    ) -> Self {
+        let mut matcher = MuteMatcher::new();
+        matcher.episodes = members.iter().map(|member| member.episode).collect();
+        if let Some(issue) = members.first().filter(|_| matcher.episodes.len() == 1) {
+            // These only name the issue in the list of mutes.
+            matcher = matcher.with_kind(issue.key.kind().clone()).with_resource(issue.key.resource().clone());
+        }
+        let end = duration.map_or(NO_END, |duration| later(now, duration).min(NO_END));
+        Self::new(Self::id_of_episode(episode), matcher, now, end)
+    }
+
+    /// Returns the ID of the mute of an episode.
+    #[doc(hidden)]
+    pub fn id_of_episode(episode: EpisodeId) -> Name {
+        format!("episode-{episode}").into()
+    }
+
+    /// Returns whether it lasts until its [episodes](MuteMatcher::episodes) are resolved. Its `end` is in the year 9999 then.
+    pub fn is_until_resolved(&self) -> bool {
+        self.end == NO_END && !self.matcher.episodes.is_empty()
+    }
+
     /// Sets the start.
     pub fn with_start(mut self, start: DateTime<Utc>) -> Self {
         self.start = time::truncate(start);
@@ -243,8 +311,13 @@ impl Mute {
 
     /// Returns whether Alertmanager's API lists it as a silence: it has only label matchers, and is not a window.
     pub fn is_silence(&self) -> bool {
-        let MuteMatcher { kind, resource, integration, labels, own_issues: _ } = &self.matcher;
-        !self.is_window && kind.is_none() && resource.is_empty() && integration.is_none() && labels.except.is_empty()
+        let MuteMatcher { kind, resource, integration, labels, own_issues: _, episodes } = &self.matcher;
+        !self.is_window
+            && episodes.is_empty()
+            && kind.is_none()
+            && resource.is_empty()
+            && integration.is_none()
+            && labels.except.is_empty()
     }
 
     /// Checks the ID, the matcher and the times.
@@ -296,7 +369,8 @@ impl Mute {
     /// Describes the times, the author and the reason: `until 2026-11-24 05:00:00 UTC, by anna: The disk is being replaced.`
     /// A planned mute has its start too.
     pub fn describe(&self) -> String {
-        let mut text = format!("until {}", figure::time(self.end));
+        let end = if self.is_until_resolved() { "resolved".to_owned() } else { figure::time(self.end) };
+        let mut text = format!("until {end}");
         if self.start > self.created_at {
             text = format!("from {} {text}", figure::time(self.start));
         }

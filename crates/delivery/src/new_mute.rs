@@ -86,6 +86,7 @@ impl NewMute {
             resource,
             integration: self.integration,
             labels: Selector::new(self.labels.unwrap_or_default()),
+            ..MuteMatcher::new()
         };
         if matcher.is_empty() {
             return Err("a mute needs a kind of issue, labels, a cluster, a node or an integration".to_owned());

@@ -121,7 +121,7 @@ impl Pipeline {
         }
         for issue in ledger.open().take_while(|_| !changed.is_empty()) {
             let labels = issue.label_view();
-            if changed.iter().any(|mute| mute.matcher.holds(&issue.key, &labels, None)) {
+            if changed.iter().any(|mute| mute.matcher.holds_episode(issue, &labels, None)) {
                 self.marked.insert(issue.key.clone());
             }
         }

@@ -4,8 +4,8 @@ use tidegate_event::{Event, EventKind, IssueEvent, Labels, LogLevel, LogRecord, 
 use tidegate_sink::EventKinds;
 
 use crate::{
-    ALERTS_REFUSED, DETECTOR_FAILING, ISSUE_DIGEST, Policy, Route, RouteSettings, SINK_UNAVAILABLE, STORE_FAILING,
-    integration_of_group,
+    ALERTS_REFUSED, DETECTOR_FAILING, ISSUE_DIGEST, LISTENER_UNAVAILABLE, Policy, Route, RouteSettings,
+    SINK_UNAVAILABLE, STORE_FAILING, integration_of_group,
 };
 
 /// Selects the events that an integration receives.
@@ -168,7 +168,9 @@ impl Subscription {
                 Some("an integration does not receive alerts about itself")
             }
             // Failures of detectors, integrations and stores concern all clusters.
-            ALERTS_REFUSED | DETECTOR_FAILING | SINK_UNAVAILABLE | STORE_FAILING => self.refuse_alert(issue.severity),
+            ALERTS_REFUSED | DETECTOR_FAILING | LISTENER_UNAVAILABLE | SINK_UNAVAILABLE | STORE_FAILING => {
+                self.refuse_alert(issue.severity)
+            }
             _ => self.refuse_alert(issue.severity).or_else(|| self.refuse_cluster(resource)),
         }
     }

@@ -6,10 +6,11 @@ use tidegate_detect::{NodeFatal, ScavengeFailed, standard};
 use tidegate_event::{Guide, IssueKey, Resource};
 
 /// The kinds of issue that the router and the agent raise about tidegate itself.
-const OWN_KINDS: [&str; 7] = [
+const OWN_KINDS: [&str; 8] = [
     "alerts-refused",
     "detector-failing",
     "issue-digest",
+    "listener-unavailable",
     "sink-unavailable",
     "source-unavailable",
     "store-failing",

@@ -9,7 +9,7 @@ const LONGEST_URL: usize = 500;
 const LONGEST_COMMAND: usize = 100;
 
 /// The kinds of issue that the guide explains: those of the detectors, the router and the agent.
-const KINDS: [&str; 30] = [
+const KINDS: [&str; 31] = [
     "core-load",
     "disk-usage",
     "memory-usage",
@@ -36,6 +36,7 @@ const KINDS: [&str; 30] = [
     "alerts-refused",
     "detector-failing",
     "issue-digest",
+    "listener-unavailable",
     "sink-unavailable",
     "source-unavailable",
     "store-failing",

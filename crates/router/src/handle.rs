@@ -13,6 +13,7 @@ use tokio::time::Instant;
 
 use crate::engine::AcknowledgementChange;
 use crate::intake_queue::{Input, IntakeQueue};
+use crate::listener_task::Target;
 use crate::{AlertStatus, Integration, Mute, MuteWindow, Readings, Records, RouterError, RouterErrorKind, Snapshot};
 
 mod acknowledgements;
@@ -29,6 +30,13 @@ pub(crate) enum Request {
     Change(Command, oneshot::Sender<Result<(), RouterError>>),
     Mute(MuteChange, oneshot::Sender<Result<(), RouterError>>),
     Acknowledgement(EpisodeId, AcknowledgementChange, oneshot::Sender<Result<(), RouterError>>),
+    MuteEpisode(EpisodeMute, oneshot::Sender<Result<(), RouterError>>),
+    /// The open alerts of the integrations with a connection, or only those with this episode.
+    Targets {
+        connection: Name,
+        episode: Option<EpisodeId>,
+        reply: oneshot::Sender<Vec<Target>>,
+    },
     Snapshot(oneshot::Sender<Snapshot>),
     Alerts(oneshot::Sender<Vec<AlertStatus>>),
     Integrations(oneshot::Sender<Vec<Integration>>),
@@ -53,6 +61,14 @@ pub(crate) enum Command {
 pub(crate) enum MuteChange {
     Add(Box<Mute>),
     End(Name),
+}
+
+/// The arguments of [`Handle::mute_episode`].
+#[derive(Debug)]
+pub(crate) struct EpisodeMute {
+    pub(crate) episode: EpisodeId,
+    pub(crate) duration: Option<Duration>,
+    pub(crate) author: String,
 }
 
 /// Controls a [`Router`](crate::Router). Cheap to clone.
@@ -222,6 +238,23 @@ impl Handle {
         self.ask(|reply| Request::Mute(MuteChange::Add(Box::new(mute)), reply)).await?
     }
 
+    /// Mutes one episode in all integrations, for a `duration` or else until it is resolved. For a group, it mutes the
+    /// present members. The next episode and new members are sent; a higher severity is not.
+    ///
+    /// The mute has the ID `episode-EPISODE`, so another call replaces it. It ends early once its issues are resolved.
+    ///
+    /// # Errors
+    /// When the episode is not open ([`RouterErrorKind::NotFound`]), and like [`mute`](Self::mute).
+    pub async fn mute_episode(
+        &self,
+        episode: EpisodeId,
+        duration: Option<Duration>,
+        author: impl Into<String> + Send,
+    ) -> Result<(), RouterError> {
+        let mute = EpisodeMute { episode, duration, author: author.into() };
+        self.ask(|reply| Request::MuteEpisode(mute, reply)).await?
+    }
+
     /// Ends a mute, once that is durable. The integrations receive the latest state of the issues that are still open.
     ///
     /// # Errors
@@ -328,7 +361,7 @@ impl Handle {
         self.ask(|reply| Request::Change(command, reply)).await?
     }
 
-    async fn ask<T>(&self, request: impl FnOnce(oneshot::Sender<T>) -> Request) -> Result<T, RouterError> {
+    pub(crate) async fn ask<T>(&self, request: impl FnOnce(oneshot::Sender<T>) -> Request) -> Result<T, RouterError> {
         let (reply, answer) = oneshot::channel();
         self.call(self.requests.send(request(reply)), answer).await
     }

@@ -72,6 +72,7 @@ mod deprecated;
 mod engine;
 mod handle;
 mod intake_queue;
+mod listener_task;
 mod readings;
 mod response_times;
 mod router;
@@ -96,10 +97,11 @@ pub use status::{AlertStatus, IntegrationStatus, Leftover, Snapshot, SourceStatu
 pub use test_messages::{TestError, send_test};
 pub use tidegate_delivery::{
     ALERT_GROUP, ALERTS_REFUSED, About, Action, Attempt, BatchLane, DETECTOR_FAILING, DeadLetter, DeadLetters, Gate,
-    Health, History, Hold, Holds, ISSUE_DIGEST, InhibitRule, Inhibitions, Integration, KeptLetter, Matcher,
-    MatcherError, Matchers, Mute, MuteDates, MuteMatcher, MuteSchedule, MuteWindow, NewMute, Operator, Policy, Records,
-    ReplayPlan, Route, RouteSettings, RouterError, RouterErrorKind, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE,
-    STORE_FAILING, Selection, Selector, Silence, StoryEntry, StoryKind, Subscription, Ticket, Timing,
+    Health, History, Hold, Holds, ISSUE_DIGEST, InhibitRule, Inhibitions, Integration, KeptLetter,
+    LISTENER_UNAVAILABLE, Matcher, MatcherError, Matchers, Mute, MuteDates, MuteMatcher, MuteSchedule, MuteWindow,
+    NewMute, Operator, Policy, Records, ReplayPlan, Route, RouteSettings, RouterError, RouterErrorKind,
+    SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING, Selection, Selector, Silence, StoryEntry, StoryKind,
+    Subscription, Ticket, Timing,
 };
 #[allow(deprecated)]
 pub use tidegate_delivery::{IssueLane, Openings};

@@ -17,8 +17,8 @@ use crate::engine::{Channels, Engine, SourceState};
 use crate::handle::Handle;
 use crate::intake_queue::IntakeQueue;
 use crate::{
-    ALERTS_REFUSED, AlertSettings, DETECTOR_FAILING, ISSUE_DIGEST, InhibitRule, Integration, Leftover, MuteWindow,
-    Readings, RouterError, RouterErrorKind, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING,
+    ALERTS_REFUSED, AlertSettings, DETECTOR_FAILING, ISSUE_DIGEST, InhibitRule, Integration, LISTENER_UNAVAILABLE,
+    Leftover, MuteWindow, Readings, RouterError, RouterErrorKind, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING,
 };
 
 /// How many bytes stay in memory while a store fails.
@@ -229,7 +229,15 @@ impl RouterBuilder {
     /// to events that its sink does not accept.
     pub fn build(self) -> Result<Router, RouterError> {
         unique("source", self.sources.iter().map(|source| &*source.name))?;
-        let own = [ALERTS_REFUSED, DETECTOR_FAILING, ISSUE_DIGEST, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING];
+        let own = [
+            ALERTS_REFUSED,
+            DETECTOR_FAILING,
+            ISSUE_DIGEST,
+            LISTENER_UNAVAILABLE,
+            SINK_UNAVAILABLE,
+            SOURCE_UNAVAILABLE,
+            STORE_FAILING,
+        ];
         let detected = unique("detector", self.detectors.iter().map(Detector::kind).chain(own))?;
         let detected = Arc::new(detected.into_iter().map(Name::from).collect());
         unique("integration", self.integrations.iter().map(|integration| &**integration.name()))?;
@@ -297,12 +305,8 @@ impl Router {
     pub async fn run(self) -> Result<Leftover, RouterError> {
         let Self { parts, handle, channels } = self;
         handle.started.store(true, Ordering::Relaxed);
-        let queue = handle.intake_queue.clone();
         let grace = parts.grace;
-        let ended = Engine::start(parts).await?.run(channels, queue, grace).await;
-        // A router without any other handle runs on.
-        drop(handle);
-        ended
+        Engine::start(parts, handle).await?.run(channels, grace).await
     }
 }
 

@@ -48,8 +48,7 @@ impl SourceTask {
             cursor = from;
             failures = if has_failed { failures.saturating_add(1) } else { 0 };
             if has_failed {
-                let ceiling = Duration::from_secs(1 << failures.min(7).saturating_sub(1)).min(LONGEST);
-                tokio::time::sleep(ceiling / 2 + self.random.duration(ceiling / 2)).await;
+                tokio::time::sleep(backoff(failures, &mut self.random)).await;
             }
         }
     }
@@ -87,6 +86,12 @@ impl SourceTask {
             }
         }
     }
+}
+
+/// Returns the wait after this number of failures in a row.
+pub(crate) fn backoff(failures: u32, random: &mut Random) -> Duration {
+    let ceiling = Duration::from_secs(1 << failures.min(7).saturating_sub(1)).min(LONGEST);
+    ceiling / 2 + random.duration(ceiling / 2)
 }
 
 fn unreachable(context: impl Into<String>) -> SourceError {

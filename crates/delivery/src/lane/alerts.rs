@@ -3,6 +3,7 @@ mod digest;
 mod duplicates;
 mod holds;
 mod offer;
+mod open;
 mod pipeline;
 mod restore;
 mod schedule;

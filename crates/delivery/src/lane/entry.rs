@@ -64,7 +64,7 @@ pub(crate) struct Delivered {
 /// An episode whose close was not sent, because the issue has returned within `group_interval`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Continued {
-    episode: EpisodeId,
+    pub(super) episode: EpisodeId,
     opened_at: DateTime<Utc>,
     /// The sequence with which the events continue.
     sequence: u32,

@@ -50,7 +50,7 @@ impl Holds {
     /// Returns why `integration` does not receive an issue: the mute that lasts longest, an inhibition, or `escalate_after`.
     pub fn reason(&self, issue: &IssueEvent, integration: &str) -> Option<Hold<'_>> {
         let labels = issue.label_view();
-        let mute = self.mutes.iter().rfind(|mute| mute.matcher.holds(&issue.key, &labels, Some(integration)));
+        let mute = self.mutes.iter().rfind(|mute| mute.matcher.holds_episode(issue, &labels, Some(integration)));
         let inhibition = || self.inhibitions.inhibitor(&issue.key, &labels).map(Hold::Inhibited);
         mute.map(Hold::Mute).or_else(inhibition).or_else(|| self.escalation(issue, integration))
     }

@@ -3,7 +3,7 @@
 use tidegate_event::{IssueKey, Origin};
 
 /// The text before the resource, for each kind of issue that tidegate detects itself.
-const TITLES: [(&str, &str); 30] = [
+const TITLES: [(&str, &str); 31] = [
     ("alerts-refused", "Refusal of new"),
     ("certificate-expiry", "Certificate expiry of"),
     ("cluster-consensus", "Problem with"),
@@ -15,6 +15,7 @@ const TITLES: [(&str, &str); 30] = [
     ("gc-pause", "Long garbage collection pauses on"),
     ("issue-digest", "List of further issues for"),
     ("license-expiry", "License expiry of"),
+    ("listener-unavailable", "Lost connection of integration"),
     ("log-truncation", "Log truncation on"),
     ("memory-usage", "High memory usage on"),
     ("node-fatal", "Fatal error on"),

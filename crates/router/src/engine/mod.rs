@@ -13,6 +13,7 @@ mod error_text;
 mod intake;
 mod integrations;
 mod links;
+mod listeners;
 mod mute_requests;
 mod mutes;
 mod pace;
@@ -52,6 +53,7 @@ use self::changes::Changes;
 use self::intake::{Closed, Lines};
 use self::integrations::{Done, IntegrationState};
 use self::links::Links;
+use self::listeners::Listeners;
 use self::mutes::Mutes;
 use self::pace::Pace;
 use self::requests::UnsavedRequest;
@@ -60,10 +62,10 @@ use self::store_issue::StoreFault;
 use self::stories::Stories;
 use self::writer::{Batch, Writer, Written};
 use crate::handle::Request;
-use crate::intake_queue::{INPUTS, Input, IntakeQueue};
+use crate::intake_queue::{INPUTS, Input};
 use crate::source_task::SourceTask;
 use crate::stores::Stores;
-use crate::{Leftover, Readings, RouterError, RouterErrorKind};
+use crate::{Handle, Leftover, Readings, RouterError, RouterErrorKind};
 
 /// How long a router that stops waits for a failing store.
 const LAST_SAVE: Duration = Duration::from_secs(5);
@@ -85,6 +87,9 @@ pub(crate) struct Engine {
     sources: Vec<SourceState>,
     integrations: BTreeMap<Name, IntegrationState>,
     links: Links,
+    listeners: Listeners,
+    /// For the sources and the listeners.
+    handle: Handle,
     mutes: Mutes,
     /// The oldest first.
     unsaved_requests: VecDeque<UnsavedRequest>,
@@ -133,19 +138,16 @@ impl Engine {
     }
 
     /// Runs until the router is stopped. Then the sources end, and the integrations deliver for the grace period.
-    pub(crate) async fn run(
-        mut self,
-        mut channels: Channels,
-        queue: IntakeQueue,
-        grace: Duration,
-    ) -> Result<Leftover, RouterError> {
+    pub(crate) async fn run(mut self, mut channels: Channels, grace: Duration) -> Result<Leftover, RouterError> {
         let mut sources = JoinSet::new();
         for (number, state) in self.sources.iter().enumerate() {
             let source = Arc::clone(&state.source);
             let resting = state.resting.subscribe();
-            let task = SourceTask { number, source, queue: queue.clone(), random: self.random.fork(), resting };
+            let queue = self.handle.intake_queue.clone();
+            let task = SourceTask { number, source, queue, random: self.random.fork(), resting };
             sources.spawn(task.run(state.cursor.clone()));
         }
+        self.update_listeners();
         let mut inputs = Vec::new();
         let mut seconds = tokio::time::interval(Duration::from_secs(1));
         seconds.set_missed_tick_behavior(MissedTickBehavior::Skip);
@@ -171,6 +173,7 @@ impl Engine {
                 self.finish(done);
             }
         }
+        self.listeners.tasks.abort_all();
         sources.shutdown().await;
         channels.inbox.close();
         channels.requests.close();
@@ -212,6 +215,7 @@ impl Engine {
         }
         // The stores can be opened again once nobody uses them.
         self.tasks.shutdown().await;
+        self.listeners.tasks.shutdown().await;
         self.releases.shutdown().await;
         if !self.state.is_done() {
             let context = "the router was stopped while a store failed; unacknowledged events are not saved";
@@ -330,12 +334,15 @@ impl Engine {
 
     fn tick(&mut self) {
         let now = self.now();
+        // First, so that the pipeline has seen each close while its mute was in effect.
+        self.mutes.end_resolved(&self.ledger, now);
         if self.has_room() {
             self.call_detectors(|detector, findings| detector.tick(now, findings));
             let events = self.ledger.tick(now);
             self.emit(events);
             self.check_sources(now);
             self.check_integrations(now);
+            self.check_listeners();
             let effects = self.alerts.check(&mut self.ledger, now);
             self.apply_effects(effects);
             self.check_refusal_issue(now);

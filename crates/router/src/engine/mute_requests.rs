@@ -1,11 +1,11 @@
 //! Requests to add and end mutes. They take effect once they are saved, so an error means that nothing has changed.
 
 use chrono::{DateTime, Utc};
-use tidegate_event::Name;
+use tidegate_event::{IssueEvent, Name};
 
 use super::Engine;
 use super::requests::{MUTES_STAY, Reply, Requested, UnsavedRequest};
-use crate::handle::MuteChange;
+use crate::handle::{EpisodeMute, MuteChange};
 use crate::{Mute, RouterError};
 
 impl MuteChange {
@@ -37,6 +37,22 @@ impl Engine {
         }
         self.state.next().add([change.added().map_or_else(|| Mute::deletion(change.id()), Mute::save)]);
         self.await_save(Requested::Mute(change), reply);
+    }
+
+    /// Requests the mute of an episode, or of the members of a group.
+    pub(super) fn request_episode_mute(&mut self, request: &EpisodeMute, reply: Reply) {
+        let EpisodeMute { episode, duration, author } = request;
+        // The members that an earlier mute of a group holds are no longer firing.
+        let earlier = self.mutes.episodes(&Mute::id_of_episode(*episode));
+        let is_muted = |issue: &&IssueEvent| earlier.is_some_and(|muted| muted.contains(&issue.episode));
+        let mut members: Vec<IssueEvent> = self.ledger.open().filter(is_muted).cloned().collect();
+        match self.issues_of(*episode) {
+            Ok(firing) => members.extend(firing),
+            Err(error) if members.is_empty() => return drop(reply.send(Err(error))),
+            Err(_) => {}
+        }
+        let mute = Mute::of_episode(*episode, &members, *duration, self.now()).with_author(author);
+        self.request_mute_change(MuteChange::Add(Box::new(mute)), reply);
     }
 
     fn check_mute_change(&self, change: &MuteChange, now: DateTime<Utc>) -> Result<(), RouterError> {

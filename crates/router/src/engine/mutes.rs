@@ -1,11 +1,12 @@
 //! The mutes, the maintenance windows and the expired silences.
 
-use std::collections::{BTreeMap, HashSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, HashSet, VecDeque};
 use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_delivery::{mute_ended, mute_started};
-use tidegate_event::Name;
+use tidegate_detect::Ledger;
+use tidegate_event::{EpisodeId, Name};
 use tidegate_store::{Change, StateStore, StoreError};
 
 use crate::{Mute, MuteWindow, RouterError, RouterErrorKind, Silence};
@@ -103,6 +104,22 @@ impl Mutes {
         mute.end = mute.end.min(now);
         mute.created_at = now;
         self.expire(&mute)
+    }
+
+    /// Returns the episodes of a mute.
+    pub(super) fn episodes(&self, id: &Name) -> Option<&BTreeSet<EpisodeId>> {
+        self.saved.get(id).map(|mute| &mute.matcher.episodes)
+    }
+
+    /// Ends the mutes whose episodes are all resolved. The next [`check`](Self::check) removes them.
+    pub(super) fn end_resolved(&mut self, ledger: &Ledger, now: DateTime<Utc>) {
+        let mut open: Option<HashSet<EpisodeId>> = None;
+        for mute in self.saved.values_mut().filter(|mute| !mute.matcher.episodes.is_empty()) {
+            let open = open.get_or_insert_with(|| ledger.open().map(|issue| issue.episode).collect());
+            if !mute.matcher.episodes.iter().any(|episode| open.contains(episode)) {
+                mute.end = mute.end.min(now);
+            }
+        }
     }
 
     pub(super) fn set_windows(&mut self, windows: Vec<MuteWindow>) {

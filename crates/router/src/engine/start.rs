@@ -15,6 +15,7 @@ use super::catalog::Catalog;
 use super::intake::closed_entry;
 use super::integrations::IntegrationState;
 use super::links::Links;
+use super::listeners::Listeners;
 use super::mutes::Mutes;
 use super::pace::Pace;
 use super::sink_issue::issue_key;
@@ -23,14 +24,17 @@ use super::stories::Stories;
 use super::writer::Writer;
 use super::{Engine, SourceState};
 use crate::stores::{Stores, number_of};
-use crate::{ALERTS_REFUSED, DETECTOR_FAILING, RouterBuilder, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING};
+use crate::{
+    ALERTS_REFUSED, DETECTOR_FAILING, Handle, LISTENER_UNAVAILABLE, RouterBuilder, SINK_UNAVAILABLE,
+    SOURCE_UNAVAILABLE, STORE_FAILING,
+};
 
 impl Engine {
     /// Restores the saved state and adds the integrations.
     ///
     /// # Errors
     /// When the state cannot be read.
-    pub(crate) async fn start(parts: RouterBuilder) -> Result<Self, RouterError> {
+    pub(crate) async fn start(parts: RouterBuilder, handle: Handle) -> Result<Self, RouterError> {
         let RouterBuilder { bulk, state, clock, mut random, integrations, .. } = parts;
         let bulk_number = number_of(&*bulk, &random, &*clock).await;
         let bulk_number = bulk_number.map_err(|error| failed("cannot read the log of logs and metrics", error))?;
@@ -71,6 +75,8 @@ impl Engine {
             sources: parts.sources,
             integrations: BTreeMap::new(),
             links: Links { guide: parts.guide, external_url: parts.external_url },
+            listeners: Listeners::default(),
+            handle,
             mutes,
             unsaved_requests: VecDeque::new(),
             alerts: Alerts::new(parts.alerts),
@@ -235,7 +241,7 @@ impl Engine {
         let resource = issue.key.resource();
         let (is_known, what) = match kind {
             _ if self.alerts.contains(&issue.key) => return None,
-            ALERTS_REFUSED | STORE_FAILING => return None,
+            ALERTS_REFUSED | LISTENER_UNAVAILABLE | STORE_FAILING => return None,
             SINK_UNAVAILABLE => (self.integrations.keys().any(|name| issue_key(name) == issue.key), "integration"),
             SOURCE_UNAVAILABLE => (self.sources.iter().any(|source| source.issue_key() == issue.key), "source"),
             DETECTOR_FAILING if self.detectors.iter().any(|one| Some(one.kind()) == resource.part.as_deref()) => {

@@ -24,7 +24,13 @@ impl Engine {
     /// Answers a request. The caller may not wait for the answer any more.
     pub(super) async fn answer(&mut self, request: Request) {
         match request {
-            Request::Change(command, reply) => drop(reply.send(self.execute(command).await)),
+            Request::Change(command, reply) => {
+                let result = self.execute(command).await;
+                self.update_listeners();
+                drop(reply.send(result));
+            }
+            Request::MuteEpisode(mute, reply) => self.request_episode_mute(&mute, reply),
+            Request::Targets { connection, episode, reply } => drop(reply.send(self.targets(&connection, episode))),
             Request::Mute(change, reply) => self.request_mute_change(change, reply),
             Request::Acknowledgement(episode, change, reply) => self.request_acknowledgement(episode, &change, reply),
             Request::Snapshot(reply) => drop(reply.send(self.snapshot())),

@@ -16,6 +16,7 @@ mod feed;
 mod handle;
 mod intake;
 mod level;
+mod listeners;
 mod logs;
 mod mock_sink;
 mod model;

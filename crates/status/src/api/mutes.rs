@@ -1,7 +1,9 @@
 use axum::http::StatusCode;
+use std::collections::BTreeSet;
+
 use chrono::{DateTime, Utc};
 use serde::Serialize;
-use tidegate_event::{Name, Resource, time};
+use tidegate_event::{EpisodeId, Name, Resource, time};
 use tidegate_router::{Mute as Saved, NewMute};
 
 use super::integrations;
@@ -20,6 +22,7 @@ pub(crate) struct Mute {
     part: Option<Name>,
     integration: Option<Name>,
     labels: Option<String>,
+    episodes: BTreeSet<EpisodeId>,
     #[serde(with = "time")]
     start: DateTime<Utc>,
     #[serde(with = "time")]
@@ -79,6 +82,22 @@ impl Mute {
         let labels = (!matcher.labels.is_empty()).then(|| matcher.labels.to_string());
         let (resource, kind, integration) = (matcher.resource, matcher.kind, matcher.integration);
         let (cluster, node, part) = (resource.cluster, resource.node, resource.part);
-        Self { id, kind, cluster, node, part, integration, labels, start, end, author, reason, is_window, note: advice }
+        let episodes = matcher.episodes;
+        Self {
+            id,
+            kind,
+            cluster,
+            node,
+            part,
+            integration,
+            labels,
+            episodes,
+            start,
+            end,
+            author,
+            reason,
+            is_window,
+            note: advice,
+        }
     }
 }

@@ -104,7 +104,10 @@ impl<'a> Muted<'a> {
         }
         let labels = issue.label_view();
         let offer = MuteMatcher::new().with_kind(key.kind().clone()).with_resource(key.resource().clone());
-        Self { mutes: mutes.iter().filter(|mute| mute.matcher.holds(key, &labels, None)).collect(), offer: Some(offer) }
+        Self {
+            mutes: mutes.iter().filter(|mute| mute.matcher.holds_episode(issue, &labels, None)).collect(),
+            offer: Some(offer),
+        }
     }
 
     /// Returns the mutes of a whole cluster.
@@ -120,7 +123,10 @@ impl<'a> Muted<'a> {
     fn of_resource(mutes: &'a [Mute], resource: Resource) -> Self {
         let names_it = |mute: &&Mute| {
             let named = Resource { part: None, ..mute.matcher.resource.clone() };
-            named.node == resource.node && !named.is_empty() && named.covers(&resource)
+            mute.matcher.episodes.is_empty()
+                && named.node == resource.node
+                && !named.is_empty()
+                && named.covers(&resource)
         };
         let mutes = mutes.iter().filter(names_it).collect();
         Self { mutes, offer: Some(MuteMatcher::new().with_resource(resource)).filter(|offer| !offer.is_empty()) }

@@ -1,0 +1,148 @@
+//! Keeps a listener connected, and applies the responses that it receives.
+
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use chrono::TimeDelta;
+use futures_util::FutureExt;
+use tidegate_base::{Clock, Random};
+use tidegate_event::{Acknowledgement, EpisodeId, Name, figure};
+use tidegate_sink::{Listener, OpenAlert, Reply, Responder, Response, ResponseAction, SinkError, SinkErrorKind};
+use tokio::sync::watch;
+use tokio::time::Instant;
+
+use crate::handle::Request;
+use crate::source_task::backoff;
+use crate::{Handle, RouterError, RouterErrorKind};
+
+/// How long a connection must last to count as working. Otherwise one that fails at once would hide its failure.
+const STEADY: Duration = Duration::from_secs(10);
+/// The longest wait that a service can request.
+const LONGEST_RETRY_AFTER: Duration = Duration::from_mins(15);
+
+const NOT_OPEN: &str = "This alert is no longer open, so nothing has changed.";
+const NOT_FIRING: &str = "All issues of this alert are muted or resolved, so nothing has changed.";
+const NOT_ALLOWED: &str = "You are not on the list of users who may respond to this alert.";
+
+/// The state of a connection.
+#[derive(Debug, Default)]
+pub(crate) struct Connection {
+    connected_at: Option<Instant>,
+    /// The last error.
+    pub(crate) error: Option<String>,
+}
+
+impl Connection {
+    pub(crate) fn is_working(&self) -> bool {
+        self.connected_at.is_some_and(|at| at.elapsed() >= STEADY)
+    }
+}
+
+/// An alert that is open in a destination.
+pub(crate) struct Target {
+    pub(crate) alert: OpenAlert,
+    /// The present episode of the alert.
+    pub(crate) episode: EpisodeId,
+    /// The listener of the integration that has sent the alert.
+    pub(crate) listener: Arc<dyn Listener>,
+}
+
+impl std::fmt::Debug for Target {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Target").field("alert", &self.alert).finish_non_exhaustive()
+    }
+}
+
+/// The [`Responder`] of one connection. It uses the router only through its handle, so it cannot delay an alert.
+pub(crate) struct ListenerTask {
+    pub(crate) name: Name,
+    pub(crate) listener: Arc<dyn Listener>,
+    pub(crate) handle: Handle,
+    pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) connection: watch::Sender<Connection>,
+}
+
+impl ListenerTask {
+    /// Runs until the task is aborted.
+    pub(crate) async fn run(self, mut random: Random) {
+        let mut failures: u32 = 0;
+        loop {
+            let ended = AssertUnwindSafe(async { self.listener.listen(&self).await }).catch_unwind().await;
+            let error = ended.unwrap_or_else(|_| SinkError::new(SinkErrorKind::Unavailable, "the listener panicked"));
+            let why = error.words();
+            let before = self.connection.send_replace(Connection { connected_at: None, error: Some(why.clone()) });
+            failures = if before.is_working() { 1 } else { failures.saturating_add(1) };
+            if failures == 1 || before.error.as_ref() != Some(&why) {
+                tracing::warn!(connection = %self.name, why, "cannot receive responses to alerts; trying again");
+            }
+            let requested = error.retry_after().unwrap_or_default().min(LONGEST_RETRY_AFTER);
+            tokio::time::sleep(backoff(failures, &mut random).max(requested)).await;
+        }
+    }
+
+    async fn targets(&self, episode: Option<EpisodeId>) -> Result<Vec<Target>, RouterError> {
+        self.handle.ask(|reply| Request::Targets { connection: self.name.clone(), episode, reply }).await
+    }
+
+    async fn apply(&self, response: Response) -> Result<Reply, RouterError> {
+        let Response { destination, episode, action, user, author, .. } = response;
+        let mut targets = self.targets(Some(episode)).await?;
+        targets.retain(|target| target.alert.destination == destination);
+        if targets.is_empty() {
+            return Ok(Reply::Refused(NOT_OPEN.to_owned()));
+        }
+        let Some(target) = targets.into_iter().find(|target| target.listener.allows(&user)) else {
+            tracing::info!(%destination, user, "refused a response of a user who is not allowed");
+            return Ok(Reply::Refused(NOT_ALLOWED.to_owned()));
+        };
+        let episode = target.episode;
+        let author = if author.trim().is_empty() { user } else { author };
+        let text = match action {
+            ResponseAction::Acknowledge => {
+                let acknowledgement = Acknowledgement::new(author, self.clock.now()).with_origin(destination);
+                self.handle.acknowledge(episode, acknowledgement).await?;
+                let repeated = |earlier: Acknowledgement| format!("Already acknowledged by {}.", earlier.author);
+                target.alert.acknowledgement.map_or_else(|| "Acknowledged.".to_owned(), repeated)
+            }
+            ResponseAction::Unacknowledge => {
+                self.handle.unacknowledge(episode, author).await?;
+                "The alert is no longer acknowledged.".to_owned()
+            }
+            ResponseAction::Mute(duration) => {
+                self.handle.mute_episode(episode, Some(duration), author).await?;
+                format!("Muted for {}.", figure::span(TimeDelta::from_std(duration).unwrap_or(TimeDelta::MAX)))
+            }
+            ResponseAction::MuteUntilResolved => {
+                self.handle.mute_episode(episode, None, author).await?;
+                "Muted until it is resolved.".to_owned()
+            }
+            _ => return Ok(Reply::Refused("This action is not supported.".to_owned())),
+        };
+        Ok(Reply::Saved(text))
+    }
+}
+
+#[async_trait]
+impl Responder for ListenerTask {
+    fn connected(&self) {
+        self.connection.send_modify(|connection| _ = connection.connected_at.get_or_insert_with(Instant::now));
+    }
+
+    async fn respond(&self, response: Response) -> Reply {
+        self.apply(response).await.unwrap_or_else(|error| match error.kind() {
+            RouterErrorKind::NotFound => Reply::Refused(NOT_FIRING.to_owned()),
+            RouterErrorKind::Store | RouterErrorKind::Stopped => {
+                tracing::warn!(error = &error as &dyn std::error::Error, "cannot save a response to an alert");
+                Reply::Failed("The response could not be saved. Try again.".to_owned())
+            }
+            _ => Reply::Refused(format!("Nothing has changed: {error}.")),
+        })
+    }
+
+    async fn open_alerts(&self) -> Vec<OpenAlert> {
+        let targets = self.targets(None).await.unwrap_or_default();
+        targets.into_iter().map(|target| target.alert).collect()
+    }
+}

@@ -1,0 +1,368 @@
+//! Listeners: their connections, and the responses of people.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use async_trait::async_trait;
+use tidegate_event::EpisodeId;
+use tidegate_router::{Integration, Policy, Route, RouteSettings, RouterErrorKind};
+use tidegate_sink::{
+    Delivery, Listener, OpenAlert, Outcome, Probe, Profile, Reply, Responder, Response, ResponseAction, Sink,
+    SinkError, SinkErrorKind,
+};
+use tidegate_store::Space;
+use tokio::sync::{Mutex, mpsc, oneshot, watch};
+
+use crate::alerts::{alert, last, submit};
+use crate::mock_sink::MockSink;
+use crate::world::{Running, World, integration, issues_and_notifications, run, settle, wait};
+
+#[derive(Clone, Copy, PartialEq)]
+enum Mode {
+    Works,
+    Refuses,
+    /// Connects, and fails a second later.
+    Drops,
+    Hangs,
+    Panics,
+}
+
+enum Request {
+    Respond(Response, oneshot::Sender<Reply>),
+    List(oneshot::Sender<Vec<OpenAlert>>),
+}
+
+/// A chat service with one connection.
+struct Service {
+    mode: watch::Sender<Mode>,
+    requests: mpsc::Sender<Request>,
+    /// Locked while a listener is connected.
+    inbox: Mutex<mpsc::Receiver<Request>>,
+    attempts: AtomicUsize,
+}
+
+impl Service {
+    fn new(mode: Mode) -> Arc<Self> {
+        let (requests, inbox) = mpsc::channel(1);
+        Arc::new(Self {
+            mode: watch::channel(mode).0,
+            requests,
+            inbox: Mutex::new(inbox),
+            attempts: AtomicUsize::new(0),
+        })
+    }
+
+    fn attempts(&self) -> usize {
+        self.attempts.load(Ordering::Relaxed)
+    }
+
+    fn is_connected(&self) -> bool {
+        self.inbox.try_lock().is_err()
+    }
+
+    async fn click(&self, destination: &str, episode: EpisodeId, action: ResponseAction, user: &str) -> Reply {
+        let (reply, replied) = oneshot::channel();
+        let response = Response::new(destination.into(), episode, action, user);
+        assert!(self.requests.send(Request::Respond(response, reply)).await.is_ok());
+        let reply = replied.await.expect("a reply");
+        settle().await;
+        reply
+    }
+
+    async fn open_alerts(&self) -> Vec<OpenAlert> {
+        let (reply, replied) = oneshot::channel();
+        assert!(self.requests.send(Request::List(reply)).await.is_ok());
+        replied.await.expect("a reply")
+    }
+}
+
+/// A channel of a [`Service`], in which one user may respond.
+#[derive(Clone)]
+struct Channel {
+    sink: MockSink,
+    service: Arc<Service>,
+    user: &'static str,
+}
+
+impl Channel {
+    fn new(destination: &str, service: &Arc<Service>, user: &'static str) -> Self {
+        Self { sink: MockSink::new(destination), service: Arc::clone(service), user }
+    }
+
+    fn episode(&self) -> EpisodeId {
+        last(&self.sink).episode
+    }
+
+    /// Responds as the user of the channel.
+    async fn click(&self, episode: EpisodeId, action: ResponseAction) -> Reply {
+        self.service.click(self.profile().destination(), episode, action, self.user).await
+    }
+}
+
+#[async_trait]
+impl Sink for Channel {
+    fn profile(&self) -> &Profile {
+        self.sink.profile()
+    }
+
+    async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
+        self.sink.deliver(batch).await
+    }
+
+    async fn probe(&self) -> Result<Probe, SinkError> {
+        self.sink.probe().await
+    }
+
+    fn listener(&self) -> Option<Arc<dyn Listener>> {
+        Some(Arc::new(self.clone()))
+    }
+}
+
+#[async_trait]
+impl Listener for Channel {
+    fn connection(&self) -> &'static str {
+        "service"
+    }
+
+    fn allows(&self, user: &str) -> bool {
+        user == self.user
+    }
+
+    async fn listen(&self, responder: &dyn Responder) -> SinkError {
+        self.service.attempts.fetch_add(1, Ordering::Relaxed);
+        let mode = *self.service.mode.borrow();
+        match mode {
+            Mode::Refuses => return SinkError::new(SinkErrorKind::Unauthorized, "the token is invalid"),
+            Mode::Hangs => return std::future::pending().await,
+            Mode::Panics => panic!("a scripted panic"),
+            Mode::Works | Mode::Drops => responder.connected(),
+        }
+        if mode == Mode::Works {
+            let mut inbox = self.service.inbox.lock().await;
+            while let Some(request) = inbox.recv().await {
+                match request {
+                    Request::Respond(response, reply) => drop(reply.send(responder.respond(response).await)),
+                    Request::List(reply) => drop(reply.send(responder.open_alerts().await)),
+                }
+            }
+        }
+        wait(1).await;
+        SinkError::new(SinkErrorKind::Unreachable, "the connection was closed")
+    }
+}
+
+async fn acknowledged_by(router: &Running) -> Vec<String> {
+    let issues = router.handle.snapshot().await.expect("the router runs").issues;
+    issues.iter().filter_map(|issue| Some(issue.acknowledgement()?.author.clone())).collect()
+}
+
+async fn mutes(router: &Running) -> Vec<String> {
+    let mutes = router.handle.snapshot().await.expect("the router runs").mutes;
+    mutes.iter().map(|mute| format!("{} {}", mute.matcher, mute.describe())).collect()
+}
+
+fn saved(text: &str) -> Reply {
+    Reply::Saved(text.to_owned())
+}
+
+fn with_settings(channel: &Channel, settings: RouteSettings) -> Integration {
+    let subscription = issues_and_notifications().with_route(Route::default().with_settings(settings));
+    let policy = Policy::new().with_update_interval(Duration::ZERO);
+    Integration::new("ops", channel.clone(), subscription).with_policy(policy)
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_click_acknowledges_only_an_open_episode_of_its_destination_and_by_an_allowed_user() {
+    let world = World::new();
+    let service = Service::new(Mode::Works);
+    let ops = Channel::new("ops", &service, "anna");
+    let other = Channel::new("other", &service, "ben");
+    let quiet = Integration::new("other", other.clone(), issues_and_notifications().with_clusters(["billing"]));
+    let router = run(world.router().with_integration(integration("ops", &ops)).with_integration(quiet)).await;
+    router.publish(world.level("a", 0.9)).await;
+    wait(1).await;
+    let episode = ops.episode();
+    for (destination, user, why) in [("other", "ben", "no longer open"), ("ops", "ben", "not on the list")] {
+        let reply = service.click(destination, episode, ResponseAction::Acknowledge, user).await;
+        assert!(matches!(&reply, Reply::Refused(text) if text.contains(why)), "{reply:?}");
+    }
+    assert_eq!(acknowledged_by(&router).await, [""; 0]);
+
+    assert_eq!(ops.click(episode, ResponseAction::Acknowledge).await, saved("Acknowledged."));
+    assert_eq!(ops.click(episode, ResponseAction::Acknowledge).await, saved("Already acknowledged by anna."));
+    let alerts = service.open_alerts().await;
+    let [alert] = alerts.as_slice() else { panic!("{alerts:?}") };
+    assert_eq!(alert.episode, episode);
+    assert!(alert.receipt.is_some());
+    assert_eq!(alert.acknowledgement.as_ref().and_then(|given| given.origin.as_deref()), Some("ops"));
+    assert!(matches!(ops.click(episode, ResponseAction::Unacknowledge).await, Reply::Saved(_)));
+    assert_eq!(acknowledged_by(&router).await, [""; 0]);
+
+    for value in [0.1, 0.9] {
+        router.publish(world.level("a", value)).await;
+        wait(1).await;
+    }
+    assert_ne!(ops.episode(), episode);
+    for action in [ResponseAction::Acknowledge, ResponseAction::MuteUntilResolved] {
+        assert!(matches!(ops.click(episode, action).await, Reply::Refused(_)));
+    }
+    assert_eq!(acknowledged_by(&router).await, [""; 0]);
+    assert_eq!(mutes(&router).await, [""; 0]);
+    assert_eq!(service.attempts(), 1, "both integrations share the connection");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_click_on_a_continued_alert_applies_to_the_present_episode() {
+    let world = World::new();
+    let ops = Channel::new("ops", &Service::new(Mode::Works), "anna");
+    let settings = RouteSettings::new().with_group_interval(Duration::from_mins(5));
+    let router = run(world.router().with_integration(with_settings(&ops, settings))).await;
+    router.publish(world.level("a", 0.9)).await;
+    wait(1).await;
+    let first = ops.episode();
+    router.publish(world.level("a", 0.1)).await;
+    assert!(matches!(ops.click(first, ResponseAction::Acknowledge).await, Reply::Refused(_)));
+    router.publish(world.level("a", 0.9)).await;
+    wait(1).await;
+    assert_eq!(ops.click(first, ResponseAction::Acknowledge).await, saved("Acknowledged."));
+    assert_eq!(acknowledged_by(&router).await, ["anna"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_response_that_cannot_be_saved_fails() {
+    let world = World::new();
+    let ops = Channel::new("ops", &Service::new(Mode::Works), "anna");
+    let router = run(world.router().with_integration(integration("ops", &ops))).await;
+    router.publish(world.level("a", 0.9)).await;
+    wait(1).await;
+    let episode = ops.episode();
+    world.state.fail_saves(true);
+    for action in [ResponseAction::Acknowledge, ResponseAction::MuteUntilResolved] {
+        assert!(matches!(ops.click(episode, action).await, Reply::Failed(_)));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_failing_listener_is_an_issue_and_delays_no_alert() {
+    for mode in [Mode::Refuses, Mode::Drops, Mode::Hangs, Mode::Panics] {
+        let world = World::new();
+        let service = Service::new(mode);
+        let ops = Channel::new("ops", &service, "anna");
+        let builder = || world.router().with_integration(integration("ops", &ops));
+        let router = run(builder()).await;
+        router.publish(world.level("a", 0.9)).await;
+        settle().await;
+        assert_eq!(ops.sink.accepted(), ["level a open"]);
+        wait(110).await;
+        assert_eq!(ops.sink.accepted().len(), 1);
+        assert!(service.attempts() < 12, "it backs off");
+        wait(20).await;
+        assert_eq!(ops.sink.accepted()[1..], ["listener-unavailable ops open"]);
+        assert_eq!(last(&ops.sink).cause.contains("the token is invalid"), mode == Mode::Refuses);
+        router.crash().await;
+
+        let router = run(builder()).await;
+        wait(30).await;
+        assert_eq!(router.open().await.len(), 2, "a restart is no recovery");
+        service.mode.send_replace(Mode::Works);
+        if mode == Mode::Hangs {
+            router.handle.replace(integration("ops", &ops)).await.expect("it exists");
+        }
+        wait(80).await;
+        assert_eq!(ops.sink.accepted().last().map(String::as_str), Some("listener-unavailable ops closed"));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn listeners_follow_the_integrations() {
+    let world = World::new();
+    let service = Service::new(Mode::Works);
+    let [a, b] = ["a", "b"].map(|name| Channel::new(name, &service, "anna"));
+    let router = run(world.router()).await;
+    for (name, channel) in [("a", &a), ("b", &b)] {
+        router.handle.add(integration(name, channel)).await.expect("a new name");
+        settle().await;
+        assert_eq!(service.attempts(), 1);
+    }
+    router.handle.remove("a").await.expect("it exists");
+    settle().await;
+    assert!(service.is_connected() && service.attempts() == 2, "the other integration takes over");
+
+    let refusing = Channel::new("b", &Service::new(Mode::Refuses), "anna");
+    router.handle.replace(integration("b", &refusing)).await.expect("it exists");
+    wait(130).await;
+    assert!(!service.is_connected());
+    assert_eq!(router.open().await, ["listener-unavailable b"]);
+    router.handle.remove("b").await.expect("it exists");
+    assert_eq!(router.open().await, [""; 0]);
+
+    router.handle.add(integration("a", &a)).await.expect("a new name");
+    settle().await;
+    assert!(service.is_connected());
+    router.stop().await;
+    assert!(!service.is_connected());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_mute_until_resolved_outlasts_a_restart_but_not_its_episode() {
+    let world = World::new();
+    let ops = Channel::new("ops", &Service::new(Mode::Works), "anna");
+    let settings = RouteSettings::new().with_repeat_interval(Duration::from_mins(10));
+    let builder = || world.router().with_integration(with_settings(&ops, settings.clone()));
+    let router = run(builder()).await;
+    router.publish(world.level("a", 0.9)).await;
+    wait(1).await;
+    let episode = ops.episode();
+    assert_eq!(ops.click(episode, ResponseAction::Mute(Duration::from_hours(1))).await, saved("Muted for 1 h."));
+    wait(3_590).await;
+    assert_eq!(ops.sink.accepted().len(), 1);
+    wait(20).await;
+    assert_eq!(ops.sink.accepted().len(), 2, "the reminders resume");
+
+    assert_eq!(ops.click(episode, ResponseAction::MuteUntilResolved).await, saved("Muted until it is resolved."));
+    router.crash().await;
+    let router = run(builder()).await;
+    wait(1_000).await;
+    assert_eq!(mutes(&router).await, ["one episode of level on node a of cluster orders until resolved, by anna"]);
+    router.handle.publish([world.level("a", 0.1), world.level("a", 0.9)]).await.expect("the router runs");
+    wait(3).await;
+    assert_eq!(ops.sink.accepted()[2..], ["level a closed", "level a open"]);
+    assert_eq!(mutes(&router).await, [""; 0]);
+    assert!(!world.records(Space::Catalog).iter().any(|name| name.starts_with("mute/")));
+    let error = router.handle.mute_episode(episode, None, "anna").await.expect_err("it is resolved");
+    assert_eq!(error.kind(), RouterErrorKind::NotFound);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_mute_of_a_group_covers_the_members_of_that_moment() {
+    let world = World::new();
+    let ops = Channel::new("ops", &Service::new(Mode::Works), "anna");
+    let settings = RouteSettings::new().with_group_by(["alertname"]).with_group_wait(Duration::from_secs(5));
+    let router = run(world.router().with_integration(with_settings(&ops, settings))).await;
+    submit(&router, &[&alert(&world, "Down", "a", ""), &alert(&world, "Down", "b", "")]).await;
+    wait(6).await;
+    let episode = ops.episode();
+    for action in [ResponseAction::Mute(Duration::from_hours(1)), ResponseAction::MuteUntilResolved] {
+        assert!(matches!(ops.click(episode, action).await, Reply::Saved(_)));
+    }
+    assert_eq!(mutes(&router).await, ["2 episodes of a group until resolved, by anna"]);
+    submit(&router, &[&alert(&world, "Down", "c", "")]).await;
+    wait(6).await;
+    assert_eq!(ops.sink.accepted().len(), 2);
+    assert_eq!(last(&ops.sink).key.group().map(|group| group.firing), Some(1));
+    ops.click(episode, ResponseAction::MuteUntilResolved).await;
+    assert_eq!(mutes(&router).await, ["3 episodes of a group until resolved, by anna"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_alert_links_to_the_page_of_its_episode() {
+    let world = World::new();
+    let ops = MockSink::new("ops");
+    let router =
+        run(world.router().with_integration(integration("ops", &ops)).with_external_url("https://t.example")).await;
+    router.publish(world.level("a", 0.9)).await;
+    wait(1).await;
+    let issue = last(&ops);
+    assert_eq!(issue.url(), Some(&*format!("https://t.example/issues/{}", issue.episode)));
+}
