@@ -1,6 +1,7 @@
 //! Builds the components of a parsed configuration.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 use tidegate_detect::{Detector, NodeFatal, ScavengeFailed};
@@ -16,7 +17,10 @@ use crate::report::{Problem, Report};
 use crate::section::Intervals;
 use crate::suggestion::suggestion;
 use crate::tree::{Node, Span, Table, Value};
-use crate::{ConfigErrorKind, ConfigErrors, ConfiguredSource, Plan, PlannedIntegration, Registry, Section, Storage};
+use crate::{
+    ConfigErrorKind, ConfigErrors, ConfiguredSource, DurationConfig, Plan, PlannedIntegration, Registry, Section,
+    Storage,
+};
 
 mod alerts;
 mod fields;
@@ -30,11 +34,12 @@ mod storage;
 pub(crate) use self::integration::kinds_schema;
 
 /// The top-level keys.
-const KEYS: [&str; 12] = [
+const KEYS: [&str; 13] = [
     "state_dir",
     "journal_size",
     "bulk_size",
     "guide_url",
+    "acknowledgement_timeout",
     "status",
     "intake",
     "heartbeat",
@@ -56,6 +61,7 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
     let status = builder.status();
     let guide = builder.guide_url().or(status.guide);
     let external_url = Some(builder.external_url()).filter(|url| !url.is_empty());
+    let acknowledgement_timeout = builder.acknowledgement_timeout();
     let intake_token = builder.intake_token();
     let heartbeat = builder.heartbeat();
     let mut alerts = None;
@@ -80,6 +86,7 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
         inhibit_rules,
         guide,
         external_url,
+        acknowledgement_timeout,
         status: status.address,
         status_token: status.token,
         intake_token,
@@ -165,6 +172,16 @@ impl<'a> Builder<'a> {
                 self.report.record(problem.with_help(format!("valid keys: {}", KEYS.join(", "))));
             }
         }
+    }
+
+    fn acknowledgement_timeout(&self) -> Option<Duration> {
+        let key = "acknowledgement_timeout";
+        let section = Section::new(self.report, self.root.get(key)?, &[], "`acknowledgement_timeout`");
+        let timeout = section.value::<DurationConfig>(key)?.get();
+        if timeout < Duration::from_secs(1) {
+            section.refuse("the timeout must be at least 1s; for acknowledgements without an end, remove the key");
+        }
+        Some(timeout)
     }
 
     /// Returns the `[[key]]` tables.

@@ -25,6 +25,7 @@ pub struct Plan {
     pub(crate) inhibit_rules: Vec<InhibitRule>,
     pub(crate) guide: Option<Guide>,
     pub(crate) external_url: Option<String>,
+    pub(crate) acknowledgement_timeout: Option<Duration>,
     pub(crate) status: Option<SocketAddr>,
     pub(crate) status_token: Option<Secret>,
     pub(crate) intake_token: Option<Secret>,
@@ -205,6 +206,7 @@ impl Plan {
         let router = router.with_alert_settings(self.alerts.unwrap_or_default()).with_inhibit_rules(self.inhibit_rules);
         let router = self.guide.into_iter().fold(router, RouterBuilder::with_guide);
         let router = self.external_url.into_iter().fold(router, RouterBuilder::with_external_url);
+        let router = self.acknowledgement_timeout.into_iter().fold(router, RouterBuilder::with_acknowledgement_timeout);
         let router =
             self.sources.into_iter().fold(router, |router, one| router.with_polled_source(one.source, one.resources));
         self.integrations.into_iter().fold(router, |router, one| router.with_integration(one.integration))

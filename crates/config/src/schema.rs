@@ -15,7 +15,7 @@ impl Registry {
     /// Returns the JSON Schema of a configuration file with the registered types. Editors use it to complete and check
     /// keys.
     pub fn schema(&self) -> Value {
-        let top = "state_dir = 1\njournal_size = 1\nbulk_size = 1\nguide_url = 1\n\
+        let top = "state_dir = 1\njournal_size = 1\nbulk_size = 1\nguide_url = 1\nacknowledgement_timeout = 1\n\
              [status]\n[intake]\n[heartbeat]\n[[mute]]\n[[inhibit]]\n"
             .to_owned();
         let sources =

@@ -39,6 +39,7 @@ pub struct RouterBuilder {
     pub(crate) inhibit_rules: Vec<InhibitRule>,
     pub(crate) guide: Option<Guide>,
     pub(crate) external_url: Option<String>,
+    pub(crate) acknowledgement_timeout: Option<Duration>,
     /// The journal of state of format 1.
     pub(crate) journal: Option<Arc<dyn EventLog>>,
     pub(crate) bulk: Arc<dyn EventLog>,
@@ -63,6 +64,7 @@ impl Default for RouterBuilder {
             inhibit_rules: Vec::new(),
             guide: None,
             external_url: None,
+            acknowledgement_timeout: None,
             journal: None,
             bulk: Arc::new(MemoryLog::bounded(BULK_BYTES)),
             state: Arc::new(MemoryState::new()),
@@ -162,6 +164,13 @@ impl RouterBuilder {
     /// [links](tidegate_event::IssueEvent::url) to the page of its episode. Default: none.
     pub fn with_external_url(mut self, url: impl Into<String>) -> Self {
         self.external_url = Some(url.into());
+        self
+    }
+
+    /// Ends each new [acknowledgement](Handle::acknowledge) after this time, at least 1 s, unless it has an end of its own.
+    /// Default: never.
+    pub fn with_acknowledgement_timeout(mut self, timeout: Duration) -> Self {
+        self.acknowledgement_timeout = Some(timeout.max(Duration::from_secs(1)));
         self
     }
 

@@ -56,3 +56,13 @@ fn a_route_has_only_the_settings_that_it_names() {
     let found: Vec<_> = subscription.routes().iter().map(|route| route.settings().clone()).collect();
     assert_eq!(found, [first, RouteSettings::new().with_group_by([""; 0]), RouteSettings::new()]);
 }
+
+#[test]
+fn an_acknowledgement_timeout_of_zero_is_refused() {
+    let build = |timeout: &str| {
+        let file = format!("acknowledgement_timeout = {timeout:?}\n{FILE}");
+        Config::parse("tidegate.toml", file).unwrap().build(&Registry::standard())
+    };
+    assert!(build("4h").is_ok());
+    assert!(build("0").unwrap_err().to_string().contains("the timeout must be at least 1s"));
+}

@@ -1,6 +1,7 @@
 //! Requests to acknowledge issues. An acknowledgement is part of the events of its issue, so the ledger keeps it.
 
 use chrono::{DateTime, Utc};
+use tidegate_delivery::later;
 use tidegate_event::{Acknowledgement, EpisodeId, IssueEvent, time};
 
 use super::Engine;
@@ -41,7 +42,7 @@ impl Engine {
             AcknowledgementChange::Give(new) => {
                 validate(new, now)?;
                 issues.retain(|issue| issue.acknowledgement().is_none_or(|old| replaces(new, old)));
-                Some(new)
+                Some(self.with_default_end(new.clone(), now))
             }
             AcknowledgementChange::TakeBack(_) => {
                 issues.retain(|issue| issue.acknowledgement().is_some());
@@ -53,10 +54,17 @@ impl Engine {
             if let AcknowledgementChange::TakeBack(author) = change {
                 self.state.next().add([self.stories.take_back(issue.episode, author, now)]);
             }
-            let event = self.ledger.acknowledge(&issue.key, acknowledgement.cloned(), now);
+            let event = self.ledger.acknowledge(&issue.key, acknowledgement.clone(), now);
             self.emit(event);
         }
         Ok(issues)
+    }
+
+    fn with_default_end(&self, acknowledgement: Acknowledgement, now: DateTime<Utc>) -> Acknowledgement {
+        match self.acknowledgement_timeout {
+            Some(timeout) if acknowledgement.until.is_none() => acknowledgement.with_until(later(now, timeout)),
+            _ => acknowledgement,
+        }
     }
 
     /// Returns the open issues that an episode stands for: its issue, or the firing members of its group.

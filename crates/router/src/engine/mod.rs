@@ -90,6 +90,7 @@ pub(crate) struct Engine {
     listeners: Listeners,
     /// For the sources and the listeners.
     handle: Handle,
+    acknowledgement_timeout: Option<Duration>,
     mutes: Mutes,
     /// The oldest first.
     unsaved_requests: VecDeque<UnsavedRequest>,

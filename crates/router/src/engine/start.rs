@@ -77,6 +77,7 @@ impl Engine {
             links: Links { guide: parts.guide, external_url: parts.external_url },
             listeners: Listeners::default(),
             handle,
+            acknowledgement_timeout: parts.acknowledgement_timeout,
             mutes,
             unsaved_requests: VecDeque::new(),
             alerts: Alerts::new(parts.alerts),

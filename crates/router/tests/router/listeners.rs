@@ -230,6 +230,22 @@ async fn a_click_on_a_continued_alert_applies_to_the_present_episode() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_acknowledgement_ends_after_the_timeout_which_another_click_does_not_extend() {
+    let world = World::new();
+    let ops = Channel::new("ops", &Service::new(Mode::Works), "anna");
+    let builder = world.router().with_acknowledgement_timeout(Duration::from_mins(1));
+    let router = run(builder.with_integration(integration("ops", &ops))).await;
+    router.publish(world.level("a", 0.9)).await;
+    wait(1).await;
+    for seconds in [55, 10] {
+        ops.click(ops.episode(), ResponseAction::Acknowledge).await;
+        assert_eq!(acknowledged_by(&router).await, ["anna"]);
+        wait(seconds).await;
+    }
+    assert_eq!(acknowledged_by(&router).await, [""; 0]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_response_that_cannot_be_saved_fails() {
     let world = World::new();
     let ops = Channel::new("ops", &Service::new(Mode::Works), "anna");
