@@ -1,4 +1,4 @@
-//! A source, sink, store and detector that fail on request.
+//! A source, sink, listener, store and detector that fail on request.
 
 use std::io;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use futures::stream::{self, BoxStream, StreamExt};
 use tidegate::detect::{Detector, Finding};
 use tidegate::event::{Cursor, EventKind, Signal};
 use tidegate::router::{Integration, Subscription};
-use tidegate::sink::{SinkError, SinkErrorKind, sink_fn};
+use tidegate::sink::{Delivery, Listener, Outcome, Probe, Profile, Responder, Sink, SinkError, SinkErrorKind, sink_fn};
 use tidegate::source::{Intake, Source, SourceError, SourceErrorKind};
 use tidegate::store::{Change, MemoryState, Space, StateStore, StoreError, StoreErrorKind};
 
@@ -42,6 +42,51 @@ impl Failing {
             std::future::ready(if failing.is_broken() { Err(error) } else { Ok(()) })
         };
         Integration::new(NAME, sink_fn("a simulated service", deliver), Subscription::new([EventKind::Log]))
+    }
+
+    /// Returns an integration that receives no alerts, and whose listener fails.
+    pub(super) fn integration_with_listener(&self) -> Integration {
+        let chat = Chat { profile: Profile::new("a simulated chat"), failing: self.clone() };
+        Integration::new(NAME, chat, Subscription::new([EventKind::Issue]).with_mute(true))
+    }
+}
+
+struct Chat {
+    profile: Profile,
+    failing: Failing,
+}
+
+#[async_trait]
+impl Sink for Chat {
+    fn profile(&self) -> &Profile {
+        &self.profile
+    }
+
+    async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
+        Ok(vec![Outcome::Accepted(None); batch.len()])
+    }
+
+    async fn probe(&self) -> Result<Probe, SinkError> {
+        Ok(Probe::new())
+    }
+
+    fn listener(&self) -> Option<Arc<dyn Listener>> {
+        Some(Arc::new(self.failing.clone()))
+    }
+}
+
+#[async_trait]
+impl Listener for Failing {
+    fn connection(&self) -> &'static str {
+        NAME
+    }
+
+    async fn listen(&self, responder: &dyn Responder) -> SinkError {
+        if self.is_broken() {
+            return SinkError::new(SinkErrorKind::Unauthorized, "the simulated chat rejects the token");
+        }
+        responder.connected();
+        std::future::pending().await
     }
 }
 

@@ -7,7 +7,8 @@ use tidegate::base::{Clock, SystemClock};
 use tidegate::config::TEST_FAILED;
 use tidegate::event::{IssueKey, LogRecord, Name, Resource};
 use tidegate::router::{
-    ALERTS_REFUSED, Alert, DETECTOR_FAILING, Handle, RouterBuilder, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING,
+    ALERTS_REFUSED, Alert, DETECTOR_FAILING, Handle, LISTENER_UNAVAILABLE, RouterBuilder, SINK_UNAVAILABLE,
+    SOURCE_UNAVAILABLE, STORE_FAILING,
 };
 use tidegate::sinks::console::Screen;
 use tidegate::store::MemoryLog;
@@ -19,13 +20,14 @@ use crate::scheduled_tests::ScheduledTests;
 
 /// How long the issue stays open before the repair, so that integrations can deliver it.
 const OPEN: Duration = Duration::from_secs(5);
-/// The longest wait for the issue to open or close. A source must work for a minute.
-const LONGEST: Duration = Duration::from_mins(2);
+/// The longest wait for the issue to open or close. A listener must fail for two minutes.
+const LONGEST: Duration = Duration::from_mins(3);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Fault {
     Source,
     Sink,
+    Listener,
     Test,
     Detector,
     Store,
@@ -33,13 +35,15 @@ pub(crate) enum Fault {
 }
 
 impl Fault {
-    pub(super) const ALL: [Self; 6] = [Self::Source, Self::Sink, Self::Test, Self::Detector, Self::Store, Self::Alerts];
+    pub(super) const ALL: [Self; 7] =
+        [Self::Source, Self::Sink, Self::Listener, Self::Test, Self::Detector, Self::Store, Self::Alerts];
 
     /// Returns the kind of issue.
     pub(super) fn kind(self) -> &'static str {
         match self {
             Self::Source => SOURCE_UNAVAILABLE,
             Self::Sink => SINK_UNAVAILABLE,
+            Self::Listener => LISTENER_UNAVAILABLE,
             Self::Test => TEST_FAILED,
             Self::Detector => DETECTOR_FAILING,
             Self::Store => STORE_FAILING,
@@ -52,6 +56,9 @@ impl Fault {
         match self {
             Self::Source => ["A source may not read its file", "It has the permission, and must work for a minute"],
             Self::Sink => ["A service rejects the token of an integration", "The token is replaced"],
+            Self::Listener => {
+                ["A chat rejects the token for its buttons; the issue opens after 2 minutes", "The token is replaced"]
+            }
             Self::Test => ["A service rejects the scheduled test messages", "The token is replaced"],
             Self::Detector => ["A detector panics", "Only a restart enables it again, so the simulation ends"],
             Self::Store => ["The disk of the state folder is full; the issue opens after 10 s", "Space is freed"],
@@ -83,6 +90,7 @@ impl Component {
         match self.fault {
             Fault::Source => router.with_source(self.failing.clone()),
             Fault::Sink => router.with_integration(self.failing.integration()),
+            Fault::Listener => router.with_integration(self.failing.integration_with_listener()),
             Fault::Test => router.with_detector(self.tests.detector()),
             Fault::Detector => router.with_detector(self.failing.clone()),
             Fault::Store => router.with_storage(MemoryLog::new(), self.failing.clone()),
@@ -129,6 +137,9 @@ impl Component {
         self.repair();
         if self.fault == Fault::Sink {
             let _ = handle.replace(self.failing.integration()).await;
+        }
+        if self.fault == Fault::Listener {
+            let _ = handle.replace(self.failing.integration_with_listener()).await;
         }
         if !matches!(self.fault, Fault::Detector | Fault::Alerts) {
             self.wait_until_open(handle, false).await;
