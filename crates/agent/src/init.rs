@@ -37,7 +37,7 @@ pub(crate) fn run(args: InitArgs, context: &Context) -> Result<String, Failure> 
     if settings.integrations.is_empty() {
         settings.integrations.push(Integration::console());
     }
-    for Integration { sink, setup, destination } in &settings.integrations {
+    for Integration { sink, setup, destination, .. } in &settings.integrations {
         if let Some(question) = setup.destination.filter(|_| destination.trim().is_empty()) {
             return Err(Failure::Failed(format!("{sink} needs a destination: --integration {sink}=…, the {question}")));
         }

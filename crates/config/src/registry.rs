@@ -102,6 +102,12 @@ impl Registry {
         self
     }
 
+    /// Returns whether a sink notifies people, as chats and on-call services do. These are the sinks with a storm limit.
+    #[doc(hidden)]
+    pub fn notifies_people(&self, sink: &str) -> bool {
+        self.sinks.get(sink).is_some_and(|entry| entry.metadata.storm_limit > 0)
+    }
+
     /// Returns the sinks that `tidegate init` offers, in alphabetical order.
     #[doc(hidden)]
     pub fn setups(&self) -> impl Iterator<Item = (&str, &Setup)> {

@@ -9,18 +9,20 @@ pub(super) struct Integration {
     pub(super) sink: String,
     pub(super) setup: Setup,
     pub(super) destination: String,
+    pub(super) has_reminders: bool,
 }
 
 impl Integration {
     /// Returns the integration of a file that has no other.
     pub(super) fn console() -> Self {
-        Self { sink: "console".to_owned(), setup: Setup::new(""), destination: String::new() }
+        Self { sink: "console".to_owned(), setup: Setup::new(""), destination: String::new(), has_reminders: false }
     }
 
     /// Returns an integration without a destination; `None` if the registry offers no such sink.
     pub(super) fn find(name: &str, registry: &Registry) -> Option<Self> {
         let (sink, setup) = registry.setups().find(|(sink, _)| sink.eq_ignore_ascii_case(name))?;
-        Some(Self { sink: sink.to_owned(), setup: setup.clone(), destination: String::new() })
+        let has_reminders = registry.notifies_people(sink);
+        Some(Self { sink: sink.to_owned(), setup: setup.clone(), destination: String::new(), has_reminders })
     }
 
     /// Parses a value of `--integration`.

@@ -18,6 +18,12 @@ pub(super) const PASSWORD_FILE: &str = "kurrentdb-password";
 const DETECTORS: &str = "# [detector.disk-usage]               # other limits; `tidegate check --verbose` lists them\n\
      # open = { above = \"85%\" }\n";
 
+/// The routes are inline, so that a key that the user appends still belongs to the integration.
+const REMINDERS: &str = "route = [\n  \
+     { match = \"severity=critical\", repeat_interval = \"1h\" }, # repeats until it is acknowledged\n  \
+     {},                                                      # all others are sent once\n\
+     ]\n";
+
 #[derive(Clone, Default)]
 pub(super) struct Settings {
     pub(super) file: PathBuf,
@@ -109,11 +115,12 @@ impl Settings {
         if !self.nodes.is_empty() {
             text.push_str(&self.kurrentdb(&secret(PASSWORD_FILE, "any password")));
         }
-        for (number, Integration { sink, setup, destination }) in self.integrations.iter().enumerate() {
+        for (number, Integration { sink, setup, destination, has_reminders }) in self.integrations.iter().enumerate() {
             let name = self.name(sink, number);
             let secret = secret(&self.secret_file(number).unwrap_or_default(), &setup.sample_secret(number));
             let keys = setup.keys_for_answer(destination, quote, &secret);
-            let _ = write!(text, "[[integration]]\nname = \"{name}\"\nsink = \"{sink}\"\n{keys}\n");
+            let reminders = if *has_reminders { REMINDERS } else { "" };
+            let _ = write!(text, "[[integration]]\nname = \"{name}\"\nsink = \"{sink}\"\n{keys}{reminders}\n");
         }
         text + &DETECTORS.replace("tidegate", PROGRAM.name())
     }

@@ -45,6 +45,12 @@ fn the_first_file_is_valid_and_never_replaces_another() {
     assert_eq!(checked.code, Some(0), "{checked:?}");
     assert_contains(&checked.stdout, &["slack:C0123456789", "kurrentdb", "pagerduty"]);
 
+    for (severity, reminders) in [("severity=critical", 3), ("severity=error", 0)] {
+        let routed = run(&["route", "--config", &file, "origin=tidegate", "alertname=disk-usage", severity]).stdout;
+        assert_contains(&routed, &["\nslack\n", "\npagerduty\n"]);
+        assert_eq!(routed.matches("repeat_interval 1 h").count(), reminders, "{routed}");
+    }
+
     assert_contains(&run(&arguments).stderr, &["exists already"]);
     let other = site.path("other.toml").display().to_string();
     assert_contains(&run(&["init", &other, "--integration", "slack"]).stderr, &["--integration slack=…, the ID of"]);
