@@ -155,14 +155,15 @@ fn muted(issue: &IssueEvent, mute: &Mute, has_ended: bool) -> Vec<StoryEntry> {
     let is_open_at = |at| !issue.is_closed() || at < issue.at;
     let overlaps = mute.end > issue.opened_at && is_open_at(mute.start);
     // Mutes apply to the members of a group, never to the group.
-    if !overlaps || issue.key.origin() == Origin::Group || !mute.matcher.holds(&issue.key, &issue.label_view(), None) {
+    if !overlaps || issue.key.origin() == Origin::Group || !mute.matcher.holds_episode(issue, &issue.label_view(), None)
+    {
         return Vec::new();
     }
     let entry = |kind, at| StoryEntry { integration: mute.matcher.integration.clone(), ..StoryEntry::new(kind, at) };
     let mut entries = vec![StoryEntry {
         author: mute.author.clone(),
         note: mute.reason.clone(),
-        until: (!has_ended).then_some(mute.end),
+        until: (!has_ended && !mute.is_until_resolved()).then_some(mute.end),
         ..entry(StoryKind::Muted, mute.start.max(issue.opened_at))
     }];
     entries.extend((has_ended && is_open_at(mute.end)).then(|| entry(StoryKind::Unmuted, mute.end)));
