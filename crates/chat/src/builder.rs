@@ -1,15 +1,14 @@
 use std::fmt;
 use std::time::Duration;
 
-use http::Uri;
 use tidegate_base::Secret;
 use tidegate_base::setting::{SettingError, SettingErrorKind};
 use tidegate_event::EventKind;
 use tidegate_http::{HttpSink, HttpTransport};
-use tidegate_sink::{DeliveryId, Profile};
+use tidegate_sink::Profile;
 
 use crate::dialect::Setting;
-use crate::{Chat, ChatDialect};
+use crate::{Chat, ChatDialect, destination};
 
 const TIMEOUT: Duration = Duration::from_secs(15);
 /// An edit notifies nobody, but counts against the rate limit.
@@ -79,7 +78,7 @@ impl<C: Chat> ChatBuilder<C> {
         }
         let address = address.as_deref().unwrap_or_default();
         let thread = C::CHANNEL_PARAMETER.and_then(|name| parameter(address, name)).unwrap_or_default();
-        let profile = Profile::new(destination(C::NAME, address, &format!("{}{thread}", self.channel)))
+        let profile = Profile::new(destination::name(C::NAME, address, &format!("{}{thread}", self.channel)))
             .with_kinds([EventKind::Issue, EventKind::Notification].into())
             .with_rate(self.chat.rate())
             .with_update_interval(UPDATE_INTERVAL);
@@ -92,15 +91,6 @@ impl<C: Chat> ChatBuilder<C> {
     }
 }
 
-/// Returns the service and a fingerprint of the channel, such as `discord:1a2b3c4d`. The query is not part of it, because a
-/// new signature does not change the destination.
-fn destination(service: &str, address: &str, channel: &str) -> String {
-    let address: Uri = address.parse().unwrap_or_default();
-    let place = format!("{} {} {channel}", address.host().unwrap_or_default(), address.path());
-    let (fingerprint, ..) = DeliveryId::new(service, &place).as_uuid().as_fields();
-    format!("{}:{fingerprint:08x}", service.to_lowercase().replace(' ', "-"))
-}
-
 /// Returns the value of the parameter `name` in the query of `address`.
 fn parameter<'a>(address: &'a str, name: &str) -> Option<&'a str> {
     let (_, query) = address.split_once('?')?;
@@ -110,20 +100,5 @@ fn parameter<'a>(address: &'a str, name: &str) -> Option<&'a str> {
 impl<C: Chat> fmt::Debug for ChatBuilder<C> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("ChatBuilder").field("service", &C::NAME).finish_non_exhaustive()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_destination_changes_with_path_and_channel_but_not_with_the_query() {
-        let name = |address, channel| destination("Google Chat", address, channel);
-        let first = name("https://a.example/s3cret?sig=1", "");
-        assert!(first.starts_with("google-chat:") && !first.contains("s3cret"), "{first}");
-        assert_eq!(first, name("https://a.example/s3cret?sig=2", ""));
-        assert_ne!(first, name("https://a.example/other?sig=1", ""));
-        assert_ne!(first, name("https://a.example/s3cret?sig=1", "ops"));
     }
 }

@@ -43,6 +43,8 @@
 mod builder;
 mod chat;
 mod conversation;
+#[doc(hidden)]
+pub mod destination;
 mod dialect;
 mod format;
 mod message;

@@ -8,6 +8,7 @@ use lettre::message::Mailbox;
 use serde::{Deserialize, Serialize};
 use tidegate_base::{Clock, SystemClock};
 use tidegate_chat::Message;
+use tidegate_chat::destination::fingerprint;
 use tidegate_event::EventKind;
 use tidegate_sink::{
     Delivery, DeliveryId, Outcome, Probe, Profile, Rate, Reason, Receipt, Sink, SinkError, SinkErrorKind,
@@ -81,9 +82,9 @@ fn recipient_error(address: &str, reply: &Reply) -> SinkError {
 fn destination(to: &[Mailbox]) -> String {
     let mut addresses: Vec<&str> = to.iter().map(|mailbox| mailbox.email.as_ref()).collect();
     addresses.sort_unstable();
-    let (fingerprint, ..) = DeliveryId::new("email", &addresses.join(",")).as_uuid().as_fields();
+    let fingerprint = fingerprint("email", &addresses.join(","));
     match addresses[..] {
-        [first, _, ..] => format!("email:{first}+{}:{fingerprint:08x}", addresses.len() - 1),
+        [first, _, ..] => format!("email:{first}+{}:{fingerprint}", addresses.len() - 1),
         _ => format!("email:{}", addresses.concat()),
     }
 }
