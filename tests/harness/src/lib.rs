@@ -2,6 +2,7 @@
 #![allow(missing_docs, missing_debug_implementations, reason = "test code that is not published")]
 #![allow(clippy::missing_errors_doc, clippy::missing_panics_doc, clippy::new_without_default, reason = "the same")]
 
+pub mod chat;
 pub mod delivery;
 pub mod golden;
 pub mod process;

@@ -1,52 +1,20 @@
 //! The behaviour that is specific to ntfy.
 
-use bytes::Bytes;
-use http::Response;
-use serde_json::{Value, json};
-use tidegate_event::{IssueEvent, IssueKey, Labels, Resource, Severity};
+use serde_json::json;
+use tidegate_chat::ChatSink;
+use tidegate_event::{IssueEvent, Severity};
+use tidegate_harness::chat::{Service, issue_with};
 use tidegate_sink::SinkErrorKind::{Misconfigured, Throttled, Unauthorized, Unconfirmed};
-use tidegate_sink::{Outcome, Sink, SinkError};
-use tidegate_sink_ntfy::NtfyConfig;
-use tidegate_testkit::acceptance::{Mock, deliver, deliver_until_accepted, serve};
-use tidegate_testkit::sample::{self, Episode};
+use tidegate_sink::{Outcome, Sink};
+use tidegate_sink_ntfy::{Ntfy, NtfyConfig};
+use tidegate_testkit::acceptance::serve;
+use tidegate_testkit::sample::Episode;
 use tidegate_testkit::server::{self, Fault};
 
 use crate::mock::{self, error};
 use crate::{sink, sink_with};
 
-/// Returns the outcome of a delivery for which the service returns `response`.
-async fn outcome(response: Response<Bytes>) -> Outcome {
-    let server = serve(&mock::channel()).await.with_fault(Fault::Instead(response));
-    deliver(&sink(&server.url()), &sample::delivery(sample::issue())).await
-}
-
-async fn failure(response: Response<Bytes>) -> SinkError {
-    match outcome(response).await {
-        Outcome::Failed(error) => error,
-        other => panic!("no failure: {other:?}"),
-    }
-}
-
-/// Delivers the events of one episode, and returns the bodies of the requests.
-async fn bodies(config: NtfyConfig, issues: impl IntoIterator<Item = IssueEvent>) -> Vec<Value> {
-    let channel = mock::channel();
-    let server = serve(&channel).await;
-    let sink = sink_with(config, &server.url());
-    let mut receipt = None;
-    for issue in issues {
-        receipt = deliver_until_accepted(&sink, issue, receipt).await;
-    }
-    assert_eq!(channel.violations(), [""; 0]);
-    server.received().iter().map(|one| serde_json::from_slice(one.request.body()).expect("JSON")).collect()
-}
-
-/// Returns an issue with `text` in all its texts, and with the link to a runbook.
-fn issue_with(text: &str, runbook: &str) -> IssueEvent {
-    let key = IssueKey::new(text, Resource::new().with_node(text));
-    let key = key.with_annotations(Labels::from_iter([("runbook_url", runbook)]));
-    let issue = Episode::of(key, sample::episode(1)).open();
-    IssueEvent { summary: text.to_owned(), cause: text.to_owned(), remedy: text.into(), ..issue }
-}
+const NTFY: Service<NtfyConfig, ChatSink<Ntfy>> = Service { channel: mock::channel, sink_with };
 
 fn config(topic: &str) -> NtfyConfig {
     let mut config = NtfyConfig::default();
@@ -58,7 +26,7 @@ fn config(topic: &str) -> NtfyConfig {
 #[tokio::test]
 async fn the_text_of_a_user_forms_no_link() {
     let text = "[Open](https://a.example); view, Open, https://a.example";
-    let body = bodies(NtfyConfig::default(), [issue_with(text, "https://wiki.example/disk")]).await.remove(0);
+    let body = NTFY.bodies(NtfyConfig::default(), [issue_with(text, "https://wiki.example/disk")]).await.remove(0);
     assert_eq!(body.to_string().matches(text).count(), 5, "{body}");
     assert_eq!(body["actions"], json!([{ "action": "view", "label": "Runbook", "url": "https://wiki.example/disk" }]));
 }
@@ -68,7 +36,7 @@ async fn an_episode_has_one_sequence_id_and_the_priority_of_its_status() {
     let disk = Episode::new("disk-usage");
     let updates = [Severity::Info, Severity::Error, Severity::Critical].map(|severity| disk.update_at(severity));
     let close = IssueEvent { severity: Severity::Critical, ..disk.close() };
-    let sent = bodies(NtfyConfig::default(), [disk.open()].into_iter().chain(updates).chain([close])).await;
+    let sent = NTFY.bodies(NtfyConfig::default(), [disk.open()].into_iter().chain(updates).chain([close])).await;
     assert_eq!(sent.iter().map(|body| &body["priority"]).collect::<Vec<_>>(), [3, 2, 4, 5, 2]);
     assert!(sent.iter().all(|body| body["sequence_id"] == disk.id().to_string()));
 }
@@ -83,11 +51,11 @@ async fn each_error_code_has_its_kind_and_advice() {
         (42_901, Throttled, ""),
         (42_908, Misconfigured, "daily quota"),
     ] {
-        let error = failure(error(code)).await;
+        let error = NTFY.failure(error(code)).await;
         assert!(error.kind() == kind && error.to_string().contains(advice), "{code}: {error:?}");
     }
-    assert!(matches!(outcome(error(41_303)).await, Outcome::Rejected(_)));
-    assert_eq!(failure(server::text(200, "<html>Sign in</html>")).await.kind(), Unconfirmed);
+    assert!(matches!(NTFY.outcome(error(41_303)).await, Outcome::Rejected(_)));
+    assert_eq!(NTFY.failure(server::text(200, "<html>Sign in</html>")).await.kind(), Unconfirmed);
 }
 
 #[tokio::test]

@@ -1,52 +1,20 @@
 //! The behaviour that is specific to Microsoft Teams.
 
-use bytes::Bytes;
-use http::Response;
 use serde_json::{Value, json};
-use tidegate_event::{IssueEvent, IssueKey, Labels, Resource, Severity};
+use tidegate_chat::ChatSink;
+use tidegate_event::Severity;
+use tidegate_harness::chat::{Service, issue_with};
 use tidegate_sink::SinkErrorKind::{Misconfigured, Unauthorized};
-use tidegate_sink::{Outcome, Sink, SinkError};
-use tidegate_sink_teams::TeamsConfig;
-use tidegate_testkit::acceptance::{Mock, deliver, deliver_until_accepted, serve};
-use tidegate_testkit::sample::{self, Episode};
+use tidegate_sink::{Outcome, Sink};
+use tidegate_sink_teams::{Teams, TeamsConfig};
+use tidegate_testkit::acceptance::serve;
+use tidegate_testkit::sample::Episode;
 use tidegate_testkit::server::{self, Fault};
 
 use crate::mock::{self, error};
 use crate::{sink, sink_with};
 
-/// Returns the outcome of a delivery for which the service returns `response`.
-async fn outcome(response: Response<Bytes>) -> Outcome {
-    let server = serve(&mock::channel()).await.with_fault(Fault::Instead(response));
-    deliver(&sink(&server.url()), &sample::delivery(sample::issue())).await
-}
-
-async fn failure(response: Response<Bytes>) -> SinkError {
-    match outcome(response).await {
-        Outcome::Failed(error) => error,
-        other => panic!("no failure: {other:?}"),
-    }
-}
-
-/// Delivers the events of one episode, and returns the bodies of the requests.
-async fn bodies(config: TeamsConfig, issues: impl IntoIterator<Item = IssueEvent>) -> Vec<Value> {
-    let channel = mock::channel();
-    let server = serve(&channel).await;
-    let sink = sink_with(config, &server.url());
-    let mut receipt = None;
-    for issue in issues {
-        receipt = deliver_until_accepted(&sink, issue, receipt).await;
-    }
-    assert_eq!(channel.violations(), [""; 0]);
-    server.received().iter().map(|one| serde_json::from_slice(one.request.body()).expect("JSON")).collect()
-}
-
-/// Returns an issue with `text` in all its texts, and with the link to a runbook.
-fn issue_with(text: &str, runbook: &str) -> IssueEvent {
-    let key = IssueKey::new(text, Resource::new().with_node(text));
-    let key = key.with_annotations(Labels::from_iter([("runbook_url", runbook)]));
-    let issue = Episode::of(key, sample::episode(1)).open();
-    IssueEvent { summary: text.to_owned(), cause: text.to_owned(), remedy: text.into(), ..issue }
-}
+const TEAMS: Service<TeamsConfig, ChatSink<Teams>> = Service { channel: mock::channel, sink_with };
 
 fn card(body: &Value) -> &Value {
     &body["attachments"][0]["content"]
@@ -56,7 +24,7 @@ fn card(body: &Value) -> &Value {
 #[tokio::test]
 async fn the_text_of_a_user_forms_no_mention_and_no_link() {
     let text = "<at>Ann</at> [Open](https://a.example) **now**";
-    let body = bodies(TeamsConfig::default(), [issue_with(text, "https://wiki.example/disk")]).await.remove(0);
+    let body = TEAMS.bodies(TeamsConfig::default(), [issue_with(text, "https://wiki.example/disk")]).await.remove(0);
     assert_eq!(card(&body)["body"].to_string().matches(text).count(), 5, "{body}");
     let runbook = json!({ "type": "Action.OpenUrl", "title": "Runbook", "url": "https://wiki.example/disk" });
     assert_eq!(card(&body)["actions"], json!([runbook]));
@@ -66,7 +34,7 @@ async fn the_text_of_a_user_forms_no_mention_and_no_link() {
 async fn the_colour_shows_the_status() {
     let disk = Episode::new("disk-usage");
     let issues = [disk.open(), disk.update_at(Severity::Critical), disk.close()];
-    let sent = bodies(TeamsConfig::default(), issues).await;
+    let sent = TEAMS.bodies(TeamsConfig::default(), issues).await;
     let colors: Vec<&Value> = sent.iter().map(|body| &card(body)["body"][0]["inlines"][0]["color"]).collect();
     assert_eq!(colors, ["Warning", "Attention", "Good"]);
 }
@@ -79,10 +47,10 @@ async fn an_error_in_the_setup_pauses_and_names_the_fix() {
         (401, "AuthorizationFailed", Unauthorized, "check `webhook_url`"),
         (404, "WorkflowNotFound", Misconfigured, "check `webhook_url`"),
     ] {
-        let error = failure(error(status, code)).await;
+        let error = TEAMS.failure(error(status, code)).await;
         assert!(error.kind() == kind && error.to_string().contains(advice), "{code}: {error:?}");
     }
-    assert!(matches!(outcome(error(413, "RequestEntityTooLarge")).await, Outcome::Rejected(_)));
+    assert!(matches!(TEAMS.outcome(error(413, "RequestEntityTooLarge")).await, Outcome::Rejected(_)));
 }
 
 #[tokio::test]

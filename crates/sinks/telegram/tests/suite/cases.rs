@@ -2,53 +2,21 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
-use http::Response;
 use serde_json::{Value, json};
-use tidegate_event::{IssueEvent, IssueKey, Labels, Resource, Severity};
+use tidegate_chat::ChatSink;
+use tidegate_event::Severity;
+use tidegate_harness::chat::{Service, issue_with};
 use tidegate_sink::SinkErrorKind::{Misconfigured, Throttled, Unauthorized};
-use tidegate_sink::{Outcome, Sink, SinkError};
-use tidegate_sink_telegram::TelegramConfig;
-use tidegate_testkit::acceptance::{Mock, deliver, deliver_until_accepted, serve};
+use tidegate_sink::{Outcome, Sink};
+use tidegate_sink_telegram::{Telegram, TelegramConfig};
+use tidegate_testkit::acceptance::{deliver_until_accepted, serve};
 use tidegate_testkit::sample::{self, Episode};
 use tidegate_testkit::server::{self, Fault};
 
 use crate::mock::{self, error};
 use crate::{sink, sink_with};
 
-/// Returns the outcome of a delivery for which the service returns `response`.
-async fn outcome(response: Response<Bytes>) -> Outcome {
-    let server = serve(&mock::channel()).await.with_fault(Fault::Instead(response));
-    deliver(&sink(&server.url()), &sample::delivery(sample::issue())).await
-}
-
-async fn failure(response: Response<Bytes>) -> SinkError {
-    match outcome(response).await {
-        Outcome::Failed(error) => error,
-        other => panic!("no failure: {other:?}"),
-    }
-}
-
-/// Delivers the events of one episode, and returns the bodies of the requests.
-async fn bodies(config: TelegramConfig, issues: impl IntoIterator<Item = IssueEvent>) -> Vec<Value> {
-    let channel = mock::channel();
-    let server = serve(&channel).await;
-    let sink = sink_with(config, &server.url());
-    let mut receipt = None;
-    for issue in issues {
-        receipt = deliver_until_accepted(&sink, issue, receipt).await;
-    }
-    assert_eq!(channel.violations(), [""; 0]);
-    server.received().iter().map(|one| serde_json::from_slice(one.request.body()).expect("JSON")).collect()
-}
-
-/// Returns an issue with `text` in all its texts, and with the link to a runbook.
-fn issue_with(text: &str, runbook: &str) -> IssueEvent {
-    let key = IssueKey::new(text, Resource::new().with_node(text));
-    let key = key.with_annotations(Labels::from_iter([("runbook_url", runbook)]));
-    let issue = Episode::of(key, sample::episode(1)).open();
-    IssueEvent { summary: text.to_owned(), cause: text.to_owned(), remedy: text.into(), ..issue }
-}
+const TELEGRAM: Service<TelegramConfig, ChatSink<Telegram>> = Service { channel: mock::channel, sink_with };
 
 fn config(settings: Value) -> TelegramConfig {
     serde_json::from_value(settings).expect("valid settings")
@@ -58,7 +26,8 @@ fn config(settings: Value) -> TelegramConfig {
 #[tokio::test]
 async fn the_text_of_a_user_forms_no_mention_and_no_link() {
     let text = "👩 @admin <a href=\"https://a.example\">Open</a> [Open](tg://user?id=1)";
-    let body = bodies(TelegramConfig::default(), [issue_with(text, "https://wiki.example/disk")]).await.remove(0);
+    let body =
+        TELEGRAM.bodies(TelegramConfig::default(), [issue_with(text, "https://wiki.example/disk")]).await.remove(0);
     assert_eq!(body["text"].as_str().expect("a text").matches(text).count(), 5, "{body}");
     let entities = body["entities"].as_array().expect("entities");
     let links: Vec<&str> = entities.iter().filter_map(|entity| entity["url"].as_str()).collect();
@@ -67,7 +36,8 @@ async fn the_text_of_a_user_forms_no_mention_and_no_link() {
 
 #[tokio::test]
 async fn an_address_that_telegram_cannot_link_is_shown_as_text() {
-    let body = bodies(TelegramConfig::default(), [issue_with("disk", "http://wiki:8080/a.html")]).await.remove(0);
+    let body =
+        TELEGRAM.bodies(TelegramConfig::default(), [issue_with("disk", "http://wiki:8080/a.html")]).await.remove(0);
     assert!(body["text"].as_str().expect("a text").contains("Runbook: http://wiki:8080/a.html"), "{body}");
 }
 
@@ -75,11 +45,11 @@ async fn an_address_that_telegram_cannot_link_is_shown_as_text() {
 async fn new_messages_go_to_the_topic_and_can_be_silent() {
     let disk = Episode::new("disk-usage");
     let issues = [disk.open(), disk.update_at(Severity::Critical)];
-    let sent = bodies(config(json!({ "thread_id": 7, "silent": true })), issues).await;
+    let sent = TELEGRAM.bodies(config(json!({ "thread_id": 7, "silent": true })), issues).await;
     for post in &sent[..2] {
         assert_eq!([&post["message_thread_id"], &post["disable_notification"]], [&json!(7), &json!(true)]);
     }
-    let post = bodies(config(json!({ "thread_id": 0 })), [sample::issue()]).await.remove(0);
+    let post = TELEGRAM.bodies(config(json!({ "thread_id": 0 })), [sample::issue()]).await.remove(0);
     assert_eq!([&post["message_thread_id"], &post["disable_notification"]], [&Value::Null, &json!(false)]);
 }
 
@@ -96,15 +66,15 @@ async fn an_error_in_the_setup_pauses_and_names_the_fix() {
         (error(404, "Not Found"), Misconfigured, "check `token`"),
         (server::json(400, &migrated), Misconfigured, "set `chat_id` to -1009876543210"),
     ] {
-        let error = failure(response).await;
+        let error = TELEGRAM.failure(response).await;
         assert!(error.kind() == kind && error.to_string().contains(advice), "{advice}: {error:?}");
     }
-    assert!(matches!(outcome(error(400, "Bad Request: message is too long")).await, Outcome::Rejected(_)));
+    assert!(matches!(TELEGRAM.outcome(error(400, "Bad Request: message is too long")).await, Outcome::Rejected(_)));
 }
 
 #[tokio::test]
 async fn a_rate_limit_has_the_wait_from_the_body() {
-    let error = failure(server::json(429, &json!({ "ok": false, "parameters": { "retry_after": 35 } }))).await;
+    let error = TELEGRAM.failure(server::json(429, &json!({ "ok": false, "parameters": { "retry_after": 35 } }))).await;
     assert_eq!(error.kind(), Throttled);
     assert_eq!(error.retry_after(), Some(Duration::from_secs(35)));
 }
