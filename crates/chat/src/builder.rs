@@ -1,13 +1,15 @@
 use std::fmt;
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
 use std::time::Duration;
 
 use tidegate_base::Secret;
 use tidegate_base::setting::{SettingError, SettingErrorKind};
 use tidegate_event::EventKind;
 use tidegate_http::{HttpSink, HttpTransport};
-use tidegate_sink::Profile;
+use tidegate_sink::{Listener, Profile};
 
-use crate::dialect::Setting;
+use crate::dialect::{Setting, SharedListener};
 use crate::{Chat, ChatDialect, destination};
 
 const TIMEOUT: Duration = Duration::from_secs(15);
@@ -26,12 +28,22 @@ pub struct ChatBuilder<C> {
     channel: String,
     timeout: Duration,
     allow_http: bool,
+    listener: Option<SharedListener>,
 }
 
 impl<C: Chat> ChatBuilder<C> {
     /// Creates a builder for the address `url`, which is required. `key` is the name of its setting, for errors.
     pub fn new(chat: C, key: &'static str, url: Option<Secret>) -> Self {
-        Self { chat, url_key: key, url, token: None, channel: String::new(), timeout: TIMEOUT, allow_http: false }
+        Self {
+            chat,
+            url_key: key,
+            url,
+            token: None,
+            channel: String::new(),
+            timeout: TIMEOUT,
+            allow_http: false,
+            listener: None,
+        }
     }
 
     /// Sets a token, if there is one. `key` is the name of its setting, for errors.
@@ -56,6 +68,12 @@ impl<C: Chat> ChatBuilder<C> {
     /// Sets whether plain HTTP to other machines is allowed. Default: no.
     pub fn with_http_allowed(mut self, is_allowed: bool) -> Self {
         self.allow_http = is_allowed;
+        self
+    }
+
+    /// Sets the listener for clicks on buttons. Default: none.
+    pub fn with_listener(mut self, listener: impl Listener + 'static) -> Self {
+        self.listener = Some(Arc::new(AssertUnwindSafe(Arc::new(listener))));
         self
     }
 
@@ -85,7 +103,14 @@ impl<C: Chat> ChatBuilder<C> {
         let profile = if C::EDITS { profile } else { profile.without_edits() };
         let url = Setting { key, secret: url };
         Ok(HttpSink::new(
-            ChatDialect { chat: self.chat, profile, url, token: self.token, channel: self.channel },
+            ChatDialect {
+                chat: self.chat,
+                profile,
+                url,
+                token: self.token,
+                channel: self.channel,
+                listener: self.listener,
+            },
             transport,
         ))
     }

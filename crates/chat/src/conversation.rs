@@ -58,10 +58,11 @@ pub(crate) struct Conversation<'a, C> {
 impl<'a, C: Chat> Conversation<'a, C> {
     /// Starts a conversation. Returns `None` for logs and metrics.
     pub(crate) fn new(chat: &'a C, delivery: &'a Delivery) -> Option<Self> {
-        let message = Message::new(&delivery.event, &C::FORMAT)?;
+        let mut message = Message::new(&delivery.event, &C::FORMAT)?;
         let shown = delivery.prior.as_ref().and_then(|receipt| receipt.read::<Shown>().ok());
         // Without a receipt, the process may have ended during the first post.
         let shown = shown.unwrap_or_else(|| Shown { unconfirmed: delivery.maybe_applied, ..Shown::default() });
+        message.is_quiet = message.is_acknowledged && shown.delivery.is_some() && !delivery.must_notify();
         let next = match &shown.id {
             _ if shown.delivery == Some(delivery.id) && !shown.replaced.is_empty() => Next::Shorten,
             Some(id) if !delivery.must_notify() => Next::Edit(id.clone()),

@@ -1,6 +1,8 @@
 //! Connects a chat to the HTTP sink: reads its secrets, and turns its replies into errors without them.
 
 use std::fmt;
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
@@ -8,7 +10,7 @@ use http::{Response, StatusCode};
 use serde_json::Value;
 use tidegate_base::{Revealed, Secret};
 use tidegate_http::{Dialect, ProbeStep, Step, failure, rejection, reveal, url_secrets};
-use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, SinkError, SinkErrorKind};
+use tidegate_sink::{Delivery, Listener, Outcome, Probe, Profile, Reason, SinkError, SinkErrorKind};
 
 use crate::conversation::{Answer, Conversation};
 use crate::{Access, Chat, Reply};
@@ -24,7 +26,11 @@ pub struct ChatDialect<C> {
     pub(crate) url: Setting,
     pub(crate) token: Option<Setting>,
     pub(crate) channel: String,
+    pub(crate) listener: Option<SharedListener>,
 }
+
+/// A listener that leaves the public types unwind safe. They only pass it on.
+pub(crate) type SharedListener = Arc<AssertUnwindSafe<Arc<dyn Listener>>>;
 
 /// [`Chat::read`] or [`Chat::read_probe`].
 type Reader<C> = fn(&C, StatusCode, &Value) -> Reply;
@@ -107,6 +113,10 @@ impl<C: Chat> Dialect for ChatDialect<C> {
             }
         }
         conversation.step(&secrets.access())
+    }
+
+    fn listener(&self) -> Option<Arc<dyn Listener>> {
+        self.listener.as_ref().map(|listener| Arc::clone(&listener.0))
     }
 
     fn probe(&self, responses: &[Response<Bytes>], now: DateTime<Utc>) -> Result<ProbeStep, SinkError> {

@@ -26,7 +26,7 @@ pub struct Format {
 
 impl Format {
     /// Creates a format without escaping, in which all texts of a message together are at most `total` long. The addresses of
-    /// links do not count. A `total` below 1,500 leaves no room for the cause, and may be exceeded.
+    /// links do not count. A `total` below 2,000 may leave no room for the cause, and may be exceeded.
     pub const fn new(total: usize) -> Self {
         Self { total, bytes: None, title: TITLE, field: FIELD, text: total, list: total, link: LINK, escape: |_| None }
     }

@@ -31,6 +31,7 @@
 //! |---|---|---|
 //! | the first | a new message | a new message |
 //! | a higher severity, a new alert in a group, a reminder | a new message, because an edit notifies nobody. The old one is shortened and points to it | a new message |
+//! | an acknowledgement | an edit | a [quiet](Message::is_quiet) message with the status `Acknowledged` |
 //! | other changes | an edit | nothing |
 //! | the close | an edit | a new message |
 //!

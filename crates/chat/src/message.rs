@@ -1,12 +1,17 @@
 //! The content of a message, in any chat.
 
-use tidegate_event::{Event, IssueEvent, Link, Notification, Reading, Resource, Severity, figure, text};
+use tidegate_event::{
+    Acknowledgement, EpisodeId, Event, IssueEvent, Link, Notification, Reading, Resource, Severity, figure, text,
+};
 
 use crate::Format;
 
 /// The longest kind of event, name of a reading and the like.
 const NAME: usize = 150;
 const MAX_READINGS: usize = 12;
+/// The limits of the services leave room for three links, and ntfy accepts no more.
+const MAX_LINKS: usize = 3;
+const AUTHOR: usize = 100;
 /// The room for the status, the titles of parts and links, the notes, and what separates them.
 const RESERVE: usize = 400;
 
@@ -15,18 +20,25 @@ const YELLOW: u32 = 0xda_a038;
 const ORANGE: u32 = 0xe8_590c;
 const RED: u32 = 0xd0_0000;
 const GREEN: u32 = 0x2e_b886;
+const PURPLE: u32 = 0x82_50df;
 const GREY: u32 = 0x99_9999;
 
 /// A message about an issue, a group or a notification. Its texts are cut and escaped by a [`Format`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Message {
-    /// The severity, such as `Critical` or `Reminder · Critical`, or `Resolved`.
+    /// The severity, such as `Critical` or `Reminder · Critical`, or `Acknowledged` or `Resolved`.
     pub status: String,
     /// The severity of the event.
     pub severity: Severity,
     /// Whether the issue has ended.
     pub is_resolved: bool,
+    /// Whether the issue is open and acknowledged.
+    pub is_acknowledged: bool,
+    /// Whether a new message should make no sound, because it only follows up on an acknowledged alert.
+    pub is_quiet: bool,
+    /// The episode for buttons. `None` if the issue has ended, the message is replaced, or it is a notification.
+    pub open_episode: Option<EpisodeId>,
     /// The colour of the status, as `0xRRGGBB`.
     pub color: u32,
     /// One line that names the problem. Never empty.
@@ -35,7 +47,7 @@ pub struct Message {
     pub fields: Vec<Part>,
     /// Longer texts: the cause, the remedy and the measured values.
     pub texts: Vec<Part>,
-    /// The links. Their addresses are not escaped by the format.
+    /// Up to three links. Their addresses are not escaped by the format.
     pub links: Vec<Link>,
     /// The command that prints the guide to the issue.
     pub guide_command: Option<String>,
@@ -98,6 +110,7 @@ impl Message {
             ORANGE => '🟠',
             RED => '🔴',
             GREEN => '🟢',
+            PURPLE => '🟣',
             _ => '⚪',
         }
     }
@@ -128,7 +141,8 @@ impl Message {
 
     /// Returns what remains of a message after a newer one has replaced it.
     pub(crate) fn replaced(self) -> Self {
-        Self { status: "Updated".to_owned(), color: GREY, ..self.shortened("A newer message has replaced this one.") }
+        let shortened = self.shortened("A newer message has replaced this one.");
+        Self { status: "Updated".to_owned(), color: GREY, open_episode: None, ..shortened }
     }
 
     fn of_issue(issue: &IssueEvent, format: &Format) -> Self {
@@ -137,6 +151,7 @@ impl Message {
         message.thread = issue.episode.to_string();
         message.links = issue.links();
         message.links.retain(|link| link.url.len() <= format.link);
+        message.links.truncate(MAX_LINKS);
         message.guide_command = issue.guide_command().map(|command| format.line(&command, NAME));
         message.add_field("Where", resource(issue.key.resource(), format));
         let changed_at = figure::time(issue.at);
@@ -148,12 +163,32 @@ impl Message {
             message.add_field("Duration", format!("{duration}, from {}", figure::time(issue.opened_at)));
             format!("was {} · resolved {changed_at}", issue.severity)
         } else {
+            message.open_episode = Some(issue.episode);
             message.add_field("Since", figure::since(issue.opened_at, issue.at));
             format!("{} · updated {changed_at}", issue.severity)
         };
         message.footer = format!("{kind} · {change} · event {} · episode {}", issue.sequence, issue.episode);
+        if let Some(acknowledgement) = issue.acknowledgement() {
+            message.add_acknowledgement(acknowledgement, format);
+        }
         message.add_texts(issue, format);
         message
+    }
+
+    /// Names the author in the first field. The status of an open issue becomes `Acknowledged`.
+    fn add_acknowledgement(&mut self, acknowledgement: &Acknowledgement, format: &Format) {
+        let mut text =
+            format!("{} at {}", format.line(&acknowledgement.author, AUTHOR), figure::time(acknowledgement.at));
+        if !self.is_resolved {
+            "Acknowledged".clone_into(&mut self.status);
+            self.is_acknowledged = true;
+            self.color = PURPLE;
+            if let Some(until) = acknowledgement.until {
+                text = format!("{text}, until {}", figure::time(until));
+            }
+        }
+        self.fields.insert(0, Part { title: "Acknowledged by", text });
+        self.add_text("Note", format.line(&acknowledgement.note, format.text.min(self.room(format) / 2)));
     }
 
     /// Adds the texts of an issue. Each leaves room for those that follow it.
@@ -207,6 +242,9 @@ impl Message {
             status: status.to_owned(),
             severity,
             is_resolved: false,
+            is_acknowledged: false,
+            is_quiet: false,
+            open_episode: None,
             color,
             title: title.unwrap_or_else(|| "issue without a summary".to_owned()),
             fields: Vec::new(),
@@ -253,7 +291,7 @@ fn resource(resource: &Resource, format: &Format) -> String {
 
 #[cfg(test)]
 mod tests {
-    use tidegate_event::IssueKey;
+    use tidegate_event::{Guide, IssueKey, Labels};
     use tidegate_testkit::sample::{self, Episode};
 
     use super::*;
@@ -283,6 +321,40 @@ mod tests {
                 assert!(text.contains("Cause:") && text.contains("What to do:"), "{text}");
             }
         }
+    }
+
+    #[test]
+    fn an_acknowledgement_fits_the_total_and_is_escaped() {
+        for total in [2_000, 2_500, 4_096] {
+            let text = "[a]\n".repeat(2_000);
+            let acknowledgement = Acknowledgement::new(&text, sample::at()).with_note(&text).with_until(sample::at());
+            let issue = issue_with(&text).with_acknowledgement(Some(acknowledgement));
+            let message = Message::new(&issue.into(), &Format::new(total).with_escape(escape_markdown));
+            let text = message.expect("a message").with_duplicate_note("Microsoft Teams").plain_text();
+            assert!(text.encode_utf16().count() <= total, "{total}: {}", text.encode_utf16().count());
+            assert!(text.starts_with("Acknowledged: ") && !text.contains("[a]"), "{text}");
+            assert!([r"Acknowledged by: \[a", r"Note: \[a", "Cause:"].iter().all(|part| text.contains(part)), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_close_names_the_author_and_stays_resolved() {
+        let acknowledgement = Acknowledgement::new("anna", sample::at()).with_until(sample::at());
+        let issue = Episode::new("disk-usage").close().with_acknowledgement(Some(acknowledgement));
+        let message = Message::new(&issue.into(), &Format::new(2_000)).expect("a message");
+        assert_eq!(message.status, "Resolved");
+        assert_eq!(message.fields[0].plain_text(), "Acknowledged by: anna at 2026-11-24 03:00:00 UTC");
+        assert!(!message.is_acknowledged && message.open_episode.is_none());
+    }
+
+    #[test]
+    fn the_page_is_the_first_of_at_most_three_links() {
+        let urls = [("runbook_url", "https://a.example"), ("generatorURL", "https://b.example")];
+        let key = sample::key("disk-usage").with_annotations(Labels::from_iter(urls));
+        let issue = Episode::of(key, sample::episode(1)).open().with_external_url("https://t.example");
+        let issue = issue.with_guide(Guide::page("https://g.example").expect("an address"));
+        let message = Message::new(&issue.into(), &Format::new(2_000)).expect("a message");
+        assert_eq!(message.links.iter().map(|link| link.title).collect::<Vec<_>>(), ["Details", "Guide", "Runbook"]);
     }
 
     #[test]

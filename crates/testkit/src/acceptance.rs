@@ -7,6 +7,7 @@
 //! | conformance | the rules of [`conformance`](crate::conformance) |
 //! | network faults | the kind of error for a closed port and each HTTP fault; whole issues despite random faults |
 //! | lost responses | each request of an opening, a rise in severity, a close and a batch fails once |
+//! | acknowledgement | the alert stays open; a later rise notifies, and the close ends it |
 //! | secrets | none is in the log, an error or `Debug` output |
 //! | crashes | the real router crashes at each await; after a restart, the service shows the right state |
 //!

@@ -16,8 +16,8 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Clock;
 use tidegate_event::{
-    EpisodeId, Event, EventKind, IssueEvent, IssueKey, IssueState, LogLevel, LogRecord, Notification, Reading,
-    Resource, Sample, Severity,
+    Acknowledgement, EpisodeId, Event, EventKind, IssueEvent, IssueKey, IssueState, LogLevel, LogRecord, Notification,
+    Reading, Resource, Sample, Severity,
 };
 use tidegate_sink::{Delivery, DeliveryId};
 
@@ -48,6 +48,12 @@ pub fn episode(number: u32) -> EpisodeId {
 /// Returns the first event of an episode of `disk-usage`, a warning.
 pub fn issue() -> IssueEvent {
     Episode::new("disk-usage").open()
+}
+
+/// Returns `issue`, acknowledged by `anna` with the note `restarting the node`.
+pub fn acknowledged(issue: IssueEvent) -> IssueEvent {
+    let acknowledgement = Acknowledgement::new("anna", issue.at).with_note("restarting the node");
+    issue.with_acknowledgement(Some(acknowledgement))
 }
 
 /// Returns the first revision of the notification `id`, a warning.

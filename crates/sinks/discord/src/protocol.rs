@@ -10,6 +10,7 @@ use tidegate_sink::Rate;
 
 /// Discord's proxy refuses clients whose name has another form.
 const CLIENT: &str = concat!("DiscordBot (https://crates.io/crates/tidegate, ", env!("CARGO_PKG_VERSION"), ")");
+const SUPPRESS_NOTIFICATIONS: u32 = 1 << 12;
 
 /// Discord's protocol.
 #[derive(Debug, Clone, Copy)]
@@ -24,8 +25,12 @@ impl Chat for Discord {
     const CHANNEL_PARAMETER: Option<&'static str> = Some("thread_id");
 
     fn post(&self, access: &Access<'_>, message: &Message) -> Call {
+        let mut body = body(message);
+        if message.is_quiet {
+            body["flags"] = SUPPRESS_NOTIFICATIONS.into();
+        }
         // Without `wait`, Discord returns no ID, and 204 even if it saves nothing.
-        call(Method::POST, access, "", "wait=true").with_json(&body(message))
+        call(Method::POST, access, "", "wait=true").with_json(&body)
     }
 
     fn edit(&self, access: &Access<'_>, id: &str, message: &Message) -> Call {

@@ -26,7 +26,7 @@ impl Chat for Ntfy {
 
     fn post(&self, access: &Access<'_>, message: &Message) -> Call {
         let priority = match message.severity {
-            _ if message.is_resolved => 2,
+            _ if message.is_resolved || message.is_quiet => 2,
             Severity::Info => 2,
             Severity::Warning => 3,
             Severity::Error => 4,

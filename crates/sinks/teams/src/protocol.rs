@@ -60,6 +60,7 @@ impl Chat for Teams {
 fn card(message: &Message) -> Value {
     let color = match message.severity {
         _ if message.is_resolved => "Good",
+        _ if message.is_acknowledged => "Default",
         Severity::Info => "Accent",
         Severity::Warning => "Warning",
         Severity::Error | Severity::Critical => "Attention",

@@ -57,6 +57,7 @@ impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
         if kinds.contains(EventKind::Issue) && (self.view)(&(self.mock)(), &sample::issue()).is_some() {
             lose_each("an opening, a rise and a close", async |plan| self.episode(plan).await).await;
             self.rise_after_an_unconfirmed_opening().await;
+            self.acknowledged_episode().await;
         }
         for kind in [EventKind::Log, EventKind::Metric].into_iter().filter(|kind| kinds.contains(*kind)) {
             lose_each(&format!("a batch of kind {kind}"), async |plan| self.batch(kind, plan).await).await;
@@ -91,6 +92,25 @@ impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
         let critical = disk.update_at(Severity::Critical);
         deliver_until_accepted(&rig, critical.clone(), error.receipt().cloned()).await;
         self.assert_risen(&rig.mock, &critical);
+    }
+
+    /// The response to the first request about the acknowledgement is lost.
+    async fn acknowledged_episode(&self) {
+        println!("an acknowledgement, a rise that ends it, and a close");
+        let rig = self.rig().await;
+        let disk = Episode::new("disk-usage");
+        let receipt = deliver_until_accepted(&rig, disk.open(), None).await;
+        rig.server.interrupt(0, true);
+        let acknowledged = sample::acknowledged(disk.update());
+        let receipt = deliver_until_accepted(&rig, acknowledged.clone(), receipt).await;
+        let shown = (self.view)(&rig.mock, &acknowledged);
+        assert!(shown.is_none_or(|shown| shown.open), "an acknowledged alert must stay open");
+        let critical = disk.update_at(Severity::Critical);
+        let receipt = deliver_until_accepted(&rig, critical.clone(), receipt).await;
+        assert_ne!(rig.mock.has_notified(&critical), Some(false), "nobody was notified of the higher severity");
+        let closed = sample::acknowledged(IssueEvent { severity: Severity::Critical, ..disk.close() });
+        deliver_until_accepted(&rig, closed.clone(), receipt).await;
+        self.assert_shown(&rig.mock, &closed);
     }
 
     fn assert_risen(&self, mock: &M, issue: &IssueEvent) {

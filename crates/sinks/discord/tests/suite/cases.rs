@@ -109,3 +109,16 @@ fn another_thread_is_another_destination() {
     let destination = |query| sink_with_query("https://discord.example", query).profile().destination().clone();
     assert_ne!(destination("?thread_id=7"), destination("?thread_id=8"));
 }
+
+#[tokio::test]
+async fn an_acknowledgement_of_a_deleted_message_is_posted_without_a_notification() {
+    let channel = discord();
+    let server = serve(&channel).await;
+    let sink = sink(&server.url());
+    let receipt = deliver_until_accepted(&sink, sample::issue(), None).await;
+    channel.delete_all();
+    deliver_until_accepted(&sink, sample::acknowledged(sample::issue()), receipt).await;
+    let flags = |body: &[u8]| serde_json::from_slice::<serde_json::Value>(body).expect("JSON")["flags"].as_u64();
+    let flags: Vec<_> = server.received().iter().map(|one| flags(one.request.body())).collect();
+    assert_eq!(flags, [None, None, Some(4_096)]);
+}

@@ -53,3 +53,16 @@ async fn a_huge_text_is_cut() {
     assert!(mail.raw.len() < 100_000, "{}", mail.raw.len());
     assert!(mail.part("text/plain").contains("What to do:"));
 }
+
+#[tokio::test]
+async fn an_acknowledgement_is_a_reply_with_its_author_and_the_page() {
+    let (server, sink) = start(|_| ()).await;
+    let disk = Episode::new("disk-usage");
+    let receipt = deliver_until_accepted(&sink, disk.open(), None).await;
+    let issue = sample::acknowledged(disk.update()).with_external_url("https://t.example");
+    deliver_until_accepted(&sink, issue, receipt).await;
+    let mail = server.state().mails.remove(1);
+    assert_eq!(mail.header("Subject").expect("a subject"), "Re: [Acknowledged] Disk over 80 % full");
+    assert!(mail.part("text/plain").contains("Acknowledged by: anna at 2026-11-24 03:01:00 UTC"));
+    assert!(mail.part("text/html").contains(&format!("href=\"https://t.example/issues/{}\"", disk.id())));
+}

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use tidegate_chat::ChatSink;
-use tidegate_event::{IssueEvent, Resource, Severity};
+use tidegate_event::{IssueEvent, Severity};
 use tidegate_harness::chat::{Service, issue_with};
 use tidegate_sink::SinkErrorKind::{Misconfigured, Throttled, Unauthorized, Unconfirmed};
 use tidegate_sink::{Outcome, Sink};

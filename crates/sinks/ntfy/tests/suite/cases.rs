@@ -8,7 +8,7 @@ use tidegate_sink::SinkErrorKind::{Misconfigured, Throttled, Unauthorized, Uncon
 use tidegate_sink::{Outcome, Sink};
 use tidegate_sink_ntfy::{Ntfy, NtfyConfig};
 use tidegate_testkit::acceptance::serve;
-use tidegate_testkit::sample::Episode;
+use tidegate_testkit::sample::{self, Episode};
 use tidegate_testkit::server::{self, Fault};
 
 use crate::mock::{self, error};
@@ -82,4 +82,12 @@ fn an_invalid_topic_is_described_but_not_quoted() {
         let error = config(topic).build_sink().expect_err("invalid").to_string();
         assert!(error.contains(expected) && !error.contains("s3cret"), "{error}");
     }
+}
+
+#[tokio::test]
+async fn an_acknowledgement_makes_no_sound_but_a_first_message_does() {
+    let issue = sample::acknowledged(Episode::new("disk-usage").with_severity(Severity::Critical).open());
+    let sent = NTFY.bodies(NtfyConfig::default(), [issue.clone(), issue]).await;
+    assert_eq!([&sent[0]["priority"], &sent[1]["priority"]], [5, 2]);
+    assert_eq!(sent[1]["title"], "🟣 Acknowledged: Disk over 80 % full");
 }

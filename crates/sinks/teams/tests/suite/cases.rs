@@ -8,7 +8,7 @@ use tidegate_sink::SinkErrorKind::{Misconfigured, Unauthorized};
 use tidegate_sink::{Outcome, Sink};
 use tidegate_sink_teams::{Teams, TeamsConfig};
 use tidegate_testkit::acceptance::serve;
-use tidegate_testkit::sample::Episode;
+use tidegate_testkit::sample::{self, Episode};
 use tidegate_testkit::server::{self, Fault};
 
 use crate::mock::{self, error};
@@ -69,4 +69,13 @@ async fn the_probe_posts_nothing_and_fails_only_for_a_clear_error() {
         sink.probe().await.expect_err(code);
     }
     assert_eq!(channel.messages(), [""; 0]);
+}
+
+#[tokio::test]
+async fn an_acknowledgement_is_a_card_without_the_colour_of_an_alert() {
+    let issue = sample::acknowledged(sample::issue()).with_external_url("https://t.example");
+    let body = TEAMS.bodies(TeamsConfig::default(), [sample::issue(), issue]).await.remove(1);
+    let status = &card(&body)["body"][0]["inlines"][0];
+    assert_eq!([&status["text"], &status["color"]], ["Acknowledged: ", "Default"]);
+    assert_eq!(card(&body)["actions"][0]["title"], "Details");
 }
