@@ -7,11 +7,15 @@ use serde_json::Value;
 use tidegate_base::Secret;
 use tidegate_base::setting::{self, SettingError, SettingErrorKind};
 use tidegate_chat::{ChatBuilder, ChatSink};
+use tidegate_http::HttpTransport;
 use tidegate_sink::{Registration, Setup};
 
 use crate::Telegram;
+use crate::listener::Poller;
+use crate::protocol::channel;
 
 const ENDPOINT: &str = "https://api.telegram.org";
+const TIMEOUT: Duration = Duration::from_secs(15);
 const CHAT_ID: &str = "the ID of a chat, such as -1001234567890, or the name of a public channel, such as \"@ops\"";
 
 /// Settings of a Telegram sink, as in a configuration file. Requires `token` and `chat_id`.
@@ -28,6 +32,10 @@ pub struct TelegramConfig {
     pub thread_id: Option<u32>,
     /// Delivers the messages without a sound. Default: no.
     pub silent: bool,
+    /// Adds buttons that acknowledge and mute an issue. No other program may poll the bot. Default: no.
+    pub buttons: bool,
+    /// The IDs of the users who may use the buttons. Default: everyone who sees the message.
+    pub allowed_users: Option<Vec<u64>>,
     /// The address of the Bot API. Default: `https://api.telegram.org`.
     pub endpoint: Option<String>,
     /// The time limit of a request. Default: 15 s.
@@ -41,22 +49,49 @@ impl TelegramConfig {
     /// Builds the sink.
     ///
     /// # Errors
-    /// If `token` or `chat_id` is missing, `chat_id` or `endpoint` is invalid, or the time limit is zero.
+    /// If `token` or `chat_id` is missing, `chat_id` or `endpoint` is invalid, the time limit is zero, or the settings
+    /// of the buttons conflict.
     pub fn build_sink(self) -> Result<ChatSink<Telegram>, SettingError> {
         let chat_id = parse_chat_id(self.chat_id.as_deref())?;
-        if self.token.is_none() {
+        self.check_buttons(&chat_id)?;
+        let Some(token) = self.token else {
             let message = "`token` is missing; set it to the token from @BotFather, such as { file = \"token\" }";
             return Err(SettingError::new(SettingErrorKind::Missing, "token", message));
-        }
+        };
         let thread_id = self.thread_id.filter(|id| *id != 0);
-        let channel = format!("{chat_id} {}", thread_id.unwrap_or_default());
-        let endpoint = Secret::literal(self.endpoint.as_deref().unwrap_or(ENDPOINT));
-        ChatBuilder::new(Telegram { chat_id, thread_id, is_silent: self.silent }, "endpoint", Some(endpoint))
-            .with_token("token", self.token)
+        let channel = channel(&chat_id, thread_id.map(u64::from));
+        let endpoint = self.endpoint.as_deref().unwrap_or(ENDPOINT);
+        let timeout = self.timeout.unwrap_or(TIMEOUT);
+        let telegram = Telegram { chat_id, thread_id, is_silent: self.silent, has_buttons: self.buttons };
+        let mut builder = ChatBuilder::new(telegram, "endpoint", Some(Secret::literal(endpoint)))
+            .with_token("token", Some(token.clone()))
             .with_channel(channel)
-            .with_timeout(self.timeout)
-            .with_http_allowed(self.allow_http)
-            .build()
+            .with_timeout(Some(timeout))
+            .with_http_allowed(self.allow_http);
+        if self.buttons {
+            let transport = HttpTransport::builder().build_for_sink(timeout, self.allow_http)?;
+            builder = builder.with_listener(Poller::new(endpoint, token, self.allowed_users, transport, timeout));
+        }
+        builder.build()
+    }
+
+    fn check_buttons(&self, chat_id: &Value) -> Result<(), SettingError> {
+        if self.buttons && !chat_id.is_number() {
+            let message = format!(
+                "`chat_id` is {chat_id}; with `buttons`, it must be the ID of the chat, such as -1001234567890"
+            );
+            return Err(SettingError::new(SettingErrorKind::Conflict, "chat_id", message));
+        }
+        if !self.buttons && self.allowed_users.is_some() {
+            let message = "`allowed_users` needs `buttons = true`; set it, or remove `allowed_users`";
+            return Err(SettingError::new(SettingErrorKind::Conflict, "allowed_users", message));
+        }
+        if self.allowed_users.as_ref().is_some_and(Vec::is_empty) {
+            let message =
+                "`allowed_users` is empty; add the ID of a user, such as 123456789, or remove it to allow everyone";
+            return Err(SettingError::new(SettingErrorKind::Invalid, "allowed_users", message));
+        }
+        Ok(())
     }
 }
 

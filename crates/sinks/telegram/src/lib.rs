@@ -13,7 +13,9 @@
 //! ```
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
+mod buttons;
 mod config;
+mod listener;
 mod protocol;
 mod text;
 

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use tidegate_chat::{Access, Call, Chat, Format, Message, Reply};
 use tidegate_sink::{Rate, SinkErrorKind};
 
+use crate::buttons;
 use crate::text::Text;
 
 /// Telegram's protocol.
@@ -15,6 +16,7 @@ pub struct Telegram {
     pub(crate) chat_id: Value,
     pub(crate) thread_id: Option<u32>,
     pub(crate) is_silent: bool,
+    pub(crate) has_buttons: bool,
 }
 
 impl Chat for Telegram {
@@ -25,7 +27,7 @@ impl Chat for Telegram {
 
     fn post(&self, access: &Access<'_>, message: &Message) -> Call {
         let mut body = self.body(message);
-        body["disable_notification"] = self.is_silent.into();
+        body["disable_notification"] = (self.is_silent || message.is_quiet).into();
         if let Some(thread_id) = self.thread_id {
             body["message_thread_id"] = thread_id.into();
         }
@@ -43,20 +45,7 @@ impl Chat for Telegram {
     }
 
     fn read(&self, status: StatusCode, body: &Value) -> Reply {
-        let parameters = &body["parameters"];
-        if let Some(id) = parameters["migrate_to_chat_id"].as_i64() {
-            return Reply::Misconfigured(format!("the group has a new ID; set `chat_id` to {id}"));
-        }
-        match status.as_u16() {
-            200..=299 if body["ok"] != true => Reply::Failed(SinkErrorKind::Unconfirmed),
-            200..=299 => Reply::Accepted(body["result"]["message_id"].as_i64().map(|id| id.to_string())),
-            400 => read_bad_request(body["description"].as_str().unwrap_or_default()),
-            403 if body["ok"] == false => Reply::Misconfigured(MEMBERSHIP.to_owned()),
-            // The token is a part of the path.
-            404 => Reply::Misconfigured("check `token`, and `endpoint` if it is set".to_owned()),
-            429 => Reply::Throttled(parameters["retry_after"].as_u64().map(Duration::from_secs)),
-            _ => Reply::of(status),
-        }
+        read(status, body)
     }
 
     /// A group accepts 20 messages or edits a minute.
@@ -68,16 +57,43 @@ impl Chat for Telegram {
 impl Telegram {
     fn body(&self, message: &Message) -> Value {
         let text = Text::of(message);
-        json!({
+        let mut body = json!({
             "chat_id": self.chat_id,
             "text": text.content,
             "entities": text.entities,
             "link_preview_options": { "is_disabled": true },
-        })
+        });
+        if self.has_buttons {
+            body["reply_markup"] = buttons::keyboard(message);
+        }
+        body
     }
 }
 
 const MEMBERSHIP: &str = "add the bot to the chat and allow it to post; in a private chat, send it /start";
+
+/// Returns the text that identifies a chat and its topic in the name of the destination.
+pub(crate) fn channel(chat_id: &Value, thread_id: Option<u64>) -> String {
+    format!("{chat_id} {}", thread_id.unwrap_or_default())
+}
+
+/// Returns the meaning of a response.
+pub(crate) fn read(status: StatusCode, body: &Value) -> Reply {
+    let parameters = &body["parameters"];
+    if let Some(id) = parameters["migrate_to_chat_id"].as_i64() {
+        return Reply::Misconfigured(format!("the group has a new ID; set `chat_id` to {id}"));
+    }
+    match status.as_u16() {
+        200..=299 if body["ok"] != true => Reply::Failed(SinkErrorKind::Unconfirmed),
+        200..=299 => Reply::Accepted(body["result"]["message_id"].as_i64().map(|id| id.to_string())),
+        400 => read_bad_request(body["description"].as_str().unwrap_or_default()),
+        403 if body["ok"] == false => Reply::Misconfigured(MEMBERSHIP.to_owned()),
+        // The token is a part of the path.
+        404 => Reply::Misconfigured("check `token`, and `endpoint` if it is set".to_owned()),
+        429 => Reply::Throttled(parameters["retry_after"].as_u64().map(Duration::from_secs)),
+        _ => Reply::of(status),
+    }
+}
 
 /// Returns the meaning of the status 400. Only its description distinguishes the errors.
 fn read_bad_request(description: &str) -> Reply {

@@ -16,9 +16,9 @@ use tidegate_testkit::server::{self, Fault};
 use crate::mock::{self, error};
 use crate::{sink, sink_with};
 
-const TELEGRAM: Service<TelegramConfig, ChatSink<Telegram>> = Service { channel: mock::channel, sink_with };
+pub(crate) const TELEGRAM: Service<TelegramConfig, ChatSink<Telegram>> = Service { channel: mock::channel, sink_with };
 
-fn config(settings: Value) -> TelegramConfig {
+pub(crate) fn config(settings: Value) -> TelegramConfig {
     serde_json::from_value(settings).expect("valid settings")
 }
 
@@ -119,6 +119,9 @@ fn an_invalid_setting_is_named() {
         (json!({ "token": "t", "chat_id": 0 }), "`chat_id` is \"0\"; it must be"),
         (json!({ "token": "t", "chat_id": mock::TOKEN }), "`chat_id` is the token of a bot; it must be"),
         (json!({ "token": "t", "chat_id": 5, "endpoint": "telegram" }), "`endpoint`"),
+        (json!({ "token": "t", "chat_id": "@ops", "buttons": true }), "with `buttons`, it must be the ID"),
+        (json!({ "token": "t", "chat_id": 5, "allowed_users": [7] }), "needs `buttons = true`"),
+        (json!({ "token": "t", "chat_id": 5, "buttons": true, "allowed_users": [] }), "`allowed_users` is empty"),
     ] {
         let error = config(settings).build_sink().expect_err("invalid").to_string();
         assert!(error.contains(expected), "{error}");

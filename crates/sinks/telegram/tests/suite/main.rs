@@ -1,5 +1,6 @@
 //! The Telegram sink against a mock of the service.
 
+mod buttons;
 mod cases;
 mod mock;
 
