@@ -3,7 +3,7 @@ use std::ops::Range;
 
 use async_trait::async_trait;
 use serde_json::json;
-use tidegate_event::Event;
+use tidegate_event::{Event, Notice};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, Receipt, Sink, SinkError, SinkErrorKind};
 
 use crate::colour::Palette;
@@ -107,13 +107,16 @@ impl Console {
     }
 }
 
-/// Returns the JSON form of an event, with its notice. A reminder would otherwise look like a repeated line.
+/// Returns the JSON form of an event, with its notice and its URL. A reminder would otherwise look like a repeated line.
 fn to_json(event: &Event) -> serde_json::Result<String> {
-    let notice = if let Event::Issue(issue) = event { issue.notice() } else { None };
-    let Some(notice) = notice else { return serde_json::to_string(event) };
+    let Event::Issue(issue) = event else { return serde_json::to_string(event) };
+    let extras = [("notice", issue.notice().map(Notice::as_str)), ("url", issue.url())];
+    if extras.iter().all(|(_, value)| value.is_none()) {
+        return serde_json::to_string(event);
+    }
     let mut json = serde_json::to_value(event)?;
     if let Some(fields) = json.as_object_mut() {
-        fields.insert("notice".to_owned(), notice.as_str().into());
+        fields.extend(extras.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?.into()))));
     }
     Ok(json.to_string())
 }

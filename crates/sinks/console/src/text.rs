@@ -5,7 +5,8 @@ use std::fmt::Write as _;
 use anstyle::Style;
 use chrono::{DateTime, Utc};
 use tidegate_event::{
-    Event, IssueEvent, LogLevel, LogRecord, Notice, Notification, Origin, Reading, Resource, Sample, Severity, figure,
+    Acknowledgement, Event, IssueEvent, LogLevel, LogRecord, Notice, Notification, Origin, Reading, Resource, Sample,
+    Severity, figure,
 };
 
 use crate::colour::Palette;
@@ -40,6 +41,7 @@ impl Text {
         let (state, style) = match (issue.is_closed(), issue.stale) {
             (true, _) => ("CLOSED", self.palette.closed()),
             (false, _) if issue.notice() == Some(Notice::Reminder) => ("REMINDER", severity),
+            (false, _) if is_update && issue.acknowledgement().is_some() => ("ACKED", self.palette.headline()),
             (false, true) => ("STALE", severity),
             (false, false) => (if is_update { "UPDATED" } else { "OPEN" }, severity),
         };
@@ -48,6 +50,9 @@ impl Text {
         let (summary, headline) = (escape(&issue.summary), self.palette.headline());
         // Writing to a String cannot fail.
         let _ = writeln!(out, "{headline}{summary}{headline:#}");
+        if let Some(acknowledgement) = issue.acknowledgement() {
+            self.acknowledgement(acknowledgement, out);
+        }
         let resource = issue.key.resource().to_string();
         if !issue.key.resource().is_empty() && !issue.summary.contains(&resource) {
             self.field("where", &resource, out);
@@ -78,6 +83,17 @@ impl Text {
         let short = episode.rsplit('-').next().unwrap_or(&episode);
         self.field("issue", &format!("{}, episode {short}", issue.key.kind()), out);
         out.push('\n');
+    }
+
+    fn acknowledgement(self, acknowledgement: &Acknowledgement, out: &mut String) {
+        let mut text = format!("{} at {}", acknowledgement.author, figure::time(acknowledgement.at));
+        if let Some(until) = acknowledgement.until {
+            let _ = write!(text, ", until {}", figure::time(until));
+        }
+        self.field("acked by", &text, out);
+        if !acknowledgement.note.is_empty() {
+            self.field("note", &acknowledgement.note, out);
+        }
     }
 
     fn evidence(self, issue: &IssueEvent, out: &mut String) {

@@ -84,7 +84,7 @@ fn line<'a>(record: &'a LogRecord, size: usize) -> Line<'a> {
 }
 
 fn issue(issue: &IssueEvent) -> Value {
-    json!({
+    let mut payload = json!({
         "message": text::cut(&issue.summary, MAX_TEXT),
         "type": "issue",
         "kind": issue.key.kind(),
@@ -97,7 +97,14 @@ fn issue(issue: &IssueEvent) -> Value {
         "issue": issue.key.id(),
         "episode": issue.episode,
         "sequence": issue.sequence,
-    })
+    });
+    if let Some(acknowledgement) = issue.acknowledgement() {
+        payload["acknowledgement"] = json!(acknowledgement);
+    }
+    if let Some(url) = issue.url() {
+        payload["url"] = url.into();
+    }
+    payload
 }
 
 fn level(level: Option<LogLevel>) -> &'static str {

@@ -134,7 +134,10 @@ impl<'a> Record<'a> {
             ("episode", json!(issue.episode)),
             ("sequence", json!(issue.sequence)),
         ];
-        Self::own(issue.severity, &issue.summary, attributes)
+        let acknowledgement =
+            issue.acknowledgement().map(|acknowledgement| ("acknowledgement", json!(acknowledgement)));
+        let url = issue.url().map(|url| ("url", json!(url)));
+        Self::own(issue.severity, &issue.summary, attributes.into_iter().chain(acknowledgement).chain(url))
     }
 
     fn of_notification(notification: &'a Notification) -> Self {

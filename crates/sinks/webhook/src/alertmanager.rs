@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use tidegate_event::{GroupedAlert, IssueEvent, Labels, Link, Name, Origin, Severity, time};
+use tidegate_event::{Acknowledgement, GroupedAlert, IssueEvent, Labels, Link, Name, Origin, Severity, time};
 use tidegate_sink::{Delivery, Receipt};
 
 use crate::format::Step;
@@ -66,10 +66,13 @@ struct Notified {
     firing: BTreeSet<String>,
     /// The [ends](Alert::end) that were sent. The events of a group repeat them until it closes.
     ends: BTreeSet<String>,
+    /// Whether the last event was acknowledged.
+    #[serde(default)]
+    is_acknowledged: bool,
 }
 
 impl Alertmanager {
-    /// Returns the request for an event, unless only texts or values have changed.
+    /// Returns the request for an event, unless only texts, values or the acknowledgement have changed.
     pub(crate) fn step(&self, index: usize, delivery: &Delivery, issue: &IssueEvent) -> Step {
         let mut alerts = alerts(issue);
         let with_status = |status| alerts.iter().filter(move |alert| alert.status == status);
@@ -77,12 +80,15 @@ impl Alertmanager {
             severity: issue.severity,
             firing: with_status(Status::Firing).map(|alert| alert.fingerprint.clone()).collect(),
             ends: with_status(Status::Resolved).map(Alert::end).collect(),
+            is_acknowledged: issue.acknowledgement().is_some(),
         };
         if let Some(prior) = delivery.prior.as_ref().and_then(|prior| prior.read::<Notified>().ok()) {
             let has_news = !current.firing.is_subset(&prior.firing) || !current.ends.is_subset(&prior.ends);
-            // After a lost response, the receipt may not describe what the receiver has.
-            if !(has_news || issue.is_closed() || delivery.must_notify() || delivery.maybe_applied) {
-                let receipt = Receipt::new(&Notified { severity: issue.severity, ..prior }).ok();
+            // After a lost response, the receipt may not describe what the receiver has. But a receiver may page for each
+            // request, which must not happen for an acknowledgement or its end.
+            let is_in_doubt = delivery.maybe_applied && !current.is_acknowledged && !prior.is_acknowledged;
+            if !(has_news || issue.is_closed() || delivery.must_notify() || is_in_doubt) {
+                let receipt = Receipt::new(&Notified { firing: prior.firing, ends: prior.ends, ..current }).ok();
                 let note = "not sent: no alert has fired or resolved since the last request";
                 return Step::Skip(index, receipt.map(|receipt| receipt.with_note(note)));
             }
@@ -145,11 +151,17 @@ impl Alert {
             annotations.entry("summary".into()).or_insert_with(|| summary.into());
             annotations.entry("message".into()).or_insert_with(|| alert.summary.as_str().into());
         }
+        annotations.extend(group.url().map(|url| ("tidegate_url".into(), url.into())));
+        // The acknowledgement of a group does not cover the alerts that ended before it.
+        let covers = |acknowledgement: &&Acknowledgement| alert.ends_at.is_none_or(|end| acknowledgement.at <= end);
+        if let Some(acknowledgement) = group.acknowledgement().filter(covers) {
+            annotations.insert("acknowledged_by".into(), acknowledgement.author.as_str().into());
+        }
         let ends_at = alert.ends_at.or(group.is_closed().then_some(group.at));
         Self {
             status: if ends_at.is_some() { Status::Resolved } else { Status::Firing },
             labels: alert.labels.clone().into(),
-            generator_url: annotations.remove(Link::SOURCE).unwrap_or_default(),
+            generator_url: annotations.remove(Link::SOURCE).or_else(|| group.url().map(Name::from)).unwrap_or_default(),
             annotations,
             starts_at: time::format(alert.starts_at),
             ends_at: ends_at.map_or_else(|| NO_END.to_owned(), time::format),

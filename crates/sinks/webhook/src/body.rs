@@ -4,16 +4,18 @@ mod config;
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use tidegate_base::Secret;
 use tidegate_base::setting::{SettingError, SettingErrorKind};
 use tidegate_event::IssueEvent;
 use tidegate_http::reveal;
-use tidegate_sink::SinkError;
+use tidegate_sink::{Delivery, Receipt, SinkError};
 use tidegate_template::TextTemplate;
 
 pub(crate) use self::config::BodyConfig;
+use crate::format::Step;
 use crate::headers::Masks;
+use crate::payload::Payload;
 
 /// The text in place of a template that fails. It is escaped, because the receiver may be a chat.
 const FALLBACK: &str = "{{ summary | escape_markdown }}";
@@ -52,8 +54,25 @@ impl Body {
         self.secrets.iter().map(|secret| Ok(String::from(&*reveal(secret, SECRET_NAME)?).into())).collect()
     }
 
-    /// Returns the body for an issue. Fails only if a secret cannot be read.
-    pub(crate) fn render(&self, issue: &IssueEvent) -> Result<Value, SinkError> {
+    /// Returns the request for an event. Fails only if a secret cannot be read.
+    ///
+    /// An acknowledgement is sent only if the templates show it. It would otherwise read and ring like a new alert.
+    pub(crate) fn step(&self, index: usize, delivery: &Delivery, issue: &IssueEvent) -> Result<Step, SinkError> {
+        let body = self.render(issue)?;
+        // `Delivery::must_notify` reads the severity, and the format of tidegate reads `told`.
+        let receipt = Receipt::new(&json!({ "told": true, "severity": issue.severity })).ok();
+        let is_update = delivery.prior.is_some() && !issue.is_closed() && !delivery.must_notify();
+        if is_update
+            && issue.acknowledgement().is_some()
+            && body == self.render(&issue.clone().with_acknowledgement(None))?
+        {
+            let note = "not sent: `body` does not show the acknowledgement";
+            return Ok(Step::Skip(index, receipt.map(|receipt| receipt.with_note(note))));
+        }
+        Ok(Step::Post(Payload::of_event(index, delivery, &body, receipt)))
+    }
+
+    fn render(&self, issue: &IssueEvent) -> Result<Value, SinkError> {
         self.value(&self.root, issue)
     }
 

@@ -101,11 +101,7 @@ impl Format {
             Self::Alertmanager(format) => {
                 Ok(issues.map(|(index, delivery, issue)| format.step(index, delivery, &issue)).collect())
             }
-            Self::Custom(body) => issues
-                .map(|(index, delivery, issue)| {
-                    Ok(Step::Post(Payload::of_event(index, delivery, &body.render(&issue)?, payload::receipt())))
-                })
-                .collect(),
+            Self::Custom(body) => issues.map(|(index, delivery, issue)| body.step(index, delivery, &issue)).collect(),
         }
     }
 }

@@ -238,7 +238,7 @@ struct Delivered {
 }
 
 /// Returns the receipt of an accepted issue or notification.
-pub(crate) fn receipt() -> Option<Receipt> {
+fn receipt() -> Option<Receipt> {
     Receipt::new(&Delivered { told: true }).ok()
 }
 
@@ -260,6 +260,8 @@ struct Issue<'a> {
     #[serde(flatten)]
     event: &'a IssueEvent,
     #[serde(skip_serializing_if = "Option::is_none")]
+    url: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     guide_url: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     notice: Option<&'static str>,
@@ -280,7 +282,7 @@ fn issue_body<'a>(issue: &'a IssueEvent, delivery: &Delivery) -> Body<Issue<'a>>
         (false, false) => "issue.opened",
         (false, true) => "issue.updated",
     };
-    let data = Issue { id: issue.key.id(), event: issue, guide_url: issue.guide_url(), notice };
+    let data = Issue { id: issue.key.id(), event: issue, url: issue.url(), guide_url: issue.guide_url(), notice };
     Body { r#type, timestamp: issue.at, data }
 }
 

@@ -2,7 +2,9 @@
 
 use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
-use tidegate_event::{EpisodeId, Fields, IssueEvent, IssueState, LogRecord, Notification, Reading, Severity, text};
+use tidegate_event::{
+    Acknowledgement, EpisodeId, Fields, IssueEvent, IssueState, LogRecord, Notification, Reading, Severity, text,
+};
 use tidegate_sink::{Delivery, DeliveryId};
 
 use super::time::Time;
@@ -111,6 +113,10 @@ pub(super) fn issue_line(issue: &IssueEvent, context: Context<'_>, length: usize
         cause: String,
         remedy: String,
         #[serde(skip_serializing_if = "Option::is_none")]
+        acknowledgement: Option<&'a Acknowledgement>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        url: Option<&'a str>,
+        #[serde(skip_serializing_if = "Option::is_none")]
         guide_url: Option<String>,
         #[serde(skip_serializing_if = "Vec::is_empty")]
         links: Vec<String>,
@@ -132,12 +138,14 @@ pub(super) fn issue_line(issue: &IssueEvent, context: Context<'_>, length: usize
         kind: issue.key.kind(),
         cause: text::cut(&issue.cause, length),
         remedy: text::cut(&issue.remedy, length),
+        acknowledgement: issue.acknowledgement(),
+        url: issue.url(),
         guide_url: issue.guide_url(),
         links: issue
             .links()
             .into_iter()
             .map(|link| link.url)
-            .filter(|url| Some(url) != issue.guide_url().as_ref())
+            .filter(|url| Some(url) != issue.guide_url().as_ref() && Some(url.as_str()) != issue.url())
             .collect(),
         evidence: &issue.evidence[..issue.evidence.len().min(length)],
         stale: issue.stale,

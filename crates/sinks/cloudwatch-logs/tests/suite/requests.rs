@@ -94,3 +94,12 @@ async fn repeated_events_are_identical() {
     let first = body(std::slice::from_ref(&delivery)).await;
     assert_eq!(first, body(&[delivery.with_maybe_applied()]).await);
 }
+
+#[tokio::test]
+async fn an_issue_has_its_acknowledgement_and_its_page() {
+    let issue = sample::acknowledged(sample::issue()).with_external_url("https://t.example");
+    let event = events(&[sample::delivery(issue.clone())]).await.remove(0);
+    assert_eq!(event["acknowledgement"]["author"], "anna");
+    assert_eq!(event["url"], format!("https://t.example/issues/{}", issue.episode));
+    assert_eq!(event.get("links"), None);
+}

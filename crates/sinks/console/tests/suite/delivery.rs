@@ -4,13 +4,15 @@ use std::io::ErrorKind;
 
 use futures::FutureExt;
 use futures::executor::block_on;
-use tidegate_event::{Event, Fields, IssueEvent, IssueKey, LogRecord, Notice, Notification, Reading, Sample};
+use tidegate_event::{
+    Acknowledgement, Event, Fields, IssueEvent, IssueKey, LogRecord, Notice, Notification, Reading, Sample,
+};
 use tidegate_sink::SinkErrorKind::{Gone, Unconfirmed, Unreachable};
 use tidegate_sink::{Delivery, Outcome, Sink, SinkErrorKind};
 use tidegate_sink_console::{Colour, Console, Output, Screen};
 use tidegate_testkit::sample;
 
-use crate::common::{deliver, deliveries, delivery, issue, node, screen, terminal};
+use crate::common::{deliver, deliveries, delivery, issue, node, screen, terminal, update};
 
 fn samples(count: u32) -> Vec<Delivery> {
     deliveries((0..count).map(|number| sample::metric("m", f64::from(number)).into()))
@@ -140,4 +142,22 @@ fn a_reminder_is_shown_as_one() {
     deliver(&Console::new(screen).with_json(), &reminder);
     let text = memory.text();
     assert!(text.contains("  REMINDER  warning     Disk") && text.contains(r#""notice":"reminder""#), "{text}");
+}
+
+#[test]
+fn an_acknowledgement_and_the_page_are_printed() {
+    let acknowledgement = Acknowledgement::new("anna\u{1b}[2J", sample::at()).with_note("on it");
+    let issue = issue().with_acknowledgement(Some(acknowledgement)).with_external_url("https://t.example");
+    let url = format!("https://t.example/issues/{}", issue.episode);
+    let batch = [update(delivery(1, issue))];
+    let (text_screen, text) = screen();
+    deliver(&Console::new(text_screen), &batch);
+    let text = text.text();
+    let parts = ["  ACKED    warning", "acked by  anna", "note      on it", &format!("details   {url}")];
+    assert!(parts.iter().all(|part| text.contains(part)) && !text.contains('\u{1b}'), "{text}");
+    let (json_screen, json) = screen();
+    deliver(&Console::new(json_screen).with_json(), &batch);
+    let json: serde_json::Value = serde_json::from_str(&json.text()).expect("JSON");
+    assert_eq!(json["url"], url);
+    assert_eq!(json["key"]["acknowledgement"]["note"], "on it");
 }

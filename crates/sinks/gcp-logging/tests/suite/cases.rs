@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use tidegate_base::Secret;
-use tidegate_event::{EventKind, Fields, LogRecord};
+use tidegate_event::{Event, EventKind, Fields};
 use tidegate_sink::{Outcome, Sink, SinkErrorKind};
 use tidegate_sink_gcp_logging::GcpLoggingConfig;
 use tidegate_testkit::acceptance::{deliver, serve};
@@ -14,15 +14,15 @@ use tidegate_testkit::{ManualClock, sample};
 use crate::mock::{EMAIL, Google, key_file, partial_errors};
 use crate::{config, sink};
 
-async fn write(sink: &impl Sink, line: LogRecord) {
-    let outcome = deliver(sink, &sample::delivery(line)).await;
+async fn write(sink: &impl Sink, event: impl Into<Event>) {
+    let outcome = deliver(sink, &sample::delivery(event)).await;
     assert!(matches!(outcome, Outcome::Accepted(_)), "{outcome:?}");
 }
 
-async fn entry(line: LogRecord) -> Value {
+async fn entry(event: impl Into<Event>) -> Value {
     let google = Google::default();
     let server = serve(&google).await;
-    write(&sink(&server.url()), line).await;
+    write(&sink(&server.url()), event).await;
     google.state().entries.remove(0)
 }
 
@@ -137,4 +137,12 @@ fn invalid_settings_name_their_key() {
         assert_eq!(error.key(), key);
         assert!(!format!("{error:?}").contains("s3cret"), "{error:?}");
     }
+}
+
+#[tokio::test]
+async fn an_issue_has_its_acknowledgement_and_its_page() {
+    let issue = sample::acknowledged(sample::issue()).with_external_url("https://t.example");
+    let payload = &entry(issue.clone()).await["jsonPayload"];
+    assert_eq!(payload["acknowledgement"]["author"], "anna");
+    assert_eq!(payload["url"], format!("https://t.example/issues/{}", issue.episode));
 }

@@ -130,3 +130,14 @@ fn invalid_settings_name_their_key() {
         assert!(!format!("{error:?}").contains("s3cret"), "{error:?}");
     }
 }
+
+#[tokio::test]
+async fn an_issue_has_its_acknowledgement_and_its_page() {
+    let server = serve(&Collector::default()).await;
+    let issue = sample::acknowledged(sample::issue()).with_external_url("https://t.example");
+    sink(&server.url()).deliver(&[sample::delivery(issue)]).await.expect("outcomes");
+    let body = String::from_utf8_lossy(server.received()[0].request.body()).into_owned();
+    for part in ["tidegate.acknowledgement", "anna", "tidegate.url", "https://t.example/issues/"] {
+        assert!(body.contains(part), "{part}: {body:?}");
+    }
+}

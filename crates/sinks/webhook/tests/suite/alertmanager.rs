@@ -162,3 +162,20 @@ async fn each_notification_is_an_alert_of_its_own() {
     assert_eq!(second["status"], "firing");
     assert_ne!(first["groupKey"], second["groupKey"]);
 }
+
+#[tokio::test]
+async fn an_acknowledgement_and_its_end_cause_no_request() {
+    let mut lane = Lane::new(webhook(URL));
+    let disk = Episode::new("disk-usage");
+    let open = disk.open().with_external_url("https://t.example");
+    let url = format!("https://t.example/issues/{}", disk.id());
+    let alert = &lane.send(open.clone()).await["alerts"][0];
+    assert_eq!([&alert["generatorURL"], &alert["annotations"]["tidegate_url"]], [&url, &url]);
+    // The router sets `maybe_applied` for every update.
+    for issue in [sample::acknowledged(open.clone()), sample::acknowledged(disk.update()), open.clone()] {
+        assert_eq!(lane.deliver(sample::delivery(issue).with_maybe_applied()).await, Value::Null);
+    }
+    assert_eq!(lane.send(open.with_notice(Notice::Reminder)).await["status"], "firing");
+    let close = lane.send(sample::acknowledged(disk.close())).await;
+    assert_eq!(close["alerts"][0]["annotations"]["acknowledged_by"], "anna");
+}

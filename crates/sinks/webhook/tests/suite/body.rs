@@ -2,9 +2,10 @@
 
 use serde_json::{Value, json};
 use tidegate_base::error::describe;
-use tidegate_event::IssueEvent;
+use tidegate_event::{IssueEvent, Severity};
 use tidegate_sink::Sink;
 use tidegate_sink_webhook::{WebhookSettings, WebhookSink};
+use tidegate_testkit::acceptance::deliver_until_accepted;
 use tidegate_testkit::sample::{self, Episode};
 
 use crate::common::{RecordedTransport, URL, deliver, response, webhook};
@@ -66,5 +67,22 @@ fn rejects_invalid_settings() {
         let error = settings.build_sink().expect_err(message);
         let shown = describe(&error);
         assert!(error.key() == key && shown.contains(message) && !shown.contains("s3cret"), "{shown}");
+    }
+}
+
+#[tokio::test]
+async fn an_acknowledgement_is_sent_only_if_the_body_shows_it() {
+    for (text, requests) in [("@here {{ summary }}", 3), ("{% if acknowledgement %}Acknowledged{% endif %}", 4)] {
+        let transport = RecordedTransport::new([response(200, "ok")]);
+        let body = json!({ "text": text }).as_object().cloned().expect("an object");
+        let sink =
+            WebhookSink::new(webhook(URL).with_body(body).build_dialect().expect("a webhook"), transport.clone());
+        let disk = Episode::new("disk-usage");
+        let mut receipt = None;
+        // The second event is the only one without other news.
+        for issue in [disk.open(), disk.update(), disk.update_at(Severity::Critical), disk.close()] {
+            receipt = deliver_until_accepted(&sink, sample::acknowledged(issue), receipt).await;
+        }
+        assert_eq!(transport.requests().len(), requests, "{text}");
     }
 }

@@ -111,3 +111,14 @@ async fn signs_with_each_secret_and_reads_them_at_each_attempt() {
     assert!(signatures[0][0] == signatures[0][1] && signatures[1][0] == signatures[0][0]);
     assert_ne!(signatures[1][0], signatures[1][1]);
 }
+
+#[tokio::test]
+async fn an_acknowledgement_is_an_update_with_its_author_and_the_page() {
+    let transport = RecordedTransport::new([response(204, "")]);
+    let issue = sample::acknowledged(disk()).with_external_url("https://t.example");
+    sink_over(&transport).deliver(&[update(issue)]).await.expect("outcomes");
+    let body: serde_json::Value = serde_json::from_slice(transport.requests()[0].body()).expect("JSON");
+    assert_eq!(body["type"], "issue.updated");
+    assert_eq!(body["data"]["key"]["acknowledgement"]["author"], "anna");
+    assert_eq!(body["data"]["url"], format!("https://t.example/issues/{}", disk().episode));
+}
