@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::common::site::Site;
 use crate::common::slack::{self, Slack};
-use crate::common::{ClosedPort, wait_until};
+use crate::common::{ClosedPort, assert_contains, wait_until};
 
 /// A volume in memory that all users can write to.
 const VOLUME: &str = "/dev/shm";
@@ -106,4 +106,18 @@ async fn each_integration_gets_one_message_despite_failures_of_others() {
     }
     let output = agent.stop().await;
     assert!(output.contains("Not delivered to dead") && !output.contains("s3cret"), "{output}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn probe_checks_the_app_token() {
+    let slack = Slack::start().await;
+    let sockets = slack.service.start_socket_mode("xapp-1-A0-s3cret").await;
+    let site = |token| Site::new(&slack.integration("ops", &format!("app_token = \"{token}\"")));
+    let passed = site("xapp-1-A0-s3cret").run(&["check", "--probe"]);
+    assert_eq!(passed.code, Some(0), "{}{}", passed.stdout, passed.stderr);
+    assert_contains(&passed.stdout, &["  ok           Slack accepts `app_token` for Socket Mode\n"]);
+    let failed = site("xapp-1-A0-wrong").run(&["check", "--probe"]);
+    assert_eq!(failed.code, Some(1), "{}", failed.stdout);
+    assert_contains(&failed.stdout, &["  FAILED       Slack returned invalid_auth; `app_token` must be"]);
+    assert_eq!(sockets.connections(), 0);
 }
