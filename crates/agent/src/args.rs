@@ -3,6 +3,7 @@
 //! The doc comments are the texts of `--help`. In them, `{program}` stands for the name of the program.
 #![expect(clippy::doc_markdown, reason = "backticks would be printed")]
 
+mod ack;
 mod check;
 mod close;
 mod dead;
@@ -26,6 +27,7 @@ use clap::builder::{PathBufValueParser, StyledStr, TypedValueParser};
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use tidegate::base::expand_home;
 
+pub(crate) use self::ack::AckArgs;
 pub(crate) use self::check::CheckArgs;
 pub(crate) use self::close::CloseArgs;
 pub(crate) use self::dead::{DeadArgs, DeadCommand, LetterArgs};
@@ -163,6 +165,13 @@ pub(crate) enum Command {
     ///
     /// Stop {program} first. The issues stay open for the other integrations.
     Close(CloseArgs),
+    /// Acknowledge an issue, which stops its reminders and its escalation
+    ///
+    /// For example: {program} ack disk-usage --note "Adding a disk."
+    ///
+    /// The integrations show your name. The acknowledgement ends when the severity rises. For a group, it covers the
+    /// alerts that the group has now. Needs the running agent.
+    Ack(AckArgs),
     /// Delay alerts, such as during maintenance
     ///
     /// For example: {program} mute disk-usage --node 10.0.0.3:2113 --for 2h --reason "The disk is being replaced."
@@ -229,6 +238,7 @@ impl Command {
             Self::Dead(_) => "dead",
             Self::Replay(_) => "replay",
             Self::Close(_) => "close",
+            Self::Ack(_) => "ack",
             Self::Mute(_) => "mute",
             Self::Explain(_) => "explain",
             Self::Route(_) => "route",

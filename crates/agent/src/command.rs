@@ -13,8 +13,8 @@ use crate::failure::Failure;
 use crate::program::PROGRAM;
 use crate::query::{self, Request};
 use crate::{
-    check, close, explain, guide, import, init, logging, mute, preview, record, repair, route, run, session, simulate,
-    test,
+    ack, check, close, explain, guide, import, init, logging, mute, preview, record, repair, route, run, session,
+    simulate, test,
 };
 
 /// Returns the screen for the output of a command, and the one for log messages and errors.
@@ -85,6 +85,7 @@ async fn dispatch(command: Command, context: &Context) -> Result<String, Failure
             query::run(&state, Request::Close(close::Request { integration }), context).await
         }
         Command::Replay(args) => query::run(&args.state, Request::Replay((&args).into()), context).await,
+        Command::Ack(args) => ack::run(args, context).await,
         Command::Mute(args) => mute::run(args, context).await,
         Command::Explain(args) => explain::run(args, context).await,
         Command::Route(args) => route::run(args, context).await,

@@ -83,7 +83,7 @@ pub(crate) async fn serve(
         Ok(listener) => listener,
         Err(error) => {
             let path = path.display();
-            tracing::warn!(%path, %error, "no control socket: `reload` does not work, and `dead`, `replay`, `mute` and `explain` only after a stop");
+            tracing::warn!(%path, %error, "no control socket: `reload` and `ack` do not work, and `dead`, `replay`, `mute` and `explain` only after a stop");
             return;
         }
     };

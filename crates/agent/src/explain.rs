@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::{fs, io};
 
+use chrono::TimeDelta;
 use serde::{Deserialize, Serialize};
+use tidegate::base::{Clock, SystemClock};
 use tidegate::event::{EpisodeId, Event, IssueEvent, Name, Origin, figure};
-use tidegate::router::{About, Attempt, History, Holds, Integration, Records};
+use tidegate::router::{About, Attempt, History, Hold, Holds, Integration, StoryEntry};
 use tidegate::sinks::console::escape;
 
 use crate::args::ExplainArgs;
@@ -49,16 +51,18 @@ pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, St
     }
 }
 
+/// Returns whether `query` is a part of the ID of an issue, its episode, or the end of that.
+pub(crate) fn matches(query: &str, id: &str, episode: EpisodeId) -> bool {
+    let episode = episode.to_string();
+    id.contains(query) || episode == query || (query.len() >= 6 && episode.ends_with(query))
+}
+
 async fn issue(tools: &Tools, query: &str) -> Result<String, String> {
     let records = tools.state.records();
-    let matches = |id: &str, episode: EpisodeId| {
-        let episode = episode.to_string();
-        id.contains(query) || episode == query || (query.len() >= 6 && episode.ends_with(query))
-    };
-    let events = records.issues(&tools.state.journal(), |issue| matches(&issue.key.id(), issue.episode)).await;
+    let events = records.issues(&tools.state.journal(), |issue| matches(query, &issue.key.id(), issue.episode)).await;
     let events = events.map_err(|error| chain(&error))?;
     let is_about = |about: &About| match about {
-        About::Issue { key, episode, .. } => matches(&key.id(), *episode),
+        About::Issue { key, episode, .. } => matches(query, &key.id(), *episode),
         _ => false,
     };
     // Reading the whole history takes seconds. It may also have episodes whose last event was deleted.
@@ -75,11 +79,16 @@ async fn issue(tools: &Tools, query: &str) -> Result<String, String> {
         ));
     }
     let holds = holds::read(tools).await?;
+    // Each story reads the store, so only the latest episodes get one.
+    let latest = episodes.values().rev().filter_map(|episode| episode.events.last());
+    let latest: Vec<IssueEvent> = latest.take(FEW).cloned().collect();
+    let stories = records.stories(&latest, holds.mutes()).await.map_err(|error| chain(&error))?;
+    let stories: BTreeMap<_, _> = latest.iter().map(|issue| issue.episode).zip(stories).collect();
     let mut text = String::new();
     for (id, episode) in &episodes {
-        episode.write(&mut text, *id);
+        episode.write(&mut text, *id, stories.get(id).map_or(&[], Vec::as_slice));
         if let Some(last) = episode.events.last() {
-            text.push_str(&held(tools, &holds, records, last).await?);
+            text.push_str(&held(tools, &holds, episode, last).await?);
             text.push_str(&recipients(tools, &Event::from(last.clone())));
         }
         text.push('\n');
@@ -116,7 +125,7 @@ fn episodes(events: BTreeMap<EpisodeId, Vec<IssueEvent>>, history: &History) -> 
 }
 
 impl Episode<'_> {
-    fn write(&self, text: &mut String, id: EpisodeId) {
+    fn write(&self, text: &mut String, id: EpisodeId, story: &[StoryEntry]) {
         // Writing to a String cannot fail.
         let opened = self.events.last().map(|last| format!(", opened {}", figure::time(last.opened_at)));
         let _ = writeln!(text, "{}{}, episode {id}", escape(&self.issue), opened.unwrap_or_default());
@@ -131,6 +140,12 @@ impl Episode<'_> {
                 escape(&event.summary)
             );
             let _ = writeln!(text, "      {}", escape(&event.cause));
+        }
+        if !story.is_empty() {
+            let _ = writeln!(text, "  story:");
+        }
+        for step in story {
+            let _ = writeln!(text, "    {}  {}", figure::time(step.at), escape(&step.to_string()));
         }
         if self.attempts.is_empty() {
             let _ = writeln!(text, "  no deliveries in the last seven days");
@@ -149,14 +164,17 @@ impl Episode<'_> {
 }
 
 /// Lists the hold for all integrations, then the integrations that hold back an issue for another reason.
-async fn held(tools: &Tools, holds: &Holds, records: &Records, issue: &IssueEvent) -> Result<String, String> {
+async fn held(tools: &Tools, holds: &Holds, episode: &Episode<'_>, issue: &IssueEvent) -> Result<String, String> {
+    let records = tools.state.records();
     let event = Event::from(issue.clone());
     let reason = |integration| holds.reason(issue, integration).filter(|_| issue.key.origin() != Origin::Group);
     // No integration has the empty name.
     let for_all = reason("");
     let mut text = for_all.map(|hold| format!("  {}\n", escape(&holds::describe(hold)))).unwrap_or_default();
-    for name in tools.integrations.iter().map(Integration::name) {
-        let hold = reason(name);
+    for integration in &tools.integrations {
+        let name = integration.name();
+        let needs_estimate = tools.handle.is_none() && !episode.attempts.contains_key(name);
+        let hold = reason(name).or_else(|| escalation(integration, issue).filter(|_| needs_estimate));
         // Writing to a String cannot fail.
         if let Some(hold) = hold.filter(|hold| Some(*hold) != for_all) {
             let _ = writeln!(text, "  for {}: {}", escape(name), escape(&holds::describe(hold)));
@@ -169,6 +187,18 @@ async fn held(tools: &Tools, holds: &Holds, records: &Records, issue: &IssueEven
     Ok(text)
 }
 
+/// Returns the hold of `escalate_after` by the configuration, for a stopped agent.
+fn escalation(integration: &Integration, issue: &IssueEvent) -> Option<Hold<'static>> {
+    if issue.is_closed() || issue.key.origin() == Origin::Group {
+        return None;
+    }
+    let due = integration.select(issue).ok()?.escalates_at(issue)?;
+    match issue.acknowledgement() {
+        Some(_) => Some(Hold::Acknowledged),
+        None => (due > SystemClock::new().now()).then_some(Hold::Escalation(due)),
+    }
+}
+
 /// Lists the integrations that would receive `event` if it were new, and the rule that excludes each other one. Without a
 /// configuration, the integrations are unknown.
 fn recipients(tools: &Tools, event: &Event) -> String {
@@ -178,14 +208,22 @@ fn recipients(tools: &Tools, event: &Event) -> String {
     let mut text = String::from("  a new event like this would go to:\n");
     for integration in &tools.integrations {
         let name = integration.name();
+        let delay = delay(integration, event).unwrap_or_default();
         // Writing to a String cannot fail.
         let _ = match (group(integration, event), integration.excludes(event)) {
-            (Some(group), _) => writeln!(text, "    {}, in the group {}", escape(name), escape(&group)),
-            (None, None) => writeln!(text, "    {}", escape(name)),
+            (Some(group), _) => writeln!(text, "    {}, in the group {}{delay}", escape(name), escape(&group)),
+            (None, None) => writeln!(text, "    {}{delay}", escape(name)),
             (None, Some(rule)) => writeln!(text, "    not {}: {rule}", escape(name)),
         };
     }
     text
+}
+
+/// Describes the `escalate_after` with which an integration would receive an event, if there is one.
+fn delay(integration: &Integration, event: &Event) -> Option<String> {
+    let Event::Issue(issue) = event else { return None };
+    let delay = TimeDelta::from_std(integration.select(issue).ok()?.timing.escalate_after).ok()?;
+    (!delay.is_zero()).then(|| format!(", after {} without an acknowledgement", figure::span(delay)))
 }
 
 /// Describes the group in which an integration would receive an event, if there is one.

@@ -16,6 +16,7 @@
 //! `sink-slack`. The crate sets no global allocator.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
+mod ack;
 mod agent;
 mod args;
 mod chains;

@@ -45,7 +45,7 @@ fn new_mute(args: NewMuteArgs, kinds: &[&str]) -> Result<Mute, Failure> {
 }
 
 /// Returns the login name of the user, also of one who uses `sudo`.
-fn login_name() -> String {
+pub(crate) fn login_name() -> String {
     let names = ["SUDO_USER", "LOGNAME", "USER", "USERNAME"].into_iter().filter_map(|name| std::env::var(name).ok());
     names.into_iter().find(|name| !name.is_empty()).unwrap_or_default()
 }

@@ -15,7 +15,7 @@ use crate::failure::{Failure, chain};
 use crate::integrations::valid_integrations;
 use crate::program::PROGRAM;
 use crate::state::{self, LOGS, failure};
-use crate::{close, control, dead_letters, explain, mute, replay, route, status};
+use crate::{ack, close, control, dead_letters, explain, mute, replay, route, status};
 
 /// Sent as JSON over the control socket.
 #[derive(Debug, Serialize, Deserialize)]
@@ -27,6 +27,7 @@ pub(crate) enum Request {
     LeftOpen {
         integrations: Vec<String>,
     },
+    Ack(ack::Request),
     Mute(mute::Request),
     Explain(explain::Request),
     Route(route::Request),
@@ -55,6 +56,7 @@ impl Tools {
             Request::Replay(request) => replay::answer(self, request).await,
             Request::Close(request) => close::answer(self, request).await,
             Request::LeftOpen { integrations } => close::left_open(self, &integrations).await,
+            Request::Ack(request) => ack::answer(self, request).await,
             Request::Mute(request) => mute::answer(self, request).await,
             Request::Explain(request) => explain::answer(self, request).await,
             Request::Route(request) => route::answer(self, request).await,

@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use tidegate::router::{Health, Snapshot};
 use tidegate::sinks::console::escape;
 
+use crate::ack;
 use crate::failure::chain;
 use crate::query::Tools;
 
@@ -19,6 +20,9 @@ fn describe(snapshot: &Snapshot) -> String {
     for issue in &snapshot.issues {
         let since = issue.opened_at.format("%Y-%m-%d %H:%M UTC");
         let _ = writeln!(text, "  {:<8}  {}, since {since}", issue.severity.as_str(), escape(&issue.summary));
+        if let Some(acknowledgement) = issue.acknowledgement() {
+            let _ = writeln!(text, "            {}", ack::describe(acknowledgement));
+        }
     }
     text.push_str("Sources:\n");
     for source in &snapshot.sources {

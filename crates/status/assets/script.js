@@ -4,14 +4,15 @@ let changes;
 let isLoading = false;
 
 async function update() {
-  // The result of a form stays until the next visit, and a form that is being filled in keeps its text.
-  if (isLoading || document.querySelector("main [role=status], main [role=alert], main input")) return;
+  // The result of a form stays until the next visit.
+  if (isLoading || isFillingIn() || document.querySelector("main [role=status], main [role=alert]")) return;
   isLoading = true;
   try {
     const response = await fetch(location.href, { cache: "no-store" });
     if (response.status === 401) location.reload(); // shows the login form
     if (!response.ok) throw new Error(response.statusText);
     const next = new DOMParser().parseFromString(await response.text(), "text/html");
+    if (isFillingIn()) return;
     const main = document.querySelector("main");
     const focused = position(main, document.activeElement);
     main.replaceChildren(...next.querySelector("main").childNodes);
@@ -23,6 +24,14 @@ async function update() {
   } finally {
     isLoading = false;
   }
+}
+
+// An update would discard the input.
+function isFillingIn() {
+  return [...document.querySelectorAll("main input")].some(
+    (input) =>
+      input === document.activeElement || input.value !== input.defaultValue || input.checked !== input.defaultChecked,
+  );
 }
 
 function position(main, element) {

@@ -21,6 +21,7 @@ use crate::monitor::Monitor;
 use crate::response::{Id, Refusal, json};
 use paging::Paging;
 
+pub(crate) mod acknowledgements;
 mod changes;
 pub(crate) mod clusters;
 pub(crate) mod dead_letters;
@@ -45,6 +46,7 @@ fn routes() -> Vec<(&'static str, MethodRouter<Arc<Monitor>>)> {
             }),
         ),
         ("/api/v1/issues/{episode}", get(issue)),
+        ("/api/v1/issues/{episode}/ack", post(acknowledge).delete(unacknowledge)),
         (
             "/api/v1/clusters",
             get(async |State(monitor): Shared, uri: Uri| respond(clusters::list(&monitor, Paging::parse(&uri)?).await)),
@@ -132,6 +134,24 @@ async fn mute(State(monitor): Shared, body: Body) -> Result<Response, Refusal> {
 async fn issue(State(monitor): Shared, Id(episode): Id) -> Result<Response, Refusal> {
     let issue = issues::find(&monitor, &episode).await?;
     respond(issue.ok_or_else(|| unknown_issue(&episode)))
+}
+
+async fn acknowledge(State(monitor): Shared, Id(episode): Id, body: Body) -> Result<StatusCode, Refusal> {
+    let invalid = |error| acknowledgements::invalid(format!("the request is not a valid acknowledgement: {error}"));
+    let request = serde_json::from_slice(&read_body(body).await?).map_err(invalid)?;
+    acknowledgements::add(&monitor, &episode, request).await.map(|()| StatusCode::NO_CONTENT)
+}
+
+async fn unacknowledge(State(monitor): Shared, Id(episode): Id, uri: Uri) -> Result<StatusCode, Refusal> {
+    let mut author = "a client of the API".into();
+    for (name, value) in form_urlencoded::parse(uri.query().unwrap_or_default().as_bytes()) {
+        if name != "author" {
+            let reason = format!("unknown parameter {}; the only one is `author`", quoted(&name));
+            return Err(acknowledgements::invalid(reason));
+        }
+        author = value;
+    }
+    acknowledgements::take_back(&monitor, &episode, &author).await.map(|()| StatusCode::NO_CONTENT)
 }
 
 pub(crate) fn unknown_issue(episode: &str) -> Refusal {

@@ -6,7 +6,7 @@ use axum::response::{IntoResponse, Response};
 use tidegate_router::{Handle, Snapshot};
 use tokio::time::timeout;
 
-use self::families::{integrations, issues};
+use self::families::{integrations, issues, response_times};
 use self::text::{Kind, Text};
 use crate::health::TIMEOUT;
 use crate::response::Refusal;
@@ -29,6 +29,14 @@ fn describe(snapshot: &Snapshot) -> String {
     text.family("tidegate_build_info", Kind::Gauge, "The version of tidegate.");
     text.sample(&[("version", env!("CARGO_PKG_VERSION"))], 1);
     issues(&mut text, &snapshot.issues);
+    text.family(
+        "tidegate_issue_time_to_acknowledge_seconds",
+        Kind::Histogram,
+        "The time to the first acknowledgement.",
+    );
+    response_times(&mut text, &snapshot.times_to_acknowledge);
+    text.family("tidegate_issue_time_to_resolve_seconds", Kind::Histogram, "The time for which issues were open.");
+    response_times(&mut text, &snapshot.times_to_resolve);
     text.family("tidegate_source_up", Kind::Gauge, "Whether the source can be read.");
     for source in &snapshot.sources {
         text.sample(&[("source", &source.name)], u8::from(source.away.is_none()));

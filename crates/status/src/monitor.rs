@@ -111,6 +111,17 @@ impl Monitor {
         Ok(())
     }
 
+    /// Waits until an acknowledgement, or its end, is saved.
+    pub(crate) async fn acknowledge(&self, call: impl Future<Output = Result<(), RouterError>>) -> Result<(), Refusal> {
+        let result = timeout(TIMEOUT, call).await.map_err(|_| unconfirmed())?;
+        self.forget_snapshot().await;
+        result.map_err(|error| match error.kind() {
+            RouterErrorKind::NotFound => Refusal::new(StatusCode::NOT_FOUND, error.to_string()),
+            RouterErrorKind::InvalidAcknowledgement => Refusal::new(StatusCode::BAD_REQUEST, error.to_string()),
+            _ => unavailable(&error),
+        })
+    }
+
     pub(crate) async fn alerts(&self) -> Result<Vec<AlertStatus>, Refusal> {
         in_time(self.handle.alerts()).await
     }

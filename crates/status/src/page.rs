@@ -12,7 +12,7 @@ use axum::http::{HeaderValue, Method, StatusCode, Uri};
 use axum::middleware::{Next, from_fn_with_state, map_response};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
-use tidegate_event::Name;
+use tidegate_event::{EpisodeId, Name};
 use tidegate_router::Mute;
 
 use crate::api::paging::{Page, Paging};
@@ -23,6 +23,7 @@ use chart::Chart;
 use layout::Layout;
 use mutes::Muted;
 
+mod acknowledgements;
 mod chart;
 mod history;
 mod layout;
@@ -57,7 +58,8 @@ struct IssuesPage {
 struct IssuePage {
     layout: Layout,
     issue: issues::Issue,
-    history: Vec<history::Entry>,
+    reopened_as: Option<EpisodeId>,
+    history: Vec<history::Line>,
     chart: Option<Chart>,
     mutes: Vec<Mute>,
 }
@@ -107,6 +109,7 @@ pub(crate) fn service<S: Clone + Send + Sync + 'static>(monitor: Arc<Monitor>) -
     Router::new()
         .route("/", get(open_issues))
         .route("/issues/{episode}", get(issue))
+        .route("/issues/{episode}/ack", post(acknowledgements::submit).get(acknowledgements::show_issue))
         .route("/clusters", get(clusters))
         .route("/integrations", get(integrations))
         .route("/integrations/{name}/test", post(test).get(async || see("/integrations")))
@@ -193,11 +196,12 @@ async fn open_issues(State(monitor): Shared, uri: Uri) -> Html {
 
 async fn issue(State(monitor): Shared, Id(episode): Id) -> Html {
     let found = issues::find(&monitor, &episode).await?;
-    let issues::IssueHistory { issue, attempts, values } = found.ok_or_else(|| api::unknown_issue(&episode))?;
+    let issues::IssueHistory { issue, attempts, story, reopened_as, values } =
+        found.ok_or_else(|| api::unknown_issue(&episode))?;
     let chart = Chart::new(&issue.event, &values);
-    let history = history::entries(attempts);
+    let history = history::lines(story, attempts);
     let mutes = issues::active_mutes(&monitor).await?;
-    Ok(html(&IssuePage { layout: Layout::new(&monitor, "Issue"), issue, history, chart, mutes }))
+    Ok(html(&IssuePage { layout: Layout::new(&monitor, "Issue"), issue, reopened_as, history, chart, mutes }))
 }
 
 async fn clusters(State(monitor): Shared, uri: Uri) -> Html {

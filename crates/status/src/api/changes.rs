@@ -53,7 +53,7 @@ pub(crate) async fn stream(monitor: Arc<Monitor>, stop: Option<Stop>) -> Result<
 fn digest(snapshot: &Snapshot) -> u64 {
     let mut hasher = DefaultHasher::new();
     for issue in &snapshot.issues {
-        (issue.episode.as_uuid(), issue.sequence).hash(&mut hasher);
+        (issue.episode.as_uuid(), issue.sequence, issue.acknowledgement().map(|given| given.at)).hash(&mut hasher);
     }
     for source in &snapshot.sources {
         (source.away.is_some(), source.resting, source.ended).hash(&mut hasher);

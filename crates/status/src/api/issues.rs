@@ -1,7 +1,11 @@
+use std::slice;
+
 use chrono::{DateTime, Utc};
 use serde::Serialize;
 use tidegate_event::{EpisodeId, Event, Guide, IssueEvent, IssueState, Name, Origin, Severity, time};
-use tidegate_router::{About, Attempt, Holds, Integration, Mute, Records, RouterError};
+use tidegate_router::{
+    About, Attempt, Hold, Holds, Integration, Mute, Records, RouterError, Selection, StoryEntry, StoryKind,
+};
 
 use super::paging::{Page, Paging};
 use super::{deserialize_id, optional_time};
@@ -20,6 +24,7 @@ pub(crate) struct Issue {
 
 /// The reason for a hold without a mute.
 const HELD: &str = "another alert covers the same incident, or the problem has ended";
+const NOT_ESCALATED: &str = "it was resolved or acknowledged before its escalation";
 
 /// An issue with its history.
 #[derive(Debug, Serialize)]
@@ -28,6 +33,10 @@ pub(crate) struct IssueHistory {
     pub(crate) issue: Issue,
     /// The attempts of the last seven days, oldest first.
     pub(crate) attempts: Vec<IssueAttempt>,
+    /// Who was notified and who has responded, oldest first.
+    pub(crate) story: Vec<StoryEntry>,
+    /// The open episode of the same issue, if this one is closed.
+    pub(crate) reopened_as: Option<EpisodeId>,
     /// The values of the first reading in the last hour; none for a closed issue.
     pub(crate) values: Vec<Value>,
 }
@@ -44,6 +53,8 @@ pub(crate) struct IssueAttempt {
     pub(crate) summary: String,
     pub(crate) outcome: String,
     pub(crate) response: Option<String>,
+    #[serde(skip)]
+    pub(crate) purpose: Option<StoryKind>,
 }
 
 /// A measured value.
@@ -140,10 +151,19 @@ fn position(issue: &IssueEvent) -> String {
 pub(crate) async fn find(monitor: &Monitor, episode: &str) -> Result<Option<IssueHistory>, Refusal> {
     let Some(episode) = deserialize_id::<EpisodeId>(episode) else { return Ok(None) };
     let integrations = monitor.integrations().await?;
-    let holds = monitor.snapshot().await?.holds(monitor.now());
+    let snapshot = monitor.snapshot().await?;
+    let holds = snapshot.holds(monitor.now());
     let guide = monitor.handle.guide().cloned();
     let found = monitor.read(async move |records| {
         let Some(event) = records.issue(episode).await? else { return Ok(None) };
+        let open = snapshot.issues.iter().find(|open| open.key == event.key);
+        let reopened_as = open.map(|open| open.episode).filter(|open| event.is_closed() && *open != episode);
+        // The last event of a group may have an acknowledgement that has ended.
+        let event = match open.filter(|open| open.episode == episode && open.key.origin() == Origin::Group) {
+            Some(open) => event.with_acknowledgement(open.acknowledgement().cloned()),
+            None => event,
+        };
+        let story = records.stories(slice::from_ref(&event), holds.mutes()).await?.pop().unwrap_or_default();
         let (mut deliveries, mut attempts) = (Vec::new(), Vec::new());
         for integration in &integrations {
             let (delivery, made) = delivery(&records, integration, &holds, &event.clone().into()).await?;
@@ -151,12 +171,10 @@ pub(crate) async fn find(monitor: &Monitor, episode: &str) -> Result<Option<Issu
             attempts.extend(made.into_iter().filter_map(|attempt| IssueAttempt::new(integration.name(), attempt)));
         }
         attempts.sort_by_key(|attempt| attempt.at);
-        Ok(Some((Issue::new(event, deliveries, guide.as_ref()), attempts)))
+        let issue = Issue::new(event, deliveries, guide.as_ref());
+        Ok(Some(IssueHistory { issue, attempts, story, reopened_as, values: Vec::new() }))
     });
-    Ok(found.await?.map(|(issue, attempts)| {
-        let values = values(monitor, &issue.event);
-        IssueHistory { issue, attempts, values }
-    }))
+    Ok(found.await?.map(|found| IssueHistory { values: values(monitor, &found.issue.event), ..found }))
 }
 
 /// Returns the values of the first reading of an open issue in the last hour.
@@ -174,10 +192,10 @@ impl Issue {
 
 impl IssueAttempt {
     fn new(integration: &Name, attempt: Attempt) -> Option<Self> {
-        let Attempt { at, outcome, words, about, severity, summary, .. } = attempt;
+        let Attempt { at, outcome, words, about, severity, summary, purpose, .. } = attempt;
         let About::Issue { sequence, state, .. } = about else { return None };
         let integration = integration.clone();
-        Some(Self { integration, at, sequence, state, severity, summary, outcome, response: words })
+        Some(Self { integration, at, sequence, state, severity, summary, outcome, response: words, purpose })
     }
 }
 
@@ -222,11 +240,16 @@ async fn delivery(
             Event::Issue(issue) if issue.key.origin() != Origin::Group => Some(issue),
             _ => None,
         };
-        let is_grouped = issue.is_some_and(|issue| integration.select(issue).is_ok_and(|found| found.group.is_some()));
+        let selection = issue.and_then(|issue| integration.select(issue).ok());
+        let is_grouped = selection.as_ref().is_some_and(|selection| selection.group.is_some());
+        let is_too_short = issue.zip(selection).is_some_and(|(issue, selection)| has_ended_early(issue, &selection));
         let hold = issue.and_then(|issue| holds.reason(issue, integration.name()));
         match (integration.excludes(event), hold) {
             (Some(rule), _) if !is_grouped => (DeliveryState::Excluded, None, Some(rule.to_owned())),
             _ if records.is_in_digest(integration.name(), event).await? => (DeliveryState::Digest, None, None),
+            _ if is_too_short => (DeliveryState::Excluded, None, Some(NOT_ESCALATED.to_owned())),
+            (_, Some(hold @ Hold::Escalation(_))) => (DeliveryState::Waiting, None, Some(hold.to_string())),
+            (_, Some(hold @ Hold::Acknowledged)) => (DeliveryState::Excluded, None, Some(hold.to_string())),
             (_, Some(hold)) => (DeliveryState::Muted, None, Some(hold.to_string())),
             _ if is_grouped => (DeliveryState::Grouped, None, None),
             _ if records.is_held(integration.name(), event).await? => {
@@ -236,6 +259,12 @@ async fn delivery(
         }
     };
     Ok((Delivery { integration: integration.name().clone(), state, at, details }, attempts))
+}
+
+/// Returns whether a closed issue has ended, or was acknowledged, before the time of its escalation.
+fn has_ended_early(issue: &IssueEvent, selection: &Selection) -> bool {
+    let stopped_at = issue.acknowledgement().map_or(issue.at, |given| given.at);
+    issue.is_closed() && selection.escalates_at(issue).is_some_and(|due| stopped_at < due)
 }
 
 fn state(last: &Attempt, event: &Event) -> DeliveryState {

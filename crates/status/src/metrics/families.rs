@@ -1,9 +1,10 @@
 //! The metrics of issues and integrations.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
-use tidegate_event::{IssueEvent, Origin};
-use tidegate_router::{Calls, Health, IntegrationStatus};
+use tidegate_event::{IssueEvent, Origin, Severity};
+use tidegate_router::{Calls, Health, IntegrationStatus, ResponseTimes};
 
 use super::text::{Kind, Text};
 
@@ -62,19 +63,34 @@ pub(super) fn integrations(text: &mut Text, integrations: &[IntegrationStatus]) 
     }
     text.family("tidegate_integration_request_duration_seconds", Kind::Histogram, "The duration of these attempts.");
     for one in integrations {
-        durations(text, &one.name, &one.calls);
+        let buckets = Calls::LIMITS.into_iter().zip(one.calls.durations);
+        histogram(text, ("integration", &one.name), buckets, one.calls.count(), one.calls.total_duration);
     }
 }
 
-fn durations(text: &mut Text, integration: &str, calls: &Calls) {
-    let mut count = 0;
-    for (limit, calls) in Calls::LIMITS.iter().zip(calls.durations) {
-        count += calls;
-        text.part("_bucket", &[("integration", integration), ("le", &limit.as_secs_f64().to_string())], count);
+pub(super) fn response_times(text: &mut Text, times: &BTreeMap<Severity, ResponseTimes>) {
+    for (severity, times) in times {
+        let buckets = ResponseTimes::LIMITS.into_iter().zip(times.durations);
+        histogram(text, ("severity", severity.as_str()), buckets, times.count, times.total_duration);
     }
-    text.part("_bucket", &[("integration", integration), ("le", "+Inf")], calls.count());
-    text.part("_sum", &[("integration", integration)], calls.total_duration.as_secs_f64());
-    text.part("_count", &[("integration", integration)], calls.count());
+}
+
+/// Adds the samples of a histogram. Each bucket has its upper limit, and a count without those of the lower buckets.
+fn histogram(
+    text: &mut Text,
+    label: (&str, &str),
+    buckets: impl Iterator<Item = (Duration, u64)>,
+    count: u64,
+    sum: Duration,
+) {
+    let mut so_far = 0;
+    for (limit, in_bucket) in buckets {
+        so_far += in_bucket;
+        text.part("_bucket", &[label, ("le", &limit.as_secs_f64().to_string())], so_far);
+    }
+    text.part("_bucket", &[label, ("le", "+Inf")], count);
+    text.part("_sum", &[label], sum.as_secs_f64());
+    text.part("_count", &[label], count);
 }
 
 const STATES: [&str; 4] = ["working", "failing", "paused", "stopped"];

@@ -2,10 +2,31 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{DateTime, Utc};
 use tidegate_event::{IssueState, Name};
+use tidegate_router::{StoryEntry, StoryKind};
 
 use crate::api::issues::IssueAttempt;
 
-/// A line in the history of an issue: one or more attempts of an integration with the same result.
+/// A line in the history of an issue.
+pub(super) enum Line {
+    Story(StoryEntry),
+    Attempts(Entry),
+}
+
+/// Merges the story with the attempts, which have its deliveries in more detail.
+pub(super) fn lines(story: Vec<StoryEntry>, attempts: Vec<IssueAttempt>) -> Vec<Line> {
+    let mut attempts = entries(attempts).into_iter().peekable();
+    let mut lines = Vec::new();
+    for step in story.into_iter().filter(|step| !step.is_delivery()) {
+        while let Some(entry) = attempts.next_if(|entry| entry.at < step.at && step.kind != StoryKind::Opened) {
+            lines.push(Line::Attempts(entry));
+        }
+        lines.push(Line::Story(step));
+    }
+    lines.extend(attempts.map(Line::Attempts));
+    lines
+}
+
+/// One or more attempts of an integration with the same result.
 #[derive(Debug, PartialEq)]
 pub(super) struct Entry {
     pub(super) at: DateTime<Utc>,
@@ -22,7 +43,7 @@ pub(super) struct Entry {
 }
 
 /// Combines the attempts with the same result. They are in the order of their time.
-pub(super) fn entries(attempts: Vec<IssueAttempt>) -> Vec<Entry> {
+fn entries(attempts: Vec<IssueAttempt>) -> Vec<Entry> {
     let mut entries: Vec<Entry> = Vec::new();
     let mut last: BTreeMap<Name, usize> = BTreeMap::new();
     let mut summarized = BTreeSet::from([1]);
@@ -34,7 +55,9 @@ pub(super) fn entries(attempts: Vec<IssueAttempt>) -> Vec<Entry> {
         }
         let before = last.get(&attempt.integration).and_then(|index| entries.get_mut(*index));
         let is_same = |entry: &&mut Entry| {
-            (entry.sequence, &entry.result, &entry.response) == (attempt.sequence, &result, &attempt.response)
+            // Each reminder has a line of its own.
+            attempt.outcome != "accepted"
+                && (entry.sequence, &entry.result, &entry.response) == (attempt.sequence, &result, &attempt.response)
         };
         if let Some(entry) = before.filter(is_same) {
             entry.until = Some(attempt.at);
@@ -60,6 +83,8 @@ pub(super) fn entries(attempts: Vec<IssueAttempt>) -> Vec<Entry> {
 fn result(attempt: &IssueAttempt, is_informed: bool) -> String {
     let event = match attempt.state {
         IssueState::Closed => "end",
+        IssueState::Open if attempt.purpose == Some(StoryKind::Reminded) => "reminder",
+        IssueState::Open if attempt.purpose == Some(StoryKind::Escalated) => "escalation",
         IssueState::Open if is_informed => "update",
         IssueState::Open => "alert",
     };
@@ -87,6 +112,7 @@ mod tests {
             summary: format!("summary {sequence}"),
             outcome: outcome.to_owned(),
             response: None,
+            purpose: None,
         }
     }
 

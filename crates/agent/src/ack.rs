@@ -1,0 +1,133 @@
+//! `tidegate ack`: acknowledges open issues, or takes that back.
+
+use std::fmt::Write as _;
+
+use chrono::TimeDelta;
+use futures::future::join_all;
+use serde::{Deserialize, Serialize};
+use tidegate::base::{Clock, SystemClock};
+use tidegate::event::{Acknowledgement, IssueEvent, Origin, figure};
+use tidegate::router::Handle;
+use tidegate::sinks::console::escape;
+
+use crate::args::AckArgs;
+use crate::context::Context;
+use crate::explain;
+use crate::failure::{Failure, chain};
+use crate::mute::login_name;
+use crate::program::PROGRAM;
+use crate::query::{self, Tools};
+
+/// The most issues that the output lists.
+const LISTED: usize = 20;
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Request {
+    issue: String,
+    /// To take one back, only its author is used.
+    acknowledgement: Acknowledgement,
+    all: bool,
+    undo: bool,
+}
+
+pub(crate) async fn run(args: AckArgs, context: &Context) -> Result<String, Failure> {
+    let author = args.by.unwrap_or_else(login_name);
+    if author.trim().is_empty() {
+        return Err(Failure::Usage("your name is unknown; add --by NAME".to_owned()));
+    }
+    let now = SystemClock::new().now();
+    let mut acknowledgement = Acknowledgement::new(author.trim(), now).with_note(args.note.unwrap_or_default());
+    if let Some(duration) = args.duration {
+        let until = TimeDelta::from_std(duration).ok().and_then(|span| now.checked_add_signed(span));
+        let invalid = || Failure::Usage("--for is zero or too long; leave it out for no end".to_owned());
+        acknowledgement = acknowledgement.with_until(until.filter(|until| *until > now).ok_or_else(invalid)?);
+    }
+    let request = Request { issue: args.issue, acknowledgement, all: args.all, undo: args.undo };
+    query::run(&args.state, query::Request::Ack(request), context).await
+}
+
+pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, String> {
+    let Some(handle) = &tools.handle else {
+        return Err(format!("{PROGRAM} is not running; start it, then run this command again"));
+    };
+    let issues = select(open_issues(handle).await?, &request)?;
+    // Concurrent requests share their saves.
+    let results = join_all(issues.iter().map(|issue| apply(handle, issue, &request))).await;
+    let errors: Vec<String> = results.into_iter().filter_map(Result::err).collect();
+    if let Some(first) = errors.first() {
+        return Err(match issues.len() {
+            1 => first.clone(),
+            count => format!("{} of {count} issues were not changed: {first}", errors.len()),
+        });
+    }
+    // An earlier acknowledgement may have stayed in effect.
+    let after = open_issues(handle).await?;
+    Ok(list(&issues, |issue| {
+        let present = after.iter().find(|present| present.episode == issue.episode);
+        let state = match present.map(IssueEvent::acknowledgement) {
+            None => "Resolved".to_owned(),
+            Some(None) => "Not acknowledged".to_owned(),
+            Some(Some(given)) => describe(given),
+        };
+        format!("{}\n  {state}", escape(&issue.summary))
+    }))
+}
+
+async fn open_issues(handle: &Handle) -> Result<Vec<IssueEvent>, String> {
+    Ok(handle.snapshot().await.map_err(|error| chain(&error))?.issues)
+}
+
+async fn apply(handle: &Handle, issue: &IssueEvent, request: &Request) -> Result<(), String> {
+    let result = if request.undo {
+        handle.unacknowledge(issue.episode, &*request.acknowledgement.author).await
+    } else {
+        handle.acknowledge(issue.episode, request.acknowledgement.clone()).await
+    };
+    result.map_err(|error| chain(&error))
+}
+
+/// Returns the issues that a request names. Without `--all`, that must be one.
+fn select(mut issues: Vec<IssueEvent>, request: &Request) -> Result<Vec<IssueEvent>, String> {
+    let query = &*request.issue;
+    issues.retain(|issue| explain::matches(query, &issue.key.id(), issue.episode));
+    // The ID of a group has the labels of its members, but it may have other members too.
+    prefer(&mut issues, |issue| issue.key.origin() != Origin::Group);
+    if !request.all {
+        prefer(&mut issues, |issue| issue.key.id() == query);
+    }
+    if request.undo {
+        prefer(&mut issues, |issue| issue.acknowledgement().is_some());
+    }
+    match issues.len() {
+        0 => Err(format!(
+            "no open issue matches {query:?}; use its ID or a part of it, such as disk-usage or a node, or an episode"
+        )),
+        count if count > 1 && !request.all => {
+            let choices = list(&issues, |issue| format!("  {}  {}", issue.episode, escape(&issue.summary)));
+            Err(format!("{count} open issues match {query:?}; name one of these episodes, or add --all:\n{choices}"))
+        }
+        _ => Ok(issues),
+    }
+}
+
+/// Keeps only the preferred issues, if there are any.
+fn prefer(issues: &mut Vec<IssueEvent>, is_preferred: impl Fn(&IssueEvent) -> bool) {
+    if issues.iter().any(&is_preferred) {
+        issues.retain(is_preferred);
+    }
+}
+
+fn list(issues: &[IssueEvent], line: impl Fn(&IssueEvent) -> String) -> String {
+    let mut text: String = issues.iter().take(LISTED).map(|issue| line(issue) + "\n").collect();
+    if issues.len() > LISTED {
+        // Writing to a String cannot fail.
+        let _ = writeln!(text, "and {} more", issues.len() - LISTED);
+    }
+    text
+}
+
+/// Describes an acknowledgement for the terminal, with its end.
+pub(crate) fn describe(acknowledgement: &Acknowledgement) -> String {
+    let until = acknowledgement.until.map(|until| format!(" (until {})", figure::time(until)));
+    format!("{}{}", escape(&acknowledgement.to_string()), until.unwrap_or_default())
+}

@@ -1,0 +1,32 @@
+//! The arguments of `tidegate ack`.
+
+use std::time::Duration;
+
+use clap::builder::NonEmptyStringValueParser;
+use tidegate::base::parse_duration;
+
+use super::StateArgs;
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct AckArgs {
+    #[command(flatten)]
+    pub(crate) state: StateArgs,
+    /// The ID of the issue or a part of it, such as disk-usage or a node; or an episode as printed on the terminal
+    #[arg(value_name = "ISSUE", value_parser = NonEmptyStringValueParser::new())]
+    pub(crate) issue: String,
+    /// A note for your colleagues
+    #[arg(long, value_name = "TEXT")]
+    pub(crate) note: Option<String>,
+    /// End the acknowledgement after this time, such as 30m or 2h
+    #[arg(long = "for", value_name = "DURATION", value_parser = parse_duration)]
+    pub(crate) duration: Option<Duration>,
+    /// Your name [default: your login name]
+    #[arg(long, value_name = "NAME")]
+    pub(crate) by: Option<String>,
+    /// Apply to all open issues that match, if there are several
+    #[arg(long)]
+    pub(crate) all: bool,
+    /// Take the acknowledgement back
+    #[arg(long, conflicts_with_all = ["note", "duration"])]
+    pub(crate) undo: bool,
+}

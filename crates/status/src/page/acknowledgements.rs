@@ -1,0 +1,27 @@
+//! The form that acknowledges an issue, or takes that back.
+
+use axum::body::Body;
+use axum::extract::State;
+use axum::response::{IntoResponse, Redirect, Response};
+
+use super::{Html, Shared};
+use crate::api::acknowledgements::{self, Request};
+use crate::intake::read_body;
+use crate::response::Id;
+
+pub(super) async fn submit(State(monitor): Shared, Id(episode): Id, body: Body) -> Html {
+    let body = read_body(body).await?;
+    let field = |name: &str| form_urlencoded::parse(&body).find(|(key, _)| key == name).map(|(_, value)| value.into());
+    let request = Request { author: field("author").unwrap_or_default(), note: field("note"), duration: None };
+    if field("undo").is_some() {
+        acknowledgements::take_back(&monitor, &episode, &request.author).await?;
+    } else {
+        acknowledgements::add(&monitor, &episode, request).await?;
+    }
+    Ok(show_issue(Id(episode)).await)
+}
+
+pub(super) async fn show_issue(Id(episode): Id) -> Response {
+    let episode: String = form_urlencoded::byte_serialize(episode.as_bytes()).collect();
+    Redirect::to(&format!("/issues/{episode}")).into_response()
+}
