@@ -131,3 +131,29 @@ pub(crate) fn describe(acknowledgement: &Acknowledgement) -> String {
     let until = acknowledgement.until.map(|until| format!(" (until {})", figure::time(until)));
     format!("{}{}", escape(&acknowledgement.to_string()), until.unwrap_or_default())
 }
+
+#[cfg(test)]
+mod tests {
+    use tidegate::event::{EpisodeId, IssueKey, Resource, Severity};
+
+    use super::*;
+
+    #[test]
+    fn several_matches_need_all_unless_one_has_this_id() {
+        let now = chrono::DateTime::UNIX_EPOCH;
+        let issue = |node: &str, number| {
+            let key = IssueKey::new("disk-usage", Resource::new().with_node(node));
+            IssueEvent::new(key, EpisodeId::new(now, [number; 10]), Severity::Warning, node, now)
+        };
+        let issues = vec![issue("n1", 1), issue("n10", 2)];
+        let select = |query: &str, all| {
+            let acknowledgement = Acknowledgement::new("anna", now);
+            select(issues.clone(), &Request { issue: query.to_owned(), acknowledgement, all, undo: false })
+        };
+        let error = select("disk-usage", false).expect_err("two issues match");
+        assert!(error.contains(&format!("or add --all:\n  {}  n1\n", issues[0].episode)), "{error}");
+        assert_eq!(select("disk-usage", true).as_deref(), Ok(&issues[..]));
+        assert_eq!(select(&issues[0].key.id(), false).as_deref(), Ok(&issues[..1]));
+        assert_eq!(select(&issues[1].episode.to_string(), false).as_deref(), Ok(&issues[1..]));
+    }
+}

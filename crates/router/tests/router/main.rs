@@ -36,6 +36,7 @@ mod sources;
 mod stopping;
 mod store_failures;
 mod stores;
+mod stories;
 mod storm;
 mod window;
 mod world;

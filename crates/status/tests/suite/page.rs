@@ -1,6 +1,7 @@
 //! The status page and the JSON API.
 
 mod access;
+mod acknowledgements;
 mod changes;
 mod description;
 mod disconnected;

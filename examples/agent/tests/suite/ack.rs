@@ -1,0 +1,33 @@
+//! `tidegate ack`, and how `explain` and `status` show its effect.
+
+use crate::common::site::Site;
+use crate::common::{assert_contains, wait_until};
+
+const CONFIG: &str = "state_dir = \"state\"\n\n[[source]]\ntype = \"host\"\ninterval = \"100ms\"\n\n\
+     [detector.memory-usage]\nopen = { above = 0.000001 }\ncritical = 1.0\n\n\
+     [[integration]]\nname = \"pager\"\nsink = \"console\"\nescalate_after = \"1h\"\n";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn an_issue_is_acknowledged_by_its_kind_and_taken_back() {
+    let site = Site::new("");
+    site.write("tidegate.toml", CONFIG);
+    let agent = site.start();
+    agent.wait_until_started().await;
+    let explain = || site.run(&["explain", "memory-usage"]).stdout;
+    wait_until("an issue", || explain().contains("for pager: escalates at 2")).await;
+    assert_contains(&explain(), &["    pager, after 1 h without an acknowledgement\n"]);
+    assert_contains(&site.fail(&["ack", "nothing", "--by", "anna"]), &["no open issue matches \"nothing\""]);
+
+    let done = site.succeed(&["ack", "memory-usage", "--by", "anna", "--note", "On it.", "--for", "2h"]);
+    let line = "  Acknowledged by anna: On it. (until 2";
+    assert_contains(&done, &[line]);
+    assert_contains(&site.succeed(&["status"]), &[line]);
+    assert_contains(&explain(), &["for pager: does not escalate while it is acknowledged"]);
+    assert_contains(&site.succeed(&["ack", "memory-usage", "--by", "ben", "--undo"]), &["  Not acknowledged\n"]);
+    agent.stop().await;
+
+    let story =
+        ["  Acknowledged by anna until 2", "  Acknowledgement taken back by ben\n", "for pager: escalates at 2"];
+    assert_contains(&explain(), &story);
+    assert_contains(&site.fail(&["ack", "memory-usage", "--by", "anna"]), &["tidegate is not running"]);
+}
