@@ -6,9 +6,8 @@ use std::{fs, io};
 
 use chrono::TimeDelta;
 use serde::{Deserialize, Serialize};
-use tidegate::base::{Clock, SystemClock};
 use tidegate::event::{EpisodeId, Event, IssueEvent, Name, Origin, figure};
-use tidegate::router::{About, Attempt, History, Hold, Holds, Integration, StoryEntry};
+use tidegate::router::{About, Attempt, History, Holds, Integration, StoryEntry};
 use tidegate::sinks::console::escape;
 
 use crate::args::ExplainArgs;
@@ -174,7 +173,7 @@ async fn held(tools: &Tools, holds: &Holds, episode: &Episode<'_>, issue: &Issue
     for integration in &tools.integrations {
         let name = integration.name();
         let needs_estimate = tools.handle.is_none() && !episode.attempts.contains_key(name);
-        let hold = reason(name).or_else(|| escalation(integration, issue).filter(|_| needs_estimate));
+        let hold = reason(name).or_else(|| holds::escalation(integration, issue).filter(|_| needs_estimate));
         // Writing to a String cannot fail.
         if let Some(hold) = hold.filter(|hold| Some(*hold) != for_all) {
             let _ = writeln!(text, "  for {}: {}", escape(name), escape(&holds::describe(hold)));
@@ -185,18 +184,6 @@ async fn held(tools: &Tools, holds: &Holds, episode: &Episode<'_>, issue: &Issue
         }
     }
     Ok(text)
-}
-
-/// Returns the hold of `escalate_after` by the configuration, for a stopped agent.
-fn escalation(integration: &Integration, issue: &IssueEvent) -> Option<Hold<'static>> {
-    if issue.is_closed() || issue.key.origin() == Origin::Group {
-        return None;
-    }
-    let due = integration.select(issue).ok()?.escalates_at(issue)?;
-    match issue.acknowledgement() {
-        Some(_) => Some(Hold::Acknowledged),
-        None => (due > SystemClock::new().now()).then_some(Hold::Escalation(due)),
-    }
 }
 
 /// Lists the integrations that would receive `event` if it were new, and the rule that excludes each other one. Without a

@@ -1,7 +1,8 @@
 //! The mutes and inhibitions that delay issues, for `explain` and `route`.
 
 use tidegate::base::{Clock, SystemClock};
-use tidegate::router::{Hold, Holds, Inhibitions, Mute, MuteWindow};
+use tidegate::event::{IssueEvent, Origin};
+use tidegate::router::{Hold, Holds, Inhibitions, Integration, Mute, MuteWindow};
 
 use crate::failure::chain;
 use crate::query::Tools;
@@ -23,6 +24,18 @@ pub(crate) fn of_stopped_agent(mut mutes: Vec<Mute>, windows: &[MuteWindow]) -> 
     mutes.retain(|mute| mute.is_active(now));
     mutes.sort_by_key(|mute| mute.end);
     Holds::new(mutes, Inhibitions::default())
+}
+
+/// Returns the hold of `escalate_after` by the configuration, for an issue that no running router has.
+pub(crate) fn escalation(integration: &Integration, issue: &IssueEvent) -> Option<Hold<'static>> {
+    if issue.is_closed() || issue.key.origin() == Origin::Group {
+        return None;
+    }
+    let due = integration.select(issue).ok()?.escalates_at(issue)?;
+    match issue.acknowledgement() {
+        Some(_) => Some(Hold::Acknowledged),
+        None => (due > SystemClock::new().now()).then_some(Hold::Escalation(due)),
+    }
 }
 
 /// Describes a hold, with the ID that ends a mute.

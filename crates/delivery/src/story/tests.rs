@@ -14,8 +14,8 @@ fn mute(kind: &str, author: &str, start: i64, end: i64) -> Mute {
     Mute::new(author, MuteMatcher::new().with_kind(kind), minute(start), minute(end)).with_author(author)
 }
 
-async fn lines(state: &MemoryState, issue: IssueEvent) -> Vec<String> {
-    let stories = Records::new(state.clone()).stories(&[issue], &[]).await.expect("memory does not fail");
+async fn lines(state: MemoryState, issue: IssueEvent) -> Vec<String> {
+    let stories = Records::new(state).stories(&[issue], &[]).await.expect("memory does not fail");
     stories[0].iter().map(|entry| format!("{} {entry}", (entry.at - minute(0)).num_minutes())).collect()
 }
 
@@ -50,7 +50,7 @@ async fn a_story_has_the_responses_and_the_mutes_of_its_episode() {
         "20 Muted by late",
         "30 The issue was resolved.",
     ];
-    assert_eq!(lines(&state, issue).await, expected);
+    assert_eq!(lines(state, issue).await, expected);
 }
 
 #[tokio::test]
