@@ -33,6 +33,9 @@ impl Received {
 }
 
 impl Fingerprint {
+    /// The state after a failed request that may have changed the acknowledgement. It differs from every other state.
+    pub(crate) const UNKNOWN: Self = Self(0);
+
     pub(crate) fn of(acknowledgement: &Acknowledgement) -> Self {
         let start = acknowledgement.at.timestamp_millis();
         let end = acknowledgement.until.map_or(0, |until| until.timestamp_millis());

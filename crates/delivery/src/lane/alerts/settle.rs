@@ -105,6 +105,14 @@ impl AlertLane {
                 {
                     *severity = Severity::Info;
                 }
+                // A pager may be acknowledged now, so it needs an event even if the acknowledgement ends before the retry.
+                if let Event::Issue(issue) = &*delivery.event
+                    && self.profile.keeps() == Keeps::Alerts
+                    && (error.kind().may_have_applied() || error.receipt().is_some())
+                    && episode.delivered.acknowledgement != issue.acknowledgement().map(Fingerprint::of)
+                {
+                    episode.delivered.acknowledgement = Some(Fingerprint::UNKNOWN);
+                }
                 episode.pending.get_or_insert(waiting);
             }
             Outcome::Untouched => {
