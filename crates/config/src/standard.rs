@@ -33,7 +33,7 @@ impl Registry {
         #[cfg(feature = "sink-otlp")]
         let registry = registry.with_registration(tidegate_sink_otlp::registration());
         #[cfg(feature = "sink-pagerduty")]
-        let registry = registry.with_registration(tidegate_sink_pagerduty::registration());
+        let registry = registry.with_registration(tidegate_sink_pagerduty::registration_with_listener());
         #[cfg(feature = "sink-slack")]
         let registry = registry.with_registration(tidegate_sink_slack::registration());
         #[cfg(feature = "sink-teams")]

@@ -6,5 +6,6 @@ pub mod chat;
 pub mod delivery;
 pub mod golden;
 pub mod process;
+pub mod quick;
 pub mod recorded;
 pub mod simulation;

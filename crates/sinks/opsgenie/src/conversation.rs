@@ -4,10 +4,11 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use bytes::Bytes;
+use chrono::{DateTime, Utc};
 use http::{Method, Request, Response};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use tidegate_event::{Event, IssueEvent, Severity};
+use tidegate_event::{Acknowledgement, Event, IssueEvent, Severity};
 use tidegate_http::{Call, Step};
 use tidegate_sink::{Delivery, FieldValues, Outcome, Reason, Receipt, SinkError, SinkErrorKind};
 
@@ -34,11 +35,24 @@ struct AlertReceipt {
     /// The last attempt failed while it closed or created the alert, so the alert may not be open.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     unconfirmed: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    acknowledged: Option<Acknowledged>,
+}
+
+/// The state of an alert that the sink has acknowledged.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Acknowledged {
+    /// The request may have been applied.
+    Possibly,
+    /// The acknowledgement of this time was applied.
+    At(#[serde(with = "tidegate_event::time")] DateTime<Utc>),
 }
 
 /// The settings of the sink.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Context<'a> {
+    pub(crate) destination: &'a str,
     pub(crate) endpoint: &'a str,
     pub(crate) classifier: Classifier<'a>,
     /// The wait before each round of status requests.
@@ -53,6 +67,7 @@ enum Change {
     Description,
     Priority,
     Note,
+    Acknowledge,
     Close,
 }
 
@@ -67,6 +82,7 @@ impl Change {
             Self::Description => "description",
             Self::Priority => "priority",
             Self::Note => "note",
+            Self::Acknowledge => "acknowledgement",
             Self::Close => "close",
         }
     }
@@ -115,6 +131,10 @@ pub(crate) struct Conversation<'a> {
     queued: Vec<(Change, String)>,
     results: Results,
     created: bool,
+    /// The acknowledgement to pass on. One that came from this service is left out.
+    acknowledgement: Option<&'a Acknowledgement>,
+    /// The state of the open alert, after the requests so far.
+    acknowledged: Option<Acknowledged>,
 }
 
 impl<'a> Conversation<'a> {
@@ -126,10 +146,15 @@ impl<'a> Conversation<'a> {
         let prior = receipt.filter(|receipt| receipt.alias == alias);
         let exists = prior.as_ref().is_some_and(|prior| !prior.unconfirmed);
         let is_jsm = context.classifier.flavor == Flavor::Jsm;
+        let acknowledged = prior.as_ref().and_then(|prior| prior.acknowledged);
+        let is_foreign = |given: &&Acknowledgement| given.origin.as_deref() != Some(context.destination);
+        let acknowledgement = issue.acknowledgement().filter(|_| !issue.is_closed()).filter(is_foreign);
+        let pages_again = delivery.raises_severity() || (acknowledged.is_some() && issue.acknowledgement().is_none());
         let (next, remaining): (_, &[Change]) = match (exists, delivery.maybe_applied) {
             _ if issue.is_closed() => (Next::Change(Change::Close), &[]),
-            // An acknowledged alert notifies nobody again, so a higher severity opens a new one.
-            _ if prior.is_some() && delivery.raises_severity() => (Next::Change(Change::Close), &[]),
+            // An acknowledged alert notifies nobody again, so a new one replaces it. Jira Service Management has no
+            // request that takes an acknowledgement back.
+            _ if prior.is_some() && pages_again => (Next::Change(Change::Close), &[]),
             (true, _) if is_jsm => (Next::Change(Change::Note), &[]),
             (true, _) => (Next::Change(UPDATE[0]), &UPDATE[1..]),
             (false, true) if !is_jsm => (Next::Lookup(0), &[]),
@@ -151,6 +176,8 @@ impl<'a> Conversation<'a> {
             queued: Vec::new(),
             results: Results::default(),
             created: false,
+            acknowledgement,
+            acknowledged,
         })
     }
 
@@ -188,6 +215,9 @@ impl<'a> Conversation<'a> {
 
     fn handle_change(&mut self, change: Change, response: &Response<Bytes>) -> Result<Option<Outcome>, SinkError> {
         self.created |= change == Change::Create;
+        if change == Change::Acknowledge {
+            self.acknowledged = self.acknowledgement.map(|given| Acknowledged::At(given.at));
+        }
         let classifier = self.context.classifier;
         match classifier.change(response) {
             ChangeResponse::Queued(Some(id)) => self.queued.push((change, id)),
@@ -297,11 +327,13 @@ impl<'a> Conversation<'a> {
                 self.remaining.extend(update);
             }
             self.results = Results::default();
+            self.acknowledged = None;
             self.next = Next::Change(Change::Create);
             return None;
         }
-        // An alert that cannot be closed at least shows the new severity.
+        // An alert that cannot be closed at least shows the new severity. If it stays acknowledged, the event is rejected.
         if !self.issue.is_closed()
+            && self.acknowledged.is_none()
             && self.results.rejected.extract_if(.., |(change, _)| *change == Change::Close).count() > 0
         {
             self.remaining.extend(update);
@@ -312,14 +344,22 @@ impl<'a> Conversation<'a> {
         if self.send_next_change() {
             return None;
         }
-        let receipt =
-            AlertReceipt { alias: self.alias.clone(), severity: Some(self.issue.severity), unconfirmed: false };
-        let mut receipt = Receipt::new(&receipt).ok();
+        // The acknowledgement comes last: it would find no alert if it overtook the creation.
+        if self.acknowledgement.is_some_and(|given| self.acknowledged != Some(Acknowledged::At(given.at))) {
+            self.next = Next::Change(Change::Acknowledge);
+            return None;
+        }
+        let mut receipt = Receipt::new(&self.receipt()).ok();
         if self.omits_responders {
             receipt =
                 receipt.map(|receipt| receipt.with_note("created without `responders`: the service rejected them"));
         }
         Some(Outcome::Accepted(receipt))
+    }
+
+    fn receipt(&self) -> AlertReceipt {
+        let severity = Some(self.issue.severity);
+        AlertReceipt { alias: self.alias.clone(), severity, unconfirmed: false, acknowledged: self.acknowledged }
     }
 
     fn creation(&self) -> Value {
@@ -331,15 +371,34 @@ impl<'a> Conversation<'a> {
         body
     }
 
+    fn closing(&self) -> Value {
+        if self.issue.is_closed() {
+            return payload::close(self.issue);
+        }
+        let previous = self.prior.as_ref().and_then(|prior| prior.severity);
+        if previous.is_some_and(|previous| previous < self.issue.severity) {
+            return payload::replace(&format!("The severity has risen to {}.", self.issue.severity));
+        }
+        payload::replace("The acknowledgement has ended.")
+    }
+
     /// Returns the receipt for the next attempt, in case this one fails. Once the new alert is requested, a retry must not
     /// close it again.
     fn progress(&self) -> Option<Receipt> {
-        let severity = match self.next {
-            Next::Change(Change::Create) => Some(self.issue.severity),
-            Next::Change(Change::Close) => self.prior.as_ref()?.severity,
+        let receipt = match self.next {
+            Next::Change(Change::Create) => AlertReceipt { unconfirmed: true, ..self.receipt() },
+            Next::Change(Change::Close) => AlertReceipt {
+                severity: self.prior.as_ref()?.severity,
+                unconfirmed: true,
+                acknowledged: self.acknowledged.and(Some(Acknowledged::Possibly)),
+                ..self.receipt()
+            },
+            Next::Change(Change::Acknowledge) => {
+                AlertReceipt { acknowledged: Some(Acknowledged::Possibly), ..self.receipt() }
+            }
             _ => return None,
         };
-        Receipt::new(&AlertReceipt { alias: self.alias.clone(), severity, unconfirmed: true }).ok()
+        Receipt::new(&receipt).ok()
     }
 
     /// Returns the reason if any change was rejected.
@@ -396,7 +455,10 @@ impl<'a> Conversation<'a> {
                 (Method::PUT, alert("/priority"), Some(json!({ "priority": fields::priority(issue, self.fields) })))
             }
             Next::Change(Change::Note) => (Method::POST, alert("/notes"), Some(payload::note(issue, self.fields))),
-            Next::Change(Change::Close) => (Method::POST, alert("/close"), Some(payload::close(issue))),
+            Next::Change(Change::Acknowledge) => {
+                (Method::POST, alert("/acknowledge"), self.acknowledgement.map(payload::acknowledge))
+            }
+            Next::Change(Change::Close) => (Method::POST, alert("/close"), Some(self.closing())),
         };
         let call = Call::new(method, self.context.endpoint, &path);
         let call = call.with_authorization("GenieKey", self.context.classifier.key).with_progress(self.progress());

@@ -35,7 +35,7 @@ impl Opsgenie {
             Flavor::Opsgenie => &self.polls[..],
             Flavor::Jsm => &self.polls[..self.polls.len().min(QUICK_POLLS)],
         };
-        Context { endpoint: &self.endpoint, classifier, polls }
+        Context { destination: self.profile.destination(), endpoint: &self.endpoint, classifier, polls }
     }
 }
 

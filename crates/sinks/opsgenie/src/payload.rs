@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value, json};
 use tidegate_event::text::{self, cut, line};
-use tidegate_event::{IssueEvent, Reading, Severity, figure};
+use tidegate_event::{Acknowledgement, IssueEvent, Reading, Severity, figure};
 use tidegate_sink::FieldValues;
 
 use crate::fields;
@@ -13,12 +13,14 @@ const SOURCE: &str = "tidegate";
 // The service's limits, in characters. UTF-16 units are never fewer, however the service counts.
 const MESSAGE: usize = 130;
 const ENTITY: usize = 512;
+const USER: usize = 100;
 const TAG: usize = 50;
 const MAX_TAGS: usize = 20;
 // A description is limited to 15,000 and a note to 25,000. The sum of these parts is lower.
 const CAUSE: usize = 7_000;
 const REMEDY: usize = 3_500;
 const MEASUREMENTS: usize = 2_500;
+const ACKNOWLEDGEMENT: usize = 1_200;
 const RESOURCE: usize = 600;
 const NAME: usize = 150;
 /// All details together are limited to 8,000, including their keys.
@@ -56,8 +58,11 @@ pub(crate) fn description(issue: &IssueEvent) -> String {
     let command = issue.guide_command().map(|command| format!("Guide: run `{command}`"));
     let links = issue.links().into_iter().map(|link| format!("{}: {}", link.title, link.url));
     let links = command.into_iter().chain(links).collect::<Vec<_>>().join("\n");
+    let acknowledgement = issue.acknowledgement().map(acknowledged_by).unwrap_or_default();
+    let cause = cut(&issue.cause, CAUSE.saturating_sub(links.len() + acknowledgement.len()));
     paragraphs([
-        cut(&issue.cause, CAUSE - links.len()),
+        acknowledgement,
+        cause,
         if issue.stale { IssueEvent::STALE_NOTE.to_owned() } else { String::new() },
         titled("What to do: ", cut(&issue.remedy, REMEDY)),
         links,
@@ -73,12 +78,22 @@ pub(crate) fn note(issue: &IssueEvent, fields: &FieldValues) -> Value {
     json!({ "source": SOURCE, "note": paragraphs([headline, description(issue)]) })
 }
 
-/// Returns the body that closes an alert: because the issue is over, or because its severity has risen.
+/// Returns the body that acknowledges an alert.
+pub(crate) fn acknowledge(acknowledgement: &Acknowledgement) -> Value {
+    json!({ "source": SOURCE, "user": line(&acknowledgement.author, USER), "note": acknowledged_by(acknowledgement) })
+}
+
+fn acknowledged_by(acknowledgement: &Acknowledgement) -> String {
+    line(&acknowledgement.to_string(), ACKNOWLEDGEMENT)
+}
+
+/// Returns the body that closes an alert before a new one is created. `reason` is a sentence.
+pub(crate) fn replace(reason: &str) -> Value {
+    json!({ "source": SOURCE, "note": format!("{reason} A new alert replaces this one.") })
+}
+
+/// Returns the body that closes the alert of a resolved issue.
 pub(crate) fn close(issue: &IssueEvent) -> Value {
-    if !issue.is_closed() {
-        let note = format!("The severity has risen to {}. A new alert replaces this one.", issue.severity);
-        return json!({ "source": SOURCE, "note": note });
-    }
     let note = paragraphs([
         cut(&issue.cause, CAUSE),
         format!("Closed after {}. Opened {}.", figure::span(issue.at - issue.opened_at), figure::time(issue.opened_at)),

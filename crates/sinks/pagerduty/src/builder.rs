@@ -4,6 +4,7 @@ use tidegate_base::Secret;
 use tidegate_base::setting::SettingError;
 use tidegate_http::{HasBuilder, HttpSink, HttpTransport};
 
+use crate::config::RestConfig;
 use crate::{Link, PagerDuty, PagerDutyConfig, Region};
 
 /// A PagerDuty sink with a network connection.
@@ -16,6 +17,7 @@ pub type PagerDutySink = HttpSink<PagerDuty, HttpTransport>;
 #[derive(Debug)]
 pub struct PagerDutyBuilder<T = PagerDuty> {
     config: PagerDutyConfig,
+    rest: RestConfig,
     finish: fn(Self) -> Result<T, SettingError>,
 }
 
@@ -29,7 +31,7 @@ impl HasBuilder for PagerDuty {
 
 impl<T> Clone for PagerDutyBuilder<T> {
     fn clone(&self) -> Self {
-        Self { config: self.config.clone(), finish: self.finish }
+        Self { config: self.config.clone(), rest: self.rest.clone(), finish: self.finish }
     }
 }
 
@@ -41,7 +43,7 @@ impl PagerDutyBuilder {
 
 impl<T> PagerDutyBuilder<T> {
     fn new(finish: fn(Self) -> Result<T, SettingError>) -> Self {
-        Self { config: PagerDutyConfig::default(), finish }
+        Self { config: PagerDutyConfig::default(), rest: RestConfig::default(), finish }
     }
 
     /// Replaces all settings that a [`PagerDutyConfig`] has.
@@ -69,6 +71,18 @@ impl<T> PagerDutyBuilder<T> {
         self
     }
 
+    /// Sets a read-only key of the REST API. The sink then reports acknowledgements in PagerDuty to the router.
+    pub fn with_api_key(mut self, key: Secret) -> Self {
+        self.rest.key = Some(key);
+        self
+    }
+
+    /// Sets the base URL of the REST API, of a proxy or a mock. Default: that of the region.
+    pub fn with_api_endpoint(mut self, endpoint: impl Into<String>) -> Self {
+        self.rest.endpoint = Some(endpoint.into());
+        self
+    }
+
     /// Adds a link to each alert.
     pub fn with_link(mut self, link: Link) -> Self {
         self.config.links.push(link);
@@ -87,19 +101,19 @@ impl<T> PagerDutyBuilder<T> {
         self
     }
 
-    /// Allows plain HTTP to other machines. Anyone on the network path can then read the routing key.
+    /// Allows plain HTTP to other machines. Anyone on the network path can then read the keys.
     pub fn with_http_allowed(mut self) -> Self {
         self.config.allow_http = true;
         self
     }
 
-    /// Builds the dialect only, for a custom transport.
+    /// Builds the dialect only, for a custom transport. It does not poll for acknowledgements.
     ///
     /// # Errors
     /// If a link is invalid, or there are more than 20.
     pub fn build_dialect(self) -> Result<PagerDuty, SettingError> {
         self.config.check()?;
-        self.config.dialect()
+        self.config.dialect(self.rest)
     }
 
     /// Builds the sink.
@@ -113,6 +127,6 @@ impl<T> PagerDutyBuilder<T> {
 
     pub(crate) fn sink(self) -> Result<PagerDutySink, SettingError> {
         self.config.check()?;
-        self.config.sink()
+        self.config.sink(self.rest)
     }
 }

@@ -1,3 +1,4 @@
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde::Deserialize;
@@ -8,6 +9,8 @@ use tidegate_http::{HttpSink, HttpTransport};
 use tidegate_sink::{Keeps, Profile, Rate};
 
 use crate::link::MAX_LINKS;
+use crate::poller::Poller;
+use crate::rest::{self, RestApi};
 use crate::{Link, PagerDuty, PagerDutySink, Region};
 
 /// PagerDuty notifies nobody of a changed alert unless its severity rises, and a higher severity is sent at once.
@@ -41,6 +44,24 @@ pub struct PagerDutyConfig {
     pub update_interval: Option<Duration>,
 }
 
+/// The settings of the REST API.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct RestConfig {
+    pub(crate) key: Option<Secret>,
+    pub(crate) endpoint: Option<String>,
+}
+
+impl RestConfig {
+    fn build(self, region: Region) -> Result<Option<RestApi>, SettingError> {
+        if self.key.is_none() && self.endpoint.is_some() {
+            let message = "`api_endpoint` has no effect without `api_key`; set `api_key` to a read-only REST API key";
+            return Err(SettingError::new(SettingErrorKind::Missing, "api_key", message));
+        }
+        let endpoint = self.endpoint.unwrap_or_else(|| region.api_endpoint().to_owned());
+        Ok(self.key.map(|key| RestApi { endpoint, key }))
+    }
+}
+
 impl PagerDutyConfig {
     /// Checks the required settings.
     pub(crate) fn check(&self) -> Result<(), SettingError> {
@@ -58,7 +79,7 @@ impl PagerDutyConfig {
         PagerDutySink::builder().with_config(self).build()
     }
 
-    pub(crate) fn dialect(self) -> Result<PagerDuty, SettingError> {
+    pub(crate) fn dialect(self, rest: RestConfig) -> Result<PagerDuty, SettingError> {
         self.links.iter().try_for_each(Link::check)?;
         if self.links.len() > MAX_LINKS {
             let message = format!("`links` has {} links; an alert can have {MAX_LINKS}", self.links.len());
@@ -74,17 +95,25 @@ impl PagerDutyConfig {
             .with_keeps(Keeps::Alerts);
         let endpoint = self.endpoint.unwrap_or_else(|| region.endpoint().to_owned());
         let routing_key = self.routing_key.ok_or_else(missing_routing_key)?;
-        Ok(PagerDuty::new(profile, endpoint, routing_key, self.links))
+        Ok(PagerDuty::new(profile, endpoint, routing_key, self.links, rest.build(region)?))
     }
 
-    pub(crate) fn sink(self) -> Result<PagerDutySink, SettingError> {
+    pub(crate) fn sink(self, rest: RestConfig) -> Result<PagerDutySink, SettingError> {
         let timeout = self.timeout.unwrap_or(TIMEOUT);
         let transport = HttpTransport::builder().build_for_sink(timeout, self.allow_http)?;
         if let Some(endpoint) = &self.endpoint {
             let checked = transport.check_endpoint(endpoint, crate::dialect::PATH);
             checked.map_err(|error| error.for_address("endpoint"))?;
         }
-        Ok(HttpSink::new(self.dialect()?, transport))
+        if let Some(endpoint) = &rest.endpoint {
+            let checked = transport.check_endpoint(endpoint, rest::INCIDENTS);
+            checked.map_err(|error| error.for_address("api_endpoint"))?;
+        }
+        let mut dialect = self.dialect(rest)?;
+        if let Some(poller) = Poller::new(&dialect, transport.limited_to(timeout, rest::LARGEST_PAGE)) {
+            dialect.listener = Some(Arc::new(poller));
+        }
+        Ok(HttpSink::new(dialect, transport))
     }
 }
 
@@ -139,6 +168,20 @@ mod tests {
         for links in [vec![Link::new("https://a.example"); 21], vec![Link::new("wiki")]] {
             assert_eq!(error(PagerDutyConfig { links, ..config() }), (SettingErrorKind::Invalid, "links"));
         }
+    }
+
+    #[test]
+    fn the_rest_api_needs_a_key_and_follows_the_region() {
+        let builder = || PagerDutySink::builder().with_config(config());
+        let with_key = || builder().with_api_key(Secret::literal("s3cret"));
+        assert!(builder().build().expect("a sink").listener().is_none());
+        let sink = with_key().with_region(Region::Eu).build().expect("a sink");
+        assert!(sink.listener().is_some());
+        assert_eq!(sink.dialect().rest.as_ref().expect("an API").endpoint, "https://api.eu.pagerduty.com");
+        let error = builder().with_api_endpoint("https://a.example").build().expect_err("no key");
+        assert_eq!(error.key(), "api_key");
+        let error = with_key().with_api_endpoint("http://a.example").build().expect_err("plain HTTP");
+        assert_eq!(error.key(), "api_endpoint");
     }
 
     #[test]

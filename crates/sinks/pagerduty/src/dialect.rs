@@ -1,50 +1,53 @@
 use std::fmt;
-use std::time::Duration;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use http::Response;
-use serde::Serialize;
 use serde_json::{Map, Value};
 use tidegate_base::{Revealed, Secret};
-use tidegate_event::{Event, Severity};
+use tidegate_event::Event;
 use tidegate_http::{Call, Dialect, ProbeStep, Step, reveal};
-use tidegate_sink::{Delivery, FieldValues, Outcome, Probe, Profile, Reason, Receipt, SinkError, SinkErrorKind};
+use tidegate_sink::{Delivery, FieldValues, Listener, Outcome, Probe, Profile, Reason, SinkError, SinkErrorKind};
 
-use crate::payload::{Detail, body, probe_body, resolve};
+use crate::Link;
+use crate::conversation::Conversation;
+use crate::payload::probe_body;
+use crate::poller::Silenced;
 use crate::response::{Reply, interpret};
-use crate::{Link, fields};
+use crate::rest::RestApi;
 
 /// The path of events, below the endpoint.
 pub(crate) const PATH: &str = "/v2/enqueue";
-/// The wait between the end of an incident and a new one with the same key, so that PagerDuty does not mix them up.
-const PAUSE: Duration = Duration::from_secs(3);
-
-/// The receipt of a delivery.
-#[derive(Serialize)]
-struct Alert {
-    severity: Severity,
-}
 
 /// PagerDuty's protocol, for an [`HttpSink`](tidegate_http::HttpSink). See the [crate](crate).
 #[derive(Clone)]
 pub struct PagerDuty {
     profile: Profile,
     endpoint: String,
-    routing_key: Secret,
-    links: Vec<Link>,
+    pub(crate) routing_key: Secret,
+    pub(crate) links: Vec<Link>,
+    pub(crate) rest: Option<RestApi>,
+    pub(crate) silenced: Silenced,
+    pub(crate) listener: Option<Arc<dyn Listener>>,
 }
 
 impl PagerDuty {
-    pub(crate) fn new(profile: Profile, endpoint: String, routing_key: Secret, links: Vec<Link>) -> Self {
-        Self { profile, endpoint, routing_key, links }
+    pub(crate) fn new(
+        profile: Profile,
+        endpoint: String,
+        routing_key: Secret,
+        links: Vec<Link>,
+        rest: Option<RestApi>,
+    ) -> Self {
+        Self { profile, endpoint, routing_key, links, rest, silenced: Silenced::default(), listener: None }
     }
 
-    fn key(&self) -> Result<Revealed, SinkError> {
+    pub(crate) fn key(&self) -> Result<Revealed, SinkError> {
         reveal(&self.routing_key, "PagerDuty's `routing_key`")
     }
 
-    fn call(&self, mut body: Map<String, Value>, key: &str) -> Call {
+    pub(crate) fn call(&self, mut body: Map<String, Value>, key: &str) -> Call {
         body.insert("routing_key".to_owned(), key.into());
         Call::post(&self.endpoint, PATH).with_json(&body)
     }
@@ -69,37 +72,11 @@ impl Dialect for PagerDuty {
         let Event::Issue(issue) = &*delivery.event else {
             return Ok(Step::Done(Outcome::Rejected(Reason::new("the PagerDuty sink supports issues only"))));
         };
-        let key = self.key()?;
-        let receipt = Receipt::new(&Alert { severity: issue.severity }).ok();
-        let mut after = Duration::ZERO;
-        let mut responses = responses;
-        // An acknowledged incident notifies nobody again, so a higher severity opens a new one.
-        if delivery.raises_severity() {
-            let [resolved, rest @ ..] = responses else {
-                return Ok(Step::send(self.call(resolve(issue), &key).build()?));
-            };
-            if let Reply::Failed(error) = interpret(resolved, &key, now) {
-                return Err(error);
-            }
-            after = PAUSE;
-            responses = rest;
+        let conversation = Conversation::new(self, delivery, issue, fields, responses, now)?;
+        match conversation.run() {
+            Ok(receipt) => Ok(Step::Done(Outcome::Accepted(receipt))),
+            Err(stop) => stop.into_step(),
         }
-        let detail = match responses {
-            [] => Detail::Full,
-            [.., last] => match interpret(last, &key, now) {
-                Reply::Accepted => return Ok(Step::Done(Outcome::Accepted(receipt))),
-                Reply::Failed(error) => return Err(error),
-                Reply::TooLarge(_) if responses.len() == 1 => Detail::Minimal,
-                Reply::TooLarge(reason) | Reply::Rejected(reason) => return Ok(Step::Done(Outcome::Rejected(reason))),
-            },
-        };
-        // If the response is lost, the incident may exist. The retry must only trigger, unless the severity rises again.
-        let opens_incident = delivery.prior.is_none() || delivery.raises_severity();
-        let mut body = body(issue, &self.links, detail);
-        fields::apply(&mut body, fields, detail);
-        let call = self.call(body, &key);
-        let request = call.with_progress(receipt.filter(|_| opens_incident)).build()?;
-        Ok(Step::Send { after, request })
     }
 
     /// Resolves an alert that does not exist. PagerDuty ignores it if the routing key is valid.
@@ -119,6 +96,10 @@ impl Dialect for PagerDuty {
                 Err(SinkError::new(SinkErrorKind::Misconfigured, reason.to_string()))
             }
         }
+    }
+
+    fn listener(&self) -> Option<Arc<dyn Listener>> {
+        self.listener.clone()
     }
 }
 

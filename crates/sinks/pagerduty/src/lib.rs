@@ -23,6 +23,8 @@
 //! | opened | a `trigger` with the issue's [id](tidegate_event::IssueKey::id) as `dedup_key` |
 //! | updated | another `trigger`, which replaces the data of the open alert |
 //! | more severe | a `resolve` and a `trigger`, because an acknowledged incident notifies nobody again |
+//! | acknowledged | a `trigger` and an `acknowledge`; only the `trigger` if the acknowledgement came from PagerDuty |
+//! | no longer acknowledged | a `resolve` and a `trigger`, because the Events API cannot take an acknowledgement back |
 //! | closed | a `resolve` of that `dedup_key`, which PagerDuty ignores if no such alert is open |
 //!
 //! | field | content |
@@ -37,6 +39,10 @@
 //! A repeated `trigger` joins the open alert, so a retry after a lost response does no harm. An
 //! issue is updated at most every 15 min; new issues, higher severities and resolved issues are sent at once. The sink sends
 //! up to four requests at a time and 105 a minute; PagerDuty accepts about 120 per key.
+//!
+//! # Acknowledgements in PagerDuty
+//! With an [API key](PagerDutyBuilder::with_api_key), the sink has a [listener](tidegate_sink::Sink::listener). It polls the
+//! REST API every 20 s, and reports when a user acknowledges an incident and when that acknowledgement ends.
 //!
 //! # Responses
 //!
@@ -69,14 +75,18 @@
 
 mod builder;
 mod config;
+mod conversation;
 mod deprecated;
 mod dialect;
 mod fields;
 mod link;
 mod payload;
+mod poller;
+mod receipt;
 mod region;
 mod registration;
 mod response;
+mod rest;
 
 pub use builder::{PagerDutyBuilder, PagerDutySink};
 pub use config::PagerDutyConfig;
@@ -85,4 +95,4 @@ pub use deprecated::{PagerDutyError, PagerDutyErrorKind};
 pub use dialect::PagerDuty;
 pub use link::Link;
 pub use region::Region;
-pub use registration::registration;
+pub use registration::{registration, registration_with_listener};

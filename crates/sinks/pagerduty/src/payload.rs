@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value, json};
 use tidegate_event::text::{cut, line, list};
-use tidegate_event::{IssueEvent, Name, Reading, Resource, Severity, figure, time};
+use tidegate_event::{IssueEvent, IssueKey, Name, Reading, Resource, Severity, figure, time};
 
 use crate::Link;
 use crate::link::MAX_LINKS;
@@ -17,6 +17,9 @@ pub(crate) const LONG: usize = 8_000;
 /// The longest resource, which has three names.
 const RESOURCE: usize = 800;
 const MAX_READINGS: usize = 20;
+
+/// A `dedup_key` that no issue has.
+pub(crate) const PROBE_KEY: &str = "tidegate:probe";
 
 const OMITTED: &str = "The details were omitted because the event was too large.";
 
@@ -34,9 +37,12 @@ pub(crate) fn body(issue: &IssueEvent, links: &[Link], detail: Detail) -> Map<St
         return resolve(issue);
     }
     let mut body = Map::new();
-    body.insert("dedup_key".to_owned(), dedup_key(issue).into());
+    body.insert("dedup_key".to_owned(), dedup_key(&issue.key).into());
     body.insert("event_action".to_owned(), "trigger".into());
     body.insert("client".to_owned(), "tidegate".into());
+    if let Some(url) = issue.url() {
+        body.insert("client_url".to_owned(), url.into());
+    }
     body.insert("payload".to_owned(), payload(issue, detail).into());
     let own = issue.links().into_iter().map(|link| json!({ "href": link.url, "text": link.title }));
     let links = links.iter().filter_map(|link| link.of(&issue.key)).chain(own);
@@ -49,12 +55,17 @@ pub(crate) fn body(issue: &IssueEvent, links: &[Link], detail: Detail) -> Map<St
 
 /// Returns the body that resolves the alert of `issue`.
 pub(crate) fn resolve(issue: &IssueEvent) -> Map<String, Value> {
-    resolve_key(dedup_key(issue))
+    resolve_key(dedup_key(&issue.key))
 }
 
-/// Returns the body of a probe: it resolves an alert with a key that no issue has.
+/// Returns the body that acknowledges the alert of `issue`.
+pub(crate) fn acknowledge(issue: &IssueEvent) -> Map<String, Value> {
+    present([("dedup_key", dedup_key(&issue.key)), ("event_action", "acknowledge".to_owned())])
+}
+
+/// Returns the body of a probe: it resolves an alert that does not exist.
 pub(crate) fn probe_body() -> Map<String, Value> {
-    resolve_key("tidegate:probe".to_owned())
+    resolve_key(PROBE_KEY.to_owned())
 }
 
 fn resolve_key(dedup_key: String) -> Map<String, Value> {
@@ -63,8 +74,8 @@ fn resolve_key(dedup_key: String) -> Map<String, Value> {
 
 /// Returns the issue's ID. An issue without kind and resource has an empty ID, which PagerDuty rejects, so it gets a fixed
 /// key.
-fn dedup_key(issue: &IssueEvent) -> String {
-    first([issue.key.id(), "tidegate:nameless".to_owned()])
+pub(crate) fn dedup_key(key: &IssueKey) -> String {
+    first([key.id(), "tidegate:nameless".to_owned()])
 }
 
 fn payload(issue: &IssueEvent, detail: Detail) -> Map<String, Value> {
@@ -91,6 +102,7 @@ fn payload(issue: &IssueEvent, detail: Detail) -> Map<String, Value> {
 fn details(issue: &IssueEvent) -> Map<String, Value> {
     let resource = issue.key.resource();
     let mut details = present([
+        ("acknowledgement", issue.acknowledgement().map(|given| line(&given.to_string(), SUMMARY)).unwrap_or_default()),
         ("cause", cut(&issue.cause, LONG)),
         ("remedy", cut(&issue.remedy, LONG)),
         ("guide", issue.guide_command().unwrap_or_default()),

@@ -30,6 +30,14 @@ impl Region {
             Self::Eu => "https://events.eu.pagerduty.com",
         }
     }
+
+    /// Returns the base URL of the REST API.
+    pub(crate) fn api_endpoint(self) -> &'static str {
+        match self {
+            Self::Us => "https://api.pagerduty.com",
+            Self::Eu => "https://api.eu.pagerduty.com",
+        }
+    }
 }
 
 impl fmt::Display for Region {

@@ -165,6 +165,13 @@ impl OpsgenieService {
         self.alerts().into_iter().filter(|alert| alert.alias == alias).collect()
     }
 
+    /// Returns whether the alert with `id` was acknowledged.
+    pub fn is_acknowledged(&self, id: &str) -> bool {
+        let mut mock = self.0.lock();
+        mock.process_due();
+        mock.service.queue.acknowledged.contains(id)
+    }
+
     /// Processes the whole queue immediately.
     pub fn settle(&self) {
         self.0.lock().service.queue.process(None);
@@ -187,13 +194,15 @@ impl OpsgenieService {
     }
 
     /// Returns whether an alert of the episode of `issue` is open, and how many there are. Deleted ones do not count. A
-    /// higher severity replaces an alert.
+    /// higher severity or the end of an acknowledgement replaces an alert.
     pub fn shown(&self, issue: &IssueEvent) -> Shown {
         let episode = issue.episode.to_string();
         let mut alerts = self.alerts();
         alerts.retain(|alert| alert.state != OpsgenieState::Deleted && alert.episode() == Some(&episode));
         let is_replaced = alerts.iter().any(|alert| alert.priority != alerts[0].priority);
-        Shown { open: alerts.iter().any(OpsgenieAlert::is_open), copies: if is_replaced { 1 } else { alerts.len() } }
+        let ended = alerts.iter().rev().skip(1).filter(|alert| self.is_acknowledged(&alert.id)).count();
+        let copies = if is_replaced { 1 } else { alerts.len() - ended };
+        Shown { open: alerts.iter().any(OpsgenieAlert::is_open), copies }
     }
 }
 

@@ -1,5 +1,8 @@
 mod alert;
 mod limits;
+mod rest;
+
+use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use chrono::{DateTime, TimeDelta, Utc};
@@ -8,7 +11,8 @@ use serde_json::{Map, Value, json};
 use tidegate_event::IssueEvent;
 
 pub use self::alert::PagerDutyAlert;
-use super::http::{Mock, header, http_mock, time_to_wait};
+use self::rest::Acknowledged;
+use super::http::{Mock, header, http_mock, time_to_wait, with_date};
 use crate::conformance::Shown;
 use crate::server::json as json_response;
 use crate::shared::Shared;
@@ -18,7 +22,8 @@ const RATE: usize = 120;
 /// The largest body in bytes. PagerDuty documents 512 KB; the smaller interpretation counts.
 const LARGEST: usize = 512_000;
 
-/// A mock of PagerDuty's Events API v2: one integration and its alerts.
+/// A mock of PagerDuty's Events API v2: one integration and its alerts. With an [API key](Self::with_api_key), it also lists
+/// incidents as the REST API does.
 ///
 /// It responds to the requests of a real sink, behind a [`Server`](crate::server::Server) or called directly. The path
 /// in front of `/v2/enqueue` is ignored.
@@ -71,6 +76,11 @@ struct PagerDuty {
     largest: usize,
     /// How many values of `dedup_key` were generated.
     generated: u32,
+    api_key: Option<String>,
+    /// The acknowledgements, by the index of the alert.
+    acknowledgements: BTreeMap<usize, Acknowledged>,
+    /// The times of the requests to the REST API.
+    reads: Vec<DateTime<Utc>>,
 }
 
 http_mock!(PagerDutyService, PagerDutyRequest);
@@ -85,12 +95,22 @@ impl PagerDutyService {
             limits_rates: false,
             largest: LARGEST,
             generated: 0,
+            api_key: None,
+            acknowledgements: BTreeMap::new(),
+            reads: Vec::new(),
         }))
     }
 
     /// Enables the rate limit: more than 120 events a minute fail with 429, without a `Retry-After`.
     pub fn with_rates(self) -> Self {
         self.0.lock().service.limits_rates = true;
+        self
+    }
+
+    /// Enables `GET /incidents` and `GET /incidents/{id}/alerts` for `key`, with 960 requests a minute. Each alert has an
+    /// incident of its own.
+    pub fn with_api_key(self, key: impl Into<String>) -> Self {
+        self.0.lock().service.api_key = Some(key.into());
         self
     }
 
@@ -120,26 +140,37 @@ impl PagerDutyService {
         self.0.lock().service.open(dedup_key).map(|alert| (alert.resolved, alert.by_hand) = (true, true)).is_some()
     }
 
-    /// Acknowledges the open alert of `dedup_key` as a user would. Returns whether there was one.
+    /// Acknowledges the open alert of `dedup_key` as the user *Anna Berg*. Returns whether there was one.
     pub fn acknowledge_by_hand(&self, dedup_key: &str) -> bool {
-        self.0.lock().service.open(dedup_key).map(|alert| alert.acknowledged = true).is_some()
+        let mut mock = self.0.lock();
+        let at = mock.clock.now();
+        mock.service.set_acknowledged(dedup_key, Some(Acknowledged { at, by_user: true }))
+    }
+
+    /// Ends the acknowledgement of the open alert of `dedup_key`, as its timeout would. Returns whether there was an alert.
+    pub fn end_acknowledgement(&self, dedup_key: &str) -> bool {
+        self.0.lock().service.set_acknowledged(dedup_key, None)
     }
 
     /// Returns whether the last alert of the episode of `issue` is open, and how many there are. Alerts resolved by a
-    /// user do not count. A higher severity replaces an alert.
+    /// user do not count. A higher severity or the end of an acknowledgement replaces an alert.
     pub fn shown(&self, issue: &IssueEvent) -> Shown {
         let episode = issue.episode.to_string();
         let alerts = self.alerts_by(&issue.key.id());
         let about: Vec<_> = alerts.iter().filter(|alert| alert.episode() == Some(&episode) && !alert.by_hand).collect();
         let is_replaced = about.iter().any(|alert| alert.severity() != about[0].severity());
-        let copies = if is_replaced { 1 } else { about.len() };
+        let was_acknowledged = |alert: &PagerDutyAlert| {
+            alert.acknowledged && alert.last()["payload"]["custom_details"]["acknowledgement"].is_string()
+        };
+        let ended = about.iter().rev().skip(1).filter(|alert| was_acknowledged(alert)).count();
+        let copies = if is_replaced { 1 } else { about.len() - ended };
         Shown { open: about.last().is_some_and(|alert| alert.is_open()), copies }
     }
 }
 
 impl Mock<PagerDuty, PagerDutyRequest> {
     fn respond(&mut self, request: &Request<Bytes>, now: DateTime<Utc>) -> (Response<Bytes>, PagerDutyRequest) {
-        let response = self.apply(request, now);
+        let response = with_date(self.apply(request, now), now);
         let body = match serde_json::from_slice(request.body()) {
             Ok(Value::Object(body)) => split_key(body).1,
             other => other.unwrap_or_default(),
@@ -149,6 +180,9 @@ impl Mock<PagerDuty, PagerDutyRequest> {
     }
 
     fn apply(&mut self, request: &Request<Bytes>, now: DateTime<Utc>) -> Response<Bytes> {
+        if request.method() == Method::GET && request.uri().path().contains("/incidents") {
+            return self.service.read(request, now, &mut self.complaints);
+        }
         if !request.uri().path().ends_with("/v2/enqueue") || request.method() != Method::POST {
             self.complaints.push(format!("{} {}", request.method(), request.uri().path()));
             return json_response(404, &json!({ "status": "not found", "message": "Not Found" }));
@@ -193,12 +227,12 @@ impl Mock<PagerDuty, PagerDutyRequest> {
         if self.refuses(body["payload"]["summary"].as_str().unwrap_or_default()) {
             return invalid(&["'payload.summary' is refused by the test".to_owned()]);
         }
-        self.service.apply(&body)
+        self.service.apply(&body, now)
     }
 }
 
 impl PagerDuty {
-    fn apply(&mut self, body: &Value) -> Response<Bytes> {
+    fn apply(&mut self, body: &Value, now: DateTime<Utc>) -> Response<Bytes> {
         let dedup_key = if let Some(key) = body["dedup_key"].as_str() {
             key.to_owned()
         } else {
@@ -208,11 +242,25 @@ impl PagerDuty {
         match (body["event_action"].as_str().unwrap_or_default(), self.open(&dedup_key)) {
             ("trigger", Some(alert)) => alert.triggers.push(body.clone()),
             ("trigger", None) => self.alerts.push(PagerDutyAlert::new(dedup_key.clone(), body.clone())),
-            ("acknowledge", Some(alert)) => alert.acknowledged = true,
+            ("acknowledge", Some(alert)) if !alert.acknowledged => {
+                self.set_acknowledged(&dedup_key, Some(Acknowledged { at: now, by_user: false }));
+            }
             ("resolve", Some(alert)) => alert.resolved = true,
             _ => {}
         }
         json_response(202, &json!({ "status": "success", "message": "Event processed", "dedup_key": dedup_key }))
+    }
+
+    fn set_acknowledged(&mut self, dedup_key: &str, acknowledged: Option<Acknowledged>) -> bool {
+        let Some(index) = self.alerts.iter().rposition(|alert| alert.dedup_key == dedup_key && alert.is_open()) else {
+            return false;
+        };
+        self.alerts[index].acknowledged = acknowledged.is_some();
+        match acknowledged {
+            Some(acknowledged) => self.acknowledgements.insert(index, acknowledged),
+            None => self.acknowledgements.remove(&index),
+        };
+        true
     }
 
     fn open(&mut self, dedup_key: &str) -> Option<&mut PagerDutyAlert> {

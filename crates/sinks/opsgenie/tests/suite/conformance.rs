@@ -6,6 +6,8 @@ use std::time::Duration;
 use tempfile::NamedTempFile;
 use tidegate_base::{Random, Secret};
 use tidegate_event::IssueEvent;
+use tidegate_harness::quick;
+use tidegate_sink::Sink;
 use tidegate_sink::SinkErrorKind::{Misconfigured, Throttled, Unauthorized, Unconfirmed};
 use tidegate_sink_opsgenie::{Flavor, OpsgenieSink};
 use tidegate_testkit::acceptance::SinkTests;
@@ -26,9 +28,9 @@ fn mock(flavor: Flavor, key: &Path) -> OpsgenieService {
     service.with_refused(REJECTED)
 }
 
-fn sink(flavor: Flavor, key: &Path, url: &str) -> OpsgenieSink {
+fn sink(flavor: Flavor, key: &Path, url: &str) -> impl Sink + std::fmt::Debug + use<> {
     let builder = OpsgenieSink::builder().with_api_key(Secret::from_file(key)).with_flavor(flavor).with_endpoint(url);
-    builder.with_polls([Duration::from_millis(3); 3]).build().expect("a sink")
+    quick::sink(builder.with_polls([Duration::from_millis(3); 3]).build_dialect().expect("a dialect"))
 }
 
 fn delete(mock: &OpsgenieService, issue: &IssueEvent) {

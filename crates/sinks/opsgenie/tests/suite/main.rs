@@ -7,6 +7,7 @@
 //!
 //! `TIDEGATE_SEED=n cargo test -p tidegate-sink-opsgenie --test suite one_seed` repeats the schedule of one seed.
 
+mod acknowledgements;
 mod alerts;
 mod common;
 mod conformance;

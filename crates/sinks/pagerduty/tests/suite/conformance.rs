@@ -1,15 +1,23 @@
+use tidegate_base::Secret;
 use tidegate_event::IssueEvent;
+use tidegate_harness::quick;
+use tidegate_sink::Sink;
 use tidegate_sink::SinkErrorKind::{Misconfigured, Throttled, Unauthorized, Unconfirmed};
+use tidegate_sink_pagerduty::PagerDutySink;
 use tidegate_testkit::acceptance::SinkTests;
 use tidegate_testkit::model::PagerDutyService;
 use tidegate_testkit::sample;
 use tidegate_testkit::server::{Fault, Point, RetryAfter, json, text};
 
 use crate::common::{KEY, invalid, service};
-use crate::network::sink;
 
 /// A text that the mock rejects.
 const REJECTED: &str = "rejected text";
+
+fn sink(url: &str) -> impl Sink + std::fmt::Debug + use<> {
+    let builder = PagerDutySink::builder().with_routing_key(Secret::literal(KEY)).with_endpoint(url);
+    quick::sink(builder.build_dialect().expect("a dialect"))
+}
 
 /// Returns errors with the routing key in the response.
 fn errors() -> impl Iterator<Item = Fault> {

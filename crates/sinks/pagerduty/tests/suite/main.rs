@@ -3,6 +3,7 @@
 //! The module `simulation` adds the mock to the router's fault simulation. To run the schedule of one seed:
 //! `TIDEGATE_SEED=n cargo test -p tidegate-sink-pagerduty one_seed`.
 
+mod acknowledgements;
 mod alerts;
 mod common;
 mod conformance;

@@ -12,7 +12,7 @@ use tidegate_testkit::sample;
 use crate::common::{KEY, deliver, deliver_until_accepted, kind, service};
 use tidegate_testkit::acceptance::serve;
 
-pub(crate) fn sink(url: &str) -> PagerDutySink {
+fn sink(url: &str) -> PagerDutySink {
     sink_with(url, Secret::literal(KEY))
 }
 

@@ -1,6 +1,6 @@
 //! The queue of accepted changes, and the alerts that they change.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
@@ -32,6 +32,8 @@ pub(super) struct Queue {
     /// Alerts with this text in their message are ignored.
     pub(super) filter: Option<String>,
     pub(super) alerts: Vec<OpsgenieAlert>,
+    /// The ids of the acknowledged alerts.
+    pub(super) acknowledged: BTreeSet<String>,
     changes: Vec<Change>,
     /// The status of each processed change, by request id.
     results: BTreeMap<String, Value>,
@@ -113,6 +115,10 @@ impl Queue {
         }
         if let Some(note) = change.body["note"].as_str() {
             alert.notes.push(note.to_owned());
+        }
+        if change.operation == "acknowledge" {
+            let id = alert.id.clone();
+            self.acknowledged.insert(id);
         }
         ("Done".to_owned(), names)
     }

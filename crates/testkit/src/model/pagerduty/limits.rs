@@ -39,6 +39,7 @@ pub(super) fn event(body: &Value) -> Vec<String> {
     if action == "trigger" {
         payload(&mut errors, &body["payload"]);
         errors.check_text("client", &body["client"], false, usize::MAX);
+        errors.check_text("client_url", &body["client_url"], false, usize::MAX);
     } else if body.get("client").is_some() || body.get("client_url").is_some() {
         errors.push("client", "is only valid in triggers");
     }

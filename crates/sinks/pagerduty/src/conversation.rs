@@ -1,0 +1,199 @@
+//! The requests of a delivery.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use chrono::{DateTime, Utc};
+use http::{Request, Response};
+use serde_json::{Map, Value};
+use tidegate_base::Revealed;
+use tidegate_event::{Acknowledgement, IssueEvent, Notice};
+use tidegate_http::{Dialect as _, Step, date};
+use tidegate_sink::{Delivery, FieldValues, Outcome, Reason, Receipt, SinkError};
+
+use crate::payload::{self, Detail, dedup_key};
+use crate::receipt::{Acknowledged, Incident};
+use crate::response::{Reply, interpret};
+use crate::rest::{Incidents, RestApi};
+use crate::{PagerDuty, fields};
+
+/// The wait between two events whose order matters, so that PagerDuty does not mix them up.
+const PAUSE: Duration = Duration::from_secs(3);
+
+/// The reason why a conversation has no receipt yet.
+pub(crate) enum Stop {
+    Send(Duration, Box<Request<Bytes>>),
+    Rejected(Reason),
+    Failed(SinkError),
+}
+
+impl Stop {
+    pub(crate) fn into_step(self) -> Result<Step, SinkError> {
+        match self {
+            Self::Send(after, request) => Ok(Step::Send { after, request: *request }),
+            Self::Rejected(reason) => Ok(Step::Done(Outcome::Rejected(reason))),
+            Self::Failed(error) => Err(error),
+        }
+    }
+}
+
+impl From<SinkError> for Stop {
+    fn from(error: SinkError) -> Self {
+        Self::Failed(error)
+    }
+}
+
+/// A delivery. At each step it runs from the start, and stops at the first request without a response.
+pub(crate) struct Conversation<'a> {
+    dialect: &'a PagerDuty,
+    delivery: &'a Delivery,
+    issue: &'a IssueEvent,
+    fields: &'a FieldValues,
+    key: Revealed,
+    /// The responses that were not read yet.
+    responses: &'a [Response<Bytes>],
+    /// The time of the last response, by PagerDuty's clock if it has one.
+    now: DateTime<Utc>,
+    /// The wait before the next request.
+    after: Duration,
+}
+
+impl<'a> Conversation<'a> {
+    pub(crate) fn new(
+        dialect: &'a PagerDuty,
+        delivery: &'a Delivery,
+        issue: &'a IssueEvent,
+        fields: &'a FieldValues,
+        responses: &'a [Response<Bytes>],
+        now: DateTime<Utc>,
+    ) -> Result<Self, SinkError> {
+        Ok(Self { dialect, delivery, issue, fields, key: dialect.key()?, responses, now, after: Duration::ZERO })
+    }
+
+    pub(crate) fn run(mut self) -> Result<Option<Receipt>, Stop> {
+        let prior = Incident::read(self.delivery.prior.as_ref());
+        if self.issue.is_closed() {
+            self.send_issue(None)?;
+            return Ok(self.new_incident().receipt());
+        }
+        let incident = match prior {
+            None => self.open()?,
+            Some(_) if self.delivery.raises_severity() => self.replace()?,
+            Some(prior) if self.issue.acknowledgement().is_some() => self.update(prior, None)?,
+            Some(prior) => self.update_unacknowledged(prior)?,
+        };
+        match self.issue.acknowledgement() {
+            Some(acknowledgement) => self.acknowledge(incident, acknowledgement),
+            None => Ok(incident.receipt()),
+        }
+    }
+
+    fn new_incident(&self) -> Incident {
+        Incident { severity: self.issue.severity, since: self.now.timestamp(), acknowledged: None }
+    }
+
+    fn open(&mut self) -> Result<Incident, Stop> {
+        // If the response is lost, the incident may exist. The retry must only trigger, unless the severity rises again.
+        self.send_issue(Some(self.new_incident()))?;
+        self.after = PAUSE;
+        Ok(self.new_incident())
+    }
+
+    /// Opens a new incident in place of the open one. An acknowledged incident notifies nobody again, and the Events API
+    /// cannot take the acknowledgement back.
+    fn replace(&mut self) -> Result<Incident, Stop> {
+        if let Reply::Failed(error) = self.send(payload::resolve(self.issue), None)? {
+            return Err(error.into());
+        }
+        self.after = PAUSE;
+        self.open()
+    }
+
+    fn update(&mut self, prior: Incident, progress: Option<Incident>) -> Result<Incident, Stop> {
+        self.send_issue(progress)?;
+        Ok(Incident { severity: self.issue.severity, ..prior })
+    }
+
+    /// Updates the incident of an issue that is not acknowledged, and replaces it if it would notify nobody.
+    fn update_unacknowledged(&mut self, prior: Incident) -> Result<Incident, Stop> {
+        let rest = match (prior.acknowledged, &self.dialect.rest) {
+            (None, None) => return self.update(prior, None),
+            (None | Some(Acknowledged::InPagerDuty), Some(rest)) => rest,
+            (Some(_), _) => return self.replace(),
+        };
+        // If the acknowledgement has ended in PagerDuty, people are paged already. And a user may have acknowledged the
+        // incident since the last poll, without having seen a new alert of the group.
+        let must_page = prior.acknowledged.is_some()
+            || self.issue.notice() == Some(Notice::NewAlert)
+            || self.dialect.silenced.contains(self.issue.episode, prior.since);
+        // The retry does without the REST API, whose failure must not hold back a page.
+        let progress = must_page.then(|| prior.with_acknowledged(Acknowledged::Possibly));
+        let updated = self.update(prior, progress)?;
+        // The poller can change `silenced` between two steps.
+        if !must_page && self.responses.is_empty() {
+            return Ok(updated);
+        }
+        let incident = self.new_incident();
+        if self.may_be_acknowledged(rest)? { self.replace() } else { Ok(incident) }
+    }
+
+    fn may_be_acknowledged(&mut self, rest: &RestApi) -> Result<bool, Stop> {
+        let response = self.response(rest.acknowledged_with_key(&dedup_key(&self.issue.key))?)?;
+        Ok(!rest.read::<Incidents>(response, self.now).is_ok_and(|page| page.items.is_empty()))
+    }
+
+    fn acknowledge(&mut self, incident: Incident, given: &Acknowledgement) -> Result<Option<Receipt>, Stop> {
+        if given.origin.as_ref() == Some(self.dialect.profile().destination()) {
+            let acknowledged = incident.acknowledged.unwrap_or(Acknowledged::InPagerDuty);
+            return Ok(incident.with_acknowledged(acknowledged).receipt());
+        }
+        let sent = incident.with_acknowledged(Acknowledged::Sent(given.at));
+        // Sending it again would silence an incident whose acknowledgement has timed out in PagerDuty.
+        if incident.acknowledged == sent.acknowledged {
+            return Ok(incident.receipt());
+        }
+        let progress = incident.with_acknowledged(Acknowledged::Possibly);
+        match self.send(payload::acknowledge(self.issue), Some(progress))? {
+            Reply::Accepted => Ok(sent.receipt()),
+            Reply::Failed(error) => Err(error.into()),
+            Reply::TooLarge(reason) | Reply::Rejected(reason) => {
+                Ok(incident.receipt().map(|receipt| receipt.with_note(format!("not acknowledged: {reason}"))))
+            }
+        }
+    }
+
+    /// Sends the `trigger` or `resolve` of the issue, and once more without details if it is too large.
+    fn send_issue(&mut self, progress: Option<Incident>) -> Result<(), Stop> {
+        let mut reply = self.send(self.body(Detail::Full), progress)?;
+        if matches!(reply, Reply::TooLarge(_)) {
+            reply = self.send(self.body(Detail::Minimal), progress)?;
+        }
+        match reply {
+            Reply::Accepted => Ok(()),
+            Reply::Failed(error) => Err(error.into()),
+            Reply::TooLarge(reason) | Reply::Rejected(reason) => Err(Stop::Rejected(reason)),
+        }
+    }
+
+    fn body(&self, detail: Detail) -> Map<String, Value> {
+        let mut body = payload::body(self.issue, &self.dialect.links, detail);
+        fields::apply(&mut body, self.fields, detail);
+        body
+    }
+
+    fn send(&mut self, body: Map<String, Value>, progress: Option<Incident>) -> Result<Reply, Stop> {
+        let call = self.dialect.call(body, &self.key).with_progress(progress.and_then(Incident::receipt));
+        let response = self.response(call.build()?)?;
+        Ok(interpret(response, &self.key, self.now))
+    }
+
+    /// Returns the next response, or stops with its request.
+    fn response(&mut self, request: Request<Bytes>) -> Result<&'a Response<Bytes>, Stop> {
+        let after = std::mem::take(&mut self.after);
+        let Some(response) = self.responses.split_off_first() else {
+            return Err(Stop::Send(after, Box::new(request)));
+        };
+        self.now = date(response).unwrap_or(self.now);
+        Ok(response)
+    }
+}

@@ -1,0 +1,310 @@
+//! Polls the REST API for acknowledgements.
+
+use std::collections::HashMap;
+use std::convert::Infallible;
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use async_trait::async_trait;
+use bytes::Bytes;
+use chrono::{DateTime, Utc};
+use http::Request;
+use serde::de::DeserializeOwned;
+use tidegate_base::{Clock as _, Secret, SystemClock};
+use tidegate_event::text::line;
+use tidegate_event::{EpisodeId, Name};
+use tidegate_http::{Dialect as _, Transport};
+use tidegate_sink::{Listener, OpenAlert, Probe, Reply, Responder, Response, ResponseAction, SinkError, SinkErrorKind};
+
+use crate::PagerDuty;
+use crate::payload::{PROBE_KEY, dedup_key};
+use crate::receipt::Incident;
+use crate::rest::{self, Incidents, ListedAcknowledgement, ListedAlert, ListedIncident, PAGE, Page, RestApi};
+
+/// The wait between two polls.
+const INTERVAL: Duration = Duration::from_secs(20);
+/// The wait before each request. It allows 240 a minute, a quarter of the limit of a key.
+const PACE: Duration = Duration::from_millis(250);
+/// The most incidents whose alerts one poll looks up, so that the other incidents of an account do not delay ours.
+const MAX_LOOKUPS: usize = 100;
+/// PagerDuty lists no more items.
+const MAX_ITEMS: usize = 10_000;
+/// The longest name of a user, in units of UTF-16.
+const AUTHOR: usize = 64;
+
+/// The episodes whose incident is acknowledged although the issue is not, with [`Incident::since`]. The next delivery
+/// replaces such an incident.
+#[derive(Clone, Default)]
+pub(crate) struct Silenced(Arc<Mutex<HashMap<EpisodeId, i64>>>);
+
+impl Silenced {
+    pub(crate) fn contains(&self, episode: EpisodeId, since: i64) -> bool {
+        lock(&self.0).get(&episode) == Some(&since)
+    }
+}
+
+/// The listener of a sink with an API key.
+pub(crate) struct Poller<T> {
+    rest: RestApi,
+    transport: T,
+    destination: Name,
+    connection: String,
+    silenced: Silenced,
+    /// The alerts of the acknowledged incidents, by the ID of the incident.
+    contents: Mutex<HashMap<String, Content>>,
+    tracked: Mutex<HashMap<EpisodeId, Tracked>>,
+}
+
+/// The alerts of an incident, which the list of incidents omits.
+struct Content {
+    /// The time of the last acknowledgement. Alerts can join an incident, so each new one causes another lookup.
+    acknowledged_at: DateTime<Utc>,
+    /// The key of each alert, and the episode in its details.
+    alerts: Vec<(String, Option<String>)>,
+}
+
+/// The poller's state of an open alert.
+#[derive(Clone, Copy)]
+struct Tracked {
+    /// The time of the last acknowledgement that was reported. Reporting it again would undo its end.
+    reported: Option<DateTime<Utc>>,
+    /// Whether the acknowledgement of the issue came from this poller. All accounts of a region have the same destination.
+    is_origin: bool,
+}
+
+impl<T: Transport> Poller<T> {
+    /// Returns `None` for a dialect without an API key.
+    pub(crate) fn new(dialect: &PagerDuty, transport: T) -> Option<Self> {
+        let rest = dialect.rest.clone()?;
+        let destination = dialect.profile().destination().clone();
+        let connection = format!("{destination}:{:08x}", fingerprint([&dialect.routing_key, &rest.key]));
+        let silenced = dialect.silenced.clone();
+        Some(Self {
+            rest,
+            transport,
+            destination,
+            connection,
+            silenced,
+            contents: Mutex::default(),
+            tracked: Mutex::default(),
+        })
+    }
+
+    async fn run(&self, responder: &dyn Responder) -> Result<Infallible, SinkError> {
+        // The first poll checks the key, even if no alert is open.
+        self.poll(responder).await?;
+        responder.connected();
+        loop {
+            tokio::time::sleep(INTERVAL).await;
+            if !responder.open_alerts().await.is_empty() {
+                self.poll(responder).await?;
+            }
+        }
+    }
+
+    async fn poll(&self, responder: &dyn Responder) -> Result<(), SinkError> {
+        let incidents: Vec<ListedIncident> = self.list(&rest::acknowledged()).await?;
+        self.look_up_alerts(&incidents, &responder.open_alerts().await).await?;
+        // The requests take time, in which the alerts can change.
+        let alerts = responder.open_alerts().await;
+        self.track(&alerts);
+        let found = self.match_alerts(&incidents, &alerts);
+        let mut silenced = HashMap::new();
+        let mut missing = Vec::new();
+        for (alert, acknowledgements) in alerts.iter().zip(found) {
+            let Some(incident) = Incident::read(alert.receipt.as_ref()) else { continue };
+            let by_user = latest_by_user(acknowledgements.iter().copied(), incident);
+            if alert.acknowledgement.is_some() {
+                if by_user.is_none() && self.is_origin(alert) {
+                    missing.push((alert, incident));
+                }
+                continue;
+            }
+            // The acknowledgement has just ended here, and the delivery that replaces the incident is still to come.
+            if incident.acknowledged.is_some() {
+                continue;
+            }
+            let reported = self.update(alert, |tracked| tracked.is_origin = false).reported;
+            if let Some(given) = by_user.filter(|given| reported < Some(given.at)) {
+                self.report(responder, alert, given).await;
+            } else if !acknowledgements.is_empty() {
+                silenced.insert(alert.episode, incident.since);
+            }
+        }
+        *lock(&self.silenced.0) = silenced;
+        for (alert, incident) in missing {
+            self.report_end(responder, alert, incident).await?;
+        }
+        Ok(())
+    }
+
+    /// Looks up the alerts of the incidents that can belong to one of `alerts`.
+    async fn look_up_alerts(&self, incidents: &[ListedIncident], alerts: &[OpenAlert]) -> Result<(), SinkError> {
+        let since =
+            alerts.iter().filter_map(|alert| Incident::read(alert.receipt.as_ref())).map(|open| open.since).min();
+        let latest = |incident: &ListedIncident| incident.acknowledgements().iter().map(|given| given.at).max();
+        let mut unknown = Vec::new();
+        {
+            let mut contents = lock(&self.contents);
+            let mut known = std::mem::take(&mut *contents);
+            for incident in incidents {
+                let Some(at) = latest(incident) else { continue };
+                match known.remove_entry(&incident.id).filter(|(_, content)| content.acknowledged_at == at) {
+                    Some(entry) => contents.extend([entry]),
+                    None if since.is_some_and(|since| since <= at.timestamp()) => unknown.push((at, &incident.id)),
+                    None => {}
+                }
+            }
+        }
+        unknown.sort_unstable();
+        for (acknowledged_at, id) in unknown.into_iter().rev().take(MAX_LOOKUPS) {
+            let alerts: Vec<ListedAlert> = self.list(&rest::alerts(id)).await?;
+            let names = |alert: &ListedAlert| Some((alert.alert_key.clone()?, alert.episode().map(str::to_owned)));
+            let alerts = alerts.iter().filter_map(names).collect();
+            lock(&self.contents).insert(id.clone(), Content { acknowledged_at, alerts });
+        }
+        Ok(())
+    }
+
+    /// Returns the acknowledgements in PagerDuty for each of `alerts`.
+    fn match_alerts<'a>(
+        &self,
+        incidents: &'a [ListedIncident],
+        alerts: &[OpenAlert],
+    ) -> Vec<Vec<&'a ListedAcknowledgement>> {
+        let contents = lock(&self.contents);
+        let mut by_key: HashMap<&str, Vec<_>> = HashMap::new();
+        for incident in incidents {
+            for (key, episode) in contents.get(&incident.id).into_iter().flat_map(|content| &content.alerts) {
+                by_key.entry(key).or_default().push((episode, incident));
+            }
+        }
+        let of_alert = |alert: &OpenAlert| {
+            let episode = alert.episode.to_string();
+            let candidates = by_key.get(&*dedup_key(&alert.key)).into_iter().flatten();
+            // Another agent can have an alert with the same key in another service.
+            let own = candidates.filter(|(shown, _)| shown.as_ref().is_none_or(|shown| *shown == episode));
+            own.flat_map(|&(_, incident)| incident.acknowledgements()).collect()
+        };
+        alerts.iter().map(of_alert).collect()
+    }
+
+    /// Drops the state of the alerts that are no longer open.
+    fn track(&self, alerts: &[OpenAlert]) {
+        let mut tracked = lock(&self.tracked);
+        let open = alerts.iter().filter_map(|alert| tracked.get(&alert.episode).map(|state| (alert.episode, *state)));
+        *tracked = open.collect();
+    }
+
+    /// Changes the state of `alert` and returns it. After a restart the origin is unknown. The poller then assumes that it is
+    /// the origin, which can only cause a page too many.
+    fn update(&self, alert: &OpenAlert, change: impl FnOnce(&mut Tracked)) -> Tracked {
+        let mut tracked = lock(&self.tracked);
+        let state = tracked.entry(alert.episode).or_insert(Tracked { reported: None, is_origin: true });
+        change(state);
+        *state
+    }
+
+    fn is_origin(&self, alert: &OpenAlert) -> bool {
+        let origin = alert.acknowledgement.as_ref().and_then(|given| given.origin.as_ref());
+        origin == Some(&self.destination) && lock(&self.tracked).get(&alert.episode).is_none_or(|state| state.is_origin)
+    }
+
+    async fn report(&self, responder: &dyn Responder, alert: &OpenAlert, given: &ListedAcknowledgement) {
+        let Some((user, name)) = given.user() else { return };
+        self.update(alert, |tracked| tracked.is_origin = true);
+        let response = Response::new(self.destination.clone(), alert.episode, ResponseAction::Acknowledge, user);
+        // The next poll repeats a response that was not saved.
+        if let Reply::Saved(_) = responder.respond(response.with_author(line(name, AUTHOR))).await {
+            self.update(alert, |tracked| tracked.reported = Some(given.at));
+        }
+    }
+
+    /// Ends the acknowledgement of `alert`, unless the list has only missed its incident: incidents move between the pages.
+    async fn report_end(&self, responder: &dyn Responder, alert: &OpenAlert, open: Incident) -> Result<(), SinkError> {
+        let page: Incidents = self.get(|| self.rest.acknowledged_with_key(&dedup_key(&alert.key))).await?;
+        let was_listed = |incident: &ListedIncident| lock(&self.contents).contains_key(&incident.id);
+        let missed = page.items.iter().filter(|incident| !was_listed(incident));
+        if latest_by_user(missed.flat_map(ListedIncident::acknowledgements), open).is_none() {
+            let action = ResponseAction::Unacknowledge;
+            responder.respond(Response::new(self.destination.clone(), alert.episode, action, "PagerDuty")).await;
+        }
+        Ok(())
+    }
+
+    async fn list<I: DeserializeOwned>(&self, path: &str) -> Result<Vec<I>, SinkError> {
+        let mut items = Vec::new();
+        for offset in (0..MAX_ITEMS).step_by(PAGE) {
+            let page: Page<I> = self.get(|| self.rest.page(path, offset)).await?;
+            items.extend(page.items);
+            if !page.more {
+                break;
+            }
+        }
+        Ok(items)
+    }
+
+    /// Sends a request, and once more if it has exceeded the rate limit.
+    async fn get<R: DeserializeOwned>(
+        &self,
+        request: impl Fn() -> Result<Request<Bytes>, SinkError>,
+    ) -> Result<R, SinkError> {
+        let wait = match self.send(request()?).await {
+            Err(error) if error.kind() == SinkErrorKind::Throttled => error.retry_after().unwrap_or_default(),
+            result => return result,
+        };
+        tokio::time::sleep(wait).await;
+        self.send(request()?).await
+    }
+
+    async fn send<R: DeserializeOwned>(&self, request: Request<Bytes>) -> Result<R, SinkError> {
+        tokio::time::sleep(PACE).await;
+        let response = self.transport.send(request).await?;
+        self.rest.read(&response, SystemClock::new().system_time())
+    }
+}
+
+#[async_trait]
+impl<T: Transport> Listener for Poller<T> {
+    fn connection(&self) -> &str {
+        &self.connection
+    }
+
+    async fn listen(&self, responder: &dyn Responder) -> SinkError {
+        let Err(error) = self.run(responder).await;
+        error
+    }
+
+    async fn probe(&self) -> Result<Probe, SinkError> {
+        self.send::<Incidents>(self.rest.acknowledged_with_key(PROBE_KEY)?).await?;
+        Ok(Probe::new()
+            .with_proven("`api_key` can read incidents")
+            .with_unproven("`api_key` belongs to the same account as the routing key"))
+    }
+}
+
+/// Returns the last acknowledgement by a user that covers the present alert of `incident`.
+fn latest_by_user<'a>(
+    acknowledgements: impl Iterator<Item = &'a ListedAcknowledgement>,
+    incident: Incident,
+) -> Option<&'a ListedAcknowledgement> {
+    let covering = acknowledgements.filter(|given| given.at.timestamp() >= incident.since);
+    covering.filter(|given| given.user().is_some()).max_by_key(|given| given.at)
+}
+
+/// Returns a number that differs between integrations, and is too short to reveal their keys.
+fn fingerprint(keys: [&Secret; 2]) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    for key in keys {
+        key.reveal().map_or_else(|_| key.to_string(), |text| text.to_string()).hash(&mut hasher);
+    }
+    hasher.finish() >> 32
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[cfg(test)]
+mod tests;
