@@ -11,10 +11,19 @@ const MAYBE_DUPLICATE: &str = "This may be a duplicate: Slack did not confirm an
 const SEARCH_ID: Uuid = Uuid::from_u128(0x6b1e_83d7_0c54_5f29_9a46_e27d_31b8_c05f);
 
 /// Slack accepts 3,000 characters in a section, 2,000 in each of its fields, about 13,200 in all blocks of a message, and
-/// 4,000 in the text of an edit. The limits of the parts stay below these.
-const ESCAPED: Format = Format::new(13_200).with_escape(escape_html);
-const BLOCKS: Format = ESCAPED.with_title(500).with_text(2_500).with_field(600).with_list(1_500);
-const PLAIN: Format = ESCAPED.with_title(400).with_text(PLAIN_TEXT).with_field(300).with_list(600);
+/// 4,000 in the text of an edit. The limits of the parts stay below these, and leave room for links and buttons.
+const BLOCKS: Format = Format::new(13_000 - BLOCKS_LINKS)
+    .with_escape(escape_html)
+    .with_title(500)
+    .with_text(2_500)
+    .with_field(600)
+    .with_list(1_500);
+const PLAIN: Format = Format::new(4_000 - PLAIN_LINKS)
+    .with_escape(escape_html)
+    .with_title(400)
+    .with_text(PLAIN_TEXT)
+    .with_field(300)
+    .with_list(600);
 const PLAIN_TEXT: usize = 900;
 /// The room for all links with their markup. The footer has at most 3,000 characters.
 const BLOCKS_LINKS: usize = 2_400;

@@ -1,12 +1,12 @@
-use tidegate_event::{IssueKey, Labels, Notification, Reading, Resource, Severity};
+use tidegate_event::{Acknowledgement, IssueKey, Labels, Notification, Reading, Resource, Severity};
 use tidegate_testkit::sample::{self, Episode};
 
 use super::*;
 
 const GREEN: &str = "#2eb886";
 
-/// Returns an issue and a notification with `text` in every field.
-fn events_with(text: &str) -> [Event; 2] {
+/// Returns an issue, an acknowledged one and a notification with `text` in every field.
+fn events_with(text: &str) -> [Event; 3] {
     let name = &text[..text.floor_char_boundary(1024)];
     let resource = Resource::new().with_cluster(name).with_node(name).with_part(name);
     let issue = IssueEvent {
@@ -18,7 +18,8 @@ fn events_with(text: &str) -> [Event; 2] {
         ..Episode::of(IssueKey::new(name, resource.clone()), sample::episode(1)).open()
     };
     let notification = Notification::new(text, name, text, sample::at()).with_resource(resource).with_revision(3);
-    [issue.into(), notification.into()]
+    let acknowledgement = Acknowledgement::new(text, sample::at()).with_note(text);
+    [issue.clone().into(), issue.with_acknowledgement(Some(acknowledgement)).into(), notification.into()]
 }
 
 /// Collects all texts in `value`, each with Slack's limit for it.
@@ -60,7 +61,7 @@ fn any_text_fits_slacks_limits_and_is_escaped() {
 
             let plain = message(&event, Layout::Plain, true).expect("a message");
             let text = plain["text"].as_str().expect("text");
-            assert!(width(text) <= 4_000, "{unit:?}: {} in plain text", width(text));
+            assert!(width(text) + PLAIN_LINKS <= 4_000, "{unit:?}: {} in plain text", width(text));
             assert!(!text.contains(['<', '>']), "{text}");
             assert_eq!((&plain["blocks"], &plain["attachments"]), (&json!([]), &json!([])));
             assert!(blocks["metadata"].to_string().len() < 1_000, "{}", blocks["metadata"]);
