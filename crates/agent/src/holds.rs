@@ -1,6 +1,7 @@
 //! The mutes and inhibitions that delay issues, for `explain` and `route`.
 
 use tidegate::base::{Clock, SystemClock};
+use tidegate::detect::Ledger;
 use tidegate::event::{IssueEvent, Origin};
 use tidegate::router::{Hold, Holds, Inhibitions, Integration, Mute, MuteWindow};
 
@@ -34,6 +35,7 @@ pub(crate) fn escalation(integration: &Integration, issue: &IssueEvent) -> Optio
     let due = integration.select(issue).ok()?.escalates_at(issue)?;
     match issue.acknowledgement() {
         Some(_) => Some(Hold::Acknowledged),
+        None if Ledger::is_recovering(issue) => Some(Hold::Recovering),
         None => (due > SystemClock::new().now()).then_some(Hold::Escalation(due)),
     }
 }

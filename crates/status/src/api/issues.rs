@@ -249,7 +249,9 @@ async fn delivery(
             _ if records.is_in_digest(integration.name(), event).await? => (DeliveryState::Digest, None, None),
             _ if is_too_short => (DeliveryState::Excluded, None, Some(NOT_ESCALATED.to_owned())),
             (_, Some(hold @ Hold::Escalation(_))) => (DeliveryState::Waiting, None, Some(hold.to_string())),
-            (_, Some(hold @ Hold::Acknowledged)) => (DeliveryState::Excluded, None, Some(hold.to_string())),
+            (_, Some(hold @ (Hold::Acknowledged | Hold::Recovering))) => {
+                (DeliveryState::Excluded, None, Some(hold.to_string()))
+            }
             (_, Some(hold)) => (DeliveryState::Muted, None, Some(hold.to_string())),
             _ if is_grouped => (DeliveryState::Grouped, None, None),
             _ if records.is_held(integration.name(), event).await? => {
@@ -261,10 +263,10 @@ async fn delivery(
     Ok((Delivery { integration: integration.name().clone(), state, at, details }, attempts))
 }
 
-/// Returns whether a closed issue has ended, or was acknowledged, before the time of its escalation.
+/// Returns whether an issue without attempts has closed before its escalation. A member of a group never has attempts.
 fn has_ended_early(issue: &IssueEvent, selection: &Selection) -> bool {
     let stopped_at = issue.acknowledgement().map_or(issue.at, |given| given.at);
-    issue.is_closed() && selection.escalates_at(issue).is_some_and(|due| stopped_at < due)
+    issue.is_closed() && selection.escalates_at(issue).is_some_and(|due| selection.group.is_none() || stopped_at < due)
 }
 
 fn state(last: &Attempt, event: &Event) -> DeliveryState {
