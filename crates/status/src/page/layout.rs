@@ -8,6 +8,10 @@ pub(super) struct Layout {
     pub(super) title: &'static str,
     /// Whether the browser can log out.
     pub(super) has_session: bool,
+    /// The path under which a proxy serves the page, without a final slash.
+    pub(super) root: String,
+    /// Whether the visitor may change anything.
+    pub(super) can_change: bool,
     now: DateTime<Utc>,
 }
 
@@ -22,7 +26,7 @@ impl Layout {
     ];
 
     pub(super) fn new(monitor: &Monitor, title: &'static str) -> Self {
-        Self { title, has_session: monitor.has_token(), now: monitor.now() }
+        Self { title, has_session: monitor.has_token(), root: String::new(), can_change: true, now: monitor.now() }
     }
 
     /// Formats the time from `at` to now: `2 h 5 min`.
