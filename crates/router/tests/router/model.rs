@@ -20,13 +20,17 @@ use self::schedule::{Round, Schedule};
 /// The number of seeds, unless `TIDEGATE_SEEDS` sets another one.
 const SEEDS: u64 = 300;
 
-/// A message that the destination has accepted.
+/// A message that a destination has accepted.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Message {
     round: Round,
+    /// Its index in the schedule.
+    destination: usize,
     action: Action,
     /// The issues that it lists as firing. For a close, those of the previous message.
     issues: Vec<&'static str>,
+    /// Always false for a close.
+    is_acknowledged: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -65,8 +69,16 @@ fn router_sends_the_messages_of_the_model() {
 #[test]
 fn schedules_lead_to_every_action() {
     let messages = (0..SEEDS).flat_map(|seed| reference::run(&Schedule::random(seed)).messages);
-    let actions: BTreeSet<Action> = messages.map(|message| message.action).collect();
-    assert_eq!(actions.len(), 7, "{actions:?}");
+    let kinds: BTreeSet<_> = messages.map(|one| (one.destination, one.action, one.is_acknowledged)).collect();
+    let in_doubt = (0..SEEDS).filter(|seed| !reference::run(&Schedule::random(*seed)).doubts.is_empty()).count();
+    println!("{in_doubt} of {SEEDS} schedules are compared only in part");
+    assert!(in_doubt < 30, "too few schedules are compared whole");
+    for destination in 0..3 {
+        let actions = kinds.iter().filter(|(index, _, is_acknowledged)| *index == destination && !is_acknowledged);
+        assert!(actions.count() >= if destination < 2 { 7 } else { 6 }, "{kinds:?}");
+        assert!(kinds.contains(&(destination, Action::Edit, true)), "{kinds:?}");
+        assert!(!kinds.contains(&(destination, Action::Reminder, true)), "{kinds:?}");
+    }
 }
 
 fn number(variable: &str) -> Option<u64> {
@@ -74,12 +86,18 @@ fn number(variable: &str) -> Option<u64> {
 }
 
 fn agrees(schedule: &Schedule) -> bool {
-    let expected = reference::run(schedule);
+    let mut expected = reference::run(schedule);
+    let messages = std::mem::take(&mut expected.messages);
     // After a 503, an alert may be open, so it is closed in any case. Which alerts were tried depends on the queue.
     let ignores_resolved = schedule.failure.may_have_applied() || expected.may_omit_resolved;
-    let is_certain = |message: &Message| !(ignores_resolved && message.action == Action::Resolved);
+    let is_certain = |message: &Message| {
+        let is_in_doubt =
+            expected.doubts.iter().any(|(index, round)| *index <= message.destination && *round <= message.round);
+        let is_ignored = ignores_resolved && message.action == Action::Resolved;
+        !is_in_doubt && !is_ignored
+    };
     let router = driver::run(schedule).into_iter().filter(is_certain);
-    router.eq(expected.messages.into_iter().filter(is_certain))
+    router.eq(messages.into_iter().filter(is_certain))
 }
 
 /// Simplifies a schedule for as long as the router and the model differ.

@@ -9,10 +9,10 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tidegate_base::{Clock, Random};
 use tidegate_detect::IssueDetails;
-use tidegate_event::{Event, IssueEvent, IssueKey, IssueState, Labels, Notice, Severity};
+use tidegate_event::{Acknowledgement, EpisodeId, Event, IssueEvent, IssueKey, IssueState, Labels, Notice, Severity};
 use tidegate_router::{
-    Alert, AlertSettings, InhibitRule, Integration, Mute, MuteMatcher, Policy, Route, RouteSettings, RouterErrorKind,
-    Selector, Subscription,
+    Alert, AlertSettings, Handle, InhibitRule, Integration, Mute, MuteMatcher, Policy, Route, RouteSettings,
+    RouterBuilder, RouterError, RouterErrorKind, Selector, Subscription,
 };
 use tidegate_sink::{Keeps, Profile};
 use tokio::time::sleep;
@@ -41,11 +41,12 @@ struct Driver<'a> {
     schedule: &'a Schedule,
     world: World,
     clock: RoundClock,
-    sink: MockSink,
+    /// One for each destination.
+    sinks: Vec<MockSink>,
     renames: u32,
     starts: u64,
     is_reversed: bool,
-    outage_until: Round,
+    outages_until: Vec<Round>,
 }
 
 impl Driver<'_> {
@@ -59,19 +60,27 @@ impl Driver<'_> {
             .with_random(Random::seeded(self.starts))
             .with_steady_issues(false)
             .with_alert_settings(AlertSettings::new().with_resolve_timeout(Duration::from_hours(24)))
-            .with_inhibit_rules([rule])
-            .with_integration(self.integration());
-        world::run(builder).await
+            .with_inhibit_rules([rule]);
+        world::run(self.integrations().fold(builder, RouterBuilder::with_integration)).await
     }
 
-    fn integration(&self) -> Integration {
+    fn integrations(&self) -> impl Iterator<Item = Integration> {
+        (0..self.sinks.len()).map(|index| self.integration(index))
+    }
+
+    fn integration(&self, index: usize) -> Integration {
         let selectors = match (self.schedule.routes.len(), self.is_reversed) {
             (1, false) => vec!["id!=none"],
             (1, true) => vec!["id!=other"],
             (_, false) => vec!["route=0", "route!=0"],
             (_, true) => vec!["route=0,id!=none", "route!=0"],
         };
-        let route = |(text, route)| Route::new(Selector::new(matchers(text))).with_settings(settings(route));
+        let escalate_after = ROUND * self.schedule.destinations[index].escalate_after;
+        let route = |(text, route)| {
+            // The model has no issue for an outage.
+            let selector = Selector::new(matchers(&format!("{text},alertname!=sink-unavailable")));
+            Route::new(selector).with_settings(settings(route).with_escalate_after(escalate_after))
+        };
         let mut routes: Vec<Route> = selectors.into_iter().zip(&self.schedule.routes).map(route).collect();
         if self.is_reversed {
             routes.reverse();
@@ -80,13 +89,16 @@ impl Driver<'_> {
         let policy = Policy::new()
             .with_update_interval(ROUND * self.schedule.update_interval)
             .with_backoff(ROUND / 2, ROUND / 2);
-        Integration::new(format!("ops-{}", self.renames), self.sink.clone(), subscription).with_policy(policy)
+        let name = format!("ops-{index}-{}", self.renames);
+        Integration::new(name, self.sinks[index].clone(), subscription).with_policy(policy)
     }
 
     /// Advances the clock, and waits for the router's next tick.
     async fn begin(&mut self, round: Round) {
-        if round >= self.outage_until {
-            self.sink.always(Response::Accept);
+        for (sink, until) in self.sinks.iter().zip(&self.outages_until) {
+            if round >= *until {
+                sink.always(Response::Accept);
+            }
         }
         self.clock.0.store(round, Ordering::Relaxed);
         tokio::time::advance(Duration::from_secs(1)).await;
@@ -123,17 +135,35 @@ impl Driver<'_> {
                 let matcher = MuteMatcher::new().with_labels(selector).with_own_issues(true);
                 handle.mute(Mute::new(node, matcher, now, now + ROUND * rounds)).await.expect("a valid mute");
             }
-            Step::Unmute(node) => {
-                let error = handle.unmute(node).await.err();
-                assert!(error.is_none_or(|error| error.kind() == RouterErrorKind::NotFound));
+            Step::Unmute(node) => allow_not_found(handle.unmute(node).await),
+            Step::Acknowledge(id, rounds) => {
+                let mut acknowledgement = Acknowledgement::new("anna", now);
+                acknowledgement.until = rounds.map(|rounds| now + ROUND * rounds);
+                if let Some(episode) = open_episode(handle, id).await {
+                    handle.acknowledge(episode, acknowledgement).await.expect("an open episode");
+                }
             }
-            Step::Outage(rounds) => {
-                self.outage_until = round + rounds;
-                self.sink.always(Response::Fail(self.schedule.failure));
+            Step::Unacknowledge(id) => {
+                if let Some(episode) = open_episode(handle, id).await {
+                    handle.unacknowledge(episode, "anna").await.expect("an open episode");
+                }
+            }
+            Step::Click(id) => {
+                if let Some(episode) = delivered_episode(&self.sinks[0], id) {
+                    allow_not_found(handle.acknowledge(episode, Acknowledgement::new("anna", now)).await);
+                }
+            }
+            Step::Outage(index, rounds) => {
+                if let Some(sink) = self.sinks.get(index) {
+                    self.outages_until[index] = round + rounds;
+                    sink.always(Response::Fail(self.schedule.failure));
+                }
             }
             Step::Reload => {
                 self.is_reversed = !self.is_reversed;
-                handle.replace(self.integration()).await.expect("a known integration");
+                for integration in self.integrations() {
+                    handle.replace(integration).await.expect("a known integration");
+                }
             }
             Step::Rename => {
                 self.renames += 1;
@@ -150,27 +180,47 @@ impl Driver<'_> {
     }
 }
 
-/// Returns the messages that the destination has accepted, sorted.
+fn allow_not_found<T>(result: Result<T, RouterError>) {
+    assert!(result.err().is_none_or(|error| error.kind() == RouterErrorKind::NotFound));
+}
+
+async fn open_episode(handle: &Handle, id: &str) -> Option<EpisodeId> {
+    let snapshot = handle.snapshot().await.expect("the router runs");
+    let is_named = |issue: &&IssueEvent| issue.key.group().is_none() && name(&issue.label_view()) == id;
+    snapshot.issues.iter().find(is_named).map(|issue| issue.episode)
+}
+
+/// Returns the episode of the last message that has listed an issue as firing.
+fn delivered_episode(sink: &MockSink, id: &'static str) -> Option<EpisodeId> {
+    let calls = sink.calls();
+    let mut events = calls.iter().filter(|call| call.accepted).map(event_of);
+    events.rfind(|event| !event.is_closed() && firing(event).contains(&id)).map(|event| event.episode)
+}
+
+/// Returns the messages that the destinations have accepted, sorted.
 pub(super) fn run(schedule: &Schedule) -> Vec<Message> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
     runtime.expect("a runtime").block_on(drive(schedule))
 }
 
 async fn drive(schedule: &Schedule) -> Vec<Message> {
-    let profile = match schedule.service {
-        Service::Chat => Profile::new("chat"),
-        Service::ChatWithoutEdits => Profile::new("chat").without_edits(),
-        Service::Pager => Profile::new("pager").with_keeps(Keeps::Alerts),
+    let sink = |(index, destination): (usize, &schedule::Destination)| {
+        let profile = Profile::new(format!("destination-{index}"));
+        MockSink::with(match destination.service {
+            Service::Chat => profile,
+            Service::ChatWithoutEdits => profile.without_edits(),
+            Service::Pager => profile.with_keeps(Keeps::Alerts),
+        })
     };
     let mut driver = Driver {
         schedule,
         world: World::new(),
         clock: RoundClock::default(),
-        sink: MockSink::with(profile),
+        sinks: schedule.destinations.iter().enumerate().map(sink).collect(),
         renames: 0,
         starts: 0,
         is_reversed: false,
-        outage_until: 0,
+        outages_until: vec![0; schedule.destinations.len()],
     };
     let mut router = driver.start().await;
     let mut ends = Vec::new();
@@ -179,13 +229,14 @@ async fn drive(schedule: &Schedule) -> Vec<Message> {
         router = driver.apply(router, step, round).await;
         ends.push((round, step, tokio::time::Instant::now()));
     }
-    let calls = driver.sink.calls();
     let mut messages = Vec::new();
-    for (index, call) in calls.iter().enumerate().filter(|(_, call)| call.accepted) {
-        let (round, step, _) = *ends.iter().find(|(.., end)| call.at < *end).expect("a round");
-        let is_same = |earlier: &Call| earlier.accepted && earlier.batch[0].id == call.batch[0].id;
-        if step != Step::Crash || !calls[..index].iter().any(is_same) {
-            messages.push(message(call, &calls, round));
+    for (destination, calls) in driver.sinks.iter().map(MockSink::calls).enumerate() {
+        for (index, call) in calls.iter().enumerate().filter(|(_, call)| call.accepted) {
+            let (round, step, _) = *ends.iter().find(|(.., end)| call.at < *end).expect("a round");
+            let is_same = |earlier: &Call| earlier.accepted && earlier.batch[0].id == call.batch[0].id;
+            if step != Step::Crash || !calls[..index].iter().any(is_same) {
+                messages.push(message(call, &calls, round, destination));
+            }
         }
     }
     messages.sort();
@@ -193,7 +244,7 @@ async fn drive(schedule: &Schedule) -> Vec<Message> {
 }
 
 /// Classifies a call as a sink does: by the event, and by the message that its receipt names.
-fn message(call: &Call, calls: &[Call], round: Round) -> Message {
+fn message(call: &Call, calls: &[Call], round: Round, destination: usize) -> Message {
     let event = event_of(call);
     let prior = call.prior().map(|number| event_of(&calls[usize::try_from(number).expect("an index") - 1]));
     let action = match (prior, event.notice()) {
@@ -208,7 +259,8 @@ fn message(call: &Call, calls: &[Call], round: Round) -> Message {
     // A pager finds its incident by the key.
     assert!(prior.is_none_or(|prior| prior.key.id() == event.key.id()), "{prior:?} continues as {event:?}");
     let listing = if event.is_closed() { prior } else { Some(event) };
-    Message { round, action, issues: listing.map(firing).unwrap_or_default() }
+    let is_acknowledged = !event.is_closed() && event.acknowledgement().is_some();
+    Message { round, destination, action, issues: listing.map(firing).unwrap_or_default(), is_acknowledged }
 }
 
 fn event_of(call: &Call) -> &IssueEvent {
@@ -218,8 +270,12 @@ fn event_of(call: &Call) -> &IssueEvent {
     }
 }
 
+fn name(labels: &Labels) -> &str {
+    labels.value("id").or(labels.value("alertname")).expect("a name")
+}
+
 fn firing(event: &IssueEvent) -> Vec<&'static str> {
-    let id = |labels: &Labels| issue(labels.value("id").or(labels.value("alertname")).expect("a name")).id;
+    let id = |labels: &Labels| issue(name(labels)).id;
     let Some(group) = event.key.group() else { return vec![id(&event.label_view())] };
     let open = group.alerts.iter().filter(|alert| alert.state != IssueState::Closed);
     let mut ids: Vec<_> = open.map(|alert| id(&alert.labels)).collect();

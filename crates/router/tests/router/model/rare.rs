@@ -4,7 +4,7 @@ use tidegate_event::Severity::Warning;
 use tidegate_sink::SinkErrorKind;
 
 use super::schedule::Step::{Crash, Fire, Mute, Outage, Reload, Resolve, Wait};
-use super::schedule::{GroupBy, Route, Schedule, Service, Step};
+use super::schedule::{Destination, GroupBy, Route, Schedule, Service, Step};
 use super::{agrees, report};
 
 const A: Step = Fire("slow-a", Warning);
@@ -16,7 +16,8 @@ fn group(group_interval: Option<u32>) -> Route {
 
 fn check(service: Service, route: Route, steps: &[Step]) {
     let failure = SinkErrorKind::Unreachable;
-    let schedule = Schedule { service, failure, update_interval: 0, routes: vec![route], steps: steps.to_vec() };
+    let destinations = vec![Destination { service, escalate_after: 0 }];
+    let schedule = Schedule { destinations, failure, update_interval: 0, routes: vec![route], steps: steps.to_vec() };
     assert!(agrees(&schedule), "{}", report(&schedule));
 }
 
@@ -37,7 +38,7 @@ fn reminders_of_a_group_continue_after_a_crash_during_one() {
 
 #[test]
 fn edit_that_waits_for_a_retry_becomes_the_reminder() {
-    check(Service::Chat, Route { repeat_interval: Some(5), ..group(None) }, &[A, Outage(4), A, Crash]);
+    check(Service::Chat, Route { repeat_interval: Some(5), ..group(None) }, &[A, Outage(0, 4), A, Crash]);
 }
 
 #[test]

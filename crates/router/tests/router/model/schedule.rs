@@ -47,6 +47,13 @@ pub(super) enum Service {
     Pager,
 }
 
+/// An integration. All have the same routes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Destination {
+    pub(super) service: Service,
+    pub(super) escalate_after: Round,
+}
+
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum GroupBy {
     #[default]
@@ -74,11 +81,16 @@ pub(super) enum Step {
     /// Mutes a node for some rounds.
     Mute(&'static str, Round),
     Unmute(&'static str),
-    /// The service fails for some rounds.
-    Outage(Round),
-    /// Replaces the integration, with its routes in the opposite order, and other matchers for the same issues.
+    /// Acknowledges the episode of an issue, for some rounds or without an end.
+    Acknowledge(&'static str, Option<Round>),
+    Unacknowledge(&'static str),
+    /// Acknowledges the last alert of the first destination that has listed the issue. It may be a group, or closed.
+    Click(&'static str),
+    /// The destination with this index fails for some rounds.
+    Outage(usize, Round),
+    /// Replaces each integration, with its routes in the opposite order, and other matchers for the same issues.
     Reload,
-    /// Restarts with another name for the integration.
+    /// Restarts with other names for the integrations.
     Rename,
     /// Crashes before the receipts of the last messages are saved, and restarts.
     Crash,
@@ -86,7 +98,8 @@ pub(super) enum Step {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Schedule {
-    pub(super) service: Service,
+    /// The chain of escalation. The first one receives issues at once.
+    pub(super) destinations: Vec<Destination>,
     /// The error during an outage: a 503, or a refused connection.
     pub(super) failure: SinkErrorKind,
     pub(super) update_interval: Round,
@@ -100,12 +113,15 @@ impl Schedule {
         let random = &mut Random::seeded(seed);
         // With few issues, the steps concern the same ones more often.
         let issues: Vec<Issue> = (0..pick(random, &[2, 4, 8])).map(|_| pick(random, &ISSUES)).collect();
+        let chain = pick(random, &[&[0][..], &[0], &[0, 2], &[0, 4], &[0, 3, 3], &[0, 1, 5]]);
+        let services = [Service::Chat, Service::ChatWithoutEdits, Service::Pager];
+        let destination = |after: &Round| Destination { service: pick(random, &services), escalate_after: *after };
         Self {
-            service: pick(random, &[Service::Chat, Service::ChatWithoutEdits, Service::Pager]),
+            destinations: chain.iter().map(destination).collect(),
             failure: pick(random, &[SinkErrorKind::Unavailable, SinkErrorKind::Unreachable]),
             update_interval: pick(random, &[0, 2, 3]),
             routes: (0..=random.below(2)).map(|_| Route::random(random)).collect(),
-            steps: (0..25).map(|_| Step::random(random, &issues)).collect(),
+            steps: (0..30).map(|_| Step::random(random, &issues, chain.len())).collect(),
         }
     }
 
@@ -127,7 +143,11 @@ impl Schedule {
             add(&|schedule| _ = schedule.steps.remove(index));
             add(&|schedule| schedule.steps[index] = Step::Wait);
         }
-        add(&|schedule| schedule.service = Service::Chat);
+        add(&|schedule| schedule.destinations.truncate(1));
+        add(&|schedule| schedule.destinations.truncate(2));
+        for index in 0..self.destinations.len() {
+            add(&|schedule| schedule.destinations[index].service = Service::Chat);
+        }
         add(&|schedule| schedule.update_interval = 0);
         for index in 0..self.routes.len() {
             add(&|schedule| schedule.routes = vec![self.routes[index]]);
@@ -154,17 +174,21 @@ impl Route {
 }
 
 impl Step {
-    fn random(random: &mut Random, issues: &[Issue]) -> Self {
+    fn random(random: &mut Random, issues: &[Issue], destinations: usize) -> Self {
         let issue = pick(random, issues);
-        match random.below(24) {
+        match random.below(30) {
             0..8 => Self::Fire(issue.id, pick(random, &[Severity::Warning, Severity::Critical])),
             8..14 => Self::Resolve(issue.id),
             14..16 => Self::Mute(issue.node, pick(random, &[1, 2, 4, 6])),
             16 => Self::Unmute(issue.node),
-            17 => Self::Outage(pick(random, &[2, 4, 6])),
+            17 => Self::Outage(0, pick(random, &[2, 4, 6])),
             18 => Self::Reload,
             19 => Self::Rename,
             20..22 => Self::Crash,
+            22..24 => Self::Acknowledge(issue.id, pick(random, &[None, None, Some(2), Some(5)])),
+            24..26 => Self::Click(issue.id),
+            26 => Self::Unacknowledge(issue.id),
+            27 if destinations > 1 => Self::Outage(1, pick(random, &[2, 4, 6])),
             _ => Self::Wait,
         }
     }
@@ -172,7 +196,8 @@ impl Step {
 
 impl fmt::Display for Schedule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "{:?}, {:?} in outages, update interval {}", self.service, self.failure, self.update_interval)?;
+        writeln!(f, "{:?} in outages, update interval {}", self.failure, self.update_interval)?;
+        self.destinations.iter().try_for_each(|destination| writeln!(f, "{destination:?}"))?;
         self.routes.iter().try_for_each(|route| writeln!(f, "{route:?}"))?;
         let mut steps = self.rounds().filter(|(_, step)| *step != Step::Wait);
         steps.try_for_each(|(round, step)| writeln!(f, "  round {round}: {step:?}"))
