@@ -8,6 +8,7 @@ use tidegate_testkit::server::{Received, Server};
 
 pub(crate) const CHANNEL: &str = "C0TIDE00001";
 pub(crate) const TOKEN: &str = "xoxb-s3cret-t0ken";
+pub(crate) const APP_TOKEN: &str = "xapp-s3cret-t0ken";
 
 pub(crate) struct Slack {
     pub(crate) service: SlackService,

@@ -6,9 +6,11 @@
 mod common;
 mod connections;
 mod deleted_state;
+mod escalation;
 mod feed;
 mod full_disk;
 mod kill;
+mod kill_clicks;
 mod notifications;
 mod prometheus;
 mod restart;
