@@ -347,6 +347,18 @@ async fn continues_with_stored_alerts_groups_and_silences() {
     assert!(output.contains("- warning, instance=lasts") && !output.contains(" OPEN "), "{output}");
 }
 
+/// The folder has two alerts whose escalation has become due since it was written. One of them is acknowledged.
+#[tokio::test]
+async fn continues_with_stored_acknowledgements_and_escalations() {
+    let site = unpack(&folder("acknowledged"));
+    let agent = site.start();
+    agent.wait_for_output(" OPEN ").await;
+    agent.stop().await;
+    let output = std::fs::read_to_string(site.path("output")).expect("readable");
+    let opened: Vec<&str> = output.lines().filter(|line| line.contains(" OPEN ")).collect();
+    assert!(matches!(opened[..], [line] if line.contains("Down: node waits")), "{output}");
+}
+
 fn unpack(stored: &Path) -> Site {
     let site = Site { folder: TempDir::new().expect("created") };
     copy(stored, site.folder.path(), &|from, to| {
