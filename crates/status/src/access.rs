@@ -7,7 +7,6 @@ use std::sync::Arc;
 use axum::extract::ConnectInfo;
 use axum::http::header::{AUTHORIZATION, HOST, ORIGIN, WWW_AUTHENTICATE};
 use axum::http::request::Parts;
-use axum::http::uri::Authority;
 use axum::http::{HeaderMap, HeaderName, StatusCode, Uri};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use tidegate_base::{Revealed, Secret};
@@ -50,6 +49,15 @@ impl Area {
             Self::Page => "the status page",
         }
     }
+}
+
+/// The permissions of a client of the status page and the JSON API.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Role {
+    /// Reads and changes.
+    Operator,
+    /// Only reads.
+    Reader,
 }
 
 /// Checks the bearer token, or without one that the request comes from this machine.
@@ -160,13 +168,17 @@ fn check_local(area: Area, head: &Parts) -> Result<(), Refusal> {
 
 /// Rejects a change that a page of another website requests. A browser sends its cookies with such a request, and reaches
 /// this machine. Other clients send neither header.
-pub(crate) fn check_origin(headers: &HeaderMap) -> Result<(), Refusal> {
+pub(crate) fn check_origin(headers: &HeaderMap, external_origin: Option<&str>) -> Result<(), Refusal> {
     let text = |name| headers.get(name).map(|value| value.to_str().unwrap_or_default());
     let is_own = match (text(HeaderName::from_static("sec-fetch-site")), text(ORIGIN)) {
         (Some(site), _) => matches!(site, "same-origin" | "none"),
-        (None, Some(origin)) => origin
-            .parse::<Uri>()
-            .is_ok_and(|origin| origin.scheme().is_some() && origin.authority().map(Authority::as_str) == text(HOST)),
+        (None, Some(origin)) if Some(origin) == external_origin => true,
+        (None, Some(origin)) => {
+            // A proxy may replace `host`. A page of another website cannot add a header.
+            let hosts = [text(HOST), text(HeaderName::from_static("x-forwarded-host"))];
+            let origin = origin.parse::<Uri>().ok().filter(|origin| origin.scheme().is_some());
+            origin.as_ref().and_then(Uri::authority).is_some_and(|origin| hosts.contains(&Some(origin.as_str())))
+        }
         (None, None) => true,
     };
     if is_own {

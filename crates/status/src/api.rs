@@ -112,7 +112,7 @@ pub(crate) fn service<S: Clone + Send + Sync + 'static>(monitor: Arc<Monitor>) -
 pub(crate) async fn guard(State(monitor): Shared, request: Request, next: Next) -> Response {
     let (head, body) = request.into_parts();
     match monitor.authorize(&head).await {
-        Ok(()) => next.run(Request::from_parts(head, body)).await,
+        Ok(_) => next.run(Request::from_parts(head, body)).await,
         Err(refusal) => refusal.into_response(),
     }
 }

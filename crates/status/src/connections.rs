@@ -7,20 +7,23 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use axum::Router;
 use axum::body::Body;
 use axum::extract::ConnectInfo;
 use axum::http::request::Parts;
 use axum::response::Response;
+use axum::{Extension, Router};
 use hyper::body::{Body as _, Incoming};
 use hyper::server::conn::http1;
 use hyper::service::{Service, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep, timeout};
+
+use crate::Tls;
 
 /// The maximum number of open connections. Each takes a file descriptor, and the sources, stores and integrations need
 /// the others.
@@ -32,10 +35,11 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(75);
 const ACCEPT_RETRY: Duration = Duration::from_millis(100);
 
 /// The open connections of a server. When there are too many, a new one replaces the one that has been idle for the
-/// longest time. A request with a body counts as idle until it is authorized, so clients without a token cannot block the
-/// others.
+/// longest time. A TLS handshake counts as idle, and so does a request with a body until it is authorized, so clients
+/// without a token cannot block the others.
 pub(crate) struct Connections {
     service: Router,
+    tls: Option<Tls>,
     open: Vec<Connection>,
     tasks: JoinSet<()>,
     /// Dropped to end the connections after their current requests.
@@ -53,6 +57,10 @@ impl Stop {
         let _ = self.0.changed().await;
     }
 }
+
+/// An extension of each request that arrived over TLS.
+#[derive(Clone)]
+pub(crate) struct Encrypted;
 
 struct Connection {
     task: AbortHandle,
@@ -81,8 +89,11 @@ pub(crate) fn keep(head: &Parts) {
 }
 
 impl Connections {
-    pub(crate) fn new(service: Router) -> Self {
-        Self { service, open: Vec::new(), tasks: JoinSet::new(), running: watch::Sender::new(()) }
+    pub(crate) fn new(mut service: Router, tls: Option<Tls>) -> Self {
+        if tls.is_some() {
+            service = service.layer(Extension(Encrypted));
+        }
+        Self { service, tls, open: Vec::new(), tasks: JoinSet::new(), running: watch::Sender::new(()) }
     }
 
     /// Serves the connections of `listener` for ever.
@@ -132,8 +143,20 @@ impl Connections {
     fn serve(&mut self, stream: TcpStream, peer: SocketAddr) {
         let idle_since = IdleSince::default();
         idle_since.set(Some(Instant::now()));
-        let running = self.running.subscribe();
-        let task = self.tasks.spawn(serve(stream, peer, self.service.clone(), idle_since.clone(), running));
+        let mut running = self.running.subscribe();
+        let service = self.service.clone();
+        let tls = self.tls.clone();
+        let idle = idle_since.clone();
+        let task = self.tasks.spawn(async move {
+            let Some(tls) = tls else { return serve(stream, peer, service, idle, running).await };
+            let stream = tokio::select! {
+                stream = tls.accept(stream) => stream,
+                _ = running.changed() => None,
+            };
+            if let Some(stream) = stream {
+                serve(stream, peer, service, idle, running).await;
+            }
+        });
         self.open.push(Connection { task, idle_since });
     }
 
@@ -146,7 +169,7 @@ impl Connections {
 }
 
 async fn serve(
-    stream: TcpStream,
+    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     peer: SocketAddr,
     service: Router,
     idle_since: IdleSince,

@@ -1,4 +1,5 @@
 use std::io;
+use std::path::Path;
 use std::sync::Arc;
 
 /// An error of the status server.
@@ -23,6 +24,8 @@ pub enum StatusErrorKind {
     NotAllowed,
     /// Another I/O error.
     Io,
+    /// The TLS certificate or its key is unreadable or invalid.
+    Certificate,
 }
 
 impl StatusError {
@@ -39,6 +42,12 @@ impl StatusError {
         };
         let context = format!("cannot serve the status at {address}: {why}");
         Self { kind, context, source: Arc::new(source) }
+    }
+
+    /// Creates the error for the file of a certificate or key.
+    pub(crate) fn file(noun: &str, path: &Path, source: io::Error) -> Self {
+        let context = format!("cannot use the TLS {noun} {}", path.display());
+        Self { kind: StatusErrorKind::Certificate, context, source: Arc::new(source) }
     }
 
     /// Returns the kind of error.

@@ -28,11 +28,12 @@
 //! alerts, use [`RouterBuilder::with_guide`](tidegate_router::RouterBuilder::with_guide).
 //!
 //! Without a token, only loopback connections are accepted, as for notifications. With a token, browsers log in with a
-//! form, and API clients send it as bearer token. Changes that a page of another website requests are rejected.
+//! form, and API clients send it as bearer token. Changes that a page of another website requests are rejected. A
+//! [second token](StatusPage::with_read_token) gives read-only access.
 //!
 //! **Behind a reverse proxy, set a token, or forward only `/health` and `/metrics`.** The connections of a proxy on this
 //! machine are loopback connections too. The server rejects them only if the proxy adds headers such as `x-forwarded-for`,
-//! which nginx does not do by default.
+//! which nginx does not do by default. For a sub-path, see [`StatusPage::with_external_url`].
 //!
 //! # Integrations API
 //! With [`StatusPage::with_integrations`], the command-line tool and the Terraform provider of KurrentDB's managed cloud can
@@ -109,7 +110,8 @@
 //! At most 128 connections are open. A further one replaces the one that has been idle for the longest time, so idle and
 //! slow clients do not block the others.
 //!
-//! HTTP/1 without TLS. The health checks and metrics need no token: listen on loopback, or put a reverse proxy in front.
+//! HTTP/1, optionally [with TLS](Status::with_tls). The health checks and metrics need no token: to hide them, listen on
+//! loopback, or put a reverse proxy in front.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod access;
@@ -125,9 +127,11 @@ mod metrics;
 mod monitor;
 mod notifications;
 mod page;
+mod proxy;
 mod response;
 mod serve;
 mod status_page;
+mod tls;
 
 #[cfg(feature = "fuzzing")]
 #[doc(hidden)]
@@ -140,3 +144,4 @@ pub use integration_store::{IntegrationError, IntegrationStore, StoredIntegratio
 pub use notifications::Notifications;
 pub use serve::{Bound, Status};
 pub use status_page::StatusPage;
+pub use tls::Tls;

@@ -3,10 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::http::StatusCode;
+use axum::http::header::AUTHORIZATION;
 use axum::http::request::Parts;
+use axum::http::{HeaderMap, StatusCode};
 use chrono::{DateTime, Utc};
-use tidegate_base::{Clock, Revealed};
+use tidegate_base::Clock;
 use tidegate_event::Name;
 use tidegate_router::{AlertStatus, Handle, Integration, Mute, Records, RouterError, RouterErrorKind, Snapshot};
 use tokio::sync::{Mutex, Semaphore};
@@ -14,7 +15,8 @@ use tokio::task::spawn_blocking;
 use tokio::time::error::Elapsed;
 use tokio::time::{Instant, timeout};
 
-use crate::access::{self, Area, Token, session};
+use crate::access::{self, Area, Role, Token, session};
+use crate::proxy::ExternalUrl;
 use crate::response::Refusal;
 use crate::status_page::Reload;
 use crate::{StatusPage, connections};
@@ -30,7 +32,9 @@ pub(crate) struct Monitor {
     pub(crate) handle: Handle,
     pub(crate) issue_kinds: Vec<String>,
     pub(crate) reload: Option<Reload>,
-    token: Token,
+    pub(crate) token: Token,
+    pub(crate) read_token: Token,
+    pub(crate) external_url: ExternalUrl,
     clock: Arc<dyn Clock>,
     snapshot: Mutex<Option<(Instant, Arc<Snapshot>)>>,
     reads: Arc<Semaphore>,
@@ -45,6 +49,8 @@ impl Monitor {
             issue_kinds: page.issue_kinds,
             reload: page.reload,
             token: Token::new(Area::Page, page.token),
+            read_token: Token::new(Area::Page, page.read_token),
+            external_url: page.external_url,
             clock: page.clock,
             snapshot: Mutex::default(),
             reads: Arc::new(Semaphore::new(MAX_READS)),
@@ -57,27 +63,42 @@ impl Monitor {
     }
 
     /// Checks the token or session of a request, or without a token that it comes from this machine. Rejects changes by
-    /// pages of other websites.
-    pub(crate) async fn authorize(&self, head: &Parts) -> Result<(), Refusal> {
-        if !head.method.is_safe() {
-            access::check_origin(&head.headers)?;
+    /// pages of other websites, and with the read-only token.
+    pub(crate) async fn authorize(&self, head: &Parts) -> Result<Role, Refusal> {
+        let is_change = !head.method.is_safe();
+        if is_change {
+            self.check_origin(&head.headers)?;
         }
-        let token = self.token().await?;
-        match token.as_deref() {
-            Some(token) if session::is_valid(token, self.now(), &head.headers) => {}
-            token => access::authorize(Area::Page, token, head)?,
+        let role = self.role(head).await?;
+        if is_change && role == Role::Reader {
+            let reason = "this token is read-only; changes need `token` of `[status]`";
+            return Err(Refusal::new(StatusCode::FORBIDDEN, reason));
         }
         connections::keep(head);
-        Ok(())
+        Ok(role)
+    }
+
+    async fn role(&self, head: &Parts) -> Result<Role, Refusal> {
+        let check = |token: Option<&str>| match token {
+            Some(token) if session::is_valid(token, self.now(), &head.headers) => Ok(()),
+            token => access::authorize(Area::Page, token, head),
+        };
+        let Err(refusal) = check(self.token.reveal().await?.as_deref()) else { return Ok(Role::Operator) };
+        match self.read_token.reveal().await {
+            Ok(Some(token)) if check(Some(&token)).is_ok() => Ok(Role::Reader),
+            // Browsers still get the login form, where the other token works.
+            Err(unreadable) if head.headers.contains_key(AUTHORIZATION) => Err(unreadable),
+            _ => Err(refusal),
+        }
+    }
+
+    /// Rejects a request by a page of another website.
+    pub(crate) fn check_origin(&self, headers: &HeaderMap) -> Result<(), Refusal> {
+        access::check_origin(headers, self.external_url.origin.as_deref())
     }
 
     pub(crate) fn has_token(&self) -> bool {
         self.token.is_set()
-    }
-
-    /// Returns the configured token.
-    pub(crate) async fn token(&self) -> Result<Option<Revealed>, Refusal> {
-        self.token.reveal().await
     }
 
     /// Returns the state of the router, at most a second old.

@@ -18,8 +18,8 @@ impl Notifications {
 
     /// Sets the bearer token. Every request then needs it, from this machine too.
     ///
-    /// The secret is read for each request, so a new token is valid immediately. The server has no TLS: to accept
-    /// requests from other machines, put a reverse proxy with TLS in front of it.
+    /// The secret is read for each request, so a new token is valid immediately. To accept notifications from other
+    /// machines, use [TLS](crate::Status::with_tls) or a reverse proxy with TLS.
     pub fn with_token(mut self, token: Secret) -> Self {
         self.token = Some(token);
         self

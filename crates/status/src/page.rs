@@ -29,6 +29,7 @@ mod history;
 mod layout;
 mod login;
 mod mutes;
+mod visit;
 
 /// Only files of this server are loaded, and no script or style in the page itself runs. Other pages cannot embed it.
 const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self' data:; \
@@ -126,6 +127,7 @@ pub(crate) fn service<S: Clone + Send + Sync + 'static>(monitor: Arc<Monitor>) -
         .route("/logout", post(login::log_out))
         .route("/style.css", get(async move || asset("text/css; charset=utf-8", style)))
         .route("/script.js", get(async move || asset("text/javascript; charset=utf-8", script)))
+        .layer(from_fn_with_state(Arc::clone(&monitor), visit::with_root))
         .layer(map_response(protect))
         .with_state(monitor)
 }
@@ -134,12 +136,15 @@ pub(crate) fn service<S: Clone + Send + Sync + 'static>(monitor: Arc<Monitor>) -
 async fn guard(State(monitor): Shared, request: Request, next: Next) -> Response {
     let (head, body) = request.into_parts();
     match monitor.authorize(&head).await {
-        Ok(()) => {
-            let mut response = next.run(Request::from_parts(head, body)).await;
-            match response.extensions_mut().remove::<Refusal>() {
-                Some(refusal) => error(&monitor, refusal),
-                None => response,
-            }
+        Ok(role) => {
+            let respond = async {
+                let mut response = next.run(Request::from_parts(head, body)).await;
+                match response.extensions_mut().remove::<Refusal>() {
+                    Some(refusal) => error(&monitor, refusal),
+                    None => response,
+                }
+            };
+            visit::with_role(role, respond).await
         }
         Err(refusal) if refusal.code == StatusCode::UNAUTHORIZED && head.method == Method::GET => {
             login::page(&monitor, &head)

@@ -12,7 +12,9 @@ use tokio::net::TcpListener;
 use crate::connections::Connections;
 use crate::intake::{self, Intake};
 use crate::monitor::Monitor;
-use crate::{Notifications, StatusError, StatusPage, alertmanager, api, cloud, health, metrics, page, response};
+use crate::{
+    Notifications, StatusError, StatusPage, Tls, alertmanager, api, cloud, health, metrics, page, proxy, response,
+};
 
 /// The time limit for open requests at shutdown. A client that does not read must not delay the end of the program.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
@@ -25,12 +27,13 @@ pub struct Status {
     page: Option<StatusPage>,
     accepts_alerts: bool,
     notes: Arc<[String]>,
+    tls: Option<Tls>,
 }
 
 impl Status {
     /// Creates a server with the health checks of a router.
     pub fn new(handle: Handle) -> Self {
-        Self { handle, notifications: None, page: None, accepts_alerts: false, notes: Arc::default() }
+        Self { handle, notifications: None, page: None, accepts_alerts: false, notes: Arc::default(), tls: None }
     }
 
     /// Adds `POST /v1/notifications`. Default: not served.
@@ -61,6 +64,14 @@ impl Status {
         self
     }
 
+    /// Serves HTTPS instead of HTTP. Default: HTTP. It has no effect on [`into_service`](Self::into_service).
+    ///
+    /// To renew the certificate, serve [the same listener](Bound::listener) with a new `Status`.
+    pub fn with_tls(mut self, tls: Tls) -> Self {
+        self.tls = Some(tls);
+        self
+    }
+
     /// Listens at `address`; port 0 selects a free port. Requests wait until [`Bound::serve`] runs.
     ///
     /// # Errors
@@ -85,6 +96,11 @@ impl Status {
     /// Serve them with `into_make_service_with_connect_info::<SocketAddr>()`: without the client's address,
     /// notifications need a token.
     pub fn into_service(self) -> Router {
+        self.into_routes().all
+    }
+
+    fn into_routes(self) -> Routes {
+        let mut with_login = None;
         let notes = self.notes;
         let ready = async move |State(handle): State<Handle>| health::ready(&handle, &notes).await;
         let mut service =
@@ -108,11 +124,20 @@ impl Status {
                 service = service.merge(cloud::service(Arc::clone(&monitor), integrations));
                 paths.extend(cloud::PATHS);
             }
-            service = service.merge(api::service(Arc::clone(&monitor))).merge(page::service(monitor));
+            let pages = api::service(Arc::clone(&monitor)).merge(page::service(Arc::clone(&monitor)));
+            with_login = monitor.has_token().then(|| pages.clone().with_state(self.handle.clone()));
+            service = service.merge(pages);
             paths.extend(["/"].into_iter().chain(api::paths()));
         }
-        service.fallback(async move || response::not_found(&paths)).with_state(self.handle)
+        let all = service.fallback(async move || response::not_found(&paths)).with_state(self.handle);
+        Routes { all, with_login }
     }
+}
+
+struct Routes {
+    all: Router,
+    /// The page and the JSON API, if they have a token.
+    with_login: Option<Router>,
 }
 
 /// A [`Status`] server that listens at an address.
@@ -143,7 +168,10 @@ impl Bound {
     pub async fn serve(self, stop: impl Future<Output = ()> + Send + 'static) -> Result<(), StatusError> {
         let Self { status, listener, address } = self;
         tracing::info!(%address, "serving the status");
-        let mut connections = Connections::new(status.into_service());
+        let tls = status.tls.clone();
+        let external_url = status.page.as_ref().map(|page| page.external_url.clone()).unwrap_or_default();
+        let Routes { all, with_login } = status.into_routes();
+        let mut connections = Connections::new(proxy::with_sub_path(all, with_login, external_url), tls);
         tokio::select! {
             never = connections.accept(&listener) => match never {},
             () = stop => {}

@@ -5,6 +5,7 @@ use futures::future::BoxFuture;
 use tidegate_base::{Clock, Secret, SystemClock};
 
 use crate::IntegrationStore;
+use crate::proxy::ExternalUrl;
 
 /// A function that reloads the configuration.
 pub(crate) type Reload = Arc<dyn Fn() -> BoxFuture<'static, Result<(), String>> + Send + Sync>;
@@ -13,6 +14,8 @@ pub(crate) type Reload = Arc<dyn Fn() -> BoxFuture<'static, Result<(), String>> 
 #[derive(Clone)]
 pub struct StatusPage {
     pub(crate) token: Option<Secret>,
+    pub(crate) read_token: Option<Secret>,
+    pub(crate) external_url: ExternalUrl,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) integrations: Option<Arc<dyn IntegrationStore>>,
     pub(crate) issue_kinds: Vec<String>,
@@ -24,6 +27,8 @@ impl StatusPage {
     pub fn new() -> Self {
         Self {
             token: None,
+            read_token: None,
+            external_url: ExternalUrl::default(),
             clock: Arc::new(SystemClock::new()),
             integrations: None,
             issue_kinds: Vec::new(),
@@ -33,10 +38,28 @@ impl StatusPage {
 
     /// Sets the token. Browsers then show a login form, and API clients send it as bearer token, from this machine too.
     ///
-    /// The secret is read for each request, so a new token is valid immediately, and ends all sessions. The server has no
-    /// TLS: to accept requests from other machines, put a reverse proxy with TLS in front of it.
+    /// The secret is read for each request, so a new token is valid immediately, and ends all sessions. To accept
+    /// requests from other machines, use [TLS](crate::Status::with_tls) or a reverse proxy with TLS.
     pub fn with_token(mut self, token: Secret) -> Self {
         self.token = Some(token);
+        self
+    }
+
+    /// Sets a second token, which can read everything and change nothing. Default: none.
+    ///
+    /// Browsers can log in with it only if [the first token](Self::with_token) is set too.
+    pub fn with_read_token(mut self, token: Secret) -> Self {
+        self.read_token = Some(token);
+        self
+    }
+
+    /// Sets the URL at which browsers reach the page through a reverse proxy. Default: none.
+    ///
+    /// Links, redirects and the session cookie use its path, unless a request has the header `x-forwarded-prefix`.
+    /// [`Bound::serve`](crate::Bound::serve) accepts requests with and without this path. An invalid URL is logged and
+    /// ignored.
+    pub fn with_external_url(mut self, url: &str) -> Self {
+        self.external_url = ExternalUrl::parse(url);
         self
     }
 

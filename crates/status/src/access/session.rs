@@ -10,17 +10,22 @@ use super::is_equal;
 
 const SECONDS: i64 = 7 * 86_400;
 
-/// Returns the value of the header `set-cookie` that starts a session.
-pub(crate) fn start(token: &str, now: DateTime<Utc>, is_https: bool) -> String {
+/// Returns the value of the header `set-cookie` that starts a session for the pages below `root`.
+pub(crate) fn start(token: &str, now: DateTime<Utc>, root: &str, is_https: bool) -> String {
     let expires = now.timestamp() + SECONDS;
     let secure = if is_https { "; Secure" } else { "" };
     let (name, signature) = (name(token), sign(token, expires));
-    format!("{name}={expires}.{signature}; Max-Age={SECONDS}; Path=/; HttpOnly; SameSite=Strict{secure}")
+    let path = path(root);
+    format!("{name}={expires}.{signature}; Max-Age={SECONDS}; Path={path}; HttpOnly; SameSite=Strict{secure}")
 }
 
 /// Returns the value of the header `set-cookie` that ends a session.
-pub(crate) fn end(token: &str) -> String {
-    format!("{}=; Max-Age=0; Path=/; HttpOnly; SameSite=Strict", name(token))
+pub(crate) fn end(token: &str, root: &str) -> String {
+    format!("{}=; Max-Age=0; Path={}; HttpOnly; SameSite=Strict", name(token), path(root))
+}
+
+fn path(root: &str) -> &str {
+    if root.is_empty() { "/" } else { root }
 }
 
 /// Returns whether a request belongs to a valid session.
@@ -66,7 +71,7 @@ mod tests {
 
     #[test]
     fn session_ends_after_a_week_or_with_a_new_token() {
-        let started = start("s3cret", DateTime::from_timestamp(1_700_000_000, 0).expect("a date"), false);
+        let started = start("s3cret", DateTime::from_timestamp(1_700_000_000, 0).expect("a date"), "", false);
         let (cookie, attributes) = started.split_once("; ").expect("attributes");
         assert_eq!(attributes, "Max-Age=604800; Path=/; HttpOnly; SameSite=Strict");
         assert!(!cookie.contains("s3cret"));

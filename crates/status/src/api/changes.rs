@@ -47,7 +47,9 @@ pub(crate) async fn stream(monitor: Arc<Monitor>, stop: Option<Stop>) -> Result<
             None => pending().await,
         }
     });
-    Ok(Sse::new(changes).keep_alive(KeepAlive::default()).into_response())
+    // Without this header, nginx holds the events back until its buffer is full.
+    let unbuffered = [("x-accel-buffering", "no")];
+    Ok((unbuffered, Sse::new(changes).keep_alive(KeepAlive::default())).into_response())
 }
 
 fn digest(snapshot: &Snapshot) -> u64 {

@@ -1,6 +1,7 @@
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::{Reading, Sample, figure};
 
+use super::visit;
 use crate::monitor::Monitor;
 
 /// The common part of all pages.
@@ -26,7 +27,13 @@ impl Layout {
     ];
 
     pub(super) fn new(monitor: &Monitor, title: &'static str) -> Self {
-        Self { title, has_session: monitor.has_token(), root: String::new(), can_change: true, now: monitor.now() }
+        Self {
+            title,
+            has_session: monitor.has_token(),
+            root: visit::root(),
+            can_change: !visit::is_read_only(),
+            now: monitor.now(),
+        }
     }
 
     /// Formats the time from `at` to now: `2 h 5 min`.

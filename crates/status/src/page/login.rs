@@ -1,14 +1,19 @@
+use std::collections::BTreeSet;
+
 use askama::Template;
 use axum::extract::{Request, State};
 use axum::http::header::{LOCATION, SET_COOKIE};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode};
-use axum::response::{IntoResponse, Response};
+use axum::response::{AppendHeaders, IntoResponse, Response};
+use tidegate_base::Revealed;
 
-use super::{Html, Layout, Shared, html, see};
+use super::{Html, Layout, Shared, html, see, visit};
 use crate::access::{self, session};
+use crate::connections::Encrypted;
 use crate::intake::read_body;
 use crate::monitor::Monitor;
+use crate::response::Refusal;
 
 #[derive(Template)]
 #[template(path = "login.html")]
@@ -36,7 +41,7 @@ fn show(monitor: &Monitor, path: String, is_foreign: bool, error: Option<&'stati
 /// Starts a session if the form has the right token.
 pub(super) async fn log_in(State(monitor): Shared, request: Request) -> Html {
     let (head, body) = request.into_parts();
-    access::check_origin(&head.headers)?;
+    monitor.check_origin(&head.headers)?;
     let body = read_body(body).await?;
     let (mut found, mut path) = (String::new(), String::new());
     for (name, value) in form_urlencoded::parse(&body) {
@@ -46,21 +51,41 @@ pub(super) async fn log_in(State(monitor): Shared, request: Request) -> Html {
             _ => {}
         }
     }
-    let Some(token) = monitor.token().await? else { return Ok(see("/")) };
-    if !access::is_equal(found.as_bytes(), token.as_bytes()) {
+    if !monitor.has_token() {
+        return Ok(see("/"));
+    }
+    let Some(token) = matching_token(&monitor, &found).await? else {
         let error = "This is not the token of `[status]` in the configuration file.";
         return Ok(show(&monitor, path, false, Some(error)));
-    }
+    };
     // A form of another origin must not lead to another website.
     let path = if is_own(&path) { path } else { "/".to_owned() };
-    let cookie = session::start(&token, monitor.now(), is_https(&head.headers));
+    let cookie = session::start(&token, monitor.now(), &visit::root(), is_https(&head));
     Ok((StatusCode::SEE_OTHER, [(LOCATION, path), (SET_COOKIE, cookie)]).into_response())
 }
 
+/// Returns the configured token that equals `found`. It signs the session, and so determines its role.
+async fn matching_token(monitor: &Monitor, found: &str) -> Result<Option<Revealed>, Refusal> {
+    for token in [&monitor.token, &monitor.read_token] {
+        let token = token.reveal().await?.filter(|token| access::is_equal(found.as_bytes(), token.as_bytes()));
+        if token.is_some() {
+            return Ok(token);
+        }
+    }
+    Ok(None)
+}
+
 pub(super) async fn log_out(State(monitor): Shared, headers: HeaderMap) -> Html {
-    access::check_origin(&headers)?;
-    let Some(token) = monitor.token().await? else { return Ok(see("/")) };
-    Ok((StatusCode::SEE_OTHER, [(LOCATION, "/".to_owned()), (SET_COOKIE, session::end(&token))]).into_response())
+    monitor.check_origin(&headers)?;
+    let token = monitor.token.reveal().await?;
+    let read_token = monitor.read_token.reveal().await.unwrap_or_default();
+    // The session may have started before the page had a sub-path.
+    let roots = BTreeSet::from([visit::root(), String::new()]);
+    let mut cookies = Vec::new();
+    for token in token.iter().chain(&read_token) {
+        cookies.extend(roots.iter().map(|root| (SET_COOKIE, session::end(token, root))));
+    }
+    Ok((AppendHeaders(cookies), see("/")).into_response())
 }
 
 /// Whether a path stays on this server. Browsers read `\` as `/`, and remove tabs and line breaks.
@@ -70,7 +95,8 @@ fn is_own(path: &str) -> bool {
         && path.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'\\')
 }
 
-/// Whether a proxy has received the request over HTTPS.
-fn is_https(headers: &HeaderMap) -> bool {
-    headers.get("x-forwarded-proto").is_some_and(|scheme| scheme == "https")
+/// Whether this server or a proxy has received the request over HTTPS.
+fn is_https(head: &Parts) -> bool {
+    head.extensions.get::<Encrypted>().is_some()
+        || head.headers.get("x-forwarded-proto").is_some_and(|scheme| scheme == "https")
 }

@@ -1,0 +1,162 @@
+//! The certificate of the server, and the TLS handshake.
+
+use std::fmt;
+use std::fs::File;
+use std::io::{self, Read as _};
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use chrono::{DateTime, Utc};
+use rustls::client::verify_server_cert_signed_by_trust_anchor;
+use rustls::crypto::ring::default_provider;
+use rustls::pki_types::pem::PemObject as _;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
+use rustls::server::ParsedCertificate;
+use rustls::{CertificateError, RootCertStore, ServerConfig};
+use tokio::io::{AsyncWriteExt as _, copy, sink};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+use tokio_rustls::TlsAcceptor;
+use tokio_rustls::server::TlsStream;
+
+use crate::StatusError;
+
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
+/// The largest file of certificates or of a key. A chain has a few kilobytes.
+const MAX_FILE: u64 = 1024 * 1024;
+/// The first byte of a TLS handshake.
+const HANDSHAKE: u8 = 0x16;
+const USE_HTTPS: &[u8] = b"HTTP/1.1 400 Bad Request\r\ncontent-type: text/plain\r\nconnection: close\r\n\r\n\
+                           this port requires TLS; use https:// instead of http://\n";
+
+/// A certificate with its private key, for [`Status::with_tls`](crate::Status::with_tls).
+///
+/// Two values are equal if they have the same certificates.
+#[derive(Clone)]
+pub struct Tls {
+    config: Arc<ServerConfig>,
+    chain: Arc<[CertificateDer<'static>]>,
+}
+
+impl Tls {
+    /// Reads two PEM files, which may be the same: the certificate of the server followed by its intermediate
+    /// certificates, and its RSA, ECDSA or Ed25519 key without a password.
+    ///
+    /// # Errors
+    /// [`Certificate`](crate::StatusErrorKind::Certificate) if a file is unreadable or invalid, or if the key does not
+    /// belong to the certificate. An [expired](Self::expires_at) certificate is accepted.
+    pub fn from_files(certificate: impl AsRef<Path>, key: impl AsRef<Path>) -> Result<Self, StatusError> {
+        let certificate = certificate.as_ref();
+        let key = key.as_ref();
+        let chain = read_chain(certificate).map_err(|error| StatusError::file("certificate", certificate, error))?;
+        let config = read_key(key).and_then(|key| configure(chain.clone(), key, certificate));
+        let config = config.map_err(|error| StatusError::file("key", key, error))?;
+        Ok(Self { config: Arc::new(config), chain: chain.into() })
+    }
+
+    /// Returns the end of the certificate's validity; `None` if its dates are invalid.
+    pub fn expires_at(&self) -> Option<DateTime<Utc>> {
+        // rustls reveals the date only in the error for an expired certificate.
+        let certificate = ParsedCertificate::try_from(self.chain.first()?).ok()?;
+        let end_of_time = UnixTime::since_unix_epoch(Duration::MAX);
+        let verified =
+            verify_server_cert_signed_by_trust_anchor(&certificate, &RootCertStore::empty(), &[], end_of_time, &[]);
+        let Err(rustls::Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. })) = verified
+        else {
+            return None;
+        };
+        DateTime::from_timestamp(not_after.as_secs().try_into().ok()?, 0)
+    }
+
+    /// Performs the handshake; `None` if it fails or takes too long.
+    pub(crate) async fn accept(&self, mut stream: TcpStream) -> Option<TlsStream<TcpStream>> {
+        let handshake = async {
+            // The handshake has several small writes, which must not wait for acknowledgements.
+            stream.set_nodelay(true)?;
+            let mut first = [0];
+            stream.peek(&mut first).await?;
+            if first == [HANDSHAKE] {
+                return TlsAcceptor::from(Arc::clone(&self.config)).accept(stream).await;
+            }
+            stream.write_all(USE_HTTPS).await?;
+            stream.shutdown().await?;
+            // Closing with an unread request would reset the connection, and discard the response.
+            copy(&mut stream, &mut sink()).await?;
+            Err(invalid("the client does not use TLS"))
+        };
+        let result = timeout(HANDSHAKE_TIMEOUT, handshake).await.unwrap_or_else(|late| Err(late.into()));
+        result.inspect_err(|error| tracing::debug!(%error, "a TLS handshake failed")).ok()
+    }
+}
+
+impl PartialEq for Tls {
+    fn eq(&self, other: &Self) -> bool {
+        self.chain == other.chain
+    }
+}
+
+impl Eq for Tls {}
+
+impl fmt::Debug for Tls {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Tls").field("expires_at", &self.expires_at()).finish_non_exhaustive()
+    }
+}
+
+fn read_chain(path: &Path) -> io::Result<Vec<CertificateDer<'static>>> {
+    let pem = read(path)?;
+    let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&pem).collect();
+    let chain = chain.map_err(|_| invalid("the file is incomplete or not valid PEM"))?;
+    if chain.is_empty() {
+        return Err(invalid("the file has no certificate; expected PEM, with a line -----BEGIN CERTIFICATE-----"));
+    }
+    if chain.first().is_some_and(|own| ParsedCertificate::try_from(own).is_err()) {
+        return Err(invalid("the first certificate in the file is not a valid X.509 certificate of version 3"));
+    }
+    Ok(chain)
+}
+
+fn read_key(path: &Path) -> io::Result<PrivateKeyDer<'static>> {
+    let pem = read(path)?;
+    // The error of the parser can quote a line of the key.
+    PrivateKeyDer::from_pem_slice(&pem).map_err(|_| {
+        if String::from_utf8_lossy(&pem).contains("ENCRYPTED") {
+            invalid("the key has a password; remove it with `openssl pkey`")
+        } else {
+            invalid("the file has no private key; expected PEM, with a line -----BEGIN PRIVATE KEY-----")
+        }
+    })
+}
+
+fn read(path: &Path) -> io::Result<Vec<u8>> {
+    // Opening a named pipe would block.
+    let metadata = path.metadata()?;
+    if !metadata.is_file() || metadata.len() > MAX_FILE {
+        return Err(invalid("expected a regular file of at most 1 MiB"));
+    }
+    let mut content = Vec::new();
+    File::open(path)?.take(MAX_FILE).read_to_end(&mut content)?;
+    Ok(content)
+}
+
+fn configure(
+    chain: Vec<CertificateDer<'static>>,
+    key: PrivateKeyDer<'static>,
+    certificate: &Path,
+) -> io::Result<ServerConfig> {
+    let builder = ServerConfig::builder_with_provider(Arc::new(default_provider()));
+    let builder = builder.with_safe_default_protocol_versions().map_err(io::Error::other)?;
+    let mut config = builder.with_no_client_auth().with_single_cert(chain, key).map_err(|error| match error {
+        rustls::Error::InconsistentKeys(_) => {
+            invalid(&format!("it does not belong to the first certificate in {}", certificate.display()))
+        }
+        _ => invalid("the key is not supported; use RSA with 2048 to 4096 bits, ECDSA with P-256 or P-384, or Ed25519"),
+    })?;
+    config.alpn_protocols = vec![b"http/1.1".to_vec()];
+    Ok(config)
+}
+
+fn invalid(reason: &str) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, reason)
+}
