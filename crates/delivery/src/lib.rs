@@ -49,7 +49,7 @@ pub use lane::{Action, AlertLane, BatchLane, DeadLetter, Gate, Health, Next, Tic
 #[allow(deprecated)]
 pub use lane::{IssueLane, Openings};
 pub use logs::{READ_BYTES, end_of};
-pub use matcher::{Matcher, MatcherError, Matchers, Operator, Selector};
+pub use matcher::{IssueFilter, Matcher, MatcherError, Matchers, Operator, Selector};
 pub use migrate::migrate;
 pub use mute::{Mute, MuteMatcher};
 pub use mute_dates::MuteDates;

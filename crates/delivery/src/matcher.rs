@@ -5,6 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use tidegate_event::{Labels, Name};
 
+mod filter;
 #[cfg(feature = "regex")]
 mod go_syntax;
 mod parse;
@@ -12,6 +13,8 @@ mod parse;
 mod pattern;
 #[cfg(test)]
 mod tests;
+
+pub use filter::IssueFilter;
 
 /// An invalid matcher.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -133,6 +133,21 @@ impl Records {
         Ok(found.into_iter().map(|(episode, events)| (episode, events.into_values().collect())).collect())
     }
 
+    /// Returns the last events of the episodes that have closed in the last seven days.
+    ///
+    /// # Errors
+    /// When the store cannot be read.
+    #[doc(hidden)]
+    pub async fn closed_issues(&self) -> Result<Vec<IssueEvent>, RouterError> {
+        let events = SavedEvents::load_issues(&**self.state()).await;
+        let events = events.map_err(|error| store_error("cannot read the issues", error))?;
+        let closed = events.into_values().filter_map(|event| match Arc::unwrap_or_clone(event) {
+            Event::Issue(issue) if issue.is_closed() => Some(*issue),
+            _ => None,
+        });
+        Ok(closed.collect())
+    }
+
     /// Returns the last event of an episode; `None` if the episode is unknown or closed for more than seven days.
     ///
     /// # Errors

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tidegate_delivery::{load_notification, validate_name};
 use tidegate_detect::{Condition, IssueDetails};
-use tidegate_event::{EpisodeId, Event, Guide, IssueKey, Name, Notification, Resource, Signal};
+use tidegate_event::{Acknowledgement, EpisodeId, Event, Guide, IssueKey, Name, Notification, Resource, Signal};
 use tidegate_source::{Ack, Intake};
 use tidegate_store::StateStore;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -30,6 +30,7 @@ pub(crate) enum Request {
     Change(Command, oneshot::Sender<Result<(), RouterError>>),
     Mute(MuteChange, oneshot::Sender<Result<(), RouterError>>),
     Acknowledgement(EpisodeId, AcknowledgementChange, oneshot::Sender<Result<(), RouterError>>),
+    AcknowledgeAll(BTreeSet<EpisodeId>, Acknowledgement, oneshot::Sender<Result<(), RouterError>>),
     MuteEpisode(EpisodeMute, oneshot::Sender<Result<(), RouterError>>),
     /// The open alerts of the integrations with a connection, or only those with this episode.
     Targets {

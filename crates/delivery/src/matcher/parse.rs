@@ -125,7 +125,7 @@ impl Syntax {
 }
 
 /// Splits the text before the first end that follows no backslash.
-fn split_unescaped(text: &str, is_end: impl Fn(char) -> bool) -> (&str, &str) {
+pub(super) fn split_unescaped(text: &str, is_end: impl Fn(char) -> bool) -> (&str, &str) {
     let mut is_escaped = false;
     let end = text.find(|letter| {
         let is_found = !is_escaped && is_end(letter);
@@ -136,7 +136,7 @@ fn split_unescaped(text: &str, is_end: impl Fn(char) -> bool) -> (&str, &str) {
 }
 
 /// Keeps the backslash of other escapes, such as `\d` in a regular expression.
-fn unescape(text: &str) -> String {
+pub(super) fn unescape(text: &str) -> String {
     text.split("\\\\").map(|part| part.replace("\\n", "\n").replace("\\\"", "\"")).collect::<Vec<_>>().join("\\")
 }
 

@@ -17,13 +17,18 @@ pub(crate) enum AcknowledgementChange {
 }
 
 impl Engine {
-    /// Changes the acknowledgement of an issue, or of the members of a group. Replies once that is saved.
-    pub(super) fn request_acknowledgement(&mut self, episode: EpisodeId, change: &AcknowledgementChange, reply: Reply) {
+    /// Changes the acknowledgement of the issues that a request has found. Replies once that is saved.
+    pub(super) fn request_acknowledgement(
+        &mut self,
+        issues: Result<Vec<IssueEvent>, RouterError>,
+        change: &AcknowledgementChange,
+        reply: Reply,
+    ) {
         // The caller has stopped waiting, and may have reported an error.
         if reply.is_closed() {
             return;
         }
-        match self.change_acknowledgement(episode, change) {
+        match issues.and_then(|issues| self.change_acknowledgement(issues, change)) {
             // A repeated request waits too, because the first one may not be saved yet.
             Ok(before) => self.await_save(Requested::Acknowledgement(before), reply),
             Err(error) => drop(reply.send(Err(error))),
@@ -33,11 +38,10 @@ impl Engine {
     /// Returns the previous events of the issues that have changed.
     fn change_acknowledgement(
         &mut self,
-        episode: EpisodeId,
+        mut issues: Vec<IssueEvent>,
         change: &AcknowledgementChange,
     ) -> Result<Vec<IssueEvent>, RouterError> {
         let now = self.now();
-        let mut issues = self.issues_of(episode)?;
         let acknowledgement = match change {
             AcknowledgementChange::Give(new) => {
                 validate(new, now)?;

@@ -32,7 +32,13 @@ impl Engine {
             Request::MuteEpisode(mute, reply) => self.request_episode_mute(&mute, reply),
             Request::Targets { connection, episode, reply } => drop(reply.send(self.targets(&connection, episode))),
             Request::Mute(change, reply) => self.request_mute_change(change, reply),
-            Request::Acknowledgement(episode, change, reply) => self.request_acknowledgement(episode, &change, reply),
+            Request::Acknowledgement(episode, change, reply) => {
+                self.request_acknowledgement(self.issues_of(episode), &change, reply);
+            }
+            Request::AcknowledgeAll(episodes, given, reply) => {
+                let issues = self.ledger.open().filter(|issue| episodes.contains(&issue.episode)).cloned().collect();
+                self.request_acknowledgement(Ok(issues), &super::AcknowledgementChange::Give(given), reply);
+            }
             Request::Snapshot(reply) => drop(reply.send(self.snapshot())),
             Request::Alerts(reply) => drop(reply.send(self.alerts.list(&self.ledger))),
             Request::Pause(reply) => _ = reply.send(self.pause()),

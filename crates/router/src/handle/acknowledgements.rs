@@ -1,5 +1,7 @@
 //! The calls for acknowledgements.
 
+use std::collections::BTreeSet;
+
 use tidegate_event::{Acknowledgement, EpisodeId, text};
 
 use super::{Handle, Request};
@@ -20,14 +22,22 @@ impl Handle {
     /// When the episode is not open ([`NotFound`](crate::RouterErrorKind::NotFound)). When the author is empty or the end has
     /// passed ([`InvalidAcknowledgement`](crate::RouterErrorKind::InvalidAcknowledgement)). When the store fails or takes more
     /// than 8 s ([`Store`](crate::RouterErrorKind::Store)). Nothing has changed then.
-    pub async fn acknowledge(
+    pub async fn acknowledge(&self, episode: EpisodeId, acknowledgement: Acknowledgement) -> Result<(), RouterError> {
+        let change = AcknowledgementChange::Give(shortened(acknowledgement));
+        self.ask(|reply| Request::Acknowledgement(episode, change, reply)).await?
+    }
+
+    /// Acknowledges several issues with one save. Skips groups, and episodes that are not open.
+    ///
+    /// # Errors
+    /// When the acknowledgement is invalid or the store fails, as for [`acknowledge`](Self::acknowledge).
+    #[doc(hidden)]
+    pub async fn acknowledge_all(
         &self,
-        episode: EpisodeId,
-        mut acknowledgement: Acknowledgement,
+        episodes: BTreeSet<EpisodeId>,
+        acknowledgement: Acknowledgement,
     ) -> Result<(), RouterError> {
-        acknowledgement.author = text::line(&acknowledgement.author, LONGEST_AUTHOR);
-        acknowledgement.note = text::line(&acknowledgement.note, LONGEST_NOTE);
-        self.ask(|reply| Request::Acknowledgement(episode, AcknowledgementChange::Give(acknowledgement), reply)).await?
+        self.ask(|reply| Request::AcknowledgeAll(episodes, shortened(acknowledgement), reply)).await?
     }
 
     /// Takes back the acknowledgement of an issue or a group, if it has one. Returns once that is durable.
@@ -40,4 +50,10 @@ impl Handle {
         let author = text::line(&author.into(), LONGEST_AUTHOR);
         self.ask(|reply| Request::Acknowledgement(episode, AcknowledgementChange::TakeBack(author), reply)).await?
     }
+}
+
+fn shortened(mut acknowledgement: Acknowledgement) -> Acknowledgement {
+    acknowledgement.author = text::line(&acknowledgement.author, LONGEST_AUTHOR);
+    acknowledgement.note = text::line(&acknowledgement.note, LONGEST_NOTE);
+    acknowledgement
 }

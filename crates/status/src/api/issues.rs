@@ -124,13 +124,14 @@ impl DeliveryState {
     }
 }
 
-/// Returns the open issues, of one cluster or all: the most severe first, then the latest.
+/// Returns the open issues, that match the cluster and the filter: the most severe first, then the latest.
 pub(crate) async fn open(monitor: &Monitor, paging: Paging) -> Result<Page<Issue>, Refusal> {
     let snapshot = monitor.snapshot().await?;
     let cluster = paging.cluster.clone();
+    let filter = paging.filter.clone();
     let is_selected =
         |issue: &&IssueEvent| cluster.is_none() || issue.key.resource().cluster.as_deref() == cluster.as_deref();
-    let issues = snapshot.issues.iter().filter(is_selected);
+    let issues = snapshot.issues.iter().filter(is_selected).filter(|issue| filter.matches(issue));
     let page = paging.select(issues, |issue| position(issue)).map(IssueEvent::clone);
     let events = page.items.iter().cloned().map(Event::from).collect();
     let mut deliveries = deliveries(monitor, events).await?.into_iter();

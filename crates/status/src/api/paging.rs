@@ -1,6 +1,7 @@
 use axum::http::{StatusCode, Uri};
 use serde::Serialize;
 use tidegate_event::text;
+use tidegate_router::IssueFilter;
 
 use crate::intake::quoted;
 use crate::response::Refusal;
@@ -19,6 +20,8 @@ pub(crate) struct Paging {
     after: Option<String>,
     /// Only issues of this cluster.
     pub(crate) cluster: Option<String>,
+    /// Only issues that match.
+    pub(crate) filter: IssueFilter,
 }
 
 /// A part of a list.
@@ -38,9 +41,9 @@ impl Paging {
         Self::parse_known(uri, &PARAMETERS)
     }
 
-    /// Reads the parameters of a list that can be limited to a cluster.
+    /// Reads the parameters of the list of issues, which has a cluster and a filter.
     pub(crate) fn parse_with_cluster(uri: &Uri) -> Result<Self, Refusal> {
-        Self::parse_known(uri, &["limit", "after", "cluster"])
+        Self::parse_known(uri, &["limit", "after", "cluster", "q"])
     }
 
     fn parse_known(uri: &Uri, known: &[&str]) -> Result<Self, Refusal> {
@@ -52,6 +55,7 @@ impl Paging {
             match &*name {
                 "limit" => paging.limit = limit(&value)?,
                 "after" => paging.after = Some(value.into_owned()),
+                "q" => paging.filter = filter(&value)?,
                 _ => paging.cluster = Some(value.into_owned()),
             }
         }
@@ -60,7 +64,7 @@ impl Paging {
 
     /// Returns parameters for a short list without pages.
     pub(crate) fn all() -> Self {
-        Self { limit: usize::MAX, after: None, cluster: None }
+        Self { limit: usize::MAX, after: None, cluster: None, filter: IssueFilter::default() }
     }
 
     pub(crate) fn with_limit(self, limit: usize) -> Self {
@@ -92,6 +96,10 @@ impl<T> Page<T> {
     pub(crate) fn map<U>(self, convert: impl FnMut(T) -> U) -> Page<U> {
         Page { items: self.items.into_iter().map(convert).collect(), total: self.total, next: self.next }
     }
+}
+
+fn filter(value: &str) -> Result<IssueFilter, Refusal> {
+    value.parse().map_err(|error| Refusal::new(StatusCode::BAD_REQUEST, format!("`q` is not a valid filter: {error}")))
 }
 
 fn limit(value: &str) -> Result<usize, Refusal> {
