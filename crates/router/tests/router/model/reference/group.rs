@@ -50,8 +50,10 @@ pub(super) struct Group {
     sent: Option<Sent>,
     /// Whether a message was due during an outage.
     is_missed: bool,
-    /// Whether one of them had a higher severity.
-    has_missed_rise: bool,
+    /// The actions that were due during that outage.
+    missed: BTreeSet<Action>,
+    /// Whether the acknowledgement of an issue on its own has changed since the last message.
+    needs_edit: bool,
     /// Whether the router has restarted since. It then assumes that the message may have arrived.
     may_be_open: bool,
     /// When the last member that was not held ended, or the last of all.
@@ -96,12 +98,12 @@ impl Group {
     /// Records that a message was due during an outage.
     pub(super) fn miss(&mut self, action: Action) {
         self.is_missed = true;
-        self.has_missed_rise |= action == Action::HigherSeverity;
+        self.missed.insert(action);
     }
 
     /// Returns whether `action` replaces a rise that has failed.
     pub(super) fn replaces_rise(&self, action: Action) -> bool {
-        self.has_missed_rise && action != Action::HigherSeverity
+        self.missed.contains(&Action::HigherSeverity) && action != Action::HigherSeverity
     }
 
     pub(super) fn restart(&mut self) {
@@ -139,7 +141,8 @@ impl Group {
                     (can_edit || is_acknowledged).then_some(Action::Edit)
                 } else {
                     let is_due = has_passed(sent.at, Some(update_interval));
-                    (can_edit && is_due && (self.content != sent.content || self.is_missed)).then_some(Action::Edit)
+                    let has_changed = self.content != sent.content || self.is_missed || self.needs_edit;
+                    (can_edit && is_due && has_changed).then_some(Action::Edit)
                 }
             }
         }
@@ -149,7 +152,8 @@ impl Group {
     pub(super) fn send(&mut self, action: Action, now: Round) -> Vec<&'static str> {
         let notified_at = self.sent.as_ref().filter(|_| action == Action::Edit).map_or(now, |sent| sent.notified_at);
         self.is_missed = false;
-        self.has_missed_rise = false;
+        self.missed.clear();
+        self.needs_edit = false;
         for (id, member) in &mut self.members {
             member.is_sent = self.content.firing.contains_key(id);
         }
@@ -233,7 +237,7 @@ impl Group {
             // An issue on its own gets an edit after its hold, also if two changes have cancelled each other out.
             if self.route.group_by == GroupBy::NoGroups && member.acknowledged_at != standing.acknowledged_at {
                 member.acknowledged_at = standing.acknowledged_at;
-                member.text = now;
+                self.needs_edit = true;
             }
             let was_waiting = std::mem::replace(&mut member.is_waiting, standing.must_wait && !member.is_sent);
             is_in_doubt |= member.is_waiting && !was_waiting && (self.is_missed || standing.acknowledged_at.is_none());
