@@ -1,46 +1,108 @@
-// Updates the page when the agent reports a change. Without this script, reload the page.
+// Live updates, the filter and the keys. Every page also works without this script.
+const root = document.body.dataset.root ?? "";
 const live = document.getElementById("live");
-let changes;
-let isLoading = false;
+/** The milliseconds from the last key to the search. */
+const TYPING_PAUSE = 150;
+/** The key of the visitor's name in the storage of the browser. */
+const AUTHOR = "tidegate-author";
 
+/** @type {EventSource | undefined} */
+let changes;
+/** @type {number | undefined} */
+let typing;
+let isLoading = false;
+let isOutdated = false;
+
+/** Loads the current address again, and changes only what differs. */
 async function update() {
-  // The result of a form stays until the next visit.
-  if (isLoading || isFillingIn() || document.querySelector("main [role=status], main [role=alert]")) return;
+  // A preview and the result of a form stay until the next visit.
+  if (document.querySelector("main [data-still], main .notice[role]")) return;
+  isOutdated = isLoading;
+  if (isLoading) return;
   isLoading = true;
   try {
-    const response = await fetch(location.href, { cache: "no-store" });
+    const address = location.href;
+    const response = await fetch(address, { cache: "no-store" });
     if (response.status === 401) location.reload(); // shows the login form
-    if (!response.ok) throw new Error(response.statusText);
-    const next = new DOMParser().parseFromString(await response.text(), "text/html");
-    if (isFillingIn()) return;
-    const main = document.querySelector("main");
-    const focused = position(main, document.activeElement);
-    main.replaceChildren(...next.querySelector("main").childNodes);
-    document.title = next.title;
-    if (focused) main.querySelectorAll("a, button, [tabindex]")[focused.index]?.focus({ preventScroll: true });
-    show("Live");
+    const page = new DOMParser().parseFromString(await response.text(), "text/html");
+    // The response to an invalid filter is the list with the error.
+    if (!response.ok && !page.getElementById("filter-error")) throw new Error(response.statusText);
+    if (address === location.href) replace(page);
+    show(changes?.readyState === EventSource.CONNECTING ? "Reconnecting" : "Live");
   } catch {
     show("Not up to date");
   } finally {
     isLoading = false;
+    if (isOutdated) update();
   }
 }
 
-// An update would discard the input.
-function isFillingIn() {
-  return [...document.querySelectorAll("main input")].some(
-    (input) =>
-      input === document.activeElement || input.value !== input.defaultValue || input.checked !== input.defaultChecked,
-  );
+/** @param {Document} page */
+function replace(page) {
+  const main = document.querySelector("main");
+  const next = page.querySelector("main");
+  if (!main || !next) throw new Error("not a page of tidegate");
+  const focused = document.activeElement;
+  patch(main, next);
+  document.title = page.title;
+  // A row loses the focus when it moves.
+  if (focused instanceof HTMLElement && focused !== document.activeElement) focused.focus({ preventScroll: true });
 }
 
-function position(main, element) {
-  const index = [...main.querySelectorAll("a, button, [tabindex]")].indexOf(element);
-  return index < 0 ? undefined : { index };
+/**
+ * Makes a node equal to another. Nodes that stay keep their focus, their selected text and their input.
+ * @param {Node} node
+ * @param {Node} next
+ */
+function patch(node, next) {
+  if (!(node instanceof Element && next instanceof Element)) {
+    if (node.nodeValue !== next.nodeValue) node.nodeValue = next.nodeValue;
+    return;
+  }
+  patchAttributes(node, next);
+  /** @type {Map<string, ChildNode[]>} */
+  const unused = new Map();
+  for (const child of node.childNodes) unused.set(identity(child), [...(unused.get(identity(child)) ?? []), child]);
+  const children = [...next.childNodes].map((child) => {
+    const existing = unused.get(identity(child))?.shift();
+    if (existing) patch(existing, child);
+    return existing ?? child;
+  });
+  for (const child of [...unused.values()].flat()) child.remove();
+  children.forEach((child, index) => {
+    const current = node.childNodes[index] ?? null;
+    if (current !== child) node.insertBefore(child, current);
+  });
 }
 
+/**
+ * @param {Element} element
+ * @param {Element} next
+ */
+function patchAttributes(element, next) {
+  for (const name of new Set([...element.getAttributeNames(), ...next.getAttributeNames()])) {
+    // The visitor decides what is opened and typed.
+    if (name === "open" || (name === "value" && element.id === "filter")) continue;
+    const value = next.getAttribute(name);
+    if (value === null) element.removeAttribute(name);
+    else if (value !== element.getAttribute(name)) element.setAttribute(name, value);
+  }
+}
+
+/**
+ * Returns what two nodes must share to be the same. A form never turns into one with another target.
+ * @param {Node} node
+ */
+function identity(node) {
+  if (!(node instanceof Element)) return node.nodeName;
+  return [node.nodeName, ...["id", "action", "name", "data-key"].map((name) => node.getAttribute(name))].join(" ");
+}
+
+/** @param {string} state */
 function show(state) {
-  if (live.textContent !== state) live.textContent = state;
+  if (!live || live.textContent === state) return;
+  live.textContent = state;
+  live.dataset.state = state;
 }
 
 // A hidden page needs no connection: browsers open only a few to each server.
@@ -49,7 +111,7 @@ function connect() {
     changes?.close();
     changes = undefined;
   } else if (!changes) {
-    changes = new EventSource("/api/v1/changes");
+    changes = new EventSource(`${root}/api/v1/changes`);
     changes.onopen = update;
     changes.onerror = () => {
       show("Reconnecting");
@@ -63,17 +125,126 @@ function connect() {
   }
 }
 
+function filterBox() {
+  const box = document.getElementById("filter");
+  return box instanceof HTMLInputElement ? box : undefined;
+}
+
+function search() {
+  clearTimeout(typing);
+  const address = new URL(location.href);
+  for (const name of ["q", "cluster", "row", "after"]) address.searchParams.delete(name);
+  const text = filterBox()?.value.trim();
+  if (text) address.searchParams.set("q", text);
+  history.replaceState(null, "", address);
+  update();
+}
+
+/** Shows the list of a new address. */
+function follow() {
+  clearTimeout(typing);
+  const box = filterBox();
+  if (!box) return;
+  const parameters = new URL(location.href).searchParams;
+  if (parameters.has("cluster")) location.reload(); // the server turns it into a filter
+  box.value = parameters.get("q") ?? "";
+  update();
+}
+
+/**
+ * Selects the next or the previous row. The selected row is the one with the focus.
+ * @param {1 | -1} step
+ */
+function move(step) {
+  const rows = [...document.querySelectorAll(".row")];
+  const index = rows.findIndex((row) => row.contains(document.activeElement));
+  const link = rows[index < 0 ? 0 : index + step]?.querySelector(".summary");
+  if (link instanceof HTMLElement) link.focus();
+}
+
+/** @param {string} key */
+function act(key) {
+  const link = document.activeElement?.closest(".row")?.querySelector(`[data-key=${key}]`);
+  if (link instanceof HTMLElement) link.click();
+}
+
+/** @type {Record<string, (() => void) | undefined>} */
+const keys = {
+  "/": () => {
+    filterBox()?.focus();
+    filterBox()?.select();
+  },
+  j: () => move(1),
+  k: () => move(-1),
+  a: () => act("a"),
+  m: () => act("m"),
+};
+
+document.addEventListener("keydown", (event) => {
+  const box = filterBox();
+  if (!box || event.ctrlKey || event.metaKey || event.altKey || event.isComposing) return;
+  let action = event.target instanceof HTMLInputElement ? undefined : keys[event.key];
+  if (event.target === box && event.key === "ArrowDown") action = () => move(1);
+  if (event.target === box && event.key === "Escape") action = () => box.blur();
+  if (!action) return;
+  event.preventDefault();
+  action();
+});
+
+document.addEventListener("input", (event) => {
+  if (event.target !== filterBox()) return;
+  clearTimeout(typing);
+  typing = window.setTimeout(search, TYPING_PAUSE);
+});
+
+document.addEventListener("click", (event) => {
+  const link = event.target instanceof Element ? event.target.closest("a[data-in-place]") : null;
+  if (!(link instanceof HTMLAnchorElement) || event.ctrlKey || event.metaKey || event.shiftKey || event.altKey) return;
+  event.preventDefault();
+  history.pushState(null, "", link.href);
+  follow();
+});
+
+document.addEventListener("submit", (event) => {
+  const form = event.target;
+  if (!(form instanceof HTMLFormElement)) return;
+  if (form.id === "search") {
+    event.preventDefault();
+    search();
+    return;
+  }
+  if (form.dataset.confirm && !confirm(form.dataset.confirm)) {
+    event.preventDefault();
+    return;
+  }
+  const author = new FormData(form).get("author");
+  if (typeof author === "string") withStorage((storage) => storage.setItem(AUTHOR, author));
+  // The request contains the form's data already, so disabling the button later has no effect on it.
+  setTimeout(() => form.querySelectorAll("button").forEach((button) => (button.disabled = true)));
+});
+
+/** @param {(storage: Storage) => void} use */
+function withStorage(use) {
+  try {
+    use(localStorage);
+  } catch {
+    // The browser blocks its storage, so the visitor types the name each time.
+  }
+}
+
+window.addEventListener("popstate", follow);
+window.addEventListener("pageshow", () => {
+  // The browser restores a form as it was left.
+  document.querySelectorAll("button").forEach((button) => (button.disabled = false));
+});
+
+for (const input of document.querySelectorAll("input")) {
+  if (input.name === "author") withStorage((storage) => (input.value ||= storage.getItem(AUTHOR) ?? ""));
+  // With a known name, Enter confirms a preview.
+  if (input.name === "author" && input.closest(".confirm")) input.focus();
+}
+document.body.classList.add("scripted");
 if (live) {
   document.addEventListener("visibilitychange", connect);
   connect();
 }
-
-document.addEventListener("submit", (event) => {
-  const question = event.target.dataset.confirm;
-  if (question && !confirm(question)) {
-    event.preventDefault();
-    return;
-  }
-  // The request contains the form's data already, so disabling the button later has no effect on it.
-  setTimeout(() => event.target.querySelectorAll("button").forEach((button) => (button.disabled = true)));
-});

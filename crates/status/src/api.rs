@@ -170,7 +170,7 @@ pub(crate) fn respond(result: Result<impl Serialize, Refusal>) -> Result<Respons
 }
 
 /// Reads an ID in its JSON form; `None` if it is invalid.
-fn deserialize_id<T: DeserializeOwned>(id: &str) -> Option<T> {
+pub(crate) fn deserialize_id<T: DeserializeOwned>(id: &str) -> Option<T> {
     let id: StrDeserializer<'_, Error> = id.into_deserializer();
     T::deserialize(id).ok()
 }
@@ -181,6 +181,6 @@ fn optional_time<S: Serializer>(at: &Option<DateTime<Utc>>, serializer: S) -> Re
 }
 
 /// Returns a text that sorts later times first.
-fn newest_first(at: DateTime<Utc>) -> String {
+pub(crate) fn newest_first(at: DateTime<Utc>) -> String {
     format!("{:020}", i64::MAX.saturating_sub(at.timestamp_millis()))
 }

@@ -27,8 +27,10 @@ mod acknowledgements;
 mod chart;
 mod history;
 mod layout;
+mod list;
 mod login;
 mod mutes;
+mod selection;
 mod visit;
 
 /// Only files of this server are loaded, and no script or style in the page itself runs. Other pages cannot embed it.
@@ -39,20 +41,6 @@ const ITEMS: usize = 50;
 
 type Shared = State<Arc<Monitor>>;
 type Html = Result<Response, Refusal>;
-
-#[derive(Template)]
-#[template(path = "issues.html")]
-struct IssuesPage {
-    layout: Layout,
-    issues: Page<(issues::Issue, Option<Chart>)>,
-    is_first: bool,
-    /// Only issues of this cluster are shown.
-    cluster: Option<String>,
-    store_failing: Option<String>,
-    /// The integrations that do not work.
-    failing: Vec<integrations::Integration>,
-    mutes: Vec<Mute>,
-}
 
 #[derive(Template)]
 #[template(path = "issue.html")]
@@ -105,10 +93,12 @@ struct ErrorPage {
 }
 
 pub(crate) fn service<S: Clone + Send + Sync + 'static>(monitor: Arc<Monitor>) -> Router<S> {
-    let style = include_str!("../assets/style.css");
+    let style = concat!(include_str!("../assets/style.css"), include_str!("../assets/issues.css"));
     let script = include_str!("../assets/script.js");
     Router::new()
-        .route("/", get(open_issues))
+        .route("/", get(list::show))
+        .route("/selection/ack", get(selection::acknowledge_form).post(selection::acknowledge))
+        .route("/selection/mute", get(selection::mute_form).post(selection::mute))
         .route("/issues/{episode}", get(issue))
         .route("/issues/{episode}/ack", post(acknowledgements::submit).get(acknowledgements::show_issue))
         .route("/clusters", get(clusters))
@@ -179,24 +169,8 @@ fn error(monitor: &Monitor, refusal: Refusal) -> Response {
 }
 
 /// Sends the browser to another page, after a change.
-fn see(path: &'static str) -> Response {
+fn see(path: &str) -> Response {
     (StatusCode::SEE_OTHER, [(LOCATION, path)]).into_response()
-}
-
-async fn open_issues(State(monitor): Shared, uri: Uri) -> Html {
-    let paging = Paging::parse_with_cluster(&uri)?.with_limit(ITEMS);
-    let (is_first, cluster) = (paging.is_first(), paging.cluster.clone());
-    let issues = issues::open(&monitor, paging).await?;
-    let issues = issues.map(|issue| {
-        let chart = Chart::new(&issue.event, &issues::values(&monitor, &issue.event));
-        (issue, chart)
-    });
-    let mut failing = integrations::list(&monitor, Paging::all()).await?.items;
-    failing.retain(|integration| integration.health != "working");
-    let store_failing = monitor.snapshot().await?.store_failing.clone();
-    let mutes = issues::active_mutes(&monitor).await?;
-    let layout = Layout::new(&monitor, "Issues");
-    Ok(html(&IssuesPage { layout, issues, is_first, cluster, store_failing, failing, mutes }))
 }
 
 async fn issue(State(monitor): Shared, Id(episode): Id) -> Html {

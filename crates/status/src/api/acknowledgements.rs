@@ -1,7 +1,9 @@
 //! Acknowledges issues, for the API and the status page.
 
+use std::collections::BTreeSet;
+
 use axum::http::StatusCode;
-use chrono::TimeDelta;
+use chrono::{DateTime, TimeDelta, Utc};
 use serde::Deserialize;
 use tidegate_base::parse_duration;
 use tidegate_event::{Acknowledgement, EpisodeId};
@@ -19,19 +21,46 @@ pub(crate) struct Request {
     pub(crate) duration: Option<String>,
 }
 
+/// The most issues that one request to the router acknowledges. The router sends no alerts meanwhile.
+const BATCH: usize = 500;
+
 pub(crate) async fn add(monitor: &Monitor, episode: &str, request: Request) -> Result<(), Refusal> {
-    let episode = parse(episode)?;
-    let now = monitor.now();
-    let mut acknowledgement = Acknowledgement::new(author(&request.author)?, now);
-    acknowledgement = acknowledgement.with_note(request.note.unwrap_or_default().trim());
-    if let Some(text) = request.duration {
-        let duration = parse_duration(&text).map_err(|error| invalid(format!("invalid `duration`: {error}")))?;
-        let until = TimeDelta::from_std(duration).ok().and_then(|span| now.checked_add_signed(span));
-        let until = until.filter(|until| *until > now);
-        let until = until.ok_or_else(|| invalid("`duration` is zero or too long; leave it out for no end"))?;
-        acknowledgement = acknowledgement.with_until(until);
+    monitor.acknowledge(monitor.handle.acknowledge(parse(episode)?, request.build(monitor.now())?)).await
+}
+
+/// Acknowledges those of the episodes that are still open.
+pub(crate) async fn add_all(
+    monitor: &Monitor,
+    episodes: &BTreeSet<EpisodeId>,
+    request: Request,
+) -> Result<(), Refusal> {
+    let acknowledgement = request.build(monitor.now())?;
+    let episodes: Vec<_> = episodes.iter().copied().collect();
+    for (index, batch) in episodes.chunks(BATCH).enumerate() {
+        let call = monitor.handle.acknowledge_all(batch.iter().copied().collect(), acknowledgement.clone());
+        monitor.acknowledge(call).await.map_err(|mut refusal| {
+            let done = format!("{} of {} issues were acknowledged before this error", index * BATCH, episodes.len());
+            refusal.reasons.extend((index > 0).then_some(done));
+            refusal
+        })?;
     }
-    monitor.acknowledge(monitor.handle.acknowledge(episode, acknowledgement)).await
+    Ok(())
+}
+
+impl Request {
+    fn build(self, now: DateTime<Utc>) -> Result<Acknowledgement, Refusal> {
+        let acknowledgement = Acknowledgement::new(author(&self.author)?, now);
+        let acknowledgement = acknowledgement.with_note(self.note.unwrap_or_default().trim());
+        let Some(duration) = self.duration else { return Ok(acknowledgement) };
+        Ok(acknowledgement.with_until(end(now, &duration, "; leave it out for no end")?))
+    }
+}
+
+/// Returns the end of a `duration` such as `2h`. `advice` is added to the error about its length.
+pub(crate) fn end(now: DateTime<Utc>, duration: &str, advice: &str) -> Result<DateTime<Utc>, Refusal> {
+    let duration = parse_duration(duration).map_err(|error| invalid(format!("invalid `duration`: {error}")))?;
+    let end = TimeDelta::from_std(duration).ok().and_then(|span| now.checked_add_signed(span));
+    end.filter(|end| *end > now).ok_or_else(|| invalid(format!("`duration` is zero or too long{advice}")))
 }
 
 pub(crate) async fn take_back(monitor: &Monitor, episode: &str, name: &str) -> Result<(), Refusal> {

@@ -226,7 +226,7 @@ pub(crate) async fn active_mutes(monitor: &Monitor) -> Result<Vec<Mute>, Refusal
     Ok(snapshot.mutes.iter().filter(|mute| mute.is_active(now)).cloned().collect())
 }
 
-async fn delivery(
+pub(crate) async fn delivery(
     records: &Records,
     integration: &Integration,
     holds: &Holds,

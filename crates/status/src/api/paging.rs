@@ -71,9 +71,8 @@ impl Paging {
         Self { limit, ..self }
     }
 
-    /// Returns whether this is the first page.
-    pub(crate) fn is_first(&self) -> bool {
-        self.after.is_none()
+    pub(crate) fn with_after(self, after: Option<String>) -> Self {
+        Self { after, ..self }
     }
 
     /// Selects a page of `items`, in the order of `position`. The position is unique, and the same in each request: items

@@ -8,7 +8,8 @@ use serde_json::{Map, Value};
 use tidegate_event::{IssueEvent, Name, Origin, Resource};
 use tidegate_router::{Mute, MuteMatcher};
 
-use super::{Html, Layout, Shared, html, see};
+use super::selection::Preview;
+use super::{Html, Layout, Shared, html, list, see};
 use crate::api::mutes;
 use crate::intake::read_body;
 use crate::response::{Id, Refusal};
@@ -20,8 +21,8 @@ const LIST: &str = "/#mutes";
 #[template(path = "mute.html")]
 struct MutePage {
     layout: Layout,
-    /// The issues that can be muted: the fewest first.
-    choices: Vec<MuteMatcher>,
+    /// The criteria that can be chosen, the narrowest first, each with the open issues that it covers.
+    choices: Vec<(MuteMatcher, Preview)>,
 }
 
 /// Shows the form for the issues that the address names.
@@ -42,6 +43,15 @@ pub(super) async fn form(State(monitor): Shared, uri: Uri) -> Html {
         let reason = "the address names no issues; use the link next to an issue, a node or a cluster";
         return Err(Refusal::new(StatusCode::BAD_REQUEST, reason));
     }
+    let snapshot = monitor.snapshot().await?;
+    let preview = move |choice: MuteMatcher| {
+        let issues = snapshot.issues.iter().filter(|issue| !list::is_message(issue));
+        let mut covered: Vec<_> =
+            issues.filter(|issue| choice.holds_episode(issue, &issue.label_view(), None)).collect();
+        covered.sort_by_cached_key(|issue| list::rank(issue));
+        (choice, Preview::new(&covered))
+    };
+    let choices = monitor.read(async move |_| Ok(choices.into_iter().map(preview).collect())).await?;
     Ok(html(&MutePage { layout: Layout::new(&monitor, "Mute alerts"), choices }))
 }
 

@@ -7,5 +7,6 @@ mod description;
 mod disconnected;
 mod html;
 mod integrations;
+mod list;
 mod mutes;
 mod site;

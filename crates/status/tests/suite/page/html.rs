@@ -13,10 +13,17 @@ async fn pages_show_names_and_responses_as_text() {
     let guide = r#"<a href="/guide#memory-usage">Guide</a>"#;
     assert!(issues["items"][0]["guide"].is_null(), "{issues}");
     for (path, expected) in [
-        ("/", vec![escaped, "1 open issue", guide, "92 % (limit 90 %)", "rejected", "not sent"]),
+        ("/", vec![escaped, "1 open issue", "92 %", "down: failed, ops: delivered, strict: failed\""]),
         (
             &format!("/issues/{episode}"),
-            vec![escaped, guide, "&#60;i&#62;channel_not_found", "no connection to down.example"],
+            vec![
+                escaped,
+                guide,
+                "92 % (limit 90 %)",
+                "not sent",
+                "&#60;i&#62;channel_not_found",
+                "no connection to down.example",
+            ],
         ),
         ("/clusters", vec![escaped, "orders", "92 %"]),
         ("/integrations", vec!["Dead letters", "&#60;i&#62;channel_not_found", "failing"]),

@@ -1,0 +1,184 @@
+//! The list of issues.
+//!
+//! The router shares its thread with the server, so the search runs in a blocking thread. Texts and deliveries are read only
+//! for the visible rows.
+
+use std::cmp::Reverse;
+
+use askama::Template;
+use axum::extract::State;
+use axum::http::{StatusCode, Uri};
+use axum::response::IntoResponse;
+use tidegate_event::{IssueEvent, Name, Severity};
+use tidegate_router::{IssueFilter, Mute};
+
+use super::{Html, ITEMS, Layout, Muted, Shared, html, mutes};
+use crate::api::paging::{Page, Paging};
+use crate::api::{self, integrations};
+use crate::monitor::Monitor;
+use crate::response::Refusal;
+use mark::Marks;
+pub(super) use query::Query;
+use query::View;
+use row::Row;
+pub(super) use row::labels;
+use search::Counts;
+pub(super) use search::{Found, is_message, rank};
+
+mod mark;
+mod query;
+mod row;
+mod search;
+
+#[derive(Template)]
+#[template(path = "issues.html")]
+struct IssuesPage {
+    layout: Layout,
+    query: Query,
+    /// Why the filter is invalid.
+    error: Option<String>,
+    list: List,
+    store_failing: Option<String>,
+    /// The integrations that do not work.
+    failing: Vec<integrations::Integration>,
+    /// The integrations with rejected deliveries, and their number.
+    rejected: Vec<(Name, usize)>,
+    /// The first active mutes, and the number of all.
+    mutes: Vec<Mute>,
+    mute_count: usize,
+}
+
+#[derive(Default)]
+struct List {
+    rows: Vec<Row>,
+    /// The number of issues on all pages.
+    total: usize,
+    next: Option<String>,
+    counts: Counts,
+}
+
+pub(super) async fn show(State(monitor): Shared, uri: Uri) -> Html {
+    let query = Query::parse(&uri)?;
+    let filter = query.text.parse::<IssueFilter>();
+    let error = filter.as_ref().err().map(ToString::to_string);
+    let list = match filter {
+        Ok(filter) => list(&monitor, query.clone(), filter).await?,
+        Err(_) => List::default(),
+    };
+    let mut failing = integrations::list(&monitor, Paging::all()).await?.items;
+    failing.retain(|integration| integration.health != "working");
+    let snapshot = monitor.snapshot().await?;
+    let rejected = snapshot.integrations.iter().filter(|status| status.dead_letters > 0);
+    let rejected = rejected.map(|status| (status.name.clone(), status.dead_letters)).collect();
+    let now = monitor.now();
+    let mut active: Vec<_> = snapshot.mutes.iter().filter(|mute| mute.is_active(now)).collect();
+    active.sort_by_key(|mute| Reverse(mute.created_at));
+    let shown = if query.view == View::Muted { usize::MAX } else { ITEMS };
+    let code = if error.is_some() { StatusCode::BAD_REQUEST } else { StatusCode::OK };
+    let page = IssuesPage {
+        layout: Layout::new(&monitor, "Issues"),
+        query,
+        error,
+        list,
+        store_failing: snapshot.store_failing.clone(),
+        failing,
+        rejected,
+        mute_count: active.len(),
+        mutes: active.into_iter().take(shown).cloned().collect(),
+    };
+    Ok((code, html(&page)).into_response())
+}
+
+async fn list(monitor: &Monitor, query: Query, filter: IssueFilter) -> Result<List, Refusal> {
+    let snapshot = monitor.snapshot().await?;
+    let integrations = monitor.integrations().await?;
+    let now = monitor.now();
+    let read = async move |records| {
+        let closed = search::closed(&records, query.view).await?;
+        let holds = snapshot.holds(now);
+        let found = Found::new(&snapshot, &closed, &holds, &query, &filter);
+        let paging = Paging::all().with_limit(ITEMS).with_after(query.after.clone());
+        let Page { items, next, .. } = paging.select(found.rows(), |(_, issues)| position(issues));
+        let mut marks = Marks::new(&records, &integrations, &snapshot, &holds);
+        let mut rows = Vec::new();
+        for (fold, issues) in items {
+            let Some(first) = issues.first() else { continue };
+            let mut row = Row::new(fold, first, &issues, &holds, &mut marks).await?;
+            if fold.is_some() && query.opened.contains(&row.id) {
+                row.open(&issues, &holds, &mut marks).await?;
+            }
+            rows.push(row);
+        }
+        Ok(List { rows, total: found.issues.len(), next, counts: found.counts })
+    };
+    monitor.read(read).await
+}
+
+/// Returns a text that sorts rows by [`rank`]. An open row takes the time of its oldest member, so it stays in place while it grows.
+fn position(issues: &[&IssueEvent]) -> String {
+    let Some(first) = issues.first() else { return String::new() };
+    let (is_alert, Reverse(severity), is_acknowledged, Reverse(at)) = rank(first);
+    let oldest = issues.iter().map(|issue| (issue.opened_at, issue.episode)).min();
+    let (at, episode) = oldest.filter(|_| !first.is_closed()).unwrap_or((at, first.episode));
+    let severity = Severity::Critical as u8 - severity as u8;
+    format!("{}{severity}{}.{}.{episode}", u8::from(is_alert), u8::from(is_acknowledged), api::newest_first(at))
+}
+
+impl IssuesPage {
+    fn heading(&self) -> String {
+        let view = self.query.view.as_str();
+        let heading = match self.list.total {
+            _ if self.error.is_some() => return "Invalid filter".to_owned(),
+            0 => format!("No {view} issues"),
+            1 => format!("1 {view} issue"),
+            total => format!("{total} {view} issues"),
+        };
+        match self.list.counts.muted {
+            _ if self.query.is_narrowed() => format!("{heading} found"),
+            muted if muted > 0 && self.query.view == View::Open => format!("{heading}, {muted} muted"),
+            _ => heading,
+        }
+    }
+
+    /// Returns the name, the link and the count of each view, and whether it is the current one.
+    fn views(&self) -> [(&'static str, String, Option<usize>, bool); 4] {
+        let counts = &self.list.counts;
+        let views = [
+            ("Open", View::Open, Some(counts.open)),
+            ("Acknowledged", View::Acknowledged, Some(counts.acknowledged)),
+            ("Muted", View::Muted, Some(counts.muted)),
+            ("Closed", View::Closed, None),
+        ];
+        views.map(|(name, view, count)| {
+            (name, self.query.link_to_view(view), count.filter(|_| self.error.is_none()), view == self.query.view)
+        })
+    }
+
+    /// Returns the link and the count of each severity that occurs, the highest first, and whether it is selected.
+    fn severities(&self) -> Vec<(Severity, String, usize, bool)> {
+        let counts = Severity::ALL.into_iter().zip(self.list.counts.severities).rev();
+        let all = counts.map(|(severity, count)| {
+            (severity, self.query.link_to_severity(severity), count, self.query.severity == Some(severity))
+        });
+        all.filter(|(_, _, count, is_selected)| *count > 0 || *is_selected).collect()
+    }
+
+    /// Returns the rows under their headings.
+    fn sections(&self) -> Vec<(&'static str, &[Row])> {
+        let heading = |row: &Row| match self.query.view {
+            View::Closed => "Closed in the last seven days",
+            _ if row.is_own() => "Detected by tidegate",
+            _ => "Alerts",
+        };
+        let sections = self.list.rows.chunk_by(|one, next| heading(one) == heading(next));
+        sections.filter_map(|rows| Some((heading(rows.first()?), rows))).collect()
+    }
+
+    fn can_acknowledge(&self) -> bool {
+        self.layout.can_change && matches!(self.query.view, View::Open | View::Muted)
+    }
+
+    fn can_mute(&self) -> bool {
+        self.layout.can_change && matches!(self.query.view, View::Open | View::Acknowledged)
+    }
+}

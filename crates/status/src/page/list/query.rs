@@ -1,0 +1,162 @@
+//! The address of the list. It holds the whole state, so a link or a reload shows the same rows.
+
+use axum::http::{StatusCode, Uri};
+use tidegate_event::{Name, Severity};
+use tidegate_router::{Matcher, Operator};
+
+use crate::intake::quoted;
+use crate::response::Refusal;
+
+/// The most rows whose members are shown. Each member needs look-ups in the store.
+const MAX_OPENED: usize = 10;
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(in crate::page) enum View {
+    /// The open issues that are not muted, also the acknowledged ones.
+    #[default]
+    Open,
+    Acknowledged,
+    /// The open issues that are inhibited, or muted for all integrations.
+    Muted,
+    Closed,
+}
+
+impl View {
+    pub(super) const ALL: [Self; 4] = [Self::Open, Self::Acknowledged, Self::Muted, Self::Closed];
+
+    pub(in crate::page) fn as_str(self) -> &'static str {
+        match self {
+            Self::Open => "open",
+            Self::Acknowledged => "acknowledged",
+            Self::Muted => "muted",
+            Self::Closed => "closed",
+        }
+    }
+}
+
+#[derive(Debug, Clone, Default)]
+pub(in crate::page) struct Query {
+    pub(in crate::page) view: View,
+    /// The filter as it was typed. It may be invalid.
+    pub(in crate::page) text: String,
+    /// Unlike a matcher for the label, `critical` also finds alerts with `severity="page"`.
+    pub(super) severity: Option<Severity>,
+    /// Only the members of the row with this ID.
+    pub(super) row: Option<String>,
+    /// The IDs of the rows whose members are shown.
+    pub(super) opened: Vec<String>,
+    pub(super) after: Option<String>,
+}
+
+impl Query {
+    pub(in crate::page) fn parse(uri: &Uri) -> Result<Self, Refusal> {
+        Self::from_text(uri.query().unwrap_or_default())
+    }
+
+    /// Ignores unknown parameters, which proxies and chats add to links.
+    pub(in crate::page) fn from_text(text: &str) -> Result<Self, Refusal> {
+        let mut query = Self::default();
+        for (name, value) in form_urlencoded::parse(text.as_bytes()) {
+            let invalid = |valid: &str| {
+                Refusal::new(StatusCode::BAD_REQUEST, format!("`{name}` is {}; it must be {valid}", quoted(&value)))
+            };
+            match &*name {
+                "view" => {
+                    let view = View::ALL.into_iter().find(|view| view.as_str() == value);
+                    query.view = view.ok_or_else(|| invalid("open, acknowledged, muted or closed"))?;
+                }
+                "severity" => {
+                    query.severity = Some(value.parse().map_err(|_| invalid("info, warning, error or critical"))?);
+                }
+                "q" => query.add_term(&value),
+                "cluster" => query.add_term(&matcher("cluster", &value)),
+                "row" => query.row = Some(value.into_owned()),
+                "open" => query.opened.push(value.into_owned()),
+                "after" => query.after = Some(value.into_owned()),
+                _ => {}
+            }
+        }
+        query.opened.drain(..query.opened.len().saturating_sub(MAX_OPENED));
+        Ok(query)
+    }
+
+    fn add_term(&mut self, term: &str) {
+        format!("{} {term}", self.text).trim().clone_into(&mut self.text);
+    }
+
+    /// Returns whether the view is limited to some of its issues.
+    pub(super) fn is_narrowed(&self) -> bool {
+        !self.text.is_empty() || self.severity.is_some() || self.row.is_some()
+    }
+
+    /// Returns the query with its `?`, or nothing for the default.
+    pub(in crate::page) fn link(&self) -> String {
+        let pairs = [
+            ("view", (self.view != View::Open).then(|| self.view.as_str())),
+            ("q", (!self.text.is_empty()).then_some(&*self.text)),
+            ("severity", self.severity.map(Severity::as_str)),
+            ("row", self.row.as_deref()),
+            ("after", self.after.as_deref()),
+        ];
+        let pairs = pairs.into_iter().filter_map(|(name, value)| Some((name, value?)));
+        let pairs = pairs.chain(self.opened.iter().map(|id| ("open", &**id)));
+        let text = form_urlencoded::Serializer::new(String::new()).extend_pairs(pairs).finish();
+        if text.is_empty() { text } else { format!("?{text}") }
+    }
+
+    /// Returns the first page of the same search, with all rows.
+    pub(super) fn first_page(&self) -> Self {
+        Self { row: None, opened: Vec::new(), after: None, ..self.clone() }
+    }
+
+    pub(super) fn link_to_view(&self, view: View) -> String {
+        Self { view, ..self.first_page() }.link()
+    }
+
+    pub(super) fn link_without_filter(&self) -> String {
+        Self { view: self.view, ..Self::default() }.link()
+    }
+
+    /// Selects a severity, or all if it is selected already.
+    pub(super) fn link_to_severity(&self, severity: Severity) -> String {
+        Self { severity: (self.severity != Some(severity)).then_some(severity), ..self.first_page() }.link()
+    }
+
+    pub(super) fn link_to_label(&self, name: &Name, value: &Name) -> String {
+        let mut query = self.first_page();
+        let term = matcher(name, value);
+        if !format!(" {}", query.text).contains(&format!(" {term}")) {
+            query.add_term(&term);
+        }
+        query.link()
+    }
+
+    pub(super) fn link_to_row(&self, id: &str) -> String {
+        Self { row: Some(id.to_owned()), ..self.first_page() }.link()
+    }
+
+    pub(super) fn link_to_page(&self, after: &str) -> String {
+        Self { after: Some(after.to_owned()), opened: Vec::new(), ..self.clone() }.link()
+    }
+
+    /// Shows the members of a row, or hides them if they are shown.
+    pub(super) fn link_to_toggle(&self, id: &str) -> String {
+        let mut query = self.clone();
+        query.opened.retain(|opened| opened != id);
+        if query.opened.len() == self.opened.len() {
+            query.opened.push(id.to_owned());
+        }
+        query.link()
+    }
+
+    /// Returns the query of a form for the issues of one row, from which the browser returns to this list.
+    pub(super) fn link_to_action(&self, id: &str) -> String {
+        let link = self.link();
+        let separator = if link.is_empty() { '?' } else { '&' };
+        format!("{link}{separator}only={id}")
+    }
+}
+
+fn matcher(name: &str, value: &str) -> String {
+    Matcher::new(name, Operator::Equal, value).map(|matcher| matcher.to_string()).unwrap_or_default()
+}

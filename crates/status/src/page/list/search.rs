@@ -1,0 +1,170 @@
+//! Finds the issues of a view, and assigns them to rows. This is the only work that is done for every issue.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+use chrono::{DateTime, Utc};
+use tidegate_event::{IssueEvent, Name, Origin, Severity};
+use tidegate_router::{Holds, ISSUE_DIGEST, IssueFilter, Records, RouterError, Snapshot};
+
+use super::query::{Query, View};
+
+/// The fewest issues of one kind that share a row. The three nodes of a cluster keep their own.
+const FOLD_FROM: usize = 4;
+
+/// The issues that match a query.
+#[derive(Default)]
+pub(in crate::page) struct Found<'a> {
+    /// In the order of [`rank`].
+    pub(in crate::page) issues: Vec<&'a IssueEvent>,
+    /// The ID of the row of each issue; `None` if it has its own.
+    folds: Vec<Option<u64>>,
+    pub(super) counts: Counts,
+}
+
+/// The numbers of issues that match the filter.
+#[derive(Default)]
+pub(super) struct Counts {
+    pub(super) open: usize,
+    pub(super) acknowledged: usize,
+    pub(super) muted: usize,
+    /// In the current view, in the order of [`Severity::ALL`].
+    pub(super) severities: [usize; 4],
+}
+
+/// Reads the closed issues if the view needs them.
+pub(in crate::page) async fn closed(records: &Records, view: View) -> Result<Vec<IssueEvent>, RouterError> {
+    if view == View::Closed { records.closed_issues().await } else { Ok(Vec::new()) }
+}
+
+/// Returns whether an issue only stands for the message about others.
+pub(in crate::page) fn is_message(issue: &IssueEvent) -> bool {
+    issue.key.origin() == Origin::Group || **issue.key.kind() == *ISSUE_DIGEST
+}
+
+/// Returns the order of the list: tidegate's own issues first, so that no flood of alerts hides a node.
+pub(in crate::page) fn rank(issue: &IssueEvent) -> (bool, Reverse<Severity>, bool, Reverse<DateTime<Utc>>) {
+    if issue.is_closed() {
+        return (false, Reverse(Severity::Info), false, Reverse(issue.at));
+    }
+    let is_alert = issue.key.origin() != Origin::Own;
+    (is_alert, Reverse(issue.severity), issue.acknowledgement().is_some(), Reverse(issue.opened_at))
+}
+
+impl<'a> Found<'a> {
+    pub(in crate::page) fn new(
+        snapshot: &'a Snapshot,
+        closed: &'a [IssueEvent],
+        holds: &Holds,
+        query: &Query,
+        filter: &IssueFilter,
+    ) -> Self {
+        let mut found = Self::default();
+        let all = || snapshot.issues.iter().chain(closed);
+        for issue in all().filter(|issue| !is_message(issue) && filter.matches(issue)) {
+            // No integration has an empty name, so only holds for all integrations apply.
+            let is_muted = !issue.is_closed() && holds.reason(issue, "").is_some();
+            let is_open = !issue.is_closed() && !is_muted;
+            let is_acknowledged = !issue.is_closed() && issue.acknowledgement().is_some();
+            let is_in_view = match query.view {
+                View::Open => is_open,
+                View::Acknowledged => is_acknowledged,
+                View::Muted => is_muted,
+                View::Closed => issue.is_closed(),
+            };
+            found.counts.severities[issue.severity as usize] += usize::from(is_in_view);
+            if query.severity.is_none_or(|severity| severity == issue.severity) {
+                found.counts.open += usize::from(is_open);
+                found.counts.acknowledged += usize::from(is_acknowledged);
+                found.counts.muted += usize::from(is_muted);
+                found.issues.extend(is_in_view.then_some(issue));
+            }
+        }
+        found.issues.sort_by_cached_key(|issue| rank(issue));
+        found.folds = folds(&found.issues, &Groups::new(all()));
+        if let Some(id) = &query.row {
+            found.issues = found.members(id);
+            found.folds = vec![None; found.issues.len()];
+        }
+        found
+    }
+
+    /// Returns the issues of the row with this ID, which is the episode for a single issue.
+    pub(in crate::page) fn members(&self, id: &str) -> Vec<&'a IssueEvent> {
+        let fold = u64::from_str_radix(id, 16).ok();
+        let episode = crate::api::deserialize_id(id);
+        let all = self.issues.iter().zip(&self.folds);
+        let members = all.filter(|(issue, own)| Some(issue.episode) == episode || (fold.is_some() && **own == fold));
+        members.map(|(issue, _)| *issue).collect()
+    }
+
+    /// Returns the issues of each row, with the ID of a row that has several.
+    pub(super) fn rows(&self) -> Vec<(Option<u64>, Vec<&'a IssueEvent>)> {
+        let mut rows: Vec<(Option<u64>, Vec<&IssueEvent>)> = Vec::new();
+        let mut indices = HashMap::new();
+        for (issue, fold) in self.issues.iter().zip(&self.folds) {
+            let index = fold.map_or(rows.len(), |fold| *indices.entry(fold).or_insert(rows.len()));
+            match rows.get_mut(index) {
+                Some((_, members)) => members.push(issue),
+                None => rows.push((*fold, vec![issue])),
+            }
+        }
+        rows
+    }
+}
+
+/// Returns the row of each issue: its group if that has several members, or else its kind if that is frequent.
+fn folds(issues: &[&IssueEvent], groups: &Groups<'_>) -> Vec<Option<u64>> {
+    let by_group = frequent(issues.iter().map(|issue| groups.find(issue)).collect(), 2);
+    let kind = |issue: &IssueEvent| digest([(issue.key.origin(), issue.key.kind())]);
+    let by_kind = issues.iter().zip(&by_group).map(|(issue, group)| group.is_none().then(|| kind(issue)));
+    let by_kind = frequent(by_kind.collect(), FOLD_FROM);
+    by_group.into_iter().zip(by_kind).map(|(group, kind)| group.or(kind)).collect()
+}
+
+/// Replaces the IDs that occur less than `least` times with `None`.
+fn frequent(ids: Vec<Option<u64>>, least: usize) -> Vec<Option<u64>> {
+    let mut counts: HashMap<u64, usize> = HashMap::new();
+    for id in ids.iter().flatten() {
+        *counts.entry(*id).or_default() += 1;
+    }
+    ids.into_iter().map(|id| id.filter(|id| counts.get(id).is_some_and(|count| *count >= least))).collect()
+}
+
+/// The groups of all integrations by their labels, so that equal ones are one, and no route has to be evaluated.
+struct Groups<'a> {
+    /// The distinct lists of `group_by`, the most specific first.
+    names: Vec<Vec<&'a Name>>,
+    ids: HashSet<u64>,
+}
+
+impl<'a> Groups<'a> {
+    fn new(issues: impl Iterator<Item = &'a IssueEvent>) -> Self {
+        let mut names = BTreeSet::new();
+        let mut ids = HashSet::new();
+        for group in issues.filter(|issue| issue.key.origin() == Origin::Group) {
+            let labels = || group.key.labels().iter().filter(|(name, _)| !name.starts_with("__"));
+            names.insert(labels().map(|(name, _)| name).collect::<Vec<_>>());
+            ids.insert(digest(labels()));
+        }
+        // A group without labels would hide all kinds in one row.
+        let mut names: Vec<_> = names.into_iter().filter(|names| !names.is_empty()).collect();
+        names.sort_by_key(|names| Reverse((names.iter().any(|name| &***name == "alertname"), names.len())));
+        Self { names, ids }
+    }
+
+    /// Returns the first group whose labels an alert has. An own issue has no labels, and so stays visible.
+    fn find(&self, issue: &IssueEvent) -> Option<u64> {
+        let labels = issue.key.labels();
+        let complete = self.names.iter().filter(|names| names.iter().all(|name| labels.value(name).is_some()));
+        let mut ids = complete.map(|names| digest(labels.iter().filter(|(name, _)| names.contains(name))));
+        ids.find(|id| self.ids.contains(id))
+    }
+}
+
+fn digest(parts: impl IntoIterator<Item = impl Hash>) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    parts.into_iter().for_each(|part| part.hash(&mut hasher));
+    hasher.finish()
+}
