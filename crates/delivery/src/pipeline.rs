@@ -10,6 +10,7 @@ mod group;
 mod group_text;
 mod groups;
 mod hold;
+mod incidents;
 mod listings;
 mod members;
 mod preview;
@@ -33,8 +34,8 @@ use tidegate_store::Change;
 pub(crate) use decide::{
     Action, Decision, Fingerprint, Limits, Received, Situation, close_due, decide, first_due, was_due,
 };
-pub(crate) use escalations::is_early;
 pub use hold::{Hold, Holds};
+pub(crate) use incidents::find_cover;
 pub use recipient::{Recipient, RecipientState};
 pub use saved::SavedGroups;
 pub use select::Selection;
@@ -137,8 +138,9 @@ impl Pipeline {
         &self.holds
     }
 
-    /// Records an issue as a source and as a target of inhibitions, and marks the issues that it may inhibit or release.
+    /// Records an issue for inhibitions and incidents, and marks the issues that it may hold or release.
     fn index(&mut self, issue: &IssueEvent) {
+        self.marked.extend(self.holds.incidents.update(issue));
         self.targets.update(issue);
         for scope in self.holds.inhibitions.update(issue) {
             self.marked.extend(self.targets.of(&scope).cloned());

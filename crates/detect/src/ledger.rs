@@ -45,6 +45,7 @@ const RETURNS_WITHIN: TimeDelta = TimeDelta::hours(1);
 ///   n1`, instead of the summary that was true while it was open. A summary that changes in more than its numbers is sent
 ///   after at most 30 s.
 /// - The events of an episode carry its [acknowledgement](Ledger::acknowledge), until the severity rises or its time is over.
+///   It does not expire while an unstable issue only waits to close.
 /// - Findings on a [retired](Ledger::retire) resource are ignored.
 ///
 /// Times are truncated to milliseconds, and never decrease within an episode. Equal findings and seeds give equal

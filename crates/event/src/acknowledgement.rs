@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{IssueEvent, Name, time};
 
-/// The statement that someone works on an issue. It stops reminders and escalation.
+/// A person's acknowledgement of an issue. It stops reminders and escalation.
 ///
 /// It belongs to one episode, and ends when the severity rises.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

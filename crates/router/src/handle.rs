@@ -11,7 +11,7 @@ use tidegate_store::StateStore;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::Instant;
 
-use crate::engine::AcknowledgementChange;
+use crate::engine::{AcknowledgementChange, Scope};
 use crate::intake_queue::{Input, IntakeQueue};
 use crate::listener_task::Target;
 use crate::{AlertStatus, Integration, Mute, MuteWindow, Readings, Records, RouterError, RouterErrorKind, Snapshot};
@@ -70,6 +70,7 @@ pub(crate) struct EpisodeMute {
     pub(crate) episode: EpisodeId,
     pub(crate) duration: Option<Duration>,
     pub(crate) author: String,
+    pub(crate) scope: Scope,
 }
 
 /// Controls a [`Router`](crate::Router). Cheap to clone.
@@ -252,7 +253,7 @@ impl Handle {
         duration: Option<Duration>,
         author: impl Into<String> + Send,
     ) -> Result<(), RouterError> {
-        let mute = EpisodeMute { episode, duration, author: author.into() };
+        let mute = EpisodeMute { episode, duration, author: author.into(), scope: Scope::Firing };
         self.ask(|reply| Request::MuteEpisode(mute, reply)).await?
     }
 

@@ -13,7 +13,8 @@ use tidegate_sink::{Listener, OpenAlert, Reply, Responder, Response, ResponseAct
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use crate::handle::Request;
+use crate::engine::Scope;
+use crate::handle::{EpisodeMute, Request};
 use crate::source_task::backoff;
 use crate::{Handle, RouterError, RouterErrorKind};
 
@@ -86,6 +87,11 @@ impl ListenerTask {
         self.handle.ask(|reply| Request::Targets { connection: self.name.clone(), episode, reply }).await
     }
 
+    async fn mute(&self, episode: EpisodeId, duration: Option<Duration>, author: String) -> Result<(), RouterError> {
+        let mute = EpisodeMute { episode, duration, author, scope: Scope::Shown };
+        self.handle.ask(|reply| Request::MuteEpisode(mute, reply)).await?
+    }
+
     async fn apply(&self, response: Response) -> Result<Reply, RouterError> {
         let Response { destination, episode, action, user, author, .. } = response;
         let mut targets = self.targets(Some(episode)).await?;
@@ -111,11 +117,11 @@ impl ListenerTask {
                 "The alert is no longer acknowledged.".to_owned()
             }
             ResponseAction::Mute(duration) => {
-                self.handle.mute_episode(episode, Some(duration), author).await?;
+                self.mute(episode, Some(duration), author).await?;
                 format!("Muted for {}.", figure::span(TimeDelta::from_std(duration).unwrap_or(TimeDelta::MAX)))
             }
             ResponseAction::MuteUntilResolved => {
-                self.handle.mute_episode(episode, None, author).await?;
+                self.mute(episode, None, author).await?;
                 "Muted until it is resolved.".to_owned()
             }
             _ => return Ok(Reply::Refused("This action is not supported.".to_owned())),

@@ -41,7 +41,7 @@ impl Snapshot {
     /// Returns the holds at `now`, which explain why an issue is not sent.
     pub fn holds(&self, now: DateTime<Utc>) -> Holds {
         let active = self.mutes.iter().filter(|mute| mute.is_active(now));
-        let holds = Holds::new(active.cloned().collect(), self.inhibitions.clone());
+        let holds = Holds::new(active.cloned().collect(), self.inhibitions.clone()).with_issues(&self.issues);
         self.integrations
             .iter()
             .fold(holds, |holds, one| holds.with_escalations(one.name.clone(), one.escalations.clone()))

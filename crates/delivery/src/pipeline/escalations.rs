@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_detect::Ledger;
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey};
 
 use super::decide::received_at;
@@ -28,9 +27,9 @@ pub(super) struct Step {
 
 impl Escalations {
     /// Holds an issue. A suspended one needs no timer, because the end of that state is an event.
-    pub(super) fn hold(&mut self, issue: &IssueEvent, due: DateTime<Utc>) {
+    pub(super) fn hold(&mut self, issue: &IssueEvent, due: DateTime<Utc>, is_suspended: bool) {
         self.waiting.insert(issue.key.clone(), (issue.episode, due));
-        if !is_suspended(issue) {
+        if !is_suspended {
             self.timers.insert((due, issue.key.clone()));
         }
     }
@@ -64,19 +63,9 @@ impl Escalations {
     }
 }
 
-/// Returns whether an issue does not escalate at any time: it is acknowledged, or stays open only in case its problem returns.
-pub(super) fn is_suspended(issue: &IssueEvent) -> bool {
-    issue.acknowledgement().is_some() || Ledger::is_recovering(issue)
-}
-
 /// Returns when an issue escalates, unless it is suspended.
 pub(super) fn due(issue: &IssueEvent, escalate_after: Duration, now: DateTime<Utc>) -> DateTime<Utc> {
     later(received_at(issue).min(now), escalate_after)
-}
-
-/// Returns whether an integration with this `escalate_after` must not receive an issue at `now`.
-pub(crate) fn is_early(issue: &IssueEvent, escalate_after: Duration, now: DateTime<Utc>) -> bool {
-    !escalate_after.is_zero() && (is_suspended(issue) || now < due(issue, escalate_after, now))
 }
 
 /// Returns the longest `escalate_after` that does not apply to an issue, because the step before it has failed.

@@ -87,6 +87,13 @@ impl Groups {
             && group.listings.get(&issue.key).is_some_and(|listing| listing.is_in(progress.accepted))
     }
 
+    /// Returns whether the alert that the destination shows for a group lists a member.
+    pub(super) fn shows(&self, member: &IssueKey, lane: &AlertLane) -> bool {
+        let Some(group) = self.of_member.get(member).map(|id| &self.all[*id]) else { return false };
+        let Some(last) = &group.last else { return false };
+        group.listings.get(member).is_some_and(|listing| listing.is_in(lane.shown_sequence(last)))
+    }
+
     /// Adds, updates or ends a member. `identity`: the group of its route, if it has one.
     pub(super) fn put(
         &mut self,

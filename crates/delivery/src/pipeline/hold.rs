@@ -7,6 +7,7 @@ use chrono::{DateTime, Utc};
 use tidegate_detect::Ledger;
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, figure};
 
+use super::incidents::Incidents;
 use crate::{ALERT_GROUP, ISSUE_DIGEST, Inhibitions, Mute};
 
 /// The reason why an integration does not receive an issue for now.
@@ -23,6 +24,8 @@ pub enum Hold<'a> {
     Acknowledged,
     /// The integration has an `escalate_after`, and the issue stays open only in case its problem returns.
     Recovering,
+    /// The integration has an `escalate_after`, and this acknowledged issue is about the same incident.
+    Duplicate(&'a IssueKey),
 }
 
 /// The mutes in effect, and the open issues that inhibit others.
@@ -30,6 +33,7 @@ pub enum Hold<'a> {
 pub struct Holds {
     pub(super) mutes: Vec<Mute>,
     pub(super) inhibitions: Inhibitions,
+    pub(super) incidents: Incidents,
     /// By integration. Empty in the pipeline, where each integration has its own.
     escalations: BTreeMap<Name, BTreeMap<EpisodeId, DateTime<Utc>>>,
 }
@@ -37,7 +41,16 @@ pub struct Holds {
 impl Holds {
     /// Creates the holds of the active `mutes`, with the earliest end first, and of `inhibitions`.
     pub fn new(mutes: Vec<Mute>, inhibitions: Inhibitions) -> Self {
-        Self { mutes, inhibitions, escalations: BTreeMap::new() }
+        Self { mutes, inhibitions, ..Self::default() }
+    }
+
+    /// Adds the open issues. An acknowledged one stops the escalation of its duplicates.
+    #[must_use]
+    pub fn with_issues(mut self, issues: &[IssueEvent]) -> Self {
+        for issue in issues {
+            self.incidents.update(issue);
+        }
+        self
     }
 
     /// Adds the episodes that the `escalate_after` of an integration holds, each with the time of its escalation.
@@ -57,11 +70,16 @@ impl Holds {
 
     fn escalation(&self, issue: &IssueEvent, integration: &str) -> Option<Hold<'_>> {
         let at = self.escalations.get(integration)?.get(&issue.episode)?;
-        Some(match issue.acknowledgement() {
-            Some(_) => Hold::Acknowledged,
-            None if Ledger::is_recovering(issue) => Hold::Recovering,
-            None => Hold::Escalation(*at),
-        })
+        Some(self.suspension(issue).unwrap_or(Hold::Escalation(*at)))
+    }
+
+    /// Returns why an issue does not escalate at any time.
+    pub(super) fn suspension(&self, issue: &IssueEvent) -> Option<Hold<'_>> {
+        match issue.acknowledgement() {
+            Some(_) => Some(Hold::Acknowledged),
+            None if Ledger::is_recovering(issue) => Some(Hold::Recovering),
+            None => self.incidents.acknowledged_cover(issue).map(Hold::Duplicate),
+        }
     }
 
     /// Returns whether a mute of the kind `alert-group` holds the members of a group.
@@ -94,6 +112,7 @@ impl fmt::Display for Hold<'_> {
             Self::Escalation(at) => write!(f, "escalates at {}", figure::time(*at)),
             Self::Acknowledged => f.write_str("does not escalate while it is acknowledged"),
             Self::Recovering => f.write_str("does not escalate unless the problem returns"),
+            Self::Duplicate(cover) => write!(f, "does not escalate while {cover} is acknowledged"),
         }
     }
 }

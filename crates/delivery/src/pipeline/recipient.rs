@@ -7,14 +7,14 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tidegate_base::Random;
 use tidegate_detect::Ledger;
-use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey};
+use tidegate_event::{EpisodeId, Event, EventKind, IssueEvent, IssueKey};
 
 use super::escalations::{self, Escalations, Step};
 use super::groups::Groups;
 use super::releases::Releases;
 use super::saved::close_abandoned;
 use super::{Effects, Holds, Selection, as_issue};
-use crate::{AlertLane, Gate, Integration, sooner};
+use crate::{AlertLane, Gate, Integration, SINK_UNAVAILABLE, sooner};
 
 /// How long deliveries must fail until the next step of an escalation does not wait. A single retry must not wake anyone.
 const FAILING_FOR: Duration = Duration::from_secs(30);
@@ -71,6 +71,11 @@ impl RecipientState {
         self.groups.open().filter(move |(last, _)| last.episode == group).flat_map(|(_, members)| members.firing())
     }
 
+    /// Returns whether the last event of a group that the destination has accepted lists a member.
+    pub fn shows(&self, member: &IssueKey, lane: &AlertLane) -> bool {
+        self.groups.shows(member, lane)
+    }
+
     /// Returns the episodes that `escalate_after` holds, each with the time of its escalation.
     pub fn escalations(&self) -> BTreeMap<EpisodeId, DateTime<Utc>> {
         self.escalations.times()
@@ -116,11 +121,23 @@ impl<'a> Recipient<'a> {
         marked
     }
 
-    /// Returns the position of the integration in the escalation of an issue; `None` if it does not select the issue.
+    /// Returns the position of the integration in the escalation of an issue; `None` if it is not a part of that.
     pub(super) fn escalation_step(&self, issue: &IssueEvent) -> Option<Step> {
+        if self.is_subject_of(issue) {
+            // It never selects this issue, but would be its step if it worked.
+            let route = self.integration.subscription().route(self.integration.policy(), issue);
+            return Some(Step { escalate_after: route.timing.escalate_after, has_failed: self.is_failing });
+        }
         let escalate_after = self.integration.select(issue).ok()?.timing.escalate_after;
         let has_accepted = || self.lane.has_accepted(issue) || self.state.groups.has_accepted(issue, self.lane);
         Some(Step { escalate_after, has_failed: self.is_failing && !has_accepted() })
+    }
+
+    /// Returns whether an issue reports that this integration is unavailable, and the integration receives issues.
+    fn is_subject_of(&self, issue: &IssueEvent) -> bool {
+        **issue.key.kind() == *SINK_UNAVAILABLE
+            && issue.key.resource().part.as_ref() == Some(self.integration.name())
+            && self.integration.subscription().kinds().contains(EventKind::Issue)
     }
 
     /// Selects, holds and groups an event. An `escalate_after` up to `skipped` does not apply.
@@ -136,22 +153,30 @@ impl<'a> Recipient<'a> {
         self.state.escalations.forget(&issue.key);
         let Some(path) = self.select(issue, now) else { return };
         let is_held = self.hold(holds, issue, &path, now, effects);
-        if !self.awaits_escalation(issue, &path, skipped, now) {
+        if !self.awaits_escalation(holds, issue, &path, skipped, now) {
             return self.group(event, &path, is_held, now, effects);
         }
         // Outside of the lane and the groups, it hides no duplicate, and its close is not sent.
         self.lane.drop_unsent(&issue.key, now);
         self.state.groups.remove(&issue.key);
-        self.state.escalations.hold(issue, escalations::due(issue, path.selection.timing.escalate_after, now));
+        let due = escalations::due(issue, path.selection.timing.escalate_after, now);
+        self.state.escalations.hold(issue, due, holds.suspension(issue).is_some());
     }
 
     /// Returns whether `escalate_after` holds an issue. It holds none that the destination has.
-    fn awaits_escalation(&self, issue: &IssueEvent, path: &Path, skipped: Duration, now: DateTime<Utc>) -> bool {
+    fn awaits_escalation(
+        &self,
+        holds: &Holds,
+        issue: &IssueEvent,
+        path: &Path,
+        skipped: Duration,
+        now: DateTime<Utc>,
+    ) -> bool {
         let delay = path.selection.timing.escalate_after;
-        let is_skipped = delay <= skipped && !escalations::is_suspended(issue);
+        let is_early = delay > skipped && now < escalations::due(issue, delay, now);
         !issue.is_closed()
-            && !is_skipped
-            && escalations::is_early(issue, delay, now)
+            && !delay.is_zero()
+            && (is_early || holds.suspension(issue).is_some())
             && !self.lane.has_alert(issue, now)
             && !self.state.groups.has_alert(issue, path.identity.as_ref(), now)
     }

@@ -46,9 +46,10 @@ impl Entry {
         self.pending.is_some() || self.lower.is_some() || self.gone.is_some() || self.acknowledged_until().is_some()
     }
 
-    /// Returns whether the time of the acknowledgement is over.
+    /// Returns whether the time of the acknowledgement is over. It does not expire while the problem is gone, because a pager
+    /// would open a new incident.
     pub(super) fn has_expired_acknowledgement(&self, now: DateTime<Utc>) -> bool {
-        self.acknowledged_until().is_some_and(|until| until <= now)
+        self.gone.is_none() && self.acknowledged_until().is_some_and(|until| until <= now)
     }
 
     fn acknowledged_until(&self) -> Option<DateTime<Utc>> {

@@ -16,6 +16,23 @@ pub(crate) enum AcknowledgementChange {
     TakeBack(String),
 }
 
+/// The members of a group that a request applies to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Scope {
+    Firing,
+    /// Only those that the destination shows. The person who responds there has not seen the others.
+    Shown,
+}
+
+impl AcknowledgementChange {
+    pub(super) fn scope(&self) -> Scope {
+        match self {
+            Self::Give(given) if given.origin.is_some() => Scope::Shown,
+            Self::Give(_) | Self::TakeBack(_) => Scope::Firing,
+        }
+    }
+}
+
 impl Engine {
     /// Changes the acknowledgement of the issues that a request has found. Replies once that is saved.
     pub(super) fn request_acknowledgement(
@@ -71,14 +88,18 @@ impl Engine {
         }
     }
 
-    /// Returns the open issues that an episode stands for: its issue, or the firing members of its group.
-    pub(super) fn issues_of(&self, episode: EpisodeId) -> Result<Vec<IssueEvent>, RouterError> {
+    /// Returns the open issues that an episode stands for: its issue, or members of its group.
+    pub(super) fn issues_of(&self, episode: EpisodeId, scope: Scope) -> Result<Vec<IssueEvent>, RouterError> {
         let continued = || self.integrations.values().find_map(|state| state.alerts.continuation(episode));
         let find = |episode| self.ledger.open().find(|issue| issue.episode == episode);
         if let Some(issue) = find(episode).or_else(|| find(continued()?)) {
             return Ok(vec![issue.clone()]);
         }
-        let members = self.integrations.values().flat_map(|state| state.pipeline.members(episode));
+        let members = self.integrations.values().flat_map(|state| {
+            let applies =
+                move |member: &&IssueEvent| scope == Scope::Firing || state.pipeline.shows(&member.key, &state.alerts);
+            state.pipeline.members(episode).filter(applies)
+        });
         let open = |member: &IssueEvent| self.ledger.find(&member.key).filter(|issue| issue.episode == member.episode);
         let members: Vec<IssueEvent> = members.filter_map(open).cloned().collect();
         if members.is_empty() {

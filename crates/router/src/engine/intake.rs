@@ -271,6 +271,7 @@ impl Engine {
         self.state.next().add(self.stories.observe(event, self.stores.clock.now()));
         if event.is_closed() {
             self.closed.push_back(closed_entry(event));
+            self.mutes.observe_close();
         }
     }
 

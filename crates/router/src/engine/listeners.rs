@@ -17,7 +17,7 @@ use crate::LISTENER_UNAVAILABLE;
 use crate::listener_task::{Connection, ListenerTask, Target};
 
 /// How long a connection fails until the issue opens.
-const PATIENCE: Duration = Duration::from_mins(2);
+const REPORT_AFTER: Duration = Duration::from_mins(2);
 const REMEDY: &str = "Check the credentials of the integration and the network. Until then, acknowledge alerts on the \
     status page or on the command line.";
 
@@ -59,7 +59,7 @@ impl Running {
         let status = if connection.is_working() {
             self.worked_at = Instant::now();
             Status::Working
-        } else if self.worked_at.elapsed() >= PATIENCE {
+        } else if self.worked_at.elapsed() >= REPORT_AFTER {
             Status::Failing(connection.error.as_deref().unwrap_or("the service does not respond").to_owned())
         } else {
             return None;
@@ -154,8 +154,7 @@ impl Engine {
         for member in self.listeners.running.get(connection).into_iter().flat_map(|running| &running.members) {
             let Some(state) = self.integrations.get(&member.integration) else { continue };
             let groups: BTreeMap<_, _> = state.pipeline.open_groups().map(|group| (&group.key, group)).collect();
-            let alerts = state.alerts.open_alerts();
-            for (mut alert, present) in alerts.filter(|(alert, _)| episode.is_none_or(|id| alert.episode == id)) {
+            for (mut alert, present) in state.alerts.open_alerts(episode) {
                 let issue = self.ledger.find(&alert.key).or_else(|| groups.get(&alert.key).copied());
                 let Some(issue) = issue.filter(|issue| issue.episode == present) else { continue };
                 alert.acknowledgement = issue.acknowledgement().cloned();

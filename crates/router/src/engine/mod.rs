@@ -45,7 +45,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior};
 
-pub(crate) use self::acknowledgements::AcknowledgementChange;
+pub(crate) use self::acknowledgements::{AcknowledgementChange, Scope};
 use self::alerts::Alerts;
 pub(crate) use self::alerts::{Refusal, size as alert_size};
 use self::catalog::Catalog;

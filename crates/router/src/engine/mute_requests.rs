@@ -41,12 +41,12 @@ impl Engine {
 
     /// Requests the mute of an episode, or of the members of a group.
     pub(super) fn request_episode_mute(&mut self, request: &EpisodeMute, reply: Reply) {
-        let EpisodeMute { episode, duration, author } = request;
+        let EpisodeMute { episode, duration, author, scope } = request;
         // The members that an earlier mute of a group holds are no longer firing.
         let earlier = self.mutes.episodes(&Mute::id_of_episode(*episode));
         let is_muted = |issue: &&IssueEvent| earlier.is_some_and(|muted| muted.contains(&issue.episode));
         let mut members: Vec<IssueEvent> = self.ledger.open().filter(is_muted).cloned().collect();
-        match self.issues_of(*episode) {
+        match self.issues_of(*episode, *scope) {
             Ok(firing) => members.extend(firing),
             Err(error) if members.is_empty() => return drop(reply.send(Err(error))),
             Err(_) => {}

@@ -27,6 +27,8 @@ pub(super) struct Mutes {
     /// The oldest first.
     expired: VecDeque<Arc<Silence>>,
     expired_bytes: usize,
+    /// Whether no issue has closed and no mute was added since the last `end_resolved`, which reads all open issues.
+    is_checked: bool,
 }
 
 /// The result of [`Mutes::check`].
@@ -94,6 +96,8 @@ impl Mutes {
     pub(super) fn add(&mut self, mute: Mute) -> Vec<Change> {
         let changes = self.forget_id(&mute.id).into_iter().collect();
         self.saved.insert(mute.id.clone(), mute);
+        // Its episodes may have closed during the save.
+        self.is_checked = false;
         changes
     }
 
@@ -111,8 +115,16 @@ impl Mutes {
         self.saved.get(id).map(|mute| &mute.matcher.episodes)
     }
 
+    /// Records that an issue has closed.
+    pub(super) fn observe_close(&mut self) {
+        self.is_checked = false;
+    }
+
     /// Ends the mutes whose episodes are all resolved. The next [`check`](Self::check) removes them.
     pub(super) fn end_resolved(&mut self, ledger: &Ledger, now: DateTime<Utc>) {
+        if std::mem::replace(&mut self.is_checked, true) {
+            return;
+        }
         let mut open: Option<HashSet<EpisodeId>> = None;
         for mute in self.saved.values_mut().filter(|mute| !mute.matcher.episodes.is_empty()) {
             let open = open.get_or_insert_with(|| ledger.open().map(|issue| issue.episode).collect());

@@ -33,7 +33,7 @@ impl Engine {
             Request::Targets { connection, episode, reply } => drop(reply.send(self.targets(&connection, episode))),
             Request::Mute(change, reply) => self.request_mute_change(change, reply),
             Request::Acknowledgement(episode, change, reply) => {
-                self.request_acknowledgement(self.issues_of(episode), &change, reply);
+                self.request_acknowledgement(self.issues_of(episode, change.scope()), &change, reply);
             }
             Request::AcknowledgeAll(episodes, given, reply) => {
                 let issues = self.ledger.open().filter(|issue| episodes.contains(&issue.episode)).cloned().collect();

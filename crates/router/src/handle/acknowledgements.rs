@@ -17,6 +17,7 @@ impl Handle {
     ///
     /// Reminders and escalation stop until the severity rises or the acknowledgement ends. The author is cut to 100
     /// characters, the note to 500. An earlier acknowledgement stays, unless this one has no origin and a new note or end.
+    /// With an origin, it covers only the members in the last event of the group that the destination has accepted.
     ///
     /// # Errors
     /// When the episode is not open ([`NotFound`](crate::RouterErrorKind::NotFound)). When the author is empty or the end has

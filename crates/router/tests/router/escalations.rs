@@ -3,16 +3,19 @@
 use std::time::Duration;
 
 use chrono::TimeDelta;
+use tidegate_base::Random;
 use tidegate_detect::IssueDetails;
-use tidegate_event::{IssueKey, Severity};
-use tidegate_router::{Hold, Mute, MuteMatcher, Policy, RouteSettings, RouterBuilder};
+use tidegate_event::{EventKind, IssueKey, Severity};
+use tidegate_router::{
+    Hold, Integration, Mute, MuteMatcher, Policy, Records, RouteSettings, RouterBuilder, Subscription,
+};
 use tidegate_sink::SinkErrorKind;
 use tokio::time::Instant;
 
 use crate::acknowledgements::{acknowledge, lasting, timeline, with_settings};
 use crate::alerts::{ending, last, submit};
 use crate::mock_sink::{MockSink, Response};
-use crate::world::{World, resource, run, wait};
+use crate::world::{Running, World, resource, run, wait};
 
 /// A chat at once, a pager after 15 minutes, and a phone after 30.
 struct Chain {
@@ -209,19 +212,121 @@ async fn reload_applies_a_new_time_to_open_issues() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn acknowledged_issue_hides_no_duplicate() {
-    let chain = Chain::new(RouteSettings::new());
-    let router = run(chain.router()).await;
-    let raise = async |kind| {
-        let details = IssueDetails::new(Severity::Warning, "A problem");
-        router.handle.raise(IssueKey::new(kind, resource("a")), details).await.expect("a free kind");
+async fn duplicate_escalates_only_once_no_acknowledged_issue_covers_it() {
+    for (change, paged) in [("take back", "disk-full-soon"), ("close", "disk-usage"), ("rise", "disk-usage")] {
+        let chain = Chain::new(RouteSettings::new());
+        let forecast = IssueKey::new("disk-full-soon", resource("a"));
+        let usage = IssueKey::new("disk-usage", resource("a:2113"));
+        let raise = async |router: &Running, key: &IssueKey, severity| {
+            router.handle.raise(key.clone(), IssueDetails::new(severity, "A problem")).await.expect("a free kind");
+            wait(1).await;
+        };
+        let router = run(chain.router()).await;
+        raise(&router, &forecast, Severity::Warning).await;
+        raise(&router, &usage, Severity::Warning).await;
+        let episode = last(&chain.chat).episode;
+        acknowledge(&chain.world, &router, episode).await;
+        wait(960).await;
+        router.crash().await;
+        let router = run(chain.router()).await;
+        router.handle.retell("pager").await.expect("an integration");
+        wait(60).await;
+        assert_eq!(chain.pager.accepted(), [""; 0]);
+        let snapshot = router.handle.snapshot().await.expect("the router runs");
+        let hold = snapshot.holds(chain.world.now()).reason(&snapshot.issues[1], "pager").map(|hold| hold.to_string());
+        assert_eq!(hold, Some(format!("does not escalate while {forecast} is acknowledged")));
+
+        match change {
+            "take back" => router.handle.unacknowledge(episode, "anna").await.expect("saved"),
+            "close" => router.handle.clear(forecast, "It has ended.").await.expect("an open issue"),
+            _ => raise(&router, &usage, Severity::Critical).await,
+        }
         wait(1).await;
-    };
-    raise("disk-full-soon").await;
-    acknowledge(&chain.world, &router, last(&chain.chat).episode).await;
-    raise("disk-usage").await;
-    wait(960).await;
-    assert_eq!(chain.pager.accepted(), ["disk-usage a open"]);
+        assert_eq!(chain.pager.calls().len(), 1, "{change}");
+        assert_eq!(&**last(&chain.pager).key.kind(), paged, "{change}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn issue_about_a_failing_step_does_not_wait_for_that_step() {
+    let chain = Chain::new(RouteSettings::new());
+    chain.chat.always(Response::Fail(SinkErrorKind::Unauthorized));
+    let router = run(chain.router()).await;
+    router.publish(chain.world.notification("n", 0)).await;
+    wait(600).await;
+    assert_eq!(chain.pager.accepted(), ["n 0", "sink-unavailable chat open"]);
+    assert_eq!(chain.phone.accepted(), ["n 0"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn integration_without_issues_is_no_step() {
+    let (chain, archive) = (Chain::new(RouteSettings::new()), MockSink::new("archive"));
+    archive.always(Response::Fail(SinkErrorKind::Unauthorized));
+    let archive = Integration::new("archive", archive, Subscription::new([EventKind::Notification]));
+    let router = run(chain.router().with_integration(archive)).await;
+    router.publish(chain.world.notification("n", 0)).await;
+    wait(600).await;
+    assert_eq!(chain.chat.accepted(), ["n 0", "sink-unavailable archive open"]);
+    assert_eq!(chain.pager.accepted(), ["n 0"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn time_starts_again_when_an_alert_returns() {
+    for settings in single_and_grouped() {
+        let chain = Chain::new(settings.with_group_interval(Duration::from_mins(5)));
+        let router = run(chain.router()).await;
+        let first = lasting(&chain.world, "a");
+        submit(&router, &[&first]).await;
+        wait(600).await;
+        submit(&router, &[&ending(&chain.world, &first, 0)]).await;
+        wait(60).await;
+        submit(&router, &[&lasting(&chain.world, "a")]).await;
+        wait(960).await;
+        assert_eq!(chain.timeline(&chain.pager), ["26 open"]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn replay_repeats_the_close_of_an_escalated_issue() {
+    for is_early in [false, true] {
+        let chain = Chain::new(RouteSettings::new());
+        let since = chain.world.now();
+        if is_early {
+            chain.chat.always(Response::Fail(SinkErrorKind::Unavailable));
+        }
+        let router = run(chain.router()).await;
+        router.publish(chain.world.level("a", 0.9)).await;
+        wait(if is_early { 60 } else { 960 }).await;
+        if !is_early {
+            acknowledge(&chain.world, &router, last(&chain.pager).episode).await;
+        }
+        router.publish(chain.world.level("a", 0.1)).await;
+        wait(10).await;
+        let records = Records::new(chain.world.state.clone());
+        records.replay("pager", since, &mut Random::seeded(1)).await.expect("saved");
+        router.handle.replay("pager").await.expect("an integration");
+        wait(10).await;
+        assert_eq!(chain.pager.accepted().iter().filter(|event| *event == "level a closed").count(), 2, "{is_early}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn acknowledgement_expires_only_when_a_problem_that_has_ended_returns() {
+    let (world, pager, start) = (World::new(), MockSink::new("pager"), Instant::now());
+    let builder = world.router().with_acknowledgement_timeout(Duration::from_mins(10));
+    let router = run(builder.with_integration(with_settings("pager", &pager, RouteSettings::new()))).await;
+    // The second episode is unstable, so it stays open for 15 minutes after its problem.
+    for value in [0.9, 0.1, 0.9] {
+        router.publish(world.level("a", value)).await;
+        wait(60).await;
+    }
+    acknowledge(&world, &router, last(&pager).episode).await;
+    router.publish(world.level("a", 0.1)).await;
+    wait(720).await;
+    assert!(last(&pager).acknowledgement().is_some(), "{:?}", timeline(&pager, start));
+    router.publish(world.level("a", 0.9)).await;
+    wait(2).await;
+    assert_eq!(last(&pager).acknowledgement(), None);
 }
 
 #[tokio::test(start_paused = true)]

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use tidegate_event::EpisodeId;
+use tidegate_event::{EpisodeId, Notice};
 use tidegate_router::{Integration, Policy, Route, RouteSettings, RouterErrorKind};
 use tidegate_sink::{
     Delivery, Listener, OpenAlert, Outcome, Probe, Profile, Reply, Responder, Response, ResponseAction, Sink,
@@ -14,6 +14,7 @@ use tidegate_sink::{
 use tidegate_store::Space;
 use tokio::sync::{Mutex, mpsc, oneshot, watch};
 
+use crate::acknowledgements::lasting;
 use crate::alerts::{alert, last, submit};
 use crate::mock_sink::MockSink;
 use crate::world::{Running, World, integration, issues_and_notifications, run, settle, wait};
@@ -369,6 +370,41 @@ async fn the_mute_of_a_group_covers_the_members_of_that_moment() {
     assert_eq!(last(&ops.sink).key.group().map(|group| group.firing), Some(1));
     ops.click(episode, ResponseAction::MuteUntilResolved).await;
     assert_eq!(mutes(&router).await, ["3 episodes of a group until resolved, by anna"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_click_does_not_cover_a_member_that_the_destination_lacks() {
+    for action in [ResponseAction::Acknowledge, ResponseAction::MuteUntilResolved] {
+        let world = World::new();
+        let ops = Channel::new("ops", &Service::new(Mode::Works), "anna");
+        let settings = RouteSettings::new().with_group_by(["alertname"]).with_group_interval(Duration::from_mins(5));
+        let router = run(world.router().with_integration(with_settings(&ops, settings))).await;
+        for node in ["a", "b"] {
+            submit(&router, &[&lasting(&world, node)]).await;
+        }
+        assert!(matches!(ops.click(ops.episode(), action).await, Reply::Saved(_)));
+        assert_eq!(acknowledged_by(&router).await.len() + mutes(&router).await.len(), 1);
+        wait(300).await;
+        let announced = last(&ops.sink);
+        assert_eq!(announced.notice(), Some(Notice::NewAlert), "{action:?}");
+        assert_eq!(announced.acknowledgement(), None);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_mute_ends_after_a_restart_if_its_episode_has_closed_just_before() {
+    let world = World::new();
+    let ops = Channel::new("ops", &Service::new(Mode::Works), "anna");
+    let builder = || world.router().with_integration(integration("ops", &ops));
+    let router = run(builder()).await;
+    router.publish(world.level("a", 0.9)).await;
+    wait(1).await;
+    ops.click(ops.episode(), ResponseAction::MuteUntilResolved).await;
+    router.publish(world.level("a", 0.1)).await;
+    router.crash().await;
+    let router = run(builder()).await;
+    wait(2).await;
+    assert_eq!(mutes(&router).await, [""; 0]);
 }
 
 #[tokio::test(start_paused = true)]

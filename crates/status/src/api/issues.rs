@@ -250,7 +250,7 @@ pub(crate) async fn delivery(
             _ if records.is_in_digest(integration.name(), event).await? => (DeliveryState::Digest, None, None),
             _ if is_too_short => (DeliveryState::Excluded, None, Some(NOT_ESCALATED.to_owned())),
             (_, Some(hold @ Hold::Escalation(_))) => (DeliveryState::Waiting, None, Some(hold.to_string())),
-            (_, Some(hold @ (Hold::Acknowledged | Hold::Recovering))) => {
+            (_, Some(hold @ (Hold::Acknowledged | Hold::Recovering | Hold::Duplicate(_)))) => {
                 (DeliveryState::Excluded, None, Some(hold.to_string()))
             }
             (_, Some(hold)) => (DeliveryState::Muted, None, Some(hold.to_string())),

@@ -4,11 +4,12 @@
 
 use chrono::{DateTime, Utc};
 use tidegate_detect::{Ledger, kinds};
-use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Origin, Resource, Severity};
+use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Severity};
 
 use super::AlertLane;
 use crate::lane::entry::{Entry, Waiting};
 use crate::lane::subject::Subject;
+use crate::pipeline::find_cover;
 
 impl AlertLane {
     /// Releases the duplicates that no other alert covers any more.
@@ -40,25 +41,8 @@ impl AlertLane {
 
     /// Returns whether the destination has or gets another alert about the incident, of at least the same severity.
     fn is_covered(&self, issue: &IssueEvent) -> bool {
-        let kind = &**issue.key.kind();
-        let Some(incident) = kinds::incident(kind) else { return false };
-        let covers_as = |other: &str, resource: Resource| {
-            let key = IssueKey::new(other, resource);
-            let alert = self.index.get(&Subject::Issue(key)).and_then(|id| open_alert(&self.entries[*id]));
-            alert.is_some_and(|(episode, severity)| {
-                let is_recent = episode.opened_at().is_some_and(|at| (issue.opened_at - at).abs() <= incident.within);
-                is_recent && severity >= issue.severity
-            })
-        };
-        let covers = |other: &&str| names(issue.key.resource()).any(|resource| covers_as(other, resource));
-        issue.key.origin() == Origin::Own && incident.kinds.iter().filter(|other| **other != kind).any(covers)
+        find_cover(issue, |key| open_alert(self.find(key)?)).is_some()
     }
-}
-
-/// Returns a resource, and the same without the port of its node, as a log source may name it.
-fn names(resource: &Resource) -> impl Iterator<Item = Resource> {
-    let host = resource.node.as_ref().and_then(|node| Some(node.rsplit_once(':')?.0));
-    std::iter::once(resource.clone()).chain(host.map(|host| resource.clone().with_node(host)))
 }
 
 /// Returns the episode and severity of the open alert that the destination has, or is about to get.

@@ -11,7 +11,7 @@ use super::{AlertLane, identity};
 use crate::lane::DeadLetter;
 use crate::lane::entry::{Entry, Episode, Waiting};
 use crate::lane::subject::{Step, Subject};
-use crate::pipeline::{close_due, is_early, is_group, was_due};
+use crate::pipeline::{close_due, is_group, was_due};
 
 /// How long a delivered notification is kept, so that a revision edits its message.
 const REVISABLE: TimeDelta = TimeDelta::days(7);
@@ -36,7 +36,7 @@ impl AlertLane {
     pub fn offer_again(&mut self, event: &Arc<Event>, salt: u64, now: DateTime<Utc>) {
         let (Some(subject), step) = (Subject::of(event), Step::of(event)) else { return };
         let is_outdated = self.last_order(&subject, step.episode).is_some_and(|order| order > step.order);
-        let is_wanted = || self.subscription.takes(&self.integration, event) && !self.is_unescalated(event, now);
+        let is_wanted = || self.subscription.takes(&self.integration, event) && !self.needs_escalation(event);
         if !is_outdated && (self.has(&subject, step.episode) || is_wanted()) {
             // Nobody has received an alert that a mute has delayed so far.
             let is_known = self.has(&subject, step.episode);
@@ -50,11 +50,12 @@ impl AlertLane {
         }
     }
 
-    /// Returns whether `escalate_after` holds an issue, or did so until its end.
-    fn is_unescalated(&self, event: &Event, now: DateTime<Utc>) -> bool {
+    /// Returns whether only the pipeline may add an issue, because it has an `escalate_after`. A close does not show whether
+    /// its issue has escalated, and a needless close does less harm than a missing one.
+    fn needs_escalation(&self, event: &Event) -> bool {
         let Event::Issue(issue) = event else { return false };
         let delay = self.subscription.route(&self.policy, issue).timing.escalate_after;
-        !is_group(&issue.key) && is_early(issue, delay, if issue.is_closed() { issue.at } else { now })
+        !is_group(&issue.key) && !issue.is_closed() && !delay.is_zero()
     }
 
     /// Delivers a dead letter again, as a new delivery. If there are newer events, the letter stays and is marked as

@@ -9,11 +9,12 @@ use crate::lane::entry::Entry;
 impl AlertLane {
     /// Returns the alerts that the destination has or is receiving, each with the present episode of its issue or group.
     /// That differs from the episode of an alert that was continued. It may have closed since the last delivery.
-    pub fn open_alerts(&self) -> impl Iterator<Item = (OpenAlert, EpisodeId)> {
-        self.entries.iter().filter_map(|(_, entry)| self.open_alert(entry))
+    /// With `only`, it returns just the alerts that were sent with that episode.
+    pub fn open_alerts(&self, only: Option<EpisodeId>) -> impl Iterator<Item = (OpenAlert, EpisodeId)> {
+        self.entries.iter().filter_map(move |(_, entry)| self.open_alert(entry, only))
     }
 
-    fn open_alert(&self, entry: &Entry) -> Option<(OpenAlert, EpisodeId)> {
+    fn open_alert(&self, entry: &Entry, only: Option<EpisodeId>) -> Option<(OpenAlert, EpisodeId)> {
         let episode = entry.episodes.last()?;
         let is_in_flight = entry.in_flight.as_ref().is_some_and(|waiting| waiting.step().episode == episode.id);
         let delivered = &episode.delivered;
@@ -21,6 +22,9 @@ impl AlertLane {
             return None;
         }
         let known_as = delivered.continues.as_ref().map_or(episode.id, |first| first.episode);
+        if only.is_some_and(|only| only != known_as) {
+            return None;
+        }
         let mut alert = OpenAlert::new(self.destination().clone(), entry.issue()?.clone(), known_as);
         alert.receipt.clone_from(&delivered.receipt);
         Some((alert, episode.id))

@@ -115,7 +115,7 @@ impl AlertLane {
         progress
     }
 
-    fn find(&self, issue: &IssueKey) -> Option<&Entry> {
+    pub(super) fn find(&self, issue: &IssueKey) -> Option<&Entry> {
         self.index.get(&Subject::Issue(issue.clone())).map(|id| &self.entries[*id])
     }
 
@@ -132,6 +132,14 @@ impl AlertLane {
         let accepted =
             episodes.find(|episode| episode.id == issue.episode).and_then(|episode| episode.delivered.accepted);
         accepted.is_some_and(|(severity, _)| severity >= issue.severity)
+    }
+
+    /// Returns the sequence of the last event of a group that the destination has accepted, or else that of the first one.
+    pub(crate) fn shown_sequence(&self, group: &IssueEvent) -> u32 {
+        let mut episodes = self.find(&group.key).into_iter().flat_map(|entry| &entry.episodes);
+        let episode = episodes.find(|episode| episode.id == group.episode);
+        let accepted = episode.map_or(0, |episode| episode.delivered.accepted_order);
+        u32::try_from(accepted).unwrap_or(u32::MAX).max(1)
     }
 
     /// Returns the episode that continues the alert of the episode `first`. It reads all entries.
