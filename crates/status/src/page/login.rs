@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 
 use askama::Template;
 use axum::extract::{Request, State};
-use axum::http::header::{LOCATION, SET_COOKIE};
+use axum::http::header::{LOCATION, ORIGIN, SET_COOKIE};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{AppendHeaders, IntoResponse, Response};
@@ -95,8 +95,13 @@ fn is_own(path: &str) -> bool {
         && path.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'\\')
 }
 
-/// Whether this server or a proxy has received the request over HTTPS.
+/// Whether the browser uses HTTPS. The connection from a proxy can have another scheme.
 fn is_https(head: &Parts) -> bool {
-    head.extensions.get::<Encrypted>().is_some()
-        || head.headers.get("x-forwarded-proto").is_some_and(|scheme| scheme == "https")
+    if head.headers.get("x-forwarded-proto").is_some_and(|scheme| scheme == "https") {
+        return true;
+    }
+    match head.headers.get(ORIGIN) {
+        Some(origin) => origin.as_bytes().starts_with(b"https://"),
+        None => head.extensions.get::<Encrypted>().is_some(),
+    }
 }

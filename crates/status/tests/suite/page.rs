@@ -9,4 +9,6 @@ mod html;
 mod integrations;
 mod list;
 mod mutes;
+mod proxy;
+mod read_only;
 mod site;

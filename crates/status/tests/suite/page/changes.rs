@@ -17,6 +17,7 @@ type Stream = BufReader<TcpStream>;
 async fn subscribe(address: SocketAddr) -> Stream {
     let mut stream = BufReader::new(TcpStream::connect(address).await.expect("the server listens"));
     stream.write_all(b"GET /api/v1/changes HTTP/1.1\r\nhost: localhost\r\n\r\n").await.expect("sent");
+    read_to(&mut stream, "x-accel-buffering: no").await;
     read_to(&mut stream, "\r\n").await;
     stream
 }

@@ -55,6 +55,10 @@ impl Site {
     }
 
     pub(crate) async fn with(page: StatusPage) -> Self {
+        Self::with_server(page, |status| status).await
+    }
+
+    pub(crate) async fn with_server(page: StatusPage, configure: impl FnOnce(Status) -> Status) -> Self {
         let subscription = || Subscription::new([EventKind::Issue, EventKind::Notification]);
         let integration = |name: &str, answer| {
             let service = Service { profile: Profile::new(format!("test:{name}")), answer };
@@ -76,7 +80,8 @@ impl Site {
         let router = router.build().expect("a valid router");
         let handle = router.handle();
         tokio::spawn(router.run());
-        let bound = Status::new(handle.clone()).with_page(page).bind(SocketAddr::from(([127, 0, 0, 1], 0))).await;
+        let bound =
+            configure(Status::new(handle.clone()).with_page(page)).bind(SocketAddr::from(([127, 0, 0, 1], 0))).await;
         let bound = bound.expect("a free port");
         let address = bound.address();
         tokio::spawn(bound.serve(std::future::pending()));
