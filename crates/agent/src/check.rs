@@ -15,7 +15,7 @@ use crate::failure::Failure;
 use crate::query::Request;
 use crate::session::or_stopped;
 use crate::stop::Stop;
-use crate::{control, import, summary};
+use crate::{certificate, control, import, summary};
 
 /// The timeout of a request, the same as in the router. Sinks that use the network have shorter ones.
 const TIMEOUT: Duration = Duration::from_mins(2);
@@ -26,9 +26,11 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
     let configuration = Configuration::read(args.file(), &context.registry)?;
     let plan = &configuration.plan;
     configuration.check_proxy().map_err(|error| Failure::failed(&error))?;
+    let tls = certificate::read(plan)?;
+    certificate::check_expiry(tls.as_ref())?;
     let mut text = format!("{} is valid:\n{}", escape(&configuration.name()), summary::components(plan, args.verbose));
     if let Some(address) = plan.status() {
-        summary::server(&mut text, address, plan.status_token(), plan.intake_token());
+        summary::Server::new(plan, tls.as_ref()).describe(&mut text, address);
     }
     summary::state(&mut text, plan.storage().dir());
     if !args.verbose {

@@ -8,10 +8,11 @@ use tidegate::config::{ChangedSection, Config, ConfiguredSource, Plan, PlannedIn
 use tidegate::http::{TransportError, check_proxy};
 use tidegate::router::Integration;
 use tidegate::sinks::console::escape;
-use tidegate::status::{Notifications, Status, StatusErrorKind, StatusPage};
+use tidegate::status::{Notifications, Status, StatusErrorKind, StatusPage, Tls};
 use tokio::sync::mpsc;
 
 use crate::args::{DEFAULT_FILE, RunArgs};
+use crate::certificate;
 use crate::changes;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -142,7 +143,12 @@ impl Configuration {
         summary::detectors_and_integrations(&mut text, &self.plan, false);
         let components = summary::components(&self.plan, true);
         let warnings = summary::warnings(&self.plan);
-        let (page_token, token) = (self.plan.status_token().cloned(), self.plan.intake_token().cloned());
+        let tls = certificate::read(&self.plan)?;
+        // An expired certificate must not stop the alerts.
+        if let Err(failure) = certificate::check_expiry(tls.as_ref()) {
+            tracing::warn!("{failure}");
+        }
+        let server_summary = summary::Server::new(&self.plan, tls.as_ref());
         let is_default = self.file.is_none();
         let storage = self.plan.storage().clone();
         let stores = Stores::open(&storage).await?;
@@ -150,9 +156,11 @@ impl Configuration {
         let integrations = Integrations::new(stores.dir(), context.registry.clone());
         self.file.iter().for_each(|file| integrations.configure(file));
         let requests = Requests::new();
-        let session = build(self.plan, &stores, None, &tests, &integrations, requests.sender.clone(), readings).await?;
+        let socket = Socket { former: None, tls: tls.clone() };
+        let session =
+            build(self.plan, &stores, socket, &tests, &integrations, requests.sender.clone(), readings).await?;
         if let Some(server) = &session.server {
-            summary::server(&mut text, server.address(), page_token.as_ref(), token.as_ref());
+            server_summary.describe(&mut text, server.address());
         }
         let dir = stores.dir();
         summary::state(&mut text, dir);
@@ -169,17 +177,26 @@ impl Configuration {
     }
 }
 
-/// Builds the router with its HTTP server, which uses the listener of `former` if the address is the same.
+/// How the HTTP server accepts connections.
+pub(crate) struct Socket<'a> {
+    /// The listener of the present server, which is reused if the address is the same.
+    pub(crate) former: Option<&'a Listener>,
+    pub(crate) tls: Option<Tls>,
+}
+
+/// Builds the router with its HTTP server.
 pub(crate) async fn build(
     plan: Plan,
     stores: &Stores,
-    former: Option<&Listener>,
+    Socket { former, tls }: Socket<'_>,
     tests: &ScheduledTests,
     managed: &Integrations,
     reloads: mpsc::Sender<reload::Request>,
     readings: Option<Readings>,
 ) -> Result<Session, Failure> {
     let (address, page_token, token) = (plan.status(), plan.status_token().cloned(), plan.intake_token().cloned());
+    let read_token = plan.status_read_token().cloned();
+    let external_url = plan.external_url().map(str::to_owned);
     let notes: Vec<_> = plan.sources().iter().flat_map(ConfiguredSource::notes).cloned().collect();
     let integrations = plan.integrations().iter().map(|planned| planned.integration().clone()).collect();
     let (heartbeat, accepts_alerts) = (Heartbeat::new(&plan)?, plan.accepts_alerts());
@@ -204,9 +221,12 @@ pub(crate) async fn build(
         let page =
             if accepts_alerts { StatusPage::new() } else { StatusPage::new().with_issue_kinds(registry.issue_kinds()) };
         let page = page_token.into_iter().fold(page, StatusPage::with_token).with_integrations(managed.clone());
+        let page = read_token.into_iter().fold(page, StatusPage::with_read_token);
+        let page = external_url.as_deref().into_iter().fold(page, StatusPage::with_external_url);
         let page = page.with_reload(move || reload::request_over_http(reloads.clone()));
         let status = Status::new(router.handle()).with_notifications(notifications).with_page(page).with_notes(notes);
         let status = if accepts_alerts { status.with_alerts() } else { status };
+        let status = tls.clone().into_iter().fold(status, Status::with_tls);
         let bound = match former.filter(|(former, _)| *former == address) {
             Some((_, listener)) => status.with_listener(Arc::clone(listener)),
             None => status.bind(address).await,
@@ -233,5 +253,5 @@ pub(crate) async fn build(
         })),
         Stores::Memory(..) => None,
     };
-    Ok(Session { router, gaps, server, listener, heartbeat, tools, deleted: Vec::new() })
+    Ok(Session { router, gaps, server, listener, tls, heartbeat, tools, deleted: Vec::new() })
 }

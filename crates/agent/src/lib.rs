@@ -19,6 +19,7 @@
 mod ack;
 mod agent;
 mod args;
+mod certificate;
 mod chains;
 mod changes;
 mod check;

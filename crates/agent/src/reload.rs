@@ -9,11 +9,12 @@ use std::time::Duration;
 use tidegate::config::{ChangedSection, Difference, Plan, Storage};
 use tidegate::router::{Handle, RouterError};
 use tidegate::sinks::console::escape;
+use tidegate::status::Tls;
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::sleep;
 
-use crate::configuration::{ConfigFile, Configuration, build};
+use crate::configuration::{ConfigFile, Configuration, Socket, build};
 use crate::context::Context;
 use crate::control::Response;
 use crate::failure::Failure;
@@ -24,7 +25,7 @@ use crate::query::Tools;
 use crate::scheduled_tests::{ScheduledTests, schedule};
 use crate::session::Session;
 use crate::stores::Stores;
-use crate::{changes, control, summary};
+use crate::{certificate, changes, control, summary};
 
 /// The time until a change by the integrations API is applied. Clients send several changes and then read them, which a new
 /// session would interrupt.
@@ -95,6 +96,8 @@ pub(crate) struct Reloader {
     tests: ScheduledTests,
     integrations: Integrations,
     listener: Option<Listener>,
+    /// The certificate in use.
+    tls: Option<Tls>,
     /// The tools that answer requests on the control socket.
     tools: Option<watch::Sender<Arc<Tools>>>,
     requests: Requests,
@@ -120,9 +123,10 @@ impl Reloader {
     ) -> Self {
         let tools = session.tools.clone().map(watch::Sender::new);
         let listener = session.listener.clone();
+        let tls = session.tls.clone();
         let context = context.clone();
         let file_watch = None;
-        Self { file: None, file_watch, storage, stores, tests, integrations, listener, tools, requests, context }
+        Self { file: None, file_watch, storage, stores, tests, integrations, listener, tls, tools, requests, context }
     }
 
     pub(crate) fn with_file(self, file: Option<ConfigFile>) -> Self {
@@ -218,14 +222,20 @@ impl Reloader {
         if changed.is_empty() && cause != Cause::Request {
             return Ok((None, String::new())); // an earlier reload has applied the change, or only a comment was changed
         }
+        // The files of the certificate may have unfinished changes too.
+        let tls = if cause == Cause::Api { self.tls.clone() } else { certificate::read(&plan)? };
+        let is_renewed = tls != self.tls;
+        if is_renewed {
+            certificate::check_expiry(tls.as_ref())?;
+        }
         let (components, warnings) = (summary::components(&plan, true), summary::warnings(&plan));
         let schedule = schedule(&plan);
         check_stores(handle).await?;
         let mut applied = Vec::new();
-        let session = if is_live(&changed) && self.apply(handle, &plan, &changed, &mut applied).await {
+        let session = if is_live(&changed) && !is_renewed && self.apply(handle, &plan, &changed, &mut applied).await {
             None
         } else {
-            let session = self.prepare(handle, plan).await.map_err(|failure| with_applied(failure, &applied))?;
+            let session = self.prepare(handle, plan, tls).await.map_err(|failure| with_applied(failure, &applied))?;
             Some(Session { deleted, ..session })
         };
         self.tests.replace(schedule);
@@ -233,7 +243,9 @@ impl Reloader {
             Cause::Api => "Applied changes of the integrations API".to_owned(),
             Cause::Request | Cause::File => format!("Reloaded {}", escape(&file.path.display().to_string())),
         };
-        let text = changes::describe(title, &changed, self.stores.dir(), &components) + &warnings;
+        let mut text = changes::describe(title, &changed, self.stores.dir(), &components);
+        summary::certificate(&mut text, self.tls.as_ref().filter(|_| is_renewed));
+        text.push_str(&warnings);
         self.integrations.configure(&file);
         self.file = Some(file);
         Ok((session, text))
@@ -273,12 +285,13 @@ impl Reloader {
     }
 
     /// Builds a session that continues with the same stores, and with the same listener if its address is the same.
-    async fn prepare(&mut self, handle: &Handle, plan: Plan) -> Result<Session, Failure> {
+    async fn prepare(&mut self, handle: &Handle, plan: Plan, tls: Option<Tls>) -> Result<Session, Failure> {
         // `apply` may have failed because of a store.
         check_stores(handle).await?;
-        let former = self.listener.as_ref();
-        let session = build(plan, &self.stores, former, &self.tests, &self.integrations, self.requests(), None).await?;
+        let socket = Socket { former: self.listener.as_ref(), tls };
+        let session = build(plan, &self.stores, socket, &self.tests, &self.integrations, self.requests(), None).await?;
         self.listener.clone_from(&session.listener);
+        self.tls.clone_from(&session.tls);
         if let (Some(current), Some(tools)) = (&self.tools, &session.tools) {
             current.send_replace(Arc::clone(tools));
         }

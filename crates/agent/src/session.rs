@@ -10,7 +10,7 @@ use std::time::Duration;
 use tidegate::event::Resource;
 use tidegate::router::{Handle, Integration, Leftover, Router, RouterError, Snapshot};
 use tidegate::sinks::console::{Screen, escape};
-use tidegate::status::Bound;
+use tidegate::status::{Bound, Tls};
 use tokio::sync::oneshot;
 use tokio::task::{JoinError, JoinHandle, JoinSet};
 use tokio::time::timeout;
@@ -44,6 +44,8 @@ pub(crate) struct Session {
     pub(crate) server: Option<Bound>,
     /// The listener of the server, for the next session.
     pub(crate) listener: Option<Listener>,
+    /// The certificate of the server.
+    pub(crate) tls: Option<Tls>,
     /// Runs until the session is stopped.
     pub(crate) heartbeat: Option<Heartbeat>,
     /// The tools for the stored state; `None` if it is in memory.

@@ -201,6 +201,7 @@ fn session(router: RouterBuilder, counter: &Counter) -> Result<Session, Failure>
         gaps: Gaps::default(),
         server: None,
         listener: None,
+        tls: None,
         heartbeat: None,
         tools: None,
         deleted: Vec::new(),

@@ -9,6 +9,7 @@ use tidegate::config::{ConfiguredSource, Plan, PlannedIntegration};
 use tidegate::event::Severity;
 use tidegate::router::RouteSettings;
 use tidegate::sinks::console::escape;
+use tidegate::status::Tls;
 
 use crate::unrouted;
 
@@ -69,12 +70,38 @@ pub(crate) fn detectors_and_integrations(text: &mut String, plan: &Plan, verbose
     }
 }
 
-/// Describes the addresses of the HTTP server, and who can use the status page and post notifications.
-pub(crate) fn server(text: &mut String, address: SocketAddr, page_token: Option<&Secret>, token: Option<&Secret>) {
-    row(text, "status page", &format!("http://{address}/, {}", access(page_token)));
-    row(text, "health", &format!("http://{address}/health/live, http://{address}/health/ready"));
-    row(text, "metrics", &format!("http://{address}/metrics"));
-    row(text, "notifications", &format!("http://{address}/v1/notifications, {}", access(token)));
+/// The settings of the HTTP server. Its address is only certain once it listens.
+pub(crate) struct Server<'a> {
+    tls: Option<&'a Tls>,
+    page_access: &'static str,
+    intake_access: &'static str,
+}
+
+impl<'a> Server<'a> {
+    pub(crate) fn new(plan: &Plan, tls: Option<&'a Tls>) -> Self {
+        let has_readers = plan.status_read_token().is_some();
+        let page_access =
+            if has_readers { "with the token or the read-only token" } else { access(plan.status_token()) };
+        Self { tls, page_access, intake_access: access(plan.intake_token()) }
+    }
+
+    /// Describes the addresses, and who can use the status page and post notifications.
+    pub(crate) fn describe(&self, text: &mut String, address: SocketAddr) {
+        let scheme = if self.tls.is_some() { "https" } else { "http" };
+        let url = format!("{scheme}://{address}");
+        row(text, "status page", &format!("{url}/, {}", self.page_access));
+        row(text, "health", &format!("{url}/health/live, {url}/health/ready"));
+        row(text, "metrics", &format!("{url}/metrics"));
+        row(text, "notifications", &format!("{url}/v1/notifications, {}", self.intake_access));
+        certificate(text, self.tls);
+    }
+}
+
+/// Describes the certificate of the HTTP server, if it has one.
+pub(crate) fn certificate(text: &mut String, tls: Option<&Tls>) {
+    if let Some(end) = tls.and_then(Tls::expires_at) {
+        row(text, "certificate", &format!("valid until {end}"));
+    }
 }
 
 /// Describes the folder of the stores.

@@ -62,7 +62,7 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
     let guide = builder.guide_url().or(status.guide);
     let external_url = Some(builder.external_url()).filter(|url| !url.is_empty());
     let acknowledgement_timeout = builder.acknowledgement_timeout();
-    let intake_token = builder.intake_token();
+    let intake_token = builder.intake_token(status.read_token.as_ref());
     let heartbeat = builder.heartbeat();
     let mut alerts = None;
     let (sources, intervals) = builder.sources(&mut alerts);
@@ -89,6 +89,8 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
         acknowledgement_timeout,
         status: status.address,
         status_token: status.token,
+        status_read_token: status.read_token,
+        status_tls: status.tls,
         intake_token,
         heartbeat,
         storage,

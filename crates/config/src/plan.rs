@@ -28,6 +28,8 @@ pub struct Plan {
     pub(crate) acknowledgement_timeout: Option<Duration>,
     pub(crate) status: Option<SocketAddr>,
     pub(crate) status_token: Option<Secret>,
+    pub(crate) status_read_token: Option<Secret>,
+    pub(crate) status_tls: Option<(PathBuf, PathBuf)>,
     pub(crate) intake_token: Option<Secret>,
     pub(crate) heartbeat: Option<Heartbeat>,
     pub(crate) storage: Storage,
@@ -143,6 +145,21 @@ impl Plan {
     /// Returns the token of the status page and the JSON API, `status.token`; `None` if only this machine can use them.
     pub fn status_token(&self) -> Option<&Secret> {
         self.status_token.as_ref()
+    }
+
+    /// Returns the read-only token of the status page and the JSON API, `status.read_token`.
+    pub fn status_read_token(&self) -> Option<&Secret> {
+        self.status_read_token.as_ref()
+    }
+
+    /// Returns the files `status.tls_certificate` and `status.tls_key`. The program has to read and validate them.
+    pub fn status_tls(&self) -> Option<(&Path, &Path)> {
+        self.status_tls.as_ref().map(|(certificate, key)| (certificate.as_path(), key.as_path()))
+    }
+
+    /// Returns the URL at which people reach the status page, `status.external_url`, without a final slash.
+    pub fn external_url(&self) -> Option<&str> {
+        self.external_url.as_deref()
     }
 
     /// Returns the bearer token for posting notifications, `intake.token`; `None` if only this machine can post.

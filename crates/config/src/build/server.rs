@@ -1,6 +1,7 @@
-//! `[status]` and `[intake]`: the HTTP server and its tokens. Also `guide_url`, which replaces its page `/guide`.
+//! `[status]` and `[intake]`: the HTTP server, its tokens and its certificate. Also `guide_url`, which replaces its page `/guide`.
 
 use std::net::SocketAddr;
+use std::path::PathBuf;
 
 use serde::Deserialize;
 use tidegate_base::{Secret, parse_listen_address};
@@ -8,13 +9,16 @@ use tidegate_event::Guide;
 
 use super::Builder;
 use crate::report::Problem;
-use crate::{ConfigErrorKind, Refused, SecretConfig, Section};
+use crate::{ConfigErrorKind, PathConfig, Refused, SecretConfig, Section};
 
 #[derive(Deserialize)]
 struct StatusKeys {
     listen: String,
     token: Option<SecretConfig>,
+    read_token: Option<SecretConfig>,
     external_url: Option<String>,
+    tls_certificate: Option<PathConfig>,
+    tls_key: Option<PathConfig>,
 }
 
 /// The settings of `[status]`.
@@ -22,6 +26,9 @@ struct StatusKeys {
 pub(super) struct Status {
     pub(super) address: Option<SocketAddr>,
     pub(super) token: Option<Secret>,
+    pub(super) read_token: Option<Secret>,
+    /// The files of the certificate and of its key.
+    pub(super) tls: Option<(PathBuf, PathBuf)>,
     /// The page `/guide` at `external_url`.
     pub(super) guide: Option<Guide>,
 }
@@ -38,9 +45,19 @@ impl Builder<'_> {
         let Ok(keys) = section.parse::<StatusKeys>() else { return Status::default() };
         let address = parse_listen_address(&keys.listen);
         let address = address.map_err(|error| section.refuse_at("listen", format!("`listen`: {error}")));
+        let token = keys.token.map(|token| checked(&section, "token", token));
+        let read_token = keys.read_token.map(|token| checked(&section, "read_token", token));
+        if read_token.is_some() && token.is_none() {
+            section.refuse_at("read_token", "`read_token` needs `token`; set both");
+        }
+        if is_same(token.as_ref(), read_token.as_ref()) {
+            section.refuse_at("read_token", "`read_token` equals `token`, so it would allow changes; use another one");
+        }
         Status {
             address: address.ok(),
-            token: keys.token.map(|token| checked(&section, token)),
+            token,
+            read_token,
+            tls: tls_files(&section, keys.tls_certificate, keys.tls_key).unwrap_or_default(),
             guide: keys.external_url.and_then(|url| guide_at(&section, &url).ok()),
         }
     }
@@ -59,14 +76,37 @@ impl Builder<'_> {
         Guide::page(&url).map_err(|error| section.refuse(error)).ok()
     }
 
-    pub(super) fn intake_token(&self) -> Option<Secret> {
+    pub(super) fn intake_token(&self, read_token: Option<&Secret>) -> Option<Secret> {
         let node = self.root.get("intake")?;
         let section = Section::new(self.report, node, &[], "`intake`");
         if self.root.get("status").is_none() {
             let message = "`[intake]` needs an address; add `[status]` with `listen`, such as \"127.0.0.1:2115\"";
             self.report.record(Problem::new(ConfigErrorKind::Missing, &node.span, message));
         }
-        Some(checked(&section, section.parse::<IntakeKeys>().ok()?.token?))
+        let token = checked(&section, "token", section.parse::<IntakeKeys>().ok()?.token?);
+        if is_same(Some(&token), read_token) {
+            let problem = "`token` equals `read_token` of `[status]`, so readers could post alerts; use another one";
+            section.refuse_at("token", problem);
+        }
+        Some(token)
+    }
+}
+
+fn is_same(first: Option<&Secret>, second: Option<&Secret>) -> bool {
+    let reveal = |secret: Option<&Secret>| secret?.reveal().ok();
+    reveal(first).zip(reveal(second)).is_some_and(|(first, second)| *first == *second)
+}
+
+fn tls_files(
+    section: &Section<'_>,
+    certificate: Option<PathConfig>,
+    key: Option<PathConfig>,
+) -> Result<Option<(PathBuf, PathBuf)>, Refused> {
+    match (certificate, key) {
+        (None, None) => Ok(None),
+        (Some(certificate), Some(key)) => Ok(Some((certificate.into(), key.into()))),
+        (Some(_), None) => Err(section.refuse_at("tls_certificate", "`tls_certificate` needs `tls_key`; set both")),
+        (None, Some(_)) => Err(section.refuse_at("tls_key", "`tls_key` needs `tls_certificate`; set both")),
     }
 }
 
@@ -80,10 +120,10 @@ fn guide_at(section: &Section<'_>, url: &str) -> Result<Guide, Refused> {
 }
 
 /// Rejects a token that cannot be part of an HTTP header. An unreadable one is already recorded.
-fn checked(section: &Section<'_>, token: SecretConfig) -> Secret {
+fn checked(section: &Section<'_>, key: &str, token: SecretConfig) -> Secret {
     let token: Secret = token.into();
     if !token.reveal().is_ok_and(|token| token.bytes().all(|byte| byte.is_ascii_graphic())) {
-        section.refuse_at("token", "`token` is invalid; use ASCII letters, digits and symbols, without spaces");
+        section.refuse_at(key, format!("`{key}` is invalid; use ASCII letters, digits and symbols, without spaces"));
     }
     token
 }

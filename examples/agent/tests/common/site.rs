@@ -124,7 +124,7 @@ impl Agent {
     /// Returns the address of its HTTP server. The agent must have started.
     pub(crate) fn address(&self) -> String {
         let output = self.output();
-        let (_, address) = output.split_once("http://").expect("an address");
+        let (_, address) = output.split_once("http://").or_else(|| output.split_once("https://")).expect("an address");
         address.split('/').next().expect("an address").to_owned()
     }
 

@@ -26,3 +26,4 @@ mod simulate;
 mod slack;
 mod stored;
 mod test_messages;
+mod tls;
