@@ -73,7 +73,8 @@ async fn pages_offer_changes_only_to_operators() {
     let operator = log_in(&site, "operator").await;
     let issue = site.handle.snapshot().await.expect("the router runs").issues.first().map(|issue| issue.episode);
     let issue = format!("/issues/{}", issue.expect("an open issue"));
-    for path in ["/", "/clusters", "/clusters/orders", "/integrations", &issue] {
+    let forms = ["/mutes/new?cluster=orders", "/selection/ack", "/selection/mute"];
+    for path in ["/", "/clusters", "/integrations", &issue].into_iter().chain(forms) {
         let page = send(&site, &format!("GET {path}"), &reader).await.body;
         assert!(page.contains("Read-only"), "{path}: {page}");
         assert_eq!(page.matches(r#"method="post""#).count(), 1, "{path} may only have the form to log out: {page}");
