@@ -26,7 +26,7 @@ pub struct Attempt {
     pub at: DateTime<Utc>,
     /// `accepted`, `rejected`, `untouched`, or the kind of error.
     pub outcome: String,
-    /// The response of the service, the error message, or the sink's note about an accepted event.
+    /// The response of the service, the error message, the reason for `untouched`, or the sink's note about an accepted event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub words: Option<String>,
     /// The event.
@@ -97,6 +97,18 @@ impl Attempt {
         let words = words.map(|words| shortened(&words, RESPONSE));
         let summary = shortened(summary, SUMMARY);
         Some(Self { at: time::truncate(at), outcome, words, about, severity, summary, purpose: None })
+    }
+
+    /// Returns why a call has left events untouched; `None` if it has left none.
+    pub(crate) fn postponement(outcomes: &[Outcome]) -> Option<String> {
+        outcomes.iter().find(|outcome| matches!(outcome, Outcome::Untouched))?;
+        let cause = outcomes.iter().rev().find_map(|outcome| match outcome {
+            Outcome::Failed(error) => {
+                Some(format!("an earlier request failed: {}", describe_as(error.context(), error)))
+            }
+            _ => None,
+        });
+        Some(shortened(cause.as_deref().unwrap_or("the sink left it for the next attempt"), RESPONSE))
     }
 
     /// Returns the change that saves it for the episode or notification `of`.

@@ -25,8 +25,9 @@ impl AlertLane {
         let requests = u32::try_from(batch.len()).unwrap_or(u32::MAX);
         self.request_time = (now - began).to_std().ok().and_then(|time| time.checked_div(requests)).unwrap_or_default();
         let outcomes = Outcomes::new(result, batch.len(), gate, now);
+        let postponement = Attempt::postponement(&outcomes.all);
         for ((id, delivery), outcome) in batch.into_iter().zip(outcomes.all) {
-            changes.extend(self.settle_one(id, &delivery, outcome, gate, now));
+            changes.extend(self.settle_one(id, &delivery, outcome, postponement.as_deref(), gate, now));
         }
         if outcomes.is_recovery {
             self.end_backoff(now);
@@ -39,6 +40,7 @@ impl AlertLane {
         id: usize,
         delivery: &Delivery,
         outcome: Outcome,
+        postponement: Option<&str>,
         gate: &mut Gate,
         now: DateTime<Utc>,
     ) -> Vec<Change> {
@@ -55,6 +57,9 @@ impl AlertLane {
         if let Some(mut attempt) = Attempt::new(&delivery.event, &outcome, now) {
             let action = episode.action.filter(|_| matches!(*delivery.event, Event::Issue(_)));
             attempt.purpose = action.and_then(|action| action.purpose(&entry.timing));
+            if matches!(outcome, Outcome::Untouched) {
+                attempt.words = postponement.map(str::to_owned);
+            }
             changes.push(attempt.change(&self.integration, &record, episode.delivered.attempts));
         }
         let is_done = matches!(outcome, Outcome::Accepted(_) | Outcome::Rejected(_));

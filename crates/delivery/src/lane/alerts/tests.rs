@@ -255,3 +255,18 @@ fn after_a_failed_rise_a_pager_gets_the_next_event_at_once_with_the_receipt_of_t
     let sent = lane.next(4, at(60)).expect("the lower severity");
     assert_eq!(sent.only().prior, Some(receipt));
 }
+
+#[test]
+fn an_untouched_event_records_the_error_that_ended_its_call() {
+    let mut fixture = Fixture::new(&Profile::new("hook").with_batch(2).with_concurrency(1));
+    for id in ["one", "two"] {
+        fixture.offer(&event(Notification::new(id, "backup", "Done.", at(0))), 1, at(0));
+    }
+    let sent = fixture.next(1, at(0)).expect("a call");
+    let error = tidegate_sink::SinkError::new(SinkErrorKind::Unavailable, "503");
+    let outcomes = vec![Outcome::Failed(error), Outcome::Untouched];
+    let changes = fixture.lane.settle(sent.ticket, Ok(outcomes), &mut fixture.gate, at(0));
+    let words = |change: Change| serde_json::from_slice::<crate::Attempt>(&change.value?).ok()?.words;
+    let words: Vec<String> = changes.into_iter().filter_map(words).collect();
+    assert_eq!(words, ["503", "an earlier request failed: 503"]);
+}
