@@ -16,7 +16,7 @@ pub(crate) struct DeadArgs {
 pub(crate) enum DeadCommand {
     /// List dead letters
     List {
-        /// Only those of this integration
+        /// Only the dead letters of this integration
         #[arg(long, value_name = "NAME")]
         integration: Option<String>,
     },
@@ -38,7 +38,7 @@ pub(crate) struct LetterArgs {
     /// The IDs, or their first characters
     #[arg(value_name = "ID")]
     pub(crate) ids: Vec<String>,
-    /// All of this integration
+    /// All dead letters of this integration
     #[arg(long, value_name = "NAME")]
     pub(crate) integration: Option<String>,
     /// All dead letters

@@ -34,7 +34,7 @@ pub(crate) struct NewMuteArgs {
     /// Only issues of this node, as the alerts name it
     #[arg(long, value_name = "NAME", group = "criteria")]
     pub(crate) node: Option<String>,
-    /// Only alerts of Prometheus with these labels, such as 'alertname=Down,team=~"db|ops"'
+    /// Only issues and alerts with these labels, such as 'alertname=Down,team=~"db|ops"'
     #[arg(long = "match", value_name = "MATCHERS", group = "criteria")]
     pub(crate) labels: Option<Matchers>,
     /// Only alerts of this integration [default: all]
@@ -46,10 +46,10 @@ pub(crate) struct NewMuteArgs {
     /// Until this time, such as 23:00 or "2027-01-04 23:00"; local time, unless it has a zone
     #[arg(long, value_name = "TIME", value_parser = parse_until, group = "times")]
     pub(crate) until: Option<DateTime<Utc>>,
-    /// Why, for your colleagues
+    /// The reason, as a note for your colleagues
     #[arg(long, value_name = "TEXT")]
     pub(crate) reason: Option<String>,
-    /// Who mutes the alerts [default: your login name]
+    /// Your name [default: your login name]
     #[arg(long, value_name = "NAME")]
     pub(crate) by: Option<String>,
 }

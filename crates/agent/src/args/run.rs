@@ -108,10 +108,10 @@ pub(crate) struct RuleArgs {
     /// Disk: open an issue if a volume is fuller than this share [default: 0.8]
     #[arg(long, value_name = "SHARE", value_parser = parse_limit)]
     pub(crate) disk_limit: Option<f64>,
-    /// Disk: for at least this long [default: 2m]
+    /// Disk: open only after this long above the limit [default: 2m]
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub(crate) disk_for: Option<Duration>,
-    /// Disk: and in at least this many measurements in a row [default: 4]
+    /// Disk: open only after this many measurements in a row above the limit [default: 4]
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) disk_samples: Option<u32>,
     /// Disk: critical from this share [default: 0.9, or --disk-limit if that is higher]
@@ -120,27 +120,27 @@ pub(crate) struct RuleArgs {
     /// Disk: close the issue below this share [default: --disk-limit]
     #[arg(long, value_name = "SHARE", value_parser = parse_limit)]
     pub(crate) disk_close: Option<f64>,
-    /// Disk: after at least this long below it [default: 0s]
+    /// Disk: close only after this long below the closing limit [default: 0s]
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub(crate) disk_close_for: Option<Duration>,
 
     /// Load: open an issue if the one-minute load per physical core is higher [default: 2.0]
     #[arg(long, value_name = "LOAD", value_parser = parse_load)]
     pub(crate) core_load_limit: Option<f64>,
-    /// Load: for at least this long [default: 0]
+    /// Load: open only after this long above the limit [default: 0]
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub(crate) core_load_for: Option<Duration>,
     /// Load: close the issue below this load [default: --core-load-limit]
     #[arg(long, value_name = "LOAD", value_parser = parse_load)]
     pub(crate) core_load_close: Option<f64>,
-    /// Load: after at least this long below it [default: 5m]
+    /// Load: close only after this long below the closing limit [default: 5m]
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub(crate) core_load_close_for: Option<Duration>,
 
     /// Memory: open an issue if more than this share is used [default: 0.9]
     #[arg(long, value_name = "SHARE", value_parser = parse_limit)]
     pub(crate) memory_limit: Option<f64>,
-    /// Memory: for at least this long [default: 0]
+    /// Memory: open only after this long above the limit [default: 0]
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub(crate) memory_for: Option<Duration>,
     /// Memory: critical from this share [default: 0.95, or --memory-limit if that is higher]
@@ -149,7 +149,7 @@ pub(crate) struct RuleArgs {
     /// Memory: close the issue below this share [default: --memory-limit]
     #[arg(long, value_name = "SHARE", value_parser = parse_limit)]
     pub(crate) memory_close: Option<f64>,
-    /// Memory: after at least this long below it [default: 5m]
+    /// Memory: close only after this long below the closing limit [default: 5m]
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub(crate) memory_close_for: Option<Duration>,
 
