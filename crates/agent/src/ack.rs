@@ -139,6 +139,15 @@ mod tests {
     use super::*;
 
     #[test]
+    fn names_match_as_they_are_written_in_alerts() {
+        let key = IssueKey::new("disk_full", Resource::new().with_node("10.0.0.3:2113"));
+        let matches =
+            |query: &str| explain::matches(query, &key.id(), EpisodeId::new(chrono::DateTime::UNIX_EPOCH, [0; 10]));
+        assert!(matches("10.0.0.3:2113") && matches("disk_full") && matches(&key.id()));
+        assert!(!matches("10.0.0.3:2114"));
+    }
+
+    #[test]
     fn several_matches_need_all_unless_one_has_this_id() {
         let now = chrono::DateTime::UNIX_EPOCH;
         let issue = |node: &str, number| {

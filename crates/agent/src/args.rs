@@ -18,6 +18,7 @@ mod replay;
 mod route;
 mod run;
 mod simulate;
+mod status;
 mod test;
 mod time;
 
@@ -42,6 +43,7 @@ pub(crate) use self::replay::ReplayArgs;
 pub(crate) use self::route::RouteArgs;
 pub(crate) use self::run::{RuleArgs, RunArgs};
 pub(crate) use self::simulate::SimulateArgs;
+pub(crate) use self::status::StatusArgs;
 pub(crate) use self::test::TestArgs;
 use crate::program::PROGRAM;
 
@@ -92,15 +94,15 @@ pub(crate) enum Command {
     /// state. Press Ctrl-C to stop, and again to stop without waiting for deliveries.
     ///
     /// Write durations as 500ms, 30s, 1h30m or 2d, and shares as 0.8 or 80%. The environment variable TIDEGATE_LOG sets
-    /// the log level: error, warn (default), info, debug or trace; for single modules, such as
+    /// the log level: error, warn (default), info, debug or trace. To raise it for one module:
     /// warn,tidegate_router=debug.
     ///
     /// Exit codes: 0 stopped by a signal, 1 failed, 2 invalid arguments or configuration.
     Run(Box<RunArgs>),
     /// Write a first configuration file
     ///
-    /// Asks what to monitor, where to send alerts, and for the credentials. Saves each secret in a file that only you can
-    /// read. With flags, it asks nothing:
+    /// Prompts for the nodes, the integrations and their credentials. Saves each secret in a file that only you can
+    /// read. With flags, there are no prompts:
     ///
     ///   {program} init --node https://node1:2113 --cluster orders --integration slack=C0123456789
     Init(InitArgs),
@@ -134,10 +136,10 @@ pub(crate) enum Command {
     ///
     /// Only the cluster is simulated; sources, detectors and integrations are the real ones.
     ///
-    /// With --config, alerts go to the integrations of that file, whatever their cluster_ids; the cluster is named
+    /// With --config, alerts go to the integrations of that file, regardless of their cluster_ids; the cluster is named
     /// "simulated". Without it, they are printed on the terminal.
     ///
-    /// Exit codes: 0 all issues closed and were delivered, 1 not all, 2 invalid arguments or configuration.
+    /// Exit codes: 0 all issues closed and were delivered, 1 one did not close or was not delivered, 2 invalid arguments or configuration.
     Simulate(SimulateArgs),
     /// Record how a KurrentDB cluster fails, to examine or report a false alert
     ///
@@ -150,8 +152,11 @@ pub(crate) enum Command {
     Record(RecordArgs),
     /// Print the open issues and the state of sources and integrations
     ///
-    /// Asks the running {program}. To see why an alert arrived or not, use {program} explain.
-    Status(StateArgs),
+    /// For example: {program} status disk cluster=orders
+    ///
+    /// Lists the most severe issues first. If there are more than 20, those of one kind and severity share a line. Needs
+    /// the running agent. To find out why an alert did not arrive, use {program} explain.
+    Status(StatusArgs),
     /// List, retry or delete dead letters: events that a service rejected
     ///
     /// Works while {program} runs with the same file, and while it is stopped.
@@ -183,7 +188,10 @@ pub(crate) enum Command {
     Mute(MuteArgs),
     /// Show the history of an issue and its deliveries
     ///
-    /// Also lists the integrations that would receive the event, and for each other one the rule that excludes it.
+    /// For example: {program} explain disk-usage
+    ///
+    /// Also lists the integrations that would receive the event, and the rules that exclude the others. If more than three
+    /// episodes match, prints a summary.
     Explain(ExplainArgs),
     /// Show which integrations would receive an alert with these labels
     ///

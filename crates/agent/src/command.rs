@@ -94,7 +94,7 @@ async fn dispatch(command: Command, context: &Context) -> Result<String, Failure
         Command::Repair(args) => repair::run(&args, &context.screen),
         Command::Init(args) => init::run(args, context),
         Command::Import(args) => import::run(&args),
-        Command::Status(args) => query::run(&args, Request::Status, context).await,
+        Command::Status(args) => crate::status::run(args, context).await,
         Command::Schema => Ok(format!("{:#}", context.registry.schema())),
         Command::Completions { shell } => {
             clap_complete::generate(shell, &mut Args::definition(), PROGRAM.name(), &mut io::stdout());

@@ -1,28 +1,37 @@
 //! `tidegate explain`: shows the history of an issue, and the integrations that receive an event.
 
-use std::collections::BTreeMap;
+mod attempts;
+mod groups;
+mod summary;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::{fs, io};
 
 use chrono::TimeDelta;
 use serde::{Deserialize, Serialize};
-use tidegate::event::{EpisodeId, Event, IssueEvent, Name, Origin, figure};
-use tidegate::router::{About, Attempt, History, Holds, Integration, StoryEntry};
+use tidegate::event::{EpisodeId, Event, IssueEvent, IssueKey, Origin, Resource, figure};
+use tidegate::router::{About, Attempt, History, Holds, Integration, RouterError, StoryEntry};
 use tidegate::sinks::console::escape;
 
+use self::groups::Groups;
 use crate::args::ExplainArgs;
 use crate::context::Context;
 use crate::failure::{Failure, chain};
 use crate::query::{self, Tools};
-use crate::{dead_letters, holds, route};
+use crate::{dead_letters, holds, route, status};
 
 /// The most episodes whose deliveries are read one by one.
 const FEW: usize = 100;
+/// The most episodes that are printed in full without `--all`.
+const IN_FULL: usize = 3;
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Request {
     /// The ID of an issue or a part of it, or an episode.
     Issue(String),
+    /// The same, without a summary.
+    EachEpisode(String),
     /// An event as JSON.
     Event(String),
 }
@@ -35,6 +44,7 @@ pub(crate) async fn run(args: ExplainArgs, context: &Context) -> Result<String, 
             let unreadable = |error| Failure::Failed(format!("cannot read {}: {error}", path.display()));
             Request::Event(read.map_err(unreadable)?)
         }
+        (issue, None) if args.all => Request::EachEpisode(issue.unwrap_or_default()),
         (issue, None) => Request::Issue(issue.unwrap_or_default()),
     };
     query::run(&args.state, query::Request::Explain(request), context).await
@@ -46,17 +56,24 @@ pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, St
             let event: Event = serde_json::from_str(&json).map_err(|error| format!("invalid event: {error}"))?;
             Ok(format!("{}\n{}", escape(&dead_letters::describe(&event)), recipients(tools, &event)))
         }
-        Request::Issue(query) => issue(tools, &query).await,
+        Request::Issue(query) => issue(tools, &query, IN_FULL).await,
+        Request::EachEpisode(query) => issue(tools, &query, usize::MAX).await,
     }
 }
 
 /// Returns whether `query` is a part of the ID of an issue, its episode, or the end of that.
 pub(crate) fn matches(query: &str, id: &str, episode: EpisodeId) -> bool {
     let episode = episode.to_string();
-    id.contains(query) || episode == query || (query.len() >= 6 && episode.ends_with(query))
+    // An ID escapes characters such as the colon of a node's address.
+    let escaped = || IssueKey::new(query, Resource::new()).id();
+    id.contains(query)
+        || (id.contains('_') && id.contains(&escaped()))
+        || episode == query
+        || (query.len() >= 6 && episode.ends_with(query))
 }
 
-async fn issue(tools: &Tools, query: &str) -> Result<String, String> {
+/// Describes the episodes that match, as a summary if there are more than `in_full`.
+async fn issue(tools: &Tools, query: &str, in_full: usize) -> Result<String, String> {
     let records = tools.state.records();
     let events = records.issues(&tools.state.journal(), |issue| matches(query, &issue.key.id(), issue.episode)).await;
     let events = events.map_err(|error| chain(&error))?;
@@ -71,23 +88,38 @@ async fn issue(tools: &Tools, query: &str) -> Result<String, String> {
         records.history(is_about).await
     };
     let history = history.map_err(|error| chain(&error))?;
-    let episodes = episodes(events, &history);
+    let last_events: Vec<&IssueEvent> = events.values().filter_map(|events| events.last()).collect();
+    let groups = Groups::read(tools, &last_events).await.map_err(|error| chain(&error))?;
+    let mut episodes = episodes(events, &history);
     if episodes.is_empty() {
         return Err(format!(
             "no issue matches {query:?}; use its ID or a part of it, such as disk-usage or a node, or an episode"
         ));
     }
+    for episode in episodes.values_mut() {
+        episode.add_indirect_deliveries(tools, &groups).await.map_err(|error| chain(&error))?;
+    }
     let holds = holds::read(tools).await?;
+    let problems = problems(tools).await?;
+    let mut text = String::new();
+    if episodes.len() > in_full {
+        text = summary::describe(tools, &episodes.values().collect::<Vec<_>>(), &holds, &problems);
+        // Of a single issue that keeps returning, the latest episode follows in full.
+        let issues: BTreeSet<&String> = episodes.values().map(|episode| &episode.issue).collect();
+        let is_one_issue = issues.len() == 1;
+        episodes = episodes.pop_last().filter(|_| is_one_issue).into_iter().collect();
+        text.extend(is_one_issue.then_some("\nThe latest episode:\n"));
+    }
     // Each story reads the store, so only the latest episodes get one.
     let latest = episodes.values().rev().filter_map(|episode| episode.events.last());
     let latest: Vec<IssueEvent> = latest.take(FEW).cloned().collect();
     let stories = records.stories(&latest, holds.mutes()).await.map_err(|error| chain(&error))?;
     let stories: BTreeMap<_, _> = latest.iter().map(|issue| issue.episode).zip(stories).collect();
-    let mut text = String::new();
     for (id, episode) in &episodes {
         episode.write(&mut text, *id, stories.get(id).map_or(&[], Vec::as_slice));
         if let Some(last) = episode.events.last() {
             text.push_str(&held(tools, &holds, episode, last).await?);
+            text.push_str(&failing(tools, &problems, last));
             text.push_str(&recipients(tools, &Event::from(last.clone())));
         }
         text.push('\n');
@@ -104,14 +136,18 @@ async fn issue(tools: &Tools, query: &str) -> Result<String, String> {
 struct Episode<'a> {
     issue: String,
     events: Vec<IssueEvent>,
-    attempts: BTreeMap<&'a Name, Vec<&'a Attempt>>,
+    attempts: BTreeMap<&'a str, Vec<&'a Attempt>>,
+    /// The attempts to deliver its group, by integration.
+    group_attempts: BTreeMap<&'a str, Vec<&'a Attempt>>,
+    /// The integrations that list it in their digest.
+    digests: BTreeSet<&'a str>,
 }
 
 fn episodes(events: BTreeMap<EpisodeId, Vec<IssueEvent>>, history: &History) -> BTreeMap<EpisodeId, Episode<'_>> {
     let mut episodes: BTreeMap<EpisodeId, Episode<'_>> = BTreeMap::new();
     for (id, events) in events {
         let issue = events.first().map(|event| event.key.id()).unwrap_or_default();
-        episodes.insert(id, Episode { issue, events, attempts: BTreeMap::new() });
+        episodes.insert(id, Episode { issue, events, ..Episode::default() });
     }
     for (integration, attempts) in &history.attempts {
         for attempt in attempts {
@@ -123,7 +159,27 @@ fn episodes(events: BTreeMap<EpisodeId, Vec<IssueEvent>>, history: &History) -> 
     episodes
 }
 
-impl Episode<'_> {
+impl<'a> Episode<'a> {
+    /// Adds the groups and digests in which integrations receive the episode.
+    async fn add_indirect_deliveries(&mut self, tools: &'a Tools, groups: &'a Groups) -> Result<(), RouterError> {
+        let Some(issue) = self.events.last() else { return Ok(()) };
+        for integration in &tools.integrations {
+            let name = &**integration.name();
+            if self.attempts.contains_key(name) {
+                continue;
+            }
+            let attempts = groups.attempts(integration, issue);
+            if !attempts.is_empty() {
+                self.group_attempts.insert(name, attempts);
+            } else if issue.key.origin() == Origin::Own
+                && tools.state.records().is_in_digest(name, &issue.clone().into()).await?
+            {
+                self.digests.insert(name);
+            }
+        }
+        Ok(())
+    }
+
     fn write(&self, text: &mut String, id: EpisodeId, story: &[StoryEntry]) {
         // Writing to a String cannot fail.
         let opened = self.events.last().map(|last| format!(", opened {}", figure::time(last.opened_at)));
@@ -138,7 +194,9 @@ impl Episode<'_> {
                 event.sequence,
                 escape(&event.summary)
             );
-            let _ = writeln!(text, "      {}", escape(&event.cause));
+            if !event.cause.is_empty() {
+                let _ = writeln!(text, "      {}", escape(&event.cause));
+            }
         }
         if !story.is_empty() {
             let _ = writeln!(text, "  story:");
@@ -146,20 +204,41 @@ impl Episode<'_> {
         for step in story {
             let _ = writeln!(text, "    {}  {}", figure::time(step.at), escape(&step.to_string()));
         }
-        if self.attempts.is_empty() {
+        if self.attempts.is_empty() && self.group_attempts.is_empty() && self.digests.is_empty() {
             let _ = writeln!(text, "  no deliveries in the last seven days");
         }
         for (integration, attempts) in &self.attempts {
             let _ = writeln!(text, "  deliveries to {}:", escape(integration));
-            for attempt in attempts {
-                let About::Issue { sequence, state, .. } = &attempt.about else { continue };
-                let state = state.as_str();
-                let at = figure::time(attempt.at);
-                let details = attempt.words.as_deref().map(|words| format!(": {}", escape(words))).unwrap_or_default();
-                let _ = writeln!(text, "    {at}  {sequence:>2} {state:<6}  {}{details}", attempt.outcome);
-            }
+            attempts::write(text, attempts);
+        }
+        for (integration, attempts) in &self.group_attempts {
+            let _ = writeln!(text, "  deliveries of its group to {}:", escape(integration));
+            attempts::write(text, attempts);
+        }
+        for integration in &self.digests {
+            let _ = writeln!(text, "  for {}: listed in the issue-digest", escape(integration));
         }
     }
+}
+
+/// Returns the state and the error of each integration of the running agent that does not work.
+async fn problems(tools: &Tools) -> Result<BTreeMap<String, String>, String> {
+    let Some(handle) = &tools.handle else { return Ok(BTreeMap::new()) };
+    let snapshot = handle.snapshot().await.map_err(|error| chain(&error))?;
+    let problems = snapshot.integrations.iter().filter_map(|integration| {
+        let (state, error) = status::problem(&integration.health)?;
+        Some((integration.name.to_string(), format!("{state}: {}", escape(error))))
+    });
+    Ok(problems.collect())
+}
+
+/// Lists the recipients of an open issue that do not work. During an outage, most issues wait without an attempt.
+fn failing(tools: &Tools, problems: &BTreeMap<String, String>, issue: &IssueEvent) -> String {
+    let event = Event::from(issue.clone());
+    let is_recipient = |one: &&Integration| one.excludes(&event).is_none() || group(one, &event).is_some();
+    let recipients = tools.integrations.iter().filter(|_| !issue.is_closed()).filter(is_recipient);
+    let line = |name: &str| Some(format!("  {} is {}\n", escape(name), problems.get(name)?));
+    recipients.filter_map(|integration| line(integration.name())).collect()
 }
 
 /// Lists the hold for all integrations, then the integrations that hold back an issue for another reason.
@@ -167,12 +246,11 @@ async fn held(tools: &Tools, holds: &Holds, episode: &Episode<'_>, issue: &Issue
     let records = tools.state.records();
     let event = Event::from(issue.clone());
     let reason = |integration| holds.reason(issue, integration).filter(|_| issue.key.origin() != Origin::Group);
-    // No integration has the empty name.
-    let for_all = reason("");
+    let for_all = holds::for_all(holds, issue);
     let mut text = for_all.map(|hold| format!("  {}\n", escape(&holds::describe(hold)))).unwrap_or_default();
     for integration in &tools.integrations {
         let name = integration.name();
-        let needs_estimate = tools.handle.is_none() && !episode.attempts.contains_key(name);
+        let needs_estimate = tools.handle.is_none() && !episode.attempts.contains_key(&**name);
         let hold = reason(name).or_else(|| holds::escalation(integration, issue).filter(|_| needs_estimate));
         // Writing to a String cannot fail.
         if let Some(hold) = hold.filter(|hold| Some(*hold) != for_all) {

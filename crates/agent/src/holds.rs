@@ -40,6 +40,12 @@ pub(crate) fn escalation(integration: &Integration, issue: &IssueEvent) -> Optio
     }
 }
 
+/// Returns the mute or inhibition that holds an issue in all integrations.
+pub(crate) fn for_all<'a>(holds: &'a Holds, issue: &IssueEvent) -> Option<Hold<'a>> {
+    // No integration has the empty name.
+    holds.reason(issue, "").filter(|_| issue.key.origin() != Origin::Group)
+}
+
 /// Describes a hold, with the ID that ends a mute.
 pub(crate) fn describe(hold: Hold<'_>) -> String {
     match hold {

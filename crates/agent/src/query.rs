@@ -31,7 +31,9 @@ pub(crate) enum Request {
     Mute(mute::Request),
     Explain(explain::Request),
     Route(route::Request),
+    /// The status without options.
     Status,
+    StatusWith(status::Request),
     Reload,
 }
 
@@ -60,7 +62,8 @@ impl Tools {
             Request::Mute(request) => mute::answer(self, request).await,
             Request::Explain(request) => explain::answer(self, request).await,
             Request::Route(request) => route::answer(self, request).await,
-            Request::Status => status::answer(self).await,
+            Request::Status => status::answer(self, status::Request::default()).await,
+            Request::StatusWith(request) => status::answer(self, request).await,
             Request::Reload => Err(format!("{PROGRAM} is not running; it reads the configuration when it starts")),
         }
     }

@@ -14,4 +14,7 @@ pub(crate) struct ExplainArgs {
     /// Explain the event in this JSON file; - reads standard input
     #[arg(long, value_name = "FILE", conflicts_with = "issue")]
     pub(crate) event: Option<PathBuf>,
+    /// Print the history of each episode, even if many match
+    #[arg(long, conflicts_with = "event")]
+    pub(crate) all: bool,
 }

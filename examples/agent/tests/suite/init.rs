@@ -169,7 +169,7 @@ async fn status_lists_open_issues_and_integrations() {
     wait_until("an issue", || site.run(&["status"]).stdout.contains("Memory on node")).await;
     assert_contains(&site.succeed(&["status"]), &["Open issues: ", "  host: working\n", "  ops: working; delivered "]);
     agent.stop().await;
-    assert_contains(&site.fail(&["status"]), &["it is not running"]);
+    assert_contains(&site.fail(&["status"]), &["the agent is not running"]);
 }
 
 #[test]

@@ -24,6 +24,7 @@ mod run;
 mod signals;
 mod simulate;
 mod slack;
+mod status;
 mod stored;
 mod test_messages;
 mod tls;

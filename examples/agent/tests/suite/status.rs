@@ -1,0 +1,82 @@
+//! `status` and `explain` with many alerts and a failing service.
+
+use serde_json::{Value, json};
+use tidegate_testkit::server::{self, Server};
+
+use crate::common::http::send;
+use crate::common::site::{Agent, Site};
+use crate::common::{assert_contains, wait_until};
+
+const CONFIG: &str = r#"
+[status]
+listen = "127.0.0.1:0"
+[[source]]
+type = "alertmanager"
+[[integration]]
+name = "hook"
+sink = "webhook"
+url = "URL"
+"#;
+
+/// Starts an agent whose webhook fails, with 100 warnings and one critical alert.
+async fn start(keys: &str) -> (Server, Site, Agent) {
+    let server = Server::start(|_| server::json(503, &json!({}))).await;
+    let site = Site::new(&(CONFIG.replace("URL", &server.url()) + keys));
+    let agent = site.start();
+    agent.wait_until_started().await;
+    let alert = |name: &str, severity: &str, number: u32| {
+        let labels = json!({ "alertname": name, "severity": severity, "instance": format!("db{number}:2113") });
+        json!({ "labels": labels, "annotations": { "summary": name } })
+    };
+    let mut alerts: Vec<Value> = (0..100).map(|number| alert("Slow", "warning", number)).collect();
+    alerts.push(alert("Unreachable", "critical", 7));
+    let response = send(&agent.address(), "POST /api/v2/alerts", &json!(alerts).to_string()).await;
+    assert_eq!(response.map(|response| response.status), Some(200));
+    (server, site, agent)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn status_sorts_groups_and_filters() {
+    let (_server, site, agent) = start("group_by = [\"alertname\"]\n").await;
+    let explain = || site.succeed(&["explain", "Unreachable"]);
+    wait_until("an attempt", || explain().contains("deliveries of its group to hook:")).await;
+    assert_contains(&explain(), &["unavailable: ", "503"]);
+
+    let text = site.succeed(&["status"]);
+    let lines: Vec<&str> = text.lines().collect();
+    assert_eq!(lines[0], "Open issues: 101 (1 critical, 100 warning)");
+    assert_contains(lines[1], &["  critical  ", "Unreachable (db7:2113), since "]);
+    assert_contains(lines[2], &["  warning     100 issues  Slow on 100 nodes, since "]);
+    assert_eq!(lines[4], "Sources:");
+    let episode = lines[1].split_whitespace().nth(1).expect("an episode");
+    assert_contains(&site.succeed(&["explain", episode]), &["critical: Unreachable"]);
+
+    assert_eq!(site.succeed(&["status", "--all"]).matches("  Slow (db").count(), 100);
+    let filtered = site.succeed(&["status", "slow", "instance=~\"db[12]:.*\""]);
+    assert_contains(&filtered, &["Open issues: 2 of 101 (2 warning)\n", "Slow (db1:2113)", "Slow (db2:2113)"]);
+    let invalid = site.run(&["status", "instance=~\"(\""]);
+    assert_eq!(invalid.code, Some(2));
+    assert_contains(&invalid.stderr, &["invalid filter: "]);
+
+    site.succeed(&["mute", "--match", "alertname=Unreachable", "--for", "1h"]);
+    let status: Value = serde_json::from_str(&site.succeed(&["status", "--json", "db7:"])).expect("JSON");
+    let issues = status["issues"].as_array().expect("issues");
+    let found: Vec<_> = issues.iter().map(|issue| (issue["severity"].as_str(), issue["held"].is_string())).collect();
+    assert_eq!(found, [(Some("critical"), true), (Some("warning"), false)]);
+    assert_eq!(status["integrations"][0]["name"], "hook");
+    agent.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn explain_summarises_many_issues_and_names_the_error() {
+    let (_server, site, agent) = start("").await;
+    wait_until("a failure", || site.succeed(&["explain", "Slow"]).contains("to hook (failing: ")).await;
+    let summary = site.succeed(&["explain", "Slow"]);
+    assert_contains(&summary, &["100 episodes match, 100 of them open:\n", "  and 90 more\n", "503"]);
+    assert!(summary.lines().count() <= 20, "{summary}");
+
+    let all = site.succeed(&["explain", "Slow", "--all"]);
+    assert_eq!(all.matches("  hook is failing: ").count(), 100);
+    assert!(!all.contains("untouched"), "{all}");
+    agent.kill();
+}
