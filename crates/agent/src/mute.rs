@@ -102,7 +102,7 @@ async fn end(tools: &Tools, id: &str) -> Result<String, String> {
         (Some(_), Some(_)) => return Err(format!("several mutes start with {id:?}; add more characters")),
     };
     let ended = match &tools.handle {
-        Some(handle) => handle.unmute(mute.id.clone()).await,
+        Some(handle) => handle.unmute_as(mute.id.clone(), "a user of the command line").await,
         None => tools.state.records().unmute(&mute.id).await,
     };
     let effect = match tools.handle {

@@ -12,6 +12,8 @@ use crate::record::Record;
 const KEPT: u32 = 20;
 /// How many of them are the first ones, which show when people were notified. The others are the latest.
 const FIRST: u32 = 5;
+/// The extra slot of the first accepted attempt if it is not among the first ones, so that reminders do not replace it.
+const LATE_DELIVERY: u32 = KEPT;
 /// The longest kept response, in bytes.
 const RESPONSE: usize = 1024;
 /// The longest kept summary, in bytes.
@@ -117,6 +119,12 @@ impl Attempt {
         self.put(format!("{integration}/{of}/{slot:02}"))
     }
 
+    /// Like [`change`](Self::change), for the first attempt that was accepted.
+    pub(crate) fn first_delivery(&self, integration: &str, of: &str, number: u32) -> Change {
+        let slot = if number < FIRST { number } else { LATE_DELIVERY };
+        self.put(format!("{integration}/{of}/{slot:02}"))
+    }
+
     /// Returns the common part of the keys of an episode: everything before the number.
     pub(crate) fn group(key: &str) -> &str {
         key.rsplit_once('/').map_or(key, |(group, _)| group)
@@ -125,12 +133,14 @@ impl Attempt {
     /// Returns the bit of this key in the bits of its group.
     pub(crate) fn bit(key: &str) -> u32 {
         let number = key.rsplit_once('/').and_then(|(_, number)| number.parse::<u32>().ok());
-        number.filter(|number| *number < KEPT).map_or(0, |number| 1 << number)
+        number.filter(|number| *number <= LATE_DELIVERY).map_or(0, |number| 1 << number)
     }
 
     /// Returns the keys of a group whose bits are set.
     pub(crate) fn keys(group: &str, bits: u32) -> impl Iterator<Item = String> {
-        (0..KEPT).filter(move |number| bits & (1 << number) != 0).map(move |number| format!("{group}/{number:02}"))
+        (0..=LATE_DELIVERY)
+            .filter(move |number| bits & (1 << number) != 0)
+            .map(move |number| format!("{group}/{number:02}"))
     }
 }
 

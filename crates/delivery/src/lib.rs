@@ -37,6 +37,7 @@ mod saved_lanes;
 mod silence;
 mod story;
 mod subscription;
+mod timeline;
 
 pub use attempt::{About, Attempt};
 #[expect(deprecated, reason = "former names stay available")]
@@ -71,6 +72,7 @@ pub use saved_lanes::{SavedLanes, deletions};
 pub use silence::Silence;
 pub use story::{StoryEntry, StoryKind, StoryLog};
 pub use subscription::Subscription;
+pub use timeline::{ClusterLog, TimelineEntry, TimelineKind};
 
 /// The kind of the issue that lists the alerts of a [group](Route::with_group_by).
 pub const ALERT_GROUP: &str = tidegate_event::Origin::GROUP_KIND;

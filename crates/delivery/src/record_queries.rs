@@ -157,8 +157,8 @@ impl Records {
         found.map_err(|error| store_error("cannot read the issue", error))
     }
 
-    /// Returns the attempts to deliver an issue or a notification to an integration, oldest first: the first 5 and the last
-    /// 15, for seven days.
+    /// Returns the attempts to deliver an issue or a notification to an integration, oldest first: the first 5, the first
+    /// accepted one and the last 15, for seven days.
     ///
     /// # Errors
     /// When the store cannot be read.

@@ -54,7 +54,7 @@ pub struct KeptLetter {
     pub letter: DeadLetter,
 }
 
-/// The delivery attempts of the last seven days: up to 20 for each episode and notification in each integration.
+/// The delivery attempts of the last seven days: up to 21 for each episode and notification in each integration.
 #[derive(Debug, Clone, Default)]
 #[non_exhaustive]
 pub struct History {

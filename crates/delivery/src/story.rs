@@ -6,11 +6,12 @@ use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 use tidegate_event::{IssueEvent, Name, Origin, figure, time};
 
+use self::log::EndedMute;
 pub use self::log::StoryLog;
 use crate::error::store_error;
 use crate::{Attempt, History, Mute, Records, RouterError};
 
-mod log;
+pub(crate) mod log;
 
 /// A step in the story of an issue. `Display` writes it as a sentence, without the time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -83,7 +84,8 @@ impl fmt::Display for StoryEntry {
             StoryKind::Unacknowledged if self.author.is_empty() => "The acknowledgement ended",
             StoryKind::Unacknowledged => "Acknowledgement taken back",
             StoryKind::Muted => "Muted",
-            StoryKind::Unmuted => "The mute ended",
+            StoryKind::Unmuted if self.author.is_empty() => "The mute ended",
+            StoryKind::Unmuted => "Mute ended",
             StoryKind::Resolved => "The issue was resolved.",
         })?;
         match &self.integration {
@@ -129,12 +131,12 @@ fn story(
     issue: &IssueEvent,
     responses: Vec<StoryEntry>,
     history: &History,
-    ended: &[Mute],
+    ended: &[EndedMute],
     active: &[Mute],
 ) -> Vec<StoryEntry> {
     let mut entries = vec![StoryEntry::new(StoryKind::Opened, issue.opened_at)];
-    entries.extend(ended.iter().flat_map(|mute| muted(issue, mute, true)));
-    entries.extend(active.iter().flat_map(|mute| muted(issue, mute, false)));
+    entries.extend(ended.iter().flat_map(|ended| muted(issue, &ended.mute, Some(&ended.author))));
+    entries.extend(active.iter().flat_map(|mute| muted(issue, mute, None)));
     entries.extend(responses);
     for (integration, attempts) in &history.attempts {
         entries.extend(attempts.iter().filter_map(|attempt| delivered(integration, attempt)));
@@ -150,12 +152,14 @@ fn delivered(integration: &Name, attempt: &Attempt) -> Option<StoryEntry> {
     Some(StoryEntry { integration: Some(integration.clone()), ..StoryEntry::new(kind, attempt.at) })
 }
 
-/// Returns the start and the end of a mute, as far as they fall into an episode that it holds.
-fn muted(issue: &IssueEvent, mute: &Mute, has_ended: bool) -> Vec<StoryEntry> {
+/// Returns the start and the end of a mute, as far as they fall into an episode that it holds. `ended_by` is `None`
+/// for an active mute.
+fn muted(issue: &IssueEvent, mute: &Mute, ended_by: Option<&str>) -> Vec<StoryEntry> {
     let is_open_at = |at| !issue.is_closed() || at < issue.at;
-    let overlaps = mute.end > issue.opened_at && is_open_at(mute.start);
     // Mutes apply to the members of a group, never to the group.
-    if !overlaps || issue.key.origin() == Origin::Group || !mute.matcher.holds_episode(issue, &issue.label_view(), None)
+    if !mute.overlaps(issue)
+        || issue.key.origin() == Origin::Group
+        || !mute.matcher.holds_episode(issue, &issue.label_view(), None)
     {
         return Vec::new();
     }
@@ -163,11 +167,19 @@ fn muted(issue: &IssueEvent, mute: &Mute, has_ended: bool) -> Vec<StoryEntry> {
     let mut entries = vec![StoryEntry {
         author: mute.author.clone(),
         note: mute.reason.clone(),
-        until: (!has_ended && !mute.is_until_resolved()).then_some(mute.end),
+        until: (ended_by.is_none() && !mute.is_until_resolved()).then_some(mute.end),
         ..entry(StoryKind::Muted, mute.start.max(issue.opened_at))
     }];
-    entries.extend((has_ended && is_open_at(mute.end)).then(|| entry(StoryKind::Unmuted, mute.end)));
+    let end = |author: &str| StoryEntry { author: author.to_owned(), ..entry(StoryKind::Unmuted, mute.end) };
+    entries.extend(ended_by.filter(|_| is_open_at(mute.end)).map(end));
     entries
+}
+
+impl Mute {
+    /// Returns whether an episode was open at any time of the mute.
+    pub(crate) fn overlaps(&self, issue: &IssueEvent) -> bool {
+        self.end > issue.opened_at && (!issue.is_closed() || self.start < issue.at)
+    }
 }
 
 #[cfg(test)]

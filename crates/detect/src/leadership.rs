@@ -177,7 +177,7 @@ impl UnstableLeadership {
     }
 
     fn round(&mut self, views: &ClusterViews, findings: &mut Vec<Finding>) {
-        let Some(leader) = leader(views) else { return };
+        let Some(leader) = Self::leader(views) else { return };
         let settings = &self.settings;
         let limit = usize::try_from(settings.changes).unwrap_or(usize::MAX);
         let within = to_ms(settings.within);
@@ -220,19 +220,21 @@ impl UnstableLeadership {
             ],
         }
     }
-}
 
-/// Returns the leader if the nodes see exactly one, and it does not report another state itself.
-fn leader(views: &ClusterViews) -> Option<&Name> {
-    let responses = || views.nodes.iter().filter_map(|node| node.view.as_ref().ok());
-    let members = responses().flat_map(|view| &view.members);
-    let leaders: BTreeSet<&Name> =
-        members.filter(|member| member.alive && member.role == MemberRole::Leader).map(|member| &member.node).collect();
-    let leader = leaders.first().copied().filter(|_| leaders.len() == 1)?;
-    // Entries about other nodes are seconds old, which matters when rounds are seconds apart.
-    let mut own = responses().filter_map(View::own_member);
-    let has_resigned = own.any(|member| member.node == *leader && member.role != MemberRole::Leader);
-    (!has_resigned).then_some(leader)
+    /// Returns the leader if the nodes see exactly one, and it does not report another state itself.
+    pub fn leader(views: &ClusterViews) -> Option<&Name> {
+        let responses = || views.nodes.iter().filter_map(|node| node.view.as_ref().ok());
+        let members = responses().flat_map(|view| &view.members);
+        let leaders: BTreeSet<&Name> = members
+            .filter(|member| member.alive && member.role == MemberRole::Leader)
+            .map(|member| &member.node)
+            .collect();
+        let leader = leaders.first().copied().filter(|_| leaders.len() == 1)?;
+        // Entries about other nodes are seconds old, which matters when rounds are seconds apart.
+        let mut own = responses().filter_map(View::own_member);
+        let has_resigned = own.any(|member| member.node == *leader && member.role != MemberRole::Leader);
+        (!has_resigned).then_some(leader)
+    }
 }
 
 impl Detector for UnstableLeadership {

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use tidegate_delivery::{load_notification, validate_name};
 use tidegate_detect::{Condition, IssueDetails};
-use tidegate_event::{Acknowledgement, EpisodeId, Event, Guide, IssueKey, Name, Notification, Resource, Signal};
+use tidegate_event::{Acknowledgement, EpisodeId, Event, Guide, IssueKey, Name, Notification, Resource, Signal, text};
 use tidegate_source::{Ack, Intake};
-use tidegate_store::StateStore;
+use tidegate_store::{EventLog, StateStore};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::Instant;
 
@@ -18,6 +18,7 @@ use crate::{AlertStatus, Integration, Mute, MuteWindow, Readings, Records, Route
 
 mod acknowledgements;
 mod alerts;
+mod log_lines;
 
 /// How long a call waits for the start of the router, which may run in another task.
 const START_TIMEOUT: Duration = Duration::from_secs(10);
@@ -61,7 +62,8 @@ pub(crate) enum Command {
 #[derive(Debug)]
 pub(crate) enum MuteChange {
     Add(Box<Mute>),
-    End(Name),
+    /// The ID, and the person who ends it.
+    End(Name, String),
 }
 
 /// The arguments of [`Handle::mute_episode`].
@@ -85,8 +87,9 @@ pub struct Handle {
     pub(crate) requests: mpsc::Sender<Request>,
     pub(crate) stop: watch::Sender<bool>,
     pub(crate) started: Arc<AtomicBool>,
-    /// Only the router keeps the store open.
+    /// Only the router keeps the stores open.
     pub(crate) state: Weak<dyn StateStore>,
+    pub(crate) bulk: Weak<dyn EventLog>,
     pub(crate) readings: Readings,
     /// The kinds of issues of the detectors and the router.
     pub(crate) detected: Arc<BTreeSet<Name>>,
@@ -263,7 +266,16 @@ impl Handle {
     /// When there is no such mute, or it belongs to a maintenance window ([`RouterErrorKind::InvalidMute`]). When the store
     /// fails or takes more than 8 s ([`RouterErrorKind::Store`]); the mute stays then.
     pub async fn unmute(&self, id: impl Into<Name> + Send) -> Result<(), RouterError> {
-        self.ask(|reply| Request::Mute(MuteChange::End(id.into()), reply)).await?
+        self.unmute_as(id, "").await
+    }
+
+    /// Like [`unmute`](Self::unmute), and records the `author` in the stories of the muted issues.
+    ///
+    /// # Errors
+    /// Like [`unmute`](Self::unmute).
+    pub async fn unmute_as(&self, id: impl Into<Name> + Send, author: &str) -> Result<(), RouterError> {
+        let change = MuteChange::End(id.into(), text::line(author, acknowledgements::LONGEST_AUTHOR));
+        self.ask(|reply| Request::Mute(change, reply)).await?
     }
 
     /// Replaces the maintenance windows of [`with_mute_windows`](crate::RouterBuilder::with_mute_windows).

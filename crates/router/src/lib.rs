@@ -101,7 +101,7 @@ pub use tidegate_delivery::{
     LISTENER_UNAVAILABLE, Matcher, MatcherError, Matchers, Mute, MuteDates, MuteMatcher, MuteSchedule, MuteWindow,
     NewMute, Operator, Policy, Records, ReplayPlan, Route, RouteSettings, RouterError, RouterErrorKind,
     SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING, Selection, Selector, Silence, StoryEntry, StoryKind,
-    Subscription, Ticket, Timing,
+    Subscription, Ticket, TimelineEntry, TimelineKind, Timing,
 };
 #[allow(deprecated)]
 pub use tidegate_delivery::{IssueLane, Openings};

@@ -255,10 +255,11 @@ impl RouterBuilder {
         let (sender, requests) = mpsc::channel(16);
         let (stop, stopping) = watch::channel(false);
         let state = Arc::downgrade(&self.state);
+        let bulk = Arc::downgrade(&self.bulk);
         let readings = self.readings.clone();
         let started = Arc::default();
         let guide = self.guide.clone();
-        let handle = Handle { intake_queue, requests: sender, stop, started, state, readings, detected, guide };
+        let handle = Handle { intake_queue, requests: sender, stop, started, state, bulk, readings, detected, guide };
         Ok(Router { parts: self, handle, channels: Channels { inbox, requests, stopping } })
     }
 }

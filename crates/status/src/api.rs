@@ -25,12 +25,14 @@ pub(crate) mod acknowledgements;
 mod changes;
 pub(crate) mod clusters;
 pub(crate) mod dead_letters;
+pub(crate) mod groups;
 pub(crate) mod integrations;
 pub(crate) mod issues;
 pub(crate) mod mutes;
 pub(crate) mod notifications;
 pub(crate) mod paging;
 pub(crate) mod sources;
+pub(crate) mod timeline;
 
 const DESCRIPTION: &str = include_str!("../assets/openapi.json");
 
@@ -50,6 +52,12 @@ fn routes() -> Vec<(&'static str, MethodRouter<Arc<Monitor>>)> {
         (
             "/api/v1/clusters",
             get(async |State(monitor): Shared, uri: Uri| respond(clusters::list(&monitor, Paging::parse(&uri)?).await)),
+        ),
+        (
+            "/api/v1/clusters/{cluster}/timeline",
+            get(async |State(monitor): Shared, Id(cluster): Id, uri: Uri| {
+                respond(timeline::list(&monitor, &cluster, Paging::parse(&uri)?).await)
+            }),
         ),
         (
             "/api/v1/sources",
@@ -85,7 +93,7 @@ fn routes() -> Vec<(&'static str, MethodRouter<Arc<Monitor>>)> {
         (
             "/api/v1/mutes/{id}",
             delete(async |State(monitor): Shared, Id(id): Id| {
-                mutes::end(&monitor, &id).await.map(|()| StatusCode::NO_CONTENT)
+                mutes::end(&monitor, &id, "a client of the API").await.map(|()| StatusCode::NO_CONTENT)
             }),
         ),
         (

@@ -126,8 +126,8 @@ impl Monitor {
         Ok(())
     }
 
-    pub(crate) async fn unmute(&self, id: &Name) -> Result<(), Refusal> {
-        change(self.handle.unmute(Name::clone(id))).await?;
+    pub(crate) async fn unmute(&self, id: &Name, author: &str) -> Result<(), Refusal> {
+        change(self.handle.unmute_as(Name::clone(id), author)).await?;
         self.forget_snapshot().await;
         Ok(())
     }

@@ -29,8 +29,10 @@ mod history;
 mod layout;
 mod list;
 mod login;
+mod logs;
 mod mutes;
 mod selection;
+mod timeline;
 mod visit;
 
 /// Only files of this server are loaded, and no script or style in the page itself runs. Other pages cannot embed it.
@@ -49,6 +51,8 @@ struct IssuePage {
     issue: issues::Issue,
     reopened_as: Option<EpisodeId>,
     history: Vec<history::Line>,
+    groups: Vec<history::Group>,
+    logs: Option<logs::Logs>,
     chart: Option<Chart>,
     mutes: Vec<Mute>,
 }
@@ -93,7 +97,11 @@ struct ErrorPage {
 }
 
 pub(crate) fn service<S: Clone + Send + Sync + 'static>(monitor: Arc<Monitor>) -> Router<S> {
-    let style = concat!(include_str!("../assets/style.css"), include_str!("../assets/issues.css"));
+    let style = concat!(
+        include_str!("../assets/style.css"),
+        include_str!("../assets/issues.css"),
+        include_str!("../assets/timeline.css")
+    );
     let script = include_str!("../assets/script.js");
     Router::new()
         .route("/", get(list::show))
@@ -102,6 +110,7 @@ pub(crate) fn service<S: Clone + Send + Sync + 'static>(monitor: Arc<Monitor>) -
         .route("/issues/{episode}", get(issue))
         .route("/issues/{episode}/ack", post(acknowledgements::submit).get(acknowledgements::show_issue))
         .route("/clusters", get(clusters))
+        .route("/clusters/{name}/timeline", get(timeline::show))
         .route("/integrations", get(integrations))
         .route("/integrations/{name}/test", post(test).get(async || see("/integrations")))
         .route("/dead-letters/{id}/retry", post(retry))
@@ -175,12 +184,23 @@ fn see(path: &str) -> Response {
 
 async fn issue(State(monitor): Shared, Id(episode): Id) -> Html {
     let found = issues::find(&monitor, &episode).await?;
-    let issues::IssueHistory { issue, attempts, story, reopened_as, values } =
+    let issues::IssueHistory { issue, attempts, story, reopened_as, values, groups } =
         found.ok_or_else(|| api::unknown_issue(&episode))?;
     let chart = Chart::new(&issue.event, &values);
     let history = history::lines(story, attempts);
+    let groups = groups.into_iter().map(history::Group::new).collect();
+    let logs = logs::Logs::of(&monitor, &issue.event).await?;
     let mutes = issues::active_mutes(&monitor).await?;
-    Ok(html(&IssuePage { layout: Layout::new(&monitor, "Issue"), issue, reopened_as, history, chart, mutes }))
+    Ok(html(&IssuePage {
+        layout: Layout::new(&monitor, "Issue"),
+        issue,
+        reopened_as,
+        history,
+        groups,
+        logs,
+        chart,
+        mutes,
+    }))
 }
 
 async fn clusters(State(monitor): Shared, uri: Uri) -> Html {

@@ -47,6 +47,18 @@ fn the_first_five_and_the_last_fifteen_are_kept() {
 }
 
 #[test]
+fn later_attempts_do_not_replace_a_late_first_delivery() {
+    let attempt = attempt(&Outcome::Accepted(None));
+    let key = attempt.first_delivery("ops", "episode", 7).key;
+    assert!((0..45).all(|number| attempt.change("ops", "episode", number).key != key));
+    assert_eq!(
+        Attempt::keys("ops/episode", Attempt::bit(&key)).collect::<Vec<_>>(),
+        [key],
+        "it expires with the others"
+    );
+}
+
+#[test]
 fn it_says_what_was_to_be_told_and_is_read_as_it_was_kept() {
     let long = Event::from(sample::notification("n").with_revision(3));
     let mut issue = sample::issue();

@@ -2,7 +2,7 @@
 //!
 //! A mute is saved once, not for each issue, because it can hold thousands.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
@@ -25,10 +25,13 @@ const MAX_RESPONSE_BYTES: usize = 16 << 20;
 const MAX_MUTE_BYTES: usize = 1 << 20;
 
 #[derive(Serialize, Deserialize)]
-struct EndedMute {
+pub(crate) struct EndedMute {
     #[serde(with = "time")]
     at: DateTime<Utc>,
-    mute: Mute,
+    pub(crate) mute: Mute,
+    /// The person who ended it; empty if it has expired, or the person is unknown.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) author: String,
 }
 
 /// The time in both kinds of records.
@@ -94,10 +97,10 @@ impl StoryLog {
         self.responses.add(&prefix(episode), &entry, at)
     }
 
-    /// Returns the change that records a mute that has ended by `now`.
-    pub fn mute_ended(&mut self, mut mute: Mute, now: DateTime<Utc>) -> Change {
+    /// Returns the change that records a mute that has ended by `now`. `author` has ended it, and may be empty.
+    pub fn mute_ended(&mut self, mut mute: Mute, author: String, now: DateTime<Utc>) -> Change {
         mute.end = mute.end.min(now);
-        self.mutes.add(MUTES, &EndedMute { at: now, mute }, now)
+        self.mutes.add(MUTES, &EndedMute { at: now, mute, author }, now)
     }
 
     /// Returns the deletions of the oldest records above the limits.
@@ -168,8 +171,18 @@ pub(super) async fn responses(state: &dyn StateStore, episode: EpisodeId) -> Res
     read(state, &prefix(episode)).await
 }
 
-pub(super) async fn ended_mutes(state: &dyn StateStore) -> Result<Vec<Mute>, StoreError> {
-    Ok(read::<EndedMute>(state, MUTES).await?.into_iter().map(|ended| ended.mute).collect())
+/// Returns the responses to all episodes, by the text of their IDs.
+pub(crate) async fn all_responses(state: &dyn StateStore) -> Result<HashMap<String, Vec<StoryEntry>>, StoreError> {
+    let mut responses: HashMap<String, Vec<StoryEntry>> = HashMap::new();
+    for (key, value) in state.load(StoryEntry::SPACE, RESPONSES).await? {
+        let episode = key.trim_start_matches(RESPONSES).split('/').next().unwrap_or_default();
+        responses.entry(episode.to_owned()).or_default().extend(StoryEntry::read(&key, &value).ok());
+    }
+    Ok(responses)
+}
+
+pub(crate) async fn ended_mutes(state: &dyn StateStore) -> Result<Vec<EndedMute>, StoreError> {
+    read(state, MUTES).await
 }
 
 /// Reads records in the order in which they were written. Unreadable ones are left out.

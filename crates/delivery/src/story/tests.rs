@@ -34,17 +34,17 @@ async fn a_story_has_the_responses_and_the_mutes_of_its_episode() {
     assert!(!log.was_acknowledged(EpisodeId::new(minute(-1), [0; _])));
     let changes = [
         log.unacknowledged(issue.episode, "ben", "", minute(6)),
-        log.mute_ended(mute(kind, "before", -20, -10), minute(-10)),
-        log.mute_ended(mute(kind, "early", -5, 60), minute(2)),
-        log.mute_ended(mute("other", "other", 0, 10), minute(10)),
-        log.mute_ended(mute(kind, "late", 20, 40), minute(40)),
-        log.mute_ended(mute(kind, "after", 35, 40), minute(40)),
+        log.mute_ended(mute(kind, "before", -20, -10), String::new(), minute(-10)),
+        log.mute_ended(mute(kind, "early", -5, 60), "carl".to_owned(), minute(2)),
+        log.mute_ended(mute("other", "other", 0, 10), String::new(), minute(10)),
+        log.mute_ended(mute(kind, "late", 20, 40), String::new(), minute(40)),
+        log.mute_ended(mute(kind, "after", 35, 40), String::new(), minute(40)),
     ];
     state.save(&changes).await.expect("memory does not fail");
     let expected = [
         "0 The issue opened.",
         "0 Muted by early",
-        "2 The mute ended",
+        "2 Mute ended by carl",
         "5 Acknowledged by anna: On it.",
         "6 Acknowledgement taken back by ben",
         "20 Muted by late",
@@ -60,7 +60,7 @@ async fn the_oldest_records_are_deleted_by_age_and_size() {
     let mut log = StoryLog::load(&state).await.expect("memory does not fail");
     let large = |end| mute(&"k".repeat(400_000), "anna", 0, end);
     let mut changes = vec![log.acknowledged(episode, &Acknowledgement::new("anna", minute(0)), minute(0))];
-    changes.extend([1, 2, 3].map(|end| log.mute_ended(large(end), minute(end))));
+    changes.extend([1, 2, 3].map(|end| log.mute_ended(large(end), String::new(), minute(end))));
     state.save(&changes).await.expect("memory does not fail");
 
     let mut log = StoryLog::load(&state).await.expect("memory does not fail");

@@ -200,7 +200,13 @@ impl Engine {
             Signal::Event(Event::Notification(notification)) => self.take_notification(notification),
             Signal::Event(event @ (Event::Log(_) | Event::Metric(_))) => self.take_line(event, lines),
             Signal::Retired { resource, why } => self.retire_resource(&resource, &why),
-            Signal::Restored { .. } | Signal::Views(_) | Signal::Gap { .. } => {}
+            Signal::Views(views) => {
+                let changes = self.stories.clusters.observe(&views);
+                if !changes.is_empty() {
+                    self.state.next().add(changes);
+                }
+            }
+            Signal::Restored { .. } | Signal::Gap { .. } => {}
         }
     }
 

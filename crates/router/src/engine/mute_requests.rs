@@ -12,14 +12,14 @@ impl MuteChange {
     pub(super) fn id(&self) -> &Name {
         match self {
             Self::Add(mute) => &mute.id,
-            Self::End(id) => id,
+            Self::End(id, _) => id,
         }
     }
 
     fn added(&self) -> Option<&Mute> {
         match self {
             Self::Add(mute) => Some(mute),
-            Self::End(_) => None,
+            Self::End(..) => None,
         }
     }
 }
@@ -61,7 +61,7 @@ impl Engine {
                 let unsaved = self.unsaved_requests.iter().filter_map(|unsaved| unsaved.mute_change()?.added());
                 self.mutes.check_new(mute, unsaved, now)?;
             }
-            MuteChange::End(id) => self.mutes.check_end(id)?,
+            MuteChange::End(id, _) => self.mutes.check_end(id)?,
         }
         self.check_store(MUTES_STAY)
     }
@@ -71,7 +71,10 @@ impl Engine {
         let now = self.now();
         let changes = match change {
             MuteChange::Add(mute) => self.mutes.add(*mute),
-            MuteChange::End(id) => self.mutes.end(&id, now),
+            MuteChange::End(id, author) => {
+                self.stories.mute_enders.insert(id.clone(), author);
+                self.mutes.end(&id, now)
+            }
         };
         self.state.next().add(changes);
     }
@@ -83,7 +86,7 @@ impl Engine {
         let is_changing = |id: &Name| unsaved().any(|change| change.id() == id);
         let checked = self.mutes.check(now, is_changing);
         self.state.next().add_later(checked.changes);
-        self.state.next().add_later(checked.ended.into_iter().map(|mute| self.stories.log.mute_ended(mute, now)));
+        self.state.next().add_later(self.stories.mutes_ended(checked.ended, now));
         if let Some(active) = checked.active {
             self.pipeline.set_mutes(active, &self.ledger);
         }

@@ -9,7 +9,7 @@ use crate::RouterError;
 use crate::engine::AcknowledgementChange;
 
 /// The most characters of an author and of a note, as for a mute.
-const LONGEST_AUTHOR: usize = 100;
+pub(super) const LONGEST_AUTHOR: usize = 100;
 const LONGEST_NOTE: usize = 500;
 
 impl Handle {

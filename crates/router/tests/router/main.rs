@@ -38,5 +38,6 @@ mod store_failures;
 mod stores;
 mod stories;
 mod storm;
+mod timeline;
 mod window;
 mod world;

@@ -168,7 +168,7 @@ fn new_id() -> Name {
 
 pub(super) async fn expire(monitor: &Monitor, id: &str) -> Result<(), Refusal> {
     if let Some(mute) = find(monitor, id).await? {
-        monitor.unmute(&mute.id).await?;
+        monitor.unmute(&mute.id, "a client of Alertmanager's API").await?;
     }
     Ok(())
 }

@@ -7,6 +7,7 @@ use tidegate_router::{
     About, Attempt, Hold, Holds, Integration, Mute, Records, RouterError, Selection, StoryEntry, StoryKind,
 };
 
+use super::groups::{self, GroupAttempts};
 use super::paging::{Page, Paging};
 use super::{deserialize_id, optional_time};
 use crate::monitor::Monitor;
@@ -25,6 +26,8 @@ pub(crate) struct Issue {
 /// The reason for a hold without a mute.
 const HELD: &str = "another alert covers the same incident, or the problem has ended";
 const NOT_ESCALATED: &str = "it was resolved or acknowledged before its escalation";
+const NOT_ATTEMPTED: &str = "no attempt is recorded";
+const MAYBE_ESCALATED: &str = "if it escalated early; the group was delivered while this issue was open";
 
 /// An issue with its history.
 #[derive(Debug, Serialize)]
@@ -39,6 +42,8 @@ pub(crate) struct IssueHistory {
     pub(crate) reopened_as: Option<EpisodeId>,
     /// The values of the first reading in the last hour; none for a closed issue.
     pub(crate) values: Vec<Value>,
+    #[serde(skip)]
+    pub(crate) groups: Vec<GroupAttempts>,
 }
 
 /// An attempt to deliver an event of an issue.
@@ -172,8 +177,19 @@ pub(crate) async fn find(monitor: &Monitor, episode: &str) -> Result<Option<Issu
             attempts.extend(made.into_iter().filter_map(|attempt| IssueAttempt::new(integration.name(), attempt)));
         }
         attempts.sort_by_key(|attempt| attempt.at);
+        let groups = groups::of_member(&records, &integrations, &snapshot.issues, &event).await?;
+        for (delivery, integration) in deliveries.iter_mut().zip(&integrations) {
+            // A step escalates early while the step before it fails.
+            let attempts = groups.iter().filter(|group| group.integration == delivery.integration);
+            let was_sent = attempts.flat_map(|group| &group.attempts).any(|attempt| attempt.outcome == "accepted");
+            let has_ended_early = integration.select(&event).is_ok_and(|selection| has_ended_early(&event, &selection));
+            if was_sent && has_ended_early && delivery.state == DeliveryState::Excluded {
+                delivery.state = DeliveryState::Grouped;
+                delivery.details = Some(MAYBE_ESCALATED.to_owned());
+            }
+        }
         let issue = Issue::new(event, deliveries, guide.as_ref());
-        Ok(Some(IssueHistory { issue, attempts, story, reopened_as, values: Vec::new() }))
+        Ok(Some(IssueHistory { issue, attempts, story, reopened_as, values: Vec::new(), groups }))
     });
     Ok(found.await?.map(|found| IssueHistory { values: values(monitor, &found.issue.event), ..found }))
 }
@@ -192,7 +208,7 @@ impl Issue {
 }
 
 impl IssueAttempt {
-    fn new(integration: &Name, attempt: Attempt) -> Option<Self> {
+    pub(super) fn new(integration: &Name, attempt: Attempt) -> Option<Self> {
         let Attempt { at, outcome, words, about, severity, summary, purpose, .. } = attempt;
         let About::Issue { sequence, state, .. } = about else { return None };
         let integration = integration.clone();
@@ -243,12 +259,16 @@ pub(crate) async fn delivery(
         };
         let selection = issue.and_then(|issue| integration.select(issue).ok());
         let is_grouped = selection.as_ref().is_some_and(|selection| selection.group.is_some());
-        let is_too_short = issue.zip(selection).is_some_and(|(issue, selection)| has_ended_early(issue, &selection));
+        let selected = issue.zip(selection.as_ref());
+        let is_too_short = selected.is_some_and(|(issue, selection)| has_ended_early(issue, selection));
+        let was_due =
+            selected.is_some_and(|(issue, selection)| issue.is_closed() && selection.escalates_at(issue).is_some());
         let hold = issue.and_then(|issue| holds.reason(issue, integration.name()));
         match (integration.excludes(event), hold) {
             (Some(rule), _) if !is_grouped => (DeliveryState::Excluded, None, Some(rule.to_owned())),
             _ if records.is_in_digest(integration.name(), event).await? => (DeliveryState::Digest, None, None),
             _ if is_too_short => (DeliveryState::Excluded, None, Some(NOT_ESCALATED.to_owned())),
+            _ if was_due && !is_grouped => (DeliveryState::Excluded, None, Some(NOT_ATTEMPTED.to_owned())),
             (_, Some(hold @ Hold::Escalation(_))) => (DeliveryState::Waiting, None, Some(hold.to_string())),
             (_, Some(hold @ (Hold::Acknowledged | Hold::Recovering | Hold::Duplicate(_)))) => {
                 (DeliveryState::Excluded, None, Some(hold.to_string()))
@@ -264,10 +284,10 @@ pub(crate) async fn delivery(
     Ok((Delivery { integration: integration.name().clone(), state, at, details }, attempts))
 }
 
-/// Returns whether an issue without attempts has closed before its escalation. A member of a group never has attempts.
+/// Returns whether a closed issue was resolved or acknowledged before the time of its escalation.
 fn has_ended_early(issue: &IssueEvent, selection: &Selection) -> bool {
     let stopped_at = issue.acknowledgement().map_or(issue.at, |given| given.at);
-    issue.is_closed() && selection.escalates_at(issue).is_some_and(|due| selection.group.is_none() || stopped_at < due)
+    issue.is_closed() && selection.escalates_at(issue).is_some_and(|due| stopped_at < due)
 }
 
 fn state(last: &Attempt, event: &Event) -> DeliveryState {

@@ -61,7 +61,7 @@ pub(crate) fn invalid(error: &serde_json::Error) -> Refusal {
 }
 
 /// Ends a mute. The issues that are still open are sent.
-pub(crate) async fn end(monitor: &Monitor, id: &str) -> Result<(), Refusal> {
+pub(crate) async fn end(monitor: &Monitor, id: &str, author: &str) -> Result<(), Refusal> {
     monitor.forget_snapshot().await;
     let snapshot = monitor.snapshot().await?;
     let Some(mute) = snapshot.mutes.iter().find(|mute| *mute.id == *id) else {
@@ -72,7 +72,7 @@ pub(crate) async fn end(monitor: &Monitor, id: &str) -> Result<(), Refusal> {
         let reason = format!("the mute {} is a maintenance window of the configuration; change it there", quoted(id));
         return Err(Refusal::new(StatusCode::CONFLICT, reason));
     }
-    monitor.unmute(&mute.id).await
+    monitor.unmute(&mute.id, author).await
 }
 
 impl Mute {

@@ -1,9 +1,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{IssueState, Name};
+use tidegate_event::{EpisodeId, IssueState, Name};
 use tidegate_router::{StoryEntry, StoryKind};
 
+use crate::api::groups::GroupAttempts;
 use crate::api::issues::IssueAttempt;
 
 /// A line in the history of an issue.
@@ -12,9 +13,24 @@ pub(super) enum Line {
     Attempts(Entry),
 }
 
+/// The deliveries of a group while one of its members was open.
+pub(super) struct Group {
+    pub(super) integration: Name,
+    pub(super) episode: EpisodeId,
+    pub(super) entries: Vec<Entry>,
+}
+
+impl Group {
+    pub(super) fn new(group: GroupAttempts) -> Self {
+        let GroupAttempts { integration, episode, was_delivered, attempts } = group;
+        let informed = was_delivered.then(|| integration.clone()).into_iter().collect();
+        Self { integration, episode, entries: entries(attempts, informed) }
+    }
+}
+
 /// Merges the story with the attempts, which have its deliveries in more detail.
 pub(super) fn lines(story: Vec<StoryEntry>, attempts: Vec<IssueAttempt>) -> Vec<Line> {
-    let mut attempts = entries(attempts).into_iter().peekable();
+    let mut attempts = entries(attempts, BTreeSet::new()).into_iter().peekable();
     let mut lines = Vec::new();
     for step in story.into_iter().filter(|step| !step.is_delivery()) {
         while let Some(entry) = attempts.next_if(|entry| entry.at < step.at && step.kind != StoryKind::Opened) {
@@ -42,12 +58,12 @@ pub(super) struct Entry {
     pub(super) response: Option<String>,
 }
 
-/// Combines the attempts with the same result. They are in the order of their time.
-fn entries(attempts: Vec<IssueAttempt>) -> Vec<Entry> {
+/// Combines the attempts with the same result. They are in the order of their time. The `informed` integrations have
+/// received an event before them.
+fn entries(attempts: Vec<IssueAttempt>, mut informed: BTreeSet<Name>) -> Vec<Entry> {
     let mut entries: Vec<Entry> = Vec::new();
     let mut last: BTreeMap<Name, usize> = BTreeMap::new();
     let mut summarized = BTreeSet::from([1]);
-    let mut informed = BTreeSet::new();
     for attempt in attempts {
         let result = result(&attempt, informed.contains(&attempt.integration));
         if attempt.outcome == "accepted" {
@@ -118,7 +134,7 @@ mod tests {
 
     #[test]
     fn attempts_of_an_integration_with_the_same_result_are_one_entry() {
-        let found = entries(vec![
+        let attempts = vec![
             attempt(0, "hook", 1, "unavailable"),
             attempt(1, "ops", 1, "accepted"),
             attempt(2, "hook", 1, "unavailable"),
@@ -126,7 +142,8 @@ mod tests {
             attempt(4, "ops", 2, "accepted"),
             attempt(5, "hook", 2, "accepted"),
             attempt(6, "new", 2, "accepted"),
-        ]);
+        ];
+        let found = entries(attempts, BTreeSet::new());
         let lines = found.iter().map(|entry| {
             let summary = entry.summary.as_deref().unwrap_or_default();
             format!("{} {} {} {summary}", entry.integration, entry.result, entry.attempts)

@@ -91,7 +91,7 @@ pub(super) async fn add(State(monitor): Shared, body: Body) -> Html {
 }
 
 pub(super) async fn end(State(monitor): Shared, Id(id): Id) -> Html {
-    mutes::end(&monitor, &id).await.map(|()| see(LIST))
+    mutes::end(&monitor, &id, "a user of the status page").await.map(|()| see(LIST))
 }
 
 /// The mutes of an issue, a node or a cluster, for the template `mutes.html`.

@@ -12,3 +12,4 @@ mod mutes;
 mod proxy;
 mod read_only;
 mod site;
+mod timeline;

@@ -60,7 +60,9 @@ impl AlertLane {
             if matches!(outcome, Outcome::Untouched) {
                 attempt.words = postponement.map(str::to_owned);
             }
-            changes.push(attempt.change(&self.integration, &record, episode.delivered.attempts));
+            let is_first = matches!(outcome, Outcome::Accepted(_)) && episode.delivered.accepted.is_none();
+            let save = if is_first { Attempt::first_delivery } else { Attempt::change };
+            changes.push(save(&attempt, &self.integration, &record, episode.delivered.attempts));
         }
         let is_done = matches!(outcome, Outcome::Accepted(_) | Outcome::Rejected(_));
         match outcome {

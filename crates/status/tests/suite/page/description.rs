@@ -34,6 +34,7 @@ async fn description_matches_the_routes_and_the_responses() {
         ("mutes/{id}", "mutes/upgrade"),
         ("{episode}", issues["items"][0]["episode"].as_str().expect("an episode")),
         ("{name}", "ops"),
+        ("{cluster}", "orders"),
         ("{id}", letters["items"][0]["id"].as_str().expect("an id")),
         ("{integration}", "slack-1"),
     ];

@@ -44,6 +44,12 @@ pub(crate) fn accepting(name: &str) -> impl Sink + use<> {
     Service { profile: Profile::new(format!("test:{name}")), answer: || Ok(Outcome::Accepted(None)) }
 }
 
+/// Returns a sink that is unreachable.
+pub(crate) fn failing(name: &str) -> impl Sink + use<> {
+    let answer = || Err(SinkError::new(SinkErrorKind::Unreachable, "no connection"));
+    Service { profile: Profile::new(format!("test:{name}")), answer }
+}
+
 pub(crate) struct Site {
     pub(crate) address: SocketAddr,
     pub(crate) handle: Handle,

@@ -1,0 +1,170 @@
+//! The timeline of a cluster, built from the saved issues, responses, mutes, notifications and changes of its nodes.
+
+use std::collections::HashMap;
+
+use bytes::Bytes;
+use chrono::{DateTime, Utc};
+use serde::Serialize;
+use tidegate_event::{EpisodeId, IssueEvent, Labels, Name, Notification, Origin, Resource, Severity, time};
+use tidegate_store::{Space, StateStore, StoreError};
+
+pub use self::changes::ClusterLog;
+use crate::error::store_error;
+use crate::lane::{ISSUES, NOTIFICATIONS};
+use crate::notifications::NotificationRecord;
+use crate::record::Record;
+use crate::story::log;
+use crate::{Mute, Records, RouterError, StoryEntry, StoryKind};
+
+mod changes;
+
+/// An entry in the timeline of a cluster.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct TimelineEntry {
+    /// When it happened. For a restart or a new leader, when tidegate noticed it.
+    #[serde(with = "time")]
+    pub at: DateTime<Utc>,
+    /// The kind of entry.
+    pub kind: TimelineKind,
+    /// The summary of the issue, the message of the notification, or a description of the change or mute.
+    pub summary: String,
+    /// The author and note of a response, or a remark about the time.
+    pub details: Option<String>,
+    /// The kind of the issue or notification.
+    pub name: Option<Name>,
+    /// The last severity of the issue or notification.
+    pub severity: Option<Severity>,
+    /// The node, if it concerns only one.
+    pub node: Option<Name>,
+    /// The episode of the issue.
+    pub episode: Option<EpisodeId>,
+}
+
+/// The kind of a [`TimelineEntry`]. Entries with the same time are in this order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum TimelineKind {
+    /// A node has a new process.
+    Restarted,
+    /// Another node is the leader.
+    LeaderChanged,
+    /// A notification was posted.
+    Notification,
+    /// An issue opened.
+    Opened,
+    /// A mute began.
+    Muted,
+    /// Someone acknowledged an issue.
+    Acknowledged,
+    /// An acknowledgement was taken back, or ended by itself.
+    Unacknowledged,
+    /// An issue closed.
+    Resolved,
+    /// A mute ended.
+    Unmuted,
+}
+
+impl TimelineEntry {
+    fn new(kind: TimelineKind, at: DateTime<Utc>, summary: String) -> Self {
+        Self { at, kind, summary, details: None, name: None, severity: None, node: None, episode: None }
+    }
+
+    fn of_issue(kind: TimelineKind, at: DateTime<Utc>, issue: &IssueEvent) -> Self {
+        Self {
+            name: Some(issue.key.kind().clone()),
+            severity: Some(issue.severity),
+            node: issue.key.resource().node.clone(),
+            episode: Some(issue.episode),
+            ..Self::new(kind, at, issue.summary.clone())
+        }
+    }
+
+    fn of_response(response: &StoryEntry, issue: &IssueEvent) -> Self {
+        let is_given = response.kind == StoryKind::Acknowledged;
+        let kind = if is_given { TimelineKind::Acknowledged } else { TimelineKind::Unacknowledged };
+        Self { details: Some(response.to_string()), ..Self::of_issue(kind, response.at, issue) }
+    }
+
+    fn of_notification(notification: Notification) -> Self {
+        Self {
+            name: Some(notification.kind),
+            severity: Some(notification.severity),
+            node: notification.resource.node,
+            ..Self::new(TimelineKind::Notification, notification.at, notification.message)
+        }
+    }
+}
+
+impl Records {
+    /// Returns the timeline of a cluster, oldest entry first. `active` has the mutes that are in effect now.
+    ///
+    /// It lists the members of groups, not the groups. Unreadable records are left out.
+    ///
+    /// # Errors
+    /// When the store cannot be read.
+    pub async fn timeline(&self, cluster: &str, active: &[Mute]) -> Result<Vec<TimelineEntry>, RouterError> {
+        let entries = timeline(&**self.state(), cluster, active).await;
+        entries.map_err(|error| store_error("cannot read the timeline", error))
+    }
+}
+
+async fn timeline(state: &dyn StateStore, cluster: &str, active: &[Mute]) -> Result<Vec<TimelineEntry>, StoreError> {
+    let is_of_cluster = |resource: &Resource| resource.cluster.as_deref() == Some(cluster);
+    let mut entries = changes::entries(state, cluster).await?;
+
+    let records = candidates(state, ISSUES, cluster).await?;
+    let issues = records.iter().filter_map(|(_, value)| serde_json::from_slice::<IssueEvent>(value).ok());
+    let issues: Vec<IssueEvent> =
+        issues.filter(|issue| is_of_cluster(issue.key.resource()) && issue.key.origin() != Origin::Group).collect();
+    let responses: HashMap<String, Vec<StoryEntry>> = log::all_responses(state).await?;
+    for issue in &issues {
+        entries.push(TimelineEntry::of_issue(TimelineKind::Opened, issue.opened_at, issue));
+        let responses = responses.get(&issue.episode.to_string()).into_iter().flatten();
+        entries.extend(responses.map(|response| TimelineEntry::of_response(response, issue)));
+        entries.extend(issue.is_closed().then(|| TimelineEntry::of_issue(TimelineKind::Resolved, issue.at, issue)));
+    }
+
+    let ended = log::ended_mutes(state).await?;
+    let mutes = ended.iter().map(|ended| (&ended.mute, Some(&*ended.author)));
+    let mut labels: Option<Vec<Labels>> = None;
+    for (mute, ended_by) in mutes.chain(active.iter().map(|mute| (mute, None))) {
+        let labels = labels.get_or_insert_with(|| issues.iter().map(IssueEvent::label_view).collect());
+        let holds = |(issue, labels)| mute.overlaps(issue) && mute.matcher.holds_episode(issue, labels, None);
+        if is_of_cluster(&mute.matcher.resource) || issues.iter().zip(&*labels).any(holds) {
+            entries.extend(muted(mute, ended_by));
+        }
+    }
+
+    let records = candidates(state, NOTIFICATIONS, cluster).await?;
+    let notifications =
+        records.iter().filter_map(|(key, value)| NotificationRecord::read(key, value).ok()?.notification);
+    entries.extend(notifications.filter(|one| is_of_cluster(&one.resource)).map(TimelineEntry::of_notification));
+
+    entries.sort_by_key(|entry| (entry.at, entry.kind));
+    Ok(entries)
+}
+
+/// Returns the records that contain the name of a cluster. The search costs much less than parsing all records.
+async fn candidates(state: &dyn StateStore, prefix: &str, cluster: &str) -> Result<Vec<(String, Bytes)>, StoreError> {
+    let name = serde_json::Value::from(cluster).to_string();
+    let mut records = state.load(Space::Snapshot, prefix).await?;
+    records.retain(|(_, value)| str::from_utf8(value).is_ok_and(|text| text.contains(&name)));
+    Ok(records)
+}
+
+/// Returns the start of a mute, and its end if it has `ended_by` someone or, with an empty name, by itself.
+fn muted(mute: &Mute, ended_by: Option<&str>) -> impl Iterator<Item = TimelineEntry> {
+    let entry = |kind, at, details| TimelineEntry {
+        details,
+        node: mute.matcher.resource.node.clone(),
+        ..TimelineEntry::new(kind, at, mute.matcher.to_string())
+    };
+    let start = entry(TimelineKind::Muted, mute.start, Some(mute.describe()));
+    let end = ended_by.map(|author| {
+        let details = (!author.is_empty()).then(|| format!("Ended by {author}"));
+        entry(TimelineKind::Unmuted, mute.end, details)
+    });
+    [start].into_iter().chain(end)
+}

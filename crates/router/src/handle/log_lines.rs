@@ -1,0 +1,143 @@
+//! Finds log lines in the bulk log on request, so that the lines that pass the router cost nothing extra.
+
+use std::collections::VecDeque;
+
+use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_delivery::{READ_BYTES, end_of, store_error};
+use tidegate_event::{Event, LogRecord, Resource};
+use tidegate_store::{EventLog, Position, StoreError};
+
+use super::{Handle, stopped};
+use crate::RouterError;
+
+const TIME_BEFORE: TimeDelta = TimeDelta::minutes(5);
+const TIME_AFTER: TimeDelta = TimeDelta::minutes(2);
+const LINES_BEFORE: usize = 30;
+const LINES_AFTER: usize = 20;
+/// The limits of a search. The log also has the metrics, and the lines of all other nodes.
+const POSITIONS_BEFORE: u64 = 10_000;
+const MAX_READS: usize = 32;
+
+impl Handle {
+    /// Returns the log lines of a node, or of all nodes of a cluster, around a time, oldest first: up to 30 from the 5 minutes
+    /// before, and up to 20 from the 2 minutes after it.
+    ///
+    /// The router stores only the lines that an integration subscribes to, and may delete them after their delivery. The
+    /// search reads about 16 MiB at most, and can miss lines that have arrived late.
+    ///
+    /// # Errors
+    /// When the log cannot be read, or the router has stopped.
+    pub async fn log_lines(&self, resource: &Resource, at: DateTime<Utc>) -> Result<Vec<LogRecord>, RouterError> {
+        let log = self.bulk.upgrade().ok_or_else(stopped)?;
+        search(&*log, resource, at).await.map_err(|error| store_error("cannot read the log lines", error))
+    }
+}
+
+async fn search(log: &dyn EventLog, resource: &Resource, at: DateTime<Utc>) -> Result<Vec<LogRecord>, StoreError> {
+    let earliest = at.checked_sub_signed(TIME_BEFORE).unwrap_or(at);
+    let latest = at.checked_add_signed(TIME_AFTER).unwrap_or(at);
+    let end = end_of(log).await?;
+    let middle = position_of(log, at, end).await?;
+    let nearest = Position::new(middle.number().saturating_sub(POSITIONS_BEFORE));
+    let mut from = position_of(log, earliest, middle).await?.max(nearest);
+    let mut before = VecDeque::new();
+    let mut after = Vec::new();
+    for _ in 0..MAX_READS {
+        if from >= end || after.len() >= LINES_AFTER {
+            break;
+        }
+        let chunk = log.read(from, READ_BYTES).await?;
+        for (_, event) in &chunk.events {
+            let Event::Log(line) = &**event else { continue };
+            if !is_of(resource, line) || !(earliest..=latest).contains(&line.at) {
+                continue;
+            }
+            if line.at < at {
+                before.push_back(event.clone());
+                before.drain(..before.len().saturating_sub(LINES_BEFORE));
+            } else if after.len() < LINES_AFTER {
+                after.push(event.clone());
+            }
+        }
+        if !chunk.events.is_empty() && chunk.events.iter().all(|(_, event)| time_of(event) > latest) {
+            break;
+        }
+        from = chunk.next;
+    }
+    let line = |event: &Event| if let Event::Log(line) = event { Some(LogRecord::clone(line)) } else { None };
+    let mut lines: Vec<LogRecord> = before.iter().chain(&after).filter_map(|event| line(event)).collect();
+    lines.sort_by_key(|line| line.at);
+    Ok(lines)
+}
+
+/// Finds the first event from `at` on by bisection. The log is in the order of arrival, which is nearly that of time.
+async fn position_of(log: &dyn EventLog, at: DateTime<Utc>, end: Position) -> Result<Position, StoreError> {
+    let mut low = Position::START.number();
+    let mut high = end.number();
+    while low < high {
+        let middle = low.midpoint(high);
+        let chunk = log.read(Position::new(middle), 1).await?;
+        if chunk.events.first().is_some_and(|(_, event)| time_of(event) >= at) {
+            high = middle;
+        } else {
+            low = chunk.next.number().clamp(middle + 1, high);
+        }
+    }
+    Ok(Position::new(low))
+}
+
+fn time_of(event: &Event) -> DateTime<Utc> {
+    match event {
+        Event::Log(line) => line.at,
+        Event::Metric(sample) => sample.at,
+        Event::Issue(issue) => issue.at,
+        Event::Notification(notification) => notification.at,
+    }
+}
+
+/// An alert may name a node without its cluster.
+fn is_of(resource: &Resource, line: &LogRecord) -> bool {
+    let Resource { cluster, node, .. } = resource;
+    (cluster.is_some() || node.is_some())
+        && (cluster.is_none() || *cluster == line.resource.cluster)
+        && (node.is_none() || *node == line.resource.node)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use tidegate_store::{Append, MemoryLog};
+
+    use super::*;
+
+    fn at(second: i64) -> DateTime<Utc> {
+        DateTime::from_timestamp(second, 0).expect("a date")
+    }
+
+    async fn seconds(log: &MemoryLog, node: &str, around: i64) -> Vec<i64> {
+        let lines = search(log, &Resource::new().with_node(node), at(around)).await.expect("memory does not fail");
+        lines.iter().map(|line| line.at.timestamp()).collect()
+    }
+
+    #[tokio::test]
+    async fn lines_are_limited_by_node_time_and_number() {
+        let log = MemoryLog::bounded(usize::MAX);
+        assert!(seconds(&log, "busy", 0).await.is_empty());
+        let line = |second| {
+            let node =
+                Resource::new().with_cluster("orders").with_node(if second % 100 == 50 { "calm" } else { "busy" });
+            Arc::new(LogRecord::new(node, "x".repeat(1_000), at(second)).into())
+        };
+        // Twice as much as a search reads.
+        log.append(Append::new().with_events((0..32_000).map(line).collect())).await.expect("memory does not fail");
+        assert_eq!(seconds(&log, "busy", 30_000).await, (29_970..30_020).collect::<Vec<_>>());
+        assert_eq!(seconds(&log, "calm", 30_000).await, [29_750, 29_850, 29_950, 30_050]);
+        assert!(seconds(&log, "calm", 40_000).await.is_empty());
+
+        log.release(Position::new(30_000)).await.expect("memory does not fail");
+        assert_eq!(seconds(&log, "calm", 30_000).await, [30_050]);
+        log.release(Position::new(32_001)).await.expect("memory does not fail");
+        assert!(seconds(&log, "calm", 30_000).await.is_empty());
+    }
+}
