@@ -1,5 +1,6 @@
 //! Polls the clicks on buttons: <https://core.telegram.org/bots/api#getupdates>.
 
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -34,6 +35,8 @@ pub(crate) struct Poller {
     allowed_users: Option<Vec<u64>>,
     transport: HttpTransport,
     poll_transport: HttpTransport,
+    /// The offset that confirms the last clicks. It outlives a failed poll, which would otherwise repeat them.
+    offset: Mutex<Option<i64>>,
 }
 
 impl Poller {
@@ -57,7 +60,12 @@ impl Poller {
             allowed_users,
             poll_transport: transport.limited_to(POLL.saturating_add(timeout), MAX_RESPONSE),
             transport,
+            offset: Mutex::default(),
         }
+    }
+
+    fn offset(&self) -> MutexGuard<'_, Option<i64>> {
+        self.offset.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Handles the next updates. `offset` confirms the earlier ones. Returns the offset that confirms these.
@@ -144,13 +152,14 @@ impl Listener for Poller {
     }
 
     async fn listen(&self, responder: &dyn Responder) -> SinkError {
-        let mut offset = None;
         loop {
-            offset = match self.poll(offset, responder).await {
+            let offset = *self.offset();
+            let next = match self.poll(offset, responder).await {
                 Ok(next) => next,
                 Err(error) => return error,
             };
-            if offset.is_none() {
+            *self.offset() = next;
+            if next.is_none() {
                 tokio::time::sleep(PAUSE).await;
             }
         }

@@ -160,3 +160,16 @@ fn the_chats_of_a_bot_share_a_connection_but_not_their_users() {
     assert_ne!(open.connection(), listener("5:other", json!({ "chat_id": 1 })).connection());
     assert!(open.allows("7") && limited.allows("42") && !limited.allows("7"));
 }
+
+#[tokio::test]
+async fn a_click_is_not_repeated_after_a_failed_poll() {
+    let bot = Bot::default();
+    bot.state().updates = vec![acknowledge(1)];
+    let server = bot.serve().await;
+    server.script([Fault::None, Fault::None, Fault::Instead(error(502, "Bad Gateway"))]);
+    let listener = listener(&server.url());
+    let responder = TestResponder::new();
+    assert_eq!(listener.listen(&responder).await.kind(), SinkErrorKind::Unavailable);
+    listener.listen(&responder).await;
+    assert_eq!(responder.responses().len(), 1);
+}
