@@ -50,22 +50,26 @@ pub enum Notice {
     NewAlert,
     /// The `repeat_interval` has passed.
     Reminder,
+    /// An acknowledgement has ended, and a pager may have it although the receipt does not: the receipt was lost in a crash.
+    AcknowledgementEnded,
 }
 
 impl Notice {
-    /// Returns the name for programs: `new_alert` or `reminder`.
+    /// Returns the name for programs, such as `new_alert`.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::NewAlert => "new_alert",
             Self::Reminder => "reminder",
+            Self::AcknowledgementEnded => "acknowledgement_ended",
         }
     }
 
-    /// Returns the name for people: `New alert` or `Reminder`.
+    /// Returns the name for people, such as `New alert`.
     pub fn title(self) -> &'static str {
         match self {
             Self::NewAlert => "New alert",
             Self::Reminder => "Reminder",
+            Self::AcknowledgementEnded => "No longer acknowledged",
         }
     }
 }

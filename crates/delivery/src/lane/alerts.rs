@@ -25,6 +25,7 @@ use super::queue::Queue;
 use super::record::{LaneRecord, alerts_key};
 use super::subject::Subject;
 use super::{Admission, Gate, Ticket, later, sooner};
+use crate::pipeline::Action;
 use crate::record::Record;
 use crate::{Integration, Policy, Subscription};
 use deprecated::OwnHolds;
@@ -255,12 +256,16 @@ impl AlertLane {
         delivered.attempts = delivered.attempts.wrapping_add(1);
         let mut identity = identity(&waiting);
         let mut event = Arc::clone(&waiting.event);
-        if let (Some(notice), Event::Issue(issue)) = (action.notice(), &*waiting.event) {
-            event = Arc::new(IssueEvent::clone(issue).with_notice(notice).into());
-            // A reminder repeats an event. The time of the last notification is the same after a crash.
-            if let Some(received) = delivered.received().filter(|_| notice == Notice::Reminder) {
-                identity = format!("{identity}/reminder/{}", received.notified_at.timestamp_millis());
+        if let Event::Issue(issue) = &*waiting.event {
+            let has_ended = delivered.may_be_acknowledged && issue.acknowledgement().is_none() && !issue.is_closed();
+            let notice = if has_ended { Some(Notice::AcknowledgementEnded) } else { action.notice() };
+            if let Some(notice) = notice {
+                event = Arc::new(IssueEvent::clone(issue).with_notice(notice).into());
             }
+        }
+        // A reminder repeats an event. The time of the last notification is the same after a crash.
+        if let Some(received) = delivered.received().filter(|_| action == Action::Remind) {
+            identity = format!("{identity}/reminder/{}", received.notified_at.timestamp_millis());
         }
         let delivery = Delivery {
             id: self.ids.of(identity),

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 use tidegate_detect::Ledger;
-use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Severity};
+use tidegate_event::{Acknowledgement, EpisodeId, Event, IssueEvent, IssueKey, Severity};
 use tidegate_sink::{Delivery, Receipt};
 use tidegate_store::{Change, Space, StoreError};
 
@@ -28,6 +28,13 @@ impl Waiting {
     pub(crate) fn step(&self) -> Step {
         Step::of(&self.event)
     }
+
+    fn acknowledgement(&self) -> Option<&Acknowledgement> {
+        match &*self.event {
+            Event::Issue(issue) => issue.acknowledgement(),
+            _ => None,
+        }
+    }
 }
 
 /// What the destination knows about an episode.
@@ -49,6 +56,9 @@ pub(crate) struct Delivered {
     /// The acknowledgement in the last accepted event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) acknowledgement: Option<Fingerprint>,
+    /// The destination may have an acknowledgement whose receipt was lost in a crash.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) may_be_acknowledged: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) receipt: Option<Receipt>,
     /// The number of attempts, for the history.
@@ -107,6 +117,9 @@ struct EpisodeRecord<D> {
     /// The event that waits is muted, and no attempt to deliver it is running.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     muted: bool,
+    /// The event that waits or is in flight has an acknowledgement that the destination has not accepted.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    acknowledges: bool,
     delivered: D,
 }
 
@@ -387,7 +400,9 @@ impl Entry {
             let in_flight = self.in_flight.as_ref().filter(|waiting| waiting.step().episode == episode.id);
             let muted = self.is_muted && in_flight.is_none() && episode.pending.is_some();
             let waits = episode.pending.as_ref().or(in_flight).map(|waiting| waiting.salt);
-            let record = EpisodeRecord { waits, muted, delivered: &episode.delivered };
+            let is_new = |given: &Acknowledgement| episode.delivered.acknowledgement != Some(Fingerprint::of(given));
+            let acknowledges = episode.pending.iter().chain(in_flight).filter_map(Waiting::acknowledgement).any(is_new);
+            let record = EpisodeRecord { waits, muted, acknowledges, delivered: &episode.delivered };
             record.put(format!("{integration}/{}", self.subject.record(episode.id)))
         })
     }
@@ -399,7 +414,8 @@ pub(crate) fn read_episode(
     bytes: &Bytes,
     event: &Arc<Event>,
 ) -> Result<(Delivered, Option<Waiting>), StoreError> {
-    let EpisodeRecord { waits, muted, mut delivered } = EpisodeRecord::<Delivered>::read(key, bytes)?;
+    let EpisodeRecord { waits, muted, acknowledges, mut delivered } = EpisodeRecord::<Delivered>::read(key, bytes)?;
     delivered.is_seen |= waits.is_some() && !muted;
+    delivered.may_be_acknowledged |= acknowledges && delivered.is_seen;
     Ok((delivered, waits.map(|salt| Waiting { event: Arc::clone(event), salt })))
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use chrono::TimeDelta;
 use tidegate_event::{Acknowledgement, EpisodeId, Event, Severity};
 use tidegate_router::{Alert, Integration, Policy, Route, RouteSettings, RouterErrorKind};
-use tidegate_sink::Profile;
+use tidegate_sink::{Keeps, Profile, SinkErrorKind};
 use tokio::time::Instant;
 
 use crate::alerts::{alert, ending, last, submit};
@@ -248,5 +248,28 @@ async fn acknowledgement_that_cannot_be_saved_is_refused_and_never_sent() {
         assert!(timeline(&chat, Instant::now()).iter().all(|line| !line.ends_with("ben")));
         router.crash().await;
         assert_eq!(authors(&run(world.router()).await).await, [Some("anna".to_owned()), None]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_pager_pages_again_if_the_receipt_of_an_ended_acknowledgement_was_lost_in_a_crash() {
+    for settings in [RouteSettings::new(), RouteSettings::new().with_group_by(["alertname"])] {
+        let world = World::new();
+        let start = Instant::now();
+        let pager = MockSink::with(Profile::new("pager").with_keeps(Keeps::Alerts));
+        let builder = || world.router().with_integration(with_settings("pager", &pager, settings.clone()));
+        let router = run(builder()).await;
+        submit(&router, &[&lasting(&world, "a")]).await;
+        wait(60).await;
+        pager.next([Response::Hang]);
+        let given = Acknowledgement::new("anna", world.now()).with_until(world.now() + TimeDelta::minutes(1));
+        router.handle.acknowledge(last(&pager).episode, given).await.expect("saved");
+        wait(1).await;
+        router.crash().await;
+        wait(120).await;
+        pager.next([Response::Fail(SinkErrorKind::Unavailable)]);
+        let _router = run(builder()).await;
+        wait(600).await;
+        assert_eq!(timeline(&pager, start), ["0 open", "3 acknowledgement_ended"]);
     }
 }

@@ -8,7 +8,7 @@ use chrono::{DateTime, Utc};
 use http::{Method, Request, Response};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use tidegate_event::{Acknowledgement, Event, IssueEvent, Severity};
+use tidegate_event::{Acknowledgement, Event, IssueEvent, Notice, Severity};
 use tidegate_http::{Call, Step};
 use tidegate_sink::{Delivery, FieldValues, Outcome, Reason, Receipt, SinkError, SinkErrorKind};
 
@@ -146,15 +146,19 @@ impl<'a> Conversation<'a> {
         let prior = receipt.filter(|receipt| receipt.alias == alias);
         let exists = prior.as_ref().is_some_and(|prior| !prior.unconfirmed);
         let is_jsm = context.classifier.flavor == Flavor::Jsm;
-        let acknowledged = prior.as_ref().and_then(|prior| prior.acknowledged);
+        let acknowledged = match issue.notice() {
+            Some(Notice::AcknowledgementEnded) => Some(Acknowledged::Possibly),
+            _ => prior.as_ref().and_then(|prior| prior.acknowledged),
+        };
         let is_foreign = |given: &&Acknowledgement| given.origin.as_deref() != Some(context.destination);
         let acknowledgement = issue.acknowledgement().filter(|_| !issue.is_closed()).filter(is_foreign);
-        let pages_again = delivery.raises_severity() || (acknowledged.is_some() && issue.acknowledgement().is_none());
+        let has_risen = prior.is_some() && delivery.raises_severity();
+        let pages_again = has_risen || (acknowledged.is_some() && issue.acknowledgement().is_none());
         let (next, remaining): (_, &[Change]) = match (exists, delivery.maybe_applied) {
             _ if issue.is_closed() => (Next::Change(Change::Close), &[]),
             // An acknowledged alert notifies nobody again, so a new one replaces it. Jira Service Management has no
             // request that takes an acknowledgement back.
-            _ if prior.is_some() && pages_again => (Next::Change(Change::Close), &[]),
+            _ if pages_again => (Next::Change(Change::Close), &[]),
             (true, _) if is_jsm => (Next::Change(Change::Note), &[]),
             (true, _) => (Next::Change(UPDATE[0]), &UPDATE[1..]),
             (false, true) if !is_jsm => (Next::Lookup(0), &[]),
@@ -338,14 +342,22 @@ impl<'a> Conversation<'a> {
         {
             self.remaining.extend(update);
         }
+        // The alert exists without its acknowledgement, and needs its close.
+        if let [(Change::Acknowledge, reason)] = self.results.rejected.as_slice() {
+            let note = format!("not acknowledged: {reason}");
+            return Some(Outcome::Accepted(Receipt::new(&self.receipt()).ok().map(|receipt| receipt.with_note(note))));
+        }
         if let Some(reason) = self.rejection() {
             return Some(Outcome::Rejected(reason));
         }
         if self.send_next_change() {
             return None;
         }
+        // A group returns to an earlier acknowledgement when a member closes.
+        let is_sent =
+            |given: &Acknowledgement| matches!(self.acknowledged, Some(Acknowledged::At(at)) if at >= given.at);
         // The acknowledgement comes last: it would find no alert if it overtook the creation.
-        if self.acknowledgement.is_some_and(|given| self.acknowledged != Some(Acknowledged::At(given.at))) {
+        if self.acknowledgement.is_some_and(|given| !is_sent(given)) {
             self.next = Next::Change(Change::Acknowledge);
             return None;
         }

@@ -77,6 +77,7 @@ impl<'a> Conversation<'a> {
             return Ok(self.new_incident().receipt());
         }
         let incident = match prior {
+            _ if self.issue.notice() == Some(Notice::AcknowledgementEnded) => self.replace()?,
             None => self.open()?,
             Some(_) if self.delivery.raises_severity() => self.replace()?,
             Some(prior) if self.issue.acknowledgement().is_some() => self.update(prior, None)?,
@@ -143,13 +144,15 @@ impl<'a> Conversation<'a> {
     }
 
     fn acknowledge(&mut self, incident: Incident, given: &Acknowledgement) -> Result<Option<Receipt>, Stop> {
-        if given.origin.as_ref() == Some(self.dialect.profile().destination()) {
+        // All integrations of a region have the same destination, but only one that polls can be the origin.
+        if self.dialect.rest.is_some() && given.origin.as_ref() == Some(self.dialect.profile().destination()) {
             let acknowledged = incident.acknowledged.unwrap_or(Acknowledged::InPagerDuty);
             return Ok(incident.with_acknowledged(acknowledged).receipt());
         }
         let sent = incident.with_acknowledged(Acknowledged::Sent(given.at));
-        // Sending it again would silence an incident whose acknowledgement has timed out in PagerDuty.
-        if incident.acknowledged == sent.acknowledged {
+        // Sending it again would silence an incident whose acknowledgement has timed out in PagerDuty. A group returns to an
+        // earlier acknowledgement when a member closes.
+        if matches!(incident.acknowledged, Some(Acknowledged::Sent(at)) if at >= given.at) {
             return Ok(incident.receipt());
         }
         let progress = incident.with_acknowledged(Acknowledged::Possibly);

@@ -1,4 +1,5 @@
 use std::fmt;
+use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -31,6 +32,10 @@ pub struct PagerDuty {
     pub(crate) silenced: Silenced,
     pub(crate) listener: Option<Arc<dyn Listener>>,
 }
+
+// The HTTP client of the listener has trait objects without these bounds. The dialect never calls it.
+impl UnwindSafe for PagerDuty {}
+impl RefUnwindSafe for PagerDuty {}
 
 impl PagerDuty {
     pub(crate) fn new(

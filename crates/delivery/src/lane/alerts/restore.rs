@@ -5,13 +5,14 @@ use std::sync::Arc;
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use tidegate_event::{EpisodeId, Event};
+use tidegate_sink::Keeps;
 use tidegate_store::StoreError;
 
 use super::AlertLane;
 use crate::Events;
 use crate::lane::entry::{Delivered, Waiting, read_episode};
 use crate::lane::subject::{Step, Subject};
-use crate::pipeline::{first_due, is_group, was_due};
+use crate::pipeline::{Fingerprint, first_due, is_group, was_due};
 
 impl AlertLane {
     /// Restores saved records. Returns an error for each unreadable one; the lane works without those. Records without
@@ -51,6 +52,11 @@ impl AlertLane {
                 let is_early =
                     if step.closes { !was_due(issue, &timing) } else { now < first_due(issue, &timing, now) };
                 delivered.is_seen &= !is_early || delivered.accepted.is_some();
+            }
+            // Only a pager stays silent while it is acknowledged. It needs an event even if the acknowledgement has ended.
+            delivered.may_be_acknowledged &= delivered.is_seen && self.profile.keeps() == Keeps::Alerts;
+            if delivered.may_be_acknowledged {
+                delivered.acknowledgement = Some(Fingerprint::UNKNOWN);
             }
             // It was muted or not due all the time.
             let is_unsent = waiting.is_some() && !delivered.is_seen;

@@ -1,5 +1,5 @@
 use chrono::{DateTime, Utc};
-use tidegate_event::{Event, Severity, time};
+use tidegate_event::{Event, Notice, Severity, time};
 use tidegate_sink::{Delivery, Keeps, Outcome, SinkError};
 use tidegate_store::Change;
 
@@ -82,6 +82,7 @@ impl AlertLane {
                 if let Event::Issue(issue) = &*delivery.event {
                     delivered.acknowledgement = issue.acknowledgement().map(Fingerprint::of);
                 }
+                delivered.may_be_acknowledged = false;
                 episode.rejected_at = None;
                 delivered.receipt = receipt.or(delivered.receipt.take());
                 let letter = self.again.settled(delivery.id);
@@ -101,6 +102,12 @@ impl AlertLane {
                 episode.delivered.is_seen |= error.kind().may_have_applied();
                 if let Some(receipt) = error.receipt() {
                     episode.delivered.receipt = Some(receipt.clone());
+                    // The receipt has the progress of the new page, which the retry must not repeat.
+                    if let Event::Issue(issue) = &*delivery.event
+                        && issue.notice() == Some(Notice::AcknowledgementEnded)
+                    {
+                        episode.delivered.may_be_acknowledged = false;
+                    }
                 }
                 // A pager may have closed its alert without opening the new one. The next event must not wait for the update
                 // interval, even if the severity has fallen again.

@@ -12,6 +12,7 @@ use tidegate_sink::{Outcome, Receipt, Sink as _};
 use tidegate_sink_opsgenie::{Flavor, Opsgenie};
 use tidegate_testkit::model::{OpsgenieAlert, OpsgenieService};
 use tidegate_testkit::sample::{self, Episode};
+use tidegate_testkit::server;
 
 use crate::common::{KEY, jsm, opsgenie};
 
@@ -150,4 +151,36 @@ async fn the_longest_texts_leave_room_for_the_acknowledgement_and_the_link() {
     let description = lane.network.mock.alerts().remove(0).description;
     assert!(description.starts_with("Acknowledged by é"));
     assert!(description.contains("Details: https://tidegate.example.com/issues/"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn notifies_after_an_acknowledgement_whose_receipt_was_lost() {
+    for flavor in FLAVORS {
+        let mut lane = Lane::new(flavor);
+        let disk = Episode::new("disk-usage");
+        lane.deliver(acknowledged(disk.open())).await;
+        lane.prior = None;
+        lane.deliver(disk.update().with_notice(Notice::AcknowledgementEnded)).await;
+        assert_eq!(lane.states(), ["closed", "open"]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_alert_whose_acknowledgement_is_rejected_counts_as_delivered() {
+    struct Rejecting(OpsgenieService);
+
+    #[async_trait]
+    impl Transport for Rejecting {
+        async fn send(&self, request: Request<Bytes>) -> Result<Response<Bytes>, TransportError> {
+            if request.uri().path().ends_with("/acknowledge") {
+                return Ok(server::json(422, &serde_json::json!({ "message": "Not processable.", "requestId": "1" })));
+            }
+            Ok(self.0.answer(&request))
+        }
+    }
+
+    let sink = HttpSink::new(opsgenie(), Rejecting(OpsgenieService::new(KEY)));
+    let outcome = sink.deliver(&[sample::delivery(acknowledged(sample::issue()))]).await.expect("outcomes").remove(0);
+    let Outcome::Accepted(Some(receipt)) = outcome else { panic!("{outcome:?}") };
+    assert!(receipt.note().is_some_and(|note| note.starts_with("not acknowledged")), "{receipt:?}");
 }

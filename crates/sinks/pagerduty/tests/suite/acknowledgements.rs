@@ -125,8 +125,10 @@ async fn pages_after_an_acknowledgement_that_was_never_confirmed() {
 #[tokio::test(start_paused = true)]
 async fn an_acknowledgement_is_sent_once_and_never_to_its_origin() {
     let disk = Episode::new("disk-usage");
-    for (origin, expected) in [("slack:C1", 1), ("pagerduty:us", 0)] {
-        let mut lane = Lane::new(None);
+    for (origin, api_key, expected) in
+        [("slack:C1", None, 1), ("pagerduty:us", Some("u+key"), 0), ("pagerduty:us", None, 1)]
+    {
+        let mut lane = Lane::new(api_key);
         for issue in [disk.open(), disk.update(), disk.close()] {
             lane.deliver(acknowledged_in(origin, issue)).await;
         }
@@ -187,4 +189,26 @@ fn the_alert_links_to_its_page() {
     let body = body(&sample::delivery(issue), &[]);
     assert_eq!(body["client_url"], url);
     assert!(body["links"].as_array().expect("links").iter().any(|link| link["href"] == url));
+}
+
+#[tokio::test(start_paused = true)]
+async fn pages_after_an_acknowledgement_whose_receipt_was_lost() {
+    let disk = Episode::new("disk-usage");
+    let mut lane = Lane::new(None);
+    lane.deliver(acknowledged_in("slack:C1", disk.open())).await;
+    lane.prior = None;
+    lane.deliver(disk.update().with_notice(Notice::AcknowledgementEnded)).await;
+    assert_eq!(lane.states(), ["resolved", "triggered"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_earlier_acknowledgement_of_a_group_is_not_sent() {
+    let disk = Episode::new("disk-usage");
+    let mut lane = Lane::new(None);
+    for second in [20, 10] {
+        let given = Acknowledgement::new("anna", sample::issue().at + Duration::from_secs(second));
+        lane.deliver(disk.update().with_acknowledgement(Some(given))).await;
+    }
+    let requests = lane.network.mock.requests();
+    assert_eq!(requests.iter().filter(|request| request.body["event_action"] == "acknowledge").count(), 1);
 }
