@@ -44,6 +44,8 @@ fn with_secrets(block: &str) -> String {
         text.push_str(before);
         let key = |(key, _): &&(&str, &str)| text.rfind(&format!("{key} = "));
         let (_, secret) = SECRETS.iter().max_by_key(key).expect("there are secrets");
+        // It must differ from `token`.
+        let secret = if text.ends_with("read_token = ") { "read-only" } else { secret };
         text.extend(["\"", secret, "\""]);
         rest = reference.split_once('}').expect("a closing brace").1;
     }
