@@ -173,7 +173,7 @@ async fn an_alert_whose_acknowledgement_is_rejected_counts_as_delivered() {
     impl Transport for Rejecting {
         async fn send(&self, request: Request<Bytes>) -> Result<Response<Bytes>, TransportError> {
             if request.uri().path().ends_with("/acknowledge") {
-                return Ok(server::json(422, &serde_json::json!({ "message": "Not processable.", "requestId": "1" })));
+                return Ok(server::json(400, &serde_json::json!({ "message": "Not processable.", "requestId": "1" })));
             }
             Ok(self.0.answer(&request))
         }
