@@ -240,8 +240,8 @@ window.addEventListener("pageshow", () => {
 
 for (const input of document.querySelectorAll("input")) {
   if (input.name === "author") withStorage((storage) => (input.value ||= storage.getItem(AUTHOR) ?? ""));
-  // With a known name, Enter confirms a preview.
-  if (input.name === "author" && input.closest(".confirm")) input.focus();
+  // With a known name, Enter confirms a preview. On a phone, the keyboard would cover it.
+  if (input.name === "author" && input.closest(".confirm") && matchMedia("(hover: hover)").matches) input.focus();
 }
 document.body.classList.add("scripted");
 if (live) {

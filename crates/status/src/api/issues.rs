@@ -132,12 +132,16 @@ impl DeliveryState {
 /// Returns the open issues, that match the cluster and the filter: the most severe first, then the latest.
 pub(crate) async fn open(monitor: &Monitor, paging: Paging) -> Result<Page<Issue>, Refusal> {
     let snapshot = monitor.snapshot().await?;
-    let cluster = paging.cluster.clone();
-    let filter = paging.filter.clone();
-    let is_selected =
-        |issue: &&IssueEvent| cluster.is_none() || issue.key.resource().cluster.as_deref() == cluster.as_deref();
-    let issues = snapshot.issues.iter().filter(is_selected).filter(|issue| filter.matches(issue));
-    let page = paging.select(issues, |issue| position(issue)).map(IssueEvent::clone);
+    // The search reads every issue, so it must not run in the router's thread.
+    let search = async move |_| {
+        let cluster = paging.cluster.clone();
+        let filter = paging.filter.clone();
+        let is_selected =
+            |issue: &&IssueEvent| cluster.is_none() || issue.key.resource().cluster.as_deref() == cluster.as_deref();
+        let issues = snapshot.issues.iter().filter(is_selected).filter(|issue| filter.matches(issue));
+        Ok(paging.select(issues, |issue| position(issue)).map(IssueEvent::clone))
+    };
+    let page = monitor.read(search).await?;
     let events = page.items.iter().cloned().map(Event::from).collect();
     let mut deliveries = deliveries(monitor, events).await?.into_iter();
     Ok(page.map(|event| Issue::new(event, deliveries.next().unwrap_or_default(), monitor.handle.guide())))

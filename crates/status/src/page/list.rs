@@ -25,6 +25,7 @@ pub(super) use row::labels;
 use search::Counts;
 pub(super) use search::{Found, is_message, rank};
 
+mod held;
 mod mark;
 mod query;
 mod row;

@@ -22,7 +22,7 @@ use crate::response::Refusal;
 
 /// The most episodes that fit into the body of a request.
 const MAX_ISSUES: usize = 25_000;
-/// The most issues and kinds that a preview names.
+/// The most issues that a preview names.
 const NAMED: usize = 10;
 
 /// The issues that a change would cover, for the template `preview.html`.

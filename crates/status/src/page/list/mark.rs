@@ -91,20 +91,39 @@ impl<'a> Marks<'a> {
 
     async fn reach(&mut self, integration: &'a Integration, issue: &IssueEvent) -> Result<Reach, RouterError> {
         let Ok(selection) = integration.select(issue) else { return Ok(Reach::NotSent) };
-        let (delivery, attempts) = delivery(self.records, integration, self.holds, &issue.clone().into()).await?;
-        let message = match delivery.state {
-            DeliveryState::Excluded => return Ok(Reach::NotSent),
-            // An escalation is not due yet, so nobody has missed it.
-            DeliveryState::Waiting if attempts.is_empty() && delivery.details.is_some() => return Ok(Reach::Waiting),
-            DeliveryState::Muted => return Ok(Reach::Muted),
-            DeliveryState::Grouped | DeliveryState::Digest if issue.is_closed() => return Ok(Reach::Grouped),
-            DeliveryState::Grouped => integration.group_key(&selection),
-            DeliveryState::Digest => {
-                Some(IssueKey::new(ISSUE_DIGEST, Resource::new().with_part(integration.name().clone())))
-            }
-            _ => return Ok(self.judge(integration, issue, &attempts.iter().collect::<Vec<_>>())),
+        let is_firing = !issue.is_closed() && self.holds.reason(issue, integration.name()).is_none();
+        let in_group = match integration.group_key(&selection).filter(|_| is_firing) {
+            Some(group) => self.reach_in(&group, integration, issue).await?,
+            None => Reach::Grouped,
         };
-        let messages = message.and_then(|key| self.messages.get(&key).cloned()).unwrap_or_default();
+        // The usual case needs no look-ups for the member.
+        if in_group == Reach::Delivered {
+            return Ok(in_group);
+        }
+        let (delivery, attempts) = delivery(self.records, integration, self.holds, &issue.clone().into()).await?;
+        Ok(match delivery.state {
+            DeliveryState::Excluded => Reach::NotSent,
+            // An escalation is not due yet, so nobody has missed it.
+            DeliveryState::Waiting if attempts.is_empty() && delivery.details.is_some() => Reach::Waiting,
+            DeliveryState::Muted => Reach::Muted,
+            DeliveryState::Grouped => in_group,
+            DeliveryState::Digest if issue.is_closed() => Reach::Grouped,
+            DeliveryState::Digest => {
+                let digest = IssueKey::new(ISSUE_DIGEST, Resource::new().with_part(integration.name().clone()));
+                self.reach_in(&digest, integration, issue).await?
+            }
+            _ => self.judge(integration, issue, &attempts.iter().collect::<Vec<_>>()),
+        })
+    }
+
+    /// Returns how far an issue has got as a part of a group or the digest.
+    async fn reach_in(
+        &mut self,
+        key: &IssueKey,
+        integration: &'a Integration,
+        issue: &IssueEvent,
+    ) -> Result<Reach, RouterError> {
+        let messages = self.messages.get(key).cloned().unwrap_or_default();
         for message in &messages {
             let key = (integration.name(), message.episode);
             if !self.attempts.contains_key(&key) {

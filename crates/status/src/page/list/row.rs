@@ -51,6 +51,7 @@ impl Row {
         }
         labels.truncate(LABELS);
         let opened_at = issues.iter().map(|issue| issue.opened_at).min();
+        // No integration has an empty name, so only holds for all integrations apply.
         let hold = holds.reason(first, "").filter(|_| fold.is_none() && !first.is_closed());
         Ok(Self {
             id: fold.map_or_else(|| first.episode.to_string(), |fold| format!("{fold:x}")),

@@ -8,6 +8,7 @@ use chrono::{DateTime, Utc};
 use tidegate_event::{IssueEvent, Name, Origin, Severity};
 use tidegate_router::{Holds, ISSUE_DIGEST, IssueFilter, Records, RouterError, Snapshot};
 
+use super::held::Held;
 use super::query::{Query, View};
 
 /// The fewest issues of one kind that share a row. The three nodes of a cluster keep their own.
@@ -61,10 +62,10 @@ impl<'a> Found<'a> {
         filter: &IssueFilter,
     ) -> Self {
         let mut found = Self::default();
+        let held = Held::new(holds);
         let all = || snapshot.issues.iter().chain(closed);
         for issue in all().filter(|issue| !is_message(issue) && filter.matches(issue)) {
-            // No integration has an empty name, so only holds for all integrations apply.
-            let is_muted = !issue.is_closed() && holds.reason(issue, "").is_some();
+            let is_muted = !issue.is_closed() && held.contains(issue);
             let is_open = !issue.is_closed() && !is_muted;
             let is_acknowledged = !issue.is_closed() && issue.acknowledgement().is_some();
             let is_in_view = match query.view {

@@ -48,7 +48,8 @@ async fn the_page_acknowledges_an_issue_and_shows_its_escalation() {
 
     let response = site.submit(&form, "author=Anna+%3Ci%3E&note=On+it.").await;
     assert!(response.code == 303 && response.head.contains(&format!("location: {page}\r\n")), "{response:?}");
-    assert_shows(&site, "/", "<b>Acknowledged</b> by Anna &#60;i&#62; at ").await;
+    assert_shows(&site, "/", ">acknowledged by Anna &#60;i&#62;<").await;
+    assert_shows(&site, &page, "<b>Acknowledged</b> by Anna &#60;i&#62; at ").await;
     assert_shows(&site, &page, "does not escalate while it is acknowledged").await;
     assert_eq!(site.submit(&form, "author=ben&undo=true").await.code, 303);
     assert_shows(&site, &page, "<button>Acknowledge</button>").await;

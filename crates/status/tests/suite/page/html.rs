@@ -13,7 +13,7 @@ async fn pages_show_names_and_responses_as_text() {
     let guide = r#"<a href="/guide#memory-usage">Guide</a>"#;
     assert!(issues["items"][0]["guide"].is_null(), "{issues}");
     for (path, expected) in [
-        ("/", vec![escaped, "1 open issue", "92 %", "down: failed, ops: delivered, strict: failed\""]),
+        ("/", vec![escaped, "1 open issue", "92.0 %, limit 90 %", "down: failed, ops: delivered, strict: failed\""]),
         (
             &format!("/issues/{episode}"),
             vec![

@@ -127,3 +127,29 @@ async fn closed_issues_have_their_own_view() {
     assert!(page.contains("<h1>1 closed issue</h1>") && page.contains("node-1") && !page.contains("node-2"), "{page}");
     assert!(!page.contains("/selection/"), "{page}");
 }
+
+#[tokio::test]
+async fn only_mutes_for_all_integrations_move_an_issue_to_the_muted_view() {
+    let site = Site::start().await;
+    for criteria in ["labels=instance%3Dhost-000", "labels=instance%3D~.*1", "integration=ops"] {
+        assert_eq!(site.submit("/mutes", &format!("{criteria}&duration=1h")).await.code, 303);
+    }
+    fire(&site, "DiskFull", 0..3).await;
+    let page = site.get("/").await.body;
+    assert!(page.contains("<h1>1 open issue, 2 muted</h1>") && page.contains("ops: muted"), "{page}");
+}
+
+#[tokio::test]
+async fn a_member_has_the_mark_of_its_group() {
+    let site = Site::start().await;
+    for (name, wait) in [("chat", Duration::ZERO), ("later", Duration::from_hours(1))] {
+        let settings = RouteSettings::new().with_group_by(["alertname"]).with_group_wait(wait);
+        let subscription = Subscription::new([EventKind::Issue]).with_route_defaults(settings);
+        site.handle.add(Integration::new(name, accepting(name), subscription)).await.expect("a new name");
+    }
+    fire(&site, "DiskFull", 0..2).await;
+    site.wait_for("/api/v1/issues?q=alert-group", |page| page["items"][0]["deliveries"][0]["state"] == "delivered")
+        .await;
+    let page = site.get("/").await.body;
+    assert!(page.contains("chat: delivered") && page.contains("later: waiting"), "{page}");
+}
