@@ -6,6 +6,7 @@
 //! |---|---|
 //! | `burst` | the rate of new alerts, each sent to a webhook in a request of its own |
 //! | `outages` | the alerts that arrive after a kill, and after a rate limit |
+//! | `page` | the CPU time of the status page, and how open pages delay a critical alert; needs no Alertmanager |
 //! | `steady` | CPU time and peak memory for alerts in groups that are sent again every minute |
 //!
 //! | variable | default | meaning |
@@ -15,6 +16,7 @@
 //! | `BENCH_MINUTES` | 3 | the duration of `steady` |
 #![allow(clippy::disallowed_methods, reason = "measures real time")]
 
+mod page;
 mod receiver;
 mod setup;
 mod steady;
@@ -168,6 +170,9 @@ async fn main() {
     }
     if is_selected("outages") {
         tokio::join!(outages(Program::Tidegate), outages(Program::Alertmanager));
+    }
+    if is_selected("page") {
+        page::measure().await;
     }
     if is_selected("steady") {
         steady::compare().await;

@@ -68,6 +68,16 @@ impl Receiver {
 pub(crate) async fn post(stream: &mut BufReader<TcpStream>, path: &str, body: &str) {
     let headers = format!("host: localhost\r\ncontent-type: application/json\r\ncontent-length: {}", body.len());
     stream.write_all(format!("POST {path} HTTP/1.1\r\n{headers}\r\n\r\n{body}").as_bytes()).await.expect("sent");
+    expect_success(stream).await;
+}
+
+/// Requests a page, and waits for a successful response.
+pub(crate) async fn get(stream: &mut BufReader<TcpStream>, path: &str) {
+    stream.write_all(format!("GET {path} HTTP/1.1\r\nhost: localhost\r\n\r\n").as_bytes()).await.expect("sent");
+    expect_success(stream).await;
+}
+
+async fn expect_success(stream: &mut BufReader<TcpStream>) {
     let (head, body) = read(stream).await.expect("a response");
     assert!(head.starts_with("http/1.1 20"), "{head}{body}");
 }

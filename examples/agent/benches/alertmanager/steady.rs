@@ -14,7 +14,7 @@ use crate::setup::{Program, Setup};
 use crate::{ALERTS, API, PER_REQUEST, setting};
 
 const GROUPS: usize = 200;
-const SILENCES: usize = 100;
+pub(crate) const SILENCES: usize = 100;
 const RULES: usize = 20;
 const MINUTE: Duration = Duration::from_mins(1);
 
@@ -98,7 +98,7 @@ fn config(program: Program, url: &str) -> String {
 }
 
 /// Returns a silence for a tenth of one of the last groups.
-fn silence(number: usize) -> Value {
+pub(crate) fn silence(number: usize) -> Value {
     let now = SystemClock::new().now();
     json!({
         "matchers": [

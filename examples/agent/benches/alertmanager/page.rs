@@ -1,0 +1,109 @@
+//! The cost of the status page with many open alerts.
+
+use std::fmt::Write as _;
+use std::time::{Duration, Instant};
+
+use serde_json::{Value, json};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::time::sleep;
+
+use crate::receiver::{get, post};
+use crate::setup::{Program, Setup};
+use crate::steady::{SILENCES, silence};
+use crate::{ALERTS, API};
+
+const GROUPS: usize = 200;
+const INTEGRATIONS: usize = 5;
+const PAGES: usize = 5;
+const REQUESTS: u32 = 10;
+const CRITICAL: usize = 100;
+/// The program keeps the state of the router for a second, so each request after this pause pays for reading it.
+const PAUSE: Duration = Duration::from_millis(1_100);
+
+pub(crate) async fn measure() {
+    let setup = Setup::start(Program::Tidegate, config).await;
+    let mut stream = setup.connect().await;
+    for number in 0..SILENCES {
+        post(&mut stream, "/api/v2/silences", &silence(number).to_string()).await;
+    }
+    setup.send(API, ALERTS, warning).await;
+    // The first messages of the groups are sent meanwhile.
+    sleep(Duration::from_secs(5)).await;
+    let idle = cpu_time(&setup, "/health/live").await;
+    for path in ["/", "/?q=web-00042", "/?q=disk+instance%3D~%22web-1.*%22", "/api/v1/issues?q=web-00042"] {
+        let used = cpu_time(&setup, path).await.saturating_sub(idle);
+        println!("{path} with {ALERTS} alerts: {used:.0?} of CPU time");
+    }
+    println!("critical alerts without a page: {}", delays(&setup, 0).await);
+    let pages = async {
+        tokio::join!(watch(&setup), watch(&setup), watch(&setup), watch(&setup), watch(&setup));
+    };
+    tokio::select! {
+        delays = delays(&setup, CRITICAL) => println!("critical alerts with {PAGES} open pages: {delays}"),
+        () = pages => panic!("the pages have lost their connections"),
+    }
+}
+
+/// Sends the warnings in groups to several integrations, and each critical alert to a pager.
+fn config(url: &str) -> String {
+    let mut config =
+        format!("[[integration]]\nname = 'pager'\nsink = 'webhook'\nurl = '{url}'\nmin_severity = 'critical'\n");
+    for number in 0..INTEGRATIONS {
+        let _ = write!(
+            config,
+            "[[integration]]\nname = 'team-{number}'\nsink = 'webhook'\nurl = '{url}{number}'\n\
+             [[integration.route]]\nmatch = 'severity=warning'\ngroup_by = ['alertname']\ngroup_wait = '2s'\n"
+        );
+    }
+    config
+}
+
+fn warning(number: usize) -> Value {
+    let name = format!("DiskFull{}", number % GROUPS);
+    json!({
+        "labels": { "alertname": name, "instance": format!("web-{number:05}"), "job": "node", "severity": "warning" },
+        "annotations": { "summary": "The disk is almost full", "description": "Less than 10 % of /data is free." },
+    })
+}
+
+/// Returns the mean CPU time of the whole program for a request and the pause before it.
+async fn cpu_time(setup: &Setup, path: &str) -> Duration {
+    let before = setup.cpu_time();
+    for _ in 0..REQUESTS {
+        sleep(PAUSE).await;
+        get(&mut setup.connect().await, path).await;
+    }
+    setup.cpu_time().saturating_sub(before) / REQUESTS
+}
+
+/// Loads the page after each change, as its script does.
+async fn watch(setup: &Setup) {
+    let mut changes = setup.connect().await;
+    changes.write_all(b"GET /api/v1/changes HTTP/1.1\r\nhost: localhost\r\n\r\n").await.expect("sent");
+    while changes.read(&mut [0; 1024]).await.is_ok_and(|bytes| bytes > 0) {
+        get(&mut setup.connect().await, "/").await;
+    }
+}
+
+/// Sends critical alerts, and describes the times until the pager has them.
+async fn delays(setup: &Setup, first: usize) -> String {
+    let mut stream = setup.connect().await;
+    let mut sent = Vec::new();
+    for number in first..first + CRITICAL {
+        // The alerts meet every phase of the updates, which come once a second.
+        sleep(Duration::from_millis(137)).await;
+        let labels = json!({ "alertname": "Down", "instance": format!("host-{number:05}"), "severity": "critical" });
+        sent.push((number, Instant::now()));
+        post(&mut stream, API, &json!([{ "labels": labels }]).to_string()).await;
+    }
+    setup.receiver.wait_for(first + CRITICAL).await;
+    let state = setup.receiver.state();
+    let mut delays: Vec<Duration> = sent.iter().map(|(number, at)| state.arrivals[number] - *at).collect();
+    delays.sort();
+    format!(
+        "p50 {:.1?}, p95 {:.1?}, longest {:.1?}",
+        delays[CRITICAL / 2],
+        delays[CRITICAL * 95 / 100],
+        delays[CRITICAL - 1]
+    )
+}
