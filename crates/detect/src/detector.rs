@@ -15,11 +15,20 @@ pub trait Detector: Send {
 
     /// Processes the current time and adds new findings to `findings`. Called every second.
     fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>);
+
+    /// Returns a metric and the limit above which the issue opens, for the charts of the status page. Default: `None`.
+    fn metric_limit(&self) -> Option<(&str, f64)> {
+        None
+    }
 }
 
 impl<T: Detector + ?Sized> Detector for Box<T> {
     fn kind(&self) -> &str {
         (**self).kind()
+    }
+
+    fn metric_limit(&self) -> Option<(&str, f64)> {
+        (**self).metric_limit()
     }
 
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {

@@ -6,8 +6,13 @@ use tidegate_event::{IssueKey, Resource};
 
 use crate::{ClusterConsensus, NodeFatal};
 
+mod consumers;
 pub(crate) mod logged_cause;
 pub(crate) mod title;
+
+pub use consumers::ConsumerStatus;
+#[doc(hidden)]
+pub use consumers::Consumers;
 
 /// The metrics that the standard detectors compare with a limit, for each node or volume.
 pub const NODE_METRICS: [&str; 5] = [
@@ -17,6 +22,9 @@ pub const NODE_METRICS: [&str; 5] = [
     "kurrentdb.gc_pause_duration_max_seconds",
     "kurrentdb.queue_queueing_duration_max_seconds",
 ];
+
+/// The metric with the bytes that a node is behind its leader.
+pub const REPLICATION_LAG: &str = "tidegate.replication_lag";
 
 const RESTARTING: &str = "node-restarting";
 const DISK_INCIDENT: [&str; 2] = ["disk-full-soon", "disk-usage"];

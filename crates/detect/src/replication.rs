@@ -6,6 +6,7 @@ use tidegate_event::{ClusterViews, Member, MemberRole, Name, Signal};
 
 use crate::clock::to_ms;
 use crate::figure::duration;
+use crate::kinds::REPLICATION_LAG;
 use crate::sequence::Rules;
 use crate::tracker::{Times, Tracked, Tracker};
 use crate::{Condition, Detector, Finding};
@@ -108,6 +109,10 @@ impl ReplicationLag {
 impl Detector for ReplicationLag {
     fn kind(&self) -> &str {
         Self::KIND
+    }
+
+    fn metric_limit(&self) -> Option<(&str, f64)> {
+        Some((REPLICATION_LAG, self.rules.open.limit))
     }
 
     #[inline]

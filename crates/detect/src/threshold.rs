@@ -198,6 +198,10 @@ impl Detector for Threshold {
         self.series.kind()
     }
 
+    fn metric_limit(&self) -> Option<(&str, f64)> {
+        Some((self.measure.name(), self.rules.open.limit))
+    }
+
     #[inline]
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
         match signal {

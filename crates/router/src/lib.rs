@@ -105,3 +105,4 @@ pub use tidegate_delivery::{
 };
 #[allow(deprecated)]
 pub use tidegate_delivery::{IssueLane, Openings};
+pub use tidegate_detect::kinds::ConsumerStatus;

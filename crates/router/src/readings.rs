@@ -1,27 +1,35 @@
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_detect::kinds::NODE_METRICS;
+use tidegate_detect::ClusterConsensus;
+use tidegate_detect::kinds::{ConsumerStatus, Consumers, NODE_METRICS, REPLICATION_LAG};
 use tidegate_event::{ClusterViews, Event, Member, Name, Resource, Sample, Signal};
 
-/// The limits for the memory: about 60 MB if all are reached, and 5 kB for a usual node.
-const MAX_NODES: usize = 5_000;
-const MAX_SERIES: usize = 16;
-const MAX_MEMBERS: usize = 32;
-const MAX_POINTS: usize = 30;
-/// The time between two points of a history.
-const STEP: TimeDelta = TimeDelta::minutes(2);
-/// How long a node without new data is listed.
-const KEEP: TimeDelta = TimeDelta::hours(1);
+use gossip::Gossip;
+use series::Series;
 
-/// The latest readings of each monitored node: load, memory, disks, pauses, queues, and the state in its cluster. Cheap to
-/// clone.
+mod gossip;
+mod series;
+#[cfg(test)]
+mod tests;
+
+/// The limits for the memory: about 150 MB if all are reached, and 6 kB for a usual node.
+const MAX_NODES: usize = 10_000;
+const MAX_SERIES: usize = 16;
+/// How long a node without new data is listed, unless the last round of gossip had it.
+const KEEP: TimeDelta = TimeDelta::hours(1);
+/// How often new data causes a search for expired entries.
+const SWEEP: TimeDelta = TimeDelta::minutes(1);
+
+/// The latest readings of each monitored node: load, memory, disks, pauses, queues, replication lag, and the state in its
+/// cluster. Cheap to clone.
 ///
-/// They are kept in memory, for at most 5,000 nodes.
+/// They are kept in memory, for at most 10,000 nodes and 50,000 projections and subscriptions.
 #[derive(Debug, Clone, Default)]
 pub struct Readings {
-    nodes: Arc<Mutex<BTreeMap<Resource, Node>>>,
+    state: Arc<Mutex<State>>,
 }
 
 /// The state of a node.
@@ -30,53 +38,73 @@ pub struct Readings {
 pub struct NodeStatus {
     /// The cluster and the node.
     pub resource: Resource,
-    /// When the last data arrived.
+    /// When the last data arrived. A failed request for gossip is not data, unless there has been nothing else.
     pub at: DateTime<Utc>,
     /// The node's own entry in its gossip; `None` without gossip.
     pub member: Option<Member>,
+    /// The node's own entry in its last response, also if later requests have failed.
+    pub last_member: Option<Member>,
     /// All members in the node's gossip, as it sees them.
     pub view: Vec<Member>,
+    /// The peers that it has listed as dead in the last minute, although they responded.
+    pub lost_peers: Vec<Name>,
+    /// The time of the last request for gossip; `None` if the last round did not include the node.
+    pub polled_at: Option<DateTime<Utc>>,
+    /// The time between two regular rounds of gossip, if the source reports it.
+    pub gossip_interval: Option<TimeDelta>,
     /// The error, if the last request for gossip failed.
     pub error: Option<String>,
-    /// The latest value of each metric: load, memory, disks, the longest pause, the longest delay of a queue.
+    /// Since when the requests for gossip fail.
+    pub failing_since: Option<DateTime<Utc>>,
+    /// The latest value of each metric: load, memory, disks, the longest pause, the longest delay of a queue, the lag.
     pub samples: Vec<Sample>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    nodes: BTreeMap<Resource, Node>,
+    consumers: Consumers,
+    limits: BTreeMap<Name, f64>,
+    swept_at: DateTime<Utc>,
 }
 
 #[derive(Debug, Default)]
 struct Node {
     at: DateTime<Utc>,
-    member: Option<Member>,
-    view: Vec<Member>,
-    error: Option<String>,
-    /// By the index of the metric in [`NODE_METRICS`], and the part of the node.
+    /// `None` if the last round of its cluster did not include it.
+    gossip: Option<Gossip>,
+    gossip_interval: Option<TimeDelta>,
+    /// By the [`index`] of the metric, and the part of the node.
     series: BTreeMap<(usize, Option<Name>), Series>,
 }
 
-#[derive(Debug)]
-struct Series {
-    last: Sample,
-    /// The highest value of each two minutes. Together they cover the last hour.
-    points: VecDeque<(DateTime<Utc>, f64)>,
-}
-
 impl Readings {
-    /// Returns the cluster and name of each node, in this order. Forgets nodes without new data in the hour before `now`.
+    /// Returns the cluster and name of each node, in this order. Forgets nodes without new data in the hour before `now`,
+    /// except those in the last round of gossip of their cluster.
     pub fn nodes(&self, now: DateTime<Utc>) -> Vec<Resource> {
-        let mut nodes = self.lock();
-        nodes.retain(|_, node| now - node.at <= KEEP);
-        nodes.keys().cloned().collect()
+        let mut state = self.lock();
+        state.expire(now);
+        state.nodes.keys().cloned().collect()
     }
 
     /// Returns the state of a node; `None` if there is no recent data.
     pub fn node(&self, resource: &Resource) -> Option<NodeStatus> {
-        let nodes = self.lock();
-        let node = nodes.get(resource)?;
+        let state = self.lock();
+        let node = state.nodes.get(resource)?;
+        let gossip = node.gossip.as_ref();
+        let (failing_since, error) = gossip.and_then(|gossip| gossip.failure.clone()).unzip();
+        let last_member = gossip.and_then(|gossip| gossip.member.clone());
         Some(NodeStatus {
             resource: resource.clone(),
             at: node.at,
-            member: node.member.clone(),
-            view: node.view.clone(),
-            error: node.error.clone(),
+            member: last_member.clone().filter(|_| error.is_none()),
+            last_member,
+            view: gossip.map(|gossip| gossip.view.clone()).unwrap_or_default(),
+            lost_peers: gossip.iter().flat_map(|gossip| gossip.lost.keys().cloned()).collect(),
+            polled_at: gossip.map(|gossip| gossip.at),
+            gossip_interval: node.gossip_interval,
+            error,
+            failing_since,
             samples: node.series.values().map(|series| series.last.clone()).collect(),
         })
     }
@@ -84,145 +112,143 @@ impl Readings {
     /// Returns the values of a metric in the last hour, oldest first: the highest one of each two minutes. Empty if the metric
     /// has no readings.
     pub fn history(&self, resource: &Resource, metric: &str) -> Vec<(DateTime<Utc>, f64)> {
-        let Some(metric) = index(metric) else { return Vec::new() };
-        let nodes = self.lock();
-        let node = nodes.get(&node_of(resource));
-        let series = node.and_then(|node| node.series.get(&(metric, resource.part.clone())));
-        series.map(|series| series.points.iter().copied().collect()).unwrap_or_default()
+        self.lock().series(resource, metric).map(|series| series.points.iter().copied().collect()).unwrap_or_default()
+    }
+
+    /// Returns the gaps in the [history](Self::history), each from the last sample before it to the first one after it.
+    ///
+    /// A gap is longer than a minute, and than two and a half times the usual time between two samples.
+    pub fn gaps(&self, resource: &Resource, metric: &str) -> Vec<Range<DateTime<Utc>>> {
+        self.lock().series(resource, metric).map(|series| series.gaps.iter().cloned().collect()).unwrap_or_default()
+    }
+
+    /// Returns the lowest limit that a detector has for a metric.
+    pub fn limit(&self, metric: &str) -> Option<f64> {
+        self.lock().limits.get(metric).copied()
+    }
+
+    /// Returns the projections of a cluster by name, then its persistent subscriptions by stream.
+    pub fn consumers(&self, cluster: Option<&Name>) -> Vec<ConsumerStatus> {
+        self.lock().consumers.of_cluster(cluster)
+    }
+
+    pub(crate) fn set_limits<'a>(&self, limits: impl IntoIterator<Item = (&'a str, f64)>) {
+        let mut state = self.lock();
+        for (metric, limit) in limits {
+            let lowest = state.limits.entry(metric.into()).or_insert(limit);
+            *lowest = lowest.min(limit);
+        }
     }
 
     pub(crate) fn observe(&self, signal: &Signal) {
         match signal {
             Signal::Event(Event::Metric(sample)) => self.add(sample),
-            Signal::Views(views) => self.add_views(views),
-            Signal::Retired { resource, .. } => self.lock().retain(|node, _| !resource.covers(node)),
+            Signal::Views(views) => self.lock().add_round(views),
+            Signal::Retired { resource, .. } => {
+                let mut state = self.lock();
+                state.nodes.retain(|node, _| !resource.covers(node));
+                state.consumers.retire(resource);
+            }
             Signal::Event(_) | Signal::Restored { .. } | Signal::Gap { .. } => {}
         }
     }
 
     pub(crate) fn add(&self, sample: &Sample) {
-        let Some(metric) = index(&sample.name) else { return };
-        let mut nodes = self.lock();
-        let Some(node) = entry(&mut nodes, node_of(&sample.resource), sample.at) else { return };
+        if let Some(metric) = index(&sample.name) {
+            self.lock().add(metric, sample);
+        } else if Consumers::has_metric(&sample.name) {
+            self.lock().consumers.observe(sample);
+        } else if &*sample.name == ClusterConsensus::INTERVAL_METRIC {
+            self.lock().set_gossip_interval(sample);
+        }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        // Each reading is complete in itself, so a panic between two of them does no harm.
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl State {
+    fn add(&mut self, metric: usize, sample: &Sample) {
+        let Some(node) = self.entry(node_of(&sample.resource), sample.at) else { return };
+        node.at = node.at.max(sample.at);
         let key = (metric, sample.resource.part.clone());
         if let Some(series) = node.series.get_mut(&key) {
             series.add(sample);
         } else if node.series.len() < MAX_SERIES {
-            let points = VecDeque::from([(sample.at, sample.value())]);
-            node.series.insert(key, Series { last: sample.clone(), points });
+            node.series.insert(key, Series::new(sample));
         }
     }
 
-    fn add_views(&self, views: &ClusterViews) {
-        let mut nodes = self.lock();
-        for view in &views.nodes {
-            let resource = Resource { node: Some(view.node.clone()), ..views.resource.clone() };
-            let Some(node) = entry(&mut nodes, resource, views.at) else { continue };
-            let gossip = view.view.as_ref().ok();
-            node.member = gossip.and_then(|gossip| gossip.own_member().cloned());
-            node.view =
-                gossip.map(|gossip| gossip.members.iter().take(MAX_MEMBERS).cloned().collect()).unwrap_or_default();
-            node.error = view.view.as_ref().err().map(|error| error.message.clone());
+    fn add_round(&mut self, round: &ClusterViews) {
+        // Without any address, nothing shows that a node has left.
+        if round.nodes.is_empty() {
+            return;
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<Resource, Node>> {
-        // Each reading is complete in itself, so a panic between two of them does no harm.
-        self.nodes.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-impl Series {
-    fn add(&mut self, sample: &Sample) {
-        let value = sample.value();
-        match self.points.back_mut() {
-            Some((at, highest)) if sample.at - *at < STEP => *highest = highest.max(value),
-            _ => {
-                if self.points.len() >= MAX_POINTS {
-                    self.points.pop_front();
-                }
-                self.points.push_back((sample.at, value));
+        if (round.at - self.swept_at).abs() >= SWEEP {
+            self.expire(round.at);
+        }
+        for (resource, node) in self.nodes_of(&round.resource) {
+            if round.nodes.iter().all(|polled| resource.node.as_ref() != Some(&polled.node)) {
+                node.gossip = None;
             }
         }
-        // Samples of one measurement differ in their labels, such as the queue.
-        if sample.at > self.last.at || (sample.at == self.last.at && value > self.last.value()) {
-            self.last = sample.clone();
+        for polled in &round.nodes {
+            let resource = round.resource.clone().with_node(polled.node.clone());
+            let Some(node) = self.entry(resource, round.at) else { continue };
+            node.gossip.get_or_insert_default().add(polled, round);
+            if polled.view.is_ok() {
+                node.at = node.at.max(round.at);
+            }
         }
+        for lag in gossip::lags(round) {
+            self.add(NODE_METRICS.len(), &lag);
+        }
+    }
+
+    fn set_gossip_interval(&mut self, sample: &Sample) {
+        let interval = std::time::Duration::try_from_secs_f64(sample.value()).ok();
+        let interval = interval.and_then(|interval| TimeDelta::from_std(interval).ok());
+        for (_, node) in self.nodes_of(&sample.resource) {
+            node.gossip_interval = interval;
+        }
+    }
+
+    /// Returns the nodes of the cluster of `resource`.
+    fn nodes_of(&mut self, resource: &Resource) -> impl Iterator<Item = (&Resource, &mut Node)> {
+        let first = Resource { cluster: resource.cluster.clone(), ..Resource::new() };
+        self.nodes.range_mut(first..).take_while(|(node, _)| node.cluster == resource.cluster)
+    }
+
+    fn series(&self, resource: &Resource, metric: &str) -> Option<&Series> {
+        self.nodes.get(&node_of(resource))?.series.get(&(index(metric)?, resource.part.clone()))
+    }
+
+    fn entry(&mut self, resource: Resource, at: DateTime<Utc>) -> Option<&mut Node> {
+        if self.nodes.len() >= MAX_NODES && !self.nodes.contains_key(&resource) {
+            if (at - self.swept_at).abs() >= SWEEP {
+                self.expire(at);
+            }
+            if self.nodes.len() >= MAX_NODES {
+                return None;
+            }
+        }
+        Some(self.nodes.entry(resource).or_insert_with(|| Node { at, ..Node::default() }))
+    }
+
+    fn expire(&mut self, now: DateTime<Utc>) {
+        self.swept_at = now;
+        self.nodes.retain(|_, node| node.gossip.is_some() || now - node.at <= KEEP);
+        self.consumers.expire(now);
     }
 }
 
+/// Returns the position of a metric in [`NODE_METRICS`]. The replication lag follows them.
 fn index(metric: &str) -> Option<usize> {
-    NODE_METRICS.iter().position(|name| *name == metric)
+    NODE_METRICS.iter().chain([&REPLICATION_LAG]).position(|name| *name == metric)
 }
 
 fn node_of(resource: &Resource) -> Resource {
     Resource { part: None, ..resource.clone() }
-}
-
-fn entry(nodes: &mut BTreeMap<Resource, Node>, resource: Resource, at: DateTime<Utc>) -> Option<&mut Node> {
-    if nodes.len() >= MAX_NODES && !nodes.contains_key(&resource) {
-        nodes.retain(|_, node| at - node.at <= KEEP);
-        if nodes.len() >= MAX_NODES {
-            return None;
-        }
-    }
-    let node = nodes.entry(resource).or_default();
-    node.at = at.max(node.at);
-    Some(node)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn at(seconds: i64) -> DateTime<Utc> {
-        DateTime::from_timestamp(1_700_000_000 + seconds, 0).expect("a date of this century")
-    }
-
-    fn node(name: &str) -> Resource {
-        Resource::new().with_cluster("orders").with_node(name)
-    }
-
-    fn disk(node: Resource, value: f64, seconds: i64) -> Sample {
-        Sample::new("tidegate.disk_usage", node.with_part("/data"), value, "1", at(seconds)).expect("finite")
-    }
-
-    #[test]
-    fn history_has_the_highest_values_of_the_last_hour() {
-        let readings = Readings::default();
-        for second in (0..2 * 3_600).step_by(15) {
-            readings.add(&disk(node("a"), f64::from(second), second.into()));
-        }
-        let history = readings.history(&node("a").with_part("/data"), "tidegate.disk_usage");
-        assert_eq!(
-            (history.len(), history.first(), history.last()),
-            (30, Some(&(at(3_600), 3_705.0)), Some(&(at(7_080), 7_185.0)))
-        );
-        let status = readings.node(&node("a")).expect("a node");
-        assert_eq!(status.samples, [disk(node("a"), 7_185.0, 7_185)]);
-        assert_eq!(readings.history(&node("a"), "tidegate.disk_usage"), [], "another resource");
-    }
-
-    #[test]
-    fn nodes_without_new_data_and_retired_ones_are_left_out() {
-        let readings = Readings::default();
-        readings.add(&disk(node("old"), 0.5, 0));
-        readings.add(&disk(node("b"), 0.5, 3_000));
-        readings.add(&disk(node("a"), 0.5, 3_601));
-        assert_eq!(readings.nodes(at(3_601)), [node("a"), node("b")]);
-        readings.observe(&Signal::Retired { resource: node("a"), why: "replaced".to_owned() });
-        assert_eq!(readings.nodes(at(3_601)), [node("b")]);
-    }
-
-    #[test]
-    fn number_of_nodes_is_limited() {
-        let readings = Readings::default();
-        for number in 0..=MAX_NODES {
-            readings.add(&disk(node(&number.to_string()), 0.5, 0));
-        }
-        assert_eq!(readings.nodes(at(0)).len(), MAX_NODES);
-        // Those without new data make room.
-        readings.add(&disk(node("new"), 0.5, 3_601));
-        assert_eq!(readings.nodes(at(3_601)), [node("new")]);
-    }
 }

@@ -257,6 +257,7 @@ impl RouterBuilder {
         let state = Arc::downgrade(&self.state);
         let bulk = Arc::downgrade(&self.bulk);
         let readings = self.readings.clone();
+        readings.set_limits(self.detectors.iter().filter_map(Detector::metric_limit));
         let started = Arc::default();
         let guide = self.guide.clone();
         let handle = Handle { intake_queue, requests: sender, stop, started, state, bulk, readings, detected, guide };

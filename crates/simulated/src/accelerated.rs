@@ -74,6 +74,10 @@ impl<D: Detector> Detector for Accelerated<D> {
         self.detector.kind()
     }
 
+    fn metric_limit(&self) -> Option<(&str, f64)> {
+        self.detector.metric_limit()
+    }
+
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
         let earlier = findings.len();
         // Logs, notifications and restored issues may be old.

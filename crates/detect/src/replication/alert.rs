@@ -102,7 +102,7 @@ fn growth(lag: Lag, behind: Behind) -> Option<f64> {
 
 fn evidence(lag: Lag, limit: f64) -> Vec<Reading> {
     vec![
-        Reading::new("tidegate.replication_lag", lag.bytes(), "By").with_limit(limit),
+        Reading::new(crate::kinds::REPLICATION_LAG, lag.bytes(), "By").with_limit(limit),
         Reading::new("tidegate.replication_lag.leader_written", lag.leader_written as f64, "By"),
         Reading::new("tidegate.replication_lag.written", lag.written as f64, "By"),
     ]

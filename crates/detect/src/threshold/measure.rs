@@ -104,6 +104,10 @@ impl Measure {
         self
     }
 
+    pub(super) fn name(&self) -> &str {
+        &self.name
+    }
+
     /// Returns the names, to validate them.
     pub(super) fn names(&self) -> impl Iterator<Item = &Name> {
         std::iter::once(&self.name).chain(self.ratio.iter().flat_map(|ratio| [&ratio.numerator, &ratio.denominator]))

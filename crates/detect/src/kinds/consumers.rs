@@ -1,0 +1,198 @@
+//! The latest state of projections and persistent subscriptions, for display.
+
+use std::collections::BTreeMap;
+
+use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_event::{Name, Resource, Sample};
+
+use crate::list;
+
+/// The limit for the memory: about 15 MB.
+const MAX_CONSUMERS: usize = 50_000;
+/// How long a consumer without new data is listed.
+const KEEP: TimeDelta = TimeDelta::hours(1);
+
+/// The cluster, the stream of a subscription, and the name.
+type Key = (Option<Name>, Option<Name>, Name);
+
+/// The projections and persistent subscriptions of all clusters, at most 50,000.
+#[derive(Debug, Default)]
+pub struct Consumers {
+    all: BTreeMap<Key, ConsumerStatus>,
+}
+
+/// The last reported state of a projection or a persistent subscription.
+#[derive(Debug, Clone, Default, PartialEq)]
+#[non_exhaustive]
+pub struct ConsumerStatus {
+    /// The name of the projection, or the group of the subscription.
+    pub name: Name,
+    /// The stream of a subscription; `None` for a projection.
+    pub stream: Option<Name>,
+    /// The node that reported it last: the leader at that time.
+    pub node: Option<Name>,
+    /// When the last data arrived.
+    pub at: DateTime<Utc>,
+    /// The status of a projection, such as `Running`.
+    pub state: Option<Name>,
+    /// The share of the log that a projection has read, from 0 to 1.
+    pub progress: Option<f64>,
+    /// The number of clients of a subscription.
+    pub connections: Option<f64>,
+    /// The number of parked messages of a subscription.
+    pub parked: Option<f64>,
+    /// The time of the last list that had it.
+    listed_at: Option<DateTime<Utc>>,
+}
+
+impl ConsumerStatus {
+    /// Returns the part of the resource of its issues.
+    pub fn part(&self) -> String {
+        match &self.stream {
+            Some(stream) => format!("subscription {} on {stream}", self.name),
+            None => format!("projection {}", self.name),
+        }
+    }
+}
+
+impl Consumers {
+    /// Returns whether a metric may describe a consumer.
+    #[inline]
+    pub fn has_metric(name: &str) -> bool {
+        name.starts_with("kurrentdb.projection_") || name.starts_with("kurrentdb.persistent_sub_")
+    }
+
+    /// Records a sample. Ignores those of other metrics.
+    pub fn observe(&mut self, sample: &Sample) {
+        let set: fn(&mut ConsumerStatus, &Sample) = match &*sample.name {
+            "kurrentdb.projection_status" => |consumer, sample| {
+                let state = sample.labels.value("status");
+                if sample.value() > 0.0 {
+                    consumer.state = state.cloned();
+                } else if consumer.state.as_ref() == state {
+                    consumer.state = None;
+                }
+            },
+            // The server reports a negative value or 0 if it has not computed the progress.
+            "kurrentdb.projection_progress" => |consumer, sample| {
+                consumer.progress = Some(sample.value()).filter(|share| *share > 0.0);
+            },
+            "kurrentdb.persistent_sub_connections" => |consumer, sample| consumer.connections = Some(sample.value()),
+            "kurrentdb.persistent_sub_parked_messages" => |consumer, sample| consumer.parked = Some(sample.value()),
+            _ => return self.observe_list(sample),
+        };
+        let Some(key) = key(sample) else { return };
+        if self.all.len() >= MAX_CONSUMERS && !self.all.contains_key(&key) {
+            return;
+        }
+        let consumer = self.all.entry(key).or_insert_with_key(|(_, stream, name)| ConsumerStatus {
+            name: name.clone(),
+            stream: stream.clone(),
+            ..ConsumerStatus::default()
+        });
+        if sample.at >= consumer.at {
+            consumer.at = sample.at;
+            consumer.node.clone_from(&sample.resource.node);
+            set(consumer, sample);
+        }
+    }
+
+    /// Removes the consumers that are missing in the leader's list.
+    fn observe_list(&mut self, sample: &Sample) {
+        let is_of_subscriptions = list::SUBSCRIPTIONS.has(sample);
+        if !is_of_subscriptions && !list::PROJECTIONS.has(sample) {
+            return;
+        }
+        if let Some(key) = key(sample) {
+            if let Some(consumer) = self.all.get_mut(&key) {
+                consumer.listed_at = Some(sample.at);
+            }
+            return;
+        }
+        let is_deleted = |consumer: &ConsumerStatus| {
+            consumer.stream.is_some() == is_of_subscriptions
+                && consumer.listed_at != Some(sample.at)
+                && consumer.at < sample.at
+        };
+        let deleted = self.range(sample.resource.cluster.as_ref()).filter(|(_, consumer)| is_deleted(consumer));
+        for key in deleted.map(|(key, _)| key.clone()).collect::<Vec<_>>() {
+            self.all.remove(&key);
+        }
+    }
+
+    /// Returns the projections of a cluster by name, then its subscriptions by stream.
+    pub fn of_cluster(&self, cluster: Option<&Name>) -> Vec<ConsumerStatus> {
+        self.range(cluster).map(|(_, consumer)| consumer.clone()).collect()
+    }
+
+    /// Forgets the consumers without new data in the hour before `now`.
+    pub fn expire(&mut self, now: DateTime<Utc>) {
+        self.all.retain(|_, consumer| now - consumer.at <= KEEP);
+    }
+
+    /// Forgets the consumers of a retired cluster.
+    pub fn retire(&mut self, resource: &Resource) {
+        self.all.retain(|(cluster, ..), _| !resource.covers(&Resource { cluster: cluster.clone(), ..Resource::new() }));
+    }
+
+    fn range(&self, cluster: Option<&Name>) -> impl Iterator<Item = (&Key, &ConsumerStatus)> {
+        let first = (cluster.cloned(), None, Name::default());
+        self.all.range(first..).take_while(move |((other, ..), _)| other.as_ref() == cluster)
+    }
+}
+
+fn key(sample: &Sample) -> Option<Key> {
+    let cluster = sample.resource.cluster.clone();
+    let label = |name| sample.labels.value(name).cloned();
+    match label("projection") {
+        Some(name) => Some((cluster, None, name)),
+        None => Some((cluster, Some(label("event_stream_id")?), label("group_name")?)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scope::fill;
+    use crate::test_util::{at, cluster, node};
+
+    const GROUP: [(&str, &str); 2] = [("event_stream_id", "orders"), ("group_name", "billing")];
+
+    fn sample(name: &str, labels: &[(&str, &str)], value: f64, second: i64) -> Sample {
+        let sample = Sample::new(format!("kurrentdb.{name}"), node("a"), value, "1", at(second)).expect("finite");
+        sample.with_labels(labels.iter().copied().collect())
+    }
+
+    fn parts(consumers: &Consumers) -> Vec<String> {
+        consumers.of_cluster(cluster().cluster.as_ref()).iter().map(ConsumerStatus::part).collect()
+    }
+
+    #[test]
+    fn projection_has_the_status_whose_value_is_one() {
+        let mut consumers = Consumers::default();
+        for (second, current) in [(0, "Running"), (15, "Faulted"), (30, "Running")] {
+            for status in ["Running", "Faulted", "Stopped"] {
+                let labels = [("projection", "totals"), ("status", status)];
+                consumers.observe(&sample("projection_status", &labels, f64::from(status == current), second));
+            }
+            assert_eq!(consumers.of_cluster(cluster().cluster.as_ref())[0].state.as_deref(), Some(current));
+        }
+        assert_eq!(consumers.of_cluster(None), []);
+    }
+
+    #[test]
+    fn deleted_and_silent_consumers_are_removed() {
+        let mut consumers = Consumers::default();
+        let kept = sample("projection_progress", &[("projection", "kept")], 1.0, 0);
+        let subscription = sample("persistent_sub_connections", &GROUP, 1.0, 0);
+        consumers.observe(&kept);
+        consumers.observe(&subscription);
+        consumers.observe(&sample("projection_progress", &[("projection", "deleted")], 1.0, 0));
+        consumers.observe(&sample("projection_listed", &[("projection", "kept")], 1.0, 15));
+        consumers.observe(&sample("projection_count", &[], 1.0, 15));
+        let of_issues = [fill(list::PROJECTION, &kept), fill(list::SUBSCRIPTION, &subscription)];
+        assert_eq!(parts(&consumers), of_issues.map(Option::unwrap_or_default));
+        consumers.expire(at(3_601));
+        assert_eq!(parts(&consumers), [""; 0]);
+    }
+}

@@ -1,0 +1,63 @@
+//! The latest gossip of a node.
+
+use std::collections::BTreeMap;
+
+use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_detect::kinds::REPLICATION_LAG;
+use tidegate_event::{ClusterViews, Member, MemberRole, Name, NodeView, Sample};
+
+const MAX_MEMBERS: usize = 32;
+/// How long the report of a lost peer is kept: two rounds. Behind a broken link, a node lists the other one as alive for
+/// seconds at a time, because a third node passes on its gossip.
+const KEEP_LOST: TimeDelta = TimeDelta::seconds(65);
+
+#[derive(Debug, Default)]
+pub(super) struct Gossip {
+    /// The time of the last round.
+    pub(super) at: DateTime<Utc>,
+    /// The node's own entry in its last response.
+    pub(super) member: Option<Member>,
+    pub(super) view: Vec<Member>,
+    /// The first failed round since the last response, and the last error.
+    pub(super) failure: Option<(DateTime<Utc>, String)>,
+    /// When the node last listed each peer as dead although both responded.
+    pub(super) lost: BTreeMap<Name, DateTime<Utc>>,
+}
+
+impl Gossip {
+    pub(super) fn add(&mut self, polled: &NodeView, round: &ClusterViews) {
+        self.at = round.at;
+        self.lost.retain(|_, at| (round.at - *at).abs() <= KEEP_LOST);
+        let view = match &polled.view {
+            Ok(view) => view,
+            Err(error) => {
+                let since = self.failure.as_ref().map_or(round.at, |(since, _)| *since);
+                self.failure = Some((since, error.message.clone()));
+                self.view.clear();
+                return;
+            }
+        };
+        self.failure = None;
+        self.member = view.own_member().cloned();
+        self.view = view.members.iter().take(MAX_MEMBERS).cloned().collect();
+        for dead in self.view.iter().filter(|member| !member.alive) {
+            if let Some((peer, _)) = own_entries(round).find(|(_, own)| own.node == dead.node) {
+                self.lost.insert(peer.clone(), round.at);
+            }
+        }
+    }
+}
+
+/// Returns the replication lag of each node that has responded; none unless there is exactly one leader.
+pub(super) fn lags(round: &ClusterViews) -> impl Iterator<Item = Sample> {
+    let mut leaders = own_entries(round).filter(|(_, own)| own.role == MemberRole::Leader);
+    let end = leaders.next().filter(|_| leaders.next().is_none()).and_then(|(_, leader)| leader.written);
+    own_entries(round).filter_map(move |(node, own)| {
+        let bytes = end?.saturating_sub(own.written?) as f64;
+        Sample::new(REPLICATION_LAG, round.resource.clone().with_node(node.clone()), bytes, "By", round.at).ok()
+    })
+}
+
+fn own_entries(round: &ClusterViews) -> impl Iterator<Item = (&Name, &Member)> {
+    round.nodes.iter().filter_map(|polled| Some((&polled.node, polled.view.as_ref().ok()?.own_member()?)))
+}
