@@ -54,6 +54,12 @@ fn routes() -> Vec<(&'static str, MethodRouter<Arc<Monitor>>)> {
             get(async |State(monitor): Shared, uri: Uri| respond(clusters::list(&monitor, Paging::parse(&uri)?).await)),
         ),
         (
+            "/api/v1/clusters/{cluster}",
+            get(async |State(monitor): Shared, Id(name): Id| {
+                respond(clusters::find(&monitor, Some(name.into())).await)
+            }),
+        ),
+        (
             "/api/v1/clusters/{cluster}/timeline",
             get(async |State(monitor): Shared, Id(cluster): Id, uri: Uri| {
                 respond(timeline::list(&monitor, &cluster, Paging::parse(&uri)?).await)

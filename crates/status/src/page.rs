@@ -16,7 +16,7 @@ use tidegate_event::{EpisodeId, Name};
 use tidegate_router::Mute;
 
 use crate::api::paging::{Page, Paging};
-use crate::api::{self, clusters, dead_letters, integrations, issues, notifications, sources};
+use crate::api::{self, dead_letters, integrations, issues, notifications};
 use crate::monitor::Monitor;
 use crate::response::{Id, Refusal};
 use chart::Chart;
@@ -25,6 +25,7 @@ use mutes::Muted;
 
 mod acknowledgements;
 mod chart;
+mod clusters;
 mod history;
 mod layout;
 mod list;
@@ -54,15 +55,6 @@ struct IssuePage {
     groups: Vec<history::Group>,
     logs: Option<logs::Logs>,
     chart: Option<Chart>,
-    mutes: Vec<Mute>,
-}
-
-#[derive(Template)]
-#[template(path = "clusters.html")]
-struct ClustersPage {
-    layout: Layout,
-    clusters: Page<clusters::Cluster>,
-    sources: Vec<sources::Source>,
     mutes: Vec<Mute>,
 }
 
@@ -100,6 +92,7 @@ pub(crate) fn service<S: Clone + Send + Sync + 'static>(monitor: Arc<Monitor>) -
     let style = concat!(
         include_str!("../assets/style.css"),
         include_str!("../assets/issues.css"),
+        include_str!("../assets/cluster.css"),
         include_str!("../assets/timeline.css")
     );
     let script = include_str!("../assets/script.js");
@@ -109,7 +102,9 @@ pub(crate) fn service<S: Clone + Send + Sync + 'static>(monitor: Arc<Monitor>) -
         .route("/selection/mute", get(selection::mute_form).post(selection::mute))
         .route("/issues/{episode}", get(issue))
         .route("/issues/{episode}/ack", post(acknowledgements::submit).get(acknowledgements::show_issue))
-        .route("/clusters", get(clusters))
+        .route("/clusters", get(clusters::list))
+        .route("/clusters/{name}", get(clusters::cluster))
+        .route("/machines", get(clusters::machines))
         .route("/clusters/{name}/timeline", get(timeline::show))
         .route("/integrations", get(integrations))
         .route("/integrations/{name}/test", post(test).get(async || see("/integrations")))
@@ -201,13 +196,6 @@ async fn issue(State(monitor): Shared, Id(episode): Id) -> Html {
         chart,
         mutes,
     }))
-}
-
-async fn clusters(State(monitor): Shared, uri: Uri) -> Html {
-    let clusters = clusters::list(&monitor, Paging::parse(&uri)?.with_limit(ITEMS)).await?;
-    let sources = sources::list(&monitor, Paging::all()).await?.items;
-    let mutes = issues::active_mutes(&monitor).await?;
-    Ok(html(&ClustersPage { layout: Layout::new(&monitor, "Clusters"), clusters, sources, mutes }))
 }
 
 async fn integrations(State(monitor): Shared, uri: Uri) -> Html {

@@ -1,13 +1,19 @@
 use std::collections::BTreeMap;
 
-use chrono::{DateTime, Utc};
+use axum::http::StatusCode;
 use serde::Serialize;
-use tidegate_event::{Detail, Name, Resource, Sample, Severity, time};
-use tidegate_router::{NodeStatus, Snapshot};
+use tidegate_event::{IssueEvent, Name, Origin, Resource, Severity};
+use tidegate_router::Snapshot;
 
 use super::paging::{Page, Paging};
+use crate::intake::quoted;
 use crate::monitor::Monitor;
 use crate::response::Refusal;
+pub(crate) use consumers::Consumer;
+pub(crate) use nodes::{Health, Latest, Node};
+
+mod consumers;
+mod nodes;
 
 /// A cluster with its nodes.
 #[derive(Debug, Serialize)]
@@ -15,87 +21,118 @@ pub(crate) struct Cluster {
     /// `None` for machines without a cluster.
     pub(crate) name: Option<Name>,
     pub(crate) open_issues: usize,
+    /// The highest severity of its open issues.
+    pub(crate) severity: Option<Severity>,
+    /// The nodes that currently lead. More than one is a fault.
+    pub(crate) leaders: Vec<Name>,
     pub(crate) nodes: Vec<Node>,
 }
 
-/// A node with its latest readings.
+/// A cluster with its projections and persistent subscriptions.
 #[derive(Debug, Serialize)]
-pub(crate) struct Node {
-    pub(crate) name: Option<Name>,
-    pub(crate) open_issues: usize,
-    /// The highest severity of its open issues.
-    pub(crate) severity: Option<Severity>,
-    /// The state in the cluster, such as `Leader`.
-    pub(crate) state: Option<Name>,
-    pub(crate) version: Option<Name>,
-    /// The other members, as its gossip lists them.
-    pub(crate) sees: Vec<Peer>,
-    /// The error of the last request for gossip.
-    pub(crate) error: Option<String>,
-    /// The time of the last data.
-    #[serde(with = "time")]
-    pub(crate) at: DateTime<Utc>,
-    pub(crate) readings: Vec<Sample>,
+pub(crate) struct Details {
+    #[serde(flatten)]
+    pub(crate) cluster: Cluster,
+    pub(crate) projections: Vec<Consumer>,
+    pub(crate) subscriptions: Vec<Consumer>,
+    /// The open issues, the highest severity first.
+    #[serde(skip)]
+    pub(crate) issues: Vec<IssueEvent>,
 }
 
-/// A member in the gossip of another node.
-#[derive(Debug, Serialize)]
-pub(crate) struct Peer {
-    pub(crate) name: Name,
-    pub(crate) state: Name,
-    pub(crate) alive: bool,
+/// The nodes with readings and the open issues of a cluster.
+#[derive(Default)]
+struct Parts<'a> {
+    nodes: Vec<Resource>,
+    issues: Vec<&'a IssueEvent>,
 }
-
-/// The number of open issues, and the highest severity.
-type Open = (usize, Option<Severity>);
 
 /// Returns the monitored clusters, by name.
 pub(crate) async fn list(monitor: &Monitor, paging: Paging) -> Result<Page<Cluster>, Refusal> {
     let snapshot = monitor.snapshot().await?;
-    let readings = monitor.handle.readings();
-    let mut clusters: BTreeMap<Option<Name>, Vec<Resource>> = BTreeMap::new();
-    for node in readings.nodes(monitor.now()) {
-        clusters.entry(node.cluster.clone()).or_default().push(node);
-    }
-    let open = open_issues(&snapshot);
-    let page = paging.select(clusters, |(name, _)| name.as_deref().unwrap_or_default().to_owned());
-    Ok(page.map(|(name, nodes)| {
-        let nodes = nodes.iter().filter_map(|node| readings.node(node)).map(|node| Node::new(node, &open));
-        let nodes = nodes.collect();
-        let issues = open.iter().filter(|(resource, _)| resource.cluster == name).map(|(_, (count, _))| count);
-        Cluster { open_issues: issues.sum(), nodes, name }
-    }))
+    let page = paging.select(all(monitor, &snapshot), |(name, _)| name.as_deref().unwrap_or_default().to_owned());
+    Ok(page.map(|(name, parts)| parts.cluster(monitor, name)))
 }
 
-/// Counts the open issues of each node, and of each cluster as a whole.
-fn open_issues(snapshot: &Snapshot) -> BTreeMap<Resource, Open> {
-    let mut open: BTreeMap<Resource, Open> = BTreeMap::new();
-    for issue in &snapshot.issues {
-        let node = Resource { part: None, ..issue.key.resource().clone() };
-        let (count, severity) = open.entry(node).or_default();
-        (*count, *severity) = (*count + 1, Some(issue.severity).max(*severity));
-    }
-    open
+/// Returns the clusters whose name contains `text` in any letter case, the highest severity first.
+pub(crate) async fn search(monitor: &Monitor, text: &str, paging: Paging) -> Result<Page<Cluster>, Refusal> {
+    let snapshot = monitor.snapshot().await?;
+    let text = text.trim().to_lowercase();
+    let mut clusters = all(monitor, &snapshot);
+    clusters.retain(|name, _| name.as_deref().unwrap_or_default().to_lowercase().contains(&text));
+    let page = paging.select(clusters, |(name, parts)| {
+        format!("{}{}", rank(highest(&parts.issues)), name.as_deref().unwrap_or_default())
+    });
+    Ok(page.map(|(name, parts)| parts.cluster(monitor, name)))
 }
 
-impl Node {
-    fn new(status: NodeStatus, open: &BTreeMap<Resource, Open>) -> Self {
-        let NodeStatus { resource, at, member, view, error, samples, .. } = status;
-        let (open_issues, severity) = open.get(&resource).copied().unwrap_or_default();
-        let others = view.into_iter().filter(|other| Some(other) != member.as_ref());
-        let mut sees: Vec<Peer> =
-            others.map(|other| Peer { name: other.node, state: other.state, alive: other.alive }).collect();
-        sees.sort_by(|a, b| a.name.cmp(&b.name));
-        Self {
-            sees,
-            open_issues,
-            severity,
-            state: member.as_ref().map(|member| member.state.clone()),
-            version: member.as_ref().and_then(|member| member.detail(Detail::VERSION)).cloned(),
-            name: resource.node,
-            error,
-            at,
-            readings: samples,
+/// Returns a cluster, or for `None` the machines without one.
+pub(crate) async fn find(monitor: &Monitor, name: Option<Name>) -> Result<Details, Refusal> {
+    let snapshot = monitor.snapshot().await?;
+    let mut parts = all(monitor, &snapshot).remove(&name).ok_or_else(|| unknown(name.as_deref()))?;
+    parts.issues.sort_by_key(|issue| (rank(Some(issue.severity)), issue.opened_at));
+    let cluster = parts.cluster(monitor, name);
+    let consumers = consumers::list(monitor, &cluster, &parts.issues);
+    let (subscriptions, projections) = consumers.into_iter().partition(|consumer| consumer.stream.is_some());
+    let issues = parts.issues.into_iter().take(MAX_ISSUES).cloned().collect();
+    Ok(Details { cluster, projections, subscriptions, issues })
+}
+
+/// The number of issues in [`Details`].
+const MAX_ISSUES: usize = 5;
+
+/// Returns a digit that sorts the highest severity first.
+pub(crate) fn rank(severity: Option<Severity>) -> u8 {
+    match severity {
+        Some(Severity::Critical) => 0,
+        Some(Severity::Error) => 1,
+        Some(Severity::Warning) => 2,
+        Some(_) => 3,
+        None => 4,
+    }
+}
+
+fn all<'a>(monitor: &Monitor, snapshot: &'a Snapshot) -> BTreeMap<Option<Name>, Parts<'a>> {
+    let mut clusters: BTreeMap<Option<Name>, Parts<'_>> = BTreeMap::new();
+    for node in monitor.handle.readings().nodes(monitor.now()) {
+        clusters.entry(node.cluster.clone()).or_default().nodes.push(node);
+    }
+    // A cluster that has been down since the start has issues, but may have no readings.
+    for issue in snapshot.issues.iter().filter(|issue| issue.key.origin() == Origin::Own) {
+        let resource = issue.key.resource();
+        if resource.cluster.is_some() || resource.node.is_some() {
+            clusters.entry(resource.cluster.clone()).or_default();
         }
+    }
+    for issue in snapshot.issues.iter().filter(|issue| issue.key.origin() != Origin::Group) {
+        let resource = issue.key.resource();
+        let is_on_machine = resource.cluster.is_some() || resource.node.is_some();
+        if let Some(parts) = clusters.get_mut(&resource.cluster).filter(|_| is_on_machine) {
+            parts.issues.push(issue);
+        }
+    }
+    clusters
+}
+
+fn highest(issues: &[&IssueEvent]) -> Option<Severity> {
+    issues.iter().map(|issue| issue.severity).max()
+}
+
+fn unknown(name: Option<&str>) -> Refusal {
+    let reason = match name {
+        Some(name) => {
+            format!("there are no readings of a cluster {}; the list of clusters has the valid names", quoted(name))
+        }
+        None => "there are no readings of machines without a cluster".to_owned(),
+    };
+    Refusal::new(StatusCode::NOT_FOUND, reason)
+}
+
+impl Parts<'_> {
+    fn cluster(&self, monitor: &Monitor, name: Option<Name>) -> Cluster {
+        let statuses: Vec<_> = self.nodes.iter().filter_map(|node| monitor.handle.readings().node(node)).collect();
+        let nodes = nodes::list(&statuses, &self.issues, monitor.now());
+        let leaders = nodes.iter().filter(|node| node.is_leader).filter_map(|node| node.name.clone()).collect();
+        Cluster { name, open_issues: self.issues.len(), severity: highest(&self.issues), leaders, nodes }
     }
 }

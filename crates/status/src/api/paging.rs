@@ -62,6 +62,11 @@ impl Paging {
         Ok(paging)
     }
 
+    /// Reads the parameters of the list of clusters. `name` is a part of the name of a cluster.
+    pub(crate) fn parse_with_name(uri: &Uri) -> Result<Self, Refusal> {
+        Self::parse_known(uri, &["limit", "after", "name"])
+    }
+
     /// Returns parameters for a short list without pages.
     pub(crate) fn all() -> Self {
         Self { limit: usize::MAX, after: None, cluster: None, filter: IssueFilter::default() }

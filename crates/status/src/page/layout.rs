@@ -1,4 +1,4 @@
-use chrono::{DateTime, TimeDelta, Utc};
+use chrono::{DateTime, Utc};
 use tidegate_event::{Reading, Sample, figure};
 
 use super::visit;
@@ -41,11 +41,6 @@ impl Layout {
         figure::span(self.now - at)
     }
 
-    /// Returns whether a node has sent nothing for several requests.
-    pub(super) fn is_old(&self, at: &DateTime<Utc>) -> bool {
-        self.now - at > TimeDelta::minutes(2)
-    }
-
     /// Formats a time: `03:02:05 UTC`, with the date if it was not today.
     pub(super) fn time(&self, at: &DateTime<Utc>) -> String {
         let format = if at.date_naive() == self.now.date_naive() { "%H:%M:%S UTC" } else { "%Y-%m-%d %H:%M UTC" };
@@ -61,6 +56,7 @@ pub(super) fn value(sample: &Sample) -> String {
 /// Returns the short name of a metric with readings.
 pub(super) fn label(sample: &Sample) -> String {
     let name = match &*sample.name {
+        "tidegate.replication_lag" => "replication lag",
         "tidegate.core_load" => "load per core",
         "tidegate.memory_usage" => "memory",
         "tidegate.disk_usage" => "disk",
@@ -72,6 +68,6 @@ pub(super) fn label(sample: &Sample) -> String {
 }
 
 /// Rounds to three digits after the point, which are enough for a glance.
-fn rounded(value: f64) -> f64 {
+pub(super) fn rounded(value: f64) -> f64 {
     (value * 1_000.0).round() / 1_000.0
 }

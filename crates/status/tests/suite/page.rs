@@ -3,6 +3,7 @@
 mod access;
 mod acknowledgements;
 mod changes;
+mod clusters;
 mod description;
 mod disconnected;
 mod html;

@@ -1,0 +1,64 @@
+//! The projections and persistent subscriptions of a cluster.
+
+use std::collections::BTreeMap;
+
+use chrono::{DateTime, Utc};
+use serde::Serialize;
+use tidegate_event::{EpisodeId, IssueEvent, Name, Severity, time};
+use tidegate_router::ConsumerStatus;
+
+use super::{Cluster, nodes, rank};
+use crate::monitor::Monitor;
+
+/// The last reported state of a projection or a persistent subscription.
+#[derive(Debug, Serialize)]
+pub(crate) struct Consumer {
+    pub(crate) name: Name,
+    /// `None` for a projection.
+    pub(crate) stream: Option<Name>,
+    pub(crate) state: Option<Name>,
+    pub(crate) progress: Option<f64>,
+    pub(crate) connections: Option<f64>,
+    pub(crate) parked: Option<f64>,
+    #[serde(with = "time")]
+    pub(crate) at: DateTime<Utc>,
+    pub(crate) current: bool,
+    /// Its open issues, the highest severity first.
+    pub(crate) issues: Vec<OpenIssue>,
+}
+
+#[derive(Debug, Serialize)]
+pub(crate) struct OpenIssue {
+    pub(crate) episode: EpisodeId,
+    pub(crate) kind: Name,
+    pub(crate) severity: Severity,
+}
+
+/// Returns the consumers, those with an issue first. `issues` are sorted by severity.
+pub(super) fn list(monitor: &Monitor, cluster: &Cluster, issues: &[&IssueEvent]) -> Vec<Consumer> {
+    let mut open: BTreeMap<&str, Vec<OpenIssue>> = BTreeMap::new();
+    for issue in issues {
+        let Some(part) = issue.key.resource().part.as_deref() else { continue };
+        let kind = issue.key.kind().clone();
+        open.entry(part).or_default().push(OpenIssue { episode: issue.episode, kind, severity: issue.severity });
+    }
+    let now = monitor.now();
+    let consumer = |status: ConsumerStatus| {
+        let reporter = cluster.nodes.iter().find(|node| node.name == status.node);
+        Consumer {
+            issues: open.remove(&*status.part()).unwrap_or_default(),
+            current: nodes::is_current(status.at, reporter.and_then(|node| node.failing_since), now),
+            name: status.name,
+            stream: status.stream,
+            state: status.state,
+            progress: status.progress,
+            connections: status.connections,
+            parked: status.parked,
+            at: status.at,
+        }
+    };
+    let statuses = monitor.handle.readings().consumers(cluster.name.as_ref());
+    let mut consumers: Vec<Consumer> = statuses.into_iter().map(consumer).collect();
+    consumers.sort_by_key(|consumer| rank(consumer.issues.first().map(|issue| issue.severity)));
+    consumers
+}

@@ -1,0 +1,187 @@
+//! The list of clusters, and the page of each.
+
+use askama::Template;
+use axum::extract::State;
+use axum::http::Uri;
+use tidegate_event::{IssueEvent, Name, Reading, figure};
+use tidegate_router::Mute;
+
+use super::{Html, ITEMS, Layout, Muted, Shared, html, layout, mutes};
+use crate::api::clusters::{self, Cluster, Consumer, Health, Latest, Node, rank};
+use crate::api::paging::{Page, Paging};
+use crate::api::{issues, sources};
+use crate::monitor::Monitor;
+use crate::response::Id;
+use drawing::Drawing;
+use trend::Trend;
+
+mod drawing;
+mod trend;
+
+/// The most nodes in a row of the list.
+const ROW_NODES: usize = 9;
+/// The most projections, and the most subscriptions, on the page of a cluster.
+const CONSUMERS: usize = 200;
+/// The metrics in the list, with the titles of their columns.
+const COLUMNS: [(&str, &str); 4] = [
+    ("tidegate.replication_lag", "Lag"),
+    ("tidegate.core_load", "Load"),
+    ("tidegate.memory_usage", "Memory"),
+    ("tidegate.disk_usage", "Disk"),
+];
+
+#[derive(Template)]
+#[template(path = "clusters.html")]
+struct ListPage {
+    layout: Layout,
+    /// The text of the search box.
+    search: String,
+    clusters: Page<Cluster>,
+    /// Those that do not work come first.
+    sources: Page<sources::Source>,
+    mutes: Vec<Mute>,
+}
+
+#[derive(Template)]
+#[template(path = "cluster.html")]
+struct ClusterPage<'a> {
+    layout: Layout,
+    issues: &'a [IssueEvent],
+    /// The tables of projections and subscriptions, with their titles.
+    tables: [(&'static str, &'a [Consumer]); 2],
+    cluster: &'a Cluster,
+    drawing: Option<Drawing<'a>>,
+    nodes: Page<(&'a Node, Vec<Trend>)>,
+    mutes: Vec<Mute>,
+}
+
+/// A short text, and the class that gives it its colour.
+struct Mark {
+    text: String,
+    class: &'static str,
+}
+
+pub(super) async fn list(State(monitor): Shared, uri: Uri) -> Html {
+    let paging = Paging::parse_with_name(&uri)?;
+    let search = paging.cluster.clone().unwrap_or_default();
+    let clusters = clusters::search(&monitor, &search, paging.with_limit(ITEMS)).await?;
+    let mut sources = sources::list(&monitor, Paging::all()).await?;
+    sources.items.sort_by_key(|source| (source.state != "unavailable", source.state == "working"));
+    sources.items.truncate(ITEMS);
+    let mutes = issues::active_mutes(&monitor).await?;
+    Ok(html(&ListPage { layout: Layout::new(&monitor, "Clusters"), search, clusters, sources, mutes }))
+}
+
+pub(super) async fn cluster(State(monitor): Shared, Id(name): Id, uri: Uri) -> Html {
+    show(&monitor, Some(name.into()), &uri).await
+}
+
+/// Shows the machines without a cluster.
+pub(super) async fn machines(State(monitor): Shared, uri: Uri) -> Html {
+    show(&monitor, None, &uri).await
+}
+
+async fn show(monitor: &Monitor, name: Option<Name>, uri: &Uri) -> Html {
+    let paging = Paging::parse(uri)?.with_limit(ITEMS);
+    let details = clusters::find(monitor, name).await?;
+    let cluster = &details.cluster;
+    // The nodes keep the order of the drawing, unless a failing one could be on a later page.
+    let is_paged = cluster.nodes.len() > ITEMS;
+    let nodes = paging.select(&cluster.nodes, |node| {
+        let urgency = if is_paged { urgency(node) } else { 0 };
+        format!("{urgency}{}{}", u8::from(node.read_only), name_of(node))
+    });
+    let nodes = nodes.map(|node| (node, Trend::all(monitor.handle.readings(), node, monitor.now())));
+    let mutes = issues::active_mutes(monitor).await?;
+    let layout = Layout::new(monitor, "Clusters");
+    let tables = [("Projections", &*details.projections), ("Subscriptions", &*details.subscriptions)];
+    let drawing = Drawing::new(cluster);
+    Ok(html(&ClusterPage { layout, issues: &details.issues, tables, cluster, drawing, nodes, mutes }))
+}
+
+/// Returns a digit that sorts failing nodes first, then those with issues.
+fn urgency(node: &Node) -> u8 {
+    if matches!(node.health, Health::Up | Health::NotPolled) { 1 + rank(node.severity) } else { 0 }
+}
+
+fn name_of(node: &Node) -> &str {
+    node.name.as_deref().unwrap_or("all nodes")
+}
+
+/// Returns the nodes for a row of the list. If there are too many, the failing ones come first.
+fn row_nodes(cluster: &Cluster) -> Vec<&Node> {
+    let mut nodes: Vec<&Node> = cluster.nodes.iter().collect();
+    if nodes.len() > ROW_NODES {
+        nodes.sort_by_key(|node| urgency(node));
+        nodes.truncate(ROW_NODES);
+    }
+    nodes
+}
+
+/// Returns the mutes of a cluster and of its nodes.
+fn row_mutes<'a>(mutes: &'a [Mute], cluster: &Cluster) -> Muted<'a> {
+    let name = cluster.name.as_ref();
+    let mut row = Muted::of_cluster(mutes, name);
+    for node in row_nodes(cluster).into_iter().filter(|node| node.name.is_some()) {
+        row.mutes.extend(Muted::of_node(mutes, name, node.name.as_ref()).mutes);
+    }
+    row
+}
+
+/// Returns the highest current value of a metric in a cluster.
+fn highest(cluster: &Cluster, metric: &str) -> Option<String> {
+    let readings = cluster.nodes.iter().flat_map(|node| &node.readings);
+    let current = readings.filter(|Latest { sample, current }| *current && *sample.name == *metric);
+    let highest = current.map(|latest| &latest.sample).max_by(|a, b| a.value().total_cmp(&b.value()));
+    highest.map(layout::value)
+}
+
+/// Returns the progress of a projection: `99.5 %`.
+fn progress(consumer: &Consumer) -> Option<String> {
+    // Rounds down, so that only a projection at the end of the log has 100 %.
+    let share = (consumer.progress? * 1_000.0).floor() / 1_000.0;
+    Some(figure::reading(&Reading::new("ratio", share, "1")))
+}
+
+impl Mark {
+    fn new(text: impl Into<String>, class: &'static str) -> Self {
+        Self { text: text.into(), class }
+    }
+
+    /// Returns the state of a node in a word or two.
+    fn of_node(node: &Node) -> Self {
+        let state = node.state.as_deref().unwrap_or("Up");
+        match node.health {
+            Health::Dead => Self::new("Dead", "down"),
+            Health::Unreachable => Self::new("Unreachable", "down"),
+            Health::NoData => Self::new("No data", "unsure"),
+            _ if node.is_leader => Self::new(state, "leader"),
+            _ if matches!(state, "Up" | "Follower" | "ReadOnlyReplica") => Self::new(state, "fine"),
+            _ => Self::new(state, "unsure"),
+        }
+    }
+
+    /// Returns who leads a cluster; `None` without gossip.
+    fn of_leaders(cluster: &Cluster) -> Option<Self> {
+        let has_gossip = cluster.nodes.iter().any(|node| node.gossip_at.is_some());
+        let mark = match &*cluster.leaders {
+            [] if has_gossip => Self::new("No leader found", "down"),
+            [] => Self::new("Leader unknown: no current gossip", "down"),
+            [leader] => Self::new(format!("Leader {leader}"), "fine"),
+            all => Self::new(format!("{} leaders: {}", all.len(), all.join(", ")), "down"),
+        };
+        cluster.nodes.iter().any(|node| node.is_member).then_some(mark)
+    }
+
+    /// Returns the last reported state of a projection or a subscription.
+    fn of_consumer(consumer: &Consumer) -> Self {
+        let mark = match (consumer.state.as_deref(), consumer.connections) {
+            (Some("Faulted"), _) => Self::new("Faulted", "down"),
+            (Some(state), _) => Self::new(state, "plain"),
+            (None, Some(0.0)) => Self::new("No client", "plain"),
+            (None, Some(_)) => Self::new("Connected", "plain"),
+            (None, None) => Self::new("Unknown", "plain"),
+        };
+        if consumer.current { mark } else { Self::new(format!("No data, last: {}", mark.text), "unsure") }
+    }
+}
