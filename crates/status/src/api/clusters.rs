@@ -15,6 +15,9 @@ pub(crate) use nodes::{Health, Latest, Node};
 mod consumers;
 mod nodes;
 
+/// The most issues in [`Details`].
+const MAX_ISSUES: usize = 5;
+
 /// A cluster with its nodes.
 #[derive(Debug, Serialize)]
 pub(crate) struct Cluster {
@@ -35,7 +38,7 @@ pub(crate) struct Details {
     pub(crate) cluster: Cluster,
     pub(crate) projections: Vec<Consumer>,
     pub(crate) subscriptions: Vec<Consumer>,
-    /// The open issues, the highest severity first.
+    /// The first open issues, the highest severity first.
     #[serde(skip)]
     pub(crate) issues: Vec<IssueEvent>,
 }
@@ -78,9 +81,6 @@ pub(crate) async fn find(monitor: &Monitor, name: Option<Name>) -> Result<Detail
     Ok(Details { cluster, projections, subscriptions, issues })
 }
 
-/// The number of issues in [`Details`].
-const MAX_ISSUES: usize = 5;
-
 /// Returns a digit that sorts the highest severity first.
 pub(crate) fn rank(severity: Option<Severity>) -> u8 {
     match severity {
@@ -97,17 +97,14 @@ fn all<'a>(monitor: &Monitor, snapshot: &'a Snapshot) -> BTreeMap<Option<Name>, 
     for node in monitor.handle.readings().nodes(monitor.now()) {
         clusters.entry(node.cluster.clone()).or_default().nodes.push(node);
     }
+    let names_machine = |resource: &Resource| resource.cluster.is_some() || resource.node.is_some();
+    let issues = snapshot.issues.iter().filter(|issue| names_machine(issue.key.resource()));
     // A cluster that has been down since the start has issues, but may have no readings.
-    for issue in snapshot.issues.iter().filter(|issue| issue.key.origin() == Origin::Own) {
-        let resource = issue.key.resource();
-        if resource.cluster.is_some() || resource.node.is_some() {
-            clusters.entry(resource.cluster.clone()).or_default();
-        }
+    for issue in issues.clone().filter(|issue| issue.key.origin() == Origin::Own) {
+        clusters.entry(issue.key.resource().cluster.clone()).or_default();
     }
-    for issue in snapshot.issues.iter().filter(|issue| issue.key.origin() != Origin::Group) {
-        let resource = issue.key.resource();
-        let is_on_machine = resource.cluster.is_some() || resource.node.is_some();
-        if let Some(parts) = clusters.get_mut(&resource.cluster).filter(|_| is_on_machine) {
+    for issue in issues.filter(|issue| issue.key.origin() != Origin::Group) {
+        if let Some(parts) = clusters.get_mut(&issue.key.resource().cluster) {
             parts.issues.push(issue);
         }
     }

@@ -108,6 +108,11 @@ fn name_of(node: &Node) -> &str {
     node.name.as_deref().unwrap_or("all nodes")
 }
 
+/// Returns whether a state is the normal one of a member that does not lead.
+fn is_following(state: &str) -> bool {
+    matches!(state, "Follower" | "ReadOnlyReplica")
+}
+
 /// Returns the nodes for a row of the list. If there are too many, the failing ones come first.
 fn row_nodes(cluster: &Cluster) -> Vec<&Node> {
     let mut nodes: Vec<&Node> = cluster.nodes.iter().collect();
@@ -156,7 +161,7 @@ impl Mark {
             Health::Unreachable => Self::new("Unreachable", "down"),
             Health::NoData => Self::new("No data", "unsure"),
             _ if node.is_leader => Self::new(state, "leader"),
-            _ if matches!(state, "Up" | "Follower" | "ReadOnlyReplica") => Self::new(state, "fine"),
+            _ if node.state.is_none() || is_following(state) => Self::new(state, "fine"),
             _ => Self::new(state, "unsure"),
         }
     }
@@ -167,6 +172,9 @@ impl Mark {
         let mark = match &*cluster.leaders {
             [] if has_gossip => Self::new("No leader found", "down"),
             [] => Self::new("Leader unknown: no current gossip", "down"),
+            [leader] if cluster.nodes.iter().any(|node| node.is_leader && node.health == Health::Unreachable) => {
+                Self::new(format!("Leader {leader}, unreachable"), "down")
+            }
             [leader] => Self::new(format!("Leader {leader}"), "fine"),
             all => Self::new(format!("{} leaders: {}", all.len(), all.join(", ")), "down"),
         };

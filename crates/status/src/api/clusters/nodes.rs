@@ -107,6 +107,12 @@ pub(super) fn list(statuses: &[NodeStatus], issues: &[&IssueEvent], now: DateTim
     for (name, reports) in reports {
         nodes.entry(Some(name.clone())).and_modify(|node| node.add_reports(&reports));
     }
+    // Peers list a failed leader for a moment after the election of the next one.
+    if nodes.values().any(|node| node.is_leader && node.health != Health::Unreachable) {
+        for node in nodes.values_mut().filter(|node| node.health == Health::Unreachable) {
+            node.is_leader = false;
+        }
+    }
     for issue in issues {
         let name = &issue.key.resource().node;
         if let Some(own) = name.as_ref().filter(|_| issue.key.origin() == Origin::Own) {

@@ -2,11 +2,13 @@
 
 use chrono::{DateTime, Utc};
 
-use super::{Mark, name_of};
+use super::{Mark, is_following, name_of};
 use crate::api::clusters::{Cluster, Health, Node};
 
 /// More members would hide each other's lines.
 const MAX_MEMBERS: usize = 12;
+/// The most links of one state that are named.
+const MAX_FAULTS: usize = 2;
 const WIDTH: f64 = 480.0;
 /// Half the width of the ring. The rest is for the labels.
 const RADIUS: f64 = 84.0;
@@ -87,6 +89,31 @@ impl<'a> Drawing<'a> {
         self.members.iter().position(|member| member.node.name == node.name).map(|index| index + 1)
     }
 
+    /// Returns a line for each faulty link, or only their number if there are many.
+    pub(super) fn faults(&self) -> Vec<Mark> {
+        let mut faults = Vec::new();
+        for (state, word, class) in [(LinkState::Broken, "Broken", "down"), (LinkState::Unstable, "Unstable", "unsure")]
+        {
+            let links: Vec<_> = self.links.iter().filter(|link| link.state == state).collect();
+            if links.len() > MAX_FAULTS {
+                faults.push(Mark::new(format!("{word} links: {}", links.len()), class));
+                continue;
+            }
+            for Link { names: [one, other], .. } in links {
+                faults.push(Mark::new(format!("{word} link between {one} and {other}"), class));
+            }
+        }
+        faults
+    }
+
+    pub(super) fn has_unstable_link(&self) -> bool {
+        self.links.iter().any(|link| link.state == LinkState::Unstable)
+    }
+
+    pub(super) fn has_replica(&self) -> bool {
+        self.members.iter().any(|member| member.node.read_only)
+    }
+
     pub(super) fn faulty_links(&self) -> impl Iterator<Item = &Link<'a>> {
         self.links.iter().filter(|link| link.state >= LinkState::Unstable)
     }
@@ -113,12 +140,13 @@ impl<'a> Member<'a> {
     /// Returns how this member lists another one in its gossip.
     pub(super) fn view_of(&self, other: &Self) -> Mark {
         if self.node.name == other.node.name {
-            return Mark::new(self.node.state.as_deref().unwrap_or("itself"), "self");
+            return Mark::new("itself", "self");
         }
         match self.node.sees.iter().find(|peer| Some(&peer.name) == other.node.name.as_ref()) {
             None => Mark::new("missing", "down"),
             Some(peer) if !peer.alive => Mark::new("dead", "down"),
             Some(peer) if peer.recently_lost => Mark::new("unstable", "unsure"),
+            Some(peer) if is_following(&peer.state) => Mark::new("alive", "plain"),
             Some(peer) => Mark::new(&*peer.state, "plain"),
         }
     }
@@ -129,10 +157,8 @@ impl<'a> Member<'a> {
             _ if self.node.gossip_at.is_none() => LinkState::Unknown,
             Some(peer) if peer.alive && peer.recently_lost => LinkState::Unstable,
             Some(peer) if peer.alive => LinkState::Working,
-            _ if matches!(other.node.health, Health::Dead | Health::NoData) => LinkState::Unknown,
-            // It may have failed a moment ago.
-            _ if other.node.health == Health::Unreachable => LinkState::Unknown,
-            _ => LinkState::Broken,
+            _ if matches!(other.node.health, Health::Up | Health::NotPolled) => LinkState::Broken,
+            _ => LinkState::Unknown,
         }
     }
 }

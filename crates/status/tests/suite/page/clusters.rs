@@ -63,7 +63,7 @@ async fn values_of_a_dead_node_are_not_current() {
     assert_eq!(cluster["leaders"], json!(["b"]));
     assert_eq!(cluster["nodes"][0]["state"], Value::Null);
     assert_eq!(cluster["projections"][0]["current"], false);
-    for text in ["<b>no data</b> <small>61 %, <time", "connection refused", "No data, last: Running"] {
+    for text in ["<b>no data</b> <small>was 61 %, <time", "connection refused", "No data, last: Running"] {
         assert!(page.contains(text), "{text}: {page}");
     }
     for text in ["<b>61 %", "Broken link", NODE] {
@@ -106,6 +106,8 @@ async fn broken_link_stays_visible_while_a_third_node_passes_on_gossip() {
 async fn two_leaders_are_named() {
     let (page, _) = after(vec![round(0, &["LDD", "DLF", "DLF"])]).await;
     assert!(page.contains("2 leaders: a, b"), "{page}");
+    let (_, cluster) = after(vec![round(0, &["", "DLF", "LFF"])]).await;
+    assert_eq!(cluster["leaders"], json!(["b"]), "c has not noticed the election yet");
 }
 
 #[tokio::test]
