@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, HashMap};
 
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Resource};
-use tidegate_router::{Attempt, Health, Holds, ISSUE_DIGEST, Integration, Records, RouterError, Snapshot};
+use tidegate_router::{
+    Attempt, Health, Holds, ISSUE_DIGEST, Integration, IntegrationStatus, Records, RouterError, Snapshot,
+};
 
 use super::search::is_message;
 use crate::api::issues::{DeliveryState, delivery};
@@ -124,6 +126,13 @@ impl<'a> Marks<'a> {
         issue: &IssueEvent,
     ) -> Result<Reach, RouterError> {
         let messages = self.messages.get(key).cloned().unwrap_or_default();
+        // Earlier messages of the group did not list this member.
+        let received_at = issue.episode.opened_at().unwrap_or(issue.opened_at);
+        let lists_it = |message: &&IssueEvent| message.at >= received_at && message.severity >= issue.severity;
+        // Each stored attempt holds the alerts of its group, so reading them would take most of the time of a page.
+        if !messages.is_empty() && messages.iter().all(lists_it) && self.has_delivered_all(integration) {
+            return Ok(Reach::Delivered);
+        }
         for message in &messages {
             let key = (integration.name(), message.episode);
             if !self.attempts.contains_key(&key) {
@@ -132,20 +141,29 @@ impl<'a> Marks<'a> {
             }
         }
         let attempts = messages.iter().filter_map(|message| self.attempts.get(&(integration.name(), message.episode)));
-        // Earlier messages of the group did not list this member.
-        let received_at = issue.episode.opened_at().unwrap_or(issue.opened_at);
         let attempts: Vec<_> = attempts.flatten().filter(|attempt| attempt.at >= received_at).collect();
         Ok(self.judge(integration, issue, &attempts))
+    }
+
+    fn status(&self, integration: &Integration) -> Option<&IntegrationStatus> {
+        self.snapshot.integrations.iter().find(|status| status.name == *integration.name())
+    }
+
+    /// Returns whether the service has accepted every event so far.
+    fn has_delivered_all(&self, integration: &Integration) -> bool {
+        self.status(integration).is_some_and(|status| {
+            let has_losses = status.dead_letters > 0 || status.rejected > 0 || status.given_up > 0;
+            status.health == Health::Working && status.issues_waiting == 0 && !has_losses
+        })
     }
 
     /// A failed update does not count once the issue was delivered with its severity.
     fn judge(&self, integration: &Integration, issue: &IssueEvent, attempts: &[&Attempt]) -> Reach {
         let is_accepted = |attempt: &&Attempt| attempt.outcome == "accepted";
-        let status = self.snapshot.integrations.iter().find(|status| status.name == *integration.name());
         if attempts.iter().any(|attempt| is_accepted(attempt) && attempt.severity >= issue.severity) {
             Reach::Delivered
         } else if attempts.last().is_some_and(|last| !is_accepted(last))
-            || status.is_some_and(|status| status.health != Health::Working)
+            || self.status(integration).is_some_and(|status| status.health != Health::Working)
         {
             Reach::Failed
         } else {
