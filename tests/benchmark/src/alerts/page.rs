@@ -5,12 +5,13 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
 use tokio::time::sleep;
 
-use crate::receiver::{get, post};
-use crate::setup::{Program, Setup};
-use crate::steady::{SILENCES, silence};
-use crate::{ALERTS, API};
+use super::setup::{Program, Setup};
+use super::steady::{SILENCES, silence};
+use super::{ALERTS, API};
+use crate::report::{count, row, table};
 
 const GROUPS: usize = 200;
 const INTEGRATIONS: usize = 5;
@@ -20,26 +21,29 @@ const CRITICAL: usize = 100;
 /// The program keeps the state of the router for a second, so each request after this pause pays for reading it.
 const PAUSE: Duration = Duration::from_millis(1_100);
 
+/// Runs `page`.
 pub(crate) async fn measure() {
     let setup = Setup::start(Program::Tidegate, config).await;
-    let mut stream = setup.connect().await;
+    let mut connection = setup.connect().await;
     for number in 0..SILENCES {
-        post(&mut stream, "/api/v2/silences", &silence(number).to_string()).await;
+        connection.post("/api/v2/silences", &silence(number).to_string()).await;
     }
-    setup.send(API, ALERTS, warning).await;
+    setup.send(ALERTS, warning).await;
     // The first messages of the groups are sent meanwhile.
     sleep(Duration::from_secs(5)).await;
     let idle = cpu_time(&setup, "/health/live").await;
+    table(&format!("The status page with {} open alerts:", count(ALERTS)), &["request", "CPU time"]);
     for path in ["/", "/?q=web-00042", "/?q=disk+instance%3D~%22web-1.*%22", "/api/v1/issues?q=web-00042"] {
         let used = cpu_time(&setup, path).await.saturating_sub(idle);
-        println!("{path} with {ALERTS} alerts: {used:.0?} of CPU time");
+        row(&[&format!("`{path}`"), &format!("{} ms", used.as_millis())]);
     }
-    println!("critical alerts without a page: {}", delays(&setup, 0).await);
+    table("The time from a critical alert to its webhook:", &["open pages", "p50 / p95 / longest"]);
+    row(&["0", &delays(&setup, 0).await]);
     let pages = async {
         tokio::join!(watch(&setup), watch(&setup), watch(&setup), watch(&setup), watch(&setup));
     };
     tokio::select! {
-        delays = delays(&setup, CRITICAL) => println!("critical alerts with {PAGES} open pages: {delays}"),
+        delays = delays(&setup, CRITICAL) => row(&[&PAGES.to_string(), &delays]),
         () = pages => panic!("the pages have lost their connections"),
     }
 }
@@ -68,42 +72,38 @@ fn warning(number: usize) -> Value {
 
 /// Returns the mean CPU time of the whole program for a request and the pause before it.
 async fn cpu_time(setup: &Setup, path: &str) -> Duration {
-    let before = setup.cpu_time();
+    let before = setup.process.usage().cpu;
     for _ in 0..REQUESTS {
         sleep(PAUSE).await;
-        get(&mut setup.connect().await, path).await;
+        setup.connect().await.get(path).await;
     }
-    setup.cpu_time().saturating_sub(before) / REQUESTS
+    setup.process.usage().cpu.saturating_sub(before) / REQUESTS
 }
 
 /// Loads the page after each change, as its script does.
 async fn watch(setup: &Setup) {
-    let mut changes = setup.connect().await;
+    let mut changes = TcpStream::connect(setup.address).await.expect("a running program");
     changes.write_all(b"GET /api/v1/changes HTTP/1.1\r\nhost: localhost\r\n\r\n").await.expect("sent");
     while changes.read(&mut [0; 1024]).await.is_ok_and(|bytes| bytes > 0) {
-        get(&mut setup.connect().await, "/").await;
+        setup.connect().await.get("/").await;
     }
 }
 
 /// Sends critical alerts, and describes the times until the pager has them.
 async fn delays(setup: &Setup, first: usize) -> String {
-    let mut stream = setup.connect().await;
+    let mut connection = setup.connect().await;
     let mut sent = Vec::new();
     for number in first..first + CRITICAL {
         // The alerts meet every phase of the updates, which come once a second.
         sleep(Duration::from_millis(137)).await;
         let labels = json!({ "alertname": "Down", "instance": format!("host-{number:05}"), "severity": "critical" });
         sent.push((number, Instant::now()));
-        post(&mut stream, API, &json!([{ "labels": labels }]).to_string()).await;
+        connection.post(API, &json!([{ "labels": labels }]).to_string()).await;
     }
     setup.receiver.wait_for(first + CRITICAL).await;
     let state = setup.receiver.state();
     let mut delays: Vec<Duration> = sent.iter().map(|(number, at)| state.arrivals[number] - *at).collect();
     delays.sort();
-    format!(
-        "p50 {:.1?}, p95 {:.1?}, longest {:.1?}",
-        delays[CRITICAL / 2],
-        delays[CRITICAL * 95 / 100],
-        delays[CRITICAL - 1]
-    )
+    let milliseconds = |index: usize| format!("{:.1}", delays[index].as_secs_f64() * 1e3);
+    format!("{} ms", [CRITICAL / 2, CRITICAL * 95 / 100, CRITICAL - 1].map(milliseconds).join(" / "))
 }

@@ -3,72 +3,61 @@
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use chrono::TimeDelta;
+use chrono::{SecondsFormat, TimeDelta, Utc};
 use serde_json::{Value, json};
-use tidegate::event::time;
-use tidegate_base::{Clock, SystemClock};
 use tokio::time::{Instant, sleep_until};
 
-use crate::receiver::post;
-use crate::setup::{Program, Setup};
-use crate::{ALERTS, API, PER_REQUEST, setting};
+use super::setup::{Program, Setup};
+use super::{ALERTS, API, PER_REQUEST};
+use crate::report::{count, megabytes, row, table};
+use crate::setting;
 
 const GROUPS: usize = 200;
-pub(crate) const SILENCES: usize = 100;
+pub(super) const SILENCES: usize = 100;
 const RULES: usize = 20;
 const MINUTE: Duration = Duration::from_mins(1);
 
-/// The resources that a program has used.
-struct Usage {
-    cpu: Duration,
-    peak_kib: f64,
-}
-
-/// The programs run at the same time: each needs a small part of a core, and only its own CPU time counts.
+/// Runs `steady`. The programs run at the same time: each needs a small part of a core, and only its own CPU time counts.
 pub(crate) async fn compare() {
-    let minutes = setting("BENCH_MINUTES", 3);
-    let (other, small, large) = tokio::join!(
-        measure(Program::Alertmanager, ALERTS, minutes),
+    let minutes = setting("BENCH_MINUTES").unwrap_or(2).max(2);
+    let columns = ["program", "alerts", "CPU in the first minute", "CPU per later minute", "peak memory"];
+    table(&format!("Alerts that are sent again every minute, for {minutes} minutes:"), &columns);
+    let rows = tokio::join!(
         measure(Program::Tidegate, ALERTS, minutes),
+        measure(Program::Alertmanager, ALERTS, minutes),
         measure(Program::Tidegate, 10 * ALERTS, minutes),
     );
-    for (name, usage, base) in [("tidegate to Alertmanager", &small, &other), ("ten times the alerts", &large, &small)]
-    {
-        let cpu = usage.cpu.div_duration_f64(base.cpu);
-        let memory = usage.peak_kib / base.peak_kib;
-        println!("{name}: {cpu:.2} times the CPU time, {memory:.2} times the peak memory");
+    for cells in <[_; 3]>::from(rows) {
+        row(&cells.each_ref().map(String::as_str));
     }
 }
 
-async fn measure(program: Program, alerts: usize, minutes: u32) -> Usage {
+/// Returns a row of the table.
+async fn measure(program: Program, alerts: usize, minutes: usize) -> [String; 5] {
     let setup = Setup::start(program, |url| config(program, url)).await;
-    let mut stream = setup.connect().await;
+    let mut connection = setup.connect().await;
     for number in 0..SILENCES {
-        post(&mut stream, "/api/v2/silences", &silence(number).to_string()).await;
+        connection.post("/api/v2/silences", &silence(number).to_string()).await;
     }
-    let starts_at = time::format(SystemClock::new().now());
+    let starts_at = Utc::now().to_rfc3339_opts(SecondsFormat::Millis, true);
     let requests = alerts / PER_REQUEST;
-    let start = Instant::now();
+    let mut start = Instant::now();
     let mut cpu_times = Vec::new();
-    for minute in 0..minutes {
+    for _ in 0..minutes {
         for request in 0..requests {
             // Prometheus spreads the evaluation of its rules over the interval.
-            sleep_until(start + MINUTE * minute + MINUTE.mul_f64(request as f64 / requests as f64)).await;
-            post(&mut stream, API, &body(request * PER_REQUEST, alerts / GROUPS, &starts_at)).await;
+            sleep_until(start + MINUTE.mul_f64(request as f64 / requests as f64)).await;
+            connection.post(API, &body(request * PER_REQUEST, alerts / GROUPS, &starts_at)).await;
         }
-        sleep_until(start + MINUTE * (minute + 1)).await;
-        cpu_times.push(setup.cpu_time());
+        start += MINUTE;
+        sleep_until(start).await;
+        cpu_times.push(setup.process.usage().cpu.as_secs_f64());
     }
-    let usage = Usage { cpu: setup.cpu_time(), peak_kib: setup.kib("VmHWM") };
-    println!(
-        "{program:?}, {alerts} alerts for {:.0?}: CPU time {:.2?} (after each minute {cpu_times:.2?}), peak memory {:.0} MiB, \
-         {} requests to the webhook",
-        start.elapsed(),
-        usage.cpu,
-        usage.peak_kib / 1024.0,
-        setup.receiver.state().requests,
-    );
-    usage
+    assert!(setup.receiver.state().requests > 0, "{} sent no groups", program.name());
+    let first = cpu_times[0];
+    let later = (cpu_times[minutes - 1] - first) / (minutes - 1) as f64;
+    let memory = megabytes(setup.process.usage().peak_memory);
+    [program.name().to_owned(), count(alerts), format!("{first:.2} s"), format!("{later:.2} s"), memory]
 }
 
 /// Returns a route with Alertmanager's default times. The first groups inhibit as many others on the same instance.
@@ -98,8 +87,8 @@ fn config(program: Program, url: &str) -> String {
 }
 
 /// Returns a silence for a tenth of one of the last groups.
-pub(crate) fn silence(number: usize) -> Value {
-    let now = SystemClock::new().now();
+pub(super) fn silence(number: usize) -> Value {
+    let now = Utc::now();
     json!({
         "matchers": [
             { "name": "alertname", "value": format!("Rule{}", GROUPS - 1 - number), "isRegex": false },
@@ -114,7 +103,7 @@ pub(crate) fn silence(number: usize) -> Value {
 
 /// Returns the alerts of one request. It writes the JSON directly, so that the sender takes little time.
 fn body(first: usize, per_group: usize, starts_at: &str) -> String {
-    let ends_at = time::format(SystemClock::new().now() + TimeDelta::minutes(4));
+    let ends_at = (Utc::now() + TimeDelta::minutes(4)).to_rfc3339_opts(SecondsFormat::Millis, true);
     let alert = |number: usize| {
         let group = number / per_group;
         let node = number % per_group;

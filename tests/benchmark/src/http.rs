@@ -1,0 +1,113 @@
+//! A minimal HTTP server and client, which leave nearly all CPU time to the measured program.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
+use tokio::net::{TcpSocket, TcpStream};
+use tokio::task::{AbortHandle, JoinSet};
+
+/// A request or a response.
+#[derive(Default)]
+pub(crate) struct Message {
+    /// The first line and the headers, in lower case.
+    pub(crate) head: String,
+    pub(crate) body: Vec<u8>,
+}
+
+pub(crate) type Response = Arc<[u8]>;
+
+pub(crate) fn response(status: u16, content_type: &str, body: &str) -> Response {
+    let headers = format!("content-type: {content_type}\r\ncontent-length: {}", body.len());
+    format!("HTTP/1.1 {status} X\r\n{headers}\r\n\r\n{body}").into_bytes().into()
+}
+
+pub(crate) fn empty_response(status: u16) -> Response {
+    response(status, "text/plain", "")
+}
+
+/// A server on a free loopback port. It stops when it is dropped.
+pub(crate) struct Server {
+    pub(crate) address: SocketAddr,
+    task: AbortHandle,
+}
+
+impl Server {
+    /// Starts a server. If `respond` returns nothing, it closes the connection.
+    pub(crate) fn start(respond: impl Fn(&Message) -> Option<Response> + Clone + Send + 'static) -> Self {
+        let socket = TcpSocket::new_v4().expect("a socket; raise `ulimit -Hn`");
+        // Alertmanager opens thousands of connections at once.
+        let listener = socket.bind(([127, 0, 0, 1], 0).into()).and_then(|()| socket.listen(32_768)).expect("a port");
+        let address = listener.local_addr().expect("bound");
+        let task = tokio::spawn(async move {
+            let mut connections = JoinSet::new();
+            loop {
+                let (stream, _) = listener.accept().await.expect("a connection; raise `ulimit -Hn`");
+                connections.spawn(Connection::new(stream).serve(respond.clone()));
+            }
+        });
+        Self { address, task: task.abort_handle() }
+    }
+}
+
+impl Drop for Server {
+    fn drop(&mut self) {
+        self.task.abort();
+    }
+}
+
+pub(crate) struct Connection(BufReader<TcpStream>);
+
+impl Connection {
+    fn new(stream: TcpStream) -> Self {
+        stream.set_nodelay(true).expect("a TCP socket");
+        Self(BufReader::new(stream))
+    }
+
+    pub(crate) async fn open(address: SocketAddr) -> Self {
+        Self::new(TcpStream::connect(address).await.expect("a running server"))
+    }
+
+    async fn serve(mut self, respond: impl Fn(&Message) -> Option<Response>) -> Option<()> {
+        let mut request = Message::default();
+        loop {
+            self.read(&mut request).await?;
+            let response = respond(&request)?;
+            self.0.write_all(&response).await.ok()?;
+        }
+    }
+
+    /// Posts JSON, and waits for a successful response.
+    pub(crate) async fn post(&mut self, path: &str, body: &str) {
+        self.request(&format!("POST {path}"), "content-type: application/json\r\n", body.as_bytes()).await;
+    }
+
+    /// Returns the body of a page.
+    pub(crate) async fn get(&mut self, path: &str) -> Vec<u8> {
+        self.request(&format!("GET {path}"), "", &[]).await
+    }
+
+    /// Sends a request, and returns the body of its successful response. Each of the `headers` ends with CRLF.
+    pub(crate) async fn request(&mut self, method_and_path: &str, headers: &str, body: &[u8]) -> Vec<u8> {
+        let length = body.len();
+        let head =
+            format!("{method_and_path} HTTP/1.1\r\nhost: localhost\r\n{headers}content-length: {length}\r\n\r\n");
+        self.0.write_all(&[head.as_bytes(), body].concat()).await.expect("sent");
+        let mut response = Message::default();
+        self.read(&mut response).await.expect("a response");
+        assert!(response.head.starts_with("http/1.1 20"), "{}{}", response.head, response.body.escape_ascii());
+        response.body
+    }
+
+    /// Reads the next message into the buffers of the last one. Returns nothing at the end of the connection.
+    async fn read(&mut self, message: &mut Message) -> Option<()> {
+        message.head.clear();
+        while !message.head.ends_with("\r\n\r\n") {
+            self.0.read_line(&mut message.head).await.ok().filter(|bytes| *bytes > 0)?;
+        }
+        message.head.make_ascii_lowercase();
+        let length = message.head.lines().find_map(|line| line.strip_prefix("content-length: ")?.parse().ok());
+        message.body.resize(length.unwrap_or(0), 0);
+        self.0.read_exact(&mut message.body).await.ok().map(drop)
+    }
+}

@@ -1,0 +1,74 @@
+//! The metrics of many KurrentDB clusters, sent to OTLP.
+
+mod collector;
+pub(crate) mod floor;
+mod nodes;
+
+use std::fmt::Write as _;
+use std::time::Duration;
+
+use collector::Collector;
+use nodes::Cluster;
+use tokio::time::sleep;
+
+use crate::process::{Process, free_address};
+use crate::report::{count, megabytes, rounded, row, table};
+use crate::setting;
+
+/// The time for the first poll of each node, with its connection.
+const SETTLE: Duration = Duration::from_secs(20);
+/// With the default intervals, each node gets one request for its gossip and two for its metrics in this time.
+const PERIOD: Duration = Duration::from_secs(30);
+const POLLS_PER_PERIOD: usize = 2;
+
+/// Runs `metrics`.
+pub(crate) async fn compare() {
+    let clusters: Vec<Cluster> = (0..setting("BENCH_CLUSTERS").unwrap_or(1_000)).map(Cluster::start).collect();
+    let nodes = clusters.len() * nodes::PER_CLUSTER;
+    let collector = Collector::start();
+    let mut agent = Process::agent(free_address(), &config(&clusters, &collector));
+    sleep(SETTLE).await;
+    agent.assert_running();
+    collector.take();
+    let before = agent.usage().cpu;
+    sleep(PERIOD).await;
+    agent.assert_running();
+    let cpu = agent.usage().cpu.saturating_sub(before);
+    let peak_memory = agent.usage().peak_memory;
+    let received = collector.take();
+    drop(agent);
+    assert!(received.resources.len() >= nodes, "the samples of {} of {nodes} nodes arrived", received.resources.len());
+
+    let floor = floor::measure(&clusters, received.bytes / (nodes * POLLS_PER_PERIOD)).await;
+    let title = format!(
+        "{} clusters of three nodes for {PERIOD:?}, {} samples/s, {:.1} MB/s:",
+        count(clusters.len()),
+        rounded(received.samples as f64 / PERIOD.as_secs_f64()),
+        received.bytes as f64 / 1e6 / PERIOD.as_secs_f64(),
+    );
+    table(&title, &["program", "cores", "CPU per sample", "peak memory", "tidegate's CPU, times"]);
+    for (program, time, memory) in [("tidegate", cpu, peak_memory), ("floor", floor.cpu, floor.peak_memory)] {
+        row(&[
+            program,
+            &format!("{:.3}", time.div_duration_f64(PERIOD)),
+            &format!("{:.2} µs", time.as_secs_f64() * 1e6 / received.samples as f64),
+            &megabytes(memory),
+            &format!("{:.2}", cpu.div_duration_f64(time)),
+        ]);
+    }
+}
+
+fn config(clusters: &[Cluster], collector: &Collector) -> String {
+    let endpoint = collector.address();
+    let mut config =
+        format!("[[integration]]\nname = 'otlp'\nsink = 'otlp'\nsource = 'metrics'\nendpoint = 'http://{endpoint}'\n");
+    for (number, cluster) in clusters.iter().enumerate() {
+        let nodes: Vec<String> = cluster.addresses().map(|address| format!("http://{address}")).collect();
+        let _ = write!(
+            config,
+            "[[source]]\ntype = 'kurrentdb'\nname = 'c{number}'\ncluster = 'c{number}'\nnodes = {nodes:?}\n\
+             expected_nodes = 3\nphysical_cores = 4\nphysical_memory = '64GiB'\n"
+        );
+    }
+    config
+}

@@ -1,0 +1,71 @@
+//! Healthy KurrentDB clusters with fixed responses. Each node has a port of its own.
+
+use std::net::SocketAddr;
+use std::sync::{Arc, LazyLock, OnceLock};
+
+use serde_json::{Value, json};
+
+use crate::http::{Message, Response, Server, empty_response, response};
+
+pub(super) const PER_CLUSTER: usize = 3;
+const JSON: &str = "application/json; charset=utf-8";
+
+static METRICS: LazyLock<Response> = LazyLock::new(|| {
+    let text = include_str!("../../../../crates/sources/kurrentdb/tests/fixtures/metrics/v26.1-leader.prom");
+    response(200, "text/plain; charset=utf-8; version=0.0.4", text)
+});
+
+pub(super) struct Cluster([Server; PER_CLUSTER]);
+
+impl Cluster {
+    pub(super) fn start(number: usize) -> Self {
+        // The gossip has the ports, which the servers get when they start.
+        let responses: [Arc<OnceLock<Response>>; PER_CLUSTER] = Default::default();
+        let cluster = Self(responses.clone().map(|gossip| Server::start(move |request| respond(request, &gossip))));
+        let members: Value = cluster.addresses().enumerate().map(|(node, at)| member(number, node, at)).collect();
+        for (address, gossip) in cluster.addresses().zip(responses) {
+            let body = json!({ "members": members, "serverIp": address.ip(), "serverPort": address.port() });
+            gossip.get_or_init(|| response(200, JSON, &body.to_string()));
+        }
+        cluster
+    }
+
+    pub(super) fn addresses(&self) -> impl Iterator<Item = SocketAddr> {
+        self.0.iter().map(|server| server.address)
+    }
+}
+
+fn respond(request: &Message, gossip: &OnceLock<Response>) -> Option<Response> {
+    match request.head.split([' ', '?']).nth(1)? {
+        "/gossip" => gossip.get().cloned(),
+        "/metrics" => Some(METRICS.clone()),
+        "/projections/any" => Some(response(200, JSON, r#"{"projections":[]}"#)),
+        "/subscriptions" => Some(response(200, JSON, "[]")),
+        _ => Some(empty_response(404)),
+    }
+}
+
+fn member(cluster: usize, node: usize, address: SocketAddr) -> Value {
+    json!({
+        "instanceId": format!("{cluster:08x}-0000-4000-8000-{node:012}"),
+        "timeStamp": "2026-11-24T03:00:00.0000000Z",
+        "state": if node == 0 { "Leader" } else { "Follower" },
+        "isAlive": true,
+        "internalTcpIp": address.ip(),
+        "internalTcpPort": 0,
+        "internalSecureTcpPort": 1112,
+        "internalHttpEndPointIp": address.ip(),
+        "internalHttpEndPointPort": address.port(),
+        "httpEndPointIp": address.ip(),
+        "httpEndPointPort": address.port(),
+        "lastCommitPosition": 48_201,
+        "writerCheckpoint": 48_301,
+        "chaserCheckpoint": 48_301,
+        "epochPosition": 4_711,
+        "epochNumber": 12,
+        "epochId": format!("{cluster:08x}-0000-4000-8000-0000000000ff"),
+        "nodePriority": 0,
+        "isReadOnlyReplica": false,
+        "esVersion": "26.1.0",
+    })
+}

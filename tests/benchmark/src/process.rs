@@ -1,0 +1,129 @@
+//! A measured program, which runs in a folder of its own.
+
+use std::ffi::OsStr;
+use std::fs::File;
+use std::net::{SocketAddr, TcpListener};
+use std::path::{PathBuf, absolute};
+use std::process::{Child, Command, Stdio};
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use serde_json::Value;
+use tempfile::TempDir;
+
+/// The unit of the times in `/proc`.
+const TICK: Duration = Duration::from_millis(10);
+/// The file for the program's standard error.
+const ERRORS: &str = "errors";
+
+static AGENT: LazyLock<PathBuf> = LazyLock::new(|| match std::env::var_os("BENCH_PROGRAM") {
+    Some(path) => absolute(path).expect("a path in BENCH_PROGRAM"),
+    None => release_build(),
+});
+
+/// Builds the agent now, unless `BENCH_PROGRAM` names one, so that no measurement includes the build.
+pub(crate) fn build_agent() {
+    LazyLock::force(&AGENT);
+}
+
+/// Builds the agent as `cargo install` does. `cargo bench` would add the features that its tests need.
+fn release_build() -> PathBuf {
+    let output = Command::new(env!("CARGO"))
+        .args(["build", "--release", "--locked", "--package=tidegate-agent"])
+        .arg("--message-format=json-render-diagnostics")
+        .current_dir(env!("CARGO_MANIFEST_DIR"))
+        .stderr(Stdio::inherit())
+        .output()
+        .expect("cargo");
+    assert!(output.status.success(), "cannot build the agent");
+    let mut messages = serde_json::Deserializer::from_slice(&output.stdout).into_iter::<Value>().flatten();
+    messages.find_map(|message| message["executable"].as_str().map(PathBuf::from)).expect("the path of the agent")
+}
+
+pub(crate) fn free_address() -> SocketAddr {
+    TcpListener::bind("127.0.0.1:0").and_then(|free| free.local_addr()).expect("a port")
+}
+
+/// The resources that a program has used.
+pub(crate) struct Usage {
+    pub(crate) cpu: Duration,
+    /// The highest resident memory, in bytes.
+    pub(crate) peak_memory: f64,
+}
+
+pub(crate) struct Process {
+    command: Command,
+    child: Child,
+    folder: TempDir,
+}
+
+impl Process {
+    /// Starts a program in a new folder with the file `config`. In an argument, `{folder}` stands for this folder.
+    pub(crate) fn start(program: impl AsRef<OsStr>, arguments: &[&str], config: &str) -> Self {
+        let folder = TempDir::new().expect("a folder");
+        std::fs::write(folder.path().join("config"), config).expect("written");
+        let path = folder.path().to_string_lossy();
+        let mut command = Command::new(&program);
+        command.args(arguments.iter().map(|argument| argument.replace("{folder}", &path)));
+        command.current_dir(&folder).stdout(Stdio::null());
+        command.stderr(File::create(folder.path().join(ERRORS)).expect("a file"));
+        let child = command.spawn().unwrap_or_else(|error| {
+            panic!("cannot start {}: {error}; see docs/benchmarks.md", program.as_ref().display())
+        });
+        Self { command, child, folder }
+    }
+
+    /// Starts the agent with a status page at this address.
+    pub(crate) fn agent(address: SocketAddr, config: &str) -> Self {
+        Self::start(&*AGENT, &["run", "--config", "config"], &format!("[status]\nlisten = '{address}'\n{config}"))
+    }
+
+    /// Panics with the program's errors if it has exited.
+    pub(crate) fn assert_running(&mut self) {
+        if let Some(status) = self.child.try_wait().expect("a child") {
+            let errors = std::fs::read_to_string(self.folder.path().join(ERRORS)).unwrap_or_default();
+            panic!("{} ended with {status}:\n{errors}", self.command.get_program().display());
+        }
+    }
+
+    /// Returns the resident memory in bytes.
+    pub(crate) fn memory(&self) -> f64 {
+        self.size("VmRSS")
+    }
+
+    pub(crate) fn usage(&self) -> Usage {
+        Usage { cpu: cpu_time(self.child.id()), peak_memory: self.size("VmHWM") }
+    }
+
+    fn size(&self, name: &str) -> f64 {
+        let status = read(self.child.id(), "status");
+        let kib = status.lines().find_map(|line| line.strip_prefix(name)?.split_whitespace().nth(1));
+        kib.and_then(|kib| kib.parse::<f64>().ok()).expect("a running program") * 1024.0
+    }
+
+    pub(crate) fn kill(&mut self) {
+        let _ = self.child.kill().and_then(|()| self.child.wait());
+    }
+
+    /// Starts the program again after a [kill](Self::kill).
+    pub(crate) fn restart(&mut self) {
+        self.child = self.command.spawn().expect("started");
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        self.kill();
+    }
+}
+
+/// Returns the user and system time of all threads of a process.
+pub(crate) fn cpu_time(id: u32) -> Duration {
+    let stat = read(id, "stat");
+    let (_, fields) = stat.rsplit_once(')').expect("the name of the process");
+    fields.split_whitespace().skip(11).take(2).map(|ticks| TICK * ticks.parse().expect("a number")).sum()
+}
+
+fn read(id: u32, file: &str) -> String {
+    std::fs::read_to_string(format!("/proc/{id}/{file}")).expect("Linux")
+}
