@@ -81,7 +81,7 @@ pub(crate) async fn burst() {
         }
     }
     let title = format!("{} new alerts, median of {} turns:", count(ALERTS), turns());
-    table(&title, &["program", "alerts/s", "delay, p50 / p99", "memory per alert", "tidegate's rate, times"]);
+    table(&title, &["program", "alerts/s", "delay, p50 / p99", "memory per alert", "rate ratio"]);
     let agent = Values::of(&results[0].1, |run| run.per_second).median();
     for (program, runs) in &results {
         let median = |figure: fn(&Run) -> f64| Values::of(runs, figure).median();

@@ -69,7 +69,7 @@ async fn fastest(buffer: Buffer) -> Program {
     if let Some(workers) = setting("BENCH_WORKERS") {
         return Program::SyslogNg { buffer, workers };
     }
-    let file = LogFile::write(lines().div_ceil(10));
+    let file = LogFile::write(lines().div_ceil(5));
     let mut trials = Vec::new();
     for workers in WORKERS {
         let program = Program::SyslogNg { buffer, workers };
@@ -89,8 +89,7 @@ pub(crate) async fn compare() {
         }
     }
     let title = format!("{}, median of {} turns:", describe(&file), turns());
-    let ratios = ["tidegate's rate, times", "tidegate's CPU, times"];
-    table(&title, &["program", "lines/s", "CPU per line", "peak memory", ratios[0], ratios[1]]);
+    table(&title, &["program", "lines/s", "CPU per line", "peak memory", "rate ratio", "CPU ratio"]);
     let agent = &results[0].1;
     for (program, runs) in &results {
         let ratio = |figure: fn(&Run) -> f64| format!("{:.2}", median(agent, figure) / median(runs, figure));

@@ -41,12 +41,12 @@ pub(crate) async fn compare() {
 
     let floor = floor::measure(&clusters, received.bytes / (nodes * POLLS_PER_PERIOD)).await;
     let title = format!(
-        "{} clusters of three nodes for {PERIOD:?}, {} samples/s, {:.1} MB/s:",
+        "{} clusters of three nodes send {} samples/s in {:.1} MB/s:",
         count(clusters.len()),
         rounded(received.samples as f64 / PERIOD.as_secs_f64()),
         received.bytes as f64 / 1e6 / PERIOD.as_secs_f64(),
     );
-    table(&title, &["program", "cores", "CPU per sample", "peak memory", "tidegate's CPU, times"]);
+    table(&title, &["program", "cores", "CPU per sample", "peak memory", "CPU ratio"]);
     for (program, time, memory) in [("tidegate", cpu, peak_memory), ("floor", floor.cpu, floor.peak_memory)] {
         row(&[
             program,

@@ -23,7 +23,10 @@ pub(crate) async fn compare() {
     let title = format!("{} lines, with the first {LOST_RESPONSES} responses lost:", count(file.lines));
     table(&title, &["program", "done after", "missing lines", "repeated lines"]);
     // Both wait most of the time.
-    tokio::join!(lose_responses(PROGRAMS[0], &file), lose_responses(PROGRAMS[1], &file));
+    let rows = tokio::join!(lose_responses(PROGRAMS[0], &file), lose_responses(PROGRAMS[1], &file));
+    for cells in <[_; 2]>::from(rows) {
+        row(&cells.each_ref().map(String::as_str));
+    }
 
     let file = LogFile::write(lines());
     let title = format!("{} lines, with a kill after half of them:", count(file.lines));
@@ -33,7 +36,8 @@ pub(crate) async fn compare() {
     }
 }
 
-async fn lose_responses(program: Program, file: &LogFile) {
+/// Returns a row of the table.
+async fn lose_responses(program: Program, file: &LogFile) -> [String; 4] {
     let receiver = Receiver::start(file.lines);
     receiver.state().responses_to_lose = LOST_RESPONSES;
     let began = Instant::now();
@@ -42,12 +46,8 @@ async fn lose_responses(program: Program, file: &LogFile) {
     let state = receiver.state();
     let missing = file.lines - state.arrived;
     let prefix = if missing > 0 { "more than " } else { "" };
-    row(&[
-        &program.to_string(),
-        &format!("{prefix}{:.1} s", began.elapsed().as_secs_f64()),
-        &count(missing),
-        &count(state.repeated),
-    ]);
+    let time = format!("{prefix}{:.1} s", began.elapsed().as_secs_f64());
+    [program.to_string(), time, count(missing), count(state.repeated)]
 }
 
 async fn kill(program: Program, file: &LogFile) {
