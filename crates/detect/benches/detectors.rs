@@ -2,7 +2,7 @@
 //!
 //! The samples come from 10,000 nodes, each with load, cores, memory and one volume, all below their limits. `floor` only
 //! reads the values, to show the limit of the memory. Detectors allocate in the first round only, so `max alloc` has no
-//! median. The target is 5 million samples/s through all detectors. Results: `docs/benchmarks.md`.
+//! median.
 
 use chrono::{DateTime, TimeDelta, Utc};
 use divan::counter::ItemsCount;

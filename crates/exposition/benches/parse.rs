@@ -1,8 +1,7 @@
 //! The throughput of the parser, in bytes per second, on 10 MB of responses recorded from KurrentDB: samples only, and
 //! with all their labels. The floors are plain passes over the same memory: one finds line feeds, one adds up bytes.
 //!
-//! Run `cargo bench -p tidegate-exposition`. It uses one core. The target is 400 MB/s and ten times the throughput of
-//! the crate `prometheus-parse`, which is measured in `versus/`.
+//! Run `cargo bench -p tidegate-exposition`. It uses one core.
 
 use std::hint::black_box;
 use std::path::Path;

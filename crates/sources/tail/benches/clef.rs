@@ -1,7 +1,7 @@
 //! Parses lines of KurrentDB's log on one core: `clef` all lines, `wanted` with nine in ten below the minimum level.
 //! For comparison, `serde` validates the same bytes with `serde_json`, and `value` parses them to its values.
 //!
-//! Run: `cargo bench -p tidegate-source-tail --bench clef`. The target is 300 MB/s through `clef`.
+//! Run: `cargo bench -p tidegate-source-tail --bench clef`.
 
 use chrono::DateTime;
 use divan::counter::{BytesCount, ItemsCount};

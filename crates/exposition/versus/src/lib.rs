@@ -1,1 +1,0 @@
-//! Empty: the benchmark is in `benches/versus.rs`.
