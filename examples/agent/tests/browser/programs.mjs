@@ -1,0 +1,116 @@
+// Starts the programs that the browser tests and the pictures of the README need.
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+
+import { chromium } from "playwright-core";
+
+/** @type {import("node:child_process").ChildProcess[]} */
+const started = [];
+const scratch = mkdtempSync(join(tmpdir(), "tidegate-"));
+
+/**
+ * Returns an environment variable that must be set.
+ * @param {string} name
+ */
+export function variable(name) {
+  return process.env[name] || assert.fail(`the environment variable ${name} is not set`);
+}
+
+/**
+ * Repeats `attempt` until it returns a truthy value, and returns that.
+ * @template T
+ * @param {string} goal
+ * @param {() => T | Promise<T>} attempt
+ * @returns {Promise<NonNullable<T>>}
+ */
+export async function waitFor(goal, attempt, seconds = 60) {
+  const deadline = Date.now() + seconds * 1000;
+  while (Date.now() < deadline) {
+    const result = await attempt();
+    if (result) return result;
+    await sleep(200);
+  }
+  assert.fail(`waited ${seconds} s for ${goal}`);
+}
+
+/** Returns an address of 127.0.0.1 with a free port. */
+export async function freeAddress() {
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const { port } = /** @type {import("node:net").AddressInfo} */ (server.address());
+  await once(server.close(), "close");
+  return `127.0.0.1:${port}`;
+}
+
+/**
+ * Starts a program in a new folder with these files. Returns a function that returns its output so far, and fails if the
+ * program has ended.
+ * @param {string} program
+ * @param {string[]} args
+ * @param {Record<string, string>} files
+ */
+export function start(program, args, files = {}) {
+  const folder = mkdtempSync(join(scratch, "program-"));
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text, { mode: 0o600 });
+  const child = spawn(program, args, { cwd: folder, stdio: ["ignore", "pipe", "pipe"] });
+  started.push(child);
+  let output = "";
+  for (const stream of [child.stdout, child.stderr]) stream.on("data", (text) => (output += text));
+  return () => {
+    assert.equal(child.exitCode, null, `${program} has ended:\n${output}`);
+    return output;
+  };
+}
+
+/** Stops all programs and deletes their folders. */
+export async function stopAll() {
+  const running = started.filter((child) => child.kill());
+  await Promise.all(running.map((child) => once(child, "exit")));
+  rmSync(scratch, { recursive: true });
+}
+
+/**
+ * Starts `tidegate run`, and returns the URL of its status page.
+ * @param {string} config
+ */
+export async function startAgent(config) {
+  const output = start(variable("TIDEGATE"), ["run"], { "tidegate.toml": config });
+  const [url] = await waitFor("the agent", () => output().match(/http:\/\/127\.0\.0\.1:\d+(?=[^]*Press Ctrl-C)/));
+  return url;
+}
+
+/**
+ * Starts nginx with one `location` block.
+ * @param {string} address
+ * @param {string} location
+ */
+export async function startNginx(address, location) {
+  const folders = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name) => `${name}_temp_path ${name};`);
+  const config = `
+    daemon off;
+    master_process off;
+    pid nginx.pid;
+    events {}
+    http {
+      access_log off;
+      ${folders.join("\n")}
+      server {
+        listen ${address};
+        location / { return 404; }
+        ${location}
+      }
+    }`;
+  const output = start(variable("NGINX"), ["-p", ".", "-c", "nginx.conf", "-e", "stderr"], { "nginx.conf": config });
+  await waitFor("nginx", () => fetch(`http://${address}`).catch(() => void output()));
+}
+
+export function startBrowser() {
+  const offline = ["--disable-background-networking", "--disable-component-update", "--disable-sync", "--disable-quic"];
+  return chromium.launch({ executablePath: variable("CHROMIUM"), args: offline });
+}
