@@ -48,6 +48,7 @@ async fn measure(program: Program, file: &LogFile) -> Run {
     let state = receiver.state();
     assert_eq!(state.arrived, file.lines, "{program} lost lines");
     assert_eq!(state.repeated, 0, "{program} repeated lines");
+    assert!(!state.has_unparsed, "{program} could not parse the lines");
     if !matches!(program, Program::SyslogNg { .. }) {
         assert_eq!(state.signed, state.requests, "{program} sent requests without a signature");
     }

@@ -86,7 +86,7 @@ fn agent_config(file: &LogFile, receiver: SocketAddr) -> String {
          [[integration]]\nname = 'logs'\nsource = 'logs'\nsink = 'webhook'\nurl = 'http://{receiver}/'\nsecret = '{SECRET}'\n"
     );
     if let Some(Batch { lines, bytes }) = Batch::configured() {
-        let _ = writeln!(config, "batch = {lines}\nbatch_bytes = {bytes}");
+        let _ = writeln!(config, "batch = {lines}\nbatch_bytes = '{bytes}B'");
     }
     config
 }

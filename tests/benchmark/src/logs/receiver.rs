@@ -20,12 +20,18 @@ pub(super) struct State {
     pub(super) requests: usize,
     /// The requests with a signature. Verifying it would take CPU time from the measured program.
     pub(super) signed: usize,
+    /// Whether the agent has flagged a line that it could not parse.
+    pub(super) has_unparsed: bool,
     /// The number of further requests whose connection is closed instead of a response.
     pub(super) responses_to_lose: usize,
 }
 
 impl State {
     fn record(&mut self, request: &Message) {
+        // The first request has each kind of line.
+        if self.requests == 0 {
+            self.has_unparsed = memmem::find(&request.body, b"\"unparsed\"").is_some();
+        }
         self.requests += 1;
         self.signed += usize::from(request.head.contains("\nwebhook-signature: v1,"));
         for position in memmem::find_iter(&request.body, MARKER) {
