@@ -7,6 +7,8 @@ use hyper::service::Service as _;
 use hyper_util::service::TowerToHyperService;
 use url::Url;
 
+use crate::serve::Routes;
+
 /// The longest sub-path. Each link of a page repeats it.
 const MAX_ROOT: usize = 256;
 
@@ -51,20 +53,16 @@ fn valid_root(path: &str) -> Option<&str> {
     is_valid.then_some(root)
 }
 
-/// Also serves the routes below the sub-path, for proxies that do not remove it.
+/// Also serves the page and the JSON API below the sub-path, for proxies that do not remove it.
 ///
-/// Any client can send `x-forwarded-prefix`, and could use it to reach paths that a proxy blocks. So only `with_login`, the
-/// routes that a token protects, is served below the path in that header.
-pub(crate) fn with_sub_path(all: Router, with_login: Option<Router>, external_url: ExternalUrl) -> Router {
-    let routes = all.clone();
-    all.fallback(async move |mut request: Request| {
-        let configured = without_root(request.uri(), &external_url.root);
-        let forwarded = forwarded_root(request.headers()).and_then(|root| without_root(request.uri(), root));
-        let (routes, uri) = match (configured, forwarded, with_login) {
-            (Some(uri), ..) => (routes, uri),
-            (None, Some(uri), Some(with_login)) => (with_login, uri),
-            _ => (routes, request.uri().clone()),
-        };
+/// Other routes are not served there: behind a proxy that removes the sub-path, a client could repeat it to reach paths that the
+/// proxy blocks. Any client can send `x-forwarded-prefix`, so that header counts only if a token protects the page.
+pub(crate) fn with_sub_path(routes: Routes, external_url: ExternalUrl) -> Router {
+    let Routes { all, pages, has_token } = routes;
+    all.clone().fallback(async move |mut request: Request| {
+        let forwarded = forwarded_root(request.headers()).filter(|_| has_token);
+        let below = without_root(request.uri(), &external_url.root).or_else(|| without_root(request.uri(), forwarded?));
+        let (routes, uri) = pages.zip(below).unwrap_or_else(|| (all, request.uri().clone()));
         *request.uri_mut() = uri;
         TowerToHyperService::new(routes).call(request).await
     })

@@ -100,7 +100,7 @@ impl Status {
     }
 
     fn into_routes(self) -> Routes {
-        let mut with_login = None;
+        let mut only_pages = None;
         let notes = self.notes;
         let ready = async move |State(handle): State<Handle>| health::ready(&handle, &notes).await;
         let mut service =
@@ -110,6 +110,7 @@ impl Status {
         let mut paths = vec!["/health/live", "/health/ready", metrics::PATH];
         let integrations = self.page.as_ref().and_then(|page| page.integrations.clone());
         let monitor = self.page.map(|page| Arc::new(Monitor::new(self.handle.clone(), page)));
+        let has_token = monitor.as_ref().is_some_and(|monitor| monitor.has_token());
         if self.accepts_alerts {
             let intake = Intake::new(self.handle.clone(), self.notifications.clone().unwrap_or_default());
             service = service.merge(alertmanager::service(intake, monitor.clone()));
@@ -125,19 +126,22 @@ impl Status {
                 paths.extend(cloud::PATHS);
             }
             let pages = api::service(Arc::clone(&monitor)).merge(page::service(Arc::clone(&monitor)));
-            with_login = monitor.has_token().then(|| pages.clone().with_state(self.handle.clone()));
+            let not_found = async || response::not_found(&["/"].into_iter().chain(api::paths()).collect::<Vec<_>>());
+            only_pages = Some(pages.clone().fallback(not_found).with_state(self.handle.clone()));
             service = service.merge(pages);
             paths.extend(["/"].into_iter().chain(api::paths()));
         }
         let all = service.fallback(async move || response::not_found(&paths)).with_state(self.handle);
-        Routes { all, with_login }
+        Routes { all, pages: only_pages, has_token }
     }
 }
 
-struct Routes {
-    all: Router,
-    /// The page and the JSON API, if they have a token.
-    with_login: Option<Router>,
+pub(crate) struct Routes {
+    pub(crate) all: Router,
+    /// The page and the JSON API.
+    pub(crate) pages: Option<Router>,
+    /// Whether they have a token.
+    pub(crate) has_token: bool,
 }
 
 /// A [`Status`] server that listens at an address.
@@ -170,8 +174,7 @@ impl Bound {
         tracing::info!(%address, "serving the status");
         let tls = status.tls.clone();
         let external_url = status.page.as_ref().map(|page| page.external_url.clone()).unwrap_or_default();
-        let Routes { all, with_login } = status.into_routes();
-        let mut connections = Connections::new(proxy::with_sub_path(all, with_login, external_url), tls);
+        let mut connections = Connections::new(proxy::with_sub_path(status.into_routes(), external_url), tls);
         tokio::select! {
             never = connections.accept(&listener) => match never {},
             () = stop => {}

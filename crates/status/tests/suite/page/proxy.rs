@@ -71,6 +71,15 @@ async fn the_header_opens_no_path_that_a_proxy_blocks() {
 }
 
 #[tokio::test]
+async fn only_the_page_and_its_api_are_served_below_the_sub_path() {
+    let site = Site::with(StatusPage::new().with_external_url("https://a.example/tg")).await;
+    for (path, code) in [("/metrics", 200), ("/tg/api/v1/issues", 200), ("/tg/metrics", 404), ("/tg/health/live", 404)]
+    {
+        assert_eq!(site.get(path).await.code, code, "{path}");
+    }
+}
+
+#[tokio::test]
 async fn forms_work_if_the_proxy_replaces_the_host() {
     let site = Site::with(page().with_external_url("http://a.example:80/tg")).await;
     for (headers, code) in [
