@@ -59,6 +59,8 @@ pub use new_mute::NewMute;
 pub use notifications::{Notifications, load_notification};
 pub use pipeline::is_group;
 pub use pipeline::{Effects, Hold, Holds, Pipeline, Recipient, RecipientState, SavedGroups, Selection};
+#[doc(hidden)]
+pub use pipeline::{OpenDeliveries, OpenDelivery};
 pub use policy::Policy;
 pub use record::Record;
 pub use records::{DeadLetters, History, KeptLetter, Records};

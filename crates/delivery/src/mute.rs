@@ -169,22 +169,16 @@ pub(crate) fn is_about_tidegate(issue: &IssueKey) -> bool {
 /// Writes the matcher for people: `disk-usage on node n3, for ops-slack`.
 impl fmt::Display for MuteMatcher {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let episodes = match self.episodes.len() {
-            0 => None,
-            1 => Some("one episode".to_owned()),
-            count => Some(format!("{count} episodes")),
-        };
-        if let Some(episodes) = &episodes {
-            write!(f, "{episodes} of ")?;
-        }
-        let subject = match &self.kind {
-            Some(kind) => &**kind,
-            None if episodes.is_some() => "a group",
-            None if self.labels.is_empty() => "all issues",
-            None if self.own_issues => "issues and alerts",
-            None => "alerts",
-        };
-        f.write_str(subject)?;
+        match (self.episodes.len(), &self.kind) {
+            (0, Some(kind)) => f.write_str(kind),
+            (0, None) if self.labels.is_empty() => f.write_str("all issues"),
+            (0, None) if self.own_issues => f.write_str("issues and alerts"),
+            (0, None) => f.write_str("alerts"),
+            (1, Some(kind)) => write!(f, "one episode of {kind}"),
+            (1, None) => f.write_str("one selected issue"),
+            (count, Some(kind)) => write!(f, "{count} episodes of {kind}"),
+            (count, None) => write!(f, "{count} selected issues"),
+        }?;
         if !self.labels.is_empty() {
             write!(f, " with {}", self.labels)?;
         }

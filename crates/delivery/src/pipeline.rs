@@ -4,6 +4,7 @@
 //! a reload or a failed request leads to the same result.
 
 mod decide;
+mod deliveries;
 mod ends;
 mod escalations;
 mod group;
@@ -34,6 +35,7 @@ use tidegate_store::Change;
 pub(crate) use decide::{
     Action, Decision, Fingerprint, Limits, Received, Situation, close_due, decide, first_due, was_due,
 };
+pub use deliveries::{OpenDeliveries, OpenDelivery};
 pub use hold::{Hold, Holds};
 pub(crate) use incidents::find_cover;
 pub use recipient::{Recipient, RecipientState};

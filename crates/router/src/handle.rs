@@ -1,11 +1,13 @@
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use tidegate_delivery::{load_notification, validate_name};
+use tidegate_delivery::{OpenDeliveries, load_notification, validate_name};
 use tidegate_detect::{Condition, IssueDetails};
-use tidegate_event::{Acknowledgement, EpisodeId, Event, Guide, IssueKey, Name, Notification, Resource, Signal, text};
+use tidegate_event::{
+    Acknowledgement, EpisodeId, Event, Guide, IssueKey, Name, Notification, Resource, Severity, Signal, text,
+};
 use tidegate_source::{Ack, Intake};
 use tidegate_store::{EventLog, StateStore};
 use tokio::sync::{mpsc, oneshot, watch};
@@ -31,7 +33,9 @@ pub(crate) enum Request {
     Change(Command, oneshot::Sender<Result<(), RouterError>>),
     Mute(MuteChange, oneshot::Sender<Result<(), RouterError>>),
     Acknowledgement(EpisodeId, AcknowledgementChange, oneshot::Sender<Result<(), RouterError>>),
-    AcknowledgeAll(BTreeSet<EpisodeId>, Acknowledgement, oneshot::Sender<Result<(), RouterError>>),
+    AcknowledgeAll(BTreeMap<EpisodeId, Severity>, Acknowledgement, oneshot::Sender<Result<(), RouterError>>),
+    AcknowledgeUpTo(EpisodeId, Severity, Acknowledgement, oneshot::Sender<Result<(), RouterError>>),
+    Deliveries(oneshot::Sender<BTreeMap<Name, OpenDeliveries>>),
     MuteEpisode(EpisodeMute, oneshot::Sender<Result<(), RouterError>>),
     /// The open alerts of the integrations with a connection, or only those with this episode.
     Targets {
@@ -292,6 +296,15 @@ impl Handle {
     /// When the router has stopped.
     pub async fn snapshot(&self) -> Result<Snapshot, RouterError> {
         self.ask(Request::Snapshot).await
+    }
+
+    /// Returns the delivery states of the open issues, by integration.
+    ///
+    /// # Errors
+    /// When the router has stopped.
+    #[doc(hidden)]
+    pub async fn deliveries(&self) -> Result<BTreeMap<Name, OpenDeliveries>, RouterError> {
+        self.ask(Request::Deliveries).await
     }
 
     /// Returns the integrations, by name.

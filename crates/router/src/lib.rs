@@ -105,4 +105,6 @@ pub use tidegate_delivery::{
 };
 #[allow(deprecated)]
 pub use tidegate_delivery::{IssueLane, Openings};
+#[doc(hidden)]
+pub use tidegate_delivery::{OpenDeliveries, OpenDelivery};
 pub use tidegate_detect::kinds::ConsumerStatus;

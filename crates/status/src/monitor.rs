@@ -1,6 +1,7 @@
 //! Reads the state of the router for the status page and the JSON API.
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use axum::http::header::AUTHORIZATION;
@@ -9,8 +10,10 @@ use axum::http::{HeaderMap, StatusCode};
 use chrono::{DateTime, Utc};
 use tidegate_base::Clock;
 use tidegate_event::Name;
-use tidegate_router::{AlertStatus, Handle, Integration, Mute, Records, RouterError, RouterErrorKind, Snapshot};
-use tokio::sync::{Mutex, Semaphore};
+use tidegate_router::{
+    AlertStatus, Handle, Integration, Mute, OpenDeliveries, Records, RouterError, RouterErrorKind, Snapshot,
+};
+use tokio::sync::{Mutex, OnceCell, Semaphore};
 use tokio::task::spawn_blocking;
 use tokio::time::error::Elapsed;
 use tokio::time::{Instant, timeout};
@@ -36,10 +39,22 @@ pub(crate) struct Monitor {
     pub(crate) read_token: Token,
     pub(crate) external_url: ExternalUrl,
     clock: Arc<dyn Clock>,
-    snapshot: Mutex<Option<(Instant, Arc<Snapshot>)>>,
+    snapshot: Mutex<Option<Arc<Cached>>>,
     reads: Arc<Semaphore>,
     /// One test at a time.
     pub(crate) test: Arc<Semaphore>,
+}
+
+/// The delivery states of the open issues, by integration.
+pub(crate) type Deliveries = BTreeMap<Name, OpenDeliveries>;
+
+/// A snapshot, and the values that all requests share while it is fresh.
+pub(crate) struct Cached {
+    at: Instant,
+    pub(crate) snapshot: Arc<Snapshot>,
+    /// The hash by which `/api/v1/changes` detects a change.
+    pub(crate) hash: OnceLock<u64>,
+    deliveries: OnceCell<Arc<Deliveries>>,
 }
 
 impl Monitor {
@@ -103,14 +118,26 @@ impl Monitor {
 
     /// Returns the state of the router, at most a second old.
     pub(crate) async fn snapshot(&self) -> Result<Arc<Snapshot>, Refusal> {
+        Ok(Arc::clone(&self.cached().await?.snapshot))
+    }
+
+    /// Returns a snapshot, and the delivery states of its issues, which are never older.
+    pub(crate) async fn snapshot_with_deliveries(&self) -> Result<(Arc<Snapshot>, Arc<Deliveries>), Refusal> {
+        let cached = self.cached().await?;
+        let read = async || self.handle.deliveries().await.map(Arc::new);
+        let deliveries = in_time(cached.deliveries.get_or_try_init(read)).await?;
+        Ok((Arc::clone(&cached.snapshot), Arc::clone(deliveries)))
+    }
+
+    pub(crate) async fn cached(&self) -> Result<Arc<Cached>, Refusal> {
         let read = async {
             let mut last = self.snapshot.lock().await;
-            if let Some((_, snapshot)) = last.as_ref().filter(|(at, _)| at.elapsed() < FRESH) {
-                return Ok(Arc::clone(snapshot));
+            if let Some(cached) = last.as_ref().filter(|cached| cached.at.elapsed() < FRESH) {
+                return Ok(Arc::clone(cached));
             }
             let snapshot = Arc::new(self.handle.snapshot().await?);
-            *last = Some((Instant::now(), Arc::clone(&snapshot)));
-            Ok(snapshot)
+            let cached = Cached { at: Instant::now(), snapshot, hash: OnceLock::new(), deliveries: OnceCell::new() };
+            Ok(Arc::clone(last.insert(Arc::new(cached))))
         };
         in_time(read).await
     }

@@ -12,7 +12,7 @@ use tidegate_event::{Event, IssueEvent, IssueKey};
 
 use super::group::Group;
 use super::members::Members;
-use super::{Effects, as_issue, group_text};
+use super::{Effects, OpenDeliveries, as_issue, group_text};
 use crate::lane::AlertLane;
 use crate::{Integration, Timing};
 
@@ -92,6 +92,22 @@ impl Groups {
         let Some(group) = self.of_member.get(member).map(|id| &self.all[*id]) else { return false };
         let Some(last) = &group.last else { return false };
         group.listings.get(member).is_some_and(|listing| listing.is_in(lane.shown_sequence(last)))
+    }
+
+    /// Returns the delivery states of the listed members. It looks up no member, because there may be very many.
+    pub(super) fn deliveries(&self, lane: &AlertLane) -> OpenDeliveries {
+        let mut deliveries = OpenDeliveries::with_capacity(self.of_member.len());
+        for (_, group) in &self.all {
+            let Some((of_group, sequence)) = group.last.as_ref().and_then(|last| lane.group_delivery(last)) else {
+                continue;
+            };
+            for listing in group.listings.values() {
+                let delivery = deliveries.entry(listing.member);
+                delivery.accepted = of_group.accepted.filter(|_| listing.is_in(sequence));
+                delivery.has_failed = of_group.has_failed;
+            }
+        }
+        deliveries
     }
 
     /// Adds, updates or ends a member. `identity`: the group of its route, if it has one.

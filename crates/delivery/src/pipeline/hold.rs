@@ -74,7 +74,8 @@ impl Holds {
     }
 
     /// Returns why an issue does not escalate at any time.
-    pub(super) fn suspension(&self, issue: &IssueEvent) -> Option<Hold<'_>> {
+    #[doc(hidden)]
+    pub fn suspension(&self, issue: &IssueEvent) -> Option<Hold<'_>> {
         match issue.acknowledgement() {
             Some(_) => Some(Hold::Acknowledged),
             None if Ledger::is_recovering(issue) => Some(Hold::Recovering),

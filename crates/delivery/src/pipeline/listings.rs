@@ -87,6 +87,10 @@ impl Listings {
         self.all.contains_key(member)
     }
 
+    pub(super) fn values(&self) -> impl Iterator<Item = &Listing> {
+        self.all.values()
+    }
+
     pub(super) fn keys(&self) -> impl Iterator<Item = &IssueKey> {
         self.all.keys()
     }

@@ -13,7 +13,7 @@ use super::escalations::{self, Escalations, Step};
 use super::groups::Groups;
 use super::releases::Releases;
 use super::saved::close_abandoned;
-use super::{Effects, Holds, Selection, as_issue};
+use super::{Effects, Holds, OpenDeliveries, Selection, as_issue};
 use crate::{AlertLane, Gate, Integration, SINK_UNAVAILABLE, sooner};
 
 /// How long deliveries must fail until the next step of an escalation does not wait. A single retry must not wake anyone.
@@ -74,6 +74,17 @@ impl RecipientState {
     /// Returns whether the last event of a group that the destination has accepted lists a member.
     pub fn shows(&self, member: &IssueKey, lane: &AlertLane) -> bool {
         self.groups.shows(member, lane)
+    }
+
+    /// Returns the delivery states of the open issues.
+    #[doc(hidden)]
+    pub fn deliveries(&self, lane: &AlertLane) -> OpenDeliveries {
+        let mut deliveries = self.groups.deliveries(lane);
+        lane.add_deliveries(&mut deliveries);
+        for episode in self.releases.with_hold() {
+            deliveries.entry(episode).is_held = true;
+        }
+        deliveries
     }
 
     /// Returns the episodes that `escalate_after` holds, each with the time of its escalation.

@@ -89,6 +89,11 @@ impl Releases {
         is_held
     }
 
+    /// Returns the episodes that are muted or inhibited now.
+    pub(super) fn with_hold(&self) -> impl Iterator<Item = EpisodeId> {
+        self.held.iter().filter(|(_, held)| held.has_hold).map(|(episode, _)| *episode)
+    }
+
     /// Returns the issues whose delay has passed.
     pub(super) fn take_due(&mut self, now: DateTime<Utc>) -> Vec<IssueKey> {
         let mut due = Vec::new();

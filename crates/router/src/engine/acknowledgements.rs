@@ -2,7 +2,7 @@
 
 use chrono::{DateTime, Utc};
 use tidegate_delivery::later;
-use tidegate_event::{Acknowledgement, EpisodeId, IssueEvent, time};
+use tidegate_event::{Acknowledgement, EpisodeId, IssueEvent, Severity, time};
 
 use super::Engine;
 use super::requests::{ACKNOWLEDGEMENT_STAYS, Reply, Requested};
@@ -112,6 +112,17 @@ impl Engine {
             return Err(RouterError::new(RouterErrorKind::NotFound, context));
         }
         Ok(members)
+    }
+
+    /// Returns the open issues that an episode stands for, or an error if one is more severe than `seen`.
+    pub(super) fn issues_up_to(&self, episode: EpisodeId, seen: Severity) -> Result<Vec<IssueEvent>, RouterError> {
+        let issues = self.issues_of(episode, Scope::Firing)?;
+        let Some(risen) = issues.iter().map(|issue| issue.severity).max().filter(|highest| *highest > seen) else {
+            return Ok(issues);
+        };
+        let context =
+            format!("nothing was acknowledged: the severity has risen from {seen} to {risen}; check the issue again");
+        Err(RouterError::new(RouterErrorKind::InvalidAcknowledgement, context))
     }
 
     /// Gives issues the acknowledgement of their event `before`, because the change could not be saved.

@@ -36,8 +36,19 @@ impl Engine {
                 self.request_acknowledgement(self.issues_of(episode, change.scope()), &change, reply);
             }
             Request::AcknowledgeAll(episodes, given, reply) => {
-                let issues = self.ledger.open().filter(|issue| episodes.contains(&issue.episode)).cloned().collect();
+                let applies =
+                    |issue: &&IssueEvent| episodes.get(&issue.episode).is_some_and(|seen| issue.severity <= *seen);
+                let issues = self.ledger.open().filter(applies).cloned().collect();
                 self.request_acknowledgement(Ok(issues), &super::AcknowledgementChange::Give(given), reply);
+            }
+            Request::AcknowledgeUpTo(episode, seen, given, reply) => {
+                let change = super::AcknowledgementChange::Give(given);
+                self.request_acknowledgement(self.issues_up_to(episode, seen), &change, reply);
+            }
+            Request::Deliveries(reply) => {
+                let all = self.integrations.iter();
+                let all = all.map(|(name, state)| (name.clone(), state.pipeline.deliveries(&state.alerts)));
+                drop(reply.send(all.collect()));
             }
             Request::Snapshot(reply) => drop(reply.send(self.snapshot())),
             Request::Alerts(reply) => drop(reply.send(self.alerts.list(&self.ledger))),

@@ -1,8 +1,8 @@
 //! The calls for acknowledgements.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
-use tidegate_event::{Acknowledgement, EpisodeId, text};
+use tidegate_event::{Acknowledgement, EpisodeId, Severity, text};
 
 use super::{Handle, Request};
 use crate::RouterError;
@@ -28,14 +28,28 @@ impl Handle {
         self.ask(|reply| Request::Acknowledgement(episode, change, reply)).await?
     }
 
-    /// Acknowledges several issues with one save. Skips groups, and episodes that are not open.
+    /// Like [`acknowledge`](Self::acknowledge), for a person who has seen the issue or group with `severity`.
+    ///
+    /// # Errors
+    /// Also when the severity is higher now ([`InvalidAcknowledgement`](crate::RouterErrorKind::InvalidAcknowledgement)).
+    #[doc(hidden)]
+    pub async fn acknowledge_up_to(
+        &self,
+        episode: EpisodeId,
+        severity: Severity,
+        acknowledgement: Acknowledgement,
+    ) -> Result<(), RouterError> {
+        self.ask(|reply| Request::AcknowledgeUpTo(episode, severity, shortened(acknowledgement), reply)).await?
+    }
+
+    /// Acknowledges several issues with one save. Skips groups, closed episodes, and those above the given severity.
     ///
     /// # Errors
     /// When the acknowledgement is invalid or the store fails, as for [`acknowledge`](Self::acknowledge).
     #[doc(hidden)]
     pub async fn acknowledge_all(
         &self,
-        episodes: BTreeSet<EpisodeId>,
+        episodes: BTreeMap<EpisodeId, Severity>,
         acknowledgement: Acknowledgement,
     ) -> Result<(), RouterError> {
         self.ask(|reply| Request::AcknowledgeAll(episodes, shortened(acknowledgement), reply)).await?

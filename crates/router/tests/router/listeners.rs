@@ -363,13 +363,13 @@ async fn the_mute_of_a_group_covers_the_members_of_that_moment() {
     for action in [ResponseAction::Mute(Duration::from_hours(1)), ResponseAction::MuteUntilResolved] {
         assert!(matches!(ops.click(episode, action).await, Reply::Saved(_)));
     }
-    assert_eq!(mutes(&router).await, ["2 episodes of a group until resolved, by anna"]);
+    assert_eq!(mutes(&router).await, ["2 selected issues until resolved, by anna"]);
     submit(&router, &[&alert(&world, "Down", "c", "")]).await;
     wait(6).await;
     assert_eq!(ops.sink.accepted().len(), 2);
     assert_eq!(last(&ops.sink).key.group().map(|group| group.firing), Some(1));
     ops.click(episode, ResponseAction::MuteUntilResolved).await;
-    assert_eq!(mutes(&router).await, ["3 episodes of a group until resolved, by anna"]);
+    assert_eq!(mutes(&router).await, ["3 selected issues until resolved, by anna"]);
 }
 
 #[tokio::test(start_paused = true)]

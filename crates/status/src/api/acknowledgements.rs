@@ -1,12 +1,10 @@
 //! Acknowledges issues, for the API and the status page.
 
-use std::collections::BTreeSet;
-
 use axum::http::StatusCode;
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::Deserialize;
 use tidegate_base::parse_duration;
-use tidegate_event::{Acknowledgement, EpisodeId};
+use tidegate_event::{Acknowledgement, EpisodeId, Severity};
 
 use super::{deserialize_id, unknown_issue};
 use crate::monitor::Monitor;
@@ -28,14 +26,23 @@ pub(crate) async fn add(monitor: &Monitor, episode: &str, request: Request) -> R
     monitor.acknowledge(monitor.handle.acknowledge(parse(episode)?, request.build(monitor.now())?)).await
 }
 
-/// Acknowledges those of the episodes that are still open.
+/// Acknowledges an issue, unless it is more severe than `seen` now.
+pub(crate) async fn add_up_to(
+    monitor: &Monitor,
+    episode: &str,
+    seen: Severity,
+    request: Request,
+) -> Result<(), Refusal> {
+    monitor.acknowledge(monitor.handle.acknowledge_up_to(parse(episode)?, seen, request.build(monitor.now())?)).await
+}
+
+/// Acknowledges those of the episodes that are still open, and at most as severe as given.
 pub(crate) async fn add_all(
     monitor: &Monitor,
-    episodes: &BTreeSet<EpisodeId>,
+    episodes: &[(EpisodeId, Severity)],
     request: Request,
 ) -> Result<(), Refusal> {
     let acknowledgement = request.build(monitor.now())?;
-    let episodes: Vec<_> = episodes.iter().copied().collect();
     for (index, batch) in episodes.chunks(BATCH).enumerate() {
         let call = monitor.handle.acknowledge_all(batch.iter().copied().collect(), acknowledgement.clone());
         monitor.acknowledge(call).await.map_err(|mut refusal| {

@@ -26,12 +26,12 @@ const MAX_AGE: Duration = Duration::from_secs(30);
 /// Sends a `change` event when issues, sources, integrations or mutes have changed, 3 s later again, and every 30 s. Ends when the
 /// router or the server stops.
 pub(crate) async fn stream(monitor: Arc<Monitor>, stop: Option<Stop>) -> Result<Response, Refusal> {
-    let first = digest(&*monitor.snapshot().await?);
+    let first = hash(&monitor).await?;
     let changes = stream::unfold((monitor, first, MAX_AGE), |(monitor, before, max_age)| async move {
         let start = Instant::now();
         loop {
             sleep(INTERVAL).await;
-            let now = digest(&*monitor.snapshot().await.ok()?);
+            let now = hash(&monitor).await.ok()?;
             let has_changed = now != before;
             if has_changed || start.elapsed() >= max_age {
                 let event = Event::default().event("change").data("now");
@@ -50,6 +50,12 @@ pub(crate) async fn stream(monitor: Arc<Monitor>, stop: Option<Stop>) -> Result<
     // Without this header, nginx holds the events back until its buffer is full.
     let unbuffered = [("x-accel-buffering", "no")];
     Ok((unbuffered, Sse::new(changes).keep_alive(KeepAlive::default())).into_response())
+}
+
+/// Returns the hash of the state. All open pages share it.
+async fn hash(monitor: &Monitor) -> Result<u64, Refusal> {
+    let cached = monitor.cached().await?;
+    Ok(*cached.hash.get_or_init(|| digest(&cached.snapshot)))
 }
 
 fn digest(snapshot: &Snapshot) -> u64 {

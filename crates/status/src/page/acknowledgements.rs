@@ -11,10 +11,14 @@ use crate::response::Id;
 
 pub(super) async fn submit(State(monitor): Shared, Id(episode): Id, body: Body) -> Html {
     let body = read_body(body).await?;
-    let field = |name: &str| form_urlencoded::parse(&body).find(|(key, _)| key == name).map(|(_, value)| value.into());
+    let field =
+        |name: &str| form_urlencoded::parse(&body).find(|(key, _)| key == name).map(|(_, value)| value.into_owned());
     let request = Request { author: field("author").unwrap_or_default(), note: field("note"), duration: None };
     if field("undo").is_some() {
         acknowledgements::take_back(&monitor, &episode, &request.author).await?;
+    } else if let Some(seen) = field("severity") {
+        let invalid = |_| acknowledgements::invalid("`severity` must be info, warning, error or critical");
+        acknowledgements::add_up_to(&monitor, &episode, seen.parse().map_err(invalid)?, request).await?;
     } else {
         acknowledgements::add(&monitor, &episode, request).await?;
     }

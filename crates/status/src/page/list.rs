@@ -91,7 +91,7 @@ pub(super) async fn show(State(monitor): Shared, uri: Uri) -> Html {
 }
 
 async fn list(monitor: &Monitor, query: Query, filter: IssueFilter) -> Result<List, Refusal> {
-    let snapshot = monitor.snapshot().await?;
+    let (snapshot, deliveries) = monitor.snapshot_with_deliveries().await?;
     let integrations = monitor.integrations().await?;
     let now = monitor.now();
     let read = async move |records| {
@@ -100,13 +100,13 @@ async fn list(monitor: &Monitor, query: Query, filter: IssueFilter) -> Result<Li
         let found = Found::new(&snapshot, &closed, &holds, &query, &filter);
         let paging = Paging::all().with_limit(ITEMS).with_after(query.after.clone());
         let Page { items, next, .. } = paging.select(found.rows(), |(_, issues)| position(issues));
-        let mut marks = Marks::new(&records, &integrations, &snapshot, &holds);
+        let marks = Marks::new(&records, &integrations, &snapshot, &deliveries, &holds);
         let mut rows = Vec::new();
         for (fold, issues) in items {
             let Some(first) = issues.first() else { continue };
-            let mut row = Row::new(fold, first, &issues, &holds, &mut marks).await?;
+            let mut row = Row::new(fold, first, &issues, &holds, &marks).await?;
             if fold.is_some() && query.opened.contains(&row.id) {
-                row.open(&issues, &holds, &mut marks).await?;
+                row.open(&issues, &holds, &marks).await?;
             }
             rows.push(row);
         }

@@ -55,8 +55,7 @@ pub(super) async fn log_in(State(monitor): Shared, request: Request) -> Html {
         return Ok(see("/"));
     }
     let Some(token) = matching_token(&monitor, &found).await? else {
-        let error = "This token is not valid.";
-        return Ok(show(&monitor, path, false, Some(error)));
+        return Ok(show(&monitor, path, false, Some("Wrong token.")));
     };
     // A form of another origin must not lead to another website.
     let path = if is_own(&path) { path } else { "/".to_owned() };

@@ -5,13 +5,14 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::http::{StatusCode, Uri};
 use serde_json::{Map, Value};
-use tidegate_event::{IssueEvent, Name, Origin, Resource};
-use tidegate_router::{Mute, MuteMatcher};
+use tidegate_event::{IssueEvent, IssueKey, Name, Origin, Resource};
+use tidegate_router::{ISSUE_DIGEST, Mute, MuteMatcher};
 
 use super::selection::Preview;
 use super::{Html, Layout, Shared, html, list, see};
 use crate::api::mutes;
 use crate::intake::read_body;
+use crate::monitor::Deliveries;
 use crate::response::{Id, Refusal};
 
 /// Where the browser goes after a change.
@@ -43,16 +44,24 @@ pub(super) async fn form(State(monitor): Shared, uri: Uri) -> Html {
         let reason = "the address names no issues; use the link next to an issue, a node or a cluster";
         return Err(Refusal::new(StatusCode::BAD_REQUEST, reason));
     }
-    let snapshot = monitor.snapshot().await?;
+    let (snapshot, deliveries) = monitor.snapshot_with_deliveries().await?;
     let preview = move |choice: MuteMatcher| {
         let issues = snapshot.issues.iter().filter(|issue| !list::is_message(issue));
-        let mut covered: Vec<_> =
-            issues.filter(|issue| choice.holds_episode(issue, &issue.label_view(), None)).collect();
+        let mut covered: Vec<_> = issues.filter(|issue| covers(&choice, issue, &deliveries)).collect();
         covered.sort_by_cached_key(|issue| list::rank(issue));
         (choice, Preview::new(&covered))
     };
     let choices = monitor.read(async move |_| Ok(choices.into_iter().map(preview).collect())).await?;
     Ok(html(&MutePage { layout: Layout::new(&monitor, "Mute alerts"), choices }))
+}
+
+/// Returns whether a mute would hold an issue. A mute of a digest holds the issues in it.
+fn covers(choice: &MuteMatcher, issue: &IssueEvent, deliveries: &Deliveries) -> bool {
+    if choice.kind.as_deref() != Some(ISSUE_DIGEST) {
+        return choice.holds_episode(issue, &issue.label_view(), None);
+    }
+    let mut digests = deliveries.iter().filter(|(_, deliveries)| deliveries.get(issue.episode).is_in_digest);
+    digests.any(|(name, _)| choice.matches(&IssueKey::new(ISSUE_DIGEST, Resource::new().with_part(name.clone())), name))
 }
 
 /// Returns the named issues, then all issues of their node, and of their cluster.

@@ -1,8 +1,9 @@
 //! Acknowledges or mutes the issues of a row, or all that match.
 //!
-//! The form lists the issues and carries their episodes, so an issue that opens after the preview is never affected.
+//! The form lists the issues and carries their episodes and severities. So an issue that opens after the preview is never
+//! affected, and one that rises is not acknowledged.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use askama::Template;
 use axum::body::Body;
@@ -52,12 +53,63 @@ struct SelectionPage {
     layout: Layout,
     is_mute: bool,
     preview: Preview,
-    /// Separated by spaces.
+    /// Whether the previous form has skipped these issues, because their severity has risen.
+    has_risen: bool,
+    /// Each severity, followed by its episodes. Separated by spaces.
     episodes: String,
     /// The query of the list.
     back: String,
     /// The criteria for a mute that also covers later issues.
     criteria: Option<String>,
+}
+
+impl SelectionPage {
+    fn new(layout: Layout, is_mute: bool, issues: &[&IssueEvent], query: &Query) -> Self {
+        let mut words = Vec::new();
+        for severity in Severity::ALL {
+            words.push(severity.to_string());
+            let issues = issues.iter().filter(|issue| issue.severity == severity);
+            words.extend(issues.map(|issue| issue.episode.to_string()));
+        }
+        let criteria = Some(shared_criteria(issues)).filter(|criteria| !criteria.is_empty());
+        Self {
+            layout,
+            is_mute,
+            preview: Preview::new(issues),
+            has_risen: false,
+            episodes: words.join(" "),
+            back: query.link(),
+            criteria: criteria.as_ref().map(mutes::query),
+        }
+    }
+}
+
+/// A submitted form.
+struct Form {
+    /// With their severities in the preview.
+    episodes: Vec<(EpisodeId, Severity)>,
+    /// The query of the list. It is written anew, so the form cannot redirect to another page.
+    back: Query,
+    fields: HashMap<String, String>,
+}
+
+impl Form {
+    /// Parses the form in a blocking thread, because it can have a megabyte.
+    async fn read(monitor: &Monitor, body: Body) -> Result<Self, Refusal> {
+        let body = read_body(body).await?;
+        monitor.read(async move |_| Ok(Self::parse(&body))).await?
+    }
+
+    fn parse(body: &[u8]) -> Result<Self, Refusal> {
+        let mut fields: HashMap<_, _> = form_urlencoded::parse(body).into_owned().collect();
+        let back = Query::from_text(fields.remove("back").unwrap_or_default().trim_start_matches('?'))?;
+        let episodes = episodes(&fields.remove("episodes").unwrap_or_default())?;
+        Ok(Self { episodes, back, fields })
+    }
+
+    fn text(&self, name: &str) -> String {
+        self.fields.get(name).cloned().unwrap_or_default()
+    }
 }
 
 pub(super) async fn acknowledge_form(State(monitor): Shared, uri: Uri) -> Html {
@@ -79,16 +131,7 @@ async fn form(monitor: &Monitor, uri: &Uri, is_mute: bool) -> Html {
         let found = Found::new(&snapshot, &[], &snapshot.holds(now), &query, &filter);
         let mut issues = only.map_or_else(|| found.issues.clone(), |id| found.members(&id));
         issues.retain(|issue| is_mute || issue.acknowledgement().is_none());
-        let episodes: Vec<_> = issues.iter().map(|issue| issue.episode.to_string()).collect();
-        let criteria = Some(shared_criteria(&issues)).filter(|criteria| !criteria.is_empty());
-        Ok(SelectionPage {
-            layout,
-            is_mute,
-            preview: Preview::new(&issues),
-            episodes: episodes.join(" "),
-            back: query.link(),
-            criteria: criteria.as_ref().map(mutes::query),
-        })
+        Ok(SelectionPage::new(layout, is_mute, &issues, &query))
     };
     let page = monitor.read(read).await?;
     if page.preview.count > MAX_ISSUES {
@@ -99,32 +142,44 @@ async fn form(monitor: &Monitor, uri: &Uri, is_mute: bool) -> Html {
 }
 
 pub(super) async fn acknowledge(State(monitor): Shared, body: Body) -> Html {
-    let body = read_body(body).await?;
-    let back = back(&body)?;
-    let author = field(&body, "author").unwrap_or_default();
-    let request = acknowledgements::Request { author, note: field(&body, "note"), duration: None };
-    acknowledgements::add_all(&monitor, &episodes(&body)?, request).await?;
-    Ok(see(&back))
+    let form = Form::read(&monitor, body).await?;
+    let request =
+        acknowledgements::Request { author: form.text("author"), note: Some(form.text("note")), duration: None };
+    acknowledgements::add_all(&monitor, &form.episodes, request).await?;
+    let layout = Layout::new(&monitor, "Acknowledge");
+    let snapshot = monitor.snapshot().await?;
+    let find_risen = async move |_| {
+        let seen: HashMap<_, _> = form.episodes.into_iter().collect();
+        let has_risen = |issue: &&IssueEvent| seen.get(&issue.episode).is_some_and(|seen| issue.severity > *seen);
+        let unacknowledged = snapshot.issues.iter().filter(|issue| issue.acknowledgement().is_none());
+        let mut risen: Vec<_> = unacknowledged.filter(has_risen).collect();
+        risen.sort_by_cached_key(|issue| list::rank(issue));
+        Ok(SelectionPage { has_risen: true, ..SelectionPage::new(layout, false, &risen, &form.back) })
+    };
+    let page = monitor.read(find_risen).await?;
+    Ok(if page.preview.count == 0 { see(&format!("/{}", page.back)) } else { html(&page) })
 }
 
 pub(super) async fn mute(State(monitor): Shared, body: Body) -> Html {
-    let body = read_body(body).await?;
-    let back = back(&body)?;
-    let episodes = episodes(&body)?;
-    let text = |name| field(&body, name).unwrap_or_default();
+    let mut form = Form::read(&monitor, body).await?;
     let now = monitor.now();
-    let end = acknowledgements::end(now, &text("duration"), "")?;
+    let end = acknowledgements::end(now, &form.text("duration"), "")?;
     let snapshot = monitor.snapshot().await?;
-    let issues: Vec<_> = snapshot.issues.iter().filter(|issue| episodes.contains(&issue.episode)).collect();
-    if issues.is_empty() {
-        return Err(invalid("these issues have closed, so there is nothing to mute"));
-    }
-    // The criteria only name the issues in the list of mutes.
-    let mut matcher = shared_criteria(&issues);
-    matcher.episodes = episodes;
+    let episodes = std::mem::take(&mut form.episodes);
+    let find_open = async move |_| {
+        let episodes: BTreeSet<_> = episodes.into_iter().map(|(episode, _)| episode).collect();
+        let issues: Vec<_> = snapshot.issues.iter().filter(|issue| episodes.contains(&issue.episode)).collect();
+        // The criteria only name the issues in the list of mutes.
+        let mut matcher = shared_criteria(&issues);
+        matcher.episodes = episodes;
+        Ok((!issues.is_empty()).then_some(matcher))
+    };
+    let matcher = monitor.read(find_open).await?;
+    let matcher = matcher.ok_or_else(|| invalid("these issues have closed, so there is nothing to mute"))?;
     let id = format!("{:08x}", Random::from_entropy().below(1 << 32));
-    monitor.mute(Mute::new(id, matcher, now, end).with_author(&text("author")).with_reason(&text("reason"))).await?;
-    Ok(see(&back))
+    let mute = Mute::new(id, matcher, now, end).with_author(&form.text("author")).with_reason(&form.text("reason"));
+    monitor.mute(mute).await?;
+    Ok(see(&format!("/{}", form.back.link())))
 }
 
 /// Returns the kind, the cluster and the node, each if all issues have the same.
@@ -144,15 +199,18 @@ fn field(form: &[u8], name: &str) -> Option<String> {
     form_urlencoded::parse(form).find(|(key, _)| key == name).map(|(_, value)| value.into_owned())
 }
 
-fn episodes(form: &[u8]) -> Result<BTreeSet<EpisodeId>, Refusal> {
-    let text = field(form, "episodes").filter(|text| !text.trim().is_empty());
-    let text = text.ok_or_else(|| invalid("`episodes` is empty; use a link in the list of issues"))?;
-    let parse = |id| deserialize_id(id).ok_or_else(|| invalid(format!("{} is not an episode", quoted(id))));
-    text.split_whitespace().map(parse).collect()
-}
-
-/// Returns the path of the list. The query is written anew, so the form cannot redirect to another page.
-fn back(form: &[u8]) -> Result<String, Refusal> {
-    let query = field(form, "back").unwrap_or_default();
-    Ok(format!("/{}", Query::from_text(query.trim_start_matches('?'))?.link()))
+fn episodes(text: &str) -> Result<Vec<(EpisodeId, Severity)>, Refusal> {
+    let mut episodes = Vec::new();
+    let mut severity = Severity::Info;
+    for word in text.split_whitespace() {
+        if let Some(episode) = deserialize_id(word) {
+            episodes.push((episode, severity));
+        } else {
+            severity = word.parse().map_err(|_| invalid(format!("{} is not an episode", quoted(word))))?;
+        }
+    }
+    if episodes.is_empty() {
+        return Err(invalid("`episodes` is empty; use a link in the list of issues"));
+    }
+    Ok(episodes)
 }

@@ -9,6 +9,7 @@ mod disconnected;
 mod html;
 mod integrations;
 mod list;
+mod marks;
 mod mutes;
 mod proxy;
 mod read_only;

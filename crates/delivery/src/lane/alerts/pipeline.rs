@@ -7,9 +7,9 @@ use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey};
 
 use super::AlertLane;
 use crate::Timing;
-use crate::lane::entry::{Entry, Waiting};
+use crate::lane::entry::{Entry, Episode, Waiting};
 use crate::lane::subject::{Step, Subject};
-use crate::pipeline::{Action, Fingerprint, Limits, Received};
+use crate::pipeline::{Action, Fingerprint, Limits, OpenDeliveries, OpenDelivery, Received};
 
 /// The state of the delivery of a group.
 #[derive(Debug, Clone, Copy, Default)]
@@ -142,6 +142,25 @@ impl AlertLane {
         u32::try_from(accepted).unwrap_or(u32::MAX).max(1)
     }
 
+    /// Returns the delivery state of a group, and the sequence of its last accepted event.
+    pub(crate) fn group_delivery(&self, group: &IssueEvent) -> Option<(OpenDelivery, u32)> {
+        let entry = self.find(&group.key)?;
+        let episode = entry.episodes.iter().find(|episode| episode.id == group.episode)?;
+        Some((delivery(entry, episode), self.shown_sequence(group)))
+    }
+
+    /// Adds the states of the issues that are sent on their own, and marks those in the digest.
+    pub(crate) fn add_deliveries(&self, deliveries: &mut OpenDeliveries) {
+        for (_, entry) in self.entries.iter().filter(|(_, entry)| entry.issue().is_some()) {
+            let Some(episode) = entry.episodes.last() else { continue };
+            if episode.delivered.in_digest {
+                deliveries.entry(episode.id).is_in_digest = true;
+            } else {
+                *deliveries.entry(episode.id) = delivery(entry, episode);
+            }
+        }
+    }
+
     /// Returns the episode that continues the alert of the episode `first`. It reads all entries.
     pub fn continuation(&self, first: EpisodeId) -> Option<EpisodeId> {
         let mut episodes = self.entries.iter().flat_map(|(_, entry)| &entry.episodes);
@@ -161,5 +180,18 @@ impl AlertLane {
     /// Returns whether an entry waits for a save that nothing else may have requested, and resets that.
     pub fn take_save_request(&mut self) -> bool {
         std::mem::take(&mut self.must_save)
+    }
+}
+
+fn delivery(entry: &Entry, episode: &Episode) -> OpenDelivery {
+    let delivered = &episode.delivered;
+    // A restart forgets `rejected_at`. Only a rejection leaves an event neither accepted nor waiting.
+    let is_settled = episode.pending.is_none() && entry.in_flight.is_none();
+    let was_rejected = is_settled && delivered.accepted_order < delivered.order;
+    OpenDelivery {
+        accepted: delivered.accepted.map(|(severity, _)| severity),
+        has_failed: entry.failures > 0 || episode.rejected_at.is_some() || was_rejected,
+        is_held: entry.is_muted && !entry.has_hold,
+        is_in_digest: false,
     }
 }

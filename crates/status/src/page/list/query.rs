@@ -7,7 +7,7 @@ use tidegate_router::{Matcher, Operator};
 use crate::intake::quoted;
 use crate::response::Refusal;
 
-/// The most rows whose members are shown. Each member needs look-ups in the store.
+/// The most rows whose members are shown. Each closed member needs look-ups in the store.
 const MAX_OPENED: usize = 10;
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

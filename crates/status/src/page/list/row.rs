@@ -42,7 +42,7 @@ impl Row {
         first: &IssueEvent,
         issues: &[&IssueEvent],
         holds: &Holds,
-        marks: &mut Marks<'_>,
+        marks: &Marks<'_>,
     ) -> Result<Self, RouterError> {
         let mut labels = labels(first);
         for issue in issues {
@@ -63,7 +63,7 @@ impl Row {
             labels,
             acknowledged: issues.iter().filter(|issue| issue.acknowledgement().is_some()).count(),
             hold: hold.map(|hold| hold.to_string()),
-            mark: marks.read(&witnesses(first, issues)).await?,
+            mark: marks.read(issues).await?,
             members: Vec::new(),
         })
     }
@@ -73,7 +73,7 @@ impl Row {
         &mut self,
         issues: &[&IssueEvent],
         holds: &Holds,
-        marks: &mut Marks<'_>,
+        marks: &Marks<'_>,
     ) -> Result<(), RouterError> {
         for issue in issues.iter().take(MEMBERS) {
             let mut member = Self::new(None, issue, &[issue], holds, marks).await?;
@@ -117,10 +117,4 @@ fn title(first: &IssueEvent, issues: &[&IssueEvent]) -> String {
     }
     let kinds: BTreeSet<&str> = issues.iter().map(|issue| &**issue.key.kind()).collect();
     text::line(&kinds.into_iter().collect::<Vec<_>>().join(", "), LONGEST)
-}
-
-/// Returns the members whose deliveries are read: the most severe one, and the latest, which an outage affects first.
-fn witnesses<'a>(first: &'a IssueEvent, issues: &[&'a IssueEvent]) -> Vec<&'a IssueEvent> {
-    let latest = issues.iter().copied().max_by_key(|issue| issue.episode);
-    [first].into_iter().chain(latest.filter(|latest| latest.episode != first.episode)).collect()
 }

@@ -19,9 +19,19 @@ const FOLD_FROM: usize = 4;
 pub(in crate::page) struct Found<'a> {
     /// In the order of [`rank`].
     pub(in crate::page) issues: Vec<&'a IssueEvent>,
-    /// The ID of the row of each issue; `None` if it has its own.
-    folds: Vec<Option<u64>>,
+    /// For each issue.
+    folds: Vec<Fold>,
     pub(super) counts: Counts,
+}
+
+/// The IDs of the rows that an issue can be in.
+#[derive(Clone, Copy, Default)]
+struct Fold {
+    group: Option<u64>,
+    /// `None` if the issue is in the row of its group.
+    kind: Option<u64>,
+    /// The one of them that has enough members; `None` if the issue has its own row.
+    row: Option<u64>,
 }
 
 /// The numbers of issues that match the filter.
@@ -86,17 +96,19 @@ impl<'a> Found<'a> {
         found.folds = folds(&found.issues, &Groups::new(all()));
         if let Some(id) = &query.row {
             found.issues = found.members(id);
-            found.folds = vec![None; found.issues.len()];
+            found.folds = vec![Fold::default(); found.issues.len()];
         }
         found
     }
 
-    /// Returns the issues of the row with this ID, which is the episode for a single issue.
+    /// Returns the issues of the row with this ID, which is the episode for a single issue. A link to a row stays
+    /// valid when too few members are left to fold.
     pub(in crate::page) fn members(&self, id: &str) -> Vec<&'a IssueEvent> {
         let fold = u64::from_str_radix(id, 16).ok();
         let episode = crate::api::deserialize_id(id);
         let all = self.issues.iter().zip(&self.folds);
-        let members = all.filter(|(issue, own)| Some(issue.episode) == episode || (fold.is_some() && **own == fold));
+        let is_member = |own: &Fold| fold.is_some() && (own.group == fold || own.kind == fold);
+        let members = all.filter(|(issue, own)| Some(issue.episode) == episode || is_member(own));
         members.map(|(issue, _)| *issue).collect()
     }
 
@@ -104,11 +116,11 @@ impl<'a> Found<'a> {
     pub(super) fn rows(&self) -> Vec<(Option<u64>, Vec<&'a IssueEvent>)> {
         let mut rows: Vec<(Option<u64>, Vec<&IssueEvent>)> = Vec::new();
         let mut indices = HashMap::new();
-        for (issue, fold) in self.issues.iter().zip(&self.folds) {
+        for (issue, fold) in self.issues.iter().zip(self.folds.iter().map(|fold| fold.row)) {
             let index = fold.map_or(rows.len(), |fold| *indices.entry(fold).or_insert(rows.len()));
             match rows.get_mut(index) {
                 Some((_, members)) => members.push(issue),
-                None => rows.push((*fold, vec![issue])),
+                None => rows.push((fold, vec![issue])),
             }
         }
         rows
@@ -116,21 +128,25 @@ impl<'a> Found<'a> {
 }
 
 /// Returns the row of each issue: its group if that has several members, or else its kind if that is frequent.
-fn folds(issues: &[&IssueEvent], groups: &Groups<'_>) -> Vec<Option<u64>> {
-    let by_group = frequent(issues.iter().map(|issue| groups.find(issue)).collect(), 2);
-    let kind = |issue: &IssueEvent| digest([(issue.key.origin(), issue.key.kind())]);
-    let by_kind = issues.iter().zip(&by_group).map(|(issue, group)| group.is_none().then(|| kind(issue)));
-    let by_kind = frequent(by_kind.collect(), FOLD_FROM);
-    by_group.into_iter().zip(by_kind).map(|(group, kind)| group.or(kind)).collect()
+fn folds(issues: &[&IssueEvent], groups: &Groups<'_>) -> Vec<Fold> {
+    let mut folds: Vec<_> = issues.iter().map(|issue| Fold { group: groups.find(issue), ..Fold::default() }).collect();
+    fold_frequent(&mut folds, |fold| fold.group, 2);
+    for (fold, issue) in folds.iter_mut().zip(issues).filter(|(fold, _)| fold.row.is_none()) {
+        fold.kind = Some(digest([(issue.key.origin(), issue.key.kind())]));
+    }
+    fold_frequent(&mut folds, |fold| fold.kind, FOLD_FROM);
+    folds
 }
 
-/// Replaces the IDs that occur less than `least` times with `None`.
-fn frequent(ids: Vec<Option<u64>>, least: usize) -> Vec<Option<u64>> {
+/// Puts the issues whose `id` occurs at least `least` times into the row with that ID.
+fn fold_frequent(folds: &mut [Fold], id: fn(&Fold) -> Option<u64>, least: usize) {
     let mut counts: HashMap<u64, usize> = HashMap::new();
-    for id in ids.iter().flatten() {
-        *counts.entry(*id).or_default() += 1;
+    for id in folds.iter().filter_map(id) {
+        *counts.entry(id).or_default() += 1;
     }
-    ids.into_iter().map(|id| id.filter(|id| counts.get(id).is_some_and(|count| *count >= least))).collect()
+    for fold in folds {
+        fold.row = fold.row.or(id(fold).filter(|id| counts.get(id).is_some_and(|count| *count >= least)));
+    }
 }
 
 /// The groups of all integrations by their labels, so that equal ones are one, and no route has to be evaluated.

@@ -31,6 +31,7 @@ async fn a_token_or_a_session_is_required() {
     assert_eq!(request(site.address, "GET /api/v1/issues", bearer, "").await.code, 200);
 
     let wrong = site.submit("/login", "token=s3cre&path=%2F").await;
+    assert!(wrong.body.contains("Wrong token."), "{wrong:?}");
     assert!(wrong.code == 401 && !wrong.head.contains("set-cookie"), "{wrong:?}");
     let foreign = ["%2F%2Fa.example", "https://a.example", "/%09/a.example", "/%0A/a.example", "/%5Ca.example", "/%00"];
     for (path, target) in foreign.map(|path| (path, "/")).into_iter().chain([("%2Fclusters", "/clusters")]) {

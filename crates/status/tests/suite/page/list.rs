@@ -3,13 +3,13 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use tidegate_event::{EventKind, Origin};
-use tidegate_router::{Alert, Integration, RouteSettings, Subscription};
+use tidegate_event::{EventKind, Origin, Resource};
+use tidegate_router::{Alert, Integration, Policy, RouteSettings, Subscription};
 
 use super::site::{Site, accepting};
 
 /// Opens critical alerts, each on a host of its own.
-async fn fire(site: &Site, name: &str, hosts: Range<usize>) {
+pub(super) async fn fire(site: &Site, name: &str, hosts: Range<usize>) {
     let alert = |host| {
         let instance = format!("host-{host:03}");
         let labels = [("alertname", name), ("severity", "page"), ("instance", &instance), ("team", "a \"b\" & c")];
@@ -121,7 +121,7 @@ async fn actions_cover_only_the_issues_of_their_preview() {
 async fn closed_issues_have_their_own_view() {
     let site = Site::start().await;
     site.open_issues(["node-1", "node-2"]).await;
-    let node = tidegate_event::Resource::new().with_cluster("orders").with_node("node-1");
+    let node = Resource::new().with_cluster("orders").with_node("node-1");
     site.handle.retire(node, "Replaced.").await.expect("saved");
     let page = site.get("/?view=closed").await.body;
     assert!(page.contains("<h1>1 closed issue</h1>") && page.contains("node-1") && !page.contains("node-2"), "{page}");
@@ -152,4 +152,61 @@ async fn a_member_has_the_mark_of_its_group() {
         .await;
     let page = site.get("/").await.body;
     assert!(page.contains("chat: delivered") && page.contains("later: waiting"), "{page}");
+}
+
+#[tokio::test]
+async fn an_issue_that_rises_after_the_preview_is_not_acknowledged() {
+    let site = Site::start().await;
+    site.open_issues(["node-1", "node-2"]).await;
+    let form = preview(&site, "/selection/ack", "Acknowledge 2 issues").await;
+    let path = attribute(&site.get("/?q=node-2").await.body, "class=\"summary\"", "/issues/");
+    let seen = attribute(&site.get(&path).await.body, "name=\"severity\"", "");
+    site.use_memory(["node-2"], 100.0).await;
+
+    let single = site.submit(&format!("{path}/ack"), &format!("severity={seen}&author=anna")).await;
+    assert!(single.code == 400 && single.body.contains("the severity has risen from"), "{single:?}");
+    let page = site.submit("/selection/ack", &format!("{form}&author=anna")).await.body;
+    assert!(page.contains("1 issue was not acknowledged") && page.contains("node-2"), "{page}");
+    let page = site.get("/?view=acknowledged").await.body;
+    assert!(page.contains("node-1") && !page.contains("node-2"), "{page}");
+
+    let seen = attribute(&site.get(&path).await.body, "name=\"severity\"", "");
+    assert_eq!(site.submit(&format!("{path}/ack"), &format!("severity={seen}&author=anna")).await.code, 303);
+}
+
+#[tokio::test]
+async fn the_link_to_a_row_works_after_the_row_has_shrunk() {
+    let site = Site::start().await;
+    site.open_issues(["node-1", "node-2", "node-3", "node-4"]).await;
+    let link = attribute(&site.get("/").await.body, "class=\"summary\"", "/?").replace("open=", "row=");
+    site.handle.retire(Resource::new().with_cluster("orders").with_node("node-1"), "Replaced.").await.expect("saved");
+    site.wait_for_text(&link, "<h1>3 open issues found</h1>").await;
+}
+
+#[tokio::test]
+async fn an_alert_with_the_name_of_the_digest_is_listed() {
+    let site = Site::start().await;
+    fire(&site, "issue-digest", 0..1).await;
+    assert_eq!(rows(&site.get("/").await.body), 1);
+}
+
+#[tokio::test]
+async fn the_mute_of_a_digest_covers_the_issues_in_it() {
+    let site = Site::start().await;
+    let chat = Integration::new("chat", accepting("chat"), Subscription::new([EventKind::Issue]));
+    site.handle.add(chat.with_policy(Policy::new().with_new_issues_per_minute(1))).await.expect("a new name");
+    site.open_issues(["node-1", "node-2", "node-3", "node-4"]).await;
+    site.wait_for_text("/mutes/new?kind=issue-digest&part=chat", "Covers 3 open issues now").await;
+    site.wait_for_text("/mutes/new?kind=issue-digest&part=ops", "Covers no open issue now").await;
+    site.wait_for_text("/", "chat: delivered").await;
+}
+
+#[tokio::test]
+async fn a_mute_of_mixed_issues_is_named_by_their_number() {
+    let site = Site::start().await;
+    fire(&site, "DiskFull", 0..2).await;
+    fire(&site, "Slow", 0..1).await;
+    let form = preview(&site, "/selection/mute", "Mute 3 issues").await;
+    site.submit("/selection/mute", &format!("{form}&duration=2h")).await;
+    site.wait_for_text("/", "3 selected issues").await;
 }

@@ -106,11 +106,16 @@ impl Site {
 
     /// Opens an issue for each node.
     pub(crate) async fn open_issues(&self, nodes: impl IntoIterator<Item = &str>) {
+        self.use_memory(nodes, 92.0).await;
+    }
+
+    /// Reports that each node uses `percent` of its memory.
+    pub(crate) async fn use_memory(&self, nodes: impl IntoIterator<Item = &str>, percent: f64) {
         let at = now();
         let samples = nodes.into_iter().flat_map(|node| {
             let node = Resource::new().with_cluster("orders").with_node(node);
             let sample = |name: &str, value| Sample::new(name, node.clone(), value, "By", at).expect("finite");
-            [sample("system.memory.total", 100.0), sample("system.memory.used", 92.0)]
+            [sample("system.memory.total", 100.0), sample("system.memory.used", percent)]
         });
         self.handle.publish(samples.collect::<Vec<_>>()).await.expect("the router runs");
     }
@@ -135,6 +140,20 @@ impl Site {
         let is_late = timeout(TIMEOUT, expected).await.is_err();
         assert!(!is_late, "{path} is still not as expected after {TIMEOUT:?}: {response}");
         response
+    }
+
+    /// Loads a page until it contains `text`.
+    pub(crate) async fn wait_for_text(&self, path: &str, text: &str) -> String {
+        let mut page = self.get(path).await.body;
+        let expected = async {
+            while !page.contains(text) {
+                sleep(Duration::from_millis(50)).await;
+                page = self.get(path).await.body;
+            }
+        };
+        let is_late = timeout(TIMEOUT, expected).await.is_err();
+        assert!(!is_late, "{path} still lacks {text} after {TIMEOUT:?}: {page}");
+        page
     }
 
     pub(crate) async fn get(&self, path: &str) -> Response {
