@@ -7,7 +7,7 @@ use std::time::Duration;
 /// | `update_interval` | from the sink | minimum time between two updates of an issue |
 /// | `group_wait` | 0 | delay of the first message about an alert with labels or a group |
 /// | `linger` | from the sink | how long a batch of logs or metrics waits for more |
-/// | `backoff` | 1 s to 30 s | limits of the wait after the first failure and after many |
+/// | `backoff` | about 1 s for 30 s, then up to 30 s | the wait after a failure; see [`with_backoff`](Self::with_backoff) |
 /// | `delivery_timeout` | 2 min | time limit for one call of the sink |
 /// | `max_age` | 24 h | how long logs and metrics are retried |
 /// | `window_bytes` | 64 MiB | memory for waiting issues and notifications |
@@ -19,6 +19,7 @@ pub struct Policy {
     pub(crate) group_wait: Duration,
     pub(crate) linger: Option<Duration>,
     pub(crate) backoff: (Duration, Duration),
+    pub(crate) has_quick_retries: bool,
     pub(crate) delivery_timeout: Duration,
     pub(crate) max_age: Duration,
     pub(crate) window_bytes: usize,
@@ -33,6 +34,7 @@ impl Default for Policy {
             group_wait: Duration::ZERO,
             linger: None,
             backoff: (Duration::from_secs(1), Duration::from_secs(30)),
+            has_quick_retries: true,
             delivery_timeout: Duration::from_mins(2),
             max_age: Duration::from_hours(24),
             window_bytes: 64 * 1024 * 1024,
@@ -68,8 +70,13 @@ impl Policy {
 
     /// Sets the limits of the wait after a failure. The wait is random, up to a limit that doubles from `first` to
     /// `longest`. A longer wait requested by the service is respected, up to 24 hours.
+    ///
+    /// By default, the limits are 1 s and 30 s, and the router retries about once a second during the first 30 s of an
+    /// outage. It makes no such quick retries if the service throttles, or if they could repeat an alert at a service
+    /// without [deduplication](tidegate_sink::Profile::with_deduplication). This function turns them off.
     pub fn with_backoff(mut self, first: Duration, longest: Duration) -> Self {
         self.backoff = (first, longest.max(first));
+        self.has_quick_retries = false;
         self
     }
 

@@ -14,6 +14,12 @@ const HALF_OPEN: Duration = Duration::from_mins(1);
 const LONGEST_WAIT: Duration = Duration::from_hours(24);
 /// How long deliveries must fail until an issue opens.
 const LONG: TimeDelta = TimeDelta::minutes(5);
+/// How long an outage has quick retries. Most restarts of a service end in this time.
+const QUICK_PERIOD: Duration = Duration::from_secs(30);
+/// The wait of the gate before a quick retry.
+const QUICK_WAIT: Duration = Duration::from_millis(800);
+/// A failed event waits up to this much longer than the gate, so that other events go first.
+const QUICK_JITTER: Duration = Duration::from_millis(200);
 
 /// The limits that the two lanes of an integration share: concurrency, rate, backoff and pauses.
 ///
@@ -24,6 +30,8 @@ pub struct Gate {
     in_flight: usize,
     bucket: Option<Bucket>,
     backoff: (Duration, Duration),
+    has_quick_retries: bool,
+    deduplicates: bool,
     random: Random,
     hold_until: Option<DateTime<Utc>>,
     failures: u32,
@@ -69,6 +77,15 @@ pub enum Health {
     },
 }
 
+/// The events of a call.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Payload {
+    /// Issues and notifications. A duplicate can notify people again.
+    Alerts,
+    /// Logs and metrics.
+    Bulk,
+}
+
 /// Whether a delivery may start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Admission {
@@ -90,6 +107,8 @@ impl Gate {
             in_flight: 0,
             bucket: profile.rate().map(Bucket::new),
             backoff: policy.backoff,
+            has_quick_retries: policy.has_quick_retries,
+            deduplicates: profile.deduplicates(),
             random,
             hold_until: None,
             failures: 0,
@@ -204,6 +223,19 @@ impl Gate {
 
     /// Records a failed delivery or probe.
     pub fn failed(&mut self, error: &SinkError, now: DateTime<Utc>) {
+        self.record_failure(error, Payload::Alerts, now);
+    }
+
+    /// Records a failed call that was [started](Self::started).
+    pub(crate) fn call_failed(&mut self, error: &SinkError, payload: Payload, now: DateTime<Utc>) {
+        // The service has not counted this request. Quick retries would otherwise use up the burst for the backlog.
+        if let Some(bucket) = self.bucket.as_mut().filter(|_| error.kind() == SinkErrorKind::Unreachable) {
+            bucket.give_back();
+        }
+        self.record_failure(error, payload, now);
+    }
+
+    fn record_failure(&mut self, error: &SinkError, payload: Payload, now: DateTime<Utc>) {
         if self.shut.is_some_and(|shut| shut.next_try.is_none()) {
             // The result of a delivery that started before the 410 response.
             return;
@@ -224,13 +256,13 @@ impl Gate {
             SinkErrorKind::Throttled | SinkErrorKind::Unavailable => {
                 // The credentials are valid.
                 self.shut = None;
-                self.back_off(error, now);
+                self.back_off(error, payload, now);
             }
-            SinkErrorKind::Unreachable | SinkErrorKind::Unconfirmed => self.back_off(error, now),
+            SinkErrorKind::Unreachable | SinkErrorKind::Unconfirmed => self.back_off(error, payload, now),
         }
     }
 
-    fn back_off(&mut self, error: &SinkError, now: DateTime<Utc>) {
+    fn back_off(&mut self, error: &SinkError, payload: Payload, now: DateTime<Utc>) {
         if self.overlapping == 0 {
             self.failures = self.failures.saturating_add(1);
             self.overlapping = self.in_flight;
@@ -238,11 +270,35 @@ impl Gate {
             self.overlapping = self.in_flight.min(self.overlapping - 1);
         }
         self.failing_since.get_or_insert(now);
-        let own = self.wait(self.failures);
+        let own = if self.is_quick(error, payload, now) { QUICK_WAIT } else { self.wait(self.failures) };
         let asked = error.retry_after().filter(|asked| !asked.is_zero());
         let wait = asked.map_or(own, |asked| asked.min(LONGEST_WAIT));
         let until = later(now, wait);
         self.hold_until = Some(self.hold_until.map_or(until, |held| held.max(until)));
+    }
+
+    /// Returns whether a recorded failure gets a quick retry. The first failure needs none: its wait is below a second.
+    fn is_quick(&self, error: &SinkError, payload: Payload, now: DateTime<Utc>) -> bool {
+        let is_early = self.failing_since.is_some_and(|since| (since..later(since, QUICK_PERIOD)).contains(&now));
+        let is_outage = self.failures > 1 && error.kind().backs_off() && !error.is_of_item();
+        let may_notify_twice = payload == Payload::Alerts && !self.deduplicates && error.kind().may_have_applied();
+        self.has_quick_retries && is_early && is_outage && error.retry_after().is_none() && !may_notify_twice
+    }
+
+    /// Returns the wait of an event that has failed `failures` times, the last time with `error`.
+    pub(crate) fn event_wait(
+        &mut self,
+        failures: u32,
+        error: &SinkError,
+        payload: Payload,
+        now: DateTime<Utc>,
+    ) -> Duration {
+        // If the service has accepted other events since this one first failed, the event itself may be the cause.
+        if failures <= self.failures && self.is_quick(error, payload, now) {
+            QUICK_WAIT + self.random.duration(QUICK_JITTER)
+        } else {
+            self.wait(failures)
+        }
     }
 
     /// Returns a random wait before the next attempt. Its maximum doubles with each failure.
@@ -295,6 +351,10 @@ impl Bucket {
 
     fn take(&mut self) {
         self.tokens -= 1.0;
+    }
+
+    fn give_back(&mut self) {
+        self.tokens += 1.0;
     }
 }
 

@@ -5,7 +5,7 @@ use std::iter;
 use chrono::{DateTime, Utc};
 use tidegate_sink::{Outcome, SinkError, SinkErrorKind};
 
-use super::Gate;
+use super::gate::{Gate, Payload};
 
 /// The result of a call.
 pub(super) struct Outcomes {
@@ -22,6 +22,7 @@ impl Outcomes {
     pub(super) fn new(
         result: Result<Vec<Outcome>, SinkError>,
         events: usize,
+        payload: Payload,
         gate: &mut Gate,
         now: DateTime<Utc>,
     ) -> Self {
@@ -40,7 +41,7 @@ impl Outcomes {
         // The first one wins a tie.
         let weightiest = errors.max_by_key(|error| (concerns_gate(error), !error.is_of_item()));
         if let Some(error) = weightiest.filter(|error| !is_answered || concerns_gate(error)) {
-            gate.failed(error, now);
+            gate.call_failed(error, payload, now);
         }
         Self { all, is_answered, is_recovery }
     }

@@ -30,6 +30,7 @@ mod replacing;
 mod replays;
 mod restarts;
 mod retired_sources;
+mod retries;
 mod sinks;
 mod snapshot;
 mod sources;

@@ -7,6 +7,7 @@ use super::{AlertLane, Call};
 use crate::attempt::Attempt;
 use crate::issue_log;
 use crate::lane::entry::Entry;
+use crate::lane::gate::Payload;
 use crate::lane::outcomes::Outcomes;
 use crate::lane::{DeadLetter, Gate, Ticket, later};
 use crate::pipeline::{Action, Fingerprint, is_group};
@@ -24,7 +25,7 @@ impl AlertLane {
         let Some(Call { began, deliveries: batch }) = self.tickets.remove(&ticket) else { return changes };
         let requests = u32::try_from(batch.len()).unwrap_or(u32::MAX);
         self.request_time = (now - began).to_std().ok().and_then(|time| time.checked_div(requests)).unwrap_or_default();
-        let outcomes = Outcomes::new(result, batch.len(), gate, now);
+        let outcomes = Outcomes::new(result, batch.len(), Payload::Alerts, gate, now);
         let postponement = Attempt::postponement(&outcomes.all);
         for ((id, delivery), outcome) in batch.into_iter().zip(outcomes.all) {
             changes.extend(self.settle_one(id, &delivery, outcome, postponement.as_deref(), gate, now));
@@ -97,7 +98,8 @@ impl AlertLane {
             Outcome::Failed(error) => {
                 if error.kind().backs_off() {
                     entry.failures = entry.failures.saturating_add(1);
-                    entry.not_before = Some(later(now, gate.wait(entry.failures)));
+                    let wait = gate.event_wait(entry.failures, &error, Payload::Alerts, now);
+                    entry.not_before = Some(later(now, wait));
                 }
                 episode.delivered.is_seen |= error.kind().may_have_applied();
                 if let Some(receipt) = error.receipt() {

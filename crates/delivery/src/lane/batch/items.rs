@@ -8,6 +8,7 @@ use tidegate_sink::{Delivery, DeliveryId, DeliveryNamespace, Outcome, Reason, Si
 use tidegate_store::Position;
 
 use super::BatchLane;
+use crate::lane::gate::Payload;
 use crate::lane::outcomes::Outcomes;
 use crate::lane::{Action, DeadLetter, Gate, Ticket, later, sooner};
 
@@ -136,10 +137,9 @@ impl BatchLane {
     ) {
         let cursor = self.cursor();
         let Some(batch) = self.tickets.remove(&ticket) else { return };
-        let outcomes = Outcomes::new(result, batch.len(), gate, now);
+        let outcomes = Outcomes::new(result, batch.len(), Payload::Bulk, gate, now);
         // Items that fail together are retried together.
         let mut together = None;
-        let mut retry_at = |failures| *together.get_or_insert_with(|| later(now, gate.wait(failures)));
         let mut failed = Vec::new();
         for (mut item, outcome) in batch.into_iter().zip(outcomes.all) {
             let at = match outcome {
@@ -155,7 +155,12 @@ impl BatchLane {
                     item.maybe_applied |= error.kind().may_have_applied();
                     item.failures = item.failures.saturating_add(u32::from(error.kind().backs_off()));
                     // For wrong credentials, only the gate waits.
-                    if error.kind().backs_off() { retry_at(item.failures) } else { now }
+                    if error.kind().backs_off() {
+                        let retry_at = || later(now, gate.event_wait(item.failures, &error, Payload::Bulk, now));
+                        *together.get_or_insert_with(retry_at)
+                    } else {
+                        now
+                    }
                 }
                 // If the sink accepted a part of the batch, the rest follows at once. Otherwise it has to wait, or the
                 // sink would be called without end.
@@ -163,7 +168,7 @@ impl BatchLane {
                     if outcomes.is_answered {
                         now
                     } else {
-                        retry_at(1)
+                        *together.get_or_insert_with(|| later(now, gate.wait(1)))
                     }
                 }
             };

@@ -271,3 +271,40 @@ fn concurrent_failures_double_the_backoff_once() {
         assert_eq!(gate.failures, round);
     }
 }
+
+/// Returns a gate of a service that deduplicates, after ten failures in ten seconds.
+fn in_outage() -> Gate {
+    let mut gate = gate(&slow().with_deduplication());
+    (0..10).for_each(|second| fail(&mut gate, &failure(Unavailable), at(second)));
+    gate
+}
+
+/// Returns the longest of many waits of an event.
+fn longest_event_wait(gate: &mut Gate, failures: u32, error: &SinkError, now: DateTime<Utc>) -> Duration {
+    (0..100).map(|_| gate.event_wait(failures, error, Payload::Alerts, now)).max().expect("waits")
+}
+
+#[test]
+fn other_events_go_before_the_quick_retry_of_an_event() {
+    let mut gate = in_outage();
+    let wait = gate.event_wait(10, &failure(Unavailable), Payload::Alerts, at(9));
+    assert_eq!(gate.admission(at(9)), Admission::Until(ms(9_800)));
+    assert!(wait > Duration::from_millis(800) && wait <= Duration::from_secs(1), "{wait:?}");
+}
+
+#[test]
+fn an_event_gets_a_quick_retry_only_early_in_an_outage_of_the_whole_service() {
+    let error = failure(Unavailable);
+    let named_time = failure(Unavailable).with_retry_after(Duration::from_secs(5));
+    for (case, failures, error, now, is_quick) in [
+        ("early", 10, &error, ms(29_999), true),
+        ("late", 10, &error, at(30), false),
+        ("clock set back", 10, &error, at(-1), false),
+        ("failed before the outage", 11, &error, at(9), false),
+        ("error of the event", 10, &error.clone().of_item(), at(9), false),
+        ("Retry-After", 10, &named_time, at(9), false),
+    ] {
+        let wait = longest_event_wait(&mut in_outage(), failures, error, now);
+        assert_eq!(wait <= Duration::from_secs(1), is_quick, "{case}: {wait:?}");
+    }
+}
