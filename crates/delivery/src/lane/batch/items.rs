@@ -178,14 +178,20 @@ impl BatchLane {
         if !outcomes.is_answered {
             self.held_until = self.held_until.max(together);
         }
-        for item in failed.into_iter().rev() {
-            self.free_bytes += item.bytes;
-            let index = self.items.partition_point(|known| known.position < item.position);
-            self.items.insert(index, item);
-        }
+        self.put_back(failed);
         if self.cursor() != cursor {
             self.passed = 0;
         }
+    }
+
+    /// Returns items to the queue, in the order of the log. Inserting them one by one would take quadratic time.
+    fn put_back(&mut self, mut items: Vec<Item>) {
+        let Some(last) = items.last() else { return };
+        let earlier = self.items.partition_point(|known| known.position < last.position);
+        self.free_bytes += items.iter().map(|item| item.bytes).sum::<usize>();
+        items.extend(self.items.drain(..earlier));
+        items.sort_by_key(|item| item.position);
+        items.into_iter().rev().for_each(|item| self.items.push_front(item));
     }
 
     fn finish(&mut self, item: &Item, rejected: Option<Reason>, now: DateTime<Utc>) {

@@ -100,6 +100,21 @@ fn the_rest_of_a_batch_of_which_the_sink_took_a_part_goes_on_at_once() {
 }
 
 #[test]
+fn concurrent_batches_that_failed_return_to_the_order_of_the_log() {
+    let profile = Profile::new("archive").with_batch(2).with_concurrency(4);
+    let mut rig = Rig::with(profile, Policy::new().with_linger(Duration::ZERO));
+    rig.offer_many(6);
+    let sent = [rig.sent(), rig.sent(), rig.sent()];
+    rig.offer_many(2);
+    for index in [0, 2, 1] {
+        rig.fail(&sent[index], Unavailable);
+    }
+    rig.pass(60_000);
+    let lines: Vec<String> = (0..4).flat_map(|_| rig.sent().said()).collect();
+    assert_eq!(lines, (1..=8).map(|number| format!("line {number}")).collect::<Vec<_>>());
+}
+
+#[test]
 fn a_batch_that_failed_is_not_overtaken_by_what_comes_after_it() {
     let mut rig = Rig::new();
     rig.offer_many(6);
