@@ -159,7 +159,7 @@ impl ClusterConsensus {
             verdicts.insert(cluster.clone().with_node(node.clone()), Verdict::Bad(alerts.of_node(node, fault)));
         }
         let mut has_missing = false;
-        for subject in self.subjects.resources().filter(|subject| subject.cluster == cluster.cluster) {
+        for subject in self.subjects.of_cluster(cluster) {
             let Some(node) = subject.node.as_ref().filter(|node| !check.node_faults.contains_key(*node)) else {
                 continue;
             };

@@ -120,10 +120,10 @@ impl List {
         None
     }
 
-    /// Returns whether the list that ends with `count` would include `resource` if it existed.
-    pub(crate) fn applies_to(&self, count: &Sample, resource: &Resource) -> bool {
-        let node = count.resource.node.as_ref().filter(|_| !self.is_cluster);
-        resource.cluster == count.resource.cluster && resource.node.as_ref() == node && resource.part.is_some()
+    /// Returns the node or the cluster whose parts are in the list that ends with `count`.
+    pub(crate) fn owner(&self, count: &Sample) -> Resource {
+        let node = count.resource.node.clone().filter(|_| !self.is_cluster);
+        Resource { cluster: count.resource.cluster.clone(), node, part: None }
     }
 
     /// Returns the cause for the issues of subjects that are missing in the list that ends with `count`.

@@ -34,6 +34,8 @@ pub(crate) struct Tracker<T> {
     resources: HashMap<Resource, Tracked<T>, FixedState>,
     /// An index by node, because measurements usually fail for a whole node, and for many nodes at once.
     by_node: BTreeSet<(Name, Resource)>,
+    /// An index by cluster, node and part, so that the work for one cluster does not grow with the number of clusters.
+    sorted: BTreeSet<Resource>,
     max: usize,
     /// Whether the last search for room failed. Avoids a search for each measurement.
     full: bool,
@@ -77,6 +79,7 @@ impl<T: State> Tracker<T> {
             kind: kind.into(),
             resources: HashMap::default(),
             by_node: BTreeSet::new(),
+            sorted: BTreeSet::new(),
             max,
             full: false,
             clock: TickClock::default(),
@@ -95,12 +98,13 @@ impl<T: State> Tracker<T> {
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.resources.is_empty() && self.by_node.is_empty()
+        self.resources.is_empty() && self.by_node.is_empty() && self.sorted.is_empty()
     }
 
-    /// Returns all resources, in no order.
-    pub(crate) fn resources(&self) -> impl Iterator<Item = &Resource> {
-        self.resources.keys()
+    /// Returns the resources with the same cluster as `resource`, sorted.
+    pub(crate) fn of_cluster(&self, resource: &Resource) -> impl Iterator<Item = &Resource> {
+        let first = Resource { cluster: resource.cluster.clone(), ..Resource::new() };
+        self.sorted.range(first..).take_while(|other| other.cluster == resource.cluster)
     }
 
     pub(crate) fn get(&self, resource: &Resource) -> Option<&Tracked<T>> {
@@ -157,6 +161,7 @@ impl<T: State> Tracker<T> {
             if let Some(node) = &resource.node {
                 self.by_node.insert((node.clone(), resource.clone()));
             }
+            self.sorted.insert(resource.clone());
             Tracked::default()
         })
     }
@@ -180,6 +185,7 @@ impl<T: State> Tracker<T> {
 
     pub(crate) fn remove(&mut self, resource: &Resource) {
         self.resources.remove(resource);
+        self.sorted.remove(resource);
         self.full = false;
         if let Some(node) = &resource.node {
             self.by_node.remove(&(node.clone(), resource.clone()));
@@ -189,24 +195,20 @@ impl<T: State> Tracker<T> {
     /// Returns the resources that `resource` covers, sorted.
     fn covered(&self, resource: &Resource) -> Vec<Resource> {
         let covers = |other: &&Resource| resource.covers(other);
-        let mut covered: Vec<Resource> = match &resource.node {
+        match &resource.node {
             Some(node) => {
                 let from = (node.clone(), Resource::new());
                 let of_node = self.by_node.range(from..).take_while(|(name, _)| name == node);
                 of_node.map(|(_, other)| other).filter(covers).cloned().collect()
             }
-            None => self.resources.keys().filter(covers).cloned().collect(),
-        };
-        covered.sort_unstable();
-        covered
+            None if resource.cluster.is_some() => self.of_cluster(resource).filter(covers).cloned().collect(),
+            None => self.sorted.iter().filter(covers).cloned().collect(),
+        }
     }
 
     /// Returns the resources with an open issue that `resource` covers and that were not measured since `time`, sorted.
     pub(crate) fn open_and_silent(&self, resource: &Resource, time: i64) -> Vec<Resource> {
         let is_silent = |tracked: &Tracked<T>| tracked.is_open() && tracked.received_at < time;
-        if !self.resources.values().any(is_silent) {
-            return Vec::new();
-        }
         self.covered(resource).into_iter().filter(|other| self.resources.get(other).is_some_and(is_silent)).collect()
     }
 

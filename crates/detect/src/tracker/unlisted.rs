@@ -1,5 +1,7 @@
 //! Closes the issues of subjects that their source no longer lists.
 
+use std::ops::Bound::{Excluded, Unbounded};
+
 use chrono::{DateTime, Utc};
 use tidegate_event::{Resource, Sample};
 
@@ -30,10 +32,10 @@ impl<T: State> Tracker<T> {
             return;
         }
         let received_at = self.times(sample.at.timestamp_millis()).received_at;
-        for (resource, tracked) in &mut self.resources {
-            if !tracked.is_open() || !list.applies_to(sample, resource) {
-                continue;
-            }
+        let owner = list.owner(sample);
+        let following = self.sorted.range((Excluded(&owner), Unbounded));
+        for resource in following.take_while(|other| other.cluster == owner.cluster && other.node == owner.node) {
+            let Some(tracked) = self.resources.get_mut(resource).filter(|tracked| tracked.is_open()) else { continue };
             if entries.includes(resource) {
                 tracked.unlisted = None;
             } else if tracked.unlisted.replace(cause).is_none() {
