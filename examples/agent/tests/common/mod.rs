@@ -8,6 +8,7 @@ pub(crate) mod slack;
 
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::net::SocketAddr;
+use std::path::Path;
 use std::process::{Child, ChildStderr, ChildStdout, Command, ExitStatus, Output, Stdio};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
@@ -17,6 +18,7 @@ use serde_json::Value;
 use tokio::net::TcpSocket;
 use tokio::time::{Instant, sleep};
 
+const PROGRAM: &str = env!("CARGO_BIN_EXE_tidegate");
 /// The time limit for everything that a test waits for.
 pub(crate) const TIME_LIMIT: Duration = Duration::from_secs(90);
 
@@ -43,7 +45,11 @@ pub(crate) fn assert_contains(text: &str, parts: &[&str]) {
 }
 
 pub(crate) fn tidegate(args: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_tidegate"));
+    command(Path::new(PROGRAM), args)
+}
+
+fn command(program: &Path, args: &[&str]) -> Command {
+    let mut command = Command::new(program);
     command.args(args).env_remove("TIDEGATE_LOG").env_remove("TIDEGATE_LOG_FORMAT");
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     command

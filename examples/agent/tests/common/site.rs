@@ -7,11 +7,12 @@ use rustix::process::Signal;
 use tempfile::TempDir;
 use tokio::time::{Instant, sleep};
 
-use super::{Ended, TIME_LIMIT, signal, tidegate, wait_until};
+use super::{Ended, PROGRAM, TIME_LIMIT, command, signal, wait_until};
 
 /// A folder with a configuration file. The state is in the folder `state`.
 pub(crate) struct Site {
     folder: TempDir,
+    program: PathBuf,
     /// A process whose mounts the program uses.
     mounts: Option<u32>,
 }
@@ -19,9 +20,14 @@ pub(crate) struct Site {
 impl Site {
     /// Creates a site. Relative paths in `config` start in its folder.
     pub(crate) fn new(config: &str) -> Self {
-        let site = Self { folder: TempDir::new().expect("created"), mounts: None };
+        let site = Self { folder: TempDir::new().expect("created"), program: PROGRAM.into(), mounts: None };
         site.write("tidegate.toml", format!("state_dir = \"state\"\n{config}"));
         site
+    }
+
+    /// Runs another program instead of `tidegate`.
+    pub(crate) fn with_program(self, program: PathBuf) -> Self {
+        Self { program, ..self }
     }
 
     /// Makes the program use the mounts of the process with this ID.
@@ -42,7 +48,7 @@ impl Site {
     }
 
     pub(crate) fn command(&self, args: &[&str]) -> Command {
-        let mut command = tidegate(args);
+        let mut command = command(&self.program, args);
         command.arg("--config").arg(self.path("tidegate.toml"));
         command
     }
