@@ -7,6 +7,7 @@ mod limits;
 mod model;
 mod reading;
 mod rotation;
+mod rotation_while_stopped;
 mod router;
 mod stack_traces;
 
