@@ -85,13 +85,13 @@ fn components(snapshot: &Snapshot) -> String {
     let mut text = String::from("Sources:\n");
     // Writing to a String cannot fail.
     for source in &snapshot.sources {
-        let state = match &source.away {
-            Some((since, why)) => format!("unavailable since {}: {}", since.format(TIME), escape(why)),
-            None if source.resting => "paused: its resources are retired".to_owned(),
-            None if source.ended => "ended".to_owned(),
-            None => "working".to_owned(),
+        let details = match &source.away {
+            Some((_, why)) if source.ended => format!(": {}", escape(why)),
+            _ if source.resting => ": its resources are retired".to_owned(),
+            Some((since, why)) => format!(" since {}: {}", since.format(TIME), escape(why)),
+            None => String::new(),
         };
-        let _ = writeln!(text, "  {}: {state}", escape(&source.name));
+        let _ = writeln!(text, "  {}: {}{details}", escape(&source.name), source.state());
     }
     text.push_str("Integrations:\n");
     for integration in &snapshot.integrations {

@@ -78,6 +78,18 @@ pub struct SourceStatus {
     pub ended: bool,
 }
 
+impl SourceStatus {
+    /// Returns the first of these that applies: `ended`, `paused`, `unavailable` or `working`.
+    pub fn state(&self) -> &'static str {
+        match self.away {
+            _ if self.ended => "ended",
+            _ if self.resting => "paused",
+            Some(_) => "unavailable",
+            None => "working",
+        }
+    }
+}
+
 /// The state of an integration. Counters start at 0 when the router starts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
@@ -125,5 +137,20 @@ impl Leftover {
     /// Returns whether everything was delivered.
     pub fn is_empty(&self) -> bool {
         self.integrations.is_empty()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn source_that_is_paused_or_has_ended_is_not_unavailable() {
+        let away = Some((DateTime::UNIX_EPOCH, "refused".to_owned()));
+        let source = SourceStatus { name: "db".into(), away, last_data_at: None, resting: false, ended: false };
+        assert_eq!(source.state(), "unavailable");
+        assert_eq!(SourceStatus { resting: true, ..source.clone() }.state(), "paused");
+        assert_eq!(SourceStatus { ended: true, ..source.clone() }.state(), "ended");
+        assert_eq!(SourceStatus { away: None, ..source }.state(), "working");
     }
 }

@@ -28,15 +28,9 @@ fn issue(issue: &IssueEvent, holds: &Holds) -> serde_json::Result<Value> {
 }
 
 fn source(source: &SourceStatus) -> Value {
-    let state = match source.away {
-        Some(_) => "unavailable",
-        None if source.resting => "paused",
-        None if source.ended => "ended",
-        None => "working",
-    };
     json!({
         "name": source.name,
-        "state": state,
+        "state": source.state(),
         "error": source.away.as_ref().map(|(_, error)| error),
         "last_data_at": source.last_data_at.map(time::format),
     })

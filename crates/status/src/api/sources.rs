@@ -29,12 +29,6 @@ pub(crate) async fn list(monitor: &Monitor, paging: Paging) -> Result<Page<Sourc
 impl Source {
     fn new(status: &SourceStatus) -> Self {
         let (since, error) = status.away.clone().unzip();
-        let state = match () {
-            () if status.ended => "ended",
-            () if status.resting => "paused",
-            () if since.is_some() => "unavailable",
-            () => "working",
-        };
-        Self { name: status.name.clone(), state, since, error }
+        Self { name: status.name.clone(), state: status.state(), since, error }
     }
 }
