@@ -215,6 +215,10 @@ impl<'a> Episode<'a> {
             let _ = writeln!(text, "  deliveries of its group to {}:", escape(integration));
             attempts::write(text, attempts);
         }
+        if !self.group_attempts.is_empty() {
+            let reason = "a group leaves out issues that are muted, inhibited or have not escalated";
+            let _ = writeln!(text, "  these messages may not have listed it: {reason}");
+        }
         for integration in &self.digests {
             let _ = writeln!(text, "  for {}: listed in the issue-digest", escape(integration));
         }

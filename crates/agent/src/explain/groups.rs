@@ -31,6 +31,8 @@ impl Groups {
     }
 
     /// Returns the attempts of the group of an issue, from the start of the issue on.
+    ///
+    /// The history does not record which members a message listed.
     pub(super) fn attempts(&self, integration: &Integration, issue: &IssueEvent) -> Vec<&Attempt> {
         let Some(key) = key(integration, issue) else { return Vec::new() };
         let is_its_group = |group: &IssueEvent| group.key == key && !(issue.is_closed() && group.opened_at > issue.at);

@@ -53,43 +53,85 @@ pub(super) fn describe(
     text
 }
 
-/// Writes how often each result occurs, the most frequent first.
-fn write_counts(text: &mut String, results: impl Iterator<Item = String>) {
-    let mut counts: BTreeMap<String, usize> = BTreeMap::new();
+/// The result of an episode in an integration.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Outcome {
+    is_failure: bool,
+    text: String,
+}
+
+impl Outcome {
+    fn of(attempt: &Attempt) -> Self {
+        Self { is_failure: attempt.outcome != "accepted", text: attempts::result(attempt) }
+    }
+
+    fn of_group(attempt: &Attempt) -> Self {
+        let Self { is_failure, text } = Self::of(attempt);
+        let remark = if is_failure { "" } else { " (the message may not have listed it)" };
+        Self { is_failure, text: format!("its group: {text}{remark}") }
+    }
+
+    fn without_attempt(text: impl Into<String>) -> Self {
+        Self { is_failure: false, text: text.into() }
+    }
+}
+
+/// Writes how often each result occurs: failures first, then the most frequent.
+fn write_counts(text: &mut String, results: impl Iterator<Item = Outcome>) {
+    let mut counts: BTreeMap<Outcome, usize> = BTreeMap::new();
     for result in results {
         *counts.entry(result).or_default() += 1;
     }
     let mut counts: Vec<_> = counts.into_iter().collect();
-    counts.sort_by_key(|(_, count)| Reverse(*count));
+    counts.sort_by_key(|(result, count)| Reverse((result.is_failure, *count)));
     // Writing to a String cannot fail.
     for (result, count) in counts.iter().take(RESULTS) {
-        let _ = writeln!(text, "  {count:>5}  {result}");
+        let _ = writeln!(text, "  {count:>5}  {}", result.text);
     }
-    let others: usize = counts.iter().skip(RESULTS).map(|(_, count)| count).sum();
-    if others > 0 {
-        let _ = writeln!(text, "  {others:>5}  other results");
+    for (is_failure, name) in [(true, "failures"), (false, "results")] {
+        let others = counts.iter().skip(RESULTS).filter(|(result, _)| result.is_failure == is_failure);
+        let others: usize = others.map(|(_, count)| count).sum();
+        if others > 0 {
+            let _ = writeln!(text, "  {others:>5}  other {name}");
+        }
     }
 }
 
 /// Describes the last attempt of an episode, or why there is none.
-fn result(episode: &Episode<'_>, name: &str, integration: Option<&Integration>, holds: &Holds) -> String {
-    let last = |attempts: Option<&Vec<&Attempt>>| attempts?.last().map(|attempt| attempts::result(attempt));
-    if let Some(result) = last(episode.attempts.get(name)) {
-        return result;
+fn result(episode: &Episode<'_>, name: &str, integration: Option<&Integration>, holds: &Holds) -> Outcome {
+    if let Some(attempt) = episode.attempts.get(name).and_then(|attempts| attempts.last()) {
+        return Outcome::of(attempt);
     }
-    let Some(issue) = episode.events.last() else { return "no attempt".to_owned() };
+    let Some(issue) = episode.events.last() else { return Outcome::without_attempt("no attempt") };
     match holds.reason(issue, name).filter(|_| !issue.is_closed()) {
-        Some(Hold::Escalation(_)) => return "waits for its escalation".to_owned(),
-        Some(hold) => return escape(&crate::holds::describe(hold)).into_owned(),
+        Some(Hold::Escalation(_)) => return Outcome::without_attempt("waits for its escalation"),
+        Some(hold) => return Outcome::without_attempt(escape(&crate::holds::describe(hold))),
         None => {}
     }
-    if let Some(result) = last(episode.group_attempts.get(name)) {
-        return format!("its group: {result}");
+    if let Some(attempt) = episode.group_attempts.get(name).and_then(|attempts| attempts.last()) {
+        return Outcome::of_group(attempt);
     }
     if episode.digests.contains(name) {
-        return "listed in the issue-digest".to_owned();
+        return Outcome::without_attempt("listed in the issue-digest");
     }
     let is_selected = integration.is_some_and(|integration| integration.select(issue).is_ok());
     let rule = integration.and_then(|integration| integration.excludes(&Event::from(issue.clone())));
-    rule.filter(|_| !is_selected).map_or_else(|| "no attempt".to_owned(), |rule| format!("not sent: {rule}"))
+    let text = rule.filter(|_| !is_selected).map(|rule| format!("not sent: {rule}"));
+    Outcome::without_attempt(text.as_deref().unwrap_or("no attempt"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rare_failures_come_before_frequent_other_results() {
+        let muted = (0..60).map(|number| Outcome::without_attempt(format!("mute {}", number % 6)));
+        let failures = (0..7).map(|number| Outcome { is_failure: true, text: format!("rejected: {number}") });
+        let mut text = String::new();
+        write_counts(&mut text, muted.chain(failures));
+        let lines: Vec<&str> = text.lines().map(str::trim).collect();
+        assert_eq!(lines[0], "1  rejected: 0");
+        assert_eq!(lines[RESULTS..], ["2  other failures", "60  other results"]);
+    }
 }

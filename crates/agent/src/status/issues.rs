@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use tidegate::event::IssueEvent;
-use tidegate::router::Holds;
+use tidegate::router::{Hold, Holds};
 use tidegate::sinks::console::escape;
 
 use super::{TIME, short_episode, title};
@@ -90,8 +90,10 @@ fn write_group(text: &mut String, members: &[&IssueEvent], holds: &Holds) {
     // Writing to a String cannot fail.
     let _ = write!(text, "  {severity:<8}  {size:>12}  {kind}{}, since {since}", nodes(members));
     let acknowledged = members.iter().filter(|issue| issue.acknowledgement().is_some()).count();
-    let held = members.iter().filter(|issue| holds::for_all(holds, issue).is_some()).count();
-    for (count, state) in [(acknowledged, "acknowledged"), (held, "muted")] {
+    let held: Vec<Hold<'_>> = members.iter().filter_map(|issue| holds::for_all(holds, issue)).collect();
+    let muted = held.iter().filter(|hold| matches!(hold, Hold::Mute(_))).count();
+    let inhibited = held.iter().filter(|hold| matches!(hold, Hold::Inhibited(_))).count();
+    for (count, state) in [(acknowledged, "acknowledged"), (muted, "muted"), (inhibited, "inhibited")] {
         if count > 0 {
             let _ = write!(text, "; {count} {state}");
         }

@@ -20,7 +20,11 @@ url = "URL"
 
 /// Starts an agent whose webhook fails, with 100 warnings and one critical alert.
 async fn start(keys: &str) -> (Server, Site, Agent) {
-    let server = Server::start(|_| server::json(503, &json!({}))).await;
+    start_with(503, keys).await
+}
+
+async fn start_with(status: u16, keys: &str) -> (Server, Site, Agent) {
+    let server = Server::start(move |_| server::json(status, &json!({}))).await;
     let site = Site::new(&(CONFIG.replace("URL", &server.url()) + keys));
     let agent = site.start();
     agent.wait_until_started().await;
@@ -78,5 +82,24 @@ async fn explain_summarises_many_issues_and_names_the_error() {
     let all = site.succeed(&["explain", "Slow", "--all"]);
     assert_eq!(all.matches("  hook is failing: ").count(), 100);
     assert!(!all.contains("untouched"), "{all}");
+    agent.kill();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn inhibited_alerts_do_not_count_as_muted() {
+    let rule = "[[inhibit]]\nsource = \"alertname=Unreachable\"\ntarget = \"alertname=Slow\"\n";
+    let (_server, site, agent) = start(rule).await;
+    site.succeed(&["mute", "--match", "instance=db1:2113", "--for", "1h"]);
+    assert_contains(&site.succeed(&["status"]), &["; 1 muted; 99 inhibited\n"]);
+    agent.kill();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn explain_does_not_claim_that_a_group_listed_its_member() {
+    let (_server, site, agent) = start_with(200, "group_by = [\"alertname\"]\ngroup_wait = \"0s\"\n").await;
+    let summary = || site.succeed(&["explain", "Slow"]);
+    wait_until("a delivery", || summary().contains("its group: accepted")).await;
+    assert_contains(&summary(), &["its group: accepted (the message may not have listed it)"]);
+    assert_contains(&site.succeed(&["explain", "db42"]), &["these messages may not have listed it: "]);
     agent.kill();
 }
