@@ -7,10 +7,12 @@ use crate::figure::duration;
 use crate::tracker::{State, Tracked, Tracker};
 use crate::{Condition, Detector, Finding, IssueDetails};
 use alert::Alerts;
+use availability::Availability;
 pub use builder::ClusterConsensusBuilder;
 pub use check::ConsensusCheck;
 use fault::NodeFault;
 use links::Links;
+use responses::Responses;
 use streak::Streak;
 use timing::Timing;
 pub(crate) use words::host;
@@ -109,6 +111,18 @@ impl ClusterConsensus {
     /// Returns the default settings.
     pub fn builder() -> ClusterConsensusBuilder {
         ClusterConsensusBuilder::new(Self::KIND, Severity::Error)
+    }
+
+    /// Returns the leaders of a round by the rule of `cluster-unavailable`, with their names in the gossip.
+    ///
+    /// A leader needs a majority of the voting members. More than one is a fault.
+    pub fn leaders(views: &ClusterViews) -> Vec<Name> {
+        let expected = views.expected.and_then(|expected| usize::try_from(expected).ok());
+        match Availability::of(&Responses::of(views), expected) {
+            Availability::Leader(leader) => vec![leader],
+            Availability::Leaders(leaders) => leaders,
+            Availability::Unknown(_) | Availability::NoLeader(_) => Vec::new(),
+        }
     }
 
     fn new(settings: ClusterConsensusBuilder) -> Self {

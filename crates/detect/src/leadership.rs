@@ -222,7 +222,7 @@ impl UnstableLeadership {
     }
 
     /// Returns the leader if the nodes see exactly one, and it does not report another state itself.
-    pub fn leader(views: &ClusterViews) -> Option<&Name> {
+    fn leader(views: &ClusterViews) -> Option<&Name> {
         let responses = || views.nodes.iter().filter_map(|node| node.view.as_ref().ok());
         let members = responses().flat_map(|view| &view.members);
         let leaders: BTreeSet<&Name> = members

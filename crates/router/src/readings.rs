@@ -5,9 +5,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_detect::ClusterConsensus;
 use tidegate_detect::kinds::{ConsumerStatus, Consumers, NODE_METRICS, REPLICATION_LAG};
-use tidegate_event::{ClusterViews, Event, Member, Name, Resource, Sample, Signal};
+use tidegate_event::{ClusterViews, Event, Member, Name, Resource, Sample, Signal, time};
 
-use gossip::Gossip;
+use gossip::{Gossip, Pauses};
 use series::Series;
 
 mod gossip;
@@ -46,11 +46,13 @@ pub struct NodeStatus {
     pub last_member: Option<Member>,
     /// All members in the node's gossip, as it sees them.
     pub view: Vec<Member>,
+    /// The [leaders](ClusterConsensus::leaders) of its cluster in the last round.
+    pub leaders: Vec<Name>,
     /// The peers that it has listed as dead in the last minute, although they responded.
     pub lost_peers: Vec<Name>,
     /// The time of the last request for gossip; `None` if the last round did not include the node.
     pub polled_at: Option<DateTime<Utc>>,
-    /// The time between two regular rounds of gossip, if the source reports it.
+    /// The time between two regular rounds of gossip, as reported by the source or measured; `None` until then.
     pub gossip_interval: Option<TimeDelta>,
     /// The error, if the last request for gossip failed.
     pub error: Option<String>,
@@ -58,6 +60,24 @@ pub struct NodeStatus {
     pub failing_since: Option<DateTime<Utc>>,
     /// The latest value of each metric: load, memory, disks, the longest pause, the longest delay of a queue, the lag.
     pub samples: Vec<Sample>,
+    /// The usual time between two samples, by metric; without the replication lag.
+    intervals: BTreeMap<Name, TimeDelta>,
+}
+
+impl NodeStatus {
+    /// Returns the time between two samples of the node's slowest metric; `None` before the second sample.
+    pub fn metrics_interval(&self) -> Option<TimeDelta> {
+        self.intervals.values().max().copied()
+    }
+
+    /// Returns the time from one of the [samples](Self::samples) to the next of its metric; `None` if it is unknown.
+    pub fn interval_after(&self, sample: &Sample) -> Option<TimeDelta> {
+        if &*sample.name == REPLICATION_LAG {
+            // A round without a leader has no lag.
+            return self.gossip_interval.filter(|_| self.polled_at.map(time::truncate) == Some(sample.at));
+        }
+        self.intervals.get(&sample.name).copied()
+    }
 }
 
 #[derive(Debug, Default)]
@@ -73,7 +93,7 @@ struct Node {
     at: DateTime<Utc>,
     /// `None` if the last round of its cluster did not include it.
     gossip: Option<Gossip>,
-    gossip_interval: Option<TimeDelta>,
+    pauses: Pauses,
     /// By the [`index`] of the metric, and the part of the node.
     series: BTreeMap<(usize, Option<Name>), Series>,
 }
@@ -94,18 +114,21 @@ impl Readings {
         let gossip = node.gossip.as_ref();
         let (failing_since, error) = gossip.and_then(|gossip| gossip.failure.clone()).unzip();
         let last_member = gossip.and_then(|gossip| gossip.member.clone());
+        let measured = node.series.values().filter(|series| &*series.last.name != REPLICATION_LAG);
         Some(NodeStatus {
             resource: resource.clone(),
             at: node.at,
             member: last_member.clone().filter(|_| error.is_none()),
             last_member,
             view: gossip.map(|gossip| gossip.view.clone()).unwrap_or_default(),
+            leaders: gossip.map(|gossip| gossip.leaders.clone()).unwrap_or_default(),
             lost_peers: gossip.iter().flat_map(|gossip| gossip.lost.keys().cloned()).collect(),
             polled_at: gossip.map(|gossip| gossip.at),
-            gossip_interval: node.gossip_interval,
+            gossip_interval: node.pauses.interval(),
             error,
             failing_since,
             samples: node.series.values().map(|series| series.last.clone()).collect(),
+            intervals: measured.filter_map(|series| Some((series.last.name.clone(), series.interval?))).collect(),
         })
     }
 
@@ -194,15 +217,23 @@ impl State {
                 node.gossip = None;
             }
         }
+        let leaders = ClusterConsensus::leaders(round);
         for polled in &round.nodes {
             let resource = round.resource.clone().with_node(polled.node.clone());
             let Some(node) = self.entry(resource, round.at) else { continue };
-            node.gossip.get_or_insert_default().add(polled, round);
+            // Otherwise each regular round after frequent ones would look like a gap.
+            if let Some(lag) = node.series.get_mut(&(NODE_METRICS.len(), None)) {
+                lag.interval = node.pauses.interval();
+            }
+            if let Some(last) = node.gossip.as_ref().filter(|last| last.at < round.at) {
+                node.pauses.add(round.at - last.at);
+            }
+            node.gossip.get_or_insert_default().add(polled, round, &leaders);
             if polled.view.is_ok() {
                 node.at = node.at.max(round.at);
             }
         }
-        for lag in gossip::lags(round) {
+        for lag in gossip::lags(round, &leaders) {
             self.add(NODE_METRICS.len(), &lag);
         }
     }
@@ -211,7 +242,7 @@ impl State {
         let interval = std::time::Duration::try_from_secs_f64(sample.value()).ok();
         let interval = interval.and_then(|interval| TimeDelta::from_std(interval).ok());
         for (_, node) in self.nodes_of(&sample.resource) {
-            node.gossip_interval = interval;
+            node.pauses = Pauses::reported(interval);
         }
     }
 

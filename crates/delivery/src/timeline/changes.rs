@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_detect::UnstableLeadership;
+use tidegate_detect::ClusterConsensus;
 use tidegate_event::{ClusterViews, IssueKey, Member, Name, Resource, time};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
@@ -129,8 +129,9 @@ impl Cluster {
             has_changed |= self.nodes.add(&member.node);
         }
 
-        let leader = UnstableLeadership::leader(views).and_then(|node| members.iter().find(|one| one.node == *node));
-        if let Some(member) = leader {
+        if let [leader] = ClusterConsensus::leaders(views).as_slice()
+            && let Some(member) = members.iter().find(|member| member.node == *leader)
+        {
             let address = member.detail("address");
             let former = self.leader.replace(Leader { node: member.node.clone(), address: address.cloned() });
             has_changed |= former.as_ref().is_none_or(|former| former.node != member.node);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_detect::kinds::REPLICATION_LAG;
-use tidegate_event::{ClusterViews, Member, MemberRole, Name, NodeView, Sample};
+use tidegate_event::{ClusterViews, Member, Name, NodeView, Sample};
 
 const MAX_MEMBERS: usize = 32;
 /// How long the report of a lost peer is kept: two rounds. Behind a broken link, a node lists the other one as alive for
@@ -18,15 +18,38 @@ pub(super) struct Gossip {
     /// The node's own entry in its last response.
     pub(super) member: Option<Member>,
     pub(super) view: Vec<Member>,
+    /// The leaders of the cluster in the last round.
+    pub(super) leaders: Vec<Name>,
     /// The first failed round since the last response, and the last error.
     pub(super) failure: Option<(DateTime<Utc>, String)>,
     /// When the node last listed each peer as dead although both responded.
     pub(super) lost: BTreeMap<Name, DateTime<Utc>>,
 }
 
+/// The times between the last rounds. The longest one is the regular interval: other rounds come in between.
+#[derive(Debug, Default)]
+pub(super) struct Pauses([Option<TimeDelta>; 3]);
+
+impl Pauses {
+    /// Starts from the interval that a source reports before each of its frequent rounds.
+    pub(super) fn reported(interval: Option<TimeDelta>) -> Self {
+        Self([interval; 3])
+    }
+
+    pub(super) fn add(&mut self, pause: TimeDelta) {
+        let [_, older, last] = self.0;
+        self.0 = [older, last, Some(pause)];
+    }
+
+    pub(super) fn interval(&self) -> Option<TimeDelta> {
+        self.0.into_iter().flatten().max()
+    }
+}
+
 impl Gossip {
-    pub(super) fn add(&mut self, polled: &NodeView, round: &ClusterViews) {
+    pub(super) fn add(&mut self, polled: &NodeView, round: &ClusterViews, leaders: &[Name]) {
         self.at = round.at;
+        self.leaders = leaders.iter().take(MAX_MEMBERS).cloned().collect();
         self.lost.retain(|_, at| (round.at - *at).abs() <= KEEP_LOST);
         let view = match &polled.view {
             Ok(view) => view,
@@ -49,9 +72,9 @@ impl Gossip {
 }
 
 /// Returns the replication lag of each node that has responded; none unless there is exactly one leader.
-pub(super) fn lags(round: &ClusterViews) -> impl Iterator<Item = Sample> {
-    let mut leaders = own_entries(round).filter(|(_, own)| own.role == MemberRole::Leader);
-    let end = leaders.next().filter(|_| leaders.next().is_none()).and_then(|(_, leader)| leader.written);
+pub(super) fn lags(round: &ClusterViews, leaders: &[Name]) -> impl Iterator<Item = Sample> {
+    let leader = own_entries(round).find(|(_, own)| matches!(leaders, [leader] if *leader == own.node));
+    let end = leader.and_then(|(_, leader)| leader.written);
     own_entries(round).filter_map(move |(node, own)| {
         let bytes = end?.saturating_sub(own.written?) as f64;
         Sample::new(REPLICATION_LAG, round.resource.clone().with_node(node.clone()), bytes, "By", round.at).ok()

@@ -19,26 +19,27 @@ pub(super) struct Series {
     pub(super) points: VecDeque<(DateTime<Utc>, f64)>,
     /// From the last sample before each gap to the first one after it.
     pub(super) gaps: VecDeque<Range<DateTime<Utc>>>,
-    /// The usual time between two samples.
-    interval: TimeDelta,
+    /// The usual time between two samples; `None` before the second one.
+    pub(super) interval: Option<TimeDelta>,
 }
 
 impl Series {
     pub(super) fn new(sample: &Sample) -> Self {
         let points = VecDeque::from([(sample.at, sample.value())]);
-        Self { last: sample.clone(), points, gaps: VecDeque::new(), interval: STEP }
+        Self { last: sample.clone(), points, gaps: VecDeque::new(), interval: None }
     }
 
     pub(super) fn add(&mut self, sample: &Sample) {
         let value = sample.value();
         let pause = sample.at - self.last.at;
-        let is_gap = pause > MIN_GAP && pause > self.interval * 5 / 2;
+        let interval = self.interval.unwrap_or(STEP);
+        let is_gap = pause > MIN_GAP && pause * 2 / 5 > interval;
         if is_gap {
             self.gaps.push_back(self.last.at..sample.at);
         }
         if pause > TimeDelta::zero() {
             // It grows slowly, so that one gap does not hide the next.
-            self.interval = pause.min(self.interval.max(MIN_GAP / 4) * 2);
+            self.interval = Some(pause.min(interval.clamp(MIN_GAP / 4, LENGTH) * 2));
         }
         match self.points.back_mut() {
             Some((at, highest)) if !is_gap && sample.at - *at < STEP => *highest = highest.max(value),

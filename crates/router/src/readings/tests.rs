@@ -117,3 +117,32 @@ fn limit_is_that_of_the_detector() {
     assert_eq!(readings.limit("tidegate.core_load"), Some(3.5));
     assert_eq!(readings.limit("tidegate.disk_usage"), None);
 }
+
+#[test]
+fn leader_without_a_majority_is_no_measure_for_the_lag() {
+    let readings = Readings::default();
+    let Signal::Views(mut views) = round(0, &[("a", Some(500)), ("b", Some(200))]) else { panic!("a round") };
+    views.expected = Some(5);
+    readings.observe(&Signal::Views(views));
+    assert_eq!(readings.history(&node("b"), REPLICATION_LAG), []);
+}
+
+#[test]
+fn frequent_rounds_do_not_shorten_the_interval_of_the_gossip() {
+    let readings = Readings::default();
+    let cluster = Resource::new().with_cluster("orders");
+    readings.observe(&round(0, &[("a", Some(1))]));
+    for second in [300, 600, 603, 606, 609, 612, 615, 900, 1_200] {
+        if (603..=612).contains(&second) {
+            let interval = Sample::new(ClusterConsensus::INTERVAL_METRIC, cluster.clone(), 300.0, "s", at(second));
+            readings.add(&interval.expect("finite"));
+        }
+        readings.observe(&round(second, &[("a", Some(1))]));
+        let interval = readings.node(&node("a")).expect("a node").gossip_interval;
+        assert!(
+            interval.is_some_and(|interval| (285..=300).contains(&interval.num_seconds())),
+            "{second}: {interval:?}"
+        );
+    }
+    assert_eq!(readings.gaps(&node("a"), REPLICATION_LAG), []);
+}

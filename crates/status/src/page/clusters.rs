@@ -161,6 +161,7 @@ impl Mark {
             Health::Unreachable => Self::new("Unreachable", "down"),
             Health::NoData => Self::new("No data", "unsure"),
             _ if node.is_leader => Self::new(state, "leader"),
+            _ if state == "Leader" => Self::new("No majority", "down"),
             _ if node.state.is_none() || is_following(state) => Self::new(state, "fine"),
             _ => Self::new(state, "unsure"),
         }

@@ -45,9 +45,10 @@ pub(super) fn list(monitor: &Monitor, cluster: &Cluster, issues: &[&IssueEvent])
     let now = monitor.now();
     let consumer = |status: ConsumerStatus| {
         let reporter = cluster.nodes.iter().find(|node| node.name == status.node);
+        let interval = reporter.and_then(|node| node.metrics_interval);
         Consumer {
             issues: open.remove(&*status.part()).unwrap_or_default(),
-            current: nodes::is_current(status.at, reporter.and_then(|node| node.failing_since), now),
+            current: nodes::is_current(status.at, interval, reporter.and_then(|node| node.failing_since), now),
             name: status.name,
             stream: status.stream,
             state: status.state,

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::Serialize;
-use tidegate_event::{Detail, IssueEvent, Member, MemberRole, Name, Origin, Sample, Severity, time};
+use tidegate_event::{Detail, IssueEvent, Member, Name, Origin, Sample, Severity, time};
 use tidegate_router::NodeStatus;
 
 use crate::api::optional_time;
 
-/// How long a reading is current. The detectors use the same time.
+/// How long a reading is current at least.
 const READING_AGE: TimeDelta = TimeDelta::minutes(1);
 /// How long gossip is current at least: three rounds at the default interval, with a margin.
 const GOSSIP_AGE: TimeDelta = TimeDelta::seconds(100);
@@ -56,6 +56,9 @@ pub(crate) struct Node {
     pub(crate) at: DateTime<Utc>,
     pub(crate) readings: Vec<Latest>,
     #[serde(skip)]
+    pub(crate) metrics_interval: Option<TimeDelta>,
+    /// Whether it leads a majority. A leader that is cut off keeps its `state` for a while.
+    #[serde(skip)]
     pub(crate) is_leader: bool,
     /// Whether it is polled for gossip, or listed in that of a peer.
     #[serde(skip)]
@@ -99,7 +102,7 @@ pub(super) fn list(statuses: &[NodeStatus], issues: &[&IssueEvent], now: DateTim
     }
     for status in statuses.iter().filter(|status| is_gossip_current(status, now)) {
         for member in peers(status) {
-            let name = names.of(member);
+            let name = names.of(&member.node);
             nodes.entry(Some(name.clone())).or_insert_with(|| Node::without_data(name, status.at));
             reports.entry(name).or_default().push(member);
         }
@@ -107,11 +110,8 @@ pub(super) fn list(statuses: &[NodeStatus], issues: &[&IssueEvent], now: DateTim
     for (name, reports) in reports {
         nodes.entry(Some(name.clone())).and_modify(|node| node.add_reports(&reports));
     }
-    // Peers list a failed leader for a moment after the election of the next one.
-    if nodes.values().any(|node| node.is_leader && node.health != Health::Unreachable) {
-        for node in nodes.values_mut().filter(|node| node.health == Health::Unreachable) {
-            node.is_leader = false;
-        }
+    for leader in statuses.iter().filter(|status| is_gossip_current(status, now)).flat_map(|status| &status.leaders) {
+        nodes.entry(Some(names.of(leader).clone())).and_modify(|node| node.is_leader = true);
     }
     for issue in issues {
         let name = &issue.key.resource().node;
@@ -127,8 +127,15 @@ pub(super) fn list(statuses: &[NodeStatus], issues: &[&IssueEvent], now: DateTim
 }
 
 /// Returns whether a value is recent, and was not measured before its node stopped responding.
-pub(super) fn is_current(at: DateTime<Utc>, failing_since: Option<DateTime<Utc>>, now: DateTime<Utc>) -> bool {
-    (now - at).abs() <= READING_AGE && failing_since.is_none_or(|since| at > since)
+pub(super) fn is_current(
+    at: DateTime<Utc>,
+    interval: Option<TimeDelta>,
+    failing_since: Option<DateTime<Utc>>,
+    now: DateTime<Utc>,
+) -> bool {
+    // The same time makes a gap in a chart.
+    let longest = interval.and_then(|interval| interval.checked_mul(5)).unwrap_or_default() / 2;
+    (-READING_AGE..=longest.max(READING_AGE)).contains(&(now - at)) && failing_since.is_none_or(|since| at > since)
 }
 
 fn is_gossip_current(status: &NodeStatus, now: DateTime<Utc>) -> bool {
@@ -146,15 +153,15 @@ impl<'a> Names<'a> {
         Self(statuses.iter().filter_map(names).collect())
     }
 
-    fn of(&self, member: &'a Member) -> &'a Name {
-        self.0.get(&member.node).copied().unwrap_or(&member.node)
+    fn of(&self, member: &'a Name) -> &'a Name {
+        self.0.get(member).copied().unwrap_or(member)
     }
 }
 
 impl Node {
     fn new<'a>(status: &'a NodeStatus, names: &Names<'a>, now: DateTime<Utc>) -> Self {
         let latest = |sample: &Sample| Latest {
-            current: is_current(sample.at, status.failing_since, now),
+            current: is_current(sample.at, status.interval_after(sample), status.failing_since, now),
             sample: sample.clone(),
         };
         let readings: Vec<Latest> = status.samples.iter().map(latest).collect();
@@ -166,7 +173,7 @@ impl Node {
             () => Health::NoData,
         };
         let peer = |member: &'a Member| {
-            let name = names.of(member).clone();
+            let name = names.of(&member.node).clone();
             let recently_lost = status.lost_peers.contains(&name);
             Peer { name, state: member.state.clone(), alive: member.alive, recently_lost }
         };
@@ -185,7 +192,7 @@ impl Node {
             failing_since: status.failing_since,
             at: status.at,
             readings,
-            is_leader: own.is_some_and(|own| own.role == MemberRole::Leader),
+            metrics_interval: status.metrics_interval(),
             is_member: is_polled,
             gossip_at: status.polled_at.filter(|_| health == Health::Up),
             has_data: true,
@@ -210,7 +217,6 @@ impl Node {
         };
         self.is_member = true;
         self.state = alive.map(|member| member.state.clone());
-        self.is_leader = alive.is_some_and(|member| member.role == MemberRole::Leader);
         self.read_only |= reports.iter().any(|member| member.read_only);
         if self.version.is_none() {
             self.version = reports.iter().find_map(|member| member.detail(Detail::VERSION)).cloned();

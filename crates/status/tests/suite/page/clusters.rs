@@ -103,11 +103,32 @@ async fn broken_link_stays_visible_while_a_third_node_passes_on_gossip() {
 }
 
 #[tokio::test]
-async fn two_leaders_are_named() {
-    let (page, _) = after(vec![round(0, &["LDD", "DLF", "DLF"])]).await;
+async fn only_leaders_with_a_majority_are_named() {
+    let (page, _) = after(vec![round(0, &["LDF", "DLF", "LLF"])]).await;
     assert!(page.contains("2 leaders: a, b"), "{page}");
-    let (_, cluster) = after(vec![round(0, &["", "DLF", "LFF"])]).await;
-    assert_eq!(cluster["leaders"], json!(["b"]), "c has not noticed the election yet");
+    let (_, cluster) = after(vec![round(0, &["LDD", "DLF", "DLF"])]).await;
+    assert_eq!(cluster["leaders"], json!(["b"]));
+    let (page, cluster) = after(vec![round(0, &["LDD", "DFF", "DFF"])]).await;
+    assert_eq!(cluster["leaders"], json!([]));
+    assert!(page.contains("No leader found") && page.contains("No majority"), "{page}");
+}
+
+#[tokio::test]
+async fn values_of_a_slow_source_are_current_until_they_are_overdue() {
+    for (interval, age, is_current) in [(300, 290, true), (90, 80, true), (300, 1_000, false), (15, 110, false)] {
+        let signals = |age| {
+            let node = || cluster().with_node("a");
+            let labels = [("projection", "totals"), ("status", "Running")].into_iter().collect();
+            let projection = sample(age, node(), "kurrentdb.projection_status", 1.0).with_labels(labels);
+            [round(age, &["LFF"; 3]), sample(age, node(), "tidegate.memory_usage", 0.61).into(), projection.into()]
+        };
+        let (_, cluster) = after([age + interval, age].into_iter().flat_map(signals).collect()).await;
+        assert_eq!(healths(&cluster), [if is_current { "up" } else { "no_data" }; 3], "{cluster}");
+        let readings = &cluster["nodes"][0]["readings"];
+        for value in [&readings[0], &readings[1], &cluster["projections"][0]] {
+            assert_eq!(value["current"], is_current, "every {interval} s, {age} s old: {value}");
+        }
+    }
 }
 
 #[tokio::test]
