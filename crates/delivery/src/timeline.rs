@@ -29,7 +29,7 @@ pub struct TimelineEntry {
     pub kind: TimelineKind,
     /// The summary of the issue, the message of the notification, or a description of the change or mute.
     pub summary: String,
-    /// The author and note of a response, or a remark about the time.
+    /// The author and note of a response, or a remark about the time or the text.
     pub details: Option<String>,
     /// The kind of the issue or notification.
     pub name: Option<Name>,
@@ -81,6 +81,13 @@ impl TimelineEntry {
         }
     }
 
+    /// Returns the start of an episode, of which only the last event is saved.
+    fn of_start(issue: &IssueEvent) -> Self {
+        let was_updated = issue.sequence > 1;
+        let details = was_updated.then(|| "Latest severity and text; they may have differed at the start.".to_owned());
+        Self { details, ..Self::of_issue(TimelineKind::Opened, issue.opened_at, issue) }
+    }
+
     fn of_response(response: &StoryEntry, issue: &IssueEvent) -> Self {
         let is_given = response.kind == StoryKind::Acknowledged;
         let kind = if is_given { TimelineKind::Acknowledged } else { TimelineKind::Unacknowledged };
@@ -120,7 +127,7 @@ async fn timeline(state: &dyn StateStore, cluster: &str, active: &[Mute]) -> Res
         issues.filter(|issue| is_of_cluster(issue.key.resource()) && issue.key.origin() != Origin::Group).collect();
     let responses: HashMap<String, Vec<StoryEntry>> = log::all_responses(state).await?;
     for issue in &issues {
-        entries.push(TimelineEntry::of_issue(TimelineKind::Opened, issue.opened_at, issue));
+        entries.push(TimelineEntry::of_start(issue));
         let responses = responses.get(&issue.episode.to_string()).into_iter().flatten();
         entries.extend(responses.map(|response| TimelineEntry::of_response(response, issue)));
         entries.extend(issue.is_closed().then(|| TimelineEntry::of_issue(TimelineKind::Resolved, issue.at, issue)));

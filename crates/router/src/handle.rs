@@ -22,6 +22,8 @@ mod acknowledgements;
 mod alerts;
 mod log_lines;
 
+pub use log_lines::LogLines;
+
 /// How long a call waits for the start of the router, which may run in another task.
 const START_TIMEOUT: Duration = Duration::from_secs(10);
 /// The time between two checks whether the running deliveries have ended.

@@ -86,7 +86,7 @@ mod test_messages;
 
 pub use alert::{Alert, AlertSettings};
 pub use calls::Calls;
-pub use handle::Handle;
+pub use handle::{Handle, LogLines};
 pub use readings::{NodeStatus, Readings};
 pub use response_times::ResponseTimes;
 pub use router::{Router, RouterBuilder};

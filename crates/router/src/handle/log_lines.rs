@@ -18,6 +18,16 @@ const LINES_AFTER: usize = 20;
 const POSITIONS_BEFORE: u64 = 10_000;
 const MAX_READS: usize = 32;
 
+/// The result of [`Handle::log_lines`].
+#[derive(Debug, Clone, Default, PartialEq)]
+#[non_exhaustive]
+pub struct LogLines {
+    /// The lines, oldest first.
+    pub lines: Vec<LogRecord>,
+    /// Whether the search stopped at its limit, so that stored lines may be missing.
+    pub is_cut: bool,
+}
+
 impl Handle {
     /// Returns the log lines of a node, or of all nodes of a cluster, around a time, oldest first: up to 30 from the 5 minutes
     /// before, and up to 20 from the 2 minutes after it.
@@ -27,23 +37,29 @@ impl Handle {
     ///
     /// # Errors
     /// When the log cannot be read, or the router has stopped.
-    pub async fn log_lines(&self, resource: &Resource, at: DateTime<Utc>) -> Result<Vec<LogRecord>, RouterError> {
+    pub async fn log_lines(&self, resource: &Resource, at: DateTime<Utc>) -> Result<LogLines, RouterError> {
         let log = self.bulk.upgrade().ok_or_else(stopped)?;
         search(&*log, resource, at).await.map_err(|error| store_error("cannot read the log lines", error))
     }
 }
 
-async fn search(log: &dyn EventLog, resource: &Resource, at: DateTime<Utc>) -> Result<Vec<LogRecord>, StoreError> {
+async fn search(log: &dyn EventLog, resource: &Resource, at: DateTime<Utc>) -> Result<LogLines, StoreError> {
     let earliest = at.checked_sub_signed(TIME_BEFORE).unwrap_or(at);
     let latest = at.checked_add_signed(TIME_AFTER).unwrap_or(at);
     let end = end_of(log).await?;
     let middle = position_of(log, at, end).await?;
     let nearest = Position::new(middle.number().saturating_sub(POSITIONS_BEFORE));
-    let mut from = position_of(log, earliest, middle).await?.max(nearest);
+    let first = position_of(log, earliest, middle).await?;
+    let mut from = first.max(nearest);
     let mut before = VecDeque::new();
     let mut after = Vec::new();
-    for _ in 0..MAX_READS {
+    let mut is_cut = false;
+    for reads in 0.. {
         if from >= end || after.len() >= LINES_AFTER {
+            break;
+        }
+        if reads == MAX_READS {
+            is_cut = true;
             break;
         }
         let chunk = log.read(from, READ_BYTES).await?;
@@ -67,7 +83,9 @@ async fn search(log: &dyn EventLog, resource: &Resource, at: DateTime<Utc>) -> R
     let line = |event: &Event| if let Event::Log(line) = event { Some(LogRecord::clone(line)) } else { None };
     let mut lines: Vec<LogRecord> = before.iter().chain(&after).filter_map(|event| line(event)).collect();
     lines.sort_by_key(|line| line.at);
-    Ok(lines)
+    // The skipped positions may have been deleted already.
+    is_cut |= first < nearest && before.len() < LINES_BEFORE && log.read(first, 1).await?.next <= nearest;
+    Ok(LogLines { lines, is_cut })
 }
 
 /// Finds the first event from `at` on by bisection. The log is in the order of arrival, which is nearly that of time.
@@ -116,8 +134,23 @@ mod tests {
     }
 
     async fn seconds(log: &MemoryLog, node: &str, around: i64) -> Vec<i64> {
-        let lines = search(log, &Resource::new().with_node(node), at(around)).await.expect("memory does not fail");
-        lines.iter().map(|line| line.at.timestamp()).collect()
+        let found = search(log, &Resource::new().with_node(node), at(around)).await.expect("memory does not fail");
+        assert!(!found.is_cut);
+        found.lines.iter().map(|line| line.at.timestamp()).collect()
+    }
+
+    #[tokio::test]
+    async fn search_reports_that_it_stopped_at_a_limit() {
+        let log = MemoryLog::bounded(usize::MAX);
+        let node = |name| Resource::new().with_node(name);
+        let line = Arc::new(Event::from(LogRecord::new(node("busy"), "x".repeat(1_000), at(100))));
+        log.append(Append::new().with_events(vec![line; 32_000])).await.expect("memory does not fail");
+        for around in [50, 150] {
+            for (name, is_cut) in [("calm", true), ("busy", false)] {
+                let found = search(&log, &node(name), at(around)).await.expect("memory does not fail");
+                assert_eq!(found.is_cut, is_cut, "{name} at {around}");
+            }
+        }
     }
 
     #[tokio::test]

@@ -117,3 +117,30 @@ async fn the_timeline_has_the_issues_responses_mutes_and_notifications_of_its_cl
     assert_eq!(kinds, ["0 Opened", "10 Notification", "10 Muted", "10 Acknowledged", "20 Unmuted", "30 Resolved"]);
     assert!(found[3].ends_with("(Acknowledged by anna)") && found[4].ends_with("(Ended by ben)"), "{found:?}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_start_of_an_updated_issue_has_a_remark_about_its_severity() {
+    let world = World::new();
+    let start = world.now();
+    let router = run(world.router()).await;
+    for (node, level) in [("a", 0.9), ("b", 0.9), ("a", 0.99)] {
+        router.publish(world.level(node, level)).await;
+        wait(10).await;
+    }
+    router.stop().await;
+    let found = lines(&world, start).await;
+    assert!(found[0].starts_with("0 Opened") && found[0].contains("(Latest severity and text"), "{found:?}");
+    assert_eq!(found[1], format!("10 Opened {LEVEL}"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_leader_without_a_majority_is_no_new_leader() {
+    let world = World::new();
+    let start = world.now();
+    let router = run(world.router()).await;
+    router.signal(gossip(&world, &[["a", "1", "a1"], ["b", "2", "b1"]])).await;
+    let Signal::Views(alone) = gossip(&world, &[["b", "2", "b1"]]) else { panic!("a round") };
+    router.signal(Signal::Views(ClusterViews { expected: Some(3), ..alone })).await;
+    router.stop().await;
+    assert_eq!(lines(&world, start).await, [""; 0]);
+}

@@ -14,6 +14,8 @@ pub(super) struct Logs {
     pub(super) after: Vec<LogRecord>,
     /// The reason why there are no lines.
     pub(super) reason: Option<String>,
+    /// Whether the search stopped at its limit.
+    pub(super) is_cut: bool,
 }
 
 impl Logs {
@@ -29,7 +31,12 @@ impl Logs {
         let start = issue.opened_at;
         let result = monitor.read(async move |_| handle.log_lines(&resource, start).await).await;
         let reason = match &result {
-            Ok(lines) if !lines.is_empty() => None,
+            Ok(found) if !found.lines.is_empty() => None,
+            Ok(found) if found.is_cut => Some(
+                "The search stopped at its limit before it found a line: too many other lines and metrics are stored from \
+                 that time. Read the log on the node."
+                    .to_owned(),
+            ),
             Ok(_) if is_stored => Some(
                 "tidegate found no lines from that time. It stores only the lines that an integration subscribes to, and \
                  deletes them some time after their delivery."
@@ -38,8 +45,9 @@ impl Logs {
             Ok(_) => Some("tidegate stores log lines only if an integration subscribes to logs, and none does.".to_owned()),
             Err(refusal) => Some(format!("The log lines are unavailable: {}", refusal.reasons.join("; "))),
         };
-        let (before, after) = result.unwrap_or_default().into_iter().partition(|line| line.at < start);
-        Ok(Some(Self { before, after, reason }))
+        let found = result.unwrap_or_default();
+        let (before, after) = found.lines.into_iter().partition(|line| line.at < start);
+        Ok(Some(Self { before, after, reason, is_cut: found.is_cut }))
     }
 }
 

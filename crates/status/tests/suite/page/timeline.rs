@@ -85,6 +85,22 @@ async fn an_issue_shows_the_log_lines_of_its_node_or_the_reason_for_none() {
 }
 
 #[tokio::test]
+async fn an_issue_shows_that_the_search_for_log_lines_was_cut() {
+    let site = Site::start().await;
+    let logs = Integration::new("logs", super::site::failing("logs"), Subscription::new([EventKind::Log]));
+    site.handle.add(logs).await.expect("a new name");
+    let line = |name| LogRecord::new(node(name), "x", now() - TimeDelta::minutes(1));
+    site.handle.publish([line("a")]).await.expect("saved");
+    for _ in 0..11 {
+        site.handle.publish(vec![line("b"); 1_000]).await.expect("saved");
+    }
+    let path = raise(&site, node("a")).await;
+    assert_order(&site.get(&path).await.body, &["stopped at its limit before it found a line"]);
+    site.handle.publish([line("a")]).await.expect("saved");
+    assert_order(&site.get(&path).await.body, &["so lines may be missing", "log-start"]);
+}
+
+#[tokio::test]
 async fn a_member_shows_the_deliveries_of_its_group_also_after_its_end() {
     let site = Site::start().await;
     let at_once = RouteSettings::new().with_group_by(["cluster"]).with_own_issues(true).with_group_wait(Duration::ZERO);
