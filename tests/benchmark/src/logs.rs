@@ -65,15 +65,22 @@ async fn measure(program: Program, file: &LogFile) -> Run {
     run
 }
 
-/// Returns syslog-ng with the number of workers that is fastest on this machine.
+/// Returns syslog-ng with the number of workers that is fastest on this machine, unless a variable sets it.
 async fn fastest(buffer: Buffer) -> Program {
-    if let Some(workers) = setting("BENCH_WORKERS") {
+    if setting("BENCH_UNTUNED").is_some() {
+        assert!(
+            setting("BENCH_BATCH").is_none(),
+            "unset BENCH_BATCH: syslog-ng's default window fills no larger batch"
+        );
+        return Program::SyslogNg { buffer, workers: None };
+    }
+    if let workers @ Some(_) = setting("BENCH_WORKERS") {
         return Program::SyslogNg { buffer, workers };
     }
     let file = LogFile::write(lines().div_ceil(5));
     let mut trials = Vec::new();
     for workers in WORKERS {
-        let program = Program::SyslogNg { buffer, workers };
+        let program = Program::SyslogNg { buffer, workers: Some(workers) };
         trials.push((program, measure(program, &file).await.per_second));
     }
     trials.into_iter().max_by(|one, other| one.1.total_cmp(&other.1)).expect("trials").0

@@ -39,7 +39,11 @@ pub(super) enum Buffer {
 #[derive(Clone, Copy)]
 pub(super) enum Program {
     Tidegate,
-    SyslogNg { buffer: Buffer, workers: usize },
+    /// Without `workers`, it has its defaults: one worker and a small window.
+    SyslogNg {
+        buffer: Buffer,
+        workers: Option<usize>,
+    },
     Floor,
 }
 
@@ -68,11 +72,15 @@ impl Display for Program {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
             Self::Tidegate => f.write_str("tidegate"),
-            Self::SyslogNg { buffer: Buffer::Disk, workers } => {
-                write!(f, "syslog-ng, disk buffer, `workers({workers})`")
-            }
-            Self::SyslogNg { buffer: Buffer::Memory, workers } => {
-                write!(f, "syslog-ng, in memory, `workers({workers})`")
+            Self::SyslogNg { buffer, workers } => {
+                let buffer = match buffer {
+                    Buffer::Disk => "disk buffer",
+                    Buffer::Memory => "in memory",
+                };
+                match workers {
+                    Some(workers) => write!(f, "syslog-ng, {buffer}, `workers({workers})`"),
+                    None => write!(f, "syslog-ng, {buffer}, untuned"),
+                }
             }
             Self::Floor => f.write_str("floor"),
         }
@@ -93,12 +101,14 @@ fn agent_config(file: &LogFile, receiver: SocketAddr) -> String {
 
 /// Returns a configuration that sends the lines unparsed, as JSON arrays.
 ///
-/// The window and the fetch limit are larger than their defaults, which would limit the rate. `time-reopen` is a minute by
+/// The default window and fetch limit cost three times the CPU time; even larger ones gain nothing. `time-reopen` is a minute by
 /// default. Only a `reliable` disk buffer keeps its lines through a kill.
-fn syslog_ng_config(file: &LogFile, receiver: SocketAddr, buffer: Buffer, workers: usize) -> String {
+fn syslog_ng_config(file: &LogFile, receiver: SocketAddr, buffer: Buffer, workers: Option<usize>) -> String {
     let path = file.path.display();
     let Batch { lines, bytes } = Batch::get();
-    let window = (2 * workers * lines).max(10_000);
+    let window = workers.map(|workers| (2 * workers * lines).max(10_000));
+    let tuning = window.map(|window| format!("log-fetch-limit(1000) log-iw-size({window})")).unwrap_or_default();
+    let workers = workers.unwrap_or(1);
     let buffer = match buffer {
         Buffer::Disk => r#"disk-buffer(reliable(yes) disk-buf-size(1073741824) dir("."))"#,
         Buffer::Memory => "",
@@ -106,7 +116,7 @@ fn syslog_ng_config(file: &LogFile, receiver: SocketAddr, buffer: Buffer, worker
     format!(
         r#"@version: 3.38
 log {{
-    source {{ file("{path}" flags(no-parse) log-fetch-limit(1000) log-iw-size({window})); }};
+    source {{ file("{path}" flags(no-parse) {tuning}); }};
     destination {{
         http(
             url("http://{receiver}/") headers("content-type: application/json")

@@ -15,7 +15,7 @@ const FEW_LINES: usize = 10_000;
 const QUIET: Duration = Duration::from_secs(5);
 
 /// With one worker, syslog-ng has one request open, as tidegate does.
-const PROGRAMS: [Program; 2] = [Program::Tidegate, Program::SyslogNg { buffer: Buffer::Disk, workers: 1 }];
+const PROGRAMS: [Program; 2] = [Program::Tidegate, Program::SyslogNg { buffer: Buffer::Disk, workers: Some(1) }];
 
 /// Runs `recovery`.
 pub(crate) async fn compare() {
