@@ -416,6 +416,6 @@ pub(crate) fn read_episode(
 ) -> Result<(Delivered, Option<Waiting>), StoreError> {
     let EpisodeRecord { waits, muted, acknowledges, mut delivered } = EpisodeRecord::<Delivered>::read(key, bytes)?;
     delivered.is_seen |= waits.is_some() && !muted;
-    delivered.may_be_acknowledged |= acknowledges && delivered.is_seen;
+    delivered.may_be_acknowledged |= acknowledges && !muted;
     Ok((delivered, waits.map(|salt| Waiting { event: Arc::clone(event), salt })))
 }

@@ -179,6 +179,10 @@ impl Model<'_> {
             if group.hold(standing, now) {
                 self.expected.doubts.push((index, now));
             }
+            // The pager pages again, unless a hold or a later event has replaced the acknowledgement before the restart.
+            if settings.service == Service::Pager && group.has_lost_acknowledgement() {
+                self.expected.doubts.push((index, now));
+            }
             self.expected.may_omit_resolved |=
                 group.is_held() && queue.iter().any(|one| one.action == Action::Resolved);
             let Some(action) = group.decide(settings.service, self.schedule.update_interval, now) else { continue };

@@ -41,6 +41,13 @@ struct Sent {
     known: BTreeSet<&'static str>,
 }
 
+#[derive(Clone, Copy, PartialEq)]
+enum Missed {
+    SinceRestart,
+    /// The router then assumes that it may have arrived.
+    BeforeRestart,
+}
+
 #[derive(Default)]
 pub(super) struct Group {
     route: Route,
@@ -56,6 +63,8 @@ pub(super) struct Group {
     needs_edit: bool,
     /// Whether the router has restarted since. It then assumes that the message may have arrived.
     may_be_open: bool,
+    /// The state of an acknowledgement that was due during an outage.
+    missed_acknowledgement: Option<Missed>,
     /// When the last member that was not held ended, or the last of all.
     ended_at: Option<Round>,
     last_ends: BTreeMap<&'static str, Round>,
@@ -99,6 +108,14 @@ impl Group {
     pub(super) fn miss(&mut self, action: Action) {
         self.is_missed = true;
         self.missed.insert(action);
+        if self.is_acknowledged() {
+            self.missed_acknowledgement.get_or_insert(Missed::SinceRestart);
+        }
+    }
+
+    /// Returns whether an acknowledgement has ended that may have arrived just before a restart.
+    pub(super) fn has_lost_acknowledgement(&self) -> bool {
+        self.missed_acknowledgement == Some(Missed::BeforeRestart) && !self.is_acknowledged()
     }
 
     /// Returns whether `action` replaces a rise that has failed.
@@ -108,6 +125,7 @@ impl Group {
 
     pub(super) fn restart(&mut self) {
         self.may_be_open |= self.is_missed && !self.content.firing.is_empty();
+        self.missed_acknowledgement = self.missed_acknowledgement.and(Some(Missed::BeforeRestart));
     }
 
     /// Returns the action that is due.
@@ -153,6 +171,7 @@ impl Group {
         let notified_at = self.sent.as_ref().filter(|_| action == Action::Edit).map_or(now, |sent| sent.notified_at);
         self.is_missed = false;
         self.missed.clear();
+        self.missed_acknowledgement = None;
         self.needs_edit = false;
         for (id, member) in &mut self.members {
             member.is_sent = self.content.firing.contains_key(id);
