@@ -76,13 +76,17 @@ impl Secret {
             self.error(kind, Some(Arc::new(source)))
         };
         // Check before opening: opening a named pipe would block until another process writes to it.
-        if !std::fs::metadata(path).map_err(unreadable)?.is_file() {
+        let metadata = std::fs::metadata(path).map_err(unreadable)?;
+        if !metadata.is_file() {
             return Err(self.error(SecretErrorKind::NotAFile, None));
         }
-        // Allocate the full size: a growing buffer would leave unwiped copies in memory.
-        let mut bytes = Zeroizing::new(Vec::with_capacity(usize::try_from(MAX_BYTES + 1).unwrap_or_default()));
-        let file = File::open(path).map_err(unreadable)?;
-        file.take(MAX_BYTES + 1).read_to_end(&mut bytes).map_err(unreadable)?;
+        // A sink reads its secret for each request, and wiping the largest buffer would take as long as the request.
+        let expected = metadata.len().min(MAX_BYTES);
+        let mut bytes = read_start(path, expected + 1).map_err(unreadable)?;
+        // The file has grown, or its filesystem reports no sizes.
+        if bytes.len() as u64 > expected {
+            bytes = read_start(path, MAX_BYTES + 1).map_err(unreadable)?;
+        }
         if bytes.len() as u64 > MAX_BYTES {
             return Err(self.error(SecretErrorKind::TooLarge, None));
         }
@@ -93,6 +97,14 @@ impl Secret {
     fn error(&self, kind: SecretErrorKind, source: Option<Arc<std::io::Error>>) -> SecretError {
         SecretError { kind, origin: self.to_string(), source }
     }
+}
+
+/// Reads up to `limit` bytes of a file.
+fn read_start(path: &Path, limit: u64) -> std::io::Result<Zeroizing<Vec<u8>>> {
+    // Allocate the full size: a growing buffer would leave unwiped copies in memory.
+    let mut bytes = Zeroizing::new(Vec::with_capacity(usize::try_from(limit).unwrap_or_default()));
+    File::open(path)?.take(limit).read_to_end(&mut bytes)?;
+    Ok(bytes)
 }
 
 /// Returns the secret without the text that editors, shells and environment files add around it.
@@ -259,6 +271,12 @@ mod tests {
             let error = Secret::from_file("/proc/kallsyms").reveal().expect_err("too large");
             assert!(matches!(error.kind(), SecretErrorKind::TooLarge | SecretErrorKind::Unreadable), "{error}");
         }
+    }
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn reads_a_file_that_is_longer_than_its_reported_size() {
+        assert_eq!(&*Secret::from_file("/proc/sys/kernel/ostype").reveal().expect("readable"), "Linux");
     }
 
     #[test]
