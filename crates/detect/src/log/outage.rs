@@ -126,7 +126,7 @@ impl Settings {
 }
 
 impl Outages {
-    /// Processes a signal. `problem` returns whether a line of the database opens an issue.
+    /// Processes a signal. `problem` returns whether a line opens an issue if the database wrote it.
     pub(super) fn observe(
         &mut self,
         signal: &Signal,
@@ -134,11 +134,14 @@ impl Outages {
         findings: &mut Vec<Finding>,
     ) {
         match signal {
-            Signal::Event(Event::Log(record)) if is_from_database(record) => match problem(record) {
-                Some(problem) => self.open(record, problem, findings),
-                None => self.runs(&record.resource, record.at, Clock::Node, findings),
+            // `is_from_database` parses the fields, so it runs only for the few lines that can change an issue.
+            Signal::Event(Event::Log(record)) => match problem(record) {
+                Some(problem) if is_from_database(record) => self.open(record, problem, findings),
+                None if self.nodes.get(&record.resource).is_some() && is_from_database(record) => {
+                    self.runs(&record.resource, record.at, Clock::Node, findings);
+                }
+                _ => {}
             },
-            Signal::Event(Event::Log(_)) => {}
             Signal::Event(Event::Metric(sample)) => {
                 if !self.nodes.is_empty() && *sample.name == *UP_TIME {
                     self.runs(&sample.resource, sample.at, Clock::Agent, findings);

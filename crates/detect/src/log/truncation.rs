@@ -47,6 +47,10 @@ impl LogTruncation {
 }
 
 fn problem(record: &LogRecord) -> Option<Problem> {
+    // The search for a short text is many times faster, and rules out nearly every line.
+    if !record.message.contains("TRUNCAT") {
+        return None;
+    }
     let (severity, summary, cause) = if record.message.contains("TRUNCATE EPOCH WITH COMMITTED RECORDS") {
         let cause = "The node must delete committed events that its leader does not have, as it logged";
         (Severity::Critical, "Truncation of committed events", cause)
