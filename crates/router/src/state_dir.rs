@@ -10,6 +10,8 @@ use crate::{Records, RouterBuilder};
 
 /// The default size limit of the log for logs and metrics.
 const BULK_BYTES: u64 = 1024 * 1024 * 1024;
+/// The memory for its newest events. A lane that keeps up reads each append at once, and any other reads from the disk.
+const CACHE_BYTES: usize = 6 * 1024 * 1024;
 
 /// The stores in a folder, which is locked against other processes. Cheap to clone.
 #[derive(Clone)]
@@ -43,7 +45,8 @@ impl StateDir {
             let folder = dir.join(name);
             blocking(move || DiskLog::open(folder, options)).await.map(Arc::new)
         };
-        let bulk = open(Self::BULK, DiskLogOptions::bounded(bulk_bytes).with_least_end(bulk_end)).await?;
+        let options = DiskLogOptions::bounded(bulk_bytes).with_cache_bytes(CACHE_BYTES).with_least_end(bulk_end);
+        let bulk = open(Self::BULK, options).await?;
         let mut journal = None;
         let folder = dir.join(Self::JOURNAL);
         if folder.exists() {

@@ -1,4 +1,5 @@
 mod items;
+mod series;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -19,8 +20,10 @@ use crate::{Integration, Policy, Subscription};
 
 /// How often the cursor is saved. A crash repeats what was delivered since.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// The cursor is also saved after this many events.
-const EVENTS: u64 = 10_000;
+/// The most events that a crash repeats, unless the running calls alone have more.
+const MAX_REPEATS: u64 = 10_000;
+/// The cursor is saved at once when the next batch ends this far after the saved one, so that the lane rarely waits.
+const SAVE_AFTER: u64 = MAX_REPEATS / 2;
 /// The memory that each event takes that was settled before an earlier one. A crash repeats them, so they are limited.
 const PASSED_BYTES: usize = 64;
 
@@ -59,6 +62,7 @@ pub struct BatchLane {
     saving: Option<Saving>,
     durable: Option<Position>,
     cursor_due: Option<DateTime<Utc>>,
+    limits_repeats: bool,
 }
 
 #[derive(Debug)]
@@ -100,6 +104,7 @@ impl BatchLane {
             saving: None,
             durable: None,
             cursor_due: None,
+            limits_repeats: false,
         }
     }
 
@@ -201,6 +206,25 @@ impl BatchLane {
         self.flushing = true;
     }
 
+    /// Sets whether the lane waits for the save of its cursor before a crash could repeat more than 10,000 events.
+    #[doc(hidden)]
+    pub fn limit_repeats(&mut self, is_limited: bool) {
+        self.limits_repeats = is_limited;
+    }
+
+    /// Returns whether the next save should start at once, because the lane may soon wait for it.
+    #[doc(hidden)]
+    pub fn is_save_urgent(&self) -> bool {
+        self.repeats() > SAVE_AFTER
+    }
+
+    /// Returns the most events that a crash would repeat after the next batch.
+    fn repeats(&self) -> u64 {
+        let last = self.items.get(self.profile.batch() - 1).or(self.items.back());
+        let end = last.map_or(self.position.number(), |item| item.position.number().saturating_add(1));
+        self.durable.map_or(0, |durable| end.saturating_sub(durable.number()))
+    }
+
     /// Returns the next step.
     pub fn next(&mut self, gate: &mut Gate, now: DateTime<Utc>) -> Action {
         let mut wake = self.expire(now);
@@ -208,7 +232,9 @@ impl BatchLane {
             self.saving = Some(Saving::DeadLetters(self.letter_bytes()));
             return Action::Save(std::mem::take(&mut self.letters));
         }
-        let may_send = self.tickets.len() < self.profile.batch_concurrency();
+        let cursor = self.cursor();
+        let waits_for_save = self.limits_repeats && self.durable != Some(cursor) && self.repeats() > MAX_REPEATS;
+        let may_send = self.tickets.len() < self.profile.batch_concurrency() && !waits_for_save;
         if let Some(at) =
             self.ready_at(now).filter(|_| may_send && self.letter_bytes() < self.policy.buffer_bytes.max(1))
         {
@@ -219,11 +245,9 @@ impl BatchLane {
                 Admission::Closed => {}
             }
         }
-        let cursor = self.cursor();
         if self.saving.is_none() && self.durable != Some(cursor) {
             let due = *self.cursor_due.get_or_insert(later(now, INTERVAL));
-            let is_far = |durable: Position| cursor.number().saturating_sub(durable.number()) >= EVENTS;
-            if due <= now || self.durable.is_none_or(is_far) || self.flushing {
+            if due <= now || self.durable.is_none() || self.is_save_urgent() || self.flushing {
                 self.cursor_due = None;
                 self.saving = Some(Saving::Cursor(cursor));
                 return Action::Save(vec![self.record(cursor)]);

@@ -151,6 +151,11 @@ impl Gate {
         self.in_flight
     }
 
+    /// Returns whether the integration works and has no rate limit.
+    pub(crate) fn is_unrestricted(&self) -> bool {
+        self.bucket.is_none() && self.shut.is_none() && self.failing_since.is_none()
+    }
+
     pub(crate) fn admission(&mut self, now: DateTime<Utc>) -> Admission {
         let is_stopped = self.shut.is_some_and(|shut| shut.next_try.is_none() || self.in_flight > 0);
         if is_stopped || self.in_flight >= self.concurrency {

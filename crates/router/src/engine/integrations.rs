@@ -18,6 +18,7 @@ use tokio::time::Instant;
 use super::links::Links;
 use super::pace::MAX_WAIT;
 use super::results::Results;
+use super::series::{Sent, Series};
 use super::store_issue::{Store, StoreFault};
 use super::writer::Writer;
 use super::{Changes, Engine};
@@ -36,18 +37,20 @@ pub(super) struct Done {
 }
 
 pub(super) enum TaskResult {
-    /// With the duration of the call.
-    Delivered(Lane, Ticket, Result<Vec<Outcome>, SinkError>, Duration),
+    /// A call with issues and notifications, and its duration.
+    Alerts(Ticket, Result<Vec<Outcome>, SinkError>, Duration),
+    /// Calls with logs and metrics.
+    Lines(Series),
     /// With the position from which the chunk was read.
     Read(Position, Result<Chunk, StoreError>),
     Probed(Result<Probe, SinkError>),
     Replay(Result<Replayed, StoreError>),
 }
 
-#[derive(Clone, Copy)]
-pub(super) enum Lane {
-    Alerts,
-    Batch,
+impl TaskResult {
+    fn is_delivery(&self) -> bool {
+        matches!(self, Self::Alerts(..) | Self::Lines(_))
+    }
 }
 
 pub(super) struct IntegrationState {
@@ -70,6 +73,8 @@ pub(super) struct IntegrationState {
     is_probing: bool,
     /// The number of the last save of the batch lane, while it is not durable.
     batch_saved_with: Option<u64>,
+    /// The most batches in the next series.
+    series_length: usize,
     /// Whether its service has accepted or rejected an event with the present settings.
     pub(super) has_answered: bool,
     pub(super) results: Results,
@@ -102,6 +107,7 @@ impl IntegrationState {
             read_fault: None,
             is_probing: false,
             batch_saved_with: None,
+            series_length: 1,
             has_answered: false,
             results: Results::default(),
             last_health: discriminant(&Health::Working),
@@ -164,14 +170,27 @@ impl IntegrationState {
         tasks.spawn(async move { Done { integration, settings, output: work.await } })
     }
 
-    fn deliver(&self, tasks: &mut Tasks, lane: Lane, ticket: Ticket, batch: Vec<Delivery>) {
+    fn deliver_alerts(&self, tasks: &mut Tasks, ticket: Ticket, batch: Vec<Delivery>) {
         let sink = Arc::clone(self.integration.sink());
         let timeout = self.integration.policy().delivery_timeout();
         self.spawn(tasks, async move {
             let began = Instant::now();
             let result = call(sink.deliver(&batch), timeout).await;
-            TaskResult::Delivered(lane, ticket, result, began.elapsed())
+            TaskResult::Alerts(ticket, result, began.elapsed())
         });
+    }
+
+    /// Starts a series with this batch.
+    fn deliver_lines(&mut self, tasks: &mut Tasks, ticket: Ticket, batch: Vec<Delivery>, now: DateTime<Utc>) {
+        let mut batches = vec![(ticket, batch)];
+        while batches.len() < self.series_length
+            && let Some(next) = self.batch.as_mut().and_then(|lane| lane.extend_series(&self.gate, now))
+        {
+            batches.push(next);
+        }
+        let sink = Arc::clone(self.integration.sink());
+        let timeout = self.integration.policy().delivery_timeout();
+        self.spawn(tasks, async move { TaskResult::Lines(Series::send(&*sink, batches, timeout).await) });
     }
 
     /// Sends issues and notifications. Returns when more is due.
@@ -186,14 +205,22 @@ impl IntegrationState {
         let unsaved = if self.saved_with > durable { Unsaved::Wait } else { unsaved };
         loop {
             match self.alerts.next(&mut self.gate, durable, unsaved, now) {
-                Next::Deliver(ticket, batch) => self.deliver(tasks, Lane::Alerts, ticket, links.add_to(batch)),
+                Next::Deliver(ticket, batch) => self.deliver_alerts(tasks, ticket, links.add_to(batch)),
                 Next::Wait(wake) => return wake,
             }
         }
     }
 
     /// Sends logs and metrics. Returns when more is due.
-    fn send_lines(&mut self, tasks: &mut Tasks, state: &mut Writer<Changes>, now: DateTime<Utc>) -> Wake {
+    fn send_lines(
+        &mut self,
+        tasks: &mut Tasks,
+        state: &mut Writer<Changes>,
+        unsaved: Unsaved,
+        now: DateTime<Utc>,
+    ) -> Wake {
+        // While the state fails, repeated lines are better than none.
+        self.batch.as_mut()?.limit_repeats(unsaved == Unsaved::Wait);
         if self.batch_saved_with.take_if(|number| *number <= state.durable()).is_some() {
             self.batch.as_mut()?.saved();
         }
@@ -202,9 +229,12 @@ impl IntegrationState {
                 Action::Save(mut changes) => {
                     self.retention.follow(&mut changes, now);
                     state.next().add_later(changes);
+                    if self.batch.as_ref()?.is_save_urgent() {
+                        state.next().request();
+                    }
                     self.batch_saved_with = Some(state.number());
                 }
-                Action::Deliver(ticket, batch) => self.deliver(tasks, Lane::Batch, ticket, batch),
+                Action::Deliver(ticket, batch) => self.deliver_lines(tasks, ticket, batch, now),
                 Action::SleepUntil(at) => return Some(at),
                 Action::Idle => return None,
             }
@@ -213,7 +243,8 @@ impl IntegrationState {
 
     /// Reads logs and metrics if there is room.
     fn read_lines(&mut self, tasks: &mut Tasks, bulk: &Arc<dyn EventLog>) {
-        let Some(batch) = self.batch.as_ref().filter(|batch| self.reading.is_none() && batch.room() > 0) else {
+        let needs_lines = |batch: &&BatchLane| batch.room() > 0 && !batch.has_read_ahead();
+        let Some(batch) = self.batch.as_ref().filter(needs_lines).filter(|_| self.reading.is_none()) else {
             return;
         };
         let bulk = Arc::clone(bulk);
@@ -248,19 +279,23 @@ impl IntegrationState {
         let is_former = settings != self.settings;
         let mut former = is_former.then(|| self.gate.clone());
         let gate = former.as_mut().unwrap_or(&mut self.gate);
+        let is_delivery = output.is_delivery();
         let mut changes = Vec::new();
         match output {
-            TaskResult::Delivered(lane, ticket, result, duration) => {
+            TaskResult::Alerts(ticket, result, duration) => {
                 self.has_answered |= self.results.add(&result, duration, now) && !is_former;
-                match (lane, &mut self.batch) {
-                    (Lane::Alerts, _) => changes = self.alerts.settle(ticket, result, gate, now),
-                    (Lane::Batch, Some(batch)) => batch.settle(ticket, result, gate, now),
-                    (Lane::Batch, None) => {}
-                }
-                if is_former {
-                    self.gate.ended();
-                }
+                changes = self.alerts.settle(ticket, result, gate, now);
                 self.retention.follow(&mut changes, now);
+            }
+            TaskResult::Lines(series) => {
+                self.series_length = series.next_length();
+                for Sent { result, duration, .. } in &series.sent {
+                    self.has_answered |= self.results.add(result, *duration, now) && !is_former;
+                }
+                if let Some(batch) = &mut self.batch {
+                    let results = series.sent.into_iter().map(|sent| (sent.ticket, sent.result));
+                    batch.settle_series(results, &series.unsent, gate, now);
+                }
             }
             TaskResult::Probed(result) => {
                 self.is_probing = false;
@@ -272,6 +307,9 @@ impl IntegrationState {
             TaskResult::Read(from, chunk) => self.finish_read(from, chunk, now),
             // The engine needs all integrations for it.
             TaskResult::Replay(_) => {}
+        }
+        if is_former && is_delivery {
+            self.gate.ended();
         }
         changes
     }
@@ -341,7 +379,7 @@ impl Engine {
                 continue;
             }
             wake = sooner(wake, integration.send_alerts(tasks, &self.links, durable, self.unsaved, now));
-            wake = sooner(wake, integration.send_lines(tasks, &mut self.state, now));
+            wake = sooner(wake, integration.send_lines(tasks, &mut self.state, self.unsaved, now));
             integration.read_lines(tasks, &self.stores.bulk);
             if !self.is_stopping {
                 wake = sooner(wake, integration.probe(tasks, now));
@@ -365,7 +403,7 @@ impl Engine {
         let now = self.now();
         let known = self.integrations.get_mut(&name).filter(|integration| settings >= integration.first_settings);
         match (known, output) {
-            (None, TaskResult::Delivered(..)) => {
+            (None, output) if output.is_delivery() => {
                 if let Some(calls) = self.former_calls.get_mut(&name) {
                     *calls -= 1;
                 }

@@ -20,6 +20,7 @@ mod pace;
 mod refusal_issue;
 mod requests;
 mod results;
+mod series;
 mod sink_issue;
 mod sources;
 mod start;

@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use tidegate_event::{Event, EventKind, Sample};
 use tidegate_router::{Integration, Policy, Subscription};
-use tidegate_sink::{Profile, SinkErrorKind};
+use tidegate_sink::{Profile, Rate, SinkErrorKind};
 use tidegate_store::{Append, EventLog, Space};
 
 use crate::mock_sink::{MockSink, Response};
 use crate::stores::Log;
-use crate::world::{World, integration, resource, run, settle, wait};
+use crate::world::{Running, World, integration, resource, run, settle, wait};
 
 fn archive(sink: &MockSink) -> Integration {
     Integration::new("archive", sink.clone(), Subscription::new([EventKind::Log]))
@@ -158,4 +158,90 @@ async fn an_older_copy_of_the_log_continues_at_its_end() {
     assert_eq!(sink.accepted(), ["a", "b", "c", "d", "e"]);
     let ids: BTreeSet<_> = sink.calls().iter().flat_map(|call| &call.batch).map(|item| item.id).collect();
     assert_eq!(ids.len(), 5, "{ids:?}");
+}
+
+/// Publishes the lines `0`, `1` and so on in one intake, and returns their texts.
+async fn publish_lines(world: &World, router: &Running, lines: usize) -> Vec<String> {
+    let texts: Vec<String> = (0..lines).map(|number| number.to_string()).collect();
+    router.handle.publish(texts.iter().map(|text| world.line(text))).await.expect("acknowledged");
+    texts
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_failure_in_a_series_is_retried_before_the_later_batches() {
+    let (world, sink) = (World::new(), batches());
+    sink.next([Response::Accept, Response::Accept, Response::Fail(SinkErrorKind::Unconfirmed)]);
+    let router = run(world.router().with_integration(archive(&sink))).await;
+    let lines = publish_lines(&world, &router, 60).await;
+    wait(5).await;
+    assert_eq!(sink.accepted(), lines);
+    let repeated: Vec<bool> = sink.calls().iter().map(|call| call.batch[0].maybe_applied).collect();
+    assert_eq!(repeated, [false, false, false, true, false, false, false]);
+    assert!(router.stop().await.is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_alert_waits_for_one_slow_call_of_a_series() {
+    let (world, sink) = (World::new(), batches());
+    sink.next([Response::Accept]).always(Response::Late(Duration::from_secs(2)));
+    let both = Integration::new("both", sink.clone(), Subscription::new([EventKind::Log, EventKind::Issue]));
+    let router = run(world.router().with_integration(both)).await;
+    let mut expected = publish_lines(&world, &router, 50).await;
+    wait(1).await;
+    router.publish(world.level("a", 0.9)).await;
+    wait(20).await;
+    expected.insert(20, "level a open".to_owned());
+    assert_eq!(sink.accepted(), expected);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_rate_limit_applies_to_each_batch_of_a_fast_sink() {
+    let world = World::new();
+    let rate = Rate::new(1, Duration::from_secs(10));
+    let sink = MockSink::with(Profile::new("s3").with_batch(10).with_rate(rate));
+    let router = run(world.router().with_integration(archive(&sink))).await;
+    publish_lines(&world, &router, 100).await;
+    wait(25).await;
+    assert_eq!(sink.calls().len(), 3);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_crash_repeats_at_most_ten_thousand_lines() {
+    let (world, sink) = (World::new(), batches());
+    let router = run(world.router().with_integration(archive(&sink))).await;
+    wait(1).await;
+    world.state.block();
+    publish_lines(&world, &router, 12_000).await;
+    wait(5).await;
+    let sent = sink.accepted().len();
+    assert!((9_990..=10_000).contains(&sent), "{sent}");
+    wait(10).await;
+    assert_eq!(sink.accepted().len(), 12_000, "a failing state does not stop the lines");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_fast_lane_does_not_wait_for_a_delayed_save() {
+    let (world, sink) = (World::new(), batches());
+    let router = run(world.router().with_integration(archive(&sink))).await;
+    wait(1).await;
+    publish_lines(&world, &router, 25_000).await;
+    settle().await;
+    assert_eq!(sink.accepted().len(), 25_000);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_lane_fills_its_buffer_only_while_lines_wait_for_a_retry() {
+    const MIB: usize = 1024 * 1024;
+    for (response, expected) in
+        [(Response::Hang, MIB..2 * MIB), (Response::Fail(SinkErrorKind::Unauthorized), 7 * MIB..9 * MIB)]
+    {
+        let (world, sink) = (World::new(), batches());
+        sink.always(response);
+        let router = run(world.router().with_integration(archive(&sink))).await;
+        let line = world.line(&"x".repeat(10_000));
+        router.handle.publish(vec![line; 1_000]).await.expect("acknowledged");
+        wait(5).await;
+        let bytes = router.handle.snapshot().await.expect("the router runs").integrations[0].waiting_bytes;
+        assert!(expected.contains(&bytes), "{response:?}: {bytes}");
+    }
 }

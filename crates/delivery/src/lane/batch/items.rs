@@ -19,7 +19,7 @@ pub(super) struct Item {
     bytes: usize,
     offered_at: DateTime<Utc>,
     /// Set after a failure.
-    retry_at: Option<DateTime<Utc>>,
+    pub(super) retry_at: Option<DateTime<Utc>>,
     maybe_applied: bool,
     failures: u32,
     /// The id, if the item is delivered again.
@@ -84,8 +84,7 @@ impl BatchLane {
         }
         // If the buffer cannot hold a whole batch, waiting is useless.
         let fills_buffer = self.room() == 0 && self.free_bytes == self.bytes;
-        let is_full = self.items.len() >= self.profile.batch() || self.free_bytes >= self.profile.batch_bytes();
-        let is_due = is_full || fills_buffer || self.flushing;
+        let is_due = self.has_full_batch() || fills_buffer || self.flushing;
         let linger = self.policy.linger.unwrap_or(self.profile.linger());
         let mut ready = None;
         for item in &self.items {
@@ -99,8 +98,19 @@ impl BatchLane {
         ready
     }
 
+    pub(super) fn has_full_batch(&self) -> bool {
+        self.items.len() >= self.profile.batch() || self.free_bytes >= self.profile.batch_bytes()
+    }
+
     /// Sends a batch of the items that are ready.
     pub(super) fn send(&mut self, gate: &mut Gate, now: DateTime<Utc>) -> Action {
+        gate.started(now);
+        let (ticket, deliveries) = self.take_batch(now);
+        Action::Deliver(ticket, deliveries)
+    }
+
+    /// Moves a batch of the items that are ready to a new ticket.
+    pub(super) fn take_batch(&mut self, now: DateTime<Utc>) -> (Ticket, Vec<Delivery>) {
         let mut batch = Vec::new();
         let mut bytes = 0;
         let mut others = Vec::new();
@@ -119,12 +129,11 @@ impl BatchLane {
         }
         others.into_iter().rev().for_each(|item| self.items.push_front(item));
         self.free_bytes -= bytes;
-        gate.started(now);
         let ticket = Ticket(self.next_ticket);
         self.next_ticket += 1;
         let deliveries = batch.iter().map(|item| item.delivery(self.ids)).collect();
         self.tickets.insert(ticket, batch);
-        Action::Deliver(ticket, deliveries)
+        (ticket, deliveries)
     }
 
     /// Records the result of a delivery.
@@ -185,7 +194,7 @@ impl BatchLane {
     }
 
     /// Returns items to the queue, in the order of the log. Inserting them one by one would take quadratic time.
-    fn put_back(&mut self, mut items: Vec<Item>) {
+    pub(super) fn put_back(&mut self, mut items: Vec<Item>) {
         let Some(last) = items.last() else { return };
         let earlier = self.items.partition_point(|known| known.position < last.position);
         self.free_bytes += items.iter().map(|item| item.bytes).sum::<usize>();

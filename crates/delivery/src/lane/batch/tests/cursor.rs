@@ -57,15 +57,15 @@ fn it_is_saved_a_second_after_it_moved_and_not_again_while_it_stands() {
 }
 
 #[test]
-fn it_is_saved_after_ten_thousand_events_too() {
+fn it_is_saved_after_five_thousand_events_too() {
     let profile = Profile::new("archive").with_batch(1_000);
     let mut rig = Rig::with(profile, Policy::new().with_linger(Duration::ZERO));
-    for batch in 1..=25 {
+    for batch in 1..=17 {
         rig.offer_many(1_000);
         let sent = rig.sent();
         rig.accept(&sent);
         rig.rest();
-        assert_eq!(rig.saved(), [None, Some(10_001), Some(20_001)][batch / 10], "after {batch} batches");
+        assert_eq!(rig.saved(), [None, Some(6_001), Some(12_001)][batch / 6], "after {batch} batches");
     }
 }
 

@@ -1,0 +1,53 @@
+//! A series: batches that the driver sends one after the other, without a step of the lane between them.
+//!
+//! With a fast service and small batches, the way to the lane and back takes longer than a call. A series counts as one
+//! running call of the gate, and ends at the first batch that is not accepted completely.
+
+use chrono::{DateTime, Utc};
+use tidegate_sink::{Delivery, Outcome, SinkError};
+
+use super::{BatchLane, MAX_REPEATS};
+use crate::lane::{Gate, Ticket};
+
+/// A series gets no more batches at this size.
+const SERIES_BYTES: usize = 1024 * 1024;
+
+impl BatchLane {
+    /// Returns another batch for the series that the last [`Action::Deliver`](crate::Action::Deliver) has started.
+    #[doc(hidden)]
+    pub fn extend_series(&mut self, gate: &Gate, now: DateTime<Utc>) -> Option<(Ticket, Vec<Delivery>)> {
+        let is_allowed = self.profile.batch_concurrency() == 1 && gate.is_unrestricted();
+        let has_room = self.bytes - self.free_bytes < SERIES_BYTES && self.repeats() <= MAX_REPEATS;
+        let is_ready = self.has_full_batch() && self.items.front()?.retry_at.is_none();
+        (is_allowed && has_room && is_ready).then(|| self.take_batch(now))
+    }
+
+    /// Returns whether enough items wait for the next calls, so that reading more would only take memory.
+    #[doc(hidden)]
+    pub fn has_read_ahead(&self) -> bool {
+        let calls = self.profile.batch_bytes().saturating_mul(self.profile.batch_concurrency());
+        // Items that wait for a retry must not keep later ones out.
+        self.free_bytes >= calls.max(SERIES_BYTES) && self.items.front().is_some_and(|item| item.retry_at.is_none())
+    }
+
+    /// Records the results of a series. The batches of `unsent` wait again, without a failed attempt.
+    #[doc(hidden)]
+    pub fn settle_series(
+        &mut self,
+        results: impl IntoIterator<Item = (Ticket, Result<Vec<Outcome>, SinkError>)>,
+        unsent: &[Ticket],
+        gate: &mut Gate,
+        now: DateTime<Utc>,
+    ) {
+        for ticket in unsent.iter().rev() {
+            let items = self.tickets.remove(ticket).unwrap_or_default();
+            self.put_back(items);
+        }
+        for (index, (ticket, result)) in results.into_iter().enumerate() {
+            if index > 0 {
+                gate.started(now);
+            }
+            self.settle(ticket, result, gate, now);
+        }
+    }
+}
