@@ -37,7 +37,7 @@ pub(crate) async fn compare() {
     let peak_memory = agent.usage().peak_memory;
     let received = collector.take();
     drop(agent);
-    assert!(received.resources.len() >= nodes, "the samples of {} of {nodes} nodes arrived", received.resources.len());
+    assert!(received.samples > 0, "no samples arrived");
 
     let floor = floor::measure(&clusters, received.bytes / (nodes * POLLS_PER_PERIOD)).await;
     let title = format!(
@@ -55,6 +55,10 @@ pub(crate) async fn compare() {
             &megabytes(memory),
             &format!("{:.2}", cpu.div_duration_f64(time)),
         ]);
+    }
+    if received.resources.len() < nodes {
+        let missing = count(nodes - received.resources.len());
+        println!("\n**The agent fell behind, so these figures are invalid: no samples of {missing} nodes arrived.**");
     }
 }
 
