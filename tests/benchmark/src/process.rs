@@ -28,7 +28,12 @@ pub(crate) fn build_agent() {
 
 /// Builds the agent as `cargo install` does. `cargo bench` would add the features that its tests need.
 fn release_build() -> PathBuf {
+    // `cargo run` sets these. The build script of `ring` tracks them, so each run would compile the agent again.
+    let is_of_package = |name: &str| name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_");
+    let variables = std::env::vars_os().filter(|(name, _)| !is_of_package(&name.to_string_lossy()));
     let output = Command::new(env!("CARGO"))
+        .env_clear()
+        .envs(variables)
         .args(["build", "--release", "--locked", "--package=tidegate-agent"])
         .arg("--message-format=json-render-diagnostics")
         .current_dir(env!("CARGO_MANIFEST_DIR"))
