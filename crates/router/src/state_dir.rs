@@ -11,7 +11,7 @@ use crate::{Records, RouterBuilder};
 /// The default size limit of the log for logs and metrics.
 const BULK_BYTES: u64 = 1024 * 1024 * 1024;
 /// The memory for its newest events. A lane that keeps up reads each append at once, and any other reads from the disk.
-const CACHE_BYTES: usize = 6 * 1024 * 1024;
+const CACHE_BYTES: usize = 2 * 1024 * 1024;
 
 /// The stores in a folder, which is locked against other processes. Cheap to clone.
 #[derive(Clone)]

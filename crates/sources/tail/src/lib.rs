@@ -51,7 +51,7 @@
 //!   [`Unparsed`](tidegate_event::LogFlag::Unparsed). A line without a readable time gets the time at which it is read,
 //!   and a flag. Invalid UTF-8 is replaced and flagged. A line over 1 MiB is truncated, marked with `…` and flagged. An
 //!   incomplete last line is read after five seconds without a change, and again if it continues.
-//! - **Memory is limited**: an intake has up to 2,000 lines or 1 MiB, measured in the files or in memory. After 4 MiB
+//! - **Memory is limited**: an intake has up to 2,000 lines or 256 KiB, measured in the files or in memory. After 1 MiB
 //!   without an acknowledgement, the source stops reading and the lines wait in their files. The router acknowledges
 //!   lines once they are stored, and no faster than the fastest integration delivers them. If all integrations are
 //!   unavailable, or behind for ten minutes, reading continues for the detectors.

@@ -15,7 +15,7 @@ use crate::builder::Settings;
 use crate::follow::{Batch, Follower, Now};
 
 /// The most bytes of unacknowledged intakes, measured in the files or in memory.
-const UNACKED_LIMIT: usize = 4 * 1024 * 1024;
+const UNACKED_LIMIT: usize = 1024 * 1024;
 /// After this many bytes of skipped lines, an empty intake updates the cursor.
 const SKIPPED_LIMIT: usize = 8 * 1024 * 1024;
 /// After this time without a new line, the files are checked every [`IDLE_INTERVAL`].

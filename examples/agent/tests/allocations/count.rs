@@ -23,10 +23,11 @@ use crate::common::services::SIGNING_SECRET;
 use crate::common::site::Site;
 use crate::common::wait_until;
 
-const LINE: Cost = Cost { allocations: 9.1, bytes: 2534.0 };
+const LINE: Cost = Cost { allocations: 7.2, bytes: 2534.0 };
 const ALERT: Cost = Cost { allocations: 159.6, bytes: 42172.0 };
 
-const LINES: usize = 20_000;
+/// They fit into the cache of the bulk log. Otherwise the share that is read from the disk would depend on timing.
+const LINES: usize = 3_500;
 const ALERTS: usize = 1_000;
 /// The start of the line with the agent's totals.
 const TOTALS: &str = "allocations and bytes: ";

@@ -10,7 +10,7 @@ use super::{BatchLane, MAX_REPEATS};
 use crate::lane::{Gate, Ticket};
 
 /// A series gets no more batches at this size.
-const SERIES_BYTES: usize = 1024 * 1024;
+const SERIES_BYTES: usize = 512 * 1024;
 
 impl BatchLane {
     /// Returns another batch for the series that the last [`Action::Deliver`](crate::Action::Deliver) has started.

@@ -2,7 +2,7 @@ use tidegate_event::{Cursor, LogRecord, Signal};
 
 const LINE_LIMIT: usize = 2_000;
 /// The limit for the bytes read from the files, and for the size of the records in memory.
-const BYTE_LIMIT: usize = 1024 * 1024;
+const BYTE_LIMIT: usize = 256 * 1024;
 /// The smallest weight of a batch, for the overhead of an intake.
 const MIN_WEIGHT: usize = 1024;
 

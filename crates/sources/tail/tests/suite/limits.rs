@@ -16,13 +16,13 @@ const LIMIT: usize = 256;
 const GONE_LIMIT: usize = 1_000;
 
 #[tokio::test(start_paused = true)]
-async fn stops_reading_after_four_megabytes_without_an_ack() {
+async fn stops_reading_after_a_megabyte_without_an_ack() {
     let node = Node::new();
     append(&node.file("log20260725.json"), megabyte().repeat(20));
     let mut reader = node.reader();
     while reader.next(3 * SECOND).await.is_some() {}
     let unacked = reader.unacked.len();
-    assert!((4..=6).contains(&unacked), "{unacked} batches of 1 MB");
+    assert!((4..=6).contains(&unacked), "{unacked} batches of 256 KiB");
     reader.ack();
     assert!(reader.next(3 * SECOND).await.is_some(), "room for one more");
     assert!(reader.next(3 * SECOND).await.is_none());
@@ -45,7 +45,7 @@ async fn limits_count_the_size_of_records_in_memory() {
     while let Some(signals) = reader.next(3 * SECOND).await {
         size += signals.iter().map(Signal::size_bytes).sum::<usize>();
     }
-    assert!((4 << 20..6 << 20).contains(&size), "{size} unacknowledged bytes");
+    assert!((1 << 20..3 << 19).contains(&size), "{size} unacknowledged bytes");
     while !reader.unacked.is_empty() {
         reader.ack();
     }

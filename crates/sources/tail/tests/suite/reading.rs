@@ -167,14 +167,15 @@ async fn reads_the_files_of_the_selected_series_in_order() {
 async fn restart_continues_after_the_last_acknowledged_intake() {
     let node = Node::new();
     let numbers = numbers(2_500);
-    node.append("log20260724.json", numbers[..1_700].iter().map(String::as_str));
-    node.append("log20260725.json", numbers[1_700..].iter().map(String::as_str));
+    node.append("log20260724.json", numbers[..700].iter().map(String::as_str));
+    node.append("log20260725.json", numbers[700..].iter().map(String::as_str));
     let mut reader = node.reader();
-    reader.next(SECOND).await.expect("a batch");
+    let acknowledged = reader.next(SECOND).await.expect("a batch").len();
+    assert!(acknowledged > 700, "the batch ends in the second file");
     reader.next(SECOND).await.expect("another batch");
     reader.ack();
     reader.close();
-    assert_eq!(reader.messages().await, numbers[2_000..]);
+    assert_eq!(reader.messages().await, numbers[acknowledged..]);
     reader.close();
     assert!(reader.messages().await.is_empty());
 }

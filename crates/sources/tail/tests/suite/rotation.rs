@@ -132,10 +132,11 @@ async fn removed_file_is_read_to_its_end() {
     let numbers = numbers(5_000);
     node.append("log20260725.json", numbers.iter().map(String::as_str));
     let mut reader = node.reader();
-    reader.next(SECOND).await.expect("a batch");
+    let read = reader.next(SECOND).await.expect("a batch").len();
+    assert!(read < numbers.len());
     reader.ack();
     fs::remove_file(node.file("log20260725.json")).expect("removed");
-    assert_eq!(reader.messages().await, numbers[2_000..]);
+    assert_eq!(reader.messages().await, numbers[read..]);
     tokio::time::sleep(10 * SECOND).await;
     node.append("log20260725.json", ["again"]);
     assert_eq!(reader.messages().await, ["again"], "a new file with the same name");
