@@ -21,9 +21,6 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 /// would open new connections.
 const MAX_IDLE: usize = 256;
 
-/// The size of a small read buffer. It also limits the headers of a response.
-const SMALL_BUFFER: usize = 16 * 1024;
-
 /// The longest connect timeout. It keeps the deadline in range for any `timeout`.
 const MAX_CONNECT_TIMEOUT: Duration = Duration::from_hours(1);
 
@@ -42,7 +39,6 @@ pub struct HttpTransportBuilder {
     trust: Trust,
     tls_peer: Option<&'static str>,
     follows_redirects: bool,
-    has_small_buffers: bool,
 }
 
 // The TLS configuration has trait objects without these bounds. The builder never calls them.
@@ -75,7 +71,6 @@ impl Default for HttpTransportBuilder {
             trust: Trust::Certificates(Vec::new()),
             tls_peer: None,
             follows_redirects: false,
-            has_small_buffers: false,
         }
     }
 }
@@ -151,14 +146,6 @@ impl HttpTransportBuilder {
         self
     }
 
-    /// Limits the read buffer of each connection, for a client with thousands of them. An idle connection otherwise keeps
-    /// a buffer as large as its responses, up to 400 KB.
-    #[doc(hidden)]
-    pub fn with_small_buffers(mut self) -> Self {
-        self.has_small_buffers = true;
-        self
-    }
-
     /// Makes TLS errors refer to the settings `ca_file`, `client_certificate` and `client_key`, for a source or sink that
     /// has them. `peer` is its word for the server, such as `node`.
     pub fn with_tls_hints(mut self, peer: &'static str) -> Self {
@@ -197,11 +184,7 @@ impl HttpTransportBuilder {
         };
         let timeout = self.connect_timeout.min(self.timeout / 3 * 2);
         let settings = Arc::new(Settings { tls: Arc::new(tls.config), proxies, resolver, timeout });
-        let mut client = Client::builder(TokioExecutor::new());
-        if self.has_small_buffers {
-            client.http1_max_buf_size(SMALL_BUFFER);
-        }
-        let client = client
+        let client = Client::builder(TokioExecutor::new())
             .pool_timer(TokioTimer::new())
             .pool_idle_timeout(self.idle_timeout)
             .pool_max_idle_per_host(MAX_IDLE)

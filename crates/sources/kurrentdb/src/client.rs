@@ -75,7 +75,6 @@ impl Client {
             .with_http_allowed()
             .with_timeout(TIMEOUT)
             .with_idle_timeout(IDLE_TIMEOUT)
-            .with_small_buffers()
             .with_tls(tls)
             .with_tls_hints("node")
             .build()?;
