@@ -18,7 +18,7 @@ pub struct Intake {
     /// after a restart.
     pub cursor: Option<Cursor>,
     /// Completes once the signals are stored, or is dropped if they were not accepted. For logs and metrics with a
-    /// cursor it can take up to a minute, until an integration has received them. A source that waits for it is read
+    /// cursor it can take up to 15 s, until an integration has received them. A source that waits for it is read
     /// only as fast as the integration delivers.
     pub ack: Ack,
 }

@@ -11,8 +11,10 @@ use tidegate_event::Name;
 use tidegate_source::Ack;
 use tidegate_store::Position;
 
-/// How long an integration may fail until the sources no longer wait for it, and how long an acknowledgement waits.
+/// How long an integration may fail until the sources no longer wait for it.
 pub(super) const MAX_WAIT: TimeDelta = TimeDelta::minutes(1);
+/// How long an acknowledgement waits. The detectors then get at least 4 MiB of a log file each minute.
+const MAX_HOLD: TimeDelta = TimeDelta::seconds(15);
 /// How long a source is slowed down without a break. Detectors must not see its events much later.
 const MAX_SLOWDOWN: TimeDelta = TimeDelta::minutes(10);
 /// The most waiting acknowledgements of a source.
@@ -80,7 +82,7 @@ impl Pace {
             let has_caught_up = is_read(&backlog.subscribers, backlog.end);
             let is_free = !is_filling || has_caught_up || has_passed(MAX_SLOWDOWN, backlog.since);
             let is_due =
-                |held: &HeldAck| has_passed(MAX_WAIT, held.since) || is_read(&held.paced.subscribers, held.end);
+                |held: &HeldAck| has_passed(MAX_HOLD, held.since) || is_read(&held.paced.subscribers, held.end);
             loop {
                 let is_full = backlog.held.len() > MAX_HELD_ACKS;
                 let Some(held) = backlog.held.pop_front_if(|held| is_free || is_full || is_due(held)) else { break };

@@ -93,12 +93,12 @@ async fn an_unavailable_sink_does_not_delay_a_source_for_long() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_sink_that_hangs_delays_a_line_for_a_minute() {
+async fn a_sink_that_hangs_delays_a_line_for_15_seconds() {
     let (world, feed, hanging) = (World::new(), Feed::new("file"), MockSink::new("s3"));
     hanging.always(Response::Hang);
     let router = run(world.router().with_source(feed.clone()).with_integration(archive("hanging", &hanging))).await;
     let mut acks = publish(&feed, &world, 3).await;
-    wait(58).await;
+    wait(13).await;
     assert_eq!(acknowledged(&mut acks), 1);
     wait(4).await;
     assert_eq!(acknowledged(&mut acks), 2);
@@ -114,7 +114,7 @@ async fn after_ten_minutes_a_slow_lane_delays_no_source_until_it_has_caught_up()
     let _router = run(world.router().with_source(feed.clone()).with_integration(archive("slow", &slow))).await;
     let mut acks = publish(&feed, &world, 20).await;
     wait(300).await;
-    assert_eq!(acknowledged(&mut acks), 20, "each after a minute at most");
+    assert_eq!(acknowledged(&mut acks), 20, "each after 15 s at most");
     let mut acks = publish(&feed, &world, 2).await;
     assert_eq!(acknowledged(&mut acks), 0);
     wait(300).await;
