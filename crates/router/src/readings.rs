@@ -38,8 +38,10 @@ pub struct Readings {
 pub struct NodeStatus {
     /// The cluster and the node.
     pub resource: Resource,
-    /// When the last data arrived. A failed request for gossip is not data, unless there has been nothing else.
+    /// When the last data arrived, or the last request for gossip failed.
     pub at: DateTime<Utc>,
+    /// When the last data arrived; without any, when the first request failed.
+    pub data_at: DateTime<Utc>,
     /// The node's own entry in its gossip; `None` without gossip.
     pub member: Option<Member>,
     /// The node's own entry in its last response, also if later requests have failed.
@@ -117,7 +119,8 @@ impl Readings {
         let measured = node.series.values().filter(|series| &*series.last.name != REPLICATION_LAG);
         Some(NodeStatus {
             resource: resource.clone(),
-            at: node.at,
+            at: gossip.map_or(node.at, |gossip| gossip.at.max(node.at)),
+            data_at: node.at,
             member: last_member.clone().filter(|_| error.is_none()),
             last_member,
             view: gossip.map(|gossip| gossip.view.clone()).unwrap_or_default(),

@@ -1,6 +1,6 @@
 //! Alerts of Prometheus, from the configuration file to Slack.
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::common::http::{get, send};
 use crate::common::site::Site;
@@ -56,7 +56,12 @@ async fn selected_alerts_reach_slack_as_text() {
     assert_eq!(message.text(), "Critical: [db] &lt;!channel&gt; {{ 1 + 1 }}");
     assert!(message.mentions("<https://wiki.example/a%7Cb%3E%3C!here|Runbook>") && !message.mentions("javascript"));
 
-    let page = get(&agent.address(), "/").await.body;
+    let mut page = get(&agent.address(), "/").await.body;
+    let issues: Value = serde_json::from_str(&get(&agent.address(), "/api/v1/issues").await.body).expect("JSON");
+    for issue in issues["items"].as_array().expect("a list") {
+        let episode = issue["episode"].as_str().expect("an episode");
+        page += &get(&agent.address(), &format!("/issues/{episode}")).await.body;
+    }
     assert_contains(&page, &["in the message of its group", "inhibited by Down", "no route matches", ">Runbook</a>"]);
     assert!(!page.contains("<!channel") && !page.contains("javascript:"), "{page}");
     assert_contains(&site.succeed(&["explain", "Slow"]), &["inhibited by Down"]);

@@ -51,9 +51,12 @@ pub(crate) struct Node {
     pub(crate) error: Option<String>,
     #[serde(serialize_with = "optional_time")]
     pub(crate) failing_since: Option<DateTime<Utc>>,
-    /// The time of the last data from or about the node.
+    /// The time of the last data from or about the node, or of the last failed request.
     #[serde(with = "time")]
     pub(crate) at: DateTime<Utc>,
+    /// The time of the last data from the node, if it [has any](Self::has_data).
+    #[serde(skip)]
+    pub(crate) data_at: DateTime<Utc>,
     pub(crate) readings: Vec<Latest>,
     #[serde(skip)]
     pub(crate) metrics_interval: Option<TimeDelta>,
@@ -191,6 +194,7 @@ impl Node {
             error: status.error.clone(),
             failing_since: status.failing_since,
             at: status.at,
+            data_at: status.data_at,
             readings,
             metrics_interval: status.metrics_interval(),
             is_member: is_polled,
