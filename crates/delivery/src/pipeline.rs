@@ -20,6 +20,7 @@ mod releases;
 mod saved;
 mod select;
 mod targets;
+mod timers;
 
 use std::collections::{BTreeSet, HashMap};
 use std::mem::take;

@@ -1,12 +1,13 @@
 //! Part of step 2: holds an issue until nobody has acknowledged it for `escalate_after`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey};
 
 use super::decide::received_at;
+use super::timers::Timers;
 use crate::later;
 
 /// The open issues that one integration does not receive yet.
@@ -14,7 +15,7 @@ use crate::later;
 pub(super) struct Escalations {
     /// With the episode, and the time of its escalation.
     waiting: BTreeMap<IssueKey, (EpisodeId, DateTime<Utc>)>,
-    timers: BTreeSet<(DateTime<Utc>, IssueKey)>,
+    timers: Timers<IssueKey>,
 }
 
 /// An integration that selects an issue.
@@ -30,19 +31,19 @@ impl Escalations {
     pub(super) fn hold(&mut self, issue: &IssueEvent, due: DateTime<Utc>, is_suspended: bool) {
         self.waiting.insert(issue.key.clone(), (issue.episode, due));
         if !is_suspended {
-            self.timers.insert((due, issue.key.clone()));
+            self.timers.insert(due, issue.key.clone());
         }
     }
 
     pub(super) fn forget(&mut self, issue: &IssueKey) {
         if let Some((_, due)) = self.waiting.remove(issue) {
-            self.timers.remove(&(due, issue.clone()));
+            self.timers.remove(due, issue.clone());
         }
     }
 
     /// Returns the issues that wait only for their time.
     pub(super) fn scheduled(&self) -> impl Iterator<Item = &IssueKey> {
-        self.timers.iter().map(|(_, issue)| issue)
+        self.timers.keys()
     }
 
     pub(super) fn times(&self) -> BTreeMap<EpisodeId, DateTime<Utc>> {
@@ -51,15 +52,11 @@ impl Escalations {
 
     /// Returns the issues whose time has come.
     pub(super) fn take_due(&mut self, now: DateTime<Utc>) -> Vec<IssueKey> {
-        let mut due = Vec::new();
-        while self.wake().is_some_and(|at| at <= now) {
-            due.extend(self.timers.pop_first().map(|(_, issue)| issue));
-        }
-        due
+        self.timers.take_due(now)
     }
 
     pub(super) fn wake(&self) -> Option<DateTime<Utc>> {
-        self.timers.first().map(|(at, _)| *at)
+        self.timers.wake()
     }
 }
 

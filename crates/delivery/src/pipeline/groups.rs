@@ -12,6 +12,7 @@ use tidegate_event::{Event, IssueEvent, IssueKey};
 
 use super::group::Group;
 use super::members::Members;
+use super::timers::Timers;
 use super::{Effects, OpenDeliveries, as_issue, group_text};
 use crate::lane::AlertLane;
 use crate::{Integration, Timing};
@@ -28,7 +29,7 @@ pub(super) struct Groups {
     /// The groups to decide on in this run.
     marked: BTreeSet<usize>,
     /// When to decide on a group again. An outdated timer does no harm.
-    timers: BTreeSet<(DateTime<Utc>, usize)>,
+    timers: Timers<usize>,
 }
 
 impl Groups {
@@ -175,9 +176,7 @@ impl Groups {
         effects: &mut Effects,
     ) {
         self.marked.extend(lane.take_settled_groups().iter().filter_map(|key| self.by_key.get(key)));
-        while self.wake().is_some_and(|at| at <= now) {
-            self.marked.extend(self.timers.pop_first().map(|(_, id)| id));
-        }
+        self.marked.extend(self.timers.take_due(now));
         for id in std::mem::take(&mut self.marked) {
             let Some(group) = self.all.get_mut(id) else { continue };
             group.is_whole = self.is_whole;
@@ -193,7 +192,9 @@ impl Groups {
             }
             let wake = group.decide(lane, random, progress, now, effects);
             group.save_ends(effects);
-            self.timers.extend(wake.map(|at| (at, id)));
+            if let Some(at) = wake {
+                self.timers.insert(at, id);
+            }
             if group.is_empty() {
                 self.delete(id);
             }
@@ -209,7 +210,7 @@ impl Groups {
     }
 
     pub(super) fn wake(&self) -> Option<DateTime<Utc>> {
-        self.timers.first().map(|(at, _)| *at)
+        self.timers.wake()
     }
 
     /// Returns the last events and the members of the open groups.

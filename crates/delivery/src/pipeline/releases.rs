@@ -1,6 +1,6 @@
 //! Prolongs a hold that has ended: an inhibited warning often ends a second after its inhibitor.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, time};
 use tidegate_store::{Change, Space};
 
+use super::timers::Timers;
 use crate::record::Record;
 use crate::{lane, later};
 
@@ -34,7 +35,7 @@ pub(super) struct Releases {
     prefix: String,
     held: HashMap<EpisodeId, Held, FixedState>,
     /// When to look at an issue again.
-    timers: BTreeSet<(DateTime<Utc>, IssueKey)>,
+    timers: Timers<IssueKey>,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -47,7 +48,7 @@ struct Held {
 impl Releases {
     pub(super) fn new(destination: &str) -> Self {
         let prefix = format!("{RELEASED}{:032x}/", lane::digest(destination));
-        Self { prefix, held: HashMap::default(), timers: BTreeSet::new() }
+        Self { prefix, held: HashMap::default(), timers: Timers::default() }
     }
 
     /// Restores a record if it is one of this destination. Returns whether it is.
@@ -82,7 +83,9 @@ impl Releases {
             let put = |at| ReleaseRecord { episode, at }.put(name());
             changes.push(released_at.map_or_else(|| Change::delete(ReleaseRecord::SPACE, name()), put));
         }
-        self.timers.extend(released_at.map(|at| (later(at, delay), issue.key.clone())));
+        if let Some(at) = released_at {
+            self.timers.insert(later(at, delay), issue.key.clone());
+        }
         if is_held && !issue.is_closed() {
             self.held.insert(episode, Held { has_hold, released_at });
         }
@@ -96,14 +99,10 @@ impl Releases {
 
     /// Returns the issues whose delay has passed.
     pub(super) fn take_due(&mut self, now: DateTime<Utc>) -> Vec<IssueKey> {
-        let mut due = Vec::new();
-        while self.wake().is_some_and(|at| at <= now) {
-            due.extend(self.timers.pop_first().map(|(_, issue)| issue));
-        }
-        due
+        self.timers.take_due(now)
     }
 
     pub(super) fn wake(&self) -> Option<DateTime<Utc>> {
-        self.timers.first().map(|(at, _)| *at)
+        self.timers.wake()
     }
 }
