@@ -23,8 +23,7 @@ pub(super) struct Stories {
 impl Stories {
     pub(super) async fn load(state: &dyn StateStore, events: &Events) -> Result<Self, StoreError> {
         // Prometheus misses the first increase of a series that did not exist before.
-        let severities = [Severity::Info, Severity::Warning, Severity::Error, Severity::Critical];
-        let times = BTreeMap::from(severities.map(|severity| (severity, ResponseTimes::default())));
+        let times = BTreeMap::from(Severity::ALL.map(|severity| (severity, ResponseTimes::default())));
         let log = StoryLog::load(state).await?;
         let mut stories = Self {
             log,

@@ -75,7 +75,7 @@ async fn search(log: &dyn EventLog, resource: &Resource, at: DateTime<Utc>) -> R
                 after.push(event.clone());
             }
         }
-        if !chunk.events.is_empty() && chunk.events.iter().all(|(_, event)| time_of(event) > latest) {
+        if !chunk.events.is_empty() && chunk.events.iter().all(|(_, event)| event.at() > latest) {
             break;
         }
         from = chunk.next;
@@ -95,22 +95,13 @@ async fn position_of(log: &dyn EventLog, at: DateTime<Utc>, end: Position) -> Re
     while low < high {
         let middle = low.midpoint(high);
         let chunk = log.read(Position::new(middle), 1).await?;
-        if chunk.events.first().is_some_and(|(_, event)| time_of(event) >= at) {
+        if chunk.events.first().is_some_and(|(_, event)| event.at() >= at) {
             high = middle;
         } else {
             low = chunk.next.number().clamp(middle + 1, high);
         }
     }
     Ok(Position::new(low))
-}
-
-fn time_of(event: &Event) -> DateTime<Utc> {
-    match event {
-        Event::Log(line) => line.at,
-        Event::Metric(sample) => sample.at,
-        Event::Issue(issue) => issue.at,
-        Event::Notification(notification) => notification.at,
-    }
 }
 
 /// An alert may name a node without its cluster.
