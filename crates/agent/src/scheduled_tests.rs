@@ -10,7 +10,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
 use tidegate::base::{Clock, SystemClock};
 use tidegate::config::{Plan, TEST_FAILED};
-use tidegate::detect::{Condition, Detector, Finding, IssueDetails};
+use tidegate::detect::{Condition, Detector, Finding, Inputs, IssueDetails};
 use tidegate::event::{Event, IssueKey, Resource, Severity, Signal, time};
 use tidegate::router::{Integration, send_test};
 
@@ -163,6 +163,10 @@ struct TestWatch {
 impl Detector for TestWatch {
     fn kind(&self) -> &'static str {
         TEST_FAILED
+    }
+
+    fn inputs(&self) -> Inputs {
+        Inputs::none()
     }
 
     fn observe(&mut self, signal: &Signal, _findings: &mut Vec<Finding>) {

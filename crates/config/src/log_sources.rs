@@ -1,7 +1,7 @@
 //! Closes the issues from log lines after the source of these lines was removed. Only another line could close some of them.
 
 use chrono::{DateTime, Utc};
-use tidegate_detect::{Condition, Detector, Finding, LogTruncation, NodeFatal, ScavengeFailed};
+use tidegate_detect::{Condition, Detector, Finding, Inputs, LogTruncation, NodeFatal, ScavengeFailed};
 use tidegate_event::{Event, IssueKey, Resource, Signal};
 
 use crate::ConfiguredSource;
@@ -30,6 +30,10 @@ struct Limited {
 impl Detector for Limited {
     fn kind(&self) -> &str {
         self.detector.kind()
+    }
+
+    fn inputs(&self) -> Inputs {
+        self.detector.inputs()
     }
 
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {

@@ -5,7 +5,7 @@ use tidegate_event::{ClusterViews, Event, Name, Resource, Sample, Severity, Sign
 
 use crate::figure::duration;
 use crate::tracker::{State, Tracked, Tracker};
-use crate::{Condition, Detector, Finding, IssueDetails};
+use crate::{Condition, Detector, Finding, Inputs, IssueDetails};
 use alert::Alerts;
 use availability::Availability;
 pub use builder::ClusterConsensusBuilder;
@@ -277,6 +277,10 @@ impl History {
 impl Detector for ClusterConsensus {
     fn kind(&self) -> &str {
         self.settings.kind
+    }
+
+    fn inputs(&self) -> Inputs {
+        Inputs::none().with_metrics([Self::INTERVAL_METRIC, Self::CONFIRM_METRIC, STARTS_METRIC])
     }
 
     #[inline]

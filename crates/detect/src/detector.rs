@@ -1,6 +1,8 @@
 use chrono::{DateTime, Utc};
 use tidegate_event::{IssueKey, Name, Reading, Severity, Signal};
 
+use crate::Inputs;
+
 /// Detects one kind of issue.
 ///
 /// A detector has no clock and does no input or output: the time comes with the signals and with
@@ -9,6 +11,12 @@ use tidegate_event::{IssueKey, Name, Reading, Severity, Signal};
 pub trait Detector: Send {
     /// Returns the kind of issue, such as `disk-usage`. There can be one detector for each kind.
     fn kind(&self) -> &str;
+
+    /// Returns the samples and log records that the detector reads; the router skips it for the others. The result must
+    /// not change, because the router keeps it. Default: [all](Inputs::all).
+    fn inputs(&self) -> Inputs {
+        Inputs::all()
+    }
 
     /// Processes a signal and adds new findings to `findings`. Signals that the detector does not use are ignored.
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>);
@@ -25,6 +33,10 @@ pub trait Detector: Send {
 impl<T: Detector + ?Sized> Detector for Box<T> {
     fn kind(&self) -> &str {
         (**self).kind()
+    }
+
+    fn inputs(&self) -> Inputs {
+        (**self).inputs()
     }
 
     fn metric_limit(&self) -> Option<(&str, f64)> {

@@ -5,7 +5,7 @@ use tidegate_event::{Event, Sample, Signal};
 
 use crate::figure::duration;
 use crate::tracker::Tracker;
-use crate::{Detector, Finding};
+use crate::{Detector, Finding, Inputs};
 use volume::{Rules, Verdict, Volume};
 
 mod alert;
@@ -95,6 +95,11 @@ impl DiskFullSoon {
 impl Detector for DiskFullSoon {
     fn kind(&self) -> &str {
         Self::KIND
+    }
+
+    fn inputs(&self) -> Inputs {
+        let metrics = [USED, SIZE].into_iter().chain(crate::list::VOLUMES.metrics());
+        Inputs::none().with_metrics(metrics).with_metrics(self.settings.remedy.metric())
     }
 
     #[inline]

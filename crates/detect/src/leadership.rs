@@ -8,7 +8,7 @@ use tidegate_event::{ClusterViews, MemberRole, Name, Reading, Severity, Signal, 
 use crate::clock::to_ms;
 use crate::figure::duration;
 use crate::tracker::{State, Tracked, Tracker};
-use crate::{Condition, DetectError, DetectErrorKind, Detector, Finding, IssueDetails};
+use crate::{Condition, DetectError, DetectErrorKind, Detector, Finding, Inputs, IssueDetails};
 
 #[cfg(test)]
 mod tests;
@@ -240,6 +240,10 @@ impl UnstableLeadership {
 impl Detector for UnstableLeadership {
     fn kind(&self) -> &str {
         Self::KIND
+    }
+
+    fn inputs(&self) -> Inputs {
+        Inputs::none()
     }
 
     #[inline]

@@ -57,6 +57,7 @@ mod detector;
 mod disk_full;
 mod error;
 mod figure;
+mod inputs;
 #[doc(hidden)]
 pub mod kinds;
 mod leadership;
@@ -82,6 +83,7 @@ pub use deprecated::{Judgement, Symptom};
 pub use detector::{Condition, Detector, Finding, IssueDetails};
 pub use disk_full::{DiskFullSoon, DiskFullSoonBuilder};
 pub use error::{DetectError, DetectErrorKind};
+pub use inputs::Inputs;
 pub use leadership::{UnstableLeadership, UnstableLeadershipBuilder};
 pub use ledger::Ledger;
 pub use log::{LogTruncation, LogTruncationBuilder, NodeFatal, NodeFatalBuilder, ScavengeFailed};

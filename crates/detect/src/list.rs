@@ -95,6 +95,11 @@ pub(crate) struct Entries {
 }
 
 impl List {
+    /// Returns the metrics of the list.
+    pub(crate) fn metrics(&self) -> impl Iterator<Item = &'static str> {
+        self.entry.into_iter().chain([self.count])
+    }
+
     /// Returns whether `sample` belongs to a list of this kind.
     #[inline]
     pub(crate) fn has(&self, sample: &Sample) -> bool {

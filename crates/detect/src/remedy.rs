@@ -37,6 +37,11 @@ impl Remedy {
         Self::Command { write, plain_nodes: BTreeSet::new() }
     }
 
+    /// Returns the metric that [`observe`](Self::observe) reads.
+    pub(crate) fn metric(&self) -> Option<&'static str> {
+        matches!(self, Self::Command { .. }).then_some(TLS)
+    }
+
     /// Records the scheme of a node if `sample` reports it.
     #[inline]
     pub(crate) fn observe(&mut self, sample: &Sample) {

@@ -9,7 +9,7 @@ use crate::figure::duration;
 use crate::kinds::REPLICATION_LAG;
 use crate::sequence::Rules;
 use crate::tracker::{Times, Tracked, Tracker};
-use crate::{Condition, Detector, Finding};
+use crate::{Condition, Detector, Finding, Inputs};
 use alert::Nodes;
 use follower::{Follower, Lag, Verdict};
 
@@ -109,6 +109,10 @@ impl ReplicationLag {
 impl Detector for ReplicationLag {
     fn kind(&self) -> &str {
         Self::KIND
+    }
+
+    fn inputs(&self) -> Inputs {
+        Inputs::none()
     }
 
     fn metric_limit(&self) -> Option<(&str, f64)> {

@@ -9,7 +9,7 @@ use crate::list::{self, List};
 use crate::remedy::{Remedy, Target};
 use crate::scope::Scope;
 use crate::tracker::Tracker;
-use crate::{Condition, DetectError, DetectErrorKind, Detector, Finding, IssueDetails};
+use crate::{Condition, DetectError, DetectErrorKind, Detector, Finding, Inputs, IssueDetails};
 use consumer::{Consumer, Stall, Verdict};
 
 mod consumer;
@@ -206,6 +206,12 @@ impl Stalled {
 impl Detector for Stalled {
     fn kind(&self) -> &str {
         self.consumers.kind()
+    }
+
+    fn inputs(&self) -> Inputs {
+        let StalledBuilder { subject, remedy, .. } = &self.settings;
+        let own = metrics::METRICS.into_iter().map(|(name, ..)| name).filter(|name| name.starts_with(subject.metrics));
+        Inputs::none().with_metrics(own).with_metrics(subject.list.metrics()).with_metrics(remedy.metric())
     }
 
     #[inline]

@@ -2,7 +2,7 @@
 
 use chrono::{DateTime, Utc};
 use tidegate_base::Random;
-use tidegate_event::{IssueEvent, IssueKey, Resource, Signal};
+use tidegate_event::{Event, IssueEvent, IssueKey, Resource, Signal};
 
 use crate::{Condition, Detector, Finding, IssueDetails, Ledger};
 
@@ -31,9 +31,22 @@ pub(crate) fn restored(resource: Resource) -> Signal {
     Signal::Restored { resource }
 }
 
+pub(crate) trait Receive: Detector {
+    /// Passes a signal on as the router does, so that a test fails if its metric is missing in the detector's inputs.
+    fn receive(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
+        match signal {
+            Signal::Event(Event::Metric(sample)) if !self.inputs().has_metric(&sample.name) => {}
+            Signal::Event(Event::Log(_)) if !self.inputs().has_logs() => {}
+            _ => self.observe(signal, findings),
+        }
+    }
+}
+
+impl<T: Detector + ?Sized> Receive for T {}
+
 pub(crate) fn observe(detector: &mut impl Detector, signal: &Signal) -> Vec<Finding> {
     let mut findings = Vec::new();
-    detector.observe(signal, &mut findings);
+    detector.receive(signal, &mut findings);
     findings
 }
 

@@ -12,7 +12,7 @@ use crate::pair::Quotient;
 use crate::remedy::Remedy;
 use crate::sequence::Rules;
 use crate::tracker::{Tracked, Tracker};
-use crate::{Condition, Detector, Finding, IssueDetails};
+use crate::{Condition, Detector, Finding, Inputs, IssueDetails};
 use measure::Part;
 use series::{Series, Verdict};
 
@@ -196,6 +196,11 @@ impl Threshold {
 impl Detector for Threshold {
     fn kind(&self) -> &str {
         self.series.kind()
+    }
+
+    fn inputs(&self) -> Inputs {
+        let list = self.list.into_iter().flat_map(List::metrics);
+        Inputs::none().with_metrics(self.measure.metrics()).with_metrics(list).with_metrics(self.remedy.metric())
     }
 
     fn metric_limit(&self) -> Option<(&str, f64)> {

@@ -69,6 +69,7 @@ impl<D: Detector> Accelerated<D> {
     }
 }
 
+// It does not forward `inputs`, because every sample advances the simulated time.
 impl<D: Detector> Detector for Accelerated<D> {
     fn kind(&self) -> &str {
         self.detector.kind()

@@ -3,7 +3,7 @@
 use tidegate_event::{Resource, Severity};
 
 use super::*;
-use crate::test_util::{at, cause, cluster, details, gap, node, observe, open_issue, restored, retired, tick};
+use crate::test_util::{Receive, at, cause, cluster, details, gap, node, observe, open_issue, restored, retired, tick};
 use crate::{Condition, Finding};
 
 mod build;
@@ -30,7 +30,7 @@ fn measure(detector: &mut DiskFullSoon, name: &str, seconds: i64, percent: f64) 
     let mut findings = Vec::new();
     for (sample, value) in [(SIZE, SIZE_BYTES), (USED, SIZE_BYTES * percent / 100.0)] {
         let sample = Sample::new(sample, volume(name), value, "By", at(seconds)).expect("finite");
-        detector.observe(&Signal::from(sample), &mut findings);
+        detector.receive(&Signal::from(sample), &mut findings);
     }
     findings
 }

@@ -9,7 +9,7 @@ use crate::clock::to_ms;
 use crate::figure::{duration, on};
 use crate::remedy::{Remedy, Target};
 use crate::tracker::Tracker;
-use crate::{Condition, DetectError, DetectErrorKind, Finding, IssueDetails};
+use crate::{Condition, DetectError, DetectErrorKind, Finding, Inputs, IssueDetails};
 
 /// Implements the builder and the detector of a kind of outage, which differ only in the lines that open an issue.
 macro_rules! outage_detector {
@@ -56,6 +56,10 @@ macro_rules! outage_detector {
         impl Detector for $detector {
             fn kind(&self) -> &str {
                 Self::KIND
+            }
+
+            fn inputs(&self) -> $crate::Inputs {
+                $crate::log::outage::Outages::inputs()
             }
 
             #[inline]
@@ -126,6 +130,10 @@ impl Settings {
 }
 
 impl Outages {
+    pub(super) fn inputs() -> Inputs {
+        Inputs::none().with_logs().with_metrics([UP_TIME])
+    }
+
     /// Processes a signal. `problem` returns whether a line opens an issue if the database wrote it.
     pub(super) fn observe(
         &mut self,

@@ -7,7 +7,7 @@ use super::{LoggedIssue, MAX_NODES, quote};
 use crate::figure::on;
 use crate::remedy::{Remedy, Target};
 use crate::tracker::Tracker;
-use crate::{Detector, Finding, IssueDetails};
+use crate::{Detector, Finding, Inputs, IssueDetails};
 
 /// The log messages of a failed scavenge: of current versions, and of those before 23.10.
 const FAILED: [&str; 3] = [
@@ -113,6 +113,10 @@ fn remedy(target: &Target<'_>) -> String {
 impl Detector for ScavengeFailed {
     fn kind(&self) -> &str {
         Self::KIND
+    }
+
+    fn inputs(&self) -> Inputs {
+        Inputs::none().with_logs().with_metrics(self.remedy.metric())
     }
 
     #[inline]

@@ -6,7 +6,7 @@ use tidegate_event::{
 };
 
 use super::*;
-use crate::test_util::{at, cause, cluster, details, gap, node, open_issue, retired, verdicts};
+use crate::test_util::{Receive, at, cause, cluster, details, gap, node, open_issue, retired, verdicts};
 use crate::{Condition, Detector, Finding};
 
 const COMPLETED: &str =
@@ -40,11 +40,11 @@ fn play(detector: &mut dyn Detector, steps: &[Step]) -> Vec<Finding> {
                 let record = LogRecord::new(node("a"), *message, at(*seconds))
                     .with_level(LogLevel::Error)
                     .with_fields(context());
-                detector.observe(&Signal::from(Event::from(record)), &mut findings);
+                detector.receive(&Signal::from(Event::from(record)), &mut findings);
             }
-            Fatal(seconds) => detector.observe(&fatal("a", *seconds), &mut findings),
+            Fatal(seconds) => detector.receive(&fatal("a", *seconds), &mut findings),
             Tick(seconds) => detector.tick(at(*seconds), &mut findings),
-            Step::Signal(signal) => detector.observe(signal, &mut findings),
+            Step::Signal(signal) => detector.receive(signal, &mut findings),
         }
     }
     findings
@@ -280,7 +280,7 @@ fn ignores_fatal_lines_of_other_programs() {
     let mut detector = NodeFatal::builder().build().expect("a detector");
     let mut findings = Vec::new();
     let record = LogRecord::new(node("a"), "payment failed", at(0)).with_level(LogLevel::Fatal);
-    detector.observe(&Signal::from(Event::from(record)), &mut findings);
+    detector.receive(&Signal::from(Event::from(record)), &mut findings);
     assert_eq!(findings, []);
 }
 

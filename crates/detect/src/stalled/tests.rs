@@ -1,5 +1,5 @@
 use super::*;
-use crate::test_util::{at, cause, cluster, details, gap, node, observe, open_issue, tick, verdicts};
+use crate::test_util::{Receive, at, cause, cluster, details, gap, node, observe, open_issue, tick, verdicts};
 
 /// A round of measurements: the minute, then the values.
 #[derive(Debug, Clone, Copy)]
@@ -18,7 +18,7 @@ fn projection(detector: &mut Stalled, rounds: impl IntoIterator<Item = Projectio
             ("projection_progress", progress),
             ("projection_running", running),
         ] {
-            detector.observe(&sample(name, [("projection", "totals"), ("x", "y")], value, minute), &mut findings);
+            detector.receive(&sample(name, [("projection", "totals"), ("x", "y")], value, minute), &mut findings);
         }
     }
     findings
@@ -35,7 +35,7 @@ fn subscription(detector: &mut Stalled, rounds: impl IntoIterator<Item = (i64, f
             ("persistent_sub_connections", 1.0),
         ] {
             let labels = [("event_stream_id", "orders"), ("group_name", "billing")];
-            detector.observe(&sample(name, labels, value, minute), &mut findings);
+            detector.receive(&sample(name, labels, value, minute), &mut findings);
         }
     }
     findings
@@ -165,7 +165,7 @@ fn play<const N: usize>(
         for (name, value) in round(minute as f64) {
             let is_projection = name.starts_with("projection");
             let labels = [(if is_projection { "projection" } else { "group_name" }, "x"), ("event_stream_id", "$all")];
-            detector.observe(&sample(name, labels, value, minute), &mut findings);
+            detector.receive(&sample(name, labels, value, minute), &mut findings);
         }
     }
     findings

@@ -137,3 +137,19 @@ fn configured_remedy_stays_as_written() {
     let remedies: BTreeSet<_> = open(&findings).map(|(kind, details)| (kind, &*details.remedy)).collect();
     assert_eq!(Vec::from_iter(remedies), [("projection-faulted", remedy), ("projection-stalled", remedy)]);
 }
+
+#[test]
+fn samples_outside_the_inputs_change_no_finding() {
+    let without_tls = Signal::from(Sample::new("kurrentdb.tls", node("db1:2114"), 0.0, "1", at(0)).expect("finite"));
+    for (mut selective, mut complete) in standard().into_iter().zip(standard()) {
+        assert!(selective.inputs().metrics().is_some(), "{} reads all metrics", selective.kind());
+        for (round, degree) in (0..).zip([1, 2, 0].into_iter().flat_map(|degree| [degree; 30])) {
+            assert_eq!(tick(&mut selective, round * 30), tick(&mut complete, round * 30));
+            for signal in samples(degree, round * 30).iter().flat_map(|signal| [&without_tls, signal]) {
+                let mut expected = Vec::new();
+                complete.observe(signal, &mut expected);
+                assert_eq!(observe(&mut selective, signal), expected);
+            }
+        }
+    }
+}

@@ -113,6 +113,14 @@ impl Measure {
         std::iter::once(&self.name).chain(self.ratio.iter().flat_map(|ratio| [&ratio.numerator, &ratio.denominator]))
     }
 
+    /// Returns the metrics that can have a [role](Self::part).
+    pub(super) fn metrics(&self) -> Vec<Name> {
+        match &self.ratio {
+            None => std::iter::once(&self.name).chain(self.reason.iter().map(|(name, _)| name)).cloned().collect(),
+            Some(ratio) => vec![ratio.numerator.clone(), ratio.denominator.clone()],
+        }
+    }
+
     /// Returns the role of `sample` in the measure, if it has one.
     #[inline]
     pub(super) fn part(&self, sample: &Sample) -> Option<Part> {

@@ -3,7 +3,7 @@
 use tidegate_event::{IssueEvent, Sample, Severity, Signal};
 
 use super::*;
-use crate::test_util::{at, cluster, details, gap, node, open_issue, restored, retired};
+use crate::test_util::{Receive, at, cluster, details, gap, node, open_issue, restored, retired};
 
 mod build;
 mod engine;
@@ -104,7 +104,7 @@ impl Subject {
                 }
             };
             for signal in &signals {
-                detector.observe(signal, &mut findings);
+                detector.receive(signal, &mut findings);
             }
         }
         findings

@@ -7,42 +7,71 @@ use tidegate_detect::{Condition, Detector, Finding, IssueDetails};
 use tidegate_event::{Event, IssueEvent, IssueKey, Name, Resource, Severity, Signal, text};
 
 use super::Engine;
+use super::readers::Readers;
 use crate::DETECTOR_FAILING;
 
 /// The maximum length of the message of a panic in an alert.
 const MAX_MESSAGE: usize = 300;
 
-/// Calls each detector. Drops those that panic, so that the others go on, and returns their kinds and messages.
-fn call_each(
-    detectors: &mut Vec<Box<dyn Detector>>,
-    findings: &mut Vec<Finding>,
-    mut call: impl FnMut(&mut dyn Detector, &mut Vec<Finding>),
-) -> Vec<(Name, String)> {
-    let mut panics = Vec::new();
-    detectors.retain_mut(|detector| {
-        let known = findings.len();
-        let Err(panic) = catch_unwind(AssertUnwindSafe(|| call(&mut **detector, findings))) else { return true };
-        findings.truncate(known);
-        panics.push((Name::from(detector.kind()), message(&*panic)));
-        false
-    });
-    panics
+/// The detectors that have not panicked.
+pub(super) struct Detectors {
+    list: Vec<Box<dyn Detector>>,
+    readers: Readers,
+}
+
+impl Detectors {
+    pub(super) fn new(list: Vec<Box<dyn Detector>>) -> Self {
+        Self { readers: Readers::new(&list), list }
+    }
+
+    pub(super) fn has(&self, kind: &str) -> bool {
+        self.list.iter().any(|detector| detector.kind() == kind)
+    }
+
+    /// Calls the readers of `signal`, or else all detectors. Drops those that panic, so that the others go on, and returns
+    /// their kinds and messages.
+    fn call(
+        &mut self,
+        signal: Option<&Signal>,
+        findings: &mut Vec<Finding>,
+        mut call: impl FnMut(&mut dyn Detector, &mut Vec<Finding>),
+    ) -> Vec<(Name, String)> {
+        let mut panics = Vec::new();
+        for &position in signal.map_or(self.readers.all(), |signal| self.readers.of(signal)) {
+            let Some(detector) = self.list.get_mut(position) else { continue };
+            let known = findings.len();
+            if let Err(panic) = catch_unwind(AssertUnwindSafe(|| call(&mut **detector, findings))) {
+                findings.truncate(known);
+                panics.push((Name::from(detector.kind()), message(&*panic)));
+            }
+        }
+        if !panics.is_empty() {
+            self.list.retain(|detector| panics.iter().all(|(kind, _)| **kind != *detector.kind()));
+            self.readers = Readers::new(&self.list);
+        }
+        panics
+    }
 }
 
 impl Engine {
-    /// Calls all detectors and applies their findings.
-    pub(super) fn call_detectors(&mut self, call: impl FnMut(&mut dyn Detector, &mut Vec<Finding>)) {
-        let panics = call_each(&mut self.detectors, &mut self.findings, call);
-        for (kind, why) in panics {
+    /// Calls the detectors that read `signal`, or else all, and applies their findings.
+    pub(super) fn call_detectors(
+        &mut self,
+        signal: Option<&Signal>,
+        call: impl FnMut(&mut dyn Detector, &mut Vec<Finding>),
+    ) {
+        for (kind, why) in self.detectors.call(signal, &mut self.findings, call) {
             self.detector_failed(&kind, &why);
         }
-        self.apply_findings();
+        if !self.findings.is_empty() {
+            self.apply_findings();
+        }
     }
 
     /// Shows open issues to their detectors.
     pub(super) fn show_open_issues(&mut self, which: impl Fn(&IssueEvent) -> bool) {
         let ledger = &self.ledger;
-        let panics = call_each(&mut self.detectors, &mut self.findings, |detector, findings| {
+        let panics = self.detectors.call(None, &mut self.findings, |detector, findings| {
             let kind = detector.kind().to_owned();
             let is_its = |issue: &&IssueEvent| **issue.key.kind() == *kind && which(issue);
             for issue in ledger.open().filter(is_its).filter(|issue| !ledger.is_closing(&issue.key)) {

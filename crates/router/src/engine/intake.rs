@@ -230,7 +230,7 @@ impl Engine {
             return;
         }
         self.readings.observe(signal);
-        self.call_detectors(|detector, findings| detector.observe(signal, findings));
+        self.call_detectors(Some(signal), |detector, findings| detector.observe(signal, findings));
         let mut ratios: Vec<Sample> = Vec::new();
         self.ratios.observe(signal, &mut ratios);
         for ratio in ratios {

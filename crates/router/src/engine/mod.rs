@@ -17,6 +17,7 @@ mod listeners;
 mod mute_requests;
 mod mutes;
 mod pace;
+mod readers;
 mod refusal_issue;
 mod requests;
 mod results;
@@ -39,7 +40,7 @@ use tidegate_base::Random;
 use tidegate_delivery::{
     BatchLane, Effects, Notifications, Pipeline, Recipient, RemovedIntegrations, Unsaved, end_of, later, sooner,
 };
-use tidegate_detect::{Condition, Detector, Finding, Ledger, Ratios};
+use tidegate_detect::{Condition, Finding, Ledger, Ratios};
 use tidegate_event::{IssueKey, Name};
 use tidegate_store::{Append, Position};
 use tokio::sync::{mpsc, watch};
@@ -76,7 +77,7 @@ const STORE_CHECK: TimeDelta = TimeDelta::seconds(10);
 pub(crate) struct Engine {
     stores: Stores,
     random: Random,
-    detectors: Vec<Box<dyn Detector>>,
+    detectors: detectors::Detectors,
     ratios: Ratios,
     readings: Readings,
     findings: Vec<Finding>,
@@ -342,7 +343,7 @@ impl Engine {
         // First, so that the pipeline has seen each close while its mute was in effect.
         self.mutes.end_resolved(&self.ledger, now);
         if self.has_room() {
-            self.call_detectors(|detector, findings| detector.tick(now, findings));
+            self.call_detectors(None, |detector, findings| detector.tick(now, findings));
             let events = self.ledger.tick(now);
             self.emit(events);
             self.check_sources(now);

@@ -12,6 +12,7 @@ use tokio::task::JoinSet;
 
 use super::alerts::Alerts;
 use super::catalog::Catalog;
+use super::detectors::Detectors;
 use super::intake::closed_entry;
 use super::integrations::IntegrationState;
 use super::links::Links;
@@ -65,7 +66,7 @@ impl Engine {
                 .await
                 .map_err(|error| failed("cannot read the stories", error))?,
             stores,
-            detectors: parts.detectors,
+            detectors: Detectors::new(parts.detectors),
             ratios: Ratios::standard(),
             readings: parts.readings,
             findings: Vec::new(),
@@ -223,10 +224,7 @@ impl Engine {
         let ledger = &self.ledger;
         let detectors = &self.detectors;
         let known = self.catalog.raised.len();
-        self.catalog.raised.retain(|kind| {
-            let is_detected = detectors.iter().any(|detector| detector.kind() == &**kind);
-            !is_detected && ledger.open().any(|issue| issue.key.kind() == kind)
-        });
+        self.catalog.raised.retain(|kind| !detectors.has(kind) && ledger.open().any(|issue| issue.key.kind() == kind));
         let has_forgotten = self.catalog.raised.len() < known;
         for source in &mut self.sources {
             source.has_issue = self.ledger.find(&source.issue_key()).is_some();
@@ -245,11 +243,11 @@ impl Engine {
             ALERTS_REFUSED | LISTENER_UNAVAILABLE | STORE_FAILING => return None,
             SINK_UNAVAILABLE => (self.integrations.keys().any(|name| issue_key(name) == issue.key), "integration"),
             SOURCE_UNAVAILABLE => (self.sources.iter().any(|source| source.issue_key() == issue.key), "source"),
-            DETECTOR_FAILING if self.detectors.iter().any(|one| Some(one.kind()) == resource.part.as_deref()) => {
+            DETECTOR_FAILING if resource.part.as_ref().is_some_and(|kind| self.detectors.has(kind)) => {
                 return Some("The detector was started again.".to_owned());
             }
             DETECTOR_FAILING => (false, "detector"),
-            kind if self.detectors.iter().all(|detector| detector.kind() != kind) => {
+            kind if !self.detectors.has(kind) => {
                 if self.catalog.raised.contains(kind) {
                     return None;
                 }

@@ -8,6 +8,7 @@ mod alert_senders;
 mod alerts;
 mod build;
 mod dead_letters;
+mod detector_inputs;
 mod digest;
 mod duplicates;
 mod escalations;

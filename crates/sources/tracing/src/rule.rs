@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_detect::{Condition, Detector, Finding, IssueDetails};
+use tidegate_detect::{Condition, Detector, Finding, Inputs, IssueDetails};
 use tidegate_event::{Event, IssueKey, LogRecord, Name, Resource, Severity, Signal, figure};
 use tracing::Level;
 
@@ -111,6 +111,10 @@ impl RuleDetector {
 impl Detector for RuleDetector {
     fn kind(&self) -> &str {
         &self.rule.kind
+    }
+
+    fn inputs(&self) -> Inputs {
+        Inputs::none().with_logs()
     }
 
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {

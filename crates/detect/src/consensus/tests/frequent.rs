@@ -1,6 +1,7 @@
 //! Rounds that follow each other within seconds while something is wrong.
 
 use super::*;
+use crate::test_util::Receive;
 
 /// Plays one round every 3 s, with the samples of the KurrentDB source. Returns the findings.
 fn play(detector: &mut ClusterConsensus, rounds: impl IntoIterator<Item = Vec<NodeView>>) -> Vec<Finding> {
@@ -16,9 +17,9 @@ fn play_from(
     for (second, nodes) in (start..).step_by(3).zip(rounds) {
         for (name, value) in [(ClusterConsensus::INTERVAL_METRIC, 30.0), (ClusterConsensus::CONFIRM_METRIC, 15.0)] {
             detector
-                .observe(&Sample::new(name, cluster(), value, "s", at(second)).expect("finite").into(), &mut findings);
+                .receive(&Sample::new(name, cluster(), value, "s", at(second)).expect("finite").into(), &mut findings);
         }
-        detector.observe(&round(second, Some(3), nodes), &mut findings);
+        detector.receive(&round(second, Some(3), nodes), &mut findings);
     }
     findings
 }

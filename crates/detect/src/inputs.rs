@@ -1,0 +1,60 @@
+use std::collections::BTreeSet;
+
+use tidegate_event::Name;
+
+/// The samples and log records that a [`Detector`](crate::Detector) reads. It always receives the other signals.
+///
+/// ```
+/// use tidegate_detect::Inputs;
+///
+/// let inputs = Inputs::none().with_metrics(["queue.length"]).with_logs();
+/// assert!(inputs.has_metric("queue.length") && !inputs.has_metric("queue.age"));
+/// ```
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[must_use]
+pub struct Inputs {
+    /// `None`: all metrics.
+    metrics: Option<BTreeSet<Name>>,
+    has_logs: bool,
+}
+
+impl Inputs {
+    /// Selects all samples and log records.
+    pub fn all() -> Self {
+        Self { metrics: None, has_logs: true }
+    }
+
+    /// Selects no samples and no log records.
+    pub fn none() -> Self {
+        Self { metrics: Some(BTreeSet::new()), has_logs: false }
+    }
+
+    /// Adds the samples with exactly these names.
+    pub fn with_metrics(mut self, names: impl IntoIterator<Item = impl Into<Name>>) -> Self {
+        if let Some(metrics) = &mut self.metrics {
+            metrics.extend(names.into_iter().map(Into::into));
+        }
+        self
+    }
+
+    /// Adds all log records.
+    pub fn with_logs(mut self) -> Self {
+        self.has_logs = true;
+        self
+    }
+
+    /// Returns the names of the metrics; `None` if all are selected.
+    pub fn metrics(&self) -> Option<impl Iterator<Item = &Name>> {
+        self.metrics.as_ref().map(BTreeSet::iter)
+    }
+
+    /// Returns whether the samples with this name are selected.
+    pub fn has_metric(&self, name: &str) -> bool {
+        self.metrics.as_ref().is_none_or(|metrics| metrics.contains(name))
+    }
+
+    /// Returns whether log records are selected.
+    pub fn has_logs(&self) -> bool {
+        self.has_logs
+    }
+}
