@@ -250,12 +250,13 @@ async fn held(tools: &Tools, holds: &Holds, episode: &Episode<'_>, issue: &Issue
     let records = tools.state.records();
     let event = Event::from(issue.clone());
     let reason = |integration| holds.reason(issue, integration).filter(|_| issue.key.origin() != Origin::Group);
+    let start = records.escalation_start(issue).await.map_err(|error| chain(&error))?;
     let for_all = holds::for_all(holds, issue);
     let mut text = for_all.map(|hold| format!("  {}\n", escape(&holds::describe(hold)))).unwrap_or_default();
     for integration in &tools.integrations {
         let name = integration.name();
         let needs_estimate = tools.handle.is_none() && !episode.attempts.contains_key(&**name);
-        let hold = reason(name).or_else(|| holds::escalation(integration, issue).filter(|_| needs_estimate));
+        let hold = reason(name).or_else(|| holds::escalation(integration, issue, start).filter(|_| needs_estimate));
         // Writing to a String cannot fail.
         if let Some(hold) = hold.filter(|hold| Some(*hold) != for_all) {
             let _ = writeln!(text, "  for {}: {}", escape(name), escape(&holds::describe(hold)));

@@ -1,5 +1,6 @@
 //! The mutes and inhibitions that delay issues, for `explain` and `route`.
 
+use chrono::{DateTime, Utc};
 use tidegate::base::{Clock, SystemClock};
 use tidegate::detect::Ledger;
 use tidegate::event::{IssueEvent, Origin};
@@ -27,12 +28,12 @@ pub(crate) fn of_stopped_agent(mut mutes: Vec<Mute>, windows: &[MuteWindow]) -> 
     Holds::new(mutes, Inhibitions::default())
 }
 
-/// Returns the hold of `escalate_after` by the configuration, for an issue that no running router has.
-pub(crate) fn escalation(integration: &Integration, issue: &IssueEvent) -> Option<Hold<'static>> {
+/// Returns the hold of `escalate_after` by the configuration, for an issue that no running router has. It counts from `start`.
+pub(crate) fn escalation(integration: &Integration, issue: &IssueEvent, start: DateTime<Utc>) -> Option<Hold<'static>> {
     if issue.is_closed() || issue.key.origin() == Origin::Group {
         return None;
     }
-    let due = integration.select(issue).ok()?.escalates_at(issue)?;
+    let due = integration.select(issue).ok()?.escalates_from(start)?;
     match issue.acknowledgement() {
         Some(_) => Some(Hold::Acknowledged),
         None if Ledger::is_recovering(issue) => Some(Hold::Recovering),

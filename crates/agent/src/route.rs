@@ -79,8 +79,8 @@ fn describe(issue: &IssueEvent, integrations: &[Integration], holds: &Holds) -> 
                 row(&mut receivers, "route", &route_of(integration, &selection));
                 row(&mut receivers, "group", &group_of(&selection).unwrap_or_else(|| "none".to_owned()));
                 row(&mut receivers, "times", &selection.timing.to_string());
-                let hold =
-                    holds.reason(issue, name).or_else(|| holds::escalation(integration, issue)).map(holds::describe);
+                let escalation = || holds::escalation(integration, issue, issue.opened_at);
+                let hold = holds.reason(issue, name).or_else(escalation).map(holds::describe);
                 row(&mut receivers, "held", hold.as_deref().unwrap_or("no"));
             }
             Err(rule) => {

@@ -7,6 +7,7 @@ mod decide;
 mod deliveries;
 mod ends;
 mod escalations;
+mod flapping;
 mod group;
 mod group_text;
 mod groups;
@@ -25,7 +26,6 @@ mod timers;
 use std::collections::{BTreeSet, HashMap};
 use std::mem::take;
 use std::sync::Arc;
-use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_base::Random;
@@ -37,6 +37,7 @@ pub(crate) use decide::{
     Action, Decision, Fingerprint, Limits, Received, Situation, close_due, decide, first_due, was_due,
 };
 pub use deliveries::{OpenDeliveries, OpenDelivery};
+pub(crate) use flapping::Continuation;
 pub use hold::{Hold, Holds};
 pub(crate) use incidents::find_cover;
 pub use recipient::{Recipient, RecipientState};
@@ -45,6 +46,8 @@ pub use select::Selection;
 pub(crate) use select::route_ids;
 
 use crate::{InhibitRule, Inhibitions, Mute, sooner};
+use escalations::Escalation;
+use flapping::Flapping;
 use targets::Targets;
 
 /// The part of the decision that all integrations share: the holds, and the issues to look at again.
@@ -52,6 +55,7 @@ use targets::Targets;
 pub struct Pipeline {
     holds: Holds,
     targets: Targets,
+    flapping: Flapping,
     /// The events of issues since the last run, in order.
     events: Vec<Arc<Event>>,
     /// The open issues whose route or hold may have changed.
@@ -78,6 +82,7 @@ impl Pipeline {
         let mut pipeline = Self {
             targets: Targets::new(&inhibitions),
             holds: Holds::new(Vec::new(), inhibitions),
+            flapping: Flapping::default(),
             events: Vec::new(),
             marked: BTreeSet::new(),
             random,
@@ -86,6 +91,13 @@ impl Pipeline {
             pipeline.index(issue);
         }
         pipeline
+    }
+
+    /// Continues the escalations of the issues that were flapping before a restart.
+    #[must_use]
+    pub fn with_saved(mut self, saved: &mut SavedGroups) -> Self {
+        self.flapping = take(&mut saved.flapping);
+        self
     }
 
     /// Brings the lanes of `recipients` up to date. `durable`: the number of the last save that has ended.
@@ -98,10 +110,13 @@ impl Pipeline {
     ) -> Effects {
         let mut effects = Effects::default();
         let events = self.take_changed(recipients, ledger, now);
-        let skipped: Vec<Duration> = events.iter().map(|event| skipped_delay(recipients, event, now)).collect();
+        let escalate = |event: &Arc<Event>| self.escalate(recipients, as_issue(event)?, now, &mut effects.changes);
+        let escalations: Vec<Option<Escalation>> = events.iter().map(escalate).collect();
+        effects.changes.extend(self.flapping.expire(ledger, now));
+        effects.wake = self.flapping.wake();
         for recipient in recipients {
-            for (event, skipped) in events.iter().zip(&skipped) {
-                recipient.process(&self.holds, event, *skipped, now, &mut effects);
+            for (event, escalation) in events.iter().zip(&escalations) {
+                recipient.process(&self.holds, event, *escalation, now, &mut effects);
             }
             recipient.decide_groups(&self.holds, &mut self.random, durable, now, &mut effects);
             effects.wake = sooner(effects.wake, recipient.wake());
@@ -150,6 +165,28 @@ impl Pipeline {
         }
     }
 
+    /// Returns the escalation of an open issue. For a closed one, records whether the next episode can continue it.
+    fn escalate(
+        &mut self,
+        recipients: &[Recipient<'_>],
+        issue: &IssueEvent,
+        now: DateTime<Utc>,
+        changes: &mut Vec<Change>,
+    ) -> Option<Escalation> {
+        let since = self.flapping.start(issue, now);
+        if issue.is_closed() {
+            changes.extend(match continues_until(recipients, issue, since, now) {
+                Some(until) => Some(self.flapping.keep(&issue.key, since, until)),
+                None => self.flapping.forget(&issue.key),
+            });
+            return None;
+        }
+        // The steps matter only while one fails.
+        let has_failure = recipients.iter().any(Recipient::is_failing);
+        let steps = recipients.iter().filter(|_| has_failure).filter_map(|recipient| recipient.escalation_step(issue));
+        Some(Escalation::new(since, steps.collect(), now))
+    }
+
     /// Returns the new events, then the last event of each marked issue.
     fn take_changed(
         &mut self,
@@ -173,13 +210,18 @@ pub fn is_group(issue: &IssueKey) -> bool {
     issue.origin() == Origin::Group || **issue.kind() == *crate::ISSUE_DIGEST
 }
 
-/// Returns the longest `escalate_after` that does not apply to an event, because an earlier destination is failing.
-fn skipped_delay(recipients: &[Recipient<'_>], event: &Event, now: DateTime<Utc>) -> Duration {
-    let Some(issue) = as_issue(event).filter(|_| recipients.iter().any(Recipient::is_failing)) else {
-        return Duration::ZERO;
-    };
-    let steps = recipients.iter().filter_map(|recipient| recipient.escalation_step(issue));
-    escalations::skipped(issue, steps.collect(), now)
+/// Returns the time before which a closed issue must return to continue its escalation; `None` if that has ended.
+fn continues_until(
+    recipients: &[Recipient<'_>],
+    closed: &IssueEvent,
+    since: DateTime<Utc>,
+    now: DateTime<Utc>,
+) -> Option<DateTime<Utc>> {
+    let mut steps = recipients.iter().filter_map(|recipient| recipient.escalation_step(closed));
+    if closed.acknowledgement().is_some() || steps.all(|step| step.escalate_after.is_zero()) {
+        return None;
+    }
+    recipients.iter().filter_map(|recipient| recipient.continues_until(closed, since, now)).max()
 }
 
 fn as_issue(event: &Event) -> Option<&IssueEvent> {

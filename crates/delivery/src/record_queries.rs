@@ -14,6 +14,7 @@ use crate::lane::{Delivered, ISSUES, NOTIFICATIONS, Step, Subject, Waiting, batc
 use crate::logs::{end_of, look_through};
 use crate::migrate::{BOOK, Converted, NOTE};
 use crate::notifications::NotificationRecord;
+use crate::pipeline::Continuation;
 use crate::record::Record;
 use crate::records::Records;
 use crate::saved_events::{SavedEvents, find_issue};
@@ -60,6 +61,17 @@ impl Records {
     pub async fn has_converted_journal(&self) -> Result<bool, RouterError> {
         let converted = Converted::find(&**self.state(), Converted::KEY).await;
         Ok(converted.map_err(|error| store_error("cannot read the state", error))?.is_some())
+    }
+
+    /// Returns the time from which `escalate_after` counts for an open issue. If it flaps, that is in an earlier episode.
+    ///
+    /// # Errors
+    /// When the store cannot be read.
+    #[doc(hidden)]
+    pub async fn escalation_start(&self, issue: &IssueEvent) -> Result<DateTime<Utc>, RouterError> {
+        let last = Continuation::find(&**self.state(), &Continuation::name(&issue.key)).await;
+        let last = last.map_err(|error| store_error("cannot read the start of an escalation", error))?;
+        Ok(Continuation::start(last.as_ref(), issue))
     }
 
     /// Returns the deliveries that close the open alerts of each integration, also of integrations that were removed from the

@@ -6,7 +6,6 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey};
 
-use super::decide::received_at;
 use super::timers::Timers;
 use crate::later;
 
@@ -24,6 +23,15 @@ pub(super) struct Step {
     pub(super) escalate_after: Duration,
     /// Whether it is failing, and has not accepted the issue.
     pub(super) has_failed: bool,
+}
+
+/// The progress of an issue through its steps.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Escalation {
+    /// The time from which `escalate_after` counts.
+    since: DateTime<Utc>,
+    /// The longest `escalate_after` that does not apply, because the step before it has failed.
+    skipped: Duration,
 }
 
 impl Escalations {
@@ -60,21 +68,28 @@ impl Escalations {
     }
 }
 
-/// Returns when an issue escalates, unless it is suspended.
-pub(super) fn due(issue: &IssueEvent, escalate_after: Duration, now: DateTime<Utc>) -> DateTime<Utc> {
-    later(received_at(issue).min(now), escalate_after)
-}
-
-/// Returns the longest `escalate_after` that does not apply to an issue, because the step before it has failed.
-pub(super) fn skipped(issue: &IssueEvent, mut steps: Vec<Step>, now: DateTime<Utc>) -> Duration {
-    steps.sort();
-    let mut skipped = Duration::ZERO;
-    for failed in steps.iter().filter(|step| step.has_failed) {
-        let delay = failed.escalate_after;
-        if delay <= skipped || due(issue, delay, now) <= now {
-            let next = steps.iter().map(|step| step.escalate_after).find(|next| *next > delay);
-            skipped = next.unwrap_or(skipped);
+impl Escalation {
+    /// Creates the escalation of an issue through `steps`. A step does not wait if the one before it has failed.
+    pub(super) fn new(since: DateTime<Utc>, mut steps: Vec<Step>, now: DateTime<Utc>) -> Self {
+        steps.sort();
+        let mut escalation = Self { since, skipped: Duration::ZERO };
+        for failed in steps.iter().filter(|step| step.has_failed) {
+            let delay = failed.escalate_after;
+            if escalation.has_reached(delay, now) {
+                let next = steps.iter().map(|step| step.escalate_after).find(|next| *next > delay);
+                escalation.skipped = next.unwrap_or(escalation.skipped);
+            }
         }
+        escalation
     }
-    skipped
+
+    /// Returns when the issue escalates to a step, unless it is suspended.
+    pub(super) fn due(self, escalate_after: Duration) -> DateTime<Utc> {
+        later(self.since, escalate_after)
+    }
+
+    /// Returns whether the time of a step has passed or does not apply.
+    pub(super) fn has_reached(self, escalate_after: Duration, now: DateTime<Utc>) -> bool {
+        escalate_after <= self.skipped || self.due(escalate_after) <= now
+    }
 }

@@ -9,12 +9,12 @@ use tidegate_base::Random;
 use tidegate_detect::Ledger;
 use tidegate_event::{EpisodeId, Event, EventKind, IssueEvent, IssueKey};
 
-use super::escalations::{self, Escalations, Step};
+use super::escalations::{Escalation, Escalations, Step};
 use super::groups::Groups;
 use super::releases::Releases;
 use super::saved::close_abandoned;
-use super::{Effects, Holds, OpenDeliveries, Selection, as_issue};
-use crate::{AlertLane, Gate, Integration, SINK_UNAVAILABLE, sooner};
+use super::{Effects, Holds, OpenDeliveries, Selection, as_issue, close_due};
+use crate::{AlertLane, Gate, Integration, SINK_UNAVAILABLE, later, sooner};
 
 /// How long deliveries must fail until the next step of an escalation does not wait. A single retry must not wake anyone.
 const FAILING_FOR: Duration = Duration::from_secs(30);
@@ -140,8 +140,25 @@ impl<'a> Recipient<'a> {
             return Some(Step { escalate_after: route.timing.escalate_after, has_failed: self.is_failing });
         }
         let escalate_after = self.integration.select(issue).ok()?.timing.escalate_after;
-        let has_accepted = || self.lane.has_accepted(issue) || self.state.groups.has_accepted(issue, self.lane);
-        Some(Step { escalate_after, has_failed: self.is_failing && !has_accepted() })
+        Some(Step { escalate_after, has_failed: self.is_failing && !self.has_accepted(issue) })
+    }
+
+    /// Returns the end of the `group_interval` after a close, if the issue has reached this integration. `since`: the start
+    /// of its escalation.
+    pub(super) fn continues_until(
+        &self,
+        closed: &IssueEvent,
+        since: DateTime<Utc>,
+        now: DateTime<Utc>,
+    ) -> Option<DateTime<Utc>> {
+        let timing = self.integration.select(closed).ok()?.timing;
+        let was_due = later(since, timing.escalate_after.max(timing.group_wait)) <= closed.at.max(since);
+        let until = close_due(closed.at, &timing, now);
+        (now < until && (was_due || self.has_accepted(closed))).then_some(until)
+    }
+
+    fn has_accepted(&self, issue: &IssueEvent) -> bool {
+        self.lane.has_accepted(issue) || self.state.groups.has_accepted(issue, self.lane)
     }
 
     /// Returns whether an issue reports that this integration is unavailable, and the integration receives issues.
@@ -151,12 +168,12 @@ impl<'a> Recipient<'a> {
             && self.integration.subscription().kinds().contains(EventKind::Issue)
     }
 
-    /// Selects, holds and groups an event. An `escalate_after` up to `skipped` does not apply.
+    /// Selects, holds and groups an event. `escalation` is `None` for a close, which never waits.
     pub(super) fn process(
         &mut self,
         holds: &Holds,
         event: &Arc<Event>,
-        skipped: Duration,
+        escalation: Option<Escalation>,
         now: DateTime<Utc>,
         effects: &mut Effects,
     ) {
@@ -164,13 +181,12 @@ impl<'a> Recipient<'a> {
         self.state.escalations.forget(&issue.key);
         let Some(path) = self.select(issue, now) else { return };
         let is_held = self.hold(holds, issue, &path, now, effects);
-        if !self.awaits_escalation(holds, issue, &path, skipped, now) {
-            return self.group(event, &path, is_held, now, effects);
-        }
+        let awaited = escalation.filter(|escalation| self.awaits_escalation(holds, issue, &path, *escalation, now));
+        let Some(escalation) = awaited else { return self.group(event, &path, is_held, now, effects) };
         // Outside of the lane and the groups, it hides no duplicate, and its close is not sent.
         self.lane.drop_unsent(&issue.key, now);
         self.state.groups.remove(&issue.key);
-        let due = escalations::due(issue, path.selection.timing.escalate_after, now);
+        let due = escalation.due(path.selection.timing.escalate_after);
         self.state.escalations.hold(issue, due, holds.suspension(issue).is_some());
     }
 
@@ -180,14 +196,12 @@ impl<'a> Recipient<'a> {
         holds: &Holds,
         issue: &IssueEvent,
         path: &Path,
-        skipped: Duration,
+        escalation: Escalation,
         now: DateTime<Utc>,
     ) -> bool {
         let delay = path.selection.timing.escalate_after;
-        let is_early = delay > skipped && now < escalations::due(issue, delay, now);
-        !issue.is_closed()
-            && !delay.is_zero()
-            && (is_early || holds.suspension(issue).is_some())
+        !delay.is_zero()
+            && (!escalation.has_reached(delay, now) || holds.suspension(issue).is_some())
             && !self.lane.has_alert(issue, now)
             && !self.state.groups.has_alert(issue, path.identity.as_ref(), now)
     }
@@ -259,7 +273,7 @@ impl<'a> Recipient<'a> {
     ) {
         self.state.may_know = false;
         for event in std::mem::take(&mut self.state.ended) {
-            self.process(holds, &event, Duration::ZERO, now, effects);
+            self.process(holds, &event, None, now, effects);
         }
         self.state.groups.decide(self.lane, random, durable, now, effects);
     }

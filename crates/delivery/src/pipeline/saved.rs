@@ -12,6 +12,7 @@ use tidegate_store::{Change, Space, StateStore, StoreError};
 
 use super::ends::{ENDS, Ends};
 use super::escalations::Escalations;
+use super::flapping::Flapping;
 use super::group::Group;
 use super::groups::Groups;
 use super::listings::{LISTED, Listing};
@@ -41,6 +42,7 @@ pub struct SavedGroups {
     groups: BTreeMap<EpisodeId, SavedGroup>,
     /// With the name of the record, and whether an integration has claimed it.
     releases: Vec<(String, ReleaseRecord, bool)>,
+    pub(super) flapping: Flapping,
     changes: Vec<Change>,
 }
 
@@ -69,6 +71,7 @@ impl SavedGroups {
         }
         saved.convert_members(state, events).await?;
         saved.load_ends(state).await?;
+        saved.flapping = Flapping::load(state, &mut saved.changes).await?;
         for (name, bytes) in state.load(ReleaseRecord::SPACE, RELEASED).await? {
             match ReleaseRecord::read(&name, &bytes) {
                 Ok(record) => saved.releases.push((name, record, false)),

@@ -27,9 +27,17 @@ pub struct Selection {
 
 impl Selection {
     /// Returns when an issue escalates, unless it is acknowledged or ends before; `None` without `escalate_after`.
+    ///
+    /// It counts from the start of this episode. An issue that flaps can escalate earlier.
     pub fn escalates_at(&self, issue: &IssueEvent) -> Option<DateTime<Utc>> {
+        self.escalates_from(received_at(issue))
+    }
+
+    /// Returns the end of `escalate_after` if it counts from `start`; `None` without it.
+    #[doc(hidden)]
+    pub fn escalates_from(&self, start: DateTime<Utc>) -> Option<DateTime<Utc>> {
         let delay = Some(self.timing.escalate_after).filter(|delay| !delay.is_zero())?;
-        Some(later(received_at(issue), delay))
+        Some(later(start, delay))
     }
 }
 

@@ -59,7 +59,7 @@ impl Engine {
         let groups = SavedGroups::load(&*stores.state, &saved.events).await;
         let mut groups = groups.map_err(|error| failed("cannot read the groups", error))?;
         let mut engine = Self {
-            pipeline: Pipeline::new(parts.inhibit_rules, &ledger, random.fork()),
+            pipeline: Pipeline::new(parts.inhibit_rules, &ledger, random.fork()).with_saved(&mut groups),
             ledger,
             random,
             stories: Stories::load(&*stores.state, &saved.events)

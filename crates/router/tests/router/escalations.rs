@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use chrono::TimeDelta;
+use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
 use tidegate_detect::IssueDetails;
 use tidegate_event::{EventKind, IssueKey, Severity};
@@ -10,6 +10,7 @@ use tidegate_router::{
     Hold, Integration, Mute, MuteMatcher, Policy, Records, RouteSettings, RouterBuilder, Subscription,
 };
 use tidegate_sink::SinkErrorKind;
+use tidegate_store::Space;
 use tokio::time::Instant;
 
 use crate::acknowledgements::{acknowledge, lasting, timeline, with_settings};
@@ -33,11 +34,16 @@ impl Chain {
         Self { world: World::new(), start: Instant::now(), settings, chat, pager, phone }
     }
 
+    fn integrations(&self) -> [Integration; 3] {
+        [("chat", &self.chat, 0), ("pager", &self.pager, 15), ("phone", &self.phone, 30)].map(
+            |(name, sink, minutes)| {
+                with_settings(name, sink, self.settings.clone().with_escalate_after(Duration::from_mins(minutes)))
+            },
+        )
+    }
+
     fn router(&self) -> RouterBuilder {
-        let after = |minutes| self.settings.clone().with_escalate_after(Duration::from_mins(minutes));
-        let builder = self.world.router().with_integration(with_settings("chat", &self.chat, after(0)));
-        let builder = builder.with_integration(with_settings("pager", &self.pager, after(15)));
-        builder.with_integration(with_settings("phone", &self.phone, after(30)))
+        self.integrations().into_iter().fold(self.world.router(), RouterBuilder::with_integration)
     }
 
     fn timeline(&self, sink: &MockSink) -> Vec<String> {
@@ -271,18 +277,81 @@ async fn integration_without_issues_is_no_step() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn time_starts_again_when_an_alert_returns() {
+async fn flapping_alert_escalates_across_restarts_and_reloads() {
     for settings in single_and_grouped() {
-        let chain = Chain::new(settings.with_group_interval(Duration::from_mins(5)));
-        let router = run(chain.router()).await;
-        let first = lasting(&chain.world, "a");
-        submit(&router, &[&first]).await;
-        wait(600).await;
-        submit(&router, &[&ending(&chain.world, &first, 0)]).await;
-        wait(60).await;
-        submit(&router, &[&lasting(&chain.world, "a")]).await;
-        wait(960).await;
-        assert_eq!(chain.timeline(&chain.pager), ["26 open"]);
+        for interruption in ["none", "restart", "reload"] {
+            let chain = Chain::new(settings.clone().with_group_interval(Duration::from_mins(5)));
+            let due = chain.world.now() + TimeDelta::minutes(15);
+            let interrupt = async |router: Running| {
+                if interruption == "restart" {
+                    router.crash().await;
+                    return run(chain.router()).await;
+                }
+                if interruption == "reload" {
+                    for integration in chain.integrations() {
+                        router.handle.replace(integration).await.expect("an integration");
+                    }
+                }
+                router
+            };
+            let mut router = run(chain.router()).await;
+            for episode in 0..6 {
+                let alert = lasting(&chain.world, "a");
+                submit(&router, &[&alert]).await;
+                router = interrupt(router).await;
+                wait(300).await;
+                if episode == 1 {
+                    assert_escalates_at(&chain, &router, due).await;
+                }
+                submit(&router, &[&ending(&chain.world, &alert, 0)]).await;
+                router = interrupt(router).await;
+                wait(60).await;
+            }
+            assert_eq!(chain.timeline(&chain.pager)[0], "15 open", "{interruption}");
+            assert_eq!(chain.timeline(&chain.phone)[0], "30 open", "{interruption}");
+            wait(300).await;
+            assert!(!chain.world.records(Space::Catalog).iter().any(|name| name.starts_with("flapping/")));
+        }
+    }
+}
+
+/// Checks the time for the pager, in the running router and in its records.
+async fn assert_escalates_at(chain: &Chain, router: &Running, due: DateTime<Utc>) {
+    let snapshot = router.handle.snapshot().await.expect("the router runs");
+    let issue = snapshot.issues.iter().find(|issue| issue.key.group().is_none()).expect("an alert");
+    assert_eq!(snapshot.holds(chain.world.now()).reason(issue, "pager"), Some(Hold::Escalation(due)));
+    let since = Records::new(chain.world.state.clone()).escalation_start(issue).await.expect("readable");
+    assert_eq!(since + TimeDelta::minutes(15), due);
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_an_unacknowledged_alert_that_a_step_continues_keeps_its_time() {
+    let interval = |settings: &RouteSettings| settings.clone().with_group_interval(Duration::from_mins(5));
+    for plain in single_and_grouped() {
+        let slow = interval(&plain).with_group_wait(Duration::from_mins(11));
+        for (case, chat, pager, gap, expected) in [
+            ("continued", interval(&plain), plain.clone(), 4, "15 open"),
+            ("acknowledged", interval(&plain), plain.clone(), 4, "29 open"),
+            ("closed", interval(&plain), plain.clone(), 6, "31 open"),
+            ("pager not reached", plain.clone(), interval(&plain), 4, "29 open"),
+            ("chat not reached", slow, plain.clone(), 4, "29 open"),
+        ] {
+            let chain = Chain::new(RouteSettings::new());
+            let pager = with_settings("pager", &chain.pager, pager.with_escalate_after(Duration::from_mins(15)));
+            let builder = chain.world.router().with_integration(with_settings("chat", &chain.chat, chat));
+            let router = run(builder.with_integration(pager)).await;
+            let first = lasting(&chain.world, "a");
+            submit(&router, &[&first]).await;
+            wait(600).await;
+            if case == "acknowledged" {
+                acknowledge(&chain.world, &router, last(&chain.chat).episode).await;
+            }
+            submit(&router, &[&ending(&chain.world, &first, 0)]).await;
+            wait(gap * 60).await;
+            submit(&router, &[&lasting(&chain.world, "a")]).await;
+            wait(960).await;
+            assert_eq!(chain.timeline(&chain.pager), [expected], "{case}");
+        }
     }
 }
 

@@ -27,7 +27,8 @@ pub(crate) struct Issue {
 const HELD: &str = "another alert covers the same incident, or the problem has ended";
 const NOT_ESCALATED: &str = "it was resolved or acknowledged before its escalation";
 const NOT_ATTEMPTED: &str = "no attempt is recorded";
-const MAYBE_ESCALATED: &str = "if it escalated early; the group was delivered while this issue was open";
+const MAYBE_ESCALATED: &str =
+    "if it escalated early or was flapping; the group was delivered while this issue was open";
 
 /// An issue with its history.
 #[derive(Debug, Serialize)]
@@ -183,7 +184,7 @@ pub(crate) async fn find(monitor: &Monitor, episode: &str) -> Result<Option<Issu
         attempts.sort_by_key(|attempt| attempt.at);
         let groups = groups::of_member(&records, &integrations, &snapshot.issues, &event).await?;
         for (delivery, integration) in deliveries.iter_mut().zip(&integrations) {
-            // A step escalates early while the step before it fails.
+            // A step escalates early while the step before it fails, and an issue that flaps keeps its time.
             let attempts = groups.iter().filter(|group| group.integration == delivery.integration);
             let was_sent = attempts.flat_map(|group| &group.attempts).any(|attempt| attempt.outcome == "accepted");
             let has_ended_early = integration.select(&event).is_ok_and(|selection| has_ended_early(&event, &selection));

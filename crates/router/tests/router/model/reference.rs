@@ -26,6 +26,8 @@ pub(super) struct Expected {
 struct Episode {
     severity: Severity,
     start: Round,
+    /// The round from which `escalate_after` counts.
+    since: Round,
     /// The rounds in which its last acknowledgement applies.
     acknowledged: Range<Round>,
 }
@@ -61,6 +63,8 @@ impl Destination {
 struct Model<'a> {
     schedule: &'a Schedule,
     open: BTreeMap<&'static str, Episode>,
+    /// The closed issues that keep their `since` if they return in these rounds, which begin with it.
+    continued: BTreeMap<&'static str, Range<Round>>,
     /// The end of the mute of each node.
     mutes: BTreeMap<&'static str, Round>,
     destinations: Vec<Destination>,
@@ -72,12 +76,7 @@ impl Model<'_> {
         let routes = &self.schedule.routes;
         match step {
             Step::Fire(id, severity) => self.fire(issue(id), severity, now),
-            Step::Resolve(id) => {
-                self.open.remove(id);
-                for destination in &mut self.destinations {
-                    destination.group_of(issue(id), routes).resolve(id, now);
-                }
-            }
+            Step::Resolve(id) => self.resolve(id, now),
             Step::Mute(node, rounds) => _ = self.mutes.insert(node, now + rounds),
             Step::Unmute(node) => _ = self.mutes.remove(node),
             Step::Acknowledge(id, rounds) => self.acknowledge(id, rounds, now),
@@ -104,13 +103,32 @@ impl Model<'_> {
 
     fn fire(&mut self, issue: Issue, severity: Severity, now: Round) {
         let severity = issue.severity.unwrap_or(severity);
-        let episode = self.open.entry(issue.id).or_insert(Episode { severity, start: now, acknowledged: 0..0 });
+        let since =
+            self.continued.remove(issue.id).filter(|rounds| rounds.contains(&now)).map_or(now, |rounds| rounds.start);
+        let episode = self.open.entry(issue.id).or_insert(Episode { severity, start: now, since, acknowledged: 0..0 });
         if severity > episode.severity {
             episode.acknowledged = 0..0;
         }
         episode.severity = severity;
         for destination in &mut self.destinations {
             destination.group_of(issue, &self.schedule.routes).fire(issue, severity, now);
+        }
+    }
+
+    /// Closes an issue. Unless it is acknowledged, it keeps its time for the `group_interval` of a step that it has reached.
+    fn resolve(&mut self, id: &'static str, now: Round) {
+        let Some(episode) = self.open.remove(id) else { return };
+        let mut until = now;
+        for (settings, destination) in self.schedule.destinations.iter().zip(&mut self.destinations) {
+            let group = destination.group_of(issue(id), &self.schedule.routes);
+            let delay = settings.escalate_after.max(group.route.group_wait.unwrap_or(0));
+            if now >= episode.since + delay || group.has_accepted(id, now) {
+                until = until.max(now + group.route.group_interval.unwrap_or(0));
+            }
+            group.resolve(id, now);
+        }
+        if !episode.acknowledged.contains(&now) {
+            self.continued.insert(id, episode.since..until);
         }
     }
 
@@ -126,7 +144,7 @@ impl Model<'_> {
     /// Returns the longest `escalate_after` that has passed for an issue, or that does not apply because the step before
     /// it has failed.
     fn reach(&mut self, id: &'static str, now: Round) -> Round {
-        let mut reach = now - self.open[id].start;
+        let mut reach = now - self.open[id].since;
         let delays = || self.schedule.destinations.iter().map(|destination| destination.escalate_after);
         for (delay, destination) in delays().zip(&mut self.destinations) {
             // A failure counts after 30 s, which is in the next round.
@@ -218,6 +236,7 @@ pub(super) fn run(schedule: &Schedule) -> Expected {
     let mut model = Model {
         schedule,
         open: BTreeMap::new(),
+        continued: BTreeMap::new(),
         mutes: BTreeMap::new(),
         destinations: schedule.destinations.iter().map(|_| Destination::default()).collect(),
         expected: Expected::default(),

@@ -50,7 +50,7 @@ enum Missed {
 
 #[derive(Default)]
 pub(super) struct Group {
-    route: Route,
+    pub(super) route: Route,
     /// The open issues.
     members: BTreeMap<&'static str, Member>,
     content: Content,
