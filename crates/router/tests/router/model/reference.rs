@@ -153,7 +153,12 @@ impl Model<'_> {
                 && is_failing
                 && !destination.group_of(issue(id), &self.schedule.routes).has_accepted(id, now)
             {
-                reach = reach.max(delays().find(|next| *next > delay).unwrap_or(0));
+                let next = delays().find(|next| *next > delay).unwrap_or(0);
+                // The second step recovers in the round in which the third is notified early. Either can come first.
+                if delay > 0 && next > reach && now == destination.outage_until {
+                    self.expected.doubts.push((2, now));
+                }
+                reach = reach.max(next);
                 // If no request has succeeded since the outage, a probe may have.
                 if now > destination.outage_until || (now == destination.outage_until && self.open[id].start == now) {
                     self.expected.doubts.push((1, now));
