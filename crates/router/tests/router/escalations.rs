@@ -281,7 +281,6 @@ async fn flapping_alert_escalates_across_restarts_and_reloads() {
     for settings in single_and_grouped() {
         for interruption in ["none", "restart", "reload"] {
             let chain = Chain::new(settings.clone().with_group_interval(Duration::from_mins(5)));
-            let due = chain.world.now() + TimeDelta::minutes(15);
             let interrupt = async |router: Running| {
                 if interruption == "restart" {
                     router.crash().await;
@@ -295,6 +294,7 @@ async fn flapping_alert_escalates_across_restarts_and_reloads() {
                 router
             };
             let mut router = run(chain.router()).await;
+            let due = chain.world.now() + TimeDelta::minutes(15);
             for episode in 0..6 {
                 let alert = lasting(&chain.world, "a");
                 submit(&router, &[&alert]).await;
