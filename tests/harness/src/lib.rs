@@ -5,6 +5,7 @@
 pub mod chat;
 pub mod delivery;
 pub mod golden;
+pub mod lossy;
 pub mod process;
 pub mod quick;
 pub mod recorded;

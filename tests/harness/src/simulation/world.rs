@@ -2,7 +2,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tidegate_base::{Clock, Random};
 use tidegate_detect::{Detector, Measure, Rule, Threshold};
-use tidegate_event::{IssueKey, LogRecord, Notification, Resource, Sample, Severity, Signal};
+use tidegate_event::{EventKind, IssueKey, LogRecord, Notification, Resource, Sample, Severity, Signal};
+use tidegate_router::{Handle, Integration, Router, Subscription};
+use tidegate_sink::Sink;
 
 use super::clock::SimulatedClock;
 use super::feed::Feed;
@@ -133,6 +135,19 @@ impl World {
                 Box::new(detector.expect("valid limits")) as Box<dyn Detector>
             })
             .collect()
+    }
+
+    /// Starts a router without faults, which sends the issues of this world to `sink`.
+    pub fn spawn_router(&self, name: &str, sink: impl Sink + 'static) -> Handle {
+        let builder = Router::builder()
+            .with_source(self.feed.clone())
+            .with_detectors(self.detectors())
+            .with_clock(self.clock)
+            .with_integration(Integration::new(name, sink, Subscription::new([EventKind::Issue])));
+        let router = builder.build().expect("a router");
+        let handle = router.handle();
+        tokio::spawn(router.run());
+        handle
     }
 
     pub fn configured_resources(&self) -> Vec<Resource> {

@@ -1,16 +1,14 @@
 //! Acknowledgements on their way to both services, and the new alert after their end.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
-
 use async_trait::async_trait;
 use bytes::Bytes;
 use http::{Request, Response};
 use tidegate_event::{Acknowledgement, IssueEvent, Notice};
-use tidegate_http::{HttpSink, Transport, TransportError, TransportErrorKind};
-use tidegate_sink::{Outcome, Receipt, Sink as _};
+use tidegate_harness::lossy::Lane;
+use tidegate_http::{HttpSink, Transport, TransportError};
+use tidegate_sink::{Outcome, Sink as _};
 use tidegate_sink_opsgenie::{Flavor, Opsgenie};
-use tidegate_testkit::model::{OpsgenieAlert, OpsgenieService};
+use tidegate_testkit::model::OpsgenieService;
 use tidegate_testkit::sample::{self, Episode};
 use tidegate_testkit::server;
 
@@ -18,72 +16,11 @@ use crate::common::{KEY, jsm, opsgenie};
 
 const FLAVORS: [Flavor; 2] = [Flavor::Opsgenie, Flavor::Jsm];
 
-/// Passes requests to the mock, and loses the response to the request with the number `lost`.
-struct Lossy {
-    mock: OpsgenieService,
-    lost: AtomicUsize,
-}
-
-#[async_trait]
-impl Transport for Lossy {
-    async fn send(&self, request: Request<Bytes>) -> Result<Response<Bytes>, TransportError> {
-        let response = self.mock.answer(&request);
-        if self.mock.requests().len() == self.lost.load(Ordering::Relaxed) {
-            return Err(TransportError::new(TransportErrorKind::TimedOut, "the response is lost"));
-        }
-        Ok(response)
-    }
-}
-
-/// Delivers the events of one episode, and keeps the receipts as a lane does.
-struct Lane {
-    network: Arc<Lossy>,
-    sink: HttpSink<Opsgenie, Arc<Lossy>>,
-    prior: Option<Receipt>,
-    has_failed: bool,
-}
-
-impl Lane {
-    fn new(flavor: Flavor) -> Self {
-        let mock = if flavor == Flavor::Jsm { OpsgenieService::jsm(KEY) } else { OpsgenieService::new(KEY) };
-        let dialect = if flavor == Flavor::Jsm { jsm() } else { opsgenie() };
-        let network = Arc::new(Lossy { mock, lost: AtomicUsize::new(0) });
-        Self { sink: HttpSink::new(dialect, Arc::clone(&network)), network, prior: None, has_failed: false }
-    }
-
-    /// Loses the response to the `number`th request from now on.
-    fn lose(&self, number: usize) {
-        self.network.lost.store(self.network.mock.requests().len() + number, Ordering::Relaxed);
-    }
-
-    /// Returns whether the event was accepted.
-    async fn attempt(&mut self, issue: IssueEvent) -> bool {
-        let mut delivery = sample::delivery(issue);
-        delivery.prior = self.prior.clone();
-        delivery.maybe_applied = self.has_failed;
-        let outcome = self.sink.deliver(&[delivery]).await.expect("outcomes").remove(0);
-        match &outcome {
-            Outcome::Accepted(receipt) => self.prior.clone_from(receipt),
-            Outcome::Failed(error) => self.prior = error.receipt().cloned().or(self.prior.take()),
-            other => panic!("{other:?}"),
-        }
-        self.has_failed = matches!(outcome, Outcome::Failed(_));
-        !self.has_failed
-    }
-
-    async fn deliver(&mut self, issue: IssueEvent) {
-        assert!(self.attempt(issue.clone()).await || self.attempt(issue).await);
-        assert_eq!(self.network.mock.complaints(), [""; 0]);
-    }
-
-    fn states(&self) -> Vec<&'static str> {
-        let mock = &self.network.mock;
-        let state = |alert: &OpsgenieAlert| match (alert.is_open(), mock.is_acknowledged(&alert.id)) {
-            (false, _) => "closed",
-            (true, true) => "acknowledged",
-            (true, false) => "open",
-        };
-        mock.alerts().iter().map(state).collect()
+fn new_lane(flavor: Flavor) -> Lane<Opsgenie, OpsgenieService> {
+    if flavor == Flavor::Jsm {
+        Lane::new(jsm(), OpsgenieService::jsm(KEY))
+    } else {
+        Lane::new(opsgenie(), OpsgenieService::new(KEY))
     }
 }
 
@@ -95,7 +32,7 @@ fn acknowledged(issue: IssueEvent) -> IssueEvent {
 async fn notifies_once_after_an_acknowledgement_ends_whichever_response_is_lost() {
     for flavor in FLAVORS {
         for lost in 1..=16 {
-            let mut lane = Lane::new(flavor);
+            let mut lane = new_lane(flavor);
             let disk = Episode::new("disk-usage");
             lane.lose(lost);
             lane.deliver(disk.open()).await;
@@ -115,7 +52,7 @@ async fn notifies_once_after_an_acknowledgement_ends_whichever_response_is_lost(
 #[tokio::test(start_paused = true)]
 async fn notifies_after_an_acknowledgement_that_was_never_confirmed() {
     for flavor in FLAVORS {
-        let mut lane = Lane::new(flavor);
+        let mut lane = new_lane(flavor);
         let disk = Episode::new("disk-usage");
         lane.lose(3);
         assert!(!lane.attempt(acknowledged(disk.open())).await);
@@ -128,7 +65,7 @@ async fn notifies_after_an_acknowledgement_that_was_never_confirmed() {
 #[tokio::test(start_paused = true)]
 async fn an_alert_is_acknowledged_once_and_again_after_it_is_created_again() {
     for flavor in FLAVORS {
-        let mut lane = Lane::new(flavor);
+        let mut lane = new_lane(flavor);
         let mock = lane.network.mock.clone();
         let disk = Episode::new("disk-usage");
         lane.deliver(acknowledged(disk.open())).await;
@@ -146,7 +83,7 @@ async fn the_longest_texts_leave_room_for_the_acknowledgement_and_the_link() {
     let long = "é".repeat(20_000);
     let issue = IssueEvent { cause: long.clone(), remedy: long.as_str().into(), ..sample::issue() };
     let issue = issue.with_acknowledgement(Some(Acknowledgement::new(&long, sample::at()).with_note(&long)));
-    let mut lane = Lane::new(Flavor::Opsgenie);
+    let mut lane = new_lane(Flavor::Opsgenie);
     lane.deliver(issue.with_external_url("https://tidegate.example.com")).await;
     let description = lane.network.mock.alerts().remove(0).description;
     assert!(description.starts_with("Acknowledged by é"));
@@ -156,7 +93,7 @@ async fn the_longest_texts_leave_room_for_the_acknowledgement_and_the_link() {
 #[tokio::test(start_paused = true)]
 async fn notifies_after_an_acknowledgement_whose_receipt_was_lost() {
     for flavor in FLAVORS {
-        let mut lane = Lane::new(flavor);
+        let mut lane = new_lane(flavor);
         let disk = Episode::new("disk-usage");
         lane.deliver(acknowledged(disk.open())).await;
         lane.prior = None;

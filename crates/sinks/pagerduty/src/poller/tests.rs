@@ -1,9 +1,8 @@
-use tidegate_event::{Acknowledgement, EventKind, IssueEvent, Severity};
+use tidegate_event::{Acknowledgement, IssueEvent, Severity};
 use tidegate_harness::delivery::deliver_until_accepted;
 use tidegate_harness::simulation::clock::SimulatedClock;
 use tidegate_harness::simulation::world::{Level, World};
 use tidegate_http::{HttpSink, TransportError};
-use tidegate_router::{Integration, Router, Subscription};
 use tidegate_sink::Sink as _;
 use tidegate_testkit::TestResponder;
 use tidegate_testkit::model::PagerDutyService;
@@ -92,14 +91,7 @@ async fn the_router_follows_pagerduty_and_pages_after_each_end() {
     let mut dialect = setup.sink.dialect().clone();
     dialect.listener = Some(Arc::new(Poller::new(&dialect, Direct(mock.clone())).expect("a poller")));
     let sink = HttpSink::new(dialect, Direct(mock.clone())).with_clock(world.clock);
-    let builder = Router::builder()
-        .with_source(world.feed.clone())
-        .with_detectors(world.detectors())
-        .with_clock(world.clock)
-        .with_integration(Integration::new("pagerduty", sink, Subscription::new([EventKind::Issue])));
-    let router = builder.build().expect("a router");
-    let handle = router.handle();
-    tokio::spawn(router.run());
+    let handle = world.spawn_router("pagerduty", sink);
     let expect = async |author: Option<&str>, paging: &[bool]| {
         tokio::time::sleep(Duration::from_mins(1)).await;
         let issue = handle.snapshot().await.expect("a snapshot").issues.remove(0);

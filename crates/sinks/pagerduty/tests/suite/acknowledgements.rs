@@ -1,18 +1,13 @@
 //! Acknowledgements on their way to PagerDuty, and the page after their end.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use async_trait::async_trait;
-use bytes::Bytes;
-use http::{Request, Response};
 use tidegate_base::Secret;
-use tidegate_event::{Acknowledgement, EventKind, IssueEvent, Notice};
+use tidegate_event::{Acknowledgement, IssueEvent, Notice};
+use tidegate_harness::lossy::Lane;
 use tidegate_harness::simulation::world::{Level, World};
-use tidegate_http::{HttpSink, Transport, TransportError, TransportErrorKind};
-use tidegate_router::{Integration, Router, Subscription};
-use tidegate_sink::{Outcome, Receipt, Sink as _};
+use tidegate_http::HttpSink;
 use tidegate_sink_pagerduty::{PagerDuty, PagerDutySink};
 use tidegate_testkit::model::PagerDutyService;
 use tidegate_testkit::sample::{self, Episode};
@@ -21,73 +16,12 @@ use crate::common::{KEY, body, service};
 
 const API_KEY: &str = "u+s3cret0123456789ab";
 
-/// Passes requests to the mock, and loses the response to the request with the number `lost`.
-struct Lossy {
-    mock: PagerDutyService,
-    lost: AtomicUsize,
-}
-
-#[async_trait]
-impl Transport for Lossy {
-    async fn send(&self, request: Request<Bytes>) -> Result<Response<Bytes>, TransportError> {
-        let response = self.mock.answer(&request);
-        if self.mock.requests().len() == self.lost.load(Ordering::Relaxed) {
-            return Err(TransportError::new(TransportErrorKind::TimedOut, "the response is lost"));
-        }
-        Ok(response)
+fn new_lane(api_key: Option<&str>) -> Lane<PagerDuty, PagerDutyService> {
+    let mut builder = PagerDutySink::builder().with_routing_key(Secret::literal(KEY));
+    if let Some(key) = api_key {
+        builder = builder.with_api_key(Secret::literal(key));
     }
-}
-
-/// Delivers the events of one episode, and keeps the receipts as a lane does.
-struct Lane {
-    network: Arc<Lossy>,
-    sink: HttpSink<PagerDuty, Arc<Lossy>>,
-    prior: Option<Receipt>,
-}
-
-impl Lane {
-    fn new(api_key: Option<&str>) -> Self {
-        let mut builder = PagerDutySink::builder().with_routing_key(Secret::literal(KEY));
-        if let Some(key) = api_key {
-            builder = builder.with_api_key(Secret::literal(key));
-        }
-        let network = Arc::new(Lossy { mock: service().with_api_key(API_KEY), lost: AtomicUsize::new(0) });
-        let sink = HttpSink::new(builder.build_dialect().expect("a dialect"), Arc::clone(&network));
-        Self { network, sink, prior: None }
-    }
-
-    /// Loses the response to the `number`th request from now on.
-    fn lose(&self, number: usize) {
-        self.network.lost.store(self.network.mock.requests().len() + number, Ordering::Relaxed);
-    }
-
-    /// Returns whether the event was accepted.
-    async fn attempt(&mut self, issue: IssueEvent) -> bool {
-        let mut delivery = sample::delivery(issue);
-        delivery.prior = self.prior.clone();
-        let outcome = self.sink.deliver(&[delivery]).await.expect("outcomes").remove(0);
-        match &outcome {
-            Outcome::Accepted(receipt) => self.prior.clone_from(receipt),
-            Outcome::Failed(error) => self.prior = error.receipt().cloned().or(self.prior.take()),
-            other => panic!("{other:?}"),
-        }
-        matches!(outcome, Outcome::Accepted(_))
-    }
-
-    async fn deliver(&mut self, issue: IssueEvent) {
-        assert!(self.attempt(issue.clone()).await || self.attempt(issue).await);
-        assert_eq!(self.network.mock.complaints(), [""; 0]);
-    }
-
-    fn states(&self) -> Vec<&'static str> {
-        let alerts = self.network.mock.alerts();
-        let state = |is_open, acknowledged| match (is_open, acknowledged) {
-            (false, _) => "resolved",
-            (true, true) => "acknowledged",
-            (true, false) => "triggered",
-        };
-        alerts.iter().map(|alert| state(alert.is_open(), alert.acknowledged)).collect()
-    }
+    Lane::new(builder.build_dialect().expect("a dialect"), service().with_api_key(API_KEY))
 }
 
 fn acknowledged_in(origin: &str, issue: IssueEvent) -> IssueEvent {
@@ -97,7 +31,7 @@ fn acknowledged_in(origin: &str, issue: IssueEvent) -> IssueEvent {
 #[tokio::test(start_paused = true)]
 async fn pages_once_after_an_acknowledgement_ends_whichever_response_is_lost() {
     for lost in 1..=7 {
-        let mut lane = Lane::new(None);
+        let mut lane = new_lane(None);
         let disk = Episode::new("disk-usage");
         lane.lose(lost);
         lane.deliver(disk.open()).await;
@@ -113,7 +47,7 @@ async fn pages_once_after_an_acknowledgement_ends_whichever_response_is_lost() {
 
 #[tokio::test(start_paused = true)]
 async fn pages_after_an_acknowledgement_that_was_never_confirmed() {
-    let mut lane = Lane::new(None);
+    let mut lane = new_lane(None);
     let disk = Episode::new("disk-usage");
     lane.lose(2);
     assert!(!lane.attempt(acknowledged_in("slack:C1", disk.open())).await);
@@ -128,7 +62,7 @@ async fn an_acknowledgement_is_sent_once_and_never_to_its_origin() {
     for (origin, api_key, expected) in
         [("slack:C1", None, 1), ("pagerduty:us", Some("u+key"), 0), ("pagerduty:us", None, 1)]
     {
-        let mut lane = Lane::new(api_key);
+        let mut lane = new_lane(api_key);
         for issue in [disk.open(), disk.update(), disk.close()] {
             lane.deliver(acknowledged_in(origin, issue)).await;
         }
@@ -142,7 +76,7 @@ async fn an_acknowledgement_is_sent_once_and_never_to_its_origin() {
 async fn a_new_alert_of_a_group_pages_although_the_acknowledgement_was_not_polled() {
     let group = Episode::new("disk-usage");
     for (api_key, lost) in [(API_KEY, 0), (API_KEY, 1), (API_KEY, 2), (API_KEY, 3), (API_KEY, 4), ("wrong", 0)] {
-        let mut lane = Lane::new(Some(api_key));
+        let mut lane = new_lane(Some(api_key));
         lane.deliver(group.open()).await;
         lane.network.mock.acknowledge_by_hand(&group.key().id());
         lane.lose(lost);
@@ -150,7 +84,7 @@ async fn a_new_alert_of_a_group_pages_although_the_acknowledgement_was_not_polle
         assert_eq!(lane.states().first(), Some(&"resolved"), "{api_key} {lost}");
         assert_eq!(lane.states().last(), Some(&"triggered"), "{api_key} {lost}");
     }
-    let mut lane = Lane::new(Some(API_KEY));
+    let mut lane = new_lane(Some(API_KEY));
     lane.deliver(group.open()).await;
     lane.deliver(group.update().with_notice(Notice::NewAlert)).await;
     assert_eq!(lane.states(), ["triggered"], "an incident that pages keeps its escalation");
@@ -158,17 +92,10 @@ async fn a_new_alert_of_a_group_pages_although_the_acknowledgement_was_not_polle
 
 #[tokio::test(start_paused = true)]
 async fn the_router_pages_after_an_acknowledgement_that_ends_before_its_retry() {
-    let lane = Lane::new(None);
+    let lane = new_lane(None);
     let sink = HttpSink::new(lane.sink.dialect().clone(), Arc::clone(&lane.network));
     let mut world = World::new(1);
-    let builder = Router::builder()
-        .with_source(world.feed.clone())
-        .with_detectors(world.detectors())
-        .with_clock(world.clock)
-        .with_integration(Integration::new("pagerduty", sink, Subscription::new([EventKind::Issue])));
-    let router = builder.build().expect("a router");
-    let handle = router.handle();
-    tokio::spawn(router.run());
+    let handle = world.spawn_router("pagerduty", sink);
     world.publish_level(0, 0, Level::Critical);
     tokio::time::sleep(Duration::from_mins(1)).await;
     let episode = handle.snapshot().await.expect("a snapshot").issues[0].episode;
@@ -194,7 +121,7 @@ fn the_alert_links_to_its_page() {
 #[tokio::test(start_paused = true)]
 async fn pages_after_an_acknowledgement_whose_receipt_was_lost() {
     let disk = Episode::new("disk-usage");
-    let mut lane = Lane::new(None);
+    let mut lane = new_lane(None);
     lane.deliver(acknowledged_in("slack:C1", disk.open())).await;
     lane.prior = None;
     lane.deliver(disk.update().with_notice(Notice::AcknowledgementEnded)).await;
@@ -204,7 +131,7 @@ async fn pages_after_an_acknowledgement_whose_receipt_was_lost() {
 #[tokio::test(start_paused = true)]
 async fn an_earlier_acknowledgement_of_a_group_is_not_sent() {
     let disk = Episode::new("disk-usage");
-    let mut lane = Lane::new(None);
+    let mut lane = new_lane(None);
     for second in [20, 10] {
         let given = Acknowledgement::new("anna", sample::issue().at + Duration::from_secs(second));
         lane.deliver(disk.update().with_acknowledgement(Some(given))).await;
