@@ -3,10 +3,7 @@ use std::fmt;
 
 use serde::de::DeserializeOwned;
 use tidegate_detect::Detector;
-use tidegate_router::{
-    ALERTS_REFUSED, DETECTOR_FAILING, ISSUE_DIGEST, LISTENER_UNAVAILABLE, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE,
-    STORE_FAILING,
-};
+use tidegate_router::OWN_KINDS;
 use tidegate_sink::{Metadata, Registration, Setup, Sink};
 
 use crate::service::refuse_setting;
@@ -152,17 +149,7 @@ impl Registry {
 
     /// Returns the kinds of issues that the detectors, the router and the agent can open.
     pub fn issue_kinds(&self) -> Vec<&str> {
-        let others = [
-            ALERTS_REFUSED,
-            DETECTOR_FAILING,
-            ISSUE_DIGEST,
-            LISTENER_UNAVAILABLE,
-            SINK_UNAVAILABLE,
-            SOURCE_UNAVAILABLE,
-            STORE_FAILING,
-            TEST_FAILED,
-        ];
-        self.detectors.keys().map(String::as_str).chain(others).collect()
+        self.detectors.keys().map(String::as_str).chain(OWN_KINDS).chain([TEST_FAILED]).collect()
     }
 
     /// Returns all values of `type` in a `[[source]]`.

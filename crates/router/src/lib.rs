@@ -89,7 +89,7 @@ pub use calls::Calls;
 pub use handle::{Handle, LogLines};
 pub use readings::{NodeStatus, Readings};
 pub use response_times::ResponseTimes;
-pub use router::{Router, RouterBuilder};
+pub use router::{OWN_KINDS, Router, RouterBuilder};
 pub use sink_calls::is_in_sink_call;
 #[cfg(feature = "disk")]
 pub use state_dir::StateDir;

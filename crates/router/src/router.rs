@@ -21,6 +21,18 @@ use crate::{
     Leftover, MuteWindow, Readings, RouterError, RouterErrorKind, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING,
 };
 
+/// The kinds of issues that the router opens itself. No detector can have one of them.
+#[doc(hidden)]
+pub const OWN_KINDS: [&str; 7] = [
+    ALERTS_REFUSED,
+    DETECTOR_FAILING,
+    ISSUE_DIGEST,
+    LISTENER_UNAVAILABLE,
+    SINK_UNAVAILABLE,
+    SOURCE_UNAVAILABLE,
+    STORE_FAILING,
+];
+
 /// How many bytes stay in memory while a store fails.
 const RESERVE_BYTES: usize = 16 * 1024 * 1024;
 /// The size limit of the log in memory.
@@ -238,16 +250,7 @@ impl RouterBuilder {
     /// to events that its sink does not accept.
     pub fn build(self) -> Result<Router, RouterError> {
         unique("source", self.sources.iter().map(|source| &*source.name))?;
-        let own = [
-            ALERTS_REFUSED,
-            DETECTOR_FAILING,
-            ISSUE_DIGEST,
-            LISTENER_UNAVAILABLE,
-            SINK_UNAVAILABLE,
-            SOURCE_UNAVAILABLE,
-            STORE_FAILING,
-        ];
-        let detected = unique("detector", self.detectors.iter().map(Detector::kind).chain(own))?;
+        let detected = unique("detector", self.detectors.iter().map(Detector::kind).chain(OWN_KINDS))?;
         let detected = Arc::new(detected.into_iter().map(Name::from).collect());
         unique("integration", self.integrations.iter().map(|integration| &**integration.name()))?;
         self.integrations.iter().try_for_each(Integration::validate)?;
