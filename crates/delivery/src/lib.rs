@@ -52,7 +52,7 @@ pub use lane::{IssueLane, Openings};
 pub use logs::{READ_BYTES, end_of};
 pub use matcher::{IssueFilter, Matcher, MatcherError, Matchers, Operator, Selector};
 pub use migrate::migrate;
-pub use mute::{Mute, MuteMatcher};
+pub use mute::{LONGEST_AUTHOR, Mute, MuteMatcher};
 pub use mute_dates::MuteDates;
 pub use mute_window::{MuteSchedule, MuteWindow};
 pub use new_mute::NewMute;

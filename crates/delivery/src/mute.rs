@@ -19,8 +19,10 @@ use crate::{
 
 /// The start of the record names.
 const MUTES: &str = "mute/";
-/// The most characters of an author and of a reason.
-const LONGEST_AUTHOR: usize = 100;
+/// The most characters of the author of a mute or an acknowledgement.
+#[doc(hidden)]
+pub const LONGEST_AUTHOR: usize = 100;
+/// The most characters of a reason.
 const LONGEST_REASON: usize = 500;
 /// The most mutes that are active or begin later. Each new alert is compared with all active ones.
 const MAX_MUTES: usize = 5_000;

@@ -3,7 +3,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use tidegate_delivery::{OpenDeliveries, load_notification, validate_name};
+use tidegate_delivery::{LONGEST_AUTHOR, OpenDeliveries, load_notification, validate_name};
 use tidegate_detect::{Condition, IssueDetails};
 use tidegate_event::{
     Acknowledgement, EpisodeId, Event, Guide, IssueKey, Name, Notification, Resource, Severity, Signal, text,
@@ -280,7 +280,7 @@ impl Handle {
     /// # Errors
     /// Like [`unmute`](Self::unmute).
     pub async fn unmute_as(&self, id: impl Into<Name> + Send, author: &str) -> Result<(), RouterError> {
-        let change = MuteChange::End(id.into(), text::line(author, acknowledgements::LONGEST_AUTHOR));
+        let change = MuteChange::End(id.into(), text::line(author, LONGEST_AUTHOR));
         self.ask(|reply| Request::Mute(change, reply)).await?
     }
 

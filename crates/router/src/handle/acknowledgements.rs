@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use tidegate_delivery::LONGEST_AUTHOR;
 use tidegate_event::{Acknowledgement, EpisodeId, Severity, text};
 
 use super::{Handle, Request};
 use crate::RouterError;
 use crate::engine::AcknowledgementChange;
 
-/// The most characters of an author and of a note, as for a mute.
-pub(super) const LONGEST_AUTHOR: usize = 100;
+/// The most characters of a note, as for the reason of a mute.
 const LONGEST_NOTE: usize = 500;
 
 impl Handle {
