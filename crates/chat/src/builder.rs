@@ -1,5 +1,5 @@
 use std::fmt;
-use std::panic::AssertUnwindSafe;
+use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use tidegate_event::EventKind;
 use tidegate_http::{HttpSink, HttpTransport};
 use tidegate_sink::{Listener, Profile};
 
-use crate::dialect::{Setting, SharedListener};
+use crate::dialect::Setting;
 use crate::{Chat, ChatDialect, destination};
 
 const TIMEOUT: Duration = Duration::from_secs(15);
@@ -28,8 +28,12 @@ pub struct ChatBuilder<C> {
     channel: String,
     timeout: Duration,
     allow_http: bool,
-    listener: Option<SharedListener>,
+    listener: Option<Arc<dyn Listener>>,
 }
+
+// A listener does not have these bounds. The builder never calls it.
+impl<C: UnwindSafe> UnwindSafe for ChatBuilder<C> {}
+impl<C: RefUnwindSafe> RefUnwindSafe for ChatBuilder<C> {}
 
 impl<C: Chat> ChatBuilder<C> {
     /// Creates a builder for the address `url`, which is required. `key` is the name of its setting, for errors.
@@ -73,7 +77,7 @@ impl<C: Chat> ChatBuilder<C> {
 
     /// Sets the listener for clicks on buttons. Default: none.
     pub fn with_listener(mut self, listener: impl Listener + 'static) -> Self {
-        self.listener = Some(Arc::new(AssertUnwindSafe(Arc::new(listener))));
+        self.listener = Some(Arc::new(listener));
         self
     }
 

@@ -1,7 +1,7 @@
 //! Connects a chat to the HTTP sink: reads its secrets, and turns its replies into errors without them.
 
 use std::fmt;
-use std::panic::AssertUnwindSafe;
+use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -26,11 +26,12 @@ pub struct ChatDialect<C> {
     pub(crate) url: Setting,
     pub(crate) token: Option<Setting>,
     pub(crate) channel: String,
-    pub(crate) listener: Option<SharedListener>,
+    pub(crate) listener: Option<Arc<dyn Listener>>,
 }
 
-/// A listener that leaves the public types unwind safe. They only pass it on.
-pub(crate) type SharedListener = Arc<AssertUnwindSafe<Arc<dyn Listener>>>;
+// A listener does not have these bounds. The dialect never calls it.
+impl<C: UnwindSafe> UnwindSafe for ChatDialect<C> {}
+impl<C: RefUnwindSafe> RefUnwindSafe for ChatDialect<C> {}
 
 /// [`Chat::read`] or [`Chat::read_probe`].
 type Reader<C> = fn(&C, StatusCode, &Value) -> Reply;
@@ -116,7 +117,7 @@ impl<C: Chat> Dialect for ChatDialect<C> {
     }
 
     fn listener(&self) -> Option<Arc<dyn Listener>> {
-        self.listener.as_ref().map(|listener| Arc::clone(&listener.0))
+        self.listener.clone()
     }
 
     fn probe(&self, responses: &[Response<Bytes>], now: DateTime<Utc>) -> Result<ProbeStep, SinkError> {
