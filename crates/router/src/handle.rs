@@ -5,15 +5,13 @@ use std::time::Duration;
 
 use tidegate_delivery::{LONGEST_AUTHOR, OpenDeliveries, load_notification, validate_name};
 use tidegate_detect::{Condition, IssueDetails};
-use tidegate_event::{
-    Acknowledgement, EpisodeId, Event, Guide, IssueKey, Name, Notification, Resource, Severity, Signal, text,
-};
+use tidegate_event::{EpisodeId, Event, Guide, IssueKey, Name, Notification, Resource, Signal, text};
 use tidegate_source::{Ack, Intake};
 use tidegate_store::{EventLog, StateStore};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::Instant;
 
-use crate::engine::{AcknowledgementChange, Scope};
+use crate::engine::{AcknowledgementChange, Episodes, Scope};
 use crate::intake_queue::{Input, IntakeQueue};
 use crate::listener_task::Target;
 use crate::{AlertStatus, Integration, Mute, MuteWindow, Readings, Records, RouterError, RouterErrorKind, Snapshot};
@@ -34,9 +32,7 @@ const HANDOVER_POLL: Duration = Duration::from_millis(20);
 pub(crate) enum Request {
     Change(Command, oneshot::Sender<Result<(), RouterError>>),
     Mute(MuteChange, oneshot::Sender<Result<(), RouterError>>),
-    Acknowledgement(EpisodeId, AcknowledgementChange, oneshot::Sender<Result<(), RouterError>>),
-    AcknowledgeAll(BTreeMap<EpisodeId, Severity>, Acknowledgement, oneshot::Sender<Result<(), RouterError>>),
-    AcknowledgeUpTo(EpisodeId, Severity, Acknowledgement, oneshot::Sender<Result<(), RouterError>>),
+    Acknowledgement(Episodes, AcknowledgementChange, oneshot::Sender<Result<(), RouterError>>),
     Deliveries(oneshot::Sender<BTreeMap<Name, OpenDeliveries>>),
     MuteEpisode(EpisodeMute, oneshot::Sender<Result<(), RouterError>>),
     /// The open alerts of the integrations with a connection, or only those with this episode.

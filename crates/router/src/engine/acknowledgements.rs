@@ -1,5 +1,7 @@
 //! Requests to acknowledge issues. An acknowledgement is part of the events of its issue, so the ledger keeps it.
 
+use std::collections::BTreeMap;
+
 use chrono::{DateTime, Utc};
 use tidegate_delivery::later;
 use tidegate_event::{Acknowledgement, EpisodeId, IssueEvent, Severity, time};
@@ -16,6 +18,17 @@ pub(crate) enum AcknowledgementChange {
     TakeBack(String),
 }
 
+/// The episodes that a request applies to.
+#[derive(Debug)]
+pub(crate) enum Episodes {
+    /// An issue or a group. It must be open.
+    One(EpisodeId),
+    /// An issue or a group. It must be open, and at most this severe.
+    UpTo(EpisodeId, Severity),
+    /// Issues, each with its highest severity. Groups, closed episodes and more severe ones are skipped.
+    Many(BTreeMap<EpisodeId, Severity>),
+}
+
 /// The members of a group that a request applies to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Scope {
@@ -25,7 +38,7 @@ pub(crate) enum Scope {
 }
 
 impl AcknowledgementChange {
-    pub(super) fn scope(&self) -> Scope {
+    fn scope(&self) -> Scope {
         match self {
             Self::Give(given) if given.origin.is_some() => Scope::Shown,
             Self::Give(_) | Self::TakeBack(_) => Scope::Firing,
@@ -34,10 +47,10 @@ impl AcknowledgementChange {
 }
 
 impl Engine {
-    /// Changes the acknowledgement of the issues that a request has found. Replies once that is saved.
+    /// Changes the acknowledgement of issues. Replies once that is saved.
     pub(super) fn request_acknowledgement(
         &mut self,
-        issues: Result<Vec<IssueEvent>, RouterError>,
+        episodes: &Episodes,
         change: &AcknowledgementChange,
         reply: Reply,
     ) {
@@ -45,6 +58,11 @@ impl Engine {
         if reply.is_closed() {
             return;
         }
+        let issues = match episodes {
+            Episodes::One(episode) => self.issues_of(*episode, change.scope()),
+            Episodes::UpTo(episode, seen) => self.issues_up_to(*episode, *seen),
+            Episodes::Many(episodes) => Ok(self.issues_among(episodes)),
+        };
         match issues.and_then(|issues| self.change_acknowledgement(issues, change)) {
             // A repeated request waits too, because the first one may not be saved yet.
             Ok(before) => self.await_save(Requested::Acknowledgement(before), reply),
@@ -115,7 +133,7 @@ impl Engine {
     }
 
     /// Returns the open issues that an episode stands for, or an error if one is more severe than `seen`.
-    pub(super) fn issues_up_to(&self, episode: EpisodeId, seen: Severity) -> Result<Vec<IssueEvent>, RouterError> {
+    fn issues_up_to(&self, episode: EpisodeId, seen: Severity) -> Result<Vec<IssueEvent>, RouterError> {
         let issues = self.issues_of(episode, Scope::Firing)?;
         let Some(risen) = issues.iter().map(|issue| issue.severity).max().filter(|highest| *highest > seen) else {
             return Ok(issues);
@@ -123,6 +141,12 @@ impl Engine {
         let context =
             format!("nothing was acknowledged: the severity has risen from {seen} to {risen}; check the issue again");
         Err(RouterError::new(RouterErrorKind::InvalidAcknowledgement, context))
+    }
+
+    /// Returns the open issues that are listed, and at most as severe as listed.
+    fn issues_among(&self, episodes: &BTreeMap<EpisodeId, Severity>) -> Vec<IssueEvent> {
+        let applies = |issue: &&IssueEvent| episodes.get(&issue.episode).is_some_and(|seen| issue.severity <= *seen);
+        self.ledger.open().filter(applies).cloned().collect()
     }
 
     /// Gives issues the acknowledgement of their event `before`, because the change could not be saved.

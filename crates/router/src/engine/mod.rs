@@ -47,7 +47,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior};
 
-pub(crate) use self::acknowledgements::{AcknowledgementChange, Scope};
+pub(crate) use self::acknowledgements::{AcknowledgementChange, Episodes, Scope};
 use self::alerts::Alerts;
 pub(crate) use self::alerts::{Refusal, size as alert_size};
 use self::catalog::Catalog;

@@ -32,18 +32,8 @@ impl Engine {
             Request::MuteEpisode(mute, reply) => self.request_episode_mute(&mute, reply),
             Request::Targets { connection, episode, reply } => drop(reply.send(self.targets(&connection, episode))),
             Request::Mute(change, reply) => self.request_mute_change(change, reply),
-            Request::Acknowledgement(episode, change, reply) => {
-                self.request_acknowledgement(self.issues_of(episode, change.scope()), &change, reply);
-            }
-            Request::AcknowledgeAll(episodes, given, reply) => {
-                let applies =
-                    |issue: &&IssueEvent| episodes.get(&issue.episode).is_some_and(|seen| issue.severity <= *seen);
-                let issues = self.ledger.open().filter(applies).cloned().collect();
-                self.request_acknowledgement(Ok(issues), &super::AcknowledgementChange::Give(given), reply);
-            }
-            Request::AcknowledgeUpTo(episode, seen, given, reply) => {
-                let change = super::AcknowledgementChange::Give(given);
-                self.request_acknowledgement(self.issues_up_to(episode, seen), &change, reply);
+            Request::Acknowledgement(episodes, change, reply) => {
+                self.request_acknowledgement(&episodes, &change, reply);
             }
             Request::Deliveries(reply) => {
                 let all = self.integrations.iter();

@@ -7,7 +7,7 @@ use tidegate_event::{Acknowledgement, EpisodeId, Severity, text};
 
 use super::{Handle, Request};
 use crate::RouterError;
-use crate::engine::AcknowledgementChange;
+use crate::engine::{AcknowledgementChange, Episodes};
 
 /// The most characters of a note, as for the reason of a mute.
 const LONGEST_NOTE: usize = 500;
@@ -24,8 +24,7 @@ impl Handle {
     /// passed ([`InvalidAcknowledgement`](crate::RouterErrorKind::InvalidAcknowledgement)). When the store fails or takes more
     /// than 8 s ([`Store`](crate::RouterErrorKind::Store)). Nothing has changed then.
     pub async fn acknowledge(&self, episode: EpisodeId, acknowledgement: Acknowledgement) -> Result<(), RouterError> {
-        let change = AcknowledgementChange::Give(shortened(acknowledgement));
-        self.ask(|reply| Request::Acknowledgement(episode, change, reply)).await?
+        self.give(Episodes::One(episode), acknowledgement).await
     }
 
     /// Like [`acknowledge`](Self::acknowledge), for a person who has seen the issue or group with `severity`.
@@ -39,7 +38,7 @@ impl Handle {
         severity: Severity,
         acknowledgement: Acknowledgement,
     ) -> Result<(), RouterError> {
-        self.ask(|reply| Request::AcknowledgeUpTo(episode, severity, shortened(acknowledgement), reply)).await?
+        self.give(Episodes::UpTo(episode, severity), acknowledgement).await
     }
 
     /// Acknowledges several issues with one save. Skips groups, closed episodes, and those above the given severity.
@@ -52,7 +51,7 @@ impl Handle {
         episodes: BTreeMap<EpisodeId, Severity>,
         acknowledgement: Acknowledgement,
     ) -> Result<(), RouterError> {
-        self.ask(|reply| Request::AcknowledgeAll(episodes, shortened(acknowledgement), reply)).await?
+        self.give(Episodes::Many(episodes), acknowledgement).await
     }
 
     /// Takes back the acknowledgement of an issue or a group, if it has one. Returns once that is durable.
@@ -62,13 +61,18 @@ impl Handle {
     /// # Errors
     /// When the episode is not open, or the store fails, as for [`acknowledge`](Self::acknowledge).
     pub async fn unacknowledge(&self, episode: EpisodeId, author: impl Into<String> + Send) -> Result<(), RouterError> {
-        let author = text::line(&author.into(), LONGEST_AUTHOR);
-        self.ask(|reply| Request::Acknowledgement(episode, AcknowledgementChange::TakeBack(author), reply)).await?
+        self.take_back(Episodes::One(episode), &author.into()).await
     }
-}
 
-fn shortened(mut acknowledgement: Acknowledgement) -> Acknowledgement {
-    acknowledgement.author = text::line(&acknowledgement.author, LONGEST_AUTHOR);
-    acknowledgement.note = text::line(&acknowledgement.note, LONGEST_NOTE);
-    acknowledgement
+    async fn give(&self, episodes: Episodes, mut acknowledgement: Acknowledgement) -> Result<(), RouterError> {
+        acknowledgement.author = text::line(&acknowledgement.author, LONGEST_AUTHOR);
+        acknowledgement.note = text::line(&acknowledgement.note, LONGEST_NOTE);
+        let change = AcknowledgementChange::Give(acknowledgement);
+        self.ask(|reply| Request::Acknowledgement(episodes, change, reply)).await?
+    }
+
+    async fn take_back(&self, episodes: Episodes, author: &str) -> Result<(), RouterError> {
+        let change = AcknowledgementChange::TakeBack(text::line(author, LONGEST_AUTHOR));
+        self.ask(|reply| Request::Acknowledgement(episodes, change, reply)).await?
+    }
 }
