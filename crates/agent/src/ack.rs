@@ -6,8 +6,8 @@ use chrono::TimeDelta;
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 use tidegate::base::{Clock, SystemClock};
-use tidegate::event::{Acknowledgement, IssueEvent, Origin, figure};
-use tidegate::router::Handle;
+use tidegate::event::{Acknowledgement, IssueEvent, Origin, Severity, figure};
+use tidegate::router::{Handle, ISSUE_DIGEST};
 use tidegate::sinks::console::escape;
 
 use crate::args::AckArgs;
@@ -51,15 +51,7 @@ pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, St
         return Err(format!("{PROGRAM} is not running; start it, then run this command again"));
     };
     let issues = select(open_issues(handle).await?, &request)?;
-    // Concurrent requests share their saves.
-    let results = join_all(issues.iter().map(|issue| apply(handle, issue, &request))).await;
-    let errors: Vec<String> = results.into_iter().filter_map(Result::err).collect();
-    if let Some(first) = errors.first() {
-        return Err(match issues.len() {
-            1 => first.clone(),
-            count => format!("{} of {count} issues were not changed: {first}", errors.len()),
-        });
-    }
+    apply_all(handle, &issues, &request).await?;
     // An earlier acknowledgement may have stayed in effect.
     let after = open_issues(handle).await?;
     Ok(list(&issues, |issue| {
@@ -77,11 +69,31 @@ async fn open_issues(handle: &Handle) -> Result<Vec<IssueEvent>, String> {
     Ok(handle.snapshot().await.map_err(|error| chain(&error))?.issues)
 }
 
-async fn apply(handle: &Handle, issue: &IssueEvent, request: &Request) -> Result<(), String> {
-    let result = if request.undo {
-        handle.unacknowledge(issue.episode, &*request.acknowledgement.author).await
-    } else {
-        handle.acknowledge(issue.episode, request.acknowledgement.clone()).await
+/// Changes the issues in batches, because the router searches all open issues for each request.
+async fn apply_all(handle: &Handle, issues: &[IssueEvent], request: &Request) -> Result<(), String> {
+    // The router skips groups in a batch.
+    let is_group = |issue: &&IssueEvent| issue.key.origin() == Origin::Group || **issue.key.kind() == *ISSUE_DIGEST;
+    let (groups, others): (Vec<_>, Vec<_>) = issues.iter().partition(is_group);
+    let batches: Vec<_> = groups.chunks(1).chain(others.chunks(Handle::ACKNOWLEDGEMENT_BATCH)).collect();
+    // Concurrent requests share their saves.
+    let results = join_all(batches.iter().map(|batch| apply(handle, batch, request))).await;
+    let failed: usize =
+        batches.iter().zip(&results).filter(|(_, result)| result.is_err()).map(|(batch, _)| batch.len()).sum();
+    match (results.into_iter().find_map(Result::err), issues.len()) {
+        (None, _) => Ok(()),
+        (Some(first), 1) => Err(first),
+        (Some(first), count) => Err(format!("{failed} of {count} issues were not changed: {first}")),
+    }
+}
+
+async fn apply(handle: &Handle, batch: &[&IssueEvent], request: &Request) -> Result<(), String> {
+    let Request { acknowledgement, undo, .. } = request;
+    let at_any_severity = || batch.iter().map(|issue| (issue.episode, Severity::Critical)).collect();
+    let result = match (batch, undo) {
+        ([issue], false) => handle.acknowledge(issue.episode, acknowledgement.clone()).await,
+        ([issue], true) => handle.unacknowledge(issue.episode, &*acknowledgement.author).await,
+        (_, false) => handle.acknowledge_all(at_any_severity(), acknowledgement.clone()).await,
+        (_, true) => handle.unacknowledge_all(at_any_severity(), &acknowledgement.author).await,
     };
     result.map_err(|error| chain(&error))
 }
@@ -134,7 +146,7 @@ pub(crate) fn describe(acknowledgement: &Acknowledgement) -> String {
 
 #[cfg(test)]
 mod tests {
-    use tidegate::event::{EpisodeId, IssueKey, Resource, Severity};
+    use tidegate::event::{EpisodeId, IssueKey, Resource};
 
     use super::*;
 

@@ -13,6 +13,10 @@ use crate::engine::{AcknowledgementChange, Episodes};
 const LONGEST_NOTE: usize = 500;
 
 impl Handle {
+    /// The most issues to acknowledge or take back in one call. The router sends no alerts meanwhile.
+    #[doc(hidden)]
+    pub const ACKNOWLEDGEMENT_BATCH: usize = 500;
+
     /// Acknowledges an open issue, or the firing members of a group. Returns once that is durable.
     ///
     /// Reminders and escalation stop until the severity rises or the acknowledgement ends. The author is cut to 100
@@ -62,6 +66,19 @@ impl Handle {
     /// When the episode is not open, or the store fails, as for [`acknowledge`](Self::acknowledge).
     pub async fn unacknowledge(&self, episode: EpisodeId, author: impl Into<String> + Send) -> Result<(), RouterError> {
         self.take_back(Episodes::One(episode), &author.into()).await
+    }
+
+    /// Takes back the acknowledgements of the issues that [`acknowledge_all`](Self::acknowledge_all) would select.
+    ///
+    /// # Errors
+    /// When the store fails, as for [`acknowledge`](Self::acknowledge).
+    #[doc(hidden)]
+    pub async fn unacknowledge_all(
+        &self,
+        episodes: BTreeMap<EpisodeId, Severity>,
+        author: &str,
+    ) -> Result<(), RouterError> {
+        self.take_back(Episodes::Many(episodes), author).await
     }
 
     async fn give(&self, episodes: Episodes, mut acknowledgement: Acknowledgement) -> Result<(), RouterError> {

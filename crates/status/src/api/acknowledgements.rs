@@ -5,6 +5,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use serde::Deserialize;
 use tidegate_base::parse_duration;
 use tidegate_event::{Acknowledgement, EpisodeId, Severity};
+use tidegate_router::Handle;
 
 use super::{deserialize_id, unknown_issue};
 use crate::monitor::Monitor;
@@ -18,9 +19,6 @@ pub(crate) struct Request {
     pub(crate) note: Option<String>,
     pub(crate) duration: Option<String>,
 }
-
-/// The most issues that one request to the router acknowledges. The router sends no alerts meanwhile.
-const BATCH: usize = 500;
 
 pub(crate) async fn add(monitor: &Monitor, episode: &str, request: Request) -> Result<(), Refusal> {
     monitor.acknowledge(monitor.handle.acknowledge(parse(episode)?, request.build(monitor.now())?)).await
@@ -43,10 +41,11 @@ pub(crate) async fn add_all(
     request: Request,
 ) -> Result<(), Refusal> {
     let acknowledgement = request.build(monitor.now())?;
-    for (index, batch) in episodes.chunks(BATCH).enumerate() {
+    for (index, batch) in episodes.chunks(Handle::ACKNOWLEDGEMENT_BATCH).enumerate() {
         let call = monitor.handle.acknowledge_all(batch.iter().copied().collect(), acknowledgement.clone());
         monitor.acknowledge(call).await.map_err(|mut refusal| {
-            let done = format!("{} of {} issues were acknowledged before this error", index * BATCH, episodes.len());
+            let count = index * Handle::ACKNOWLEDGEMENT_BATCH;
+            let done = format!("{count} of {} issues were acknowledged before this error", episodes.len());
             refusal.reasons.extend((index > 0).then_some(done));
             refusal
         })?;

@@ -31,3 +31,20 @@ async fn an_issue_is_acknowledged_by_its_kind_and_taken_back() {
     assert_contains(&explain(), &story);
     assert_contains(&site.fail(&["ack", "memory-usage", "--by", "anna"]), &["tidegate is not running"]);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn several_issues_are_acknowledged_and_taken_back_at_once() {
+    let site = Site::new("");
+    let disk = "[detector.disk-usage]\nopen = { above = 0.000001, for = \"0\" }\ncritical = 1.0\n";
+    site.write("tidegate.toml", format!("{CONFIG}{disk}"));
+    let agent = site.start();
+    agent.wait_until_started().await;
+    for kind in ["memory-usage", "disk-usage"] {
+        wait_until(kind, || site.run(&["explain", kind]).stdout.contains("for pager: escalates at 2")).await;
+    }
+    let done = site.succeed(&["ack", "usage", "--all", "--by", "anna"]);
+    assert!(done.matches("  Acknowledged by anna").count() >= 2 && !done.contains("Not acknowledged"), "{done}");
+    let undone = site.succeed(&["ack", "usage", "--all", "--by", "ben", "--undo"]);
+    assert!(undone.matches("  Not acknowledged").count() >= 2 && !undone.contains("by anna"), "{undone}");
+    agent.stop().await;
+}
