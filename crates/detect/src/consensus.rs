@@ -55,6 +55,9 @@ const LONGEST_CRASH: i64 = 60_000;
 /// An issue opens after two rounds in a row with a fault, and closes after a round without one. After 100 s without
 /// gossip the state is unknown, and counting starts again.
 ///
+/// While the cluster is unavailable, an issue opens only once the outage has lasted as long as a fault must. The other nodes
+/// take seconds to detect a failure, so the node that causes an outage would otherwise open just before the outage itself.
+///
 /// A source that polls more often while something is wrong sends the samples [`CONFIRM_METRIC`](Self::CONFIRM_METRIC) and
 /// [`INTERVAL_METRIC`](Self::INTERVAL_METRIC) before its rounds. A fault must then last as long as it would with regular
 /// rounds, and ends after [`ROUNDS_TO_RECOVER`](Self::ROUNDS_TO_RECOVER) rounds without it.
@@ -74,6 +77,8 @@ pub struct ClusterConsensus {
 struct History {
     timing: Timing,
     links: Links,
+    /// The latest rounds in a row in which the cluster was unavailable.
+    outage: Streak,
     /// The number of recent starts of each node that has any, and the time of the last one.
     starts: BTreeMap<Name, (u32, i64)>,
 }
@@ -81,6 +86,7 @@ struct History {
 impl State for History {
     fn reset(&mut self) {
         self.links = Links::default();
+        self.outage.reset();
     }
 }
 
@@ -143,12 +149,16 @@ impl ClusterConsensus {
             let history = &mut tracked.state;
             let mut check = ConsensusCheck::after(views, &mut history.links);
             history.name_crash_loops(&mut check, times.at);
-            Some((check, history.timing))
+            let is_new_outage = history.count_outage(&check, times.at, self.settings.open_rounds);
+            Some((check, history.timing, is_new_outage))
         });
-        let Some((check, timing)) = checked else { return };
+        let Some((check, timing, is_new_outage)) = checked else { return };
+        let may_open = !is_new_outage || self.settings.kind == Self::UNAVAILABLE;
         for (subject, verdict) in self.verdicts(cluster, &check) {
             let condition = match verdict {
-                Verdict::Bad(details) => self.add_bad(&subject, views.at, timing).then_some(Condition::Met(details)),
+                Verdict::Bad(details) => {
+                    self.add_bad(&subject, views.at, timing, may_open).then_some(Condition::Met(details))
+                }
                 Verdict::Good(cause) => {
                     let closes = self.add_good(&subject, views.at, timing);
                     closes.then(|| Condition::Cleared { cause, evidence: check.evidence() })
@@ -200,12 +210,12 @@ impl ClusterConsensus {
     }
 
     /// Counts a round with a fault. Returns whether the subject has an issue.
-    fn add_bad(&mut self, subject: &Resource, at: DateTime<Utc>, timing: Timing) -> bool {
+    fn add_bad(&mut self, subject: &Resource, at: DateTime<Utc>, timing: Timing, may_open: bool) -> bool {
         let span = timing.to_open(self.settings.open_rounds);
         let is_open = self.subjects.update(subject, at.timestamp_millis(), |tracked, times| {
             tracked.advance(times);
             tracked.clear_unknown();
-            if tracked.state.add_bad(times.at, span) && !tracked.is_open() {
+            if tracked.state.add_bad(times.at, span) && may_open && !tracked.is_open() {
                 tracked.open(times.at);
             }
             Some(tracked.is_open())
@@ -261,6 +271,15 @@ impl ClusterConsensus {
 }
 
 impl History {
+    /// Counts a round. Returns whether the cluster is unavailable, but not yet for long enough to open an issue.
+    fn count_outage(&mut self, check: &ConsensusCheck, at: i64, open_rounds: u32) -> bool {
+        if check.availability.leader().is_some() {
+            self.outage.reset();
+            return false;
+        }
+        !self.outage.add_bad(at, self.timing.to_open(open_rounds))
+    }
+
     /// Replaces the faults of nodes in a crash loop, which change every few seconds.
     fn name_crash_loops(&self, check: &mut ConsensusCheck, now: i64) {
         for (node, fault) in &mut check.node_faults {

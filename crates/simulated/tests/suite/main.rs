@@ -3,6 +3,7 @@
 mod healthy;
 #[path = "../shared/monitor.rs"]
 mod monitor;
+mod outages;
 mod recording;
 mod restarts;
 mod router;

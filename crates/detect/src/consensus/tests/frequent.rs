@@ -97,3 +97,29 @@ fn each_start_gets_the_time_of_a_restart_until_it_is_a_crash_loop() {
     let later = play_from(&mut detector, 99, pattern("x"));
     assert!(details(&later[0]).summary.starts_with("Node c is down"), "it no longer starts");
 }
+
+/// Returns the rounds of an outage in which `a` lists `b` as alive for one more round. `c` is down from the start.
+fn second_failure(outage_rounds: usize) -> impl Iterator<Item = Vec<NodeView>> {
+    let unnoticed = vec![response("a", 1, &["a Leader", "b Follower", "c -Follower"]), refused("b"), refused("c")];
+    pattern("xxxxxx").chain([unnoticed]).chain(std::iter::repeat_n(down(&["b", "c"]), outage_rounds))
+}
+
+fn of_node(mut findings: Vec<Finding>, name: &str) -> Vec<String> {
+    findings.retain(|finding| *finding.key.resource() == node(name));
+    verdicts(&findings)
+}
+
+#[test]
+fn node_that_causes_an_outage_does_not_open_before_the_outage() {
+    let mut availability = ClusterConsensus::availability().build().expect("valid");
+    assert_eq!(verdicts(&play(&mut availability, second_failure(6))), ["36 met"]);
+    let findings = play(&mut detector(), second_failure(6));
+    assert_eq!(of_node(findings.clone(), "b"), ["36 met"]);
+    assert_eq!(of_node(findings, "c").len(), 8, "an open issue is updated in each round");
+}
+
+#[test]
+fn node_opens_as_soon_as_a_short_outage_has_ended() {
+    let findings = play(&mut detector(), second_failure(5).chain([down(&["b"])]));
+    assert_eq!(of_node(findings, "b"), ["36 met"]);
+}
