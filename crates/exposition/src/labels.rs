@@ -19,6 +19,11 @@ impl<'a> Labels<'a> {
         Self { text }
     }
 
+    /// Returns the text between the braces, as it is in the body.
+    pub fn as_str(&self) -> &'a str {
+        self.text
+    }
+
     /// Returns whether there are no labels.
     pub fn is_empty(&self) -> bool {
         self.iter().next().is_none()

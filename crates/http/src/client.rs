@@ -18,6 +18,7 @@ use http::header::PROXY_AUTHORIZATION;
 use http::uri::{Authority, Scheme};
 use http::{Request, Response, StatusCode, Uri};
 use http_body_util::{BodyExt as _, Full};
+use hyper::body::Body as _;
 use hyper_util::client::legacy::Client;
 use tokio::time::Instant;
 
@@ -152,7 +153,8 @@ impl HttpTransport {
     /// Sends a request. Reads the response past the limit, so that the caller sees whether the body exceeds it.
     async fn exchange(&self, request: Request<Bytes>) -> Result<Response<Bytes>, Failure> {
         let (head, mut incoming) = self.client.request(request.map(Full::new)).await?.into_parts();
-        let mut body = BytesMut::new();
+        let announced = usize::try_from(incoming.size_hint().lower()).unwrap_or(usize::MAX);
+        let mut body = BytesMut::with_capacity(announced.min(self.answer_limit));
         while body.len() <= self.answer_limit
             && let Some(frame) = incoming.frame().await
         {

@@ -27,6 +27,9 @@ const MAX_CONNECT_TIMEOUT: Duration = Duration::from_hours(1);
 /// The highest limit for the size of a response, in bytes.
 const MAX_RESPONSE_LIMIT: usize = 64 * 1024 * 1024;
 
+/// The size of a small read buffer, in bytes.
+const SMALL_BUFFER: usize = 16 * 1024;
+
 /// Builds an [`HttpTransport`].
 #[derive(Clone)]
 pub struct HttpTransportBuilder {
@@ -34,6 +37,7 @@ pub struct HttpTransportBuilder {
     connect_timeout: Duration,
     idle_timeout: Duration,
     answer_limit: usize,
+    has_small_buffers: bool,
     http_allowed: bool,
     proxy: Proxy,
     trust: Trust,
@@ -66,6 +70,7 @@ impl Default for HttpTransportBuilder {
             connect_timeout: MAX_CONNECT_TIMEOUT,
             idle_timeout: IDLE_TIMEOUT,
             answer_limit: 64 * 1024,
+            has_small_buffers: false,
             http_allowed: false,
             proxy: Proxy::Environment,
             trust: Trust::Certificates(Vec::new()),
@@ -111,6 +116,13 @@ impl HttpTransportBuilder {
     /// Sets the largest response body read, in bytes. Default: 64 KiB. Maximum: 64 MiB.
     pub fn with_answer_limit(mut self, bytes: usize) -> Self {
         self.answer_limit = bytes;
+        self
+    }
+
+    /// Limits the read buffer of each connection to 16 KiB, for a client with thousands of them. The headers of a response
+    /// must fit into it. By default, it grows with the responses up to 400 KiB, and keeps its size while it is idle.
+    pub fn with_small_buffers(mut self) -> Self {
+        self.has_small_buffers = true;
         self
     }
 
@@ -184,7 +196,11 @@ impl HttpTransportBuilder {
         };
         let timeout = self.connect_timeout.min(self.timeout / 3 * 2);
         let settings = Arc::new(Settings { tls: Arc::new(tls.config), proxies, resolver, timeout });
-        let client = Client::builder(TokioExecutor::new())
+        let mut client = Client::builder(TokioExecutor::new());
+        if self.has_small_buffers {
+            client.http1_max_buf_size(SMALL_BUFFER);
+        }
+        let client = client
             .pool_timer(TokioTimer::new())
             .pool_idle_timeout(self.idle_timeout)
             .pool_max_idle_per_host(MAX_IDLE)

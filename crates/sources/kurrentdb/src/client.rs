@@ -3,6 +3,7 @@
 mod certificate;
 mod connections;
 mod error;
+mod ramp;
 
 use std::time::Duration;
 
@@ -17,6 +18,7 @@ use tidegate_http::{HttpTransport, Transport as _, TransportError};
 use zeroize::Zeroizing;
 
 use self::certificate::CertificateReader;
+use self::ramp::Ramp;
 use crate::address::Address;
 
 pub use connections::Connections;
@@ -36,6 +38,7 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(75);
 pub(crate) struct Client {
     http: HttpTransport,
     certificates: CertificateReader,
+    pub(crate) ramp: Ramp,
 }
 
 #[derive(Debug, Clone)]
@@ -75,10 +78,11 @@ impl Client {
             .with_http_allowed()
             .with_timeout(TIMEOUT)
             .with_idle_timeout(IDLE_TIMEOUT)
+            .with_small_buffers()
             .with_tls(tls)
             .with_tls_hints("node")
             .build()?;
-        Ok(Self { http, certificates })
+        Ok(Self { http, certificates, ramp: Ramp::default() })
     }
 
     /// Returns the expiry date of the certificate that `node` presents to a new connection, in seconds since 1970.

@@ -87,8 +87,8 @@ pub(crate) struct MetricsPoller {
 }
 
 impl MetricsPoller {
-    /// Schedules the first request at once, and the second after half an interval to one and a half. `phase` (0 to 1)
-    /// spreads the later requests to nodes that are added together over the interval.
+    /// Schedules the first request at once, or within half an interval if many nodes are added together, and the second
+    /// after half an interval to one and a half. `phase` (0 to 1) spreads the later requests over the interval.
     pub(crate) fn new(
         settings: &MetricsSettings,
         node: Node,
@@ -103,7 +103,7 @@ impl MetricsPoller {
             watchdog: Watchdog::default(),
             interval: settings.interval,
             endpoint: Endpoint { timeout: settings.timeout, ..METRICS },
-            next: now,
+            next: now + client.client.ramp.delay(now, settings.interval / 2),
             following: now + settings.interval.mul_f64(if phase < 0.5 { phase + 1.0 } else { phase }),
             license: LicensePoller::new(settings.license_interval),
             leader: None,

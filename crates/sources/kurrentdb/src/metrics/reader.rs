@@ -1,6 +1,3 @@
-use std::borrow::Cow;
-use std::collections::HashMap;
-
 use chrono::{DateTime, Utc};
 use tidegate_event::{Name, Sample};
 use tidegate_exposition::{Format, Limits, Part, Sample as ServerSample, Samples};
@@ -10,6 +7,7 @@ use super::inputs;
 use super::names::{self, Metric};
 use super::standard_samples::{History, MachineValues, missing_cores};
 use super::statuses::Statuses;
+use super::texts::Texts;
 use super::{MetricsError, MetricsErrorKind, MissingFigure, ReaderOptions, Scrape};
 use crate::version::Version;
 
@@ -23,6 +21,8 @@ pub struct Reader {
     filter: Filter,
     version: Option<Version>,
     history: History,
+    /// The number of samples in the last response.
+    last_count: usize,
 }
 
 impl Reader {
@@ -31,7 +31,7 @@ impl Reader {
 
     /// Creates a reader.
     pub fn new(options: ReaderOptions) -> Self {
-        Self { filter: Filter::new(&options), version: None, history: History::default(), options }
+        Self { filter: Filter::new(&options), version: None, history: History::default(), last_count: 0, options }
     }
 
     /// Sets the version of the server, such as `24.10.1`, from its gossip. Some versions report wrong values, which the
@@ -73,7 +73,18 @@ impl Reader {
             let message = format!("{} bytes exceed the limit of {}", body.len(), Self::MOST_BYTES);
             return Err(MetricsError::new(MetricsErrorKind::TooLarge, message));
         }
-        let mut converter = Converter::new(&self.options, &self.filter, at);
+        Texts::with(|texts| self.convert(body, format, at, texts))
+    }
+
+    fn convert(
+        &mut self,
+        body: &[u8],
+        format: Format,
+        at: DateTime<Utc>,
+        texts: &mut Texts,
+    ) -> Result<Scrape, MetricsError> {
+        let mut converter = Converter::new(&self.options, &self.filter, at, texts);
+        converter.scrape.samples.reserve(self.last_count);
         let mut samples = Samples::new(body, format).with_limits(Limits::default().with_labels(LABEL_LIMIT));
         for item in &mut samples {
             match item {
@@ -100,6 +111,7 @@ impl Reader {
             #[expect(deprecated, reason = "the field is kept for existing users")]
             scrape.untold.clone_from(&scrape.missing);
         }
+        self.last_count = scrape.samples.len();
         Ok(scrape)
     }
 }
@@ -139,12 +151,13 @@ struct Converter<'a, 'b> {
     count: usize,
     /// The server's name of the last sample, its converted name, and whether the filter includes it.
     last: (&'a str, Name, bool),
-    /// Label names and values, which are shared by many samples.
-    texts: HashMap<&'a str, Name>,
+    /// The buffer for a converted name.
+    name: String,
+    texts: &'b mut Texts,
 }
 
 impl<'a, 'b> Converter<'a, 'b> {
-    fn new(options: &'b ReaderOptions, filter: &'b Filter, at: DateTime<Utc>) -> Self {
+    fn new(options: &'b ReaderOptions, filter: &'b Filter, at: DateTime<Utc>, texts: &'b mut Texts) -> Self {
         Self {
             options,
             filter,
@@ -153,8 +166,9 @@ impl<'a, 'b> Converter<'a, 'b> {
             machine: MachineValues::default(),
             statuses: Statuses::default(),
             count: 0,
-            last: ("", "".into(), false),
-            texts: HashMap::new(),
+            last: ("", texts.name(""), false),
+            name: String::new(),
+            texts,
         }
     }
 
@@ -171,9 +185,10 @@ impl<'a, 'b> Converter<'a, 'b> {
             self.statuses.add(sample);
         }
         if self.last.0 != sample.name {
-            let name = format!("kurrentdb.{}", metric.name);
-            let is_included = self.filter.includes(&name, sample.part);
-            self.last = (sample.name, name.into(), is_included);
+            self.name.clear();
+            self.name.extend(["kurrentdb.", metric.name]);
+            let is_included = self.filter.includes(&self.name, sample.part);
+            self.last = (sample.name, self.texts.name(&self.name), is_included);
         }
         if !self.last.2 {
             return;
@@ -188,21 +203,11 @@ impl<'a, 'b> Converter<'a, 'b> {
     }
 
     fn convert(&mut self, metric: &Metric<'a>, sample: &ServerSample<'a>) {
-        let unit = self.share(Cow::Borrowed(names::unit(metric, sample)));
+        let unit = self.texts.name(names::unit(metric, sample));
         let node = self.options.node.clone();
         let Ok(converted) = Sample::new(self.last.1.clone(), node, sample.value, unit, self.at) else { return };
-        // The scope of OpenTelemetry is the same for all samples of a name.
-        let labels = sample.labels.iter().filter(|(name, _)| !name.starts_with("otel_scope_"));
-        let labels = labels.map(|(name, value)| (self.share(Cow::Borrowed(name)), self.share(value)));
-        let converted = converted.with_labels(labels.collect());
+        let converted = converted.with_labels(self.texts.labels(sample.labels));
         let kind = names::kind(metric, sample);
         self.scrape.samples.push(kind.into_iter().fold(converted, Sample::with_kind));
-    }
-
-    fn share(&mut self, text: Cow<'a, str>) -> Name {
-        match text {
-            Cow::Borrowed(text) => self.texts.entry(text).or_insert_with(|| text.into()).clone(),
-            Cow::Owned(text) => text.into(),
-        }
     }
 }

@@ -1,0 +1,47 @@
+//! Spreads the first requests for the metrics of many nodes, so that their responses are not all in memory at once.
+
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+/// The time between two first requests: a few times as long as a response takes to process.
+const STEP: Duration = Duration::from_millis(2);
+/// The number of requests that start without a delay.
+const BURST: u32 = 50;
+
+#[derive(Debug, Default)]
+pub(crate) struct Ramp {
+    /// The time of the last request, if none were exempt from the delay.
+    last: Mutex<Option<Instant>>,
+}
+
+impl Ramp {
+    /// Reserves the time of a first request, and returns its delay from `now`. It is less than `limit`.
+    pub(crate) fn delay(&self, now: Instant, limit: Duration) -> Duration {
+        let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
+        let next = last.map_or(now, |last| last.max(now)) + STEP;
+        *last = Some(next);
+        let delay = (next - now).saturating_sub(STEP * BURST);
+        // Requests beyond the limit start from the beginning again, so that they stay spread out.
+        limit.mul_f64((delay.as_secs_f64() / limit.max(STEP).as_secs_f64()).fract())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn spreads_only_large_numbers_of_requests_and_keeps_the_limit() {
+        let (ramp, now, limit) = (Ramp::default(), Instant::now(), Duration::from_secs(1));
+        let delays: Vec<Duration> = (0..1_050).map(|_| ramp.delay(now, limit)).collect();
+        assert_eq!(delays[..50], [Duration::ZERO; 50]);
+        for tenth in 0..10 {
+            let count = delays[50..].iter().filter(|delay| delay.as_millis() / 100 == tenth).count();
+            assert!((95..=105).contains(&count), "{count} requests in tenth {tenth}");
+        }
+        assert!(delays.iter().all(|delay| *delay < limit));
+        assert_eq!(ramp.delay(now + Duration::from_secs(3), limit), Duration::ZERO, "a node that is added later");
+    }
+}

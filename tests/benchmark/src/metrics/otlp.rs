@@ -1,0 +1,52 @@
+//! The requests of OTLP.
+
+use super::collector::{Destination, Received};
+use crate::http::{Message, Response, response};
+
+// The numbers of fields in OTLP's `metrics.proto`.
+const RESOURCE_METRICS: usize = 1;
+const RESOURCE: usize = 1;
+const SCOPE_METRICS: usize = 2;
+const METRIC: usize = 2;
+const GAUGE: usize = 5;
+const SUM: usize = 7;
+const DATA_POINT: usize = 1;
+
+pub(super) const OTLP: Destination = Destination { name: "OTLP", settings: "sink = 'otlp'", min_clusters: 1, receive };
+
+fn receive(request: &Message, received: &mut Received) -> Response {
+    for resource_metrics in fields(&request.body, RESOURCE_METRICS) {
+        let is_node = |resource: &&[u8]| memchr::memmem::find(resource, b"service.instance.id").is_some();
+        received.nodes.extend(fields(resource_metrics, RESOURCE).filter(is_node).map(Vec::from));
+        for metric in fields(resource_metrics, SCOPE_METRICS).flat_map(|scope| fields(scope, METRIC)) {
+            let series = fields(metric, GAUGE).chain(fields(metric, SUM));
+            received.samples += series.flat_map(|series| fields(series, DATA_POINT)).count();
+        }
+    }
+    response(200, "application/x-protobuf", "")
+}
+
+/// Returns the nested messages in one field of a protobuf message.
+fn fields(mut message: &[u8], number: usize) -> impl Iterator<Item = &[u8]> {
+    std::iter::from_fn(move || {
+        loop {
+            let tag = varint(&mut message)?;
+            let length = match tag & 7 {
+                0 => varint(&mut message).map(|_| 0)?,
+                1 => 8,
+                2 => varint(&mut message)?,
+                _ => 4,
+            };
+            let value = message.split_off(..length)?;
+            if tag >> 3 == number {
+                return Some(value);
+            }
+        }
+    })
+}
+
+fn varint(bytes: &mut &[u8]) -> Option<usize> {
+    let last = bytes.iter().position(|byte| *byte < 0x80)?;
+    let digits = bytes.split_off(..=last)?;
+    Some(digits.iter().rev().fold(0, |value, digit| value << 7 | usize::from(digit & 0x7f)))
+}
