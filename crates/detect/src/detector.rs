@@ -1,7 +1,7 @@
 use chrono::{DateTime, Utc};
 use tidegate_event::{IssueKey, Name, Reading, Severity, Signal};
 
-use crate::Inputs;
+use crate::{Inputs, RuleStatus};
 
 /// Detects one kind of issue.
 ///
@@ -28,6 +28,11 @@ pub trait Detector: Send {
     fn metric_limit(&self) -> Option<(&str, f64)> {
         None
     }
+
+    /// Returns the present values of a rule or check, for the status page and the commands. Default: `None`.
+    fn status(&self) -> Option<RuleStatus> {
+        None
+    }
 }
 
 impl<T: Detector + ?Sized> Detector for Box<T> {
@@ -41,6 +46,10 @@ impl<T: Detector + ?Sized> Detector for Box<T> {
 
     fn metric_limit(&self) -> Option<(&str, f64)> {
         (**self).metric_limit()
+    }
+
+    fn status(&self) -> Option<RuleStatus> {
+        (**self).status()
     }
 
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {

@@ -72,6 +72,7 @@ mod scope;
 mod sequence;
 mod stalled;
 mod standard;
+mod status;
 #[cfg(test)]
 mod test_util;
 mod threshold;
@@ -91,4 +92,5 @@ pub use ratio::Ratios;
 pub use replication::{ReplicationLag, ReplicationLagBuilder};
 pub use stalled::{Stalled, StalledBuilder};
 pub use standard::standard;
+pub use status::{RuleStatus, SeriesState, SeriesStatus};
 pub use threshold::{Figures, Measure, Rule, Threshold, ThresholdBuilder, Wording};

@@ -25,6 +25,7 @@ struct Inner {
     /// The digest of the labels; zero without any.
     digest: [u8; 16],
     annotations: Labels,
+    extra_labels: Labels,
     // `IssueEvent` cannot hold the following fields, because programs create it with all its fields. They are not part of
     // the identity, and only the group and the acknowledgement are in the JSON form.
     group: Option<Arc<GroupContent>>,
@@ -52,6 +53,15 @@ impl IssueKey {
     pub fn with_annotations(mut self, annotations: Labels) -> Self {
         if self.inner.annotations != annotations {
             Arc::make_mut(&mut self.inner).annotations = annotations;
+        }
+        self
+    }
+
+    /// Sets labels that an own issue has in its [view as labels](Self::label_view), such as those of a series. They are
+    /// not part of the identity.
+    pub fn with_extra_labels(mut self, labels: Labels) -> Self {
+        if self.inner.extra_labels != labels {
+            Arc::make_mut(&mut self.inner).extra_labels = labels;
         }
         self
     }
@@ -115,6 +125,11 @@ impl IssueKey {
         &self.inner.annotations
     }
 
+    /// Returns the [extra labels](Self::with_extra_labels) of an own issue.
+    pub fn extra_labels(&self) -> &Labels {
+        &self.inner.extra_labels
+    }
+
     /// Returns the kind of issue.
     pub fn kind(&self) -> &Name {
         &self.inner.kind
@@ -151,9 +166,10 @@ impl IssueKey {
 
     /// Returns the bytes of its names, without regard to sharing.
     pub(crate) fn text_bytes(&self) -> usize {
-        let Inner { kind, resource, labels, annotations, .. } = &*self.inner;
+        let Inner { kind, resource, labels, annotations, extra_labels, .. } = &*self.inner;
+        let pairs = labels.text_bytes() + annotations.text_bytes() + extra_labels.text_bytes();
         let group = self.group().map_or(0, GroupContent::text_bytes);
-        kind.len() + resource.text_bytes() + labels.text_bytes() + annotations.text_bytes() + group
+        kind.len() + resource.text_bytes() + pairs + group
     }
 
     fn identity(&self) -> (&Name, &Resource, &[u8; 16]) {
@@ -257,6 +273,8 @@ struct Wire {
     #[serde(default)]
     annotations: Labels,
     #[serde(default)]
+    extra_labels: Labels,
+    #[serde(default)]
     group: Option<GroupContent>,
     #[serde(default)]
     acknowledgement: Option<Acknowledgement>,
@@ -271,6 +289,8 @@ struct WireRef<'a> {
     labels: &'a Labels,
     #[serde(skip_serializing_if = "Labels::is_empty")]
     annotations: &'a Labels,
+    #[serde(skip_serializing_if = "Labels::is_empty")]
+    extra_labels: &'a Labels,
     #[serde(skip_serializing_if = "Option::is_none")]
     group: Option<&'a GroupContent>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -281,18 +301,19 @@ struct WireRef<'a> {
 
 impl Serialize for IssueKey {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Inner { kind, resource, labels, annotations, .. } = &*self.inner;
-        let acknowledgement = self.acknowledgement();
-        WireRef { kind, resource, labels, annotations, group: self.group(), acknowledgement, id: self.id() }
+        let Inner { kind, resource, labels, annotations, extra_labels, .. } = &*self.inner;
+        let (group, acknowledgement) = (self.group(), self.acknowledgement());
+        WireRef { kind, resource, labels, annotations, extra_labels, group, acknowledgement, id: self.id() }
             .serialize(serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for IssueKey {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let Wire { kind, resource, labels, annotations, group, acknowledgement } = Wire::deserialize(deserializer)?;
+        let Wire { kind, resource, labels, annotations, extra_labels, group, acknowledgement } =
+            Wire::deserialize(deserializer)?;
         let key = Self::new(kind, resource).with_labels(labels).with_annotations(annotations);
-        let key = key.with_acknowledgement(acknowledgement);
+        let key = key.with_extra_labels(extra_labels).with_acknowledgement(acknowledgement);
         Ok(group.into_iter().fold(key, Self::with_group))
     }
 }

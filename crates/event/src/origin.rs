@@ -34,7 +34,7 @@ impl IssueKey {
     /// Returns the [view as labels](IssueEvent::label_view), with a `severity` only if it is known.
     pub fn label_view(&self, severity: Option<Severity>) -> Labels {
         match self.origin() {
-            Origin::Own => own_labels(self.kind(), self.resource(), severity),
+            Origin::Own => own_labels(self.kind(), self.resource(), severity, self.extra_labels()),
             Origin::Alert | Origin::Group => self.labels().clone(),
         }
     }
@@ -44,7 +44,8 @@ impl IssueEvent {
     /// Returns the labels that matchers and templates see. They are not part of the identity of an own issue.
     ///
     /// An alert has exactly the labels that its sender has set. An own issue has `alertname` (the kind), `severity`,
-    /// `cluster`, `instance` (the node), `part` and `origin="tidegate"`.
+    /// `cluster`, `instance` (the node), `part` and `origin="tidegate"`, and its [extra labels](IssueKey::with_extra_labels)
+    /// with other names.
     pub fn label_view(&self) -> Labels {
         self.key.label_view(Some(self.severity))
     }
@@ -53,11 +54,11 @@ impl IssueEvent {
 impl Notification {
     /// Returns the labels that routes see: those of an [own issue](IssueEvent::label_view).
     pub fn label_view(&self) -> Labels {
-        own_labels(&self.kind, &self.resource, Some(self.severity))
+        own_labels(&self.kind, &self.resource, Some(self.severity), &Labels::new())
     }
 }
 
-fn own_labels(kind: &Name, resource: &Resource, severity: Option<Severity>) -> Labels {
+fn own_labels(kind: &Name, resource: &Resource, severity: Option<Severity>, extra: &Labels) -> Labels {
     let labels = [
         ("alertname", Some(kind.clone())),
         ("severity", severity.map(|severity| severity.as_str().into())),
@@ -66,5 +67,6 @@ fn own_labels(kind: &Name, resource: &Resource, severity: Option<Severity>) -> L
         ("part", resource.part.clone()),
         ("origin", Some("tidegate".into())),
     ];
-    labels.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
+    let own = labels.into_iter().filter_map(|(name, value)| Some((name, value?)));
+    extra.iter().map(|(name, value)| (&**name, value.clone())).chain(own).collect()
 }

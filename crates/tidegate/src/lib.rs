@@ -88,9 +88,12 @@
 //!
 //! | feature | adds |
 //! |---|---|
+//! | `rules` | `rules`: your own rules on metrics and logs |
+//! | `source-checks` | `sources::checks`: checks of websites, ports, certificates and scheduled jobs |
 //! | `source-host` | `sources::host`: load, memory and disks of a Linux machine |
 //! | `source-kurrentdb` | `sources::kurrentdb`: cluster state and metrics of KurrentDB |
 //! | `source-metrics` | `sources::metrics`: a recorder for the `metrics` crate |
+//! | `source-prometheus` | `sources::prometheus`: endpoints with Prometheus or OpenMetrics text |
 //! | `source-push` | `sources::push`: events from your own program |
 //! | `source-tail` | `sources::tail`: log files |
 //! | `source-tracing` | `sources::tracing`: a `tracing` layer for log records and issues |
@@ -119,6 +122,8 @@ pub use tidegate_event as event;
 #[cfg(feature = "http")]
 pub use tidegate_http as http;
 pub use tidegate_router as router;
+#[cfg(feature = "rules")]
+pub use tidegate_rules as rules;
 #[cfg(feature = "simulated")]
 pub use tidegate_simulated as simulated;
 pub use tidegate_sink as sink;
@@ -137,12 +142,16 @@ pub use tidegate_source::Source;
 
 /// Sources, one feature each.
 pub mod sources {
+    #[cfg(feature = "source-checks")]
+    pub use tidegate_source_checks as checks;
     #[cfg(feature = "source-host")]
     pub use tidegate_source_host as host;
     #[cfg(feature = "source-kurrentdb")]
     pub use tidegate_source_kurrentdb as kurrentdb;
     #[cfg(feature = "source-metrics")]
     pub use tidegate_source_metrics as metrics;
+    #[cfg(feature = "source-prometheus")]
+    pub use tidegate_source_prometheus as prometheus;
     #[cfg(feature = "source-push")]
     pub use tidegate_source_push as push;
     #[cfg(feature = "source-tail")]

@@ -98,6 +98,16 @@ fn ids_are_unique() {
 }
 
 #[test]
+fn extra_labels_are_saved_and_matched_but_keep_the_id() {
+    let key = IssueKey::new("mail-queue", Resource::new().with_cluster("shop"));
+    let labelled = key.clone().with_extra_labels([("team", "mail"), ("cluster", "other")].into_iter().collect());
+    let read: IssueKey = serde_json::from_value(serde_json::to_value(&labelled).expect("JSON")).expect("a key");
+    assert_eq!(read.id(), key.id());
+    let expected = [("alertname", "mail-queue"), ("cluster", "shop"), ("origin", "tidegate"), ("team", "mail")];
+    assert_eq!(read.label_view(None), expected.into_iter().collect());
+}
+
+#[test]
 fn labels_are_part_of_the_id_and_annotations_are_not() {
     let key = IssueKey::new("Down", Resource::new()).with_labels([("b", "2"), ("a", "1")].into_iter().collect());
     let annotated = key.clone().with_annotations([("summary", "text")].into_iter().collect());

@@ -3,8 +3,8 @@
 
 use chrono::{DateTime, Utc};
 use tidegate_event::{
-    Event, IssueEvent, IssueState, LogFlag, LogLevel, LogRecord, Notification, Reading, Resource, Sample, SampleKind,
-    Severity,
+    Event, IssueEvent, IssueKey, IssueState, LogFlag, LogLevel, LogRecord, Notification, Reading, Resource, Sample,
+    SampleKind, Severity,
 };
 
 use super::bytes::{put_text, put_varint};
@@ -16,12 +16,15 @@ pub(super) const NOTIFICATION: u8 = 2;
 pub(super) const LOG: u8 = 3;
 pub(super) const METRIC: u8 = 4;
 
+/// Returns whether a key has parts that only the JSON form holds.
+fn has_labels(key: &IssueKey) -> bool {
+    [key.labels(), key.annotations(), key.extra_labels()].iter().any(|labels| !labels.is_empty())
+}
+
 pub(super) fn encode(event: &Event, bytes: &mut Vec<u8>) {
     let start = bytes.len();
     match event {
-        Event::Issue(issue) if issue.key.labels().is_empty() && issue.key.annotations().is_empty() => {
-            put_issue(bytes, issue);
-        }
+        Event::Issue(issue) if !has_labels(&issue.key) => put_issue(bytes, issue),
         Event::Notification(notification) => put_notification(bytes, notification),
         Event::Metric(sample) => put_sample(bytes, sample),
         Event::Log(record) if put_log(bytes, record).is_some() => {}

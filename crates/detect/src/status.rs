@@ -1,0 +1,66 @@
+//! The present values of a rule or check, for the status page and the commands.
+
+use chrono::{DateTime, Utc};
+use tidegate_event::{Reading, Resource};
+
+/// The present values of a [`Detector`](crate::Detector).
+#[derive(Debug, Clone, PartialEq)]
+#[non_exhaustive]
+pub struct RuleStatus {
+    /// The rule in words, such as `queue_depth above 100 for 5 min`.
+    pub rule: String,
+    /// The number of series that the rule matches.
+    pub matched: usize,
+    /// The number of series that it ignores, because it has reached its limit.
+    pub left_out: usize,
+    /// At most [`MAX_SERIES`](Self::MAX_SERIES) series: open ones first, then those nearest to the limit.
+    pub series: Vec<SeriesStatus>,
+}
+
+/// The present value of one series.
+#[derive(Debug, Clone, PartialEq)]
+#[non_exhaustive]
+pub struct SeriesStatus {
+    /// The resource of its issue.
+    pub resource: Resource,
+    /// The state.
+    pub state: SeriesState,
+    /// The last value with its limit, and the time of the measurement.
+    pub last: Option<(Reading, DateTime<Utc>)>,
+}
+
+/// The state of a series.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum SeriesState {
+    /// The issue is open.
+    Open,
+    /// The value is beyond the limit, but not for long enough.
+    Pending,
+    /// There is no recent value.
+    Unknown,
+    /// The value is within the limit.
+    Ok,
+}
+
+impl RuleStatus {
+    /// The most series in a status.
+    pub const MAX_SERIES: usize = 100;
+
+    /// Creates the status of a rule that matches nothing.
+    pub fn new(rule: impl Into<String>) -> Self {
+        Self { rule: rule.into(), matched: 0, left_out: 0, series: Vec::new() }
+    }
+}
+
+impl SeriesStatus {
+    /// Creates the status of a series without a value.
+    pub fn new(resource: Resource, state: SeriesState) -> Self {
+        Self { resource, state, last: None }
+    }
+
+    /// Sets the last value and its time.
+    pub fn with_last(self, value: Reading, at: DateTime<Utc>) -> Self {
+        Self { last: Some((value, at)), ..self }
+    }
+}

@@ -1,0 +1,2 @@
+//! Your own rules on metrics and logs, as tidegate detectors.
+#![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
