@@ -252,10 +252,7 @@ impl Engine {
         let next_run = self.run_pipeline();
         self.write();
         let now = self.now();
-        if self.pace.due().is_some_and(|due| due <= now) {
-            self.complete_paced();
-        }
-        let wake = sooner(sooner(next_run, self.pace.due()), self.act_integrations(now))
+        let wake = sooner(next_run, self.act_integrations(now))
             .map(|at| Instant::now() + (at - now).to_std().unwrap_or_default());
         let hour = Instant::now() + Duration::from_hours(1);
         [wake, self.state.ready_at(), self.bulk.ready_at()].into_iter().flatten().fold(hour, Instant::min)

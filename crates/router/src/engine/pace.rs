@@ -3,9 +3,6 @@
 //! Such a source can be read much faster than a service accepts its lines. Lines that were acknowledged wait in the bulk
 //! log, which drops the oldest at its size limit. Lines that were not read yet wait in the file, where they are safe. So
 //! while the bulk log is filling up, the acknowledgement waits until the first of the integrations has read the lines.
-//!
-//! Before that, it waits only briefly. A fast integration then finds the lines in the cache of the bulk log, and need not
-//! read and decode them again.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -18,8 +15,6 @@ use tidegate_store::Position;
 pub(super) const MAX_WAIT: TimeDelta = TimeDelta::minutes(1);
 /// How long an acknowledgement waits. The detectors then get at least 4 MiB of a log file each minute.
 const MAX_HOLD: TimeDelta = TimeDelta::seconds(15);
-/// How long an acknowledgement waits while the bulk log has room. The detectors then get up to 20 MiB of records a second.
-const BRIEF_HOLD: TimeDelta = TimeDelta::milliseconds(50);
 /// How long a source is slowed down without a break. Detectors must not see its events much later.
 const MAX_SLOWDOWN: TimeDelta = TimeDelta::minutes(10);
 /// The most waiting acknowledgements of a source.
@@ -56,7 +51,6 @@ struct HeldAck {
 #[derive(Debug, Default)]
 pub(super) struct Pace {
     backlogs: BTreeMap<usize, Backlog>,
-    due: Option<DateTime<Utc>>,
 }
 
 impl Pace {
@@ -84,12 +78,11 @@ impl Pace {
             positions.peek().is_none() || positions.any(|position| position >= end)
         };
         let has_passed = |time: TimeDelta, since: DateTime<Utc>| (now - since).abs() >= time;
-        let max_hold = if is_filling { MAX_HOLD } else { BRIEF_HOLD };
         self.backlogs.retain(|_, backlog| {
             let has_caught_up = is_read(&backlog.subscribers, backlog.end);
-            let is_free = has_caught_up || has_passed(MAX_SLOWDOWN, backlog.since);
+            let is_free = !is_filling || has_caught_up || has_passed(MAX_SLOWDOWN, backlog.since);
             let is_due =
-                |held: &HeldAck| has_passed(max_hold, held.since) || is_read(&held.paced.subscribers, held.end);
+                |held: &HeldAck| has_passed(MAX_HOLD, held.since) || is_read(&held.paced.subscribers, held.end);
             loop {
                 let is_full = backlog.held.len() > MAX_HELD_ACKS;
                 let Some(held) = backlog.held.pop_front_if(|held| is_free || is_full || is_due(held)) else { break };
@@ -97,18 +90,11 @@ impl Pace {
             }
             !has_caught_up
         });
-        let oldest = self.backlogs.values().filter_map(|backlog| backlog.held.front()).map(|held| held.since).min();
-        self.due = oldest.and_then(|since| since.checked_add_signed(max_hold));
-    }
-
-    /// Returns when the next acknowledgement has waited long enough.
-    pub(super) fn due(&self) -> Option<DateTime<Utc>> {
-        self.due
     }
 
     /// Completes all acknowledgements. Their lines are durable.
     pub(super) fn complete_all(&mut self) {
-        let backlogs = std::mem::take(self).backlogs.into_values();
+        let backlogs = std::mem::take(&mut self.backlogs).into_values();
         for held in backlogs.flat_map(|backlog| backlog.held) {
             held.paced.ack.complete();
         }

@@ -8,7 +8,6 @@ use tidegate_router::{Integration, Policy, Subscription};
 use tidegate_sink::SinkErrorKind;
 use tidegate_source::AckReceiver;
 use tidegate_store::MemoryLog;
-use tokio::time::sleep;
 
 use crate::feed::Feed;
 use crate::mock_sink::{MockSink, Response};
@@ -51,20 +50,15 @@ async fn lines_are_acknowledged_as_fast_as_the_lane_reads_them() {
     assert_eq!(acknowledged(&mut acks), 2, "saved lines are acknowledged at the stop");
 }
 
-/// A fast integration reads the lines from the cache meanwhile, and a slow one hardly delays the detectors.
+/// Detectors then receive new lines at once, also with a slow integration.
 #[tokio::test(start_paused = true)]
-async fn lines_wait_at_most_50_ms_while_the_log_has_space() {
-    for (log, expected) in [(MemoryLog::new(), 1), (MemoryLog::bounded(500), 0)] {
+async fn lines_are_acknowledged_at_once_while_the_log_has_space() {
+    for (log, expected) in [(MemoryLog::new(), 4), (MemoryLog::bounded(500), 1)] {
         let (world, feed, slow) = (World::new(), Feed::new("file"), MockSink::new("s3"));
         slow.always(Response::Late(Duration::from_secs(10)));
         let router = world.router().with_storage(log, world.state.clone()).with_source(feed.clone());
         let _router = run(router.with_integration(archive("slow", &slow))).await;
-        let mut acks = publish(&feed, &world, 1).await;
-        assert_eq!(acknowledged(&mut acks), 1, "the lane has read it");
-        acks.push(feed.publish(world.line("unread"), "2"));
-        sleep(Duration::from_millis(45)).await;
-        assert_eq!(acknowledged(&mut acks), 0);
-        sleep(Duration::from_millis(10)).await;
+        let mut acks = publish(&feed, &world, 4).await;
         assert_eq!(acknowledged(&mut acks), expected);
     }
 }
