@@ -1,13 +1,15 @@
-//! The metrics of many KurrentDB clusters, sent to OTLP.
+//! The metrics of many KurrentDB clusters, sent to OTLP and to CloudWatch.
 
+mod cloudwatch;
 mod collector;
 pub(crate) mod floor;
 mod nodes;
+mod otlp;
 
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use collector::Collector;
+use collector::{Collector, Destination};
 use nodes::Cluster;
 use tokio::time::sleep;
 
@@ -24,9 +26,19 @@ const POLLS_PER_PERIOD: usize = 2;
 /// Runs `metrics`.
 pub(crate) async fn compare() {
     let clusters: Vec<Cluster> = (0..setting("BENCH_CLUSTERS").unwrap_or(1_000)).map(Cluster::start).collect();
+    for destination in [otlp::OTLP, cloudwatch::CLOUDWATCH] {
+        if clusters.len() < destination.min_clusters {
+            println!("\n{} needs at least {} clusters.", destination.name, destination.min_clusters);
+        } else {
+            measure(&clusters, destination).await;
+        }
+    }
+}
+
+async fn measure(clusters: &[Cluster], destination: Destination) {
     let nodes = clusters.len() * nodes::PER_CLUSTER;
-    let collector = Collector::start();
-    let mut agent = Process::agent(free_address(), &config(&clusters, &collector));
+    let collector = Collector::start(destination);
+    let mut agent = Process::agent(free_address(), &config(clusters, destination, &collector));
     sleep(SETTLE).await;
     agent.assert_running();
     collector.take();
@@ -39,12 +51,13 @@ pub(crate) async fn compare() {
     drop(agent);
     assert!(received.samples > 0, "no samples arrived");
 
-    let floor = floor::measure(&clusters, received.bytes / (nodes * POLLS_PER_PERIOD)).await;
+    let floor = floor::measure(clusters, received.bytes / (nodes * POLLS_PER_PERIOD)).await;
     let title = format!(
-        "{} clusters of three nodes send {} samples/s in {:.1} MB/s:",
+        "{} clusters of three nodes send {} samples/s in {:.1} MB/s to {}:",
         count(clusters.len()),
         rounded(received.samples as f64 / PERIOD.as_secs_f64()),
         received.bytes as f64 / 1e6 / PERIOD.as_secs_f64(),
+        destination.name,
     );
     table(&title, &["program", "cores", "CPU per sample", "peak memory", "CPU ratio"]);
     for (program, time, memory) in [("tidegate", cpu, peak_memory), ("floor", floor.cpu, floor.peak_memory)] {
@@ -56,16 +69,16 @@ pub(crate) async fn compare() {
             &format!("{:.2}", cpu.div_duration_f64(time)),
         ]);
     }
-    if received.resources.len() < nodes {
-        let missing = count(nodes - received.resources.len());
+    if received.nodes.len() < nodes {
+        let missing = count(nodes - received.nodes.len());
         println!("\n**The agent fell behind, so these figures are invalid: no samples of {missing} nodes arrived.**");
     }
 }
 
-fn config(clusters: &[Cluster], collector: &Collector) -> String {
-    let endpoint = collector.address();
+fn config(clusters: &[Cluster], destination: Destination, collector: &Collector) -> String {
+    let (settings, endpoint) = (destination.settings, collector.address());
     let mut config =
-        format!("[[integration]]\nname = 'otlp'\nsink = 'otlp'\nsource = 'metrics'\nendpoint = 'http://{endpoint}'\n");
+        format!("[[integration]]\nname = 'metrics'\n{settings}\nsource = 'metrics'\nendpoint = 'http://{endpoint}'\n");
     for (number, cluster) in clusters.iter().enumerate() {
         let nodes: Vec<String> = cluster.addresses().map(|address| format!("http://{address}")).collect();
         let _ = write!(

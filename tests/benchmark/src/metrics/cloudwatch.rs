@@ -13,8 +13,8 @@ use crate::http::{Message, Response};
 const SETTINGS: &str = "sink = 'cloudwatch-metrics'\nregion = 'eu-west-1'\naccess_key_id = 'benchmark'\n\
                         secret_access_key = 'benchmark'";
 /// An empty map.
-const ACCEPTED: &[u8] =
-    b"HTTP/1.1 200 X\r\ncontent-type: application/cbor\r\nsmithy-protocol: rpc-v2-cbor\r\ncontent-length: 1\r\n\r\n\xa0";
+const ACCEPTED: &[u8] = b"HTTP/1.1 200 X\r\ncontent-type: application/cbor\r\nsmithy-protocol: rpc-v2-cbor\r\n\
+      x-amzn-requestid: 1\r\ncontent-length: 1\r\n\r\n\xa0";
 
 /// The sink waits up to a minute for 10,000 samples, so fewer clusters fill too few batches for a measurement.
 pub(super) const CLOUDWATCH: Destination =
