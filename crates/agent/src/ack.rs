@@ -7,7 +7,7 @@ use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 use tidegate::base::{Clock, SystemClock};
 use tidegate::event::{Acknowledgement, IssueEvent, Origin, Severity, figure};
-use tidegate::router::{Handle, ISSUE_DIGEST};
+use tidegate::router::{Handle, is_group};
 use tidegate::sinks::console::escape;
 
 use crate::args::AckArgs;
@@ -72,8 +72,7 @@ async fn open_issues(handle: &Handle) -> Result<Vec<IssueEvent>, String> {
 /// Changes the issues in batches, because the router searches all open issues for each request.
 async fn apply_all(handle: &Handle, issues: &[IssueEvent], request: &Request) -> Result<(), String> {
     // The router skips groups in a batch.
-    let is_group = |issue: &&IssueEvent| issue.key.origin() == Origin::Group || **issue.key.kind() == *ISSUE_DIGEST;
-    let (groups, others): (Vec<_>, Vec<_>) = issues.iter().partition(is_group);
+    let (groups, others): (Vec<_>, Vec<_>) = issues.iter().partition(|issue| is_group(&issue.key));
     let batches: Vec<_> = groups.chunks(1).chain(others.chunks(Handle::ACKNOWLEDGEMENT_BATCH)).collect();
     // Concurrent requests share their saves.
     let results = join_all(batches.iter().map(|batch| apply(handle, batch, request))).await;

@@ -274,7 +274,11 @@ impl History {
     /// Counts a round. Returns whether the cluster is unavailable, but not yet for long enough to open an issue.
     fn count_outage(&mut self, check: &ConsensusCheck, at: i64, open_rounds: u32) -> bool {
         if check.availability.leader().is_some() {
-            self.outage.reset();
+            // An outage that flickers must be confirmed too, or it would hold the issues of its nodes for ever.
+            self.outage.add_good(at, self.timing.to_open(open_rounds));
+            if self.outage.good_rounds() >= self.timing.rounds_to_end() {
+                self.outage.reset();
+            }
             return false;
         }
         !self.outage.add_bad(at, self.timing.to_open(open_rounds))

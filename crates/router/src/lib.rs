@@ -106,5 +106,5 @@ pub use tidegate_delivery::{
 #[allow(deprecated)]
 pub use tidegate_delivery::{IssueLane, Openings};
 #[doc(hidden)]
-pub use tidegate_delivery::{OpenDeliveries, OpenDelivery};
+pub use tidegate_delivery::{OpenDeliveries, OpenDelivery, is_group};
 pub use tidegate_detect::kinds::ConsumerStatus;

@@ -29,6 +29,7 @@ const NOT_ESCALATED: &str = "it was resolved or acknowledged before its escalati
 const NOT_ATTEMPTED: &str = "no attempt is recorded";
 const MAYBE_ESCALATED: &str =
     "if it escalated early or was flapping; the group was delivered while this issue was open";
+const MAYBE_FAILED: &str = "if it escalated early or was flapping; no attempt of the group succeeded in that time";
 
 /// An issue with its history.
 #[derive(Debug, Serialize)]
@@ -185,12 +186,13 @@ pub(crate) async fn find(monitor: &Monitor, episode: &str) -> Result<Option<Issu
         let groups = groups::of_member(&records, &integrations, &snapshot.issues, &event).await?;
         for (delivery, integration) in deliveries.iter_mut().zip(&integrations) {
             // A step escalates early while the step before it fails, and an issue that flaps keeps its time.
-            let attempts = groups.iter().filter(|group| group.integration == delivery.integration);
-            let was_sent = attempts.flat_map(|group| &group.attempts).any(|attempt| attempt.outcome == "accepted");
+            let own_groups = groups.iter().filter(|group| group.integration == delivery.integration);
+            let attempts: Vec<_> = own_groups.flat_map(|group| &group.attempts).collect();
             let has_ended_early = integration.select(&event).is_ok_and(|selection| has_ended_early(&event, &selection));
-            if was_sent && has_ended_early && delivery.state == DeliveryState::Excluded {
+            if !attempts.is_empty() && has_ended_early && delivery.state == DeliveryState::Excluded {
+                let was_sent = attempts.iter().any(|attempt| attempt.outcome == "accepted");
                 delivery.state = DeliveryState::Grouped;
-                delivery.details = Some(MAYBE_ESCALATED.to_owned());
+                delivery.details = Some(if was_sent { MAYBE_ESCALATED } else { MAYBE_FAILED }.to_owned());
             }
         }
         let issue = Issue::new(event, deliveries, guide.as_ref());

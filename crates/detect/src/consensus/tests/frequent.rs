@@ -123,3 +123,10 @@ fn node_opens_as_soon_as_a_short_outage_has_ended() {
     let findings = play(&mut detector(), second_failure(5).chain([down(&["b"])]));
     assert_eq!(of_node(findings, "b"), ["36 met"]);
 }
+
+#[test]
+fn outage_that_flickers_does_not_hold_its_node_for_ever() {
+    let rounds = "xxxx.xxxx.".chars().map(|round| if round == 'x' { down(&["b", "c"]) } else { down(&["c"]) });
+    let findings = play(&mut detector(), rounds);
+    assert_eq!(of_node(findings, "b").first().map(String::as_str), Some("15 met"));
+}

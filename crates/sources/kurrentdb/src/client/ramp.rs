@@ -12,7 +12,7 @@ const BURST: u32 = 50;
 
 #[derive(Debug, Default)]
 pub(crate) struct Ramp {
-    /// The time of the last request, if none were exempt from the delay.
+    /// The last reserved time, before the burst is subtracted.
     last: Mutex<Option<Instant>>,
 }
 
