@@ -4,7 +4,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use tidegate_delivery::{LONGEST_AUTHOR, OpenDeliveries, load_notification, validate_name};
-use tidegate_detect::{Condition, IssueDetails};
+use tidegate_detect::{Condition, IssueDetails, RuleStatus};
 use tidegate_event::{EpisodeId, Event, Guide, IssueKey, Name, Notification, Resource, Signal, text};
 use tidegate_source::{Ack, Intake};
 use tidegate_store::{EventLog, StateStore};
@@ -43,6 +43,7 @@ pub(crate) enum Request {
     },
     Snapshot(oneshot::Sender<Snapshot>),
     Alerts(oneshot::Sender<Vec<AlertStatus>>),
+    Rules(oneshot::Sender<BTreeMap<Name, RuleStatus>>),
     Integrations(oneshot::Sender<Vec<Integration>>),
     /// Starts no more deliveries. The response is whether the running ones have ended.
     Pause(oneshot::Sender<bool>),
@@ -95,6 +96,8 @@ pub struct Handle {
     pub(crate) readings: Readings,
     /// The kinds of issues of the detectors and the router.
     pub(crate) detected: Arc<BTreeSet<Name>>,
+    /// The kinds of the detectors that have a status.
+    pub(crate) rules: Arc<BTreeSet<Name>>,
     pub(crate) guide: Option<Guide>,
 }
 
@@ -294,6 +297,22 @@ impl Handle {
     /// When the router has stopped.
     pub async fn snapshot(&self) -> Result<Snapshot, RouterError> {
         self.ask(Request::Snapshot).await
+    }
+
+    /// Returns the [present values](tidegate_detect::Detector::status) of the rules and checks, by name.
+    ///
+    /// A detector that has panicked is disabled, and missing from the result.
+    ///
+    /// # Errors
+    /// When the router has stopped.
+    pub async fn rules(&self) -> Result<BTreeMap<Name, RuleStatus>, RouterError> {
+        self.ask(Request::Rules).await
+    }
+
+    /// Returns the names of the rules and checks, without a request to the router.
+    #[doc(hidden)]
+    pub fn rule_names(&self) -> &BTreeSet<Name> {
+        &self.rules
     }
 
     /// Returns the delivery states of the open issues, by integration.

@@ -1,5 +1,6 @@
 use std::collections::BTreeSet;
 use std::fmt;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -263,7 +264,9 @@ impl RouterBuilder {
         readings.set_limits(self.detectors.iter().filter_map(Detector::metric_limit));
         let started = Arc::default();
         let guide = self.guide.clone();
-        let handle = Handle { intake_queue, requests: sender, stop, started, state, bulk, readings, detected, guide };
+        let rules = Arc::new(rule_names(&self.detectors));
+        let handle =
+            Handle { intake_queue, requests: sender, stop, started, state, bulk, readings, detected, rules, guide };
         Ok(Router { parts: self, handle, channels: Channels { inbox, requests, stopping } })
     }
 }
@@ -276,6 +279,13 @@ impl fmt::Debug for RouterBuilder {
             .field("integrations", &self.integrations)
             .finish_non_exhaustive()
     }
+}
+
+/// Returns the kinds of the detectors that have a status. The running router reports a panic at the next request.
+fn rule_names(detectors: &[Box<dyn Detector>]) -> BTreeSet<Name> {
+    let has_status =
+        |detector: &dyn Detector| catch_unwind(AssertUnwindSafe(|| detector.status().is_some())).unwrap_or(true);
+    detectors.iter().filter(|detector| has_status(&***detector)).map(|detector| detector.kind().into()).collect()
 }
 
 fn unique<'a>(what: &str, names: impl Iterator<Item = &'a str>) -> Result<BTreeSet<&'a str>, RouterError> {

@@ -31,6 +31,7 @@ pub(crate) mod issues;
 pub(crate) mod mutes;
 pub(crate) mod notifications;
 pub(crate) mod paging;
+pub(crate) mod rules;
 pub(crate) mod sources;
 pub(crate) mod timeline;
 
@@ -64,6 +65,10 @@ fn routes() -> Vec<(&'static str, MethodRouter<Arc<Monitor>>)> {
             get(async |State(monitor): Shared, Id(cluster): Id, uri: Uri| {
                 respond(timeline::list(&monitor, &cluster, Paging::parse(&uri)?).await)
             }),
+        ),
+        (
+            "/api/v1/rules",
+            get(async |State(monitor): Shared, uri: Uri| respond(rules::list(&monitor, Paging::parse(&uri)?).await)),
         ),
         (
             "/api/v1/sources",

@@ -11,7 +11,7 @@ use chrono::{DateTime, Utc};
 use tidegate_base::Clock;
 use tidegate_event::Name;
 use tidegate_router::{
-    AlertStatus, Handle, Integration, Mute, OpenDeliveries, Records, RouterError, RouterErrorKind, Snapshot,
+    AlertStatus, Handle, Integration, Mute, OpenDeliveries, Records, RouterError, RouterErrorKind, RuleStatus, Snapshot,
 };
 use tokio::sync::{Mutex, OnceCell, Semaphore};
 use tokio::task::spawn_blocking;
@@ -48,6 +48,9 @@ pub(crate) struct Monitor {
 /// The delivery states of the open issues, by integration.
 pub(crate) type Deliveries = BTreeMap<Name, OpenDeliveries>;
 
+/// The values of the rules and checks, by name.
+pub(crate) type Rules = BTreeMap<Name, RuleStatus>;
+
 /// A snapshot, and the values that all requests share while it is fresh.
 pub(crate) struct Cached {
     at: Instant,
@@ -55,6 +58,7 @@ pub(crate) struct Cached {
     /// The hash by which `/api/v1/changes` detects a change.
     pub(crate) hash: OnceLock<u64>,
     deliveries: OnceCell<Arc<Deliveries>>,
+    rules: OnceCell<Arc<Rules>>,
 }
 
 impl Monitor {
@@ -129,6 +133,14 @@ impl Monitor {
         Ok((Arc::clone(&cached.snapshot), Arc::clone(deliveries)))
     }
 
+    /// Returns a snapshot, and the values of the rules, which are never older.
+    pub(crate) async fn snapshot_with_rules(&self) -> Result<(Arc<Snapshot>, Arc<Rules>), Refusal> {
+        let cached = self.cached().await?;
+        let read = async || self.handle.rules().await.map(Arc::new);
+        let rules = in_time(cached.rules.get_or_try_init(read)).await?;
+        Ok((Arc::clone(&cached.snapshot), Arc::clone(rules)))
+    }
+
     pub(crate) async fn cached(&self) -> Result<Arc<Cached>, Refusal> {
         let read = async {
             let mut last = self.snapshot.lock().await;
@@ -136,7 +148,13 @@ impl Monitor {
                 return Ok(Arc::clone(cached));
             }
             let snapshot = Arc::new(self.handle.snapshot().await?);
-            let cached = Cached { at: Instant::now(), snapshot, hash: OnceLock::new(), deliveries: OnceCell::new() };
+            let cached = Cached {
+                at: Instant::now(),
+                snapshot,
+                hash: OnceLock::new(),
+                deliveries: OnceCell::new(),
+                rules: OnceCell::new(),
+            };
             Ok(Arc::clone(last.insert(Arc::new(cached))))
         };
         in_time(read).await

@@ -32,6 +32,7 @@ mod list;
 mod login;
 mod logs;
 mod mutes;
+mod rules;
 mod selection;
 mod timeline;
 mod visit;
@@ -50,6 +51,8 @@ type Html = Result<Response, Refusal>;
 struct IssuePage {
     layout: Layout,
     issue: issues::Issue,
+    /// Whether a rule or check has opened the issue.
+    has_rule: bool,
     reopened_as: Option<EpisodeId>,
     history: Vec<history::Line>,
     groups: Vec<history::Group>,
@@ -106,6 +109,8 @@ pub(crate) fn service<S: Clone + Send + Sync + 'static>(monitor: Arc<Monitor>) -
         .route("/clusters/{name}", get(clusters::cluster))
         .route("/machines", get(clusters::machines))
         .route("/clusters/{name}/timeline", get(timeline::show))
+        .route("/rules", get(rules::list))
+        .route("/rules/{name}", get(rules::rule))
         .route("/integrations", get(integrations))
         .route("/integrations/{name}/test", post(test).get(async || see("/integrations")))
         .route("/dead-letters/{id}/retry", post(retry))
@@ -188,6 +193,7 @@ async fn issue(State(monitor): Shared, Id(episode): Id) -> Html {
     let mutes = issues::active_mutes(&monitor).await?;
     Ok(html(&IssuePage {
         layout: Layout::new(&monitor, "Issue"),
+        has_rule: monitor.handle.rule_names().contains(issue.event.key.kind()),
         issue,
         reopened_as,
         history,

@@ -76,9 +76,17 @@ fn write_issue(text: &mut String, issue: &IssueEvent, holds: &Holds) {
     let acknowledgement = issue.acknowledgement().map(ack::describe);
     let hold = holds::for_all(holds, issue).map(|hold| escape(&holds::describe(hold)).into_owned());
     let stale = issue.stale.then(|| "stale: no recent measurements".to_owned());
-    for note in [acknowledgement, hold, stale].into_iter().flatten() {
+    for note in [extra_labels(issue), acknowledgement, hold, stale].into_iter().flatten() {
         let _ = writeln!(text, "{:26}{note}", "");
     }
+}
+
+/// Lists the labels of a rule and its series, as routes and filters see them.
+fn extra_labels(issue: &IssueEvent) -> Option<String> {
+    let view = issue.label_view();
+    let extra = view.iter().filter(|(name, _)| issue.key.extra_labels().value(name).is_some());
+    let pairs: Vec<String> = extra.map(|(name, value)| format!("{name}={value:?}")).collect();
+    (!pairs.is_empty()).then(|| format!("labels: {}", escape(&pairs.join(", "))))
 }
 
 fn write_group(text: &mut String, members: &[&IssueEvent], holds: &Holds) {

@@ -1,9 +1,10 @@
 //! Calls the detectors, and disables one that panics.
 
 use std::any::Any;
+use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use tidegate_detect::{Condition, Detector, Finding, IssueDetails};
+use tidegate_detect::{Condition, Detector, Finding, IssueDetails, RuleStatus};
 use tidegate_event::{Event, IssueEvent, IssueKey, Name, Resource, Severity, Signal, text};
 
 use super::Engine;
@@ -66,6 +67,15 @@ impl Engine {
         if !self.findings.is_empty() {
             self.apply_findings();
         }
+    }
+
+    /// Returns the status of each detector that has one.
+    pub(super) fn rules(&mut self) -> BTreeMap<Name, RuleStatus> {
+        let mut rules = BTreeMap::new();
+        self.call_detectors(None, |detector, _| {
+            rules.extend(detector.status().map(|status| (Name::from(detector.kind()), status)));
+        });
+        rules
     }
 
     /// Shows open issues to their detectors.

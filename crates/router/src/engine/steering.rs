@@ -42,6 +42,7 @@ impl Engine {
             }
             Request::Snapshot(reply) => drop(reply.send(self.snapshot())),
             Request::Alerts(reply) => drop(reply.send(self.alerts.list(&self.ledger))),
+            Request::Rules(reply) => drop(reply.send(self.rules())),
             Request::Pause(reply) => _ = reply.send(self.pause()),
             Request::Integrations(reply) => {
                 let integrations = self.integrations.values().map(|state| state.integration.clone());

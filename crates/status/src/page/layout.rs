@@ -13,14 +13,15 @@ pub(super) struct Layout {
     pub(super) root: String,
     /// Whether the visitor may change anything.
     pub(super) can_change: bool,
+    has_rules: bool,
     now: DateTime<Utc>,
 }
 
 impl Layout {
-    /// The pages in the menu, with their paths.
-    pub(super) const PAGES: [(&'static str, &'static str); 5] = [
+    const PAGES: [(&'static str, &'static str); 6] = [
         ("Issues", "/"),
         ("Clusters", "/clusters"),
+        ("Rules", "/rules"),
         ("Integrations", "/integrations"),
         ("Notifications", "/notifications"),
         ("Guide", "/guide"),
@@ -32,8 +33,14 @@ impl Layout {
             has_session: monitor.has_token(),
             root: visit::root(),
             can_change: !visit::is_read_only(),
+            has_rules: !monitor.handle.rule_names().is_empty(),
             now: monitor.now(),
         }
+    }
+
+    /// Returns the pages in the menu, with their paths.
+    pub(super) fn pages(&self) -> Vec<(&'static str, &'static str)> {
+        Self::PAGES.into_iter().filter(|(name, _)| self.has_rules || *name != "Rules").collect()
     }
 
     /// Formats the time from `at` to now: `2 h 5 min`.

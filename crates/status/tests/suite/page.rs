@@ -13,5 +13,6 @@ mod marks;
 mod mutes;
 mod proxy;
 mod read_only;
+mod rules;
 mod site;
 mod timeline;

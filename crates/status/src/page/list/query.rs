@@ -157,6 +157,11 @@ impl Query {
     }
 }
 
+/// Returns the query for the open issues with a label.
+pub(in crate::page) fn link_to_label(name: &str, value: &str) -> String {
+    Query { text: matcher(name, value), ..Query::default() }.link()
+}
+
 fn matcher(name: &str, value: &str) -> String {
     Matcher::new(name, Operator::Equal, value).map(|matcher| matcher.to_string()).unwrap_or_default()
 }

@@ -85,7 +85,7 @@ async fn check(site: &Site, description: &Value, method: &str, path: &str, opera
 }
 
 /// Compares a value with its schema. Fields without a description are errors too.
-fn compare(description: &Value, schema: &Value, value: &Value, at: &str) {
+pub(super) fn compare(description: &Value, schema: &Value, value: &Value, at: &str) {
     if let Some(reference) = schema["$ref"].as_str() {
         let schema = description.pointer(reference.trim_start_matches('#'));
         return compare(description, schema.expect(reference), value, at);

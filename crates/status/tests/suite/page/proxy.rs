@@ -26,7 +26,7 @@ async fn links_redirects_and_the_cookie_stay_below_the_sub_path() {
         let logged_in = format!("{header}{TOKEN}");
         // A proxy may remove the sub-path or keep it.
         for kept in ["", "/ops/tg"] {
-            for path in ["/", "/clusters", "/integrations", "/notifications", "/guide", "/issues/unknown"] {
+            for path in ["/", "/clusters", "/rules", "/integrations", "/notifications", "/guide", "/issues/unknown"] {
                 for headers in [header, &logged_in] {
                     let body = send(&site, &format!("GET {kept}{path}"), headers, "").await.body;
                     assert!(body.contains(r#"data-root="/ops/tg""#), "{kept}{path}: {body}");

@@ -9,7 +9,7 @@ use serde_json::Value;
 use tidegate_base::{Clock, SystemClock};
 use tidegate_detect::Threshold;
 use tidegate_event::{EventKind, Notification, Resource, Sample, Severity};
-use tidegate_router::{Handle, Integration, Router, Subscription};
+use tidegate_router::{Handle, Integration, Router, RouterBuilder, Subscription};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, Sink, SinkError, SinkErrorKind};
 use tidegate_status::{Status, StatusPage};
 use tokio::time::{sleep, timeout};
@@ -83,6 +83,14 @@ impl Site {
                 Err(SinkError::new(SinkErrorKind::Unreachable, "no connection to down.example"))
             }))
             .with_integration(quiet.with_subscription(subscription().with_min_severity(Severity::Critical)));
+        Self::serve(router, page, configure).await
+    }
+
+    pub(crate) async fn serve(
+        router: RouterBuilder,
+        page: StatusPage,
+        configure: impl FnOnce(Status) -> Status,
+    ) -> Self {
         let router = router.build().expect("a valid router");
         let handle = router.handle();
         tokio::spawn(router.run());
