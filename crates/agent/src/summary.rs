@@ -51,7 +51,7 @@ fn access(token: Option<&Secret>) -> &'static str {
 pub(crate) fn detectors_and_integrations(text: &mut String, plan: &Plan, verbose: bool) {
     let (shown, others): (Vec<_>, Vec<_>) = plan.detectors().partition(|kind| verbose || plan.is_configured(kind));
     for kind in shown {
-        row(text, "detector", &format!("{kind}: {}", plan.detector_rule(kind)));
+        row(text, plan.detector_table(kind), &format!("{kind}: {}", plan.detector_rule(kind)));
     }
     if !others.is_empty() {
         row(text, "detectors", &format!("{} with their defaults", others.len()));

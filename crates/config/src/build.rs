@@ -27,14 +27,16 @@ mod fields;
 mod heartbeat;
 mod integration;
 mod mutes;
+mod named;
 mod routes;
+mod rules;
 mod server;
 mod storage;
 
 pub(crate) use self::integration::kinds_schema;
 
 /// The top-level keys.
-const KEYS: [&str; 13] = [
+const KEYS: [&str; 14] = [
     "state_dir",
     "journal_size",
     "bulk_size",
@@ -45,6 +47,7 @@ const KEYS: [&str; 13] = [
     "heartbeat",
     "source",
     "detector",
+    "rule",
     "integration",
     "mute",
     "inhibit",
@@ -66,7 +69,11 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
     let heartbeat = builder.heartbeat();
     let mut alerts = None;
     let (sources, intervals) = builder.sources(&mut alerts);
-    let (detectors, rules) = builder.detectors(&sources, intervals);
+    let (mut detectors, mut rules) = builder.detectors(&sources, intervals);
+    let mut named = named::NamedDetectors::default();
+    builder.rules(intervals, &mut named);
+    detectors.extend(named.detectors);
+    rules.extend(named.rules);
     let integrations = builder.integrations();
     let mutes = builder.mutes();
     let inhibit_rules = builder.inhibit_rules();
@@ -80,6 +87,7 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
         detectors,
         rules,
         configured,
+        named: named.names.into_iter().map(|(name, (table, _))| (name, table)).collect(),
         integrations,
         mutes,
         alerts,

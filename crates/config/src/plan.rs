@@ -19,6 +19,8 @@ pub struct Plan {
     pub(crate) rules: BTreeMap<String, String>,
     /// The detectors that have a section in the file.
     pub(crate) configured: BTreeSet<String>,
+    /// The table of each rule and check, by name.
+    pub(crate) named: BTreeMap<String, &'static str>,
     pub(crate) integrations: Vec<PlannedIntegration>,
     pub(crate) mutes: Vec<MuteWindow>,
     pub(crate) alerts: Option<AlertSettings>,
@@ -109,7 +111,12 @@ impl Plan {
 
     /// Returns whether the file has a section for this detector.
     pub fn is_configured(&self, kind: &str) -> bool {
-        self.configured.contains(kind)
+        self.configured.contains(kind) || self.named.contains_key(kind)
+    }
+
+    /// Returns the table that configures a detector: `rule`, `check` or `detector`.
+    pub fn detector_table(&self, kind: &str) -> &'static str {
+        self.named.get(kind).copied().unwrap_or("detector")
     }
 
     /// Returns the integrations, in the order of the file.

@@ -1,2 +1,8 @@
 //! Your own rules on metrics and logs, as tidegate detectors.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
+
+mod alert;
+mod error;
+
+pub use alert::RuleAlert;
+pub use error::RuleError;

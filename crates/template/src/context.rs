@@ -29,8 +29,17 @@ pub(crate) fn variables(issue: &IssueEvent, stand_in: Option<&'static str>) -> V
         resolved_alerts => alerts_in(IssueState::Closed),
         firing => content.firing,
         status => status(issue.state),
+        value => number(issue.evidence.first().map(|reading| reading.value)),
+        limit => number(issue.evidence.first().and_then(|reading| reading.limit)),
     };
     merge_maps([group, Value::from(Serde(Context::new(issue)))])
+}
+
+/// Returns a number that prints well: whole from 1,000, or else with four significant digits. Empty if there is none.
+fn number(value: Option<f64>) -> Value {
+    let Some(value) = value else { return Value::from("") };
+    let rounded = if value.abs() >= 1000.0 { value.round() } else { format!("{value:.3e}").parse().unwrap_or(value) };
+    rounded.to_string().parse::<i64>().map_or_else(|_| Value::from(rounded), Value::from)
 }
 
 fn group_of_one(issue: &IssueEvent) -> GroupContent {

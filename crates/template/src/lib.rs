@@ -36,6 +36,7 @@
 //! | `status` | `firing` or `resolved`, as in Alertmanager |
 //! | `external_url` | the [URL of the status page](Templates::with_external_url); empty without one |
 //! | `readings` | the measured values, each with `name`, `value`, `limit` and `unit` |
+//! | `value`, `limit` | those of the first reading, rounded to four digits or a whole number; empty without one |
 //!
 //! `{{ opened_at | datetimeformat("%H:%M", tz="Europe/Berlin") }}` formats a time in a time zone.
 //!

@@ -84,11 +84,13 @@ impl Builder<'_> {
         let mut matcher = MuteMatcher::new();
         let mut resource = Resource::new();
         if let Some(kind) = &keys.kind {
-            check_name(section, "kind", "kind of issue", kind, &self.registry.issue_kinds())?;
+            let kinds = self.issue_kinds();
+            let kinds: Vec<&str> = kinds.iter().map(String::as_str).collect();
+            check_name(section, "kind", "kind of issue", kind, &kinds)?;
             matcher = matcher.with_kind(kind.as_str());
         }
         if let Some(integration) = &keys.integration {
-            let names = self.integration_names();
+            let names = self.names_of("integration");
             let names: Vec<&str> = names.iter().map(AsRef::as_ref).collect();
             check_name(section, "integration", "integration", integration, &names)?;
             matcher = matcher.with_integration(integration.as_str());
@@ -116,9 +118,9 @@ impl Builder<'_> {
         Ok(matcher)
     }
 
-    /// Returns the names of all integrations, also of those with errors.
-    fn integration_names(&self) -> Vec<Cow<'_, str>> {
-        let Some(Node { value: Value::List(nodes), .. }) = self.root.get("integration") else { return Vec::new() };
+    /// Returns the names of all `[[key]]` tables, also of those with errors.
+    pub(super) fn names_of(&self, key: &str) -> Vec<Cow<'_, str>> {
+        let Some(Node { value: Value::List(nodes), .. }) = self.root.get(key) else { return Vec::new() };
         let names = nodes.iter().filter_map(|node| {
             let Value::Table(table) = &node.value else { return None };
             text_of(table.get("name")?).ok()?

@@ -1,0 +1,49 @@
+//! `[[rule]]`: your own rules on metrics and logs.
+
+use super::Builder;
+use super::named::NamedDetectors;
+use crate::Section;
+use crate::section::Intervals;
+
+#[cfg(feature = "rules")]
+pub(super) mod alert;
+#[cfg(feature = "rules")]
+mod log;
+#[cfg(feature = "rules")]
+mod metric;
+
+/// The keys of every `[[rule]]`.
+const RULE: &[&str] = &["name", "severity", "summary", "remedy", "labels"];
+
+impl Builder<'_> {
+    pub(super) fn rules(&self, intervals: Intervals, named: &mut NamedDetectors) {
+        for node in self.tables("rule").into_iter().take_while(|_| !self.report.is_full()) {
+            let mut section = self.named_section("rule", node, RULE, named);
+            section.intervals = intervals;
+            rule(&section, named);
+        }
+    }
+}
+
+#[cfg(feature = "rules")]
+fn rule(section: &Section<'_>, named: &mut NamedDetectors) {
+    let alert = alert::read(section, tidegate_event::Severity::Warning);
+    let log_key = log::KEYS.into_iter().find(|key| section.has(key));
+    let detector = match (section.has("metric"), log_key) {
+        (true, None) => metric::build(section, alert),
+        (false, Some(_)) => log::build(section, alert),
+        (true, Some(key)) => {
+            let message = format!("`{key}` is for rules on logs, but this rule has a `metric`; remove one of them");
+            Err(section.refuse(message))
+        }
+        (false, None) => Err(section.refuse("a rule needs `metric`, or one of `log`, `level` and `fields`")),
+    };
+    if let Ok(detector) = detector {
+        named.add(section, detector);
+    }
+}
+
+#[cfg(not(feature = "rules"))]
+fn rule(section: &Section<'_>, _: &mut NamedDetectors) {
+    section.refuse("this program does not support [[rule]]; build it with the feature `rules`");
+}

@@ -1,0 +1,125 @@
+//! The name, severity, labels and texts of the issues of a rule.
+
+use chrono::{DateTime, Utc};
+use tidegate_detect::IssueDetails;
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey, IssueState, Labels, Name, Resource, Severity};
+use tidegate_template::{TemplateError, Templates};
+
+use crate::RuleError;
+
+/// The labels that every own issue has.
+const OWN_LABELS: [&str; 6] = ["alertname", "severity", "cluster", "instance", "part", "origin"];
+
+/// The name, severity, labels and texts of the issues of a rule.
+///
+/// The texts are [templates](tidegate_template), such as `{{ labels.queue }} has {{ value }} messages`.
+#[derive(Debug, Clone)]
+#[must_use]
+pub struct RuleAlert {
+    name: Name,
+    severity: Severity,
+    labels: Labels,
+    templates: Option<Templates>,
+}
+
+impl RuleAlert {
+    /// Creates a warning with the default texts. `name` is the kind of the issues.
+    pub fn new(name: impl Into<Name>) -> Self {
+        Self { name: name.into(), severity: Severity::Warning, labels: Labels::new(), templates: None }
+    }
+
+    /// Sets the severity. Default: warning.
+    pub fn with_severity(self, severity: Severity) -> Self {
+        Self { severity, ..self }
+    }
+
+    /// Sets labels for routes, mutes and templates. They replace the labels of a series that have the same names.
+    ///
+    /// # Errors
+    /// If a name is invalid, or tidegate sets this label itself.
+    pub fn with_labels(self, labels: Labels) -> Result<Self, RuleError> {
+        for (name, _) in labels.iter() {
+            check_label(name)?;
+        }
+        Ok(Self { labels, ..self })
+    }
+
+    /// Sets the template for the line that names the problem.
+    ///
+    /// # Errors
+    /// If the syntax is invalid or a variable is unknown.
+    pub fn with_summary(self, template: &str) -> Result<Self, RuleError> {
+        self.with_template(|templates| templates.with_summary(template))
+    }
+
+    /// Sets the template for the recommended action.
+    ///
+    /// # Errors
+    /// If the syntax is invalid or a variable is unknown.
+    pub fn with_remedy(self, template: &str) -> Result<Self, RuleError> {
+        self.with_template(|templates| templates.with_remedy(template))
+    }
+
+    /// Returns the name, which is the kind of the issues.
+    pub fn name(&self) -> &Name {
+        &self.name
+    }
+
+    /// Returns the severity.
+    pub fn severity(&self) -> Severity {
+        self.severity
+    }
+
+    /// Returns the key of the issue at `resource`, with the labels of its series and of the rule.
+    pub fn key(&self, resource: Resource, series: &Labels) -> IssueKey {
+        let labels = series.iter().chain(self.labels.iter()).map(|(name, value)| (name.clone(), value.clone()));
+        IssueKey::new(self.name.clone(), resource).with_extra_labels(labels.collect())
+    }
+
+    /// Replaces the default texts in `details` by those of the templates. If a template fails, the default text stays.
+    ///
+    /// The variables `value` and `limit` are those of the first reading. With templates, a call starts a thread, so call it
+    /// only for a finding.
+    pub fn render(&self, key: &IssueKey, details: IssueDetails, opened_at: DateTime<Utc>) -> IssueDetails {
+        let Some(templates) = &self.templates else { return details };
+        let IssueDetails { severity, summary, cause, remedy, evidence } = details;
+        let issue = templates.render(&IssueEvent {
+            key: key.clone(),
+            episode: EpisodeId::new(opened_at, [0; 10]),
+            sequence: 1,
+            state: IssueState::Open,
+            severity,
+            summary,
+            cause,
+            remedy,
+            evidence,
+            stale: false,
+            opened_at,
+            at: opened_at,
+        });
+        let IssueEvent { summary, cause, remedy, evidence, .. } = issue;
+        IssueDetails { severity, summary, cause, remedy, evidence }
+    }
+
+    fn with_template(
+        mut self,
+        add: impl FnOnce(Templates) -> Result<Templates, TemplateError>,
+    ) -> Result<Self, RuleError> {
+        let templates = add(self.templates.take().unwrap_or_default());
+        self.templates = Some(templates.map_err(|error| RuleError::new(error.to_string()))?);
+        Ok(self)
+    }
+}
+
+fn check_label(name: &str) -> Result<(), RuleError> {
+    if OWN_LABELS.contains(&name) {
+        let own = OWN_LABELS.join(", ");
+        return Err(RuleError::new(format!("tidegate sets the label `{name}` itself; use another name than {own}")));
+    }
+    let starts_well = name.starts_with(|letter: char| letter.is_ascii_alphabetic() || letter == '_');
+    if !starts_well || !name.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_') {
+        let name = name.escape_debug();
+        return Err(RuleError::new(format!("invalid label `{name}`; use letters, digits and `_`, and no digit first")));
+    }
+    Ok(())
+}
