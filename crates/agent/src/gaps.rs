@@ -85,8 +85,8 @@ impl Detector for GapWatch {
 /// Returns the resources of the gaps that `sample` closes, including its node. The host source uses parts such as `memory`
 /// for missing measurements of the node itself.
 fn measured(sample: &Sample) -> Vec<Resource> {
-    // These are also reported for a volume whose space cannot be measured.
-    if sample.name.starts_with("system.filesystem.missing") {
+    // These are also reported for a volume or a target that cannot be measured.
+    if sample.name.starts_with("system.filesystem.missing") || sample.name.starts_with("tidegate.target_failing") {
         return Vec::new();
     }
     let node = Resource { part: None, ..sample.resource.clone() };

@@ -56,6 +56,8 @@ const KEYS: [&str; 14] = [
 const MAX_NAME: usize = 128;
 /// The detectors that are active if a source reads the logs of KurrentDB. Other programs write other lines.
 const FOR_KURRENTDB_LOGS: [&str; 2] = [NodeFatal::KIND, ScavengeFailed::KIND];
+/// The detectors that are active if a source scrapes targets.
+const FOR_TARGETS: [&str; 2] = ["target-unavailable", "target-incomplete"];
 
 pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Result<Plan, ConfigErrors> {
     let builder = Builder { report: &report, registry, root };
@@ -227,6 +229,7 @@ impl<'a> Builder<'a> {
         for node in self.tables("source") {
             let Some(source) = self.source(node, &mut names, alerts) else { continue };
             self.check_gossip(node, &source, &mut clusters);
+            self.check_targets(node, &source, &sources);
             intervals.measure = intervals.measure.max(source.measure_interval);
             intervals.round = intervals.round.max(source.round_interval);
             sources.push(source);
@@ -245,6 +248,19 @@ impl<'a> Builder<'a> {
             self.report.record(problem.with_help(format!("the first one is in line {first}")));
         } else {
             clusters.insert(cluster.clone(), line + 1);
+        }
+    }
+
+    /// Rejects a target that is also a node of another source: its failures would interrupt the other's measurements.
+    fn check_targets(&self, node: &Node, source: &ConfiguredSource, earlier: &[ConfiguredSource]) {
+        for other in earlier.iter().filter(|other| other.has_targets || source.has_targets) {
+            // The sources of logs and checks have no samples.
+            let both_measure = other.interval().is_some() && source.interval().is_some();
+            if let Some(shared) = source.resources.iter().find(|one| both_measure && other.resources.contains(one)) {
+                let name = other.source.name().escape_debug();
+                let message = format!("source `{name}` already reads {shared}; use one source, or another `cluster`");
+                self.report.record(Problem::new(ConfigErrorKind::Duplicate, &node.span, message));
+            }
         }
     }
 
@@ -299,9 +315,12 @@ impl<'a> Builder<'a> {
         }
         let (mut detectors, mut rules) = (Vec::new(), BTreeMap::new());
         let has_kurrentdb_logs = sources.iter().any(|source| source.has_kurrentdb_logs);
+        let has_targets = sources.iter().any(|source| source.has_targets);
         for (kind, entry) in &self.registry.detectors {
             let given = table.and_then(|table| table.get(kind));
-            let by_default = entry.by_default || (has_kurrentdb_logs && FOR_KURRENTDB_LOGS.contains(&&**kind));
+            let by_default = entry.by_default
+                || (has_kurrentdb_logs && FOR_KURRENTDB_LOGS.contains(&&**kind))
+                || (has_targets && FOR_TARGETS.contains(&&**kind));
             if given.is_none() && !by_default {
                 continue;
             }

@@ -179,7 +179,11 @@ fn threshold_with<L: Limit>(
 }
 
 /// Applies the common keys to a detector whose limits are fixed. `rule` describes when it opens and closes.
-fn without_limits(section: &Section<'_>, builder: ThresholdBuilder, rule: &str) -> Result<Threshold, Refused> {
+pub(crate) fn without_limits(
+    section: &Section<'_>,
+    builder: ThresholdBuilder,
+    rule: &str,
+) -> Result<Threshold, Refused> {
     let keys: CommonKeys = section.parse()?;
     section.set_rule(rule);
     finish!(section, builder, keys, section.measure_interval(), STALE_AFTER)

@@ -134,10 +134,11 @@
 //! | `unstable-leadership` | `open = { changes, within }`, `stale_after` |
 //! | `node-fatal`, `log-truncation` | `quiet`, `stale_after` |
 //! | `scavenge-failed` | none |
-//! | `volume-missing`, `not-measured`, `node-restarting` | `stale_after` |
+//! | `volume-missing`, `not-measured`, `node-restarting`, `target-unavailable`, `target-incomplete` | `stale_after` |
 //!
 //! All detectors accept `severity` and `remedy`. `node-fatal` and `scavenge-failed` are active if a source reads KurrentDB's
-//! log files, or if they have a section, which may be empty; the others are always active. Missing keys keep the values of the standard detector, except that the limit
+//! log files, or if they have a section, which may be empty. The same holds for `target-*` and a source
+//! `prometheus`. The others are always active. Missing keys keep the values of the standard detector, except that the limit
 //! for closing follows the limit for opening, and `stale_after` is at least three intervals of the slowest source.
 //!
 //! | source | keys |
@@ -179,6 +180,8 @@ mod kurrentdb;
 mod log_sources;
 mod nesting;
 mod plan;
+#[cfg(feature = "source-prometheus")]
+mod prometheus;
 mod rate_limited;
 mod read;
 mod recorder;

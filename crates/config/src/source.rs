@@ -13,6 +13,8 @@ pub struct ConfiguredSource {
     pub(crate) round_interval: Option<Duration>,
     pub(crate) measured: Vec<Resource>,
     pub(crate) has_kurrentdb_logs: bool,
+    /// Whether the resources are targets of the source `prometheus`.
+    pub(crate) has_targets: bool,
     notes: Vec<String>,
     details: Option<Details>,
     probe: Option<Probe>,
@@ -35,6 +37,7 @@ impl ConfiguredSource {
             round_interval: None,
             measured: Vec::new(),
             has_kurrentdb_logs: false,
+            has_targets: false,
             notes: Vec::new(),
             details: None,
             probe: None,

@@ -10,6 +10,8 @@ impl Registry {
         let registry = crate::host::register(registry);
         #[cfg(feature = "source-kurrentdb")]
         let registry = crate::kurrentdb::register(registry);
+        #[cfg(feature = "source-prometheus")]
+        let registry = crate::prometheus::register(registry);
         #[cfg(feature = "source-tail")]
         let registry = crate::tail::register(registry);
         #[cfg(feature = "sink-cloudwatch-logs")]

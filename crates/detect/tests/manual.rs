@@ -28,10 +28,10 @@ fn manual_has_a_section_for_each_kind_of_issue() {
     let mut kinds: Vec<&str> = detectors.iter().map(|detector| detector.kind()).collect();
     kinds.extend([NodeFatal::KIND, ScavengeFailed::KIND]);
     kinds.extend(OWN_KINDS);
-    kinds.sort_unstable();
-
-    assert_eq!(sections, kinds);
-    for kind in kinds {
-        assert!(Guide::explains(&IssueKey::new(kind, Resource::new())), "{kind}");
+    for kind in &kinds {
+        assert!(Guide::explains(&IssueKey::new(*kind, Resource::new())), "{kind}");
     }
+    kinds.extend(["target-incomplete", "target-unavailable"]);
+    kinds.sort_unstable();
+    assert_eq!(sections, kinds);
 }

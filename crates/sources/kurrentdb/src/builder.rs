@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use tidegate_base::{Clock, Secret, SystemClock};
 use tidegate_event::{Name, Resource};
+use tidegate_scrape::TlsFiles;
 
-use crate::client::{Credentials, TlsSettings};
+use crate::client::Credentials;
 use crate::gossip::{Intervals, NODE_LIMIT};
 use crate::gossip_polling::GossipSettings;
 use crate::metrics_polling::{MetricsSettings, TIMEOUT};
@@ -34,7 +35,7 @@ pub struct KurrentDbBuilder {
     cluster: String,
     nodes: Vec<String>,
     credentials: Option<Credentials>,
-    tls: TlsSettings,
+    tls: TlsFiles,
     allow_http: bool,
     gossip_interval: Option<Duration>,
     confirm: Option<Duration>,
@@ -58,7 +59,7 @@ impl KurrentDbBuilder {
             cluster,
             nodes: Vec::new(),
             credentials: None,
-            tls: TlsSettings::default(),
+            tls: TlsFiles::default(),
             allow_http: false,
             gossip_interval: Some(GOSSIP_INTERVAL),
             confirm: None,

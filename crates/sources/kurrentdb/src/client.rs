@@ -22,7 +22,6 @@ use self::ramp::Ramp;
 use crate::address::Address;
 
 pub use connections::Connections;
-pub(crate) use connections::TlsSettings;
 pub(crate) use error::{RequestError, RequestErrorKind};
 
 /// The time limit of the shortest requests. Two thirds of it are for DNS, the connection and the TLS handshake, so that

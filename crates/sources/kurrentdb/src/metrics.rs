@@ -73,7 +73,6 @@
 //! - **Statuses**, such as the role of the node, also remain. The latest one counts. See [`Scrape::statuses`].
 
 mod error;
-mod filter;
 mod inputs;
 mod live_volumes;
 mod memory;
@@ -84,7 +83,6 @@ mod reader;
 mod scrape;
 mod standard_samples;
 mod statuses;
-mod texts;
 
 pub(crate) use names::is_of_leader;
 

@@ -1,7 +1,7 @@
 use std::fmt;
 
-use tidegate_base::error::root_cause;
 use tidegate_http::{TransportError, TransportErrorKind, TransportReason};
+use tidegate_scrape::describe_failure;
 
 use super::Request;
 
@@ -33,24 +33,16 @@ impl RequestError {
 
     pub(super) fn from_transport(error: &TransportError, request: &Request<'_>) -> Self {
         use RequestErrorKind::{Closed, Connection, TimedOut, Tls, TooLarge};
-        let (kind, message) = match (error.kind(), error.reason()) {
-            (_, Some(TransportReason::Tls)) => (Tls, root_cause(error)),
-            (_, Some(TransportReason::ConnectTimeout)) => {
-                (TimedOut, "no connection in time; a firewall may drop the packets".to_owned())
-            }
-            (_, Some(TransportReason::NotHttp)) => (Closed, "the response is not HTTP".to_owned()),
-            (TransportErrorKind::Interrupted, _) => {
-                (Closed, "the connection was closed before the response was complete".to_owned())
-            }
-            (TransportErrorKind::TimedOut, _) => {
-                (TimedOut, format!("no complete response within {} s", request.timeout.as_secs_f64()))
-            }
+        let kind = match (error.kind(), error.reason()) {
+            (_, Some(TransportReason::Tls)) => Tls,
+            (_, Some(TransportReason::ConnectTimeout)) | (TransportErrorKind::TimedOut, _) => TimedOut,
+            (_, Some(TransportReason::NotHttp)) | (TransportErrorKind::Interrupted, _) => Closed,
             (TransportErrorKind::TooLarge, _) => {
-                (TooLarge, format!("the response is larger than {} MiB", request.limit >> 20))
+                return Self::new(TooLarge, format!("the response is larger than {} MiB", request.limit >> 20));
             }
-            _ => (Connection, root_cause(error)),
+            _ => Connection,
         };
-        Self::new(kind, message)
+        Self::new(kind, describe_failure(error, request.timeout))
     }
 }
 

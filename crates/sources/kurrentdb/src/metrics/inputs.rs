@@ -1,8 +1,8 @@
 //! The metrics of the server that detectors need, apart from the standard samples.
 
 use tidegate_exposition::Part;
+use tidegate_scrape::Filter;
 
-use super::filter::Filter;
 use super::{Figure, MissingFigure, Scrape};
 use crate::version::Version;
 

@@ -50,29 +50,13 @@ impl<'a> Metric<'a> {
 
 /// Returns the unit in the Unified Code for Units of Measure (UCUM).
 pub(crate) fn unit(metric: &Metric<'_>, sample: &Sample<'_>) -> &'static str {
-    let name = match sample.part {
-        Part::Count | Part::Bucket => return "1",
-        Part::Created => return "s",
-        Part::Sum => sample.family.name,
-        _ => metric.name,
-    };
-    if metric.is_own && PERCENT.contains(&name) {
-        return "%";
-    }
-    if name.ends_with("_seconds") || (metric.is_own && name == "statuses") {
-        return "s";
-    }
-    if name.ends_with("_bytes") {
-        return "By";
-    }
-    match sample.family.unit {
-        Some("seconds") => "s",
-        Some("milliseconds") => "ms",
-        Some("microseconds") => "us",
-        Some("bytes") => "By",
-        Some("percent") => "%",
-        // Counts such as `io_events` have the unit `1`, since older servers report no units.
-        _ => "1",
+    match metric.name {
+        name if metric.is_own && PERCENT.contains(&name) => "%",
+        name if metric.is_own && name == "statuses" => "s",
+        // The former names of these metrics have no unit.
+        "proc_up_time_seconds" => "s",
+        "gc_allocated_bytes" => "By",
+        _ => tidegate_scrape::unit(sample),
     }
 }
 
@@ -81,11 +65,7 @@ pub(crate) fn kind(metric: &Metric<'_>, sample: &Sample<'_>) -> Option<SampleKin
     if metric.is_own && GAUGES.iter().any(|gauge| metric.name.starts_with(gauge)) {
         return Some(SampleKind::Gauge);
     }
-    match (sample.family.kind, sample.part) {
-        (Kind::Counter | Kind::Histogram, _) | (Kind::Summary, Part::Sum | Part::Count) => Some(SampleKind::Counter),
-        (Kind::Unknown, _) => sample.name.ends_with("_total").then_some(SampleKind::Counter),
-        _ => Some(SampleKind::Gauge),
-    }
+    tidegate_scrape::kind(sample)
 }
 
 /// Returns whether only the values of the leader are current.

@@ -1,18 +1,26 @@
+use std::cell::RefCell;
+
 use chrono::{DateTime, Utc};
 use tidegate_event::{Name, Sample};
 use tidegate_exposition::{Format, Limits, Part, Sample as ServerSample, Samples};
+use tidegate_scrape::{Filter, Texts};
 
-use super::filter::Filter;
 use super::inputs;
 use super::names::{self, Metric};
 use super::standard_samples::{History, MachineValues, missing_cores};
 use super::statuses::Statuses;
-use super::texts::Texts;
 use super::{MetricsError, MetricsErrorKind, MissingFigure, ReaderOptions, Scrape};
 use crate::version::Version;
 
 /// Four times the most labels of any metric of the server. A sample with more is invalid.
 const LABEL_LIMIT: usize = 32;
+/// The size at which the cache of names and labels starts again, in bytes. A usual node needs about 30 kB.
+const CACHE_BYTES: usize = 2 << 20;
+
+thread_local! {
+    // The scope of OpenTelemetry is the same for all samples of a name.
+    static TEXTS: RefCell<Texts> = RefCell::new(Texts::new(CACHE_BYTES, |name, _| !name.starts_with("otel_scope_")));
+}
 
 /// Converts successive responses of one node's `/metrics` endpoint.
 #[derive(Debug, Clone)]
@@ -31,7 +39,13 @@ impl Reader {
 
     /// Creates a reader.
     pub fn new(options: ReaderOptions) -> Self {
-        Self { filter: Filter::new(&options), version: None, history: History::default(), last_count: 0, options }
+        Self {
+            filter: Filter::new(&options.include, &options.exclude),
+            version: None,
+            history: History::default(),
+            last_count: 0,
+            options,
+        }
     }
 
     /// Sets the version of the server, such as `24.10.1`, from its gossip. Some versions report wrong values, which the
@@ -73,7 +87,7 @@ impl Reader {
             let message = format!("{} bytes exceed the limit of {}", body.len(), Self::MOST_BYTES);
             return Err(MetricsError::new(MetricsErrorKind::TooLarge, message));
         }
-        Texts::with(|texts| self.convert(body, format, at, texts))
+        TEXTS.with_borrow_mut(|texts| self.convert(body, format, at, texts))
     }
 
     fn convert(

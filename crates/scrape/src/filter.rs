@@ -1,11 +1,9 @@
 use tidegate_exposition::Part;
 use wildmatch::WildMatch;
 
-use super::ReaderOptions;
-
 /// Selects metrics by name.
 #[derive(Debug, Clone)]
-pub(crate) struct Filter {
+pub struct Filter {
     /// Empty: all except buckets.
     include: Vec<WildMatch>,
     buckets: Vec<WildMatch>,
@@ -13,19 +11,21 @@ pub(crate) struct Filter {
 }
 
 impl Filter {
-    pub(crate) fn new(options: &ReaderOptions) -> Self {
+    /// Creates a filter from patterns with `*` and `?`. An empty `include` selects all metrics.
+    pub fn new(include: &[String], exclude: &[String]) -> Self {
         let patterns = |patterns: &[String], is_relevant: &dyn Fn(&str) -> bool| {
             patterns.iter().filter(|pattern| is_relevant(pattern)).map(|pattern| WildMatch::new(pattern)).collect()
         };
         Self {
-            include: patterns(&options.include, &|_| true),
-            buckets: patterns(&options.include, &|pattern| pattern.ends_with("_bucket")),
-            exclude: patterns(&options.exclude, &|_| true),
+            include: patterns(include, &|_| true),
+            buckets: patterns(include, &|pattern| pattern.ends_with("_bucket")),
+            exclude: patterns(exclude, &|_| true),
         }
     }
 
-    /// Returns whether to convert the metric `name`, which is a `part` of its family.
-    pub(crate) fn includes(&self, name: &str, part: Part) -> bool {
+    /// Returns whether to convert the metric `name`, which is a `part` of its family. A bucket needs a pattern that
+    /// ends with `_bucket`.
+    pub fn includes(&self, name: &str, part: Part) -> bool {
         let matches = |patterns: &[WildMatch]| patterns.iter().any(|pattern| pattern.matches(name));
         let is_included = match part {
             Part::Bucket => matches(&self.buckets),
@@ -37,15 +37,12 @@ impl Filter {
 
 #[cfg(test)]
 mod tests {
-    use tidegate_event::Resource;
-
     use super::*;
 
     fn includes(include: &[&str], exclude: &[&str], name: &str) -> bool {
-        let options = ReaderOptions::new(Resource::new());
-        let options = options.with_include(include.iter().copied()).with_exclude(exclude.iter().copied());
+        let owned = |patterns: &[&str]| patterns.iter().copied().map(str::to_owned).collect::<Vec<_>>();
         let part = if name.ends_with("_bucket") { Part::Bucket } else { Part::Value };
-        Filter::new(&options).includes(name, part)
+        Filter::new(&owned(include), &owned(exclude)).includes(name, part)
     }
 
     #[test]

@@ -1,0 +1,88 @@
+//! `type = "prometheus"`: endpoints with Prometheus or OpenMetrics text.
+
+use serde::Deserialize;
+use tidegate_source_prometheus::{Authentication, Prometheus, PrometheusSettings, TargetDetector};
+
+use crate::detectors::without_limits;
+use crate::service::refuse_setting;
+use crate::{ConfiguredSource, DurationConfig, PathConfig, Refused, Registry, SecretConfig, Section, SizeConfig};
+
+#[derive(Deserialize)]
+struct PrometheusKeys {
+    cluster: String,
+    targets: Vec<String>,
+    interval: Option<DurationConfig>,
+    timeout: Option<DurationConfig>,
+    credentials: Option<BasicKeys>,
+    bearer_token: Option<SecretConfig>,
+    ca_file: Option<PathConfig>,
+    client_certificate: Option<PathConfig>,
+    client_key: Option<PathConfig>,
+    #[serde(default)]
+    allow_http: bool,
+    #[serde(default)]
+    include: Vec<String>,
+    #[serde(default)]
+    exclude: Vec<String>,
+    max_series: Option<usize>,
+    max_response_size: Option<SizeConfig>,
+}
+
+#[derive(Deserialize)]
+struct BasicKeys {
+    username: String,
+    password: SecretConfig,
+}
+
+pub(crate) fn register(registry: Registry) -> Registry {
+    registry
+        .with_source("prometheus", build)
+        .with_detector(TargetDetector::UNAVAILABLE, |section| {
+            let rule = "opens after 2 failed requests to a target in a row, closes at the first success";
+            without_limits(section, TargetDetector::unavailable(), rule).map(TargetDetector::new)
+        })
+        .with_detector(TargetDetector::INCOMPLETE, |section| {
+            let rule = "opens if series of a target are left out twice in a row, closes when none is";
+            without_limits(section, TargetDetector::incomplete(), rule).map(TargetDetector::new)
+        })
+}
+
+fn build(section: &Section<'_>) -> Result<ConfiguredSource, Refused> {
+    let source = Prometheus::new(settings(section)?).map_err(|error| refuse_setting(section, &error))?;
+    let mut configured = ConfiguredSource::new(source.clone());
+    configured.has_targets = true;
+    let configured = configured.with_resources(source.resources()).with_measure_interval(source.interval());
+    Ok(configured.with_inspection(move || {
+        let source = source.clone();
+        async move { source.inspect().await }
+    }))
+}
+
+fn settings(section: &Section<'_>) -> Result<PrometheusSettings, Refused> {
+    let keys: PrometheusKeys = section.parse()?;
+    let mut settings = PrometheusSettings::new(keys.cluster, keys.targets);
+    section.name().clone_into(&mut settings.name);
+    settings.interval = keys.interval.map_or(settings.interval, DurationConfig::get);
+    settings.timeout = keys.timeout.map(DurationConfig::get);
+    settings.authentication = match (keys.credentials, keys.bearer_token) {
+        (None, None) => None,
+        (Some(BasicKeys { username, password }), None) => {
+            Some(Authentication::Basic { username, password: password.into() })
+        }
+        (None, Some(token)) => Some(Authentication::Bearer(token.into())),
+        (Some(_), Some(_)) => {
+            return Err(section.refuse_at("bearer_token", "`credentials` and `bearer_token` are both set; remove one"));
+        }
+    };
+    settings.allow_http = keys.allow_http;
+    settings.tls.ca_file = keys.ca_file.map(Into::into);
+    settings.tls.client_certificate = keys.client_certificate.map(Into::into);
+    settings.tls.client_key = keys.client_key.map(Into::into);
+    settings.include = keys.include;
+    settings.exclude = keys.exclude;
+    settings.max_series = keys.max_series.unwrap_or(settings.max_series);
+    if let Some(size) = keys.max_response_size {
+        settings.max_response_size = usize::try_from(size.bytes()).unwrap_or(usize::MAX);
+    }
+    Ok(settings)
+}

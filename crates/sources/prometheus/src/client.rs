@@ -1,0 +1,124 @@
+//! Requests the metrics of a target. Errors are clauses for an alert, without secrets.
+
+use std::io::Read as _;
+use std::time::Duration;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use bytes::Bytes;
+use flate2::bufread::MultiGzDecoder;
+use http::header::{ACCEPT, ACCEPT_ENCODING, CONTENT_ENCODING, CONTENT_TYPE};
+use http::{HeaderName, Request, Response, StatusCode};
+use tidegate_base::error::describe;
+use tidegate_base::setting::SettingError;
+use tidegate_event::figure::bytes;
+use tidegate_exposition::Format;
+use tidegate_http::{Call, HttpTransport, Transport as _, TransportErrorKind};
+use tidegate_scrape::describe_failure;
+use zeroize::Zeroizing;
+
+use crate::settings::invalid;
+use crate::{Authentication, PrometheusSettings};
+
+/// The text format comes first, because OpenMetrics renames some counters and adds `_created` series.
+const FORMATS: &str = "text/plain;version=0.0.4, application/openmetrics-text;version=1.0.0;q=0.5, */*;q=0.1";
+/// Longer than the usual intervals, so that a target keeps its connection.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(75);
+
+pub(crate) struct Client {
+    http: HttpTransport,
+    authentication: Option<Authentication>,
+    timeout: Duration,
+    limit: usize,
+}
+
+/// A decompressed response.
+pub(crate) struct Body {
+    pub(crate) bytes: Bytes,
+    pub(crate) format: Format,
+}
+
+impl Client {
+    pub(crate) fn new(settings: &PrometheusSettings) -> Result<Self, SettingError> {
+        let (timeout, limit) = (settings.request_timeout(), settings.max_response_size);
+        let http = HttpTransport::builder()
+            .without_proxy()
+            .with_http_allowed()
+            .with_timeout(timeout)
+            .with_idle_timeout(IDLE_TIMEOUT)
+            .with_answer_limit(limit)
+            .with_small_buffers()
+            .with_tls(settings.tls.load()?)
+            .with_tls_hints("target")
+            .build()
+            .map_err(|error| invalid("ca_file", format!("cannot create an HTTP client: {error}")))?;
+        Ok(Self { http, authentication: settings.authentication.clone(), timeout, limit })
+    }
+
+    pub(crate) async fn get(&self, url: &str) -> Result<Body, String> {
+        let request = self.request(url)?;
+        let response = self.http.send(request).await.map_err(|error| match error.kind() {
+            TransportErrorKind::TooLarge => self.too_large(),
+            _ => describe_failure(&error, self.timeout),
+        })?;
+        if response.status() != StatusCode::OK {
+            return Err(self.describe_status(response.status()));
+        }
+        let content_type = header(&response, &CONTENT_TYPE);
+        if content_type.starts_with("text/html") {
+            return Err("the response is a web page; check the path of the URL, which is usually /metrics".to_owned());
+        }
+        // File servers send metrics with any content type.
+        let format = Format::of_content_type(&content_type).unwrap_or_default();
+        let bytes = match &*header(&response, &CONTENT_ENCODING) {
+            "" | "identity" => response.into_body(),
+            "gzip" | "x-gzip" => self.decompress(response.body())?,
+            _ => return Err("the response has an unsupported content encoding; only gzip is supported".to_owned()),
+        };
+        Ok(Body { bytes, format })
+    }
+
+    fn request(&self, url: &str) -> Result<Request<Bytes>, String> {
+        let call = Call::get(url, "").with_header(ACCEPT, FORMATS).with_header(ACCEPT_ENCODING, "gzip");
+        let call = match &self.authentication {
+            None => call,
+            Some(Authentication::Bearer(token)) => call.with_bearer(&token.reveal().map_err(|error| describe(&error))?),
+            Some(Authentication::Basic { username, password }) => {
+                let password = password.reveal().map_err(|error| describe(&error))?;
+                let pair = Zeroizing::new(format!("{username}:{}", &*password));
+                call.with_authorization("Basic", &Zeroizing::new(STANDARD.encode(pair.as_bytes())))
+            }
+        };
+        call.build().map_err(|error| describe(&error))
+    }
+
+    fn decompress(&self, compressed: &[u8]) -> Result<Bytes, String> {
+        let mut plain = Vec::new();
+        let mut decoder = MultiGzDecoder::new(compressed).take(self.limit as u64 + 1);
+        decoder.read_to_end(&mut plain).map_err(|error| format!("the response is not valid gzip: {error}"))?;
+        if plain.len() > self.limit { Err(self.too_large()) } else { Ok(plain.into()) }
+    }
+
+    fn too_large(&self) -> String {
+        let limit = bytes(self.limit as f64);
+        format!("the response is larger than {limit}, so all its series are left out; raise `max_response_size`")
+    }
+
+    fn describe_status(&self, status: StatusCode) -> String {
+        let hint = match (status.as_u16(), &self.authentication) {
+            (300..=399, _) => "; redirects are not followed, so use the final URL",
+            (401 | 403, None) => "; set `credentials` or `bearer_token`",
+            (401 | 403, Some(Authentication::Basic { .. })) => "; check `credentials`",
+            (401 | 403, Some(Authentication::Bearer(_))) => "; check `bearer_token`",
+            (404, _) => "; check the path of the URL",
+            _ => "",
+        };
+        format!("the status is {status}{hint}")
+    }
+}
+
+/// Returns a header in lower case; empty if the response has none.
+fn header(response: &Response<Bytes>, name: &HeaderName) -> String {
+    let value = response.headers().get(name).and_then(|value| value.to_str().ok());
+    value.unwrap_or_default().trim().to_ascii_lowercase()
+}

@@ -1,0 +1,139 @@
+//! Converts a response to samples, a few at a time.
+
+use chrono::{DateTime, Utc};
+use tidegate_event::{Name, Resource, Sample, SampleKind, Signal, text};
+use tidegate_exposition::{Format, LineError, Part, Sample as TargetSample, Samples};
+use tidegate_scrape::{Filter, Texts};
+
+use crate::client::Body;
+
+/// The most lines for one intake. It bounds the memory of samples on their way, and the wait of other tasks.
+pub(crate) const BATCH: usize = 512;
+/// The longest metric name in an alert, in characters.
+const NAME_LIMIT: usize = 100;
+
+pub(crate) struct Reader<'a> {
+    lines: Samples<'a>,
+    format: Format,
+    filter: &'a Filter,
+    max_series: usize,
+    resource: &'a Resource,
+    at: DateTime<Utc>,
+    /// The name of the last sample, and its metric unless that is skipped.
+    last: (&'a str, Option<Metric>),
+    is_done: bool,
+    /// The number of valid lines with a sample, including skipped ones.
+    valid: usize,
+    series: usize,
+    /// The number of series beyond the limit, and the name of the first.
+    beyond: Option<(usize, &'a str)>,
+    /// The number of invalid lines, and the first error.
+    invalid: Option<(usize, LineError)>,
+}
+
+struct Metric {
+    name: Name,
+    unit: Name,
+    kind: Option<SampleKind>,
+}
+
+/// The result of a response with metrics.
+pub(crate) struct Summary {
+    pub(crate) series: usize,
+    /// The number of lines that were left out, and the reason.
+    pub(crate) left_out: Option<(usize, String)>,
+}
+
+impl<'a> Reader<'a> {
+    pub(crate) fn new(
+        body: &'a Body,
+        filter: &'a Filter,
+        max_series: usize,
+        resource: &'a Resource,
+        at: DateTime<Utc>,
+    ) -> Self {
+        let text = body.bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&body.bytes);
+        Self {
+            lines: Samples::new(text, body.format),
+            format: body.format,
+            filter,
+            max_series,
+            resource,
+            at,
+            last: ("", None),
+            is_done: false,
+            valid: 0,
+            series: 0,
+            beyond: None,
+            invalid: None,
+        }
+    }
+
+    /// Returns the samples of the next lines, possibly none; `None` after the last line.
+    pub(crate) fn next_batch(&mut self, texts: &mut Texts) -> Option<Vec<Signal>> {
+        if self.is_done {
+            return None;
+        }
+        let mut signals = Vec::with_capacity(BATCH);
+        for _ in 0..BATCH {
+            match self.lines.next() {
+                Some(Ok(line)) => signals.extend(self.convert(&line, texts).map(Signal::from)),
+                Some(Err(error)) => self.invalid.get_or_insert((0, error)).0 += 1,
+                None => {
+                    self.is_done = true;
+                    break;
+                }
+            }
+        }
+        Some(signals)
+    }
+
+    fn convert(&mut self, line: &TargetSample<'a>, texts: &mut Texts) -> Option<Sample> {
+        self.valid += 1;
+        if self.last.0 != line.name {
+            self.last = (line.name, self.metric(line, texts));
+        }
+        let metric = self.last.1.as_ref().filter(|_| line.value.is_finite())?;
+        if self.series >= self.max_series {
+            self.beyond.get_or_insert((0, line.name)).0 += 1;
+            return None;
+        }
+        self.series += 1;
+        let mut sample =
+            Sample::new(metric.name.clone(), self.resource.clone(), line.value, metric.unit.clone(), self.at).ok()?;
+        sample.labels = texts.labels(line.labels);
+        sample.kind = metric.kind;
+        Some(sample)
+    }
+
+    fn metric(&self, line: &TargetSample<'_>, texts: &mut Texts) -> Option<Metric> {
+        // Buckets are selected like any other metric.
+        let is_included = line.part != Part::Created && self.filter.includes(line.name, Part::Value);
+        is_included.then(|| Metric {
+            name: texts.name(line.name),
+            unit: texts.name(tidegate_scrape::unit(line)),
+            kind: tidegate_scrape::kind(line),
+        })
+    }
+
+    /// Returns the result after the last batch, or why the response has no metrics.
+    pub(crate) fn finish(self) -> Result<Summary, String> {
+        if let (0, Some((_, error))) = (self.valid, &self.invalid) {
+            return Err(format!("the response is not Prometheus or OpenMetrics text: {error}"));
+        }
+        let mut reasons = Vec::new();
+        if let Some((count, name)) = self.beyond {
+            let (limit, name) = (self.max_series, text::line(name, NAME_LIMIT));
+            reasons.push((count, format!("{count} series beyond `max_series` ({limit}), from the metric {name} on")));
+        }
+        if let Some((count, error)) = &self.invalid {
+            let lines = if *count == 1 { "line" } else { "lines" };
+            reasons.push((*count, format!("{count} invalid {lines}, first at {error}")));
+        }
+        if self.format == Format::OpenMetrics && !self.lines.has_ended() {
+            reasons.push((1, "the end of the response, which has no `# EOF`".to_owned()));
+        }
+        let left_out = reasons.into_iter().reduce(|one, next| (one.0 + next.0, format!("{}; {}", one.1, next.1)));
+        Ok(Summary { series: self.series, left_out })
+    }
+}

@@ -1,0 +1,176 @@
+use std::fmt;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::task::Poll;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use chrono::{DateTime, Utc};
+use futures::stream::{self, BoxStream, StreamExt as _};
+use tidegate_base::setting::SettingError;
+use tidegate_base::{Clock, SystemClock};
+use tidegate_event::{Cursor, Resource};
+use tidegate_scrape::{Filter, Texts};
+use tidegate_source::{Inspection, Intake, Source, SourceError, SourceErrorKind};
+use tokio::sync::mpsc::{self, Sender};
+use tokio::task::{JoinSet, yield_now};
+use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep};
+
+use crate::client::Client;
+use crate::reader::{Reader, Summary};
+use crate::target::{self, Target};
+use crate::{PrometheusSettings, health};
+
+/// The size at which the cache of names and labels starts again, in bytes: about 500,000 different sets of labels.
+const CACHE_BYTES: usize = 128 << 20;
+/// The number of intervals between two searches for unused labels.
+const SWEEP_INTERVALS: u32 = 20;
+/// The most concurrent requests of an inspection.
+const INSPECTIONS: usize = 64;
+
+/// A source that scrapes endpoints with Prometheus or OpenMetrics text. Cheap to clone.
+///
+/// Each target has its own task, and the requests to different targets are spread over the interval.
+#[derive(Clone)]
+pub struct Prometheus {
+    shared: Arc<Shared>,
+    clock: Arc<dyn Clock>,
+}
+
+struct Shared {
+    settings: PrometheusSettings,
+    targets: Vec<Target>,
+    client: Client,
+    filter: Filter,
+    /// One cache for all targets, because they often have the same labels.
+    texts: Mutex<Texts>,
+}
+
+impl Prometheus {
+    /// Creates a source. Reads the certificate files, and sends nothing.
+    ///
+    /// # Errors
+    /// If a setting or a certificate file is invalid, or credentials would go over plain HTTP to another machine.
+    pub fn new(settings: PrometheusSettings) -> Result<Self, SettingError> {
+        settings.check()?;
+        let shared = Shared {
+            targets: target::parse_all(&settings)?,
+            client: Client::new(&settings)?,
+            filter: Filter::new(&settings.include, &settings.exclude),
+            // As in Prometheus, an empty label is a missing one.
+            texts: Mutex::new(Texts::new(CACHE_BYTES, |_, value| !value.is_empty())),
+            settings,
+        };
+        Ok(Self { shared: Arc::new(shared), clock: Arc::new(SystemClock::new()) })
+    }
+
+    /// Sets the clock for the time of samples. Default: the system clock.
+    #[must_use]
+    pub fn with_clock(self, clock: impl Clock + 'static) -> Self {
+        Self { clock: Arc::new(clock), ..self }
+    }
+
+    /// Returns the node of each target.
+    pub fn resources(&self) -> Vec<Resource> {
+        self.shared.targets.iter().map(|target| target.resource.clone()).collect()
+    }
+
+    /// Returns the time between two requests to a target.
+    pub fn interval(&self) -> Duration {
+        self.shared.settings.interval
+    }
+
+    /// Requests each target once, and returns the failures and the series that are left out.
+    pub async fn inspect(&self) -> Inspection {
+        let request = |target: Target| async move {
+            let result = self.scrape(&target, self.clock.now(), None).await;
+            (target.resource, result)
+        };
+        let mut results = stream::iter(self.shared.targets.clone()).map(request).buffered(INSPECTIONS);
+        let mut inspection = Inspection::default();
+        while let Some((node, result)) = results.next().await {
+            match result {
+                Err(reason) => inspection.failures.push(format!("cannot read the metrics of {node}: {reason}")),
+                Ok(Summary { left_out: Some((_, reason)), .. }) => {
+                    inspection.notes.push(format!("some metrics of {node} are left out: {reason}"));
+                }
+                Ok(Summary { series: 0, .. }) => {
+                    inspection.notes.push(format!("{node} has no series that `include` and `exclude` select"));
+                }
+                Ok(_) => {}
+            }
+        }
+        inspection
+    }
+
+    /// Requests a target once, and sends its samples to `output`.
+    async fn scrape(
+        &self,
+        target: &Target,
+        at: DateTime<Utc>,
+        output: Option<&Sender<Intake>>,
+    ) -> Result<Summary, String> {
+        let Shared { settings, client, filter, .. } = &*self.shared;
+        let body = client.get(&target.url).await?;
+        let mut reader = Reader::new(&body, filter, settings.max_series, &target.resource, at);
+        while let Some(signals) = self.with_texts(|texts| reader.next_batch(texts)) {
+            match output {
+                // If the stream was dropped, this task is being aborted.
+                Some(output) if !signals.is_empty() => drop(output.send(Intake::new(signals)).await),
+                _ => yield_now().await,
+            }
+        }
+        reader.finish()
+    }
+
+    async fn poll(self, target: Target, start: Instant, output: Sender<Intake>) {
+        let mut ticks = interval_at(start, self.interval());
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
+        while !output.is_closed() {
+            ticks.tick().await;
+            let at = self.clock.now();
+            let result = self.scrape(&target, at, Some(&output)).await;
+            let _ = output.send(Intake::new(health::signals(&target.resource, &result, at))).await;
+        }
+    }
+
+    async fn sweep(self) {
+        loop {
+            sleep(self.interval() * SWEEP_INTERVALS).await;
+            self.with_texts(Texts::remove_unused);
+        }
+    }
+
+    fn with_texts<T>(&self, work: impl FnOnce(&mut Texts) -> T) -> T {
+        // Each entry of the cache is complete in itself, so a panic does no harm.
+        work(&mut self.shared.texts.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+}
+
+#[async_trait]
+impl Source for Prometheus {
+    fn name(&self) -> &str {
+        &self.shared.settings.name
+    }
+
+    async fn open(&self, _: Option<Cursor>) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError> {
+        let (output, mut intakes) = mpsc::channel(1);
+        let (targets, now, mut tasks) = (&self.shared.targets, Instant::now(), JoinSet::new());
+        for (index, target) in targets.iter().enumerate() {
+            let start = now + self.interval().mul_f64(index as f64 / targets.len() as f64);
+            tasks.spawn(self.clone().poll(target.clone(), start, output.clone()));
+        }
+        tasks.spawn(self.clone().sweep());
+        let intakes = stream::poll_fn(move |context| match tasks.poll_join_next(context) {
+            // Only a panic ends a task. The router then opens the source again.
+            Poll::Ready(_) => Poll::Ready(Some(Err(SourceError::new(SourceErrorKind::Malformed, "scraping a target")))),
+            Poll::Pending => intakes.poll_recv(context).map(|intake| intake.map(Ok)),
+        });
+        Ok(intakes.boxed())
+    }
+}
+
+impl fmt::Debug for Prometheus {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Prometheus").field("name", &self.name()).field("targets", &self.resources()).finish()
+    }
+}
