@@ -41,7 +41,7 @@ mod replication;
 mod share;
 
 /// The default `stale_after` of detectors that read measurements.
-const STALE_AFTER: Duration = Duration::from_mins(1);
+pub(crate) const STALE_AFTER: Duration = Duration::from_mins(1);
 /// The default `stale_after` of detectors that read gossip, which is polled less often.
 const STALE_ROUNDS: Duration = Duration::from_secs(100);
 
@@ -209,7 +209,11 @@ fn rule(standard: Rule, duration: Option<DurationConfig>, samples: Option<u32>) 
 }
 
 /// Returns the configured value, or the default, which is at least three intervals of the slowest source.
-fn stale_after(configured: Option<DurationConfig>, standard: Duration, interval: Option<Duration>) -> Duration {
+pub(crate) fn stale_after(
+    configured: Option<DurationConfig>,
+    standard: Duration,
+    interval: Option<Duration>,
+) -> Duration {
     let minimum = interval.map_or(Duration::ZERO, |interval| interval.saturating_mul(3));
     configured.map_or(standard.max(minimum), DurationConfig::get)
 }

@@ -31,8 +31,8 @@ const RETURNS_WITHIN: TimeDelta = TimeDelta::hours(1);
 /// Its state follows from its own events. After a restart, [`restore`](Ledger::restore) it from a snapshot and
 /// [`fold`](Ledger::fold) the later events of the journal in order. Events from before the snapshot have no effect.
 ///
-/// - The first [`Met`](Condition::Met) opens an episode. Another one updates it: at once if the severity changes or the
-///   issue was stale, otherwise at most every [`update_interval`](Ledger::with_update_interval). [`tick`](Ledger::tick)
+/// - The first [`Met`](Condition::Met) opens an episode. Another one updates it: at once if the severity or the extra
+///   labels change or the issue was stale, otherwise at most every [`update_interval`](Ledger::with_update_interval). [`tick`](Ledger::tick)
 ///   returns the delayed updates, only the latest for each issue.
 /// - A lower severity takes effect after 10 minutes, or at once if the issue has labels.
 /// - [`Cleared`](Condition::Cleared) closes the episode. If the issue was closed less than an hour before it opened, it
@@ -331,6 +331,8 @@ impl Ledger {
             return None;
         }
         let at_once = at_once || content.severity != entry.last.severity || content.stale != entry.last.stale;
+        // Routes and mutes depend on the labels.
+        let at_once = at_once || content.extra_labels != *entry.last.key.extra_labels();
         entry.pending = Some(content);
         if at_once || entry.is_due(at, interval) { self.emit_pending(key, at) } else { None }
     }

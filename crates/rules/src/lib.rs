@@ -3,6 +3,8 @@
 
 mod alert;
 mod error;
+mod metric;
 
 pub use alert::RuleAlert;
 pub use error::RuleError;
+pub use metric::{Limit, MetricRule, MetricRuleBuilder, Query};

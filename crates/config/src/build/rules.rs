@@ -29,14 +29,14 @@ impl Builder<'_> {
 fn rule(section: &Section<'_>, named: &mut NamedDetectors) {
     let alert = alert::read(section, tidegate_event::Severity::Warning);
     let log_key = log::KEYS.into_iter().find(|key| section.has(key));
-    let detector = match (section.has("metric"), log_key) {
+    let detector = match (section.has("metric") || section.has("rate"), log_key) {
         (true, None) => metric::build(section, alert),
         (false, Some(_)) => log::build(section, alert),
         (true, Some(key)) => {
-            let message = format!("`{key}` is for rules on logs, but this rule has a `metric`; remove one of them");
+            let message = format!("`{key}` is for rules on logs, but this rule is on a metric; remove one of them");
             Err(section.refuse(message))
         }
-        (false, None) => Err(section.refuse("a rule needs `metric`, or one of `log`, `level` and `fields`")),
+        (false, None) => Err(section.refuse("a rule needs `metric` or `rate`, or one of `log`, `level` and `fields`")),
     };
     if let Ok(detector) = detector {
         named.add(section, detector);

@@ -19,6 +19,7 @@ pub(super) struct Content {
     pub(super) remedy: Name,
     pub(super) evidence: Vec<Reading>,
     pub(super) annotations: Labels,
+    pub(super) extra_labels: Labels,
     pub(super) stale: bool,
 }
 
@@ -35,6 +36,7 @@ impl Content {
             remedy,
             evidence: finite(evidence),
             annotations: key.annotations().clone(),
+            extra_labels: key.extra_labels().clone(),
             stale: false,
         }
     }
@@ -43,7 +45,8 @@ impl Content {
     pub(super) fn latest(entry: &Entry) -> Self {
         entry.pending.clone().unwrap_or_else(|| {
             let IssueEvent { key, severity, summary, cause, remedy, evidence, stale, .. } = entry.last.clone();
-            Self { severity, summary, cause, remedy, evidence, annotations: key.annotations().clone(), stale }
+            let (annotations, extra_labels) = (key.annotations().clone(), key.extra_labels().clone());
+            Self { severity, summary, cause, remedy, evidence, annotations, extra_labels, stale }
         })
     }
 
@@ -67,12 +70,13 @@ impl Content {
             && self.remedy == event.remedy
             && self.evidence == event.evidence
             && self.annotations == *event.key.annotations()
+            && self.extra_labels == *event.key.extra_labels()
     }
 
     /// Creates the first event of an episode.
     pub(super) fn into_event(self, key: IssueKey, episode: EpisodeId, at: DateTime<Utc>) -> IssueEvent {
-        let Self { severity, summary, cause, remedy, evidence, annotations, stale } = self;
-        let key = key.with_annotations(annotations);
+        let Self { severity, summary, cause, remedy, evidence, annotations, extra_labels, stale } = self;
+        let key = key.with_annotations(annotations).with_extra_labels(extra_labels);
         // A detector may reuse the key of an earlier episode.
         let event = IssueEvent::new(key, episode, severity, summary, at).with_acknowledgement(None);
         IssueEvent { cause, remedy, evidence, stale, ..event }

@@ -1,0 +1,86 @@
+//! The value of one series of samples: the last one, or the rate of a counter.
+
+use super::settings::Settings;
+
+/// About the most steps that a counter keeps. Shorter ones are merged.
+const STEPS: i64 = 32;
+
+/// A value to compare with a limit.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Value {
+    pub(super) number: f64,
+    /// Whether this is a rate whose samples cover only a part of its period. The true rate may be higher.
+    pub(super) is_partial: bool,
+}
+
+/// The recent samples of a series.
+#[derive(Debug, Default)]
+pub(super) struct Counter {
+    /// The time in milliseconds and the value of the last sample.
+    last: Option<(i64, f64)>,
+    /// The steps within the period of a rate, oldest first.
+    steps: Vec<Step>,
+    /// Whether the steps have covered the period.
+    is_full: bool,
+}
+
+/// The change between two samples. Small, because there are many.
+#[derive(Debug, Clone, Copy)]
+struct Step {
+    milliseconds: u32,
+    increase: f32,
+}
+
+impl Counter {
+    /// Returns the time of the last sample.
+    pub(super) fn at(&self) -> Option<i64> {
+        self.last.map(|(at, _)| at)
+    }
+
+    /// Returns whether a sample is not newer than the last one. A much older one means that the clock was set back.
+    pub(super) fn is_old(&self, settings: &Settings, at: i64) -> bool {
+        self.at().is_some_and(|last| (0..=settings.stale_after).contains(&(last - at)))
+    }
+
+    /// Adds a sample that is not old. Returns `None` for the first sample of a rate.
+    pub(super) fn add(&mut self, settings: &Settings, at: i64, number: f64) -> Option<Value> {
+        let last = self.last.replace((at, number));
+        let Some(over) = settings.query.rate else { return Some(Value { number, is_partial: false }) };
+        let (before, earlier) = last?;
+        let elapsed = at - before;
+        if !(1..=over.max(settings.stale_after)).contains(&elapsed) {
+            self.steps.clear();
+            self.is_full = false;
+            return None;
+        }
+        let increase = if number < earlier { number } else { number - earlier };
+        if over == 0 {
+            return Some(Value { number: increase * 1_000.0 / elapsed as f64, is_partial: false });
+        }
+        Some(self.add_step(over, elapsed, increase))
+    }
+
+    #[expect(clippy::cast_possible_truncation, reason = "seven digits are enough for the increase of one step")]
+    fn add_step(&mut self, over: i64, elapsed: i64, increase: f64) -> Value {
+        let step = Step { milliseconds: u32::try_from(elapsed).unwrap_or(u32::MAX), increase: increase as f32 };
+        let length = |step: &Step| i64::from(step.milliseconds);
+        let mut covered = self.steps.iter().map(length).sum::<i64>() + elapsed;
+        self.is_full |= covered + elapsed / 2 >= over;
+        // A step counts if most of it is within the period.
+        while self.steps.first().is_some_and(|first| covered - length(first) / 2 >= over) {
+            covered -= length(&self.steps.remove(0));
+        }
+        if let Some(last) = self.steps.last_mut().filter(|last| length(last) < over / STEPS) {
+            last.milliseconds = last.milliseconds.saturating_add(step.milliseconds);
+            last.increase += step.increase;
+        } else {
+            if self.steps.len() == self.steps.capacity() {
+                self.steps.reserve_exact(4);
+            }
+            self.steps.push(step);
+        }
+        let is_partial = !self.is_full;
+        let total: f64 = self.steps.iter().map(|step| f64::from(step.increase)).sum();
+        Value { number: total * 1_000.0 / (if is_partial { over } else { covered }) as f64, is_partial }
+    }
+}

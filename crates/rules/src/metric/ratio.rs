@@ -1,0 +1,87 @@
+//! The two sums of a ratio.
+
+use tidegate_event::Sample;
+
+use super::counter::{Counter, Value};
+use super::query::Sides;
+use super::settings::Settings;
+use super::{SETTLE, identity};
+
+/// The series that make up one ratio.
+#[derive(Debug, Default)]
+pub(super) struct Ratio {
+    /// Sorted by ID.
+    terms: Vec<Term>,
+    /// The time of the first sample that has not been evaluated.
+    pub(super) waiting: Option<i64>,
+}
+
+#[derive(Debug)]
+struct Term {
+    id: u64,
+    sides: Sides,
+    counter: Counter,
+    value: Option<Value>,
+}
+
+impl Ratio {
+    pub(super) fn len(&self) -> usize {
+        self.terms.len()
+    }
+
+    pub(super) fn has(&self, sample: &Sample) -> bool {
+        self.find(identity::of_sample(sample)).is_ok()
+    }
+
+    fn find(&self, id: u64) -> Result<usize, usize> {
+        self.terms.binary_search_by_key(&id, |term| term.id)
+    }
+
+    /// Returns whether a sample belongs to a later response than the waiting ones.
+    pub(super) fn is_later(&self, at: i64) -> bool {
+        self.waiting.is_some_and(|first| (at - first).abs() > SETTLE / 2)
+    }
+
+    /// Adds a sample. Returns whether the ratio is complete. For sums that is unknown, because more series may follow.
+    pub(super) fn add(&mut self, settings: &Settings, sample: &Sample, sides: Sides) -> bool {
+        let (id, at) = (identity::of_sample(sample), sample.at.timestamp_millis());
+        let index = self.find(id).unwrap_or_else(|index| {
+            self.terms.reserve_exact(1);
+            self.terms.insert(index, Term { id, sides, counter: Counter::default(), value: None });
+            index
+        });
+        let term = &mut self.terms[index];
+        if term.counter.is_old(settings, at) {
+            return false;
+        }
+        term.value = term.counter.add(settings, at, sample.value());
+        self.waiting.get_or_insert(at);
+        let is_pair = settings.query.summed().is_empty() && self.terms.len() == 2;
+        is_pair && self.terms.iter().all(|term| term.counter.at() == Some(at))
+    }
+
+    /// Returns the ratio at `at`, or the reason why there is none.
+    pub(super) fn value(&mut self, settings: &Settings, at: i64) -> Result<Value, Undefined> {
+        let age = |term: &Term| term.counter.at().map_or(i64::MAX, |last| (at - last).abs());
+        self.terms.retain(|term| age(term) <= settings.memory());
+        let sum = |is_on_side: fn(Sides) -> bool| {
+            let recent = self.terms.iter().filter(|term| is_on_side(term.sides) && age(term) <= settings.stale_after);
+            recent.filter_map(|term| term.value).reduce(|sum, value| Value {
+                number: sum.number + value.number,
+                is_partial: sum.is_partial && value.is_partial,
+            })
+        };
+        let dividend = sum(|sides| sides.is_dividend).ok_or(Undefined::Missing)?;
+        let divisor = sum(|sides| sides.is_divisor).ok_or(Undefined::Missing)?;
+        let number = Some(dividend.number / divisor.number).filter(|number| number.is_finite());
+        Ok(Value { number: number.ok_or(Undefined::ZeroDivisor)?, is_partial: divisor.is_partial })
+    }
+}
+
+/// The reason why a series with samples has no value.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Undefined {
+    /// One side of a ratio is missing, or a rate has only one sample.
+    Missing,
+    ZeroDivisor,
+}

@@ -1,0 +1,256 @@
+use tidegate_base::Random;
+use tidegate_delivery::Matchers;
+use tidegate_detect::Ledger;
+use tidegate_event::Severity;
+
+use super::*;
+
+fn seconds(count: u64) -> Duration {
+    Duration::from_secs(count)
+}
+
+fn matchers(text: &str) -> Matchers {
+    text.parse().unwrap()
+}
+
+fn node() -> Resource {
+    Resource::new().with_cluster("shop").with_node("a")
+}
+
+fn rule(query: Query, open: Limit) -> MetricRuleBuilder {
+    MetricRule::builder(RuleAlert::new("r"), query, open)
+}
+
+fn depth() -> MetricRuleBuilder {
+    rule(Query::value("m"), Limit::above(100.0))
+}
+
+fn absent() -> MetricRuleBuilder {
+    MetricRule::absent(RuleAlert::new("r"), Query::value("m"), seconds(60))
+}
+
+/// A rule with a ledger. Each scrape is followed by 15 ticks.
+struct Run {
+    rule: MetricRule,
+    ledger: Ledger,
+    second: i64,
+    events: Vec<IssueEvent>,
+}
+
+impl Run {
+    fn new(rule: MetricRuleBuilder) -> Self {
+        let mut ledger = Ledger::new(Random::seeded(1));
+        ledger.set_steady_issues(false);
+        Self { rule: rule.build().unwrap(), ledger, second: 0, events: Vec::new() }
+    }
+
+    fn reload(&mut self, rule: MetricRuleBuilder) {
+        self.rule = rule.build().unwrap();
+        for issue in self.ledger.open() {
+            self.rule.observe(&Signal::Event(issue.clone().into()), &mut Vec::new());
+        }
+    }
+
+    fn step(&mut self, signals: impl IntoIterator<Item = Signal>) {
+        let mut findings = Vec::new();
+        for signal in signals {
+            self.rule.observe(&signal, &mut findings);
+        }
+        for _ in 0..15 {
+            self.second += 1;
+            self.rule.tick(texts::date(self.second * 1_000), &mut findings);
+        }
+        self.events.extend(findings.into_iter().filter_map(|finding| self.ledger.apply(finding)));
+    }
+
+    /// Submits samples as metric, value of the label `k`, and value.
+    fn scrape(&mut self, samples: &[(&str, &str, f64)]) {
+        let at = texts::date(self.second * 1_000);
+        self.step(samples.iter().map(|(name, label, value)| {
+            let sample = Sample::new(*name, node(), *value, "1", at).unwrap();
+            sample.with_labels([("k", *label)].into_iter().collect()).into()
+        }));
+    }
+
+    fn values(mut self, values: &[f64]) -> Self {
+        for value in values {
+            self.scrape(&[("m", "x", *value)]);
+        }
+        self
+    }
+
+    fn silence(mut self, scrapes: usize) -> Self {
+        (0..scrapes).for_each(|_| self.scrape(&[]));
+        self
+    }
+
+    fn gaps(mut self, scrapes: usize) -> Self {
+        let gap = Signal::Gap { resource: node().with_part("metrics"), why: "refused".to_owned() };
+        (0..scrapes).for_each(|_| self.step([gap.clone()]));
+        self
+    }
+
+    /// Returns the events, such as `open 30, closed 45`.
+    fn story(&self) -> String {
+        let state = |event: &IssueEvent| if event.stale { "stale" } else { event.state.as_str() };
+        let events = self.events.iter().map(|event| format!("{} {}", state(event), event.at.timestamp()));
+        events.collect::<Vec<_>>().join(", ")
+    }
+
+    fn last(&self) -> &IssueEvent {
+        self.events.last().unwrap()
+    }
+}
+
+#[test]
+fn opens_after_its_duration_and_closes_at_the_limit() {
+    let open = Limit::above(100.0).with_duration(seconds(30));
+    let run = Run::new(rule(Query::value("m"), open)).values(&[101.0, 100.0, 101.0, 102.0, 120.0, 100.0]);
+    assert_eq!(run.story(), "open 60, closed 75");
+    assert_eq!(run.events[0].summary, r#"m at k="x" on node a of cluster shop is 120 (limit 100)"#);
+    let cause = "Measured 120 (limit 100). Rule: m above 100 for 30 s. It began at 1970-01-01 00:00:30 UTC or earlier.";
+    assert_eq!(run.events[0].cause, cause);
+}
+
+#[test]
+fn a_lower_limit_has_its_own_close_and_critical_value() {
+    let rule = rule(Query::value("m"), Limit::below(10.0)).with_critical(2.0);
+    let rule = rule.with_close(Limit::above(20.0).with_duration(seconds(15)));
+    let run = Run::new(rule).values(&[10.0, 9.0, 2.0]);
+    assert_eq!((run.story().as_str(), run.last().severity), ("open 15, open 30", Severity::Critical));
+    assert!(run.values(&[20.0, 21.0, 21.0]).story().ends_with("open 45, closed 75"));
+}
+
+#[test]
+fn a_gap_restarts_the_duration_and_closes_nothing() {
+    let open = Limit::above(100.0).with_duration(seconds(15));
+    let run = Run::new(rule(Query::value("m"), open)).values(&[200.0]).gaps(1).values(&[200.0, 200.0]).gaps(20);
+    assert_eq!((run.story().as_str(), run.last().cause.as_str()), ("open 45, stale 60", "refused"));
+}
+
+#[test]
+fn a_vanished_series_is_stale_until_the_rule_excludes_it() {
+    let mut run = Run::new(depth()).values(&[200.0]).silence(40);
+    assert_eq!(run.story(), "open 0, stale 61");
+    assert!(run.last().cause.contains("exclude it in `match`"));
+    run.reload(rule(Query::value("m").with_matchers(matchers(r#"k!="x""#)), Limit::above(100.0)));
+    assert_eq!(run.silence(1).last().cause, "The rule no longer matches this series.");
+}
+
+#[test]
+fn a_rate_continues_through_a_reset() {
+    let run = Run::new(rule(Query::rate("m", Duration::ZERO), Limit::above(1.0)));
+    assert_eq!(run.values(&[1_000.0, 1_015.0, 1_045.0, 30.0, 45.0]).story(), "open 30, closed 60");
+}
+
+#[test]
+fn a_partial_rate_proves_only_a_high_value() {
+    let high = || rule(Query::rate("m", seconds(60)), Limit::above(0.0));
+    let mut run = Run::new(high()).values(&[0.0, 1.0, 1.0]);
+    run.reload(high());
+    assert_eq!(run.values(&[1.0; 6]).story(), "open 15, closed 105");
+    let low = Run::new(rule(Query::rate("m", seconds(60)), Limit::below(1.0)));
+    assert_eq!(low.values(&[0.0, 15.0, 30.0, 45.0, 60.0, 74.0]).story(), "open 75");
+}
+
+#[test]
+fn a_long_rate_drops_old_increases() {
+    let run = Run::new(rule(Query::rate("m", seconds(3_600)), Limit::above(0.0))).values(&[0.0]).values(&[5.0; 260]);
+    assert!(run.last().is_closed() && (3_500..3_750).contains(&run.last().at.timestamp()), "{}", run.story());
+}
+
+#[test]
+fn a_ratio_pairs_equal_labels() {
+    let query = Query::rate("sum", Duration::ZERO).with_divisor("count", Matchers::default());
+    let mut run = Run::new(rule(query, Limit::above(0.5)));
+    for step in [0.0, 1.0, 1.0, 1.0, 1.0, 1.0, 1.0] {
+        run.scrape(&[
+            ("sum", "x", 6.0 * step),
+            ("sum", "y", 6.0 * step),
+            ("count", "y", 20.0 * step),
+            ("count", "x", 10.0 * step),
+        ]);
+    }
+    assert_eq!(run.story(), "open 15, stale 76");
+    assert_eq!(run.last().key.resource().part.as_deref(), Some(r#"k="x""#));
+    assert_eq!(run.last().cause, "The ratio has no value, because its divisor is 0.");
+}
+
+#[test]
+fn a_ratio_adds_up_the_labels_of_its_divisor() {
+    let query = Query::value("m").with_matchers(matchers(r#"k!="200", instance="a""#));
+    let mut run = Run::new(rule(query.with_divisor("m", matchers(r#"k!="""#)), Limit::above(0.1)));
+    for failed in [1.0, 10.0, 1.0] {
+        run.scrape(&[("m", "500", failed), ("m", "503", failed), ("m", "200", 80.0)]);
+    }
+    assert_eq!(run.story(), "open 15, closed 30");
+    assert_eq!(run.events[0].summary, "m / m on node a of cluster shop is 0.2 (limit 0.1)");
+}
+
+#[test]
+fn reports_a_metric_that_never_appeared_and_a_series_that_vanished() {
+    let mut run = Run::new(absent()).silence(5).values(&[1.0]).silence(5);
+    run.reload(absent());
+    let run = run.silence(1).values(&[1.0]);
+    assert_eq!(run.story(), "open 61, closed 75, open 135, closed 180");
+    assert!(run.events[0].key.resource().is_empty() && !run.last().key.resource().is_empty());
+}
+
+#[test]
+fn the_series_of_a_failing_target_are_not_absent() {
+    assert_eq!(Run::new(absent()).values(&[1.0]).gaps(20).silence(4).story(), "open 360");
+}
+
+#[test]
+fn reports_the_series_beyond_the_limit() {
+    let mut run = Run::new(depth().with_max_series(1));
+    run.scrape(&[("m", "x", 1.0), ("m", "y", 200.0), ("m", "z", 1.0)]);
+    assert!(run.last().cause.contains(r#"at least 2 more, such as k="y" on node a"#));
+    let status = run.rule.status().unwrap();
+    assert_eq!((status.matched, status.left_out), (1, 2));
+    let mut run = run.silence(20);
+    run.scrape(&[("m", "y", 200.0)]);
+    assert_eq!(run.story(), "open 1, closed 61, open 315");
+}
+
+#[test]
+fn an_open_issue_follows_a_changed_rule() {
+    let labelled = |team: &str| {
+        let alert = RuleAlert::new("r").with_labels([("k", team)].into_iter().collect()).unwrap();
+        MetricRule::builder(alert, Query::value("m"), Limit::above(100.0))
+    };
+    let mut run = Run::new(labelled("db")).values(&[200.0]);
+    run.reload(labelled("ops"));
+    let mut run = run.values(&[200.0]);
+    assert_eq!((run.story().as_str(), &**run.last().label_view().value("k").unwrap()), ("open 0, open 15", "ops"));
+    run.reload(rule(Query::value("other"), Limit::above(100.0)));
+    assert!(run.silence(1).last().is_closed());
+}
+
+#[test]
+fn the_part_of_an_issue_identifies_its_series() {
+    for part in [None, Some(Name::from("/var"))] {
+        for value in ["", "a\", b=\"c", "\\n\n", "x {y}"] {
+            let labels: Labels = [("a", value), ("z", "1")].into_iter().collect();
+            assert_eq!(identity::parse(identity::format(part.as_ref(), &labels).as_ref()), (part.clone(), labels));
+        }
+        assert_eq!(identity::parse(part.as_ref()), (part, Labels::new()));
+    }
+}
+
+#[test]
+fn rejects_invalid_settings() {
+    for (rule, start) in [
+        (depth().with_close(Limit::above(1.0)), "`close.above` has the same direction"),
+        (depth().with_close(Limit::below(101.0)), "`close.below` is 101"),
+        (depth().with_critical(99.0), "`critical` is 99"),
+        (depth().with_max_series(0), "`max_series` is 0"),
+        (absent().with_critical(1.0), "`critical` cannot"),
+        (rule(Query::value("m{a=\"b\"}"), Limit::above(1.0)), "`metric` is"),
+        (rule(Query::value("m"), Limit::above(f64::NAN)), "`open.above` is NaN"),
+        (rule(Query::value("m").with_divisor("m", Matchers::default()), Limit::above(1.0)), "`divided_by` is the same"),
+    ] {
+        let error = rule.build().unwrap_err().to_string();
+        assert!(error.starts_with(start), "{error}");
+    }
+}

@@ -1,0 +1,164 @@
+//! The findings of a rule, with their texts. Times are in milliseconds.
+
+use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_detect::{Condition, Finding, IssueDetails};
+use tidegate_event::{Labels, Reading, Resource, Sample, Severity, figure};
+
+use super::Limit;
+use super::counter::Value;
+use super::ratio::Undefined;
+use super::series::Series;
+use super::settings::{Settings, Trigger};
+
+/// The units that alerts show.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Unit {
+    None,
+    Bytes,
+    Seconds,
+    Percent,
+}
+
+impl Unit {
+    pub(super) fn of(sample: &Sample) -> Self {
+        match &*sample.unit {
+            "By" => Self::Bytes,
+            "s" => Self::Seconds,
+            "%" => Self::Percent,
+            _ => Self::None,
+        }
+    }
+}
+
+pub(super) fn date(at: i64) -> DateTime<Utc> {
+    DateTime::from_timestamp_millis(at).unwrap_or(DateTime::UNIX_EPOCH)
+}
+
+fn span(duration: i64) -> String {
+    figure::span(TimeDelta::milliseconds(duration))
+}
+
+/// Returns a limit in words: `above 100 for 5 min`.
+fn words(limit: Limit) -> String {
+    let equal = if limit.is_inclusive { "at or " } else { "" };
+    let held = if limit.duration > 0 { format!(" for {}", span(limit.duration)) } else { String::new() };
+    format!("{equal}{} {}{held}", limit.side(), limit.value)
+}
+
+/// Returns the resource to follow a metric: ` at queue="mail" on node a`, ` on node a`, or nothing.
+fn on(resource: &Resource) -> String {
+    match resource {
+        resource if resource.is_empty() => String::new(),
+        resource if resource.part.is_some() => format!(" at {resource}"),
+        resource => format!(" on {resource}"),
+    }
+}
+
+impl Settings {
+    pub(super) fn description(&self) -> String {
+        let (open, close) = match self.trigger {
+            Trigger::Absent(duration) => return format!("{} absent for {}", self.query, span(duration)),
+            Trigger::Limit { open, close } => (open, close),
+        };
+        let critical = self.critical.map(|critical| format!(", critical from {critical}")).unwrap_or_default();
+        let close = if close == open.opposite() { String::new() } else { format!(", closes {}", words(close)) };
+        format!("{} {}{critical}{close}", self.query, words(open))
+    }
+
+    pub(super) fn reading(&self, unit: Unit, value: f64) -> Reading {
+        let is_rate = self.query.rate.is_some() && self.query.divisor.is_none();
+        let unit = match (unit, is_rate) {
+            (Unit::Bytes, false) => "By",
+            (Unit::Bytes, true) => "By/s",
+            (Unit::Seconds, false) => "s",
+            (Unit::Percent, false) => "%",
+            (Unit::None, false) => "1",
+            (_, true) => "/s",
+        };
+        match self.trigger {
+            Trigger::Limit { open, .. } => Reading::new(self.reading_name.clone(), value, unit).with_limit(open.value),
+            Trigger::Absent(_) => Reading::new(self.query.metric.clone(), value, unit),
+        }
+    }
+
+    pub(super) fn met(&self, series: &Series, node: &Resource, value: Value, began: i64, at: i64) -> Finding {
+        let resource = series.resource(node);
+        let reading = self.reading(series.unit, value.number);
+        let figures = figure::reading(&reading);
+        let summary = format!("{}{} is {figures}", self.reading_name, on(&resource));
+        let state = match self.trigger {
+            Trigger::Limit { open, close } if !open.is_met(value.number) => {
+                format!("The issue closes when the value is {}.", words(close))
+            }
+            // The problem may be older than the first sample.
+            _ => format!("It began at {} or earlier.", figure::time(date(began))),
+        };
+        let partial = if value.is_partial { " The samples cover only a part of the period." } else { "" };
+        let cause = format!("Measured {figures}. Rule: {}. {state}{partial}", self.description());
+        let severity = if self.is_critical(value.number) { Severity::Critical } else { self.alert.severity() };
+        let remedy = format!("Find out why the value has changed. If it is normal, adjust rule {}.", self.alert.name());
+        let details = IssueDetails::new(severity, summary).with_cause(cause).with_remedy(remedy);
+        self.open(resource, &series.labels, details.with_evidence([reading]), began, at)
+    }
+
+    pub(super) fn cleared(&self, series: &Series, node: &Resource, value: Value, at: i64) -> Finding {
+        let reading = self.reading(series.unit, value.number);
+        let cause = format!("Measured {}. Rule: {}.", figure::reading(&reading), self.description());
+        self.finding(series.resource(node), &series.labels, Condition::Cleared { cause, evidence: vec![reading] }, at)
+    }
+
+    pub(super) fn unknown(&self, series: &Series, node: &Resource, why: &str, at: i64) -> Finding {
+        self.finding(series.resource(node), &series.labels, Condition::Unknown { why: why.to_owned() }, at)
+    }
+
+    pub(super) fn why_stale(&self, undefined: Option<Undefined>) -> String {
+        let problem = match undefined {
+            Some(Undefined::ZeroDivisor) => return "The ratio has no value, because its divisor is 0.".to_owned(),
+            Some(Undefined::Missing) => "The series has had too few samples for a value",
+            None => "The series has had no sample",
+        };
+        format!("{problem} for more than {}. {}", span(self.stale_after), self.how_to_end())
+    }
+
+    fn how_to_end(&self) -> String {
+        let name = self.alert.name();
+        format!(
+            "If the series was removed on purpose, exclude it in `match` of rule {name} and reload to close the issue."
+        )
+    }
+
+    /// Returns the finding for an absent series, or with an empty resource for a metric without any series.
+    pub(super) fn absent(&self, resource: Resource, labels: &Labels, began: i64, at: i64) -> Finding {
+        let since = figure::time(date(began));
+        let (cause, remedy) = if resource.is_empty() {
+            let remedy = "Check the source, and compare the rule with the output of `tidegate metrics`.";
+            (format!("No series has matched since {since} or earlier."), remedy.to_owned())
+        } else {
+            let remedy = format!("Check the program that reports the metric. {}", self.how_to_end());
+            (format!("The series has had no sample since {since}."), remedy)
+        };
+        let seconds = |duration: i64| (duration / 1_000) as f64;
+        let reading = Reading::new(self.reading_name.clone(), seconds(at - began), "s");
+        let details =
+            IssueDetails::new(self.alert.severity(), format!("{}{} is absent", self.query.metric, on(&resource)))
+                .with_cause(format!("{cause} Rule: {}.", self.description()))
+                .with_remedy(remedy)
+                .with_evidence([reading.with_limit(seconds(self.silence()))]);
+        self.open(resource, labels, details, began, at)
+    }
+
+    /// Returns the finding for an absent series that has a sample again.
+    pub(super) fn returned(&self, resource: Resource, labels: &Labels, at: i64) -> Finding {
+        self.finding(resource, labels, Condition::cleared(format!("{} is being reported.", self.query)), at)
+    }
+
+    fn open(&self, resource: Resource, labels: &Labels, details: IssueDetails, began: i64, at: i64) -> Finding {
+        let key = self.alert.key(resource, labels);
+        let details = self.alert.render(&key, details, date(began));
+        Finding::new(key, Condition::Met(details), date(at))
+    }
+
+    fn finding(&self, resource: Resource, labels: &Labels, condition: Condition, at: i64) -> Finding {
+        Finding::new(self.alert.key(resource, labels), condition, date(at))
+    }
+}
