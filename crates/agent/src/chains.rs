@@ -10,6 +10,7 @@ use tidegate::router::{Integration, Operator, Route};
 use tidegate::sinks::console::escape;
 
 use crate::route::{list, own_issue};
+use crate::unrouted::fixed_kinds;
 
 /// Returns a warning for each integration that is the first to receive some issue, but only after `escalate_after`.
 pub(crate) fn warnings(plan: &Plan) -> String {
@@ -45,7 +46,7 @@ fn samples(plan: &Plan, integrations: &[&Integration]) -> Vec<IssueEvent> {
     for severity in Severity::ALL {
         for resource in plan.sources().iter().flat_map(ConfiguredSource::resources) {
             // No detector has the severity `info` by default.
-            let kinds = plan.detectors().filter(|_| severity > Severity::Info);
+            let kinds = fixed_kinds(plan).filter(|_| severity > Severity::Info);
             issues.extend(kinds.map(|kind| own_issue(kind, resource.clone(), severity, now)));
         }
         let Some(settings) = plan.alert_settings() else { continue };

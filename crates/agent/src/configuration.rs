@@ -1,5 +1,6 @@
 //! A valid configuration, and the program built from it.
 
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -205,6 +206,7 @@ pub(crate) async fn build(
     let gaps = gap_watch.gaps().clone();
     let is_steady = PROGRAM.has_steady_issues();
     let registry = managed.registry();
+    let kinds: BTreeSet<String> = registry.issue_kinds().into_iter().chain(plan.detectors()).map(Into::into).collect();
     let mut router =
         plan.into_router().with_detector(gap_watch).with_detector(tests.detector()).with_steady_issues(is_steady);
     if let Some(readings) = readings {
@@ -218,8 +220,7 @@ pub(crate) async fn build(
     if let Some(address) = address {
         let notifications = token.into_iter().fold(Notifications::new(), Notifications::with_token);
         // Any name of an alert is a valid kind.
-        let page =
-            if accepts_alerts { StatusPage::new() } else { StatusPage::new().with_issue_kinds(registry.issue_kinds()) };
+        let page = if accepts_alerts { StatusPage::new() } else { StatusPage::new().with_issue_kinds(kinds) };
         let page = page_token.into_iter().fold(page, StatusPage::with_token).with_integrations(managed.clone());
         let page = read_token.into_iter().fold(page, StatusPage::with_read_token);
         let page = external_url.as_deref().into_iter().fold(page, StatusPage::with_external_url);

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use tidegate::base::{Clock, SystemClock};
+use tidegate::config::Config;
 use tidegate::event::figure;
 use tidegate::router::{Mute, NewMute};
 use tidegate::sinks::console::escape;
@@ -25,7 +26,16 @@ pub(crate) async fn run(args: MuteArgs, context: &Context) -> Result<String, Fai
         return Err(Failure::Usage("`list` and `end` cannot be combined with the arguments of a new mute".to_owned()));
     }
     let request = match args.command {
-        None => Request::Add(Box::new(new_mute(args.new, &context.registry.issue_kinds())?)),
+        None => {
+            // With `--state-dir`, the file need not exist.
+            let config = Config::read(&args.state.file.config).ok();
+            let configured = config.map(|config| config.issue_kinds(&context.registry));
+            let kinds = match &configured {
+                Some(kinds) => kinds.iter().map(String::as_str).collect(),
+                None => context.registry.issue_kinds(),
+            };
+            Request::Add(Box::new(new_mute(args.new, &kinds)?))
+        }
         Some(MuteCommand::List) => Request::List,
         Some(MuteCommand::End { id }) => Request::End(id),
     };
@@ -40,7 +50,11 @@ fn new_mute(args: NewMuteArgs, kinds: &[&str]) -> Result<Mute, Failure> {
     (request.author, request.reason) = (Some(args.by.unwrap_or_else(login_name)), args.reason);
     request.labels = args.labels;
     let is_unknown = request.kind.as_deref().is_some_and(|kind| !kinds.contains(&kind));
-    let hint = if is_unknown { "\nFor an alert of Prometheus, use --match alertname=NAME" } else { "" };
+    let hint = if is_unknown {
+        "\nFor a rule or check, use --config with its file.\nFor an alert of Prometheus, use --match alertname=NAME"
+    } else {
+        ""
+    };
     request.build(SystemClock::new().now(), kinds).map_err(|error| Failure::Usage(error + hint))
 }
 

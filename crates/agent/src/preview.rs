@@ -36,7 +36,9 @@ pub(crate) fn run(args: &PreviewArgs, context: &Context) -> Result<String, Failu
             full_disk(planned, instance, opened_at)
         } else {
             let settings = configuration.plan.alert_settings().cloned().unwrap_or_default();
-            settings.preview_alert(&alert(args, instance), &context.registry.issue_kinds(), opened_at)
+            let kinds: Vec<_> =
+                context.registry.issue_kinds().into_iter().chain(configuration.plan.detectors()).collect();
+            settings.preview_alert(&alert(args, instance), &kinds, opened_at)
         };
         if args.resolved { IssueEvent { sequence: 2, state: IssueState::Closed, at: now, ..issue } } else { issue }
     });

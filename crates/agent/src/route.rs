@@ -60,7 +60,8 @@ fn issue(labels: Labels, alerts: &AlertSettings, registry: &Registry) -> Result<
     let word = labels.value("severity").map_or("warning", |word| word);
     let severity = word.parse().map_err(|valid| format!("unknown severity {word:?}; {valid}"))?;
     let [cluster, node, part] = ["cluster", "instance", "part"].map(|name| labels.value(name).cloned());
-    Ok(own_issue(kind, Resource { cluster, node, part }, severity, now))
+    let issue = own_issue(kind, Resource { cluster, node, part }, severity, now);
+    Ok(IssueEvent { key: issue.key.clone().with_extra_labels(labels), ..issue })
 }
 
 /// Returns a made-up issue of tidegate.

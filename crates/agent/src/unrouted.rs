@@ -24,7 +24,7 @@ pub(crate) fn warnings(plan: &Plan) -> String {
     let mut text = String::new();
     for (cluster, resources) in clusters {
         let subject = cluster.map_or_else(|| "without a cluster".to_owned(), |name| format!("of cluster {name}"));
-        warn(&mut text, &subject, &lost(plan, plan.detectors().chain([SOURCE_UNAVAILABLE]), &resources));
+        warn(&mut text, &subject, &lost(plan, fixed_kinds(plan).chain([SOURCE_UNAVAILABLE]), &resources));
     }
     let refused = plan.accepts_alerts().then_some(ALERTS_REFUSED);
     let own = [DETECTOR_FAILING, SINK_UNAVAILABLE, STORE_FAILING].into_iter().chain(refused);
@@ -33,6 +33,11 @@ pub(crate) fn warnings(plan: &Plan) -> String {
         text.push_str("To receive these issues, add a route with match = 'origin=\"tidegate\"', or an integration without filters.\n");
     }
     text + &chains::warnings(plan)
+}
+
+/// Returns the kinds whose labels follow from the resource. A route may select a rule or check by other labels.
+pub(crate) fn fixed_kinds(plan: &Plan) -> impl Iterator<Item = &str> {
+    plan.detectors().filter(|kind| plan.detector_table(kind) == "detector")
 }
 
 /// Returns the kinds that no integration receives for any of the resources.

@@ -168,6 +168,10 @@ pub(crate) fn mute_windows(
     Ok(windows)
 }
 
+pub(crate) fn issue_kinds(document: &Document, root: &Table, registry: &Registry) -> Vec<String> {
+    Builder { report: &Report::new(document).without_secrets(), registry, root }.issue_kinds()
+}
+
 struct Builder<'a> {
     report: &'a Report<'a>,
     registry: &'a Registry,

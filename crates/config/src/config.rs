@@ -87,6 +87,12 @@ impl Config {
         mute_windows(&self.document, &self.root, registry)
     }
 
+    /// Returns the [built-in kinds of issues](Registry::issue_kinds) and the names of the rules and checks. The file is not
+    /// checked.
+    pub fn issue_kinds(&self, registry: &Registry) -> Vec<String> {
+        crate::build::issue_kinds(&self.document, &self.root, registry)
+    }
+
     /// Deserializes the value of a top-level key, such as `integration`; `None` if it is missing. The rest of the file is not
     /// checked.
     ///

@@ -11,7 +11,7 @@ use crate::tree::{Node, Table, Value};
 pub struct ChangedSection {
     /// The top-level key, such as `integration`, `detector` or `status`.
     pub key: String,
-    /// The name of the source, detector or integration; empty for other keys.
+    /// The name of the source, detector, rule, check or integration; empty for other keys.
     pub name: String,
     /// How it differs.
     pub difference: Difference,

@@ -114,7 +114,7 @@ impl RuleAlert {
 fn check_label(name: &str) -> Result<(), RuleError> {
     if OWN_LABELS.contains(&name) {
         let own = OWN_LABELS.join(", ");
-        return Err(RuleError::new(format!("tidegate sets the label `{name}` itself; use another name than {own}")));
+        return Err(RuleError::new(format!("tidegate sets the label `{name}` itself; choose a name other than {own}")));
     }
     let starts_well = name.starts_with(|letter: char| letter.is_ascii_alphabetic() || letter == '_');
     if !starts_well || !name.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_') {

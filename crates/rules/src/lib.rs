@@ -3,8 +3,10 @@
 
 mod alert;
 mod error;
+mod log;
 mod metric;
 
 pub use alert::RuleAlert;
 pub use error::RuleError;
+pub use log::{LogRule, LogRuleBuilder};
 pub use metric::{Limit, MetricRule, MetricRuleBuilder, Query};

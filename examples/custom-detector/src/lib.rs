@@ -1,5 +1,7 @@
 //! A custom detector: opens an issue when a log contains a text, and closes it once the log has continued without the
 //! text for a while.
+//!
+//! It shows how to write a detector. To alert on a text in a log, a `[[rule]]` is enough: see `docs/rules.md`.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 use std::collections::BTreeMap;

@@ -35,6 +35,10 @@ fn all_keys_are_documented() {
         let folder = match key.as_str() {
             "source" => "sources",
             "integration" => "sinks",
+            "rule" => {
+                pages.push((read("rules.md"), schema));
+                continue;
+            }
             _ => {
                 pages.push((String::new(), schema));
                 continue;

@@ -30,6 +30,9 @@ fn the_schema_has_the_type_of_each_key() {
     assert_eq!(of(&schema, "source", "kurrentdb")["include"]["items"], json!({ "type": ["string", "object"] }));
     let detectors = &schema["properties"]["detector"]["properties"];
     assert_eq!(detectors["core-load"]["properties"]["open"]["properties"]["for"], duration);
+    let log_rule = &schema["properties"]["rule"]["items"]["anyOf"][1]["properties"];
+    assert_eq!(log_rule["open"]["properties"]["within"], duration);
+    assert!(log_rule["name"].is_object() && log_rule["labels"].is_object());
     assert_eq!(schema["properties"]["heartbeat"]["properties"]["interval"], duration);
     assert_eq!(schema["properties"]["mute"]["items"]["properties"]["days"]["items"]["anyOf"][0]["enum"][0], "mon");
 }

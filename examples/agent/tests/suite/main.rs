@@ -14,6 +14,7 @@ mod init;
 mod integrations;
 mod log_files;
 mod log_format;
+mod log_rules;
 mod mutes;
 mod preview;
 mod proxy;

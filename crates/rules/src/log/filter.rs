@@ -1,0 +1,122 @@
+//! Selects nodes and log lines. Each rule checks every line, so the usual line is rejected without an allocation.
+
+use std::collections::BTreeMap;
+
+use memchr::memmem::Finder;
+use regex_automata::Input;
+use regex_automata::meta::{BuildError, Cache, Regex};
+use tidegate_delivery::Matchers;
+use tidegate_event::{Fields, LogLevel, LogRecord, Resource};
+
+use crate::RuleError;
+
+/// The conditions as configured.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Selection {
+    pub(super) pattern: Option<String>,
+    pub(super) level: Option<LogLevel>,
+    pub(super) fields: BTreeMap<String, String>,
+    pub(super) matchers: Matchers,
+}
+
+/// The compiled conditions.
+#[derive(Debug)]
+pub(super) struct Filter {
+    pattern: Option<Pattern>,
+    level: Option<LogLevel>,
+    fields: Vec<Field>,
+    matchers: Matchers,
+}
+
+impl Filter {
+    pub(super) fn new(Selection { pattern, level, fields, matchers }: &Selection) -> Result<Self, RuleError> {
+        if pattern.is_none() && level.is_none() && fields.is_empty() {
+            return Err(RuleError::new("a rule on logs needs `log`, `level` or at least one of `fields`"));
+        }
+        if let Some(other) = matchers.as_slice().iter().find(|one| !matches!(one.name(), "cluster" | "instance")) {
+            let name = other.name().escape_debug();
+            return Err(RuleError::new(format!(
+                "`match` has the label `{name}`, but logs have only `cluster` and `instance`; for a field, use `fields`"
+            )));
+        }
+        Ok(Self {
+            pattern: pattern.as_deref().map(Pattern::new).transpose()?,
+            level: *level,
+            fields: fields.iter().map(|(name, value)| Field::new(name, value)).collect(),
+            matchers: matchers.clone(),
+        })
+    }
+
+    pub(super) fn selects(&self, resource: &Resource) -> bool {
+        self.matchers.as_slice().iter().all(|matcher| {
+            let value = if matcher.name() == "cluster" { &resource.cluster } else { &resource.node };
+            matcher.matches(value.as_deref().unwrap_or_default())
+        })
+    }
+
+    pub(super) fn matches(&mut self, record: &LogRecord) -> bool {
+        // `None` is lower than any level.
+        record.level >= self.level
+            && self.pattern.as_mut().is_none_or(|pattern| pattern.occurs_in(record))
+            && self.fields.iter().all(|field| field.is_in(&record.fields))
+    }
+}
+
+/// A regular expression with its own cache. The shared one would need a lock, because the router changes threads.
+#[derive(Debug)]
+struct Pattern {
+    regex: Regex,
+    cache: Box<Cache>,
+}
+
+impl Pattern {
+    fn new(pattern: &str) -> Result<Self, RuleError> {
+        let regex = Regex::new(pattern).map_err(|error| invalid(&error))?;
+        if regex.is_match("") && regex.is_match("\u{1}") {
+            return Err(RuleError::new(
+                "`log` matches every line; check for an empty alternative, or use '.' to count all lines",
+            ));
+        }
+        Ok(Self { cache: Box::new(regex.create_cache()), regex })
+    }
+
+    fn occurs_in(&mut self, record: &LogRecord) -> bool {
+        let mut occurs = |text: &str| {
+            let input = Input::new(text).earliest(true);
+            self.regex.search_half_with(&mut self.cache, &input).is_some()
+        };
+        occurs(&record.message) || record.exception.as_deref().is_some_and(occurs)
+    }
+}
+
+fn invalid(error: &BuildError) -> RuleError {
+    // A syntax error draws the pattern above its last line.
+    let text = error.syntax_error().map_or_else(|| "it is too large".to_owned(), ToString::to_string);
+    let cause = text.lines().last().unwrap_or_default().trim_start_matches("error: ");
+    RuleError::new(format!("`log` is not a valid regular expression: {cause}"))
+}
+
+/// A field with its required value.
+#[derive(Debug)]
+struct Field {
+    name: String,
+    value: String,
+    /// The longest part of the value that JSON writers do not escape. Searching for it is much faster than parsing.
+    plain: Finder<'static>,
+}
+
+impl Field {
+    fn new(name: &str, value: &str) -> Self {
+        let parts = value.split(|letter: char| !letter.is_ascii_alphanumeric() && !" .-_".contains(letter));
+        let plain = Finder::new(parts.max_by_key(|part| part.len()).unwrap_or_default()).into_owned();
+        Self { name: name.to_owned(), value: value.to_owned(), plain }
+    }
+
+    fn is_in(&self, fields: &Fields) -> bool {
+        if self.plain.find(fields.as_json().as_bytes()).is_none() {
+            return false;
+        }
+        let Some(found) = fields.get(&self.name) else { return false };
+        found.as_str().map_or_else(|| found.to_string(), str::to_owned) == self.value
+    }
+}

@@ -1,0 +1,172 @@
+//! The matching lines and the issue of one node.
+
+use std::collections::VecDeque;
+
+use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_detect::{Condition, IssueDetails, SeriesState, SeriesStatus};
+use tidegate_event::{IssueEvent, LogRecord, Resource};
+
+use super::builder::Settings;
+use super::text::{self, Quotes, Total};
+
+/// The shortest time between two findings that only report more lines.
+const UPDATE_INTERVAL: TimeDelta = TimeDelta::seconds(10);
+
+/// The times of a matching line.
+#[derive(Debug, Clone, Copy)]
+struct Line {
+    /// By the clock of the node.
+    written: DateTime<Utc>,
+    /// By the ticks.
+    read: DateTime<Utc>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Node {
+    /// The last matching lines, at most as many as open the issue.
+    lines: VecDeque<Line>,
+    quotes: Quotes,
+    /// The lines that open the issue as soon as the rule has a clock.
+    pending: Option<Total>,
+    issue: Option<Issue>,
+    /// The reason why the log cannot be read.
+    gap: Option<String>,
+    /// The first tick after the last line of any kind; `None` until that tick.
+    seen: Option<DateTime<Utc>>,
+}
+
+#[derive(Debug, Default)]
+struct Issue {
+    /// The lines since the issue opened, or since the restart.
+    total: Option<Total>,
+    /// The event from before the restart.
+    resumed: Option<Box<IssueEvent>>,
+    /// Since when the log has been read without a gap; `None` until the next tick.
+    readable_since: Option<DateTime<Utc>>,
+    /// The time of the last finding; `None` if a change must be reported at once.
+    reported: Option<DateTime<Utc>>,
+    has_changed: bool,
+}
+
+impl Node {
+    pub(super) fn note_line(&mut self) {
+        self.seen = None;
+        if self.gap.take().is_some() {
+            self.repeat();
+        }
+    }
+
+    pub(super) fn note_gap(&mut self, why: &str) {
+        self.gap = Some(text::gap(why));
+        self.repeat();
+    }
+
+    /// Reports the state of an open issue again at the next tick, and restarts the time until it closes.
+    pub(super) fn repeat(&mut self) {
+        if let Some(issue) = &mut self.issue {
+            (issue.has_changed, issue.reported, issue.readable_since) = (true, None, None);
+        }
+    }
+
+    pub(super) fn resume(&mut self, event: &IssueEvent) {
+        let resumed = Some(Box::new(event.clone()));
+        self.issue.get_or_insert(Issue { resumed, ..Issue::default() });
+    }
+
+    /// Limits all times to `now`, at the first tick or after the clock was set back.
+    pub(super) fn set_clock(&mut self, now: DateTime<Utc>) {
+        self.lines.iter_mut().for_each(|line| line.read = line.read.min(now));
+        self.seen = None;
+        if let Some(issue) = &mut self.issue {
+            (issue.reported, issue.readable_since) = (None, None);
+        }
+    }
+
+    pub(super) fn add(&mut self, record: &LogRecord, now: Option<DateTime<Utc>>, settings: &Settings) {
+        if self.lines.len() >= settings.count {
+            self.lines.pop_front();
+        }
+        self.lines.push_back(Line { written: record.at, read: now.unwrap_or(DateTime::<Utc>::MAX_UTC) });
+        self.quotes.add(record);
+        if let Some(issue) = &mut self.issue {
+            issue.total.get_or_insert(Total { lines: 0.0, since: record.at }).add(record.at);
+            issue.has_changed = true;
+        } else if let Some(since) = self.burst(settings) {
+            self.pending = Some(Total { lines: text::number(settings.count), since });
+        } else if let Some(total) = &mut self.pending {
+            total.add(record.at);
+        }
+    }
+
+    /// Opens the issue if there are enough lines.
+    pub(super) fn open(&mut self, resource: &Resource, now: DateTime<Utc>, settings: &Settings) -> Option<Condition> {
+        let total = self.pending.take().filter(|total| !settings.is_too_old(total.since, now))?;
+        self.quotes.keep_last(settings.count);
+        self.issue = Some(Issue { total: Some(total), reported: Some(now), ..Issue::default() });
+        Some(Condition::Met(text::details(settings, resource, total, &self.quotes)))
+    }
+
+    pub(super) fn tick(&mut self, resource: &Resource, now: DateTime<Utc>, settings: &Settings) -> Option<Condition> {
+        self.seen.get_or_insert(now);
+        let Some(issue) = &mut self.issue else { return self.open(resource, now, settings) };
+        if let Some(why) = &self.gap {
+            return std::mem::take(&mut issue.has_changed).then(|| Condition::Unknown { why: why.clone() });
+        }
+        let readable_for = now - *issue.readable_since.get_or_insert(now);
+        let (limit, time) = settings.quiet.map_or((settings.count, settings.within), |quiet| (1, quiet));
+        let is_over = readable_for >= time && read_within(&self.lines, time, now) < limit;
+        if is_over {
+            self.issue = None;
+            return Some(Condition::cleared(text::closed(limit, time)));
+        }
+        if !issue.has_changed || issue.reported.is_some_and(|reported| now - reported < UPDATE_INTERVAL) {
+            return None;
+        }
+        (issue.has_changed, issue.reported) = (false, Some(now));
+        issue.details(resource, &self.quotes, settings).map(Condition::Met)
+    }
+
+    /// Returns whether the node has an open issue or a log that is in use.
+    pub(super) fn is_needed(&self, now: DateTime<Utc>, settings: &Settings) -> bool {
+        self.issue.is_some() || self.seen.is_none_or(|seen| !settings.is_too_old(seen, now))
+    }
+
+    pub(super) fn status(&self, resource: &Resource, now: DateTime<Utc>, settings: &Settings) -> SeriesStatus {
+        let status = |state| SeriesStatus::new(resource.clone(), state);
+        let (state, lines) = match &self.issue {
+            Some(Issue { total: Some(total), .. }) => (SeriesState::Open, total.lines),
+            Some(_) => return status(SeriesState::Open),
+            None if self.gap.is_some() => return status(SeriesState::Unknown),
+            None => {
+                let is_recent = |line: &&Line| now - line.written < settings.within;
+                (SeriesState::Ok, text::number(self.lines.iter().filter(is_recent).count()))
+            }
+        };
+        status(state).with_last(text::reading(settings, lines), now)
+    }
+
+    /// Returns the time of the first line, if enough lines were written close to each other.
+    fn burst(&self, settings: &Settings) -> Option<DateTime<Utc>> {
+        let ends = self.lines.back()?.written - self.lines.front()?.written;
+        if self.lines.len() < settings.count || ends.abs() > settings.within {
+            return None;
+        }
+        // The lines of several files are not in order.
+        let times = || self.lines.iter().map(|line| line.written);
+        let (first, last) = (times().min()?, times().max()?);
+        (last - first <= settings.within).then_some(first)
+    }
+}
+
+impl Issue {
+    fn details(&self, resource: &Resource, quotes: &Quotes, settings: &Settings) -> Option<IssueDetails> {
+        match self.total {
+            Some(total) => Some(text::details(settings, resource, total, quotes)),
+            None => self.resumed.as_deref().map(text::resumed),
+        }
+    }
+}
+
+fn read_within(lines: &VecDeque<Line>, time: TimeDelta, now: DateTime<Utc>) -> usize {
+    lines.iter().rev().take_while(|line| now - line.read < time).count()
+}
