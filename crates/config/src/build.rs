@@ -73,7 +73,7 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
     let (sources, intervals) = builder.sources(&mut alerts);
     let (mut detectors, mut rules) = builder.detectors(&sources, intervals);
     let mut named = named::NamedDetectors::default();
-    builder.rules(intervals, &mut named);
+    builder.rules(&sources, intervals, &mut named);
     detectors.extend(named.detectors);
     rules.extend(named.rules);
     let integrations = builder.integrations();

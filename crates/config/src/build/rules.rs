@@ -2,8 +2,8 @@
 
 use super::Builder;
 use super::named::NamedDetectors;
-use crate::Section;
 use crate::section::Intervals;
+use crate::{ConfiguredSource, Section};
 
 #[cfg(feature = "rules")]
 pub(super) mod alert;
@@ -16,10 +16,13 @@ mod metric;
 const RULE: &[&str] = &["name", "severity", "summary", "remedy", "labels"];
 
 impl Builder<'_> {
-    pub(super) fn rules(&self, intervals: Intervals, named: &mut NamedDetectors) {
+    #[cfg_attr(not(all(feature = "rules", feature = "source-kurrentdb")), expect(unused_variables))]
+    pub(super) fn rules(&self, sources: &[ConfiguredSource], intervals: Intervals, named: &mut NamedDetectors) {
         for node in self.tables("rule").into_iter().take_while(|_| !self.report.is_full()) {
             let mut section = self.named_section("rule", node, RULE, named);
             section.intervals = intervals;
+            #[cfg(all(feature = "rules", feature = "source-kurrentdb"))]
+            metric::check_sources(&section, sources);
             rule(&section, named);
         }
     }

@@ -28,7 +28,16 @@ impl MetricRuleBuilder {
             (None, _) => format!("{rate}{}", query.metric),
         };
         let (reading_name, stale_after, max_series) = (reading_name.into(), STALE_AFTER, MAX_SERIES);
-        let settings = Settings { alert, query, trigger, critical: None, stale_after, max_series, reading_name };
+        let settings = Settings {
+            alert,
+            query,
+            trigger,
+            critical: None,
+            close_absent: None,
+            stale_after,
+            max_series,
+            reading_name,
+        };
         Self { settings, close: None }
     }
 
@@ -36,6 +45,12 @@ impl MetricRuleBuilder {
     /// the [opposite](Limit::opposite) of the limit for opening.
     pub fn with_close(self, close: Limit) -> Self {
         Self { close: Some(close), ..self }
+    }
+
+    /// Closes the issue of a series that has had no sample for `duration`, and no gap from its source. Default: never.
+    pub fn with_close_absent(mut self, duration: Duration) -> Self {
+        self.settings.close_absent = Some(to_ms(duration));
+        self
     }
 
     /// Sets the value from which an issue is critical. Default: none.
@@ -77,7 +92,7 @@ impl MetricRuleBuilder {
                 let unused = [
                     ("rate", settings.query.rate.is_some()),
                     ("divided_by", settings.query.divisor.is_some()),
-                    ("close", close.is_some()),
+                    ("close", close.is_some() || settings.close_absent.is_some()),
                     ("critical", settings.critical.is_some()),
                 ];
                 for (key, is_set) in unused {

@@ -22,6 +22,8 @@ struct Term {
     sides: Sides,
     counter: Counter,
     value: Option<Value>,
+    /// Whether there was a sample since the last ratio.
+    is_new: bool,
 }
 
 impl Ratio {
@@ -47,7 +49,7 @@ impl Ratio {
         let (id, at) = (identity::of_sample(sample), sample.at.timestamp_millis());
         let index = self.find(id).unwrap_or_else(|index| {
             self.terms.reserve_exact(1);
-            self.terms.insert(index, Term { id, sides, counter: Counter::default(), value: None });
+            self.terms.insert(index, Term { id, sides, counter: Counter::default(), value: None, is_new: false });
             index
         });
         let term = &mut self.terms[index];
@@ -55,6 +57,7 @@ impl Ratio {
             return false;
         }
         term.value = term.counter.add(settings, at, sample.value());
+        term.is_new = true;
         self.waiting.get_or_insert(at);
         let is_pair = settings.query.summed().is_empty() && self.terms.len() == 2;
         is_pair && self.terms.iter().all(|term| term.counter.at() == Some(at))
@@ -64,6 +67,15 @@ impl Ratio {
     pub(super) fn value(&mut self, settings: &Settings, at: i64) -> Result<Value, Undefined> {
         let age = |term: &Term| term.counter.at().map_or(i64::MAX, |last| (at - last).abs());
         self.terms.retain(|term| age(term) <= settings.memory());
+        // An old value on one side could open or close an issue.
+        let is_new =
+            |is_on_side: fn(Sides) -> bool| self.terms.iter().any(|term| term.is_new && is_on_side(term.sides));
+        if !is_new(|sides| sides.is_dividend) || !is_new(|sides| sides.is_divisor) {
+            return Err(Undefined::OneSide);
+        }
+        for term in &mut self.terms {
+            term.is_new = false;
+        }
         let sum = |is_on_side: fn(Sides) -> bool| {
             let recent = self.terms.iter().filter(|term| is_on_side(term.sides) && age(term) <= settings.stale_after);
             recent.filter_map(|term| term.value).reduce(|sum, value| Value {
@@ -81,7 +93,9 @@ impl Ratio {
 /// The reason why a series with samples has no value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Undefined {
-    /// One side of a ratio is missing, or a rate has only one sample.
+    /// A rate has only one sample, or the last one on a side of a ratio is stale.
     Missing,
+    /// Only one side of a ratio has a new sample. The other one may follow from another source.
+    OneSide,
     ZeroDivisor,
 }

@@ -151,7 +151,8 @@ impl Series {
         findings: &mut Vec<Finding>,
     ) {
         self.undefined = value.err();
-        if value.is_err() || self.last.is_some_and(|(_, last)| (at - last).abs() > settings.stale_after) {
+        let is_interrupted = self.undefined.is_some_and(|undefined| undefined != Undefined::OneSide);
+        if is_interrupted || self.last.is_some_and(|(_, last)| (at - last).abs() > settings.stale_after) {
             self.since = None;
         }
         let Ok(value) = value else { return };
@@ -237,6 +238,11 @@ impl Series {
                 findings.push(settings.absent(self.resource(node), &self.labels, began, now));
             }
             return Some(i64::MAX);
+        }
+        let silence = now - self.received.max(self.measured);
+        if self.issue.is_some() && settings.close_absent.is_some_and(|duration| silence >= duration) {
+            findings.push(settings.gone(self, node, now));
+            return None;
         }
         if self.issue.is_some() {
             let undefined = self.undefined.filter(|_| now - self.received <= settings.stale_after);

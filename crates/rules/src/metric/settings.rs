@@ -13,6 +13,8 @@ pub(super) struct Settings {
     pub(super) query: Query,
     pub(super) trigger: Trigger,
     pub(super) critical: Option<f64>,
+    /// The time without a sample after which an issue closes.
+    pub(super) close_absent: Option<i64>,
     pub(super) stale_after: i64,
     pub(super) max_series: usize,
     /// The name of the value in the evidence. After a reload, it shows whether the rule still measures the same.

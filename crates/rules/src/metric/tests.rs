@@ -138,6 +138,21 @@ fn a_vanished_series_is_stale_until_the_rule_excludes_it() {
 }
 
 #[test]
+fn a_vanished_series_can_close_unless_its_target_fails() {
+    let run = Run::new(depth().with_close_absent(seconds(120))).values(&[200.0]).gaps(20);
+    assert_eq!(run.story(), "open 0, stale 15");
+    assert_eq!(run.silence(10).story(), "open 0, stale 15, stale 361, closed 421");
+}
+
+#[test]
+fn one_side_of_a_ratio_closes_nothing() {
+    let mut run = Run::new(rule(Query::value("m").with_divisor("all", Matchers::default()), Limit::above(0.5)));
+    run.scrape(&[("m", "x", 9.0), ("all", "x", 10.0)]);
+    (0..6).for_each(|_| run.scrape(&[("all", "x", 100.0)]));
+    assert_eq!(run.story(), "open 0, stale 61");
+}
+
+#[test]
 fn a_rate_continues_through_a_reset() {
     let run = Run::new(rule(Query::rate("m", Duration::ZERO), Limit::above(1.0)));
     assert_eq!(run.values(&[1_000.0, 1_015.0, 1_045.0, 30.0, 45.0]).story(), "open 30, closed 60");

@@ -111,13 +111,24 @@ impl Settings {
         self.finding(series.resource(node), &series.labels, Condition::Unknown { why: why.to_owned() }, at)
     }
 
+    pub(super) fn gone(&self, series: &Series, node: &Resource, at: i64) -> Finding {
+        let silence = span(self.close_absent.unwrap_or(0));
+        let cause = format!("The series has had no sample for {silence}, so the rule considers it removed.");
+        self.finding(series.resource(node), &series.labels, Condition::cleared(cause), at)
+    }
+
     pub(super) fn why_stale(&self, undefined: Option<Undefined>) -> String {
         let problem = match undefined {
             Some(Undefined::ZeroDivisor) => return "The ratio has no value, because its divisor is 0.".to_owned(),
+            Some(Undefined::OneSide) => "One side of the ratio has had no sample",
             Some(Undefined::Missing) => "The series has had too few samples for a value",
             None => "The series has had no sample",
         };
-        format!("{problem} for more than {}. {}", span(self.stale_after), self.how_to_end())
+        let end = match self.close_absent {
+            Some(duration) => format!("The issue closes after {} without any sample.", span(duration)),
+            None => self.how_to_end(),
+        };
+        format!("{problem} for more than {}. {end}", span(self.stale_after))
     }
 
     fn how_to_end(&self) -> String {

@@ -83,8 +83,10 @@ mod reader;
 mod scrape;
 mod standard_samples;
 mod statuses;
+mod unread;
 
 pub(crate) use names::is_of_leader;
+pub(crate) use unread::why_unread;
 
 pub use error::{MetricsError, MetricsErrorKind};
 pub use missing::{Figure, MissingFigure};

@@ -7,10 +7,12 @@ use async_trait::async_trait;
 use futures::StreamExt;
 use futures::stream::{self, BoxStream};
 use tidegate_event::{Cursor, Name, Resource};
+use tidegate_scrape::Filter;
 use tidegate_source::{Inspection, Intake, Source, SourceError};
 
 use crate::gossip::responses;
 use crate::gossip_polling::GossipSettings;
+use crate::metrics::why_unread;
 use crate::metrics_polling::MetricsSettings;
 use crate::node::Node;
 use crate::node_client::NodeClient;
@@ -96,6 +98,15 @@ impl KurrentDb {
         let excluded = self.inner.nodes.first().map(|node| settings.reader(node).excluded_inputs()).unwrap_or_default();
         let excluded = excluded.into_iter().map(|missing| format!("{missing} ({})", self.inner.cluster));
         self.inner.nodes.iter().flat_map(of_node).chain(excluded).collect()
+    }
+
+    /// Returns why the source has no samples of a KurrentDB metric under this name, with the remedy; `None` if it can
+    /// have some, or if the name is not one of KurrentDB.
+    pub fn why_unread(&self, metric: &str) -> Option<String> {
+        let Some(settings) = &self.inner.metrics else {
+            return metric.starts_with("kurrentdb.").then(|| "the KurrentDB source has `metrics = false`".to_owned());
+        };
+        why_unread(metric, &Filter::new(&settings.include, &settings.exclude))
     }
 
     /// Polls each configured node once. A failure is a node whose gossip or metrics cannot be read. A note is a figure that

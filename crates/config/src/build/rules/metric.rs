@@ -39,6 +39,7 @@ struct Open {
 struct Close {
     above: Option<f64>,
     below: Option<f64>,
+    absent: Option<DurationConfig>,
     #[serde(rename = "for")]
     duration: Option<DurationConfig>,
 }
@@ -50,6 +51,10 @@ pub(super) fn build(section: &Section<'_>, alert: RuleAlert) -> Result<Box<dyn D
     check_interval(section, "open.absent", keys.open.absent)?;
     let mut builder = builder(section, alert, &keys)?;
     builder = builder.with_stale_after(stale_after(keys.stale_after, STALE_AFTER, section.measure_interval()));
+    if let Some(absent) = keys.close.as_ref().and_then(|close| close.absent) {
+        check_interval(section, "close.absent", Some(absent))?;
+        builder = builder.with_close_absent(absent.get());
+    }
     if let Some(critical) = keys.critical {
         builder = builder.with_critical(critical);
     }
@@ -107,6 +112,23 @@ fn matchers(section: &Section<'_>, key: &str, text: Option<&str>) -> Result<Matc
 
 fn or_zero(duration: Option<DurationConfig>) -> Duration {
     duration.map_or(Duration::ZERO, DurationConfig::get)
+}
+
+/// Rejects a metric of KurrentDB that no source reads under this name, because its rule could never open an issue.
+#[cfg(feature = "source-kurrentdb")]
+pub(super) fn check_sources(section: &Section<'_>, sources: &[crate::ConfiguredSource]) {
+    for key in ["metric", "rate", "divided_by"] {
+        let Some(name) = section.find(key).and_then(|node| crate::read::text_of(node).ok()?) else { continue };
+        // A source such as `prometheus` keeps the names of the server.
+        let may_have = |source: &&crate::ConfiguredSource| {
+            let is_generic = source.measure_interval.is_some() && source.measured.is_empty();
+            source.kurrentdb().is_some() || (is_generic && !name.starts_with("kurrentdb."))
+        };
+        let reasons = sources.iter().filter(may_have).map(|source| source.kurrentdb()?.why_unread(&name));
+        if let Some(reason) = reasons.collect::<Option<Vec<_>>>().as_deref().and_then(<[String]>::first) {
+            section.refuse_at(key, format!("no source reads `{}`: {reason}", name.escape_debug()));
+        }
+    }
 }
 
 /// Rejects a time that can pass between two regular samples.

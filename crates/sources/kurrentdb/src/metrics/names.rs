@@ -39,13 +39,25 @@ pub(crate) struct Metric<'a> {
 
 impl<'a> Metric<'a> {
     pub(crate) fn new(sample: &Sample<'a>) -> Self {
-        let legacy = sample.name.strip_prefix(LEGACY);
-        let own = legacy.or_else(|| sample.name.strip_prefix(CURRENT));
+        let own = without_prefix(sample.name);
         let name = own.unwrap_or(sample.name);
         let name = if sample.part == Part::Value { name.strip_suffix("_total").unwrap_or(name) } else { name };
-        let renamed = RENAMED.iter().find(|(old, _)| own.is_some() && *old == name);
-        Self { name: renamed.map_or(name, |(_, new)| new), is_own: own.is_some(), is_legacy: legacy.is_some() }
+        Self {
+            name: if own.is_some() { current(name) } else { name },
+            is_own: own.is_some(),
+            is_legacy: sample.name.starts_with(LEGACY),
+        }
     }
+}
+
+/// Returns a name of the server without its prefix; `None` if it has none of the server's own.
+pub(crate) fn without_prefix(name: &str) -> Option<&str> {
+    name.strip_prefix(LEGACY).or_else(|| name.strip_prefix(CURRENT))
+}
+
+/// Returns the name that a metric has from 25.0 on, both without prefix and `_total`.
+pub(crate) fn current(name: &str) -> &str {
+    RENAMED.iter().find(|(old, _)| *old == name).map_or(name, |(_, new)| new)
 }
 
 /// Returns the unit in the Unified Code for Units of Measure (UCUM).
