@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::de::DeserializeOwned;
+use tidegate_detect::kinds::TARGET_KINDS;
 use tidegate_detect::{Detector, NodeFatal, ScavengeFailed};
 use tidegate_event::Resource;
 use tidegate_router::{AlertSettings, MuteWindow};
@@ -56,8 +57,6 @@ const KEYS: [&str; 14] = [
 const MAX_NAME: usize = 128;
 /// The detectors that are active if a source reads the logs of KurrentDB. Other programs write other lines.
 const FOR_KURRENTDB_LOGS: [&str; 2] = [NodeFatal::KIND, ScavengeFailed::KIND];
-/// The detectors that are active if a source scrapes targets.
-const FOR_TARGETS: [&str; 2] = ["target-unavailable", "target-incomplete"];
 
 pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Result<Plan, ConfigErrors> {
     let builder = Builder { report: &report, registry, root };
@@ -324,7 +323,7 @@ impl<'a> Builder<'a> {
             let given = table.and_then(|table| table.get(kind));
             let by_default = entry.by_default
                 || (has_kurrentdb_logs && FOR_KURRENTDB_LOGS.contains(&&**kind))
-                || (has_targets && FOR_TARGETS.contains(&&**kind));
+                || (has_targets && TARGET_KINDS.contains(&&**kind));
             if given.is_none() && !by_default {
                 continue;
             }

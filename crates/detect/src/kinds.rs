@@ -26,6 +26,9 @@ pub const NODE_METRICS: [&str; 5] = [
 /// The metric with the bytes that a node is behind its leader.
 pub const REPLICATION_LAG: &str = "tidegate.replication_lag";
 
+/// The kinds of issues about a target of the source `prometheus`.
+pub const TARGET_KINDS: [&str; 2] = ["target-unavailable", "target-incomplete"];
+
 const RESTARTING: &str = "node-restarting";
 const DISK_INCIDENT: [&str; 2] = ["disk-full-soon", "disk-usage"];
 const NODE_INCIDENT: [&str; 3] = [ClusterConsensus::KIND, RESTARTING, NodeFatal::KIND];

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use tidegate_detect::kinds::TARGET_KINDS;
 use tidegate_detect::{NodeFatal, ScavengeFailed, standard};
 use tidegate_event::{Guide, IssueKey, Resource};
 
@@ -31,7 +32,7 @@ fn manual_has_a_section_for_each_kind_of_issue() {
     for kind in &kinds {
         assert!(Guide::explains(&IssueKey::new(*kind, Resource::new())), "{kind}");
     }
-    kinds.extend(["target-incomplete", "target-unavailable"]);
+    kinds.extend(TARGET_KINDS);
     kinds.sort_unstable();
     assert_eq!(sections, kinds);
 }

@@ -215,6 +215,17 @@ fn logs_of_kurrentdb_activate_the_detectors_that_read_them() {
 }
 
 #[test]
+fn only_a_source_with_targets_activates_their_detectors() {
+    let prometheus = "type = \"prometheus\"\ncluster = \"shop\"\ntargets = [\"http://localhost:9100\"]";
+    for (source, is_active) in [(prometheus, true), ("type = \"host\"", false)] {
+        let plan = plan(&format!("[[source]]\n{source}"));
+        for kind in tidegate_detect::kinds::TARGET_KINDS {
+            assert_eq!(plan.detectors().any(|known| known == kind), is_active, "{kind}: {source}");
+        }
+    }
+}
+
+#[test]
 fn rules_are_described_in_words() {
     let plan = plan(
         "[detector.node-fatal]\n[detector.scavenge-failed]\n[[source]]\ntype = \"host\"\n\

@@ -3,7 +3,7 @@
 use tidegate_event::{IssueKey, Origin};
 
 /// The text before the resource, for each kind of issue that tidegate detects itself.
-const TITLES: [(&str, &str); 31] = [
+const TITLES: [(&str, &str); 33] = [
     ("alerts-refused", "Refusal of new"),
     ("certificate-expiry", "Certificate expiry of"),
     ("cluster-consensus", "Problem with"),
@@ -32,6 +32,8 @@ const TITLES: [(&str, &str); 31] = [
     ("store-failing", "Failure of tidegate's storage"),
     ("subscription-parked", "Parked messages of"),
     ("subscription-stalled", "Stalled"),
+    ("target-incomplete", "Incomplete metrics of"),
+    ("target-unavailable", "Missing metrics of"),
     ("test-failed", "Failed test of integration"),
     ("unstable-leadership", "Frequent leader changes in"),
     ("volume-missing", "Missing volume"),

@@ -20,7 +20,7 @@ type Change = fn(&mut PrometheusSettings);
 /// The long time limit keeps a slow machine from failing a test.
 fn source(targets: &[&str], change: Change) -> Result<Prometheus, String> {
     let mut settings = PrometheusSettings::new("shop", targets.iter().copied());
-    settings.interval = Duration::from_secs(60);
+    settings.interval = Duration::from_mins(1);
     settings.timeout = Some(settings.interval);
     change(&mut settings);
     Prometheus::new(settings).map_err(|error| error.to_string())

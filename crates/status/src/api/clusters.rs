@@ -128,7 +128,7 @@ fn unknown(name: Option<&str>) -> Refusal {
 impl Parts<'_> {
     fn cluster(&self, monitor: &Monitor, name: Option<Name>) -> Cluster {
         let statuses: Vec<_> = self.nodes.iter().filter_map(|node| monitor.handle.readings().node(node)).collect();
-        let nodes = nodes::list(&statuses, &self.issues, monitor.now());
+        let nodes = nodes::list(&statuses, &self.issues, monitor.handle.rule_names(), monitor.now());
         let leaders = nodes.iter().filter(|node| node.is_leader).filter_map(|node| node.name.clone()).collect();
         Cluster { name, open_issues: self.issues.len(), severity: highest(&self.issues), leaders, nodes }
     }

@@ -28,7 +28,12 @@ struct Exporter(Child);
 impl Exporter {
     fn start(program: &OsStr, site: &Site, address: &str) -> Self {
         let mut command = Command::new(program);
-        command.args(["--collector.disable-defaults", "--collector.cpu", "--collector.meminfo", "--collector.textfile"]);
+        command.args([
+            "--collector.disable-defaults",
+            "--collector.cpu",
+            "--collector.meminfo",
+            "--collector.textfile",
+        ]);
         command.args(["--collector.textfile.directory=.", &format!("--web.listen-address={address}")]);
         Self(command.current_dir(site.path("")).stderr(Stdio::null()).spawn().expect("started"))
     }

@@ -1,9 +1,10 @@
 //! Derives the health of each node from its own gossip, that of its peers, and the age of its readings.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::Serialize;
+use tidegate_detect::kinds::TARGET_KINDS;
 use tidegate_event::{Detail, IssueEvent, Member, Name, Origin, Sample, Severity, time};
 use tidegate_router::NodeStatus;
 
@@ -96,7 +97,14 @@ pub(crate) struct Latest {
 struct Names<'a>(BTreeMap<&'a Name, &'a Name>);
 
 /// Returns the nodes by name: those with readings, those in the gossip of a peer, and those with an issue of tidegate.
-pub(super) fn list(statuses: &[NodeStatus], issues: &[&IssueEvent], now: DateTime<Utc>) -> Vec<Node> {
+///
+/// The issues of `rules` and of scraped targets add no node: it has no readings, and would be shown as having no data.
+pub(super) fn list(
+    statuses: &[NodeStatus],
+    issues: &[&IssueEvent],
+    rules: &BTreeSet<Name>,
+    now: DateTime<Utc>,
+) -> Vec<Node> {
     let names = Names::new(statuses);
     let mut nodes: BTreeMap<Option<Name>, Node> = BTreeMap::new();
     let mut reports: BTreeMap<&Name, Vec<&Member>> = BTreeMap::new();
@@ -118,10 +126,14 @@ pub(super) fn list(statuses: &[NodeStatus], issues: &[&IssueEvent], now: DateTim
     }
     for issue in issues {
         let name = &issue.key.resource().node;
-        if let Some(own) = name.as_ref().filter(|_| issue.key.origin() == Origin::Own) {
+        let kind = issue.key.kind();
+        let adds_node = issue.key.origin() == Origin::Own && !rules.contains(kind) && !TARGET_KINDS.contains(&&**kind);
+        if let Some(own) = name.as_ref().filter(|_| adds_node) {
             nodes.entry(name.clone()).or_insert_with(|| Node::without_data(own, issue.at));
         }
-        if let Some(node) = nodes.get_mut(name) {
+    }
+    for issue in issues {
+        if let Some(node) = nodes.get_mut(&issue.key.resource().node) {
             node.open_issues += 1;
             node.severity = node.severity.max(Some(issue.severity));
         }
