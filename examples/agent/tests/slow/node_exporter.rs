@@ -6,6 +6,7 @@ use std::process::{Child, Command, Stdio};
 use tidegate_testkit::model::SlackMessage;
 use tokio::net::TcpSocket;
 
+use crate::common::http::get;
 use crate::common::site::Site;
 use crate::common::slack::Slack;
 use crate::common::{assert_contains, wait_until};
@@ -59,7 +60,7 @@ async fn rule_on_a_node_exporter_opens_outlasts_an_outage_and_closes() {
     port.set_reuseaddr(true).and_then(|()| port.bind(([127, 0, 0, 1], 0).into())).expect("a free port");
     let (address, slack) = (port.local_addr().expect("bound").to_string(), Slack::start().await);
     let site = Site::new(&format!(
-        "[[source]]\ntype = \"prometheus\"\ncluster = \"shop\"\ntargets = [\"http://{address}/metrics\"]\n\
+        "[status]\nlisten = \"127.0.0.1:0\"\n[[source]]\ntype = \"prometheus\"\ncluster = \"shop\"\ntargets = [\"http://{address}/metrics\"]\n\
          interval = \"2s\"\n{RULES}{}",
         slack.integration("ops", "")
     ));
@@ -78,6 +79,8 @@ async fn rule_on_a_node_exporter_opens_outlasts_an_outage_and_closes() {
     drop(exporter);
     wait_until("the target is an issue", || about("Cannot read the metrics").iter().any(|one| !one.is_green())).await;
     assert!(!about("queue_depth").iter().any(SlackMessage::is_green), "missing data closes nothing");
+    let clusters = get(&agent.address(), "/api/v1/clusters").await.body;
+    assert_contains(&clusters, &["\"nodes\":[]"]);
 
     set_depth(&site, 3);
     let _exporter = Exporter::start(&program, &site, &address);
