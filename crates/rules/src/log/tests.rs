@@ -73,9 +73,9 @@ fn opens_at_the_count_and_closes_below_it() {
     }
     run.until(700);
     assert_eq!(run.details().summary, "Rule payment-errors matches the log of node a of cluster shop");
-    let cause = "5 lines with \"payment \\d+ failed\" since 2024-10-04 00:03:20 UTC. The issue opens at 3 lines within 5 min.\n\
-                 2024-10-04 00:07:30 UTC: payment 450 failed\n2024-10-04 00:10:00 UTC: payment 600 failed\n\
-                 2024-10-04 00:10:20 UTC: payment 620 failed";
+    let cause = "5 lines with \"payment \\d+ failed\" since 2024-10-04 00:03:20 UTC. The issue opens at 3 lines within 5 min. \
+                 At 2024-10-04 00:07:30 UTC: \"payment 450 failed\". At 2024-10-04 00:10:00 UTC: \"payment 600 failed\". \
+                 At 2024-10-04 00:10:20 UTC: \"payment 620 failed\".";
     assert_eq!(run.details().cause, cause);
     run.until(2000);
     assert_eq!(run.changes(), [("open", 450), ("closed", 751)]);
@@ -160,8 +160,8 @@ fn quotes_are_short_plain_lines_and_no_templates() {
     let mut run = Run::new(LogRule::builder(alert).with_pattern("failed"));
     run.send(LogRecord::new(node("a"), format!("failed\n\u{1b}{{{{ kind }}}} {}", "€".repeat(9000)), at(0)));
     assert_eq!(run.details().summary, "pay: 1 of 1 on a");
-    let quote = run.details().cause.lines().last().expect("a line");
-    assert!(quote.contains("UTC: failed {{ kind }} €") && quote.ends_with('…') && quote.len() < 700, "{quote}");
+    let quote = &run.details().cause;
+    assert!(quote.contains("UTC: \"failed {{ kind }} €") && quote.ends_with("…\".") && quote.len() < 800, "{quote}");
 }
 
 #[test]

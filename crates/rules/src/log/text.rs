@@ -78,9 +78,10 @@ pub(super) fn details(settings: &Settings, resource: &Resource, total: Total, qu
     let (lines, since) = (if total.lines > 1.0 { "lines" } else { "line" }, figure::time(total.since));
     let (conditions, limit) = (conditions(&settings.selection), limit(settings));
     let mut cause = vec![format!("{} {lines} {conditions} since {since}. The issue opens at {limit}.", total.lines)];
-    cause.extend(quotes.0.iter().map(|(at, line)| format!("{}: {}", figure::time(*at), text::line(line, MAX_LINE))));
+    let quote = |(at, line): &(_, String)| format!("At {}: \"{}\".", figure::time(*at), text::line(line, MAX_LINE));
+    cause.extend(quotes.0.iter().map(quote));
     let details = IssueDetails::new(settings.alert.severity(), format!("Rule {name} matches {log}"))
-        .with_cause(cause.join("\n"))
+        .with_cause(cause.join(" "))
         .with_remedy(format!("Read {log} around these lines."))
         .with_evidence([reading(settings, total.lines)]);
     settings.alert.render(&settings.alert.key(resource.clone(), &Labels::new()), details, total.since)

@@ -56,7 +56,7 @@ async fn a_rule_quotes_its_lines_after_a_mute_and_a_reload() {
     site.succeed(&["mute", "end", muted.trim_end().rsplit(' ').next().expect("an ID")]);
     let received = |text: &str| format!("{:?}", webhook.messages()).contains(text);
     wait_until("the alert", || received("Rule payment-errors matches the log of node a of cluster shop")).await;
-    assert!(received("UTC: payment 41 failed") && received("UTC: payment 43 failed") && received("Call the team pay."));
+    assert!(received("payment 41 failed") && received("payment 43 failed") && received("Call the team pay."));
 
     site.write("tidegate.toml", config(&server.url(), ""));
     assert_contains(&site.succeed(&["reload"]), &["rule payment-errors removed"]);
