@@ -178,6 +178,17 @@ impl Configuration {
     }
 }
 
+/// Connects the heartbeat checks to their routes.
+fn with_heartbeats(notifications: Notifications, plan: &Plan) -> Notifications {
+    let reporters = plan.sources().iter().filter_map(|source| source.check()?.reporter());
+    reporters.fold(notifications, |notifications, reporter| {
+        notifications.with_heartbeat(reporter.name().to_owned(), move |failure| {
+            let reporter = reporter.clone();
+            async move { reporter.report(failure.as_deref()).await.is_ok() }
+        })
+    })
+}
+
 /// How the HTTP server accepts connections.
 pub(crate) struct Socket<'a> {
     /// The listener of the present server, which is reused if the address is the same.
@@ -202,6 +213,7 @@ pub(crate) async fn build(
     let integrations = plan.integrations().iter().map(|planned| planned.integration().clone()).collect();
     let (heartbeat, accepts_alerts) = (Heartbeat::new(&plan)?, plan.accepts_alerts());
     let alerts = plan.alert_settings().cloned().unwrap_or_default();
+    let notifications = with_heartbeats(Notifications::new(), &plan);
     let gap_watch = GapWatch::default();
     let gaps = gap_watch.gaps().clone();
     let is_steady = PROGRAM.has_steady_issues();
@@ -218,7 +230,7 @@ pub(crate) async fn build(
     let router = stores.attach(router).build().map_err(|error| Failure::failed(&error))?;
     let (mut server, mut listener) = (None, None);
     if let Some(address) = address {
-        let notifications = token.into_iter().fold(Notifications::new(), Notifications::with_token);
+        let notifications = token.into_iter().fold(notifications, Notifications::with_token);
         // Any name of an alert is a valid kind.
         let page = if accepts_alerts { StatusPage::new() } else { StatusPage::new().with_issue_kinds(kinds) };
         let page = page_token.into_iter().fold(page, StatusPage::with_token).with_integrations(managed.clone());

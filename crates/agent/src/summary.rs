@@ -26,6 +26,10 @@ pub(crate) fn components(plan: &Plan, verbose: bool) -> String {
 }
 
 pub(crate) fn source(text: &mut String, source: &ConfiguredSource) {
+    // A check is listed with the detectors.
+    if source.check().is_some() {
+        return;
+    }
     let resources: Vec<_> = source.resources().iter().map(ToString::to_string).collect();
     let name = source.source().name();
     row(

@@ -24,6 +24,7 @@ use crate::{
 };
 
 mod alerts;
+mod checks;
 mod fields;
 mod heartbeat;
 mod integration;
@@ -37,7 +38,7 @@ mod storage;
 pub(crate) use self::integration::kinds_schema;
 
 /// The top-level keys.
-const KEYS: [&str; 14] = [
+const KEYS: [&str; 15] = [
     "state_dir",
     "journal_size",
     "bulk_size",
@@ -49,6 +50,7 @@ const KEYS: [&str; 14] = [
     "source",
     "detector",
     "rule",
+    "check",
     "integration",
     "mute",
     "inhibit",
@@ -69,10 +71,11 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
     let intake_token = builder.intake_token(status.read_token.as_ref());
     let heartbeat = builder.heartbeat();
     let mut alerts = None;
-    let (sources, intervals) = builder.sources(&mut alerts);
+    let (mut sources, intervals) = builder.sources(&mut alerts);
     let (mut detectors, mut rules) = builder.detectors(&sources, intervals);
     let mut named = named::NamedDetectors::default();
     builder.rules(&sources, intervals, &mut named);
+    builder.checks(&mut sources, &mut named);
     detectors.extend(named.detectors);
     rules.extend(named.rules);
     let integrations = builder.integrations();

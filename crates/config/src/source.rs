@@ -21,6 +21,8 @@ pub struct ConfiguredSource {
     yielding: Option<Yielding>,
     #[cfg(feature = "source-kurrentdb")]
     kurrentdb: Option<tidegate_source_kurrentdb::KurrentDb>,
+    #[cfg(feature = "source-checks")]
+    pub(crate) check: Option<tidegate_source_checks::Check>,
 }
 
 type Details = Box<dyn Fn() -> Pin<Box<dyn Future<Output = Result<String, SourceError>> + Send>> + Send + Sync>;
@@ -44,6 +46,8 @@ impl ConfiguredSource {
             yielding: None,
             #[cfg(feature = "source-kurrentdb")]
             kurrentdb: None,
+            #[cfg(feature = "source-checks")]
+            check: None,
         }
     }
 
@@ -170,6 +174,12 @@ impl ConfiguredSource {
     #[cfg(feature = "source-kurrentdb")]
     pub fn kurrentdb(&self) -> Option<&tidegate_source_kurrentdb::KurrentDb> {
         self.kurrentdb.as_ref()
+    }
+
+    /// Returns the check of a `[[check]]`; `None` for other sources. The program has to pass heartbeats to it.
+    #[cfg(feature = "source-checks")]
+    pub fn check(&self) -> Option<&tidegate_source_checks::Check> {
+        self.check.as_ref()
     }
 
     /// Returns the longest interval at which the source submits data; `None` if it only submits events.

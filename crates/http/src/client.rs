@@ -1,6 +1,7 @@
 mod builder;
 mod connector;
 mod failure;
+mod port;
 mod proxy;
 mod redirect;
 mod request;
@@ -62,6 +63,7 @@ pub struct HttpTransport {
     answer_limit: usize,
     http_allowed: bool,
     follows_redirects: bool,
+    reads_pages: bool,
     hints: Hints,
 }
 
@@ -182,7 +184,7 @@ impl HttpTransport {
             Err(route.refusal(status))
         } else if response.body().len() <= self.answer_limit {
             Ok(response)
-        } else if status.is_success() {
+        } else if status.is_success() && !self.reads_pages {
             let context = format!("{} returned {status} with more than {} bytes", peer(&address), self.answer_limit);
             Err(TransportError::new(TransportErrorKind::TooLarge, context))
         } else {
@@ -203,10 +205,10 @@ impl Transport for HttpTransport {
         let origin = request.uri().clone();
         for redirects in 0..=MAX_REDIRECTS {
             let response = self.send_once(request.clone(), self.timeout.saturating_sub(start.elapsed())).await?;
-            if redirects > 0 {
+            if redirects > 0 && !self.reads_pages {
                 redirect::check_response(&origin, &response)?;
             }
-            let Some(location) = redirect::location(&response) else { return Ok(response) };
+            let Some(location) = redirect::location(&response, self.reads_pages) else { return Ok(response) };
             redirect::follow(&mut request, location, self.settings.tls.client_auth_cert_resolver.has_certs())?;
             self.check_uri(request.uri())?;
         }

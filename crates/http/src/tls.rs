@@ -1,5 +1,6 @@
 //! TLS configuration with private authorities and client certificates.
 
+mod expiry;
 mod hints;
 mod verifier;
 
@@ -12,6 +13,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ClientConfig, RootCertStore};
 use rustls_platform_verifier::Verifier;
 
+pub use self::expiry::not_after;
 pub(crate) use self::hints::{Hints, is_about_client_certificate};
 use self::verifier::SelfSigned;
 use crate::{TransportError, TransportErrorKind};

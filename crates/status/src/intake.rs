@@ -27,6 +27,7 @@ use parse::{ParsedBody, ParsedNotification};
 mod acknowledged;
 mod body;
 mod fields;
+pub(crate) mod heartbeats;
 mod parse;
 pub(crate) mod tree;
 

@@ -1,19 +1,25 @@
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
+use futures::future::BoxFuture;
 use tidegate_base::{Clock, Secret, SystemClock};
+
+/// Saves a heartbeat, or a failure with its text. Returns whether it is durable.
+pub(crate) type Report = Arc<dyn Fn(Option<String>) -> BoxFuture<'static, bool> + Send + Sync>;
 
 /// Settings of the notifications API, for [`Status::with_notifications`](crate::Status::with_notifications).
 #[derive(Clone)]
 pub struct Notifications {
     pub(crate) token: Option<Secret>,
     pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) heartbeats: BTreeMap<String, Report>,
 }
 
 impl Notifications {
     /// Creates the default settings: no token, so only requests from this machine are accepted.
     pub fn new() -> Self {
-        Self { token: None, clock: Arc::new(SystemClock::new()) }
+        Self { token: None, clock: Arc::new(SystemClock::new()), heartbeats: BTreeMap::new() }
     }
 
     /// Sets the bearer token. Every request then needs it, from this machine too.
@@ -22,6 +28,21 @@ impl Notifications {
     /// machines, use [TLS](crate::Status::with_tls) or a reverse proxy with TLS.
     pub fn with_token(mut self, token: Secret) -> Self {
         self.token = Some(token);
+        self
+    }
+
+    /// Accepts `POST /v1/heartbeats/NAME` and `POST /v1/heartbeats/NAME/fail`, with the same token.
+    ///
+    /// `report` receives `None` for a success, and the body for a failure. It returns whether the report is durable.
+    pub fn with_heartbeat<F>(
+        mut self,
+        name: impl Into<String>,
+        report: impl Fn(Option<String>) -> F + Send + Sync + 'static,
+    ) -> Self
+    where
+        F: Future<Output = bool> + Send + 'static,
+    {
+        self.heartbeats.insert(name.into(), Arc::new(move |failure| Box::pin(report(failure))));
         self
     }
 

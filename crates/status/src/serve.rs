@@ -10,7 +10,7 @@ use tidegate_router::Handle;
 use tokio::net::TcpListener;
 
 use crate::connections::Connections;
-use crate::intake::{self, Intake};
+use crate::intake::{self, Intake, heartbeats};
 use crate::monitor::Monitor;
 use crate::{
     Notifications, StatusError, StatusPage, Tls, alertmanager, api, cloud, health, metrics, page, proxy, response,
@@ -117,8 +117,11 @@ impl Status {
             paths.push(alertmanager::ALERTS);
         }
         if let Some(notifications) = self.notifications {
+            let has_heartbeats = !notifications.heartbeats.is_empty();
+            service = service.merge(heartbeats::service(Intake::new(self.handle.clone(), notifications.clone())));
             service = service.route(intake::PATH, intake::route(Intake::new(self.handle.clone(), notifications)));
             paths.push(intake::PATH);
+            paths.extend(has_heartbeats.then_some(heartbeats::PATH));
         }
         if let Some(monitor) = monitor {
             if let Some(integrations) = integrations {

@@ -32,6 +32,7 @@ const SMALL_BUFFER: usize = 16 * 1024;
 
 /// Builds an [`HttpTransport`].
 #[derive(Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "independent settings")]
 pub struct HttpTransportBuilder {
     timeout: Duration,
     connect_timeout: Duration,
@@ -43,6 +44,7 @@ pub struct HttpTransportBuilder {
     trust: Trust,
     tls_peer: Option<&'static str>,
     follows_redirects: bool,
+    reads_pages: bool,
 }
 
 // The TLS configuration has trait objects without these bounds. The builder never calls them.
@@ -76,6 +78,7 @@ impl Default for HttpTransportBuilder {
             trust: Trust::Certificates(Vec::new()),
             tls_peer: None,
             follows_redirects: false,
+            reads_pages: false,
         }
     }
 }
@@ -110,6 +113,13 @@ impl HttpTransportBuilder {
     /// [`Interrupted`](TransportErrorKind::Interrupted) if a redirect leads to a web page, such as a login page.
     pub fn with_redirects(mut self) -> Self {
         self.follows_redirects = true;
+        self
+    }
+
+    /// Adapts the transport to `GET` requests for web pages: a body over the limit is cut, and
+    /// [redirects](Self::with_redirects) include 301, 302 and 303 and may end at a page.
+    pub fn with_web_pages(mut self) -> Self {
+        self.reads_pages = true;
         self
     }
 
@@ -212,6 +222,7 @@ impl HttpTransportBuilder {
             answer_limit: self.answer_limit,
             http_allowed: self.http_allowed,
             follows_redirects: self.follows_redirects,
+            reads_pages: self.reads_pages,
             hints: Hints { peer: self.tls_peer, has_authorities: tls.has_authorities },
         })
     }

@@ -19,9 +19,10 @@ use hyper_util::client::legacy::connect::dns::Name;
 use hyper_util::client::legacy::connect::{Connected, Connection, HttpConnector};
 use hyper_util::rt::TokioIo;
 use rustls::pki_types::ServerName;
-use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt as _};
 use tokio::time::{Instant, timeout_at};
 use tokio_rustls::TlsConnector;
+use tokio_rustls::client::TlsStream;
 use tower_service::Service;
 
 use super::proxy::{Proxies, Proxy};
@@ -86,6 +87,22 @@ impl Settings {
         Ok(Stream::new(until(deadline, self.secure(io, address)).await?, false))
     }
 
+    /// Opens a direct connection to the host of an `http` address, and closes it. With TLS, returns the expiry date of the
+    /// certificate.
+    pub(super) async fn try_connect(&self, address: &Uri, has_tls: bool) -> Result<Option<u64>, ConnectError> {
+        let deadline = Instant::now() + self.timeout;
+        let io = self.open(address, deadline).await?;
+        if !has_tls {
+            return Ok(None);
+        }
+        let mut io = until(deadline, self.handshake(io, address)).await?;
+        let certificate = io.get_ref().1.peer_certificates().and_then(<[_]>::first);
+        let not_after = certificate.and_then(|certificate| crate::tls::not_after(certificate));
+        // The server would log an error for a connection that ends without a closing message.
+        let _ = timeout_at(deadline, io.shutdown()).await;
+        Ok(not_after)
+    }
+
     /// Opens a direct connection, with TLS unless the scheme is `http`.
     async fn open(&self, address: &Uri, deadline: Instant) -> Result<Box<dyn Io>, ConnectError> {
         let addresses = self.resolver.resolve(bare_host(address), self.timeout).await?;
@@ -107,9 +124,12 @@ impl Settings {
     }
 
     async fn secure(&self, io: Box<dyn Io>, address: &Uri) -> Result<Box<dyn Io>, ConnectError> {
+        Ok(Box::new(self.handshake(io, address).await?))
+    }
+
+    async fn handshake(&self, io: Box<dyn Io>, address: &Uri) -> Result<TlsStream<Box<dyn Io>>, ConnectError> {
         let name = ServerName::try_from(bare_host(address).to_owned()).map_err(ConnectError::io)?;
-        let io = TlsConnector::from(Arc::clone(&self.tls)).connect(name, io).await.map_err(ConnectError::Handshake)?;
-        Ok(Box::new(io))
+        TlsConnector::from(Arc::clone(&self.tls)).connect(name, io).await.map_err(ConnectError::Handshake)
     }
 }
 

@@ -69,7 +69,7 @@ impl Route<'_> {
         caused(Kind::Unreachable, context, cause).with_reason(Reason::Proxy)
     }
 
-    fn connect_error(&self, error: &ConnectError, name: &str) -> TransportError {
+    pub(super) fn connect_error(&self, error: &ConnectError, name: &str) -> TransportError {
         let unreachable = |reason| {
             caused(Kind::Unreachable, format!("no connection to {name}"), root_cause(error)).with_reason(reason)
         };

@@ -14,9 +14,13 @@ pub(super) const MAX_REDIRECTS: usize = 5;
 /// The signature of Standard Webhooks. It is valid for one body only, and a moved receiver needs it.
 const SIGNATURE: &str = "webhook-signature";
 
-/// Returns the target of a 307 or 308.
-pub(super) fn location(response: &Response<Bytes>) -> Option<&str> {
-    let is_followed = matches!(response.status(), StatusCode::TEMPORARY_REDIRECT | StatusCode::PERMANENT_REDIRECT);
+/// Returns the target of a 307 or 308, and for a web page also that of a 301, 302 or 303.
+pub(super) fn location(response: &Response<Bytes>, is_page: bool) -> Option<&str> {
+    let is_followed = match response.status() {
+        StatusCode::TEMPORARY_REDIRECT | StatusCode::PERMANENT_REDIRECT => true,
+        StatusCode::MOVED_PERMANENTLY | StatusCode::FOUND | StatusCode::SEE_OTHER => is_page,
+        _ => false,
+    };
     std::str::from_utf8(response.headers().get(LOCATION).filter(|_| is_followed)?.as_bytes()).ok()
 }
 

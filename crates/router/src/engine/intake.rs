@@ -145,11 +145,13 @@ impl Engine {
         if let Some(source) = source.and_then(|source| self.sources.get_mut(source)) {
             source.unavailable = None;
             source.last_data_at = Some(now);
+            let is_tracked = intake.cursor.is_some() || intake.ack.is_awaited();
+            source.has_covered_lines |= lines.events.iter().any(|line| is_tracked || matches!(**line, Event::Log(_)));
             if let Some(cursor) = intake.cursor {
                 source.number += 1;
                 source.cursor = Some(cursor.clone());
                 // A position must not be durable before the lines that it covers.
-                if lines.events.is_empty() && !is_behind {
+                if lines.events.is_empty() && !(is_behind && source.has_covered_lines) {
                     source.unsaved = Some(SourcePosition::change(&source.name, source.number, cursor));
                     self.state.next().request();
                 } else {

@@ -17,6 +17,7 @@ use crate::SOURCE_UNAVAILABLE;
 const STEADY: TimeDelta = TimeDelta::minutes(1);
 
 /// A source with its configured resources.
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct SourceState {
     pub(crate) source: Arc<dyn Source>,
     pub(crate) name: Name,
@@ -37,6 +38,9 @@ pub(crate) struct SourceState {
     /// The number of its last position.
     pub(super) number: u64,
     pub(super) cursor: Option<Cursor>,
+    /// Whether it has submitted lines that its position may cover. Samples without a cursor or an acknowledgement can be
+    /// dropped, so they do not count.
+    pub(super) has_covered_lines: bool,
     /// A position that the state does not have yet.
     pub(super) unsaved: Option<Change>,
 }
@@ -56,6 +60,7 @@ impl SourceState {
             resting: watch::Sender::new(false),
             number: 0,
             cursor: None,
+            has_covered_lines: false,
             unsaved: None,
         }
     }

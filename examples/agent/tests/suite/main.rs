@@ -5,6 +5,7 @@ mod ack;
 mod alerts;
 mod all_components;
 mod check;
+mod checks;
 #[path = "../common/mod.rs"]
 mod common;
 mod guide;

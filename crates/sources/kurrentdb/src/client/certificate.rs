@@ -3,13 +3,12 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use der::asn1::{AnyRef, GeneralizedTime, UtcTime};
-use der::{Decode as _, SliceReader, Tag};
 use rustls::client::Resumption;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{CryptoProvider, verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{ClientConfig, DigitallySignedStruct, SignatureScheme};
+use tidegate_http::tls::not_after;
 use tokio::io::AsyncWriteExt as _;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -38,38 +37,13 @@ impl CertificateReader {
             let name = ServerName::try_from(host.to_owned()).ok()?;
             let stream = TcpStream::connect(addresses).await.ok()?;
             let mut stream = TlsConnector::from(Arc::clone(&self.tls)).connect(name, stream).await.ok()?;
-            let not_after = stream.get_ref().1.peer_certificates()?.first().and_then(|first| not_after(first).ok());
+            let not_after = stream.get_ref().1.peer_certificates()?.first().and_then(|first| not_after(first));
             // The node would log an error for a connection that ends without a closing message.
             let _ = stream.shutdown().await;
             not_after
         };
         timeout(TIMEOUT / 3 * 2, read).await.ok()?
     }
-}
-
-/// Returns the expiry date of an X.509 certificate in DER, in seconds since 1970.
-fn not_after(certificate: &[u8]) -> der::Result<u64> {
-    let mut certificate = open_sequence(&mut SliceReader::new(certificate)?)?;
-    let mut fields = open_sequence(&mut certificate)?;
-    // The version is optional.
-    if Tag::peek(&fields)?.is_context_specific() {
-        AnyRef::decode(&mut fields)?;
-    }
-    for _ in ["serial number", "signature algorithm", "issuer"] {
-        AnyRef::decode(&mut fields)?;
-    }
-    let mut validity = open_sequence(&mut fields)?;
-    let _not_before = AnyRef::decode(&mut validity)?;
-    let not_after = match Tag::peek(&validity)? {
-        Tag::UtcTime => UtcTime::decode(&mut validity)?.to_unix_duration(),
-        _ => GeneralizedTime::decode(&mut validity)?.to_unix_duration(),
-    };
-    Ok(not_after.as_secs())
-}
-
-/// Returns a reader for the content of the next element.
-fn open_sequence<'a>(reader: &mut SliceReader<'a>) -> der::Result<SliceReader<'a>> {
-    SliceReader::new(AnyRef::decode(reader)?.value())
 }
 
 /// Accepts any certificate, but checks that the node has its private key.
@@ -108,25 +82,5 @@ impl ServerCertVerifier for AnyCertificate {
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
         self.0.signature_verification_algorithms.supported_schemes()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use rcgen::{CertificateParams, KeyPair, date_time_ymd};
-
-    use super::*;
-
-    #[test]
-    fn reads_the_expiry_date_in_both_notations() {
-        // Certificates have years of two digits up to 2049.
-        for (year, seconds) in [(2026, 1_797_897_600), (2049, 2_523_744_000), (2051, 2_586_816_000)] {
-            let mut params = CertificateParams::new(["node1".to_owned()]).expect("parameters");
-            params.not_after = date_time_ymd(year, 12, 22);
-            let certificate = params.self_signed(&KeyPair::generate().expect("a key")).expect("a certificate");
-            assert_eq!(not_after(certificate.der()), Ok(seconds), "{year}");
-            assert!(not_after(&certificate.der()[..100]).is_err(), "truncated");
-        }
-        assert!(not_after(b"").is_err());
     }
 }

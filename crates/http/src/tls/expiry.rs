@@ -1,0 +1,53 @@
+//! Reads the expiry date of a certificate.
+
+use der::asn1::{AnyRef, GeneralizedTime, UtcTime};
+use der::{Decode as _, SliceReader, Tag};
+
+/// Returns the expiry date of an X.509 certificate in DER, in seconds since 1970; `None` if it is invalid.
+pub fn not_after(certificate: &[u8]) -> Option<u64> {
+    read_not_after(certificate).ok()
+}
+
+fn read_not_after(certificate: &[u8]) -> der::Result<u64> {
+    let mut certificate = open_sequence(&mut SliceReader::new(certificate)?)?;
+    let mut fields = open_sequence(&mut certificate)?;
+    // The version is optional.
+    if Tag::peek(&fields)?.is_context_specific() {
+        AnyRef::decode(&mut fields)?;
+    }
+    for _ in ["serial number", "signature algorithm", "issuer"] {
+        AnyRef::decode(&mut fields)?;
+    }
+    let mut validity = open_sequence(&mut fields)?;
+    let _not_before = AnyRef::decode(&mut validity)?;
+    let not_after = match Tag::peek(&validity)? {
+        Tag::UtcTime => UtcTime::decode(&mut validity)?.to_unix_duration(),
+        _ => GeneralizedTime::decode(&mut validity)?.to_unix_duration(),
+    };
+    Ok(not_after.as_secs())
+}
+
+/// Returns a reader for the content of the next element.
+fn open_sequence<'a>(reader: &mut SliceReader<'a>) -> der::Result<SliceReader<'a>> {
+    SliceReader::new(AnyRef::decode(reader)?.value())
+}
+
+#[cfg(test)]
+mod tests {
+    use rcgen::{CertificateParams, KeyPair, date_time_ymd};
+
+    use super::*;
+
+    #[test]
+    fn reads_the_expiry_date_in_both_notations() {
+        // Certificates have years of two digits up to 2049.
+        for (year, seconds) in [(2026, 1_797_897_600), (2049, 2_523_744_000), (2051, 2_586_816_000)] {
+            let mut params = CertificateParams::new(["node1".to_owned()]).expect("parameters");
+            params.not_after = date_time_ymd(year, 12, 22);
+            let certificate = params.self_signed(&KeyPair::generate().expect("a key")).expect("a certificate");
+            assert_eq!(not_after(certificate.der()), Some(seconds), "{year}");
+            assert!(not_after(&certificate.der()[..100]).is_none(), "truncated");
+        }
+        assert!(not_after(b"").is_none());
+    }
+}

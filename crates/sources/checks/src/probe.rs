@@ -1,0 +1,130 @@
+//! One attempt to reach a website, a port or a TLS server.
+
+use std::time::Duration;
+
+use chrono::{DateTime, TimeDelta, Utc};
+use http::uri::Authority;
+use tidegate_base::error::describe;
+use tidegate_base::setting::SettingError;
+use tidegate_event::{Reading, figure};
+use tidegate_http::{HttpTransport, TransportErrorKind};
+use tokio::time::Instant;
+
+use crate::CheckConfig;
+use crate::config::invalid;
+use crate::outcome::{Outcome, delta, seconds};
+use crate::web::Web;
+
+pub(crate) const DURATION: &str = "tidegate.check.duration";
+const EXPIRES_IN: &str = "tidegate.check.expires_in";
+const EXPIRES_WITHIN: Duration = Duration::from_hours(14 * 24);
+
+pub(crate) const CHECK_SERVICE: &str =
+    "Check that the service runs and that this machine can reach it, then read its log.";
+const RENEW: &str = "Renew the certificate, and make the server load it.";
+const REPLACE: &str = "Correct the certificate of the server, or the settings of the check.";
+
+pub(crate) enum Probe {
+    Web(Web),
+    Tcp(Port),
+    Certificate(Port, TimeDelta),
+}
+
+pub(crate) struct Port {
+    address: Authority,
+    transport: HttpTransport,
+}
+
+impl Probe {
+    /// Returns `None` if the settings have no target.
+    pub(crate) fn new(config: &CheckConfig) -> Result<Option<Self>, SettingError> {
+        Ok(Some(if let Some(url) = &config.http {
+            Self::Web(Web::new(url, config)?)
+        } else if let Some(address) = &config.tcp {
+            Self::Tcp(Port::new("tcp", address, config)?)
+        } else if let Some(address) = &config.certificate {
+            let limit = delta(config.expires_within.unwrap_or(EXPIRES_WITHIN));
+            Self::Certificate(Port::new("certificate", address, config)?, limit)
+        } else {
+            return Ok(None);
+        }))
+    }
+
+    pub(crate) fn rule(&self) -> String {
+        match self {
+            Self::Web(web) => web.rule(),
+            Self::Tcp(port) => format!("TCP connection to {}", port.address),
+            Self::Certificate(port, limit) => {
+                format!("certificate of {} valid for at least {}", port.address, figure::span(*limit))
+            }
+        }
+    }
+
+    pub(crate) async fn run(&self, now: DateTime<Utc>) -> Outcome {
+        match self {
+            Self::Web(web) => web.request().await,
+            Self::Tcp(port) => port.connect().await,
+            Self::Certificate(port, limit) => port.read_certificate(*limit, now).await,
+        }
+    }
+}
+
+impl Port {
+    fn new(key: &'static str, address: &str, config: &CheckConfig) -> Result<Self, SettingError> {
+        let has_port = |address: &Authority| address.port_u16().is_some_and(|port| port > 0);
+        let is_bare = |address: &Authority| !address.host().is_empty() && !address.as_str().contains('@');
+        let address = address.trim().parse().ok().filter(has_port).filter(is_bare);
+        let address =
+            address.ok_or_else(|| invalid(key, "is not a host with a port; it must look like shop.example:443"))?;
+        // A connection gets two thirds of the timeout of a transport.
+        let transport = config.transport(HttpTransport::builder().with_timeout(config.timeout() / 2 * 3))?;
+        Ok(Self { address, transport })
+    }
+
+    async fn connect(&self) -> Outcome {
+        let (address, start) = (&self.address, Instant::now());
+        match self.transport.try_connect(address).await {
+            Ok(()) => Outcome::success(format!("{address} accepts connections.")).with_reading(Reading::new(
+                DURATION,
+                seconds(start.elapsed()),
+                "s",
+            )),
+            Err(error) => Outcome::failure(format!("no connection to {address}"), sentence(&error), CHECK_SERVICE),
+        }
+    }
+
+    async fn read_certificate(&self, limit: TimeDelta, now: DateTime<Utc>) -> Outcome {
+        let address = &self.address;
+        let not_after = match self.transport.try_handshake(address).await {
+            Ok(not_after) => i64::try_from(not_after).ok().and_then(|seconds| DateTime::from_timestamp(seconds, 0)),
+            Err(error) if error.kind() == TransportErrorKind::Certificate => {
+                return Outcome::failure(
+                    format!("the certificate of {address} is not valid"),
+                    sentence(&error),
+                    REPLACE,
+                );
+            }
+            Err(error) => {
+                return Outcome::failure(format!("no TLS connection to {address}"), sentence(&error), CHECK_SERVICE);
+            }
+        };
+        let not_after = not_after.unwrap_or(DateTime::<Utc>::MAX_UTC);
+        let left = not_after - now;
+        let (date, span, least) = (figure::time(not_after), figure::span(left), figure::span(limit));
+        let cause = format!("The certificate of {address} expires at {date}, in {span} (limit {least}).");
+        let outcome = if left < limit {
+            Outcome::failure(format!("the certificate of {address} expires at {date}"), cause, RENEW)
+        } else {
+            Outcome::success(cause)
+        };
+        outcome.with_reading(Reading::new(EXPIRES_IN, days(left), "d").with_limit(days(limit)))
+    }
+}
+
+fn days(span: TimeDelta) -> f64 {
+    span.num_seconds() as f64 / 86_400.0
+}
+
+pub(crate) fn sentence(error: &dyn std::error::Error) -> String {
+    format!("The attempt failed: {}.", describe(error).trim_end_matches('.'))
+}
