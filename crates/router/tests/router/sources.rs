@@ -149,6 +149,25 @@ async fn a_source_continues_at_the_later_position_of_state_and_log() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_source_without_lines_saves_its_position_while_the_log_is_behind() {
+    let (world, feed, files) = (World::new(), Feed::new("feed"), Feed::new("files"));
+    let logs = tidegate_router::Subscription::new([tidegate_event::EventKind::Log]);
+    let archive = tidegate_router::Integration::new("archive", MockSink::new("s3"), logs);
+    let builder = || world.router().with_source(feed.clone()).with_source(files.clone());
+    let router = run(builder().with_integration(archive)).await;
+    world.bulk.block();
+    let _line = files.publish(world.line("up"), "1");
+    wait(5).await;
+    let _acks = (feed.publish_all(Vec::new(), "1"), files.publish_all(Vec::new(), "2"));
+    wait(5).await;
+    router.crash().await;
+    world.bulk.unblock();
+    let _router = run(builder()).await;
+    assert_eq!(feed.opened(), [None, Some("1".to_owned())]);
+    assert_ne!(files.opened()[1].as_deref(), Some("2"), "this position covers the line");
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_source_continues_at_its_last_saved_position() {
     let (world, feed) = (World::new(), Feed::new("feed"));
     let router = run(world.router().with_source(feed.clone())).await;

@@ -52,7 +52,10 @@ async fn issues_of_checks_survive_a_kill_and_close_at_a_success() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn heartbeats_need_the_server_and_its_token() {
-    assert_contains(&Site::new(&format!("{BACKUP}{CONSOLE}")).fail(&["check"]), &["`heartbeat` needs an address"]);
+    assert_contains(
+        &Site::new(&format!("{BACKUP}{CONSOLE}")).run(&["check"]).stderr,
+        &["`heartbeat` needs an address"],
+    );
     let site =
         Site::new(&format!("[status]\nlisten = \"127.0.0.1:0\"\n[intake]\ntoken = \"t0ken\"\n{BACKUP}{CONSOLE}"));
     let agent = site.start();
