@@ -35,8 +35,8 @@ fn all_keys_are_documented() {
         let folder = match key.as_str() {
             "source" => "sources",
             "integration" => "sinks",
-            "rule" => {
-                pages.push((read("rules.md"), schema));
+            "rule" | "check" => {
+                pages.push((read(&format!("{key}s.md")), schema));
                 continue;
             }
             _ => {
