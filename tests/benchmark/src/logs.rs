@@ -5,6 +5,7 @@ pub(crate) mod floor;
 mod programs;
 mod receiver;
 pub(crate) mod recovery;
+mod rules;
 
 use std::time::{Duration, Instant};
 
@@ -89,8 +90,18 @@ async fn fastest(buffer: Buffer) -> Program {
 /// Runs `logs`.
 pub(crate) async fn compare() {
     let programs = [Program::Tidegate, fastest(Buffer::Disk).await, fastest(Buffer::Memory).await, Program::Floor];
+    compare_programs(&programs).await;
+}
+
+/// Runs the second half of `rules`.
+pub(crate) async fn with_rules() {
+    compare_programs(&[Program::TidegateWithRules, Program::Tidegate]).await;
+}
+
+/// Measures the programs in turns, and prints the ratios of the first one to each.
+async fn compare_programs(programs: &[Program]) {
     let file = LogFile::write(lines());
-    let mut results = programs.map(|program| (program, Vec::new()));
+    let mut results: Vec<_> = programs.iter().map(|program| (*program, Vec::new())).collect();
     for _ in 0..turns() {
         for (program, runs) in &mut results {
             runs.push(measure(*program, &file).await);

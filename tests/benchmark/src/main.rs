@@ -1,4 +1,4 @@
-//! Measures the agent next to syslog-ng, Alertmanager and a floor, on Linux. See `docs/benchmarks.md`.
+//! Measures the agent next to syslog-ng, Prometheus, Alertmanager and a floor, on Linux. See `docs/benchmarks.md`.
 //!
 //! The arguments name the parts to run; default: all. The results are Markdown tables on standard output.
 #![allow(clippy::disallowed_methods, reason = "measures real time")]
@@ -10,12 +10,14 @@ mod logs;
 mod metrics;
 mod process;
 mod report;
+mod rules;
 
 use std::process::ExitCode;
 
 use rustix::process::{Resource, getrlimit, setrlimit};
 
-const PARTS: [&str; 8] = ["logs", "long", "recovery", "metrics", "burst", "outages", "page", "steady"];
+const PARTS: [&str; 10] =
+    ["logs", "long", "recovery", "metrics", "same-rules", "rules", "burst", "outages", "page", "steady"];
 
 /// Returns the number in an environment variable, if it is set.
 fn setting(name: &str) -> Option<usize> {
@@ -42,6 +44,8 @@ async fn run(part: &str) {
         "long" => logs::long().await,
         "recovery" => logs::recovery::compare().await,
         "metrics" => metrics::compare().await,
+        "same-rules" => rules::same::compare().await,
+        "rules" => rules::compare().await,
         "burst" => alerts::burst().await,
         "outages" => alerts::outages().await,
         "page" => alerts::page::measure().await,

@@ -4,7 +4,7 @@ use std::fmt::{self, Display, Formatter, Write as _};
 use std::net::SocketAddr;
 
 use super::file::LogFile;
-use super::floor;
+use super::{floor, rules};
 use crate::process::{Process, free_address};
 use crate::setting;
 
@@ -39,6 +39,7 @@ pub(super) enum Buffer {
 #[derive(Clone, Copy)]
 pub(super) enum Program {
     Tidegate,
+    TidegateWithRules,
     /// Without `workers`, it has its defaults: one worker and a small window.
     SyslogNg {
         buffer: Buffer,
@@ -51,6 +52,9 @@ impl Program {
     pub(super) fn start(self, file: &LogFile, receiver: SocketAddr) -> Process {
         match self {
             Self::Tidegate => Process::agent(free_address(), &agent_config(file, receiver)),
+            Self::TidegateWithRules => {
+                Process::agent(free_address(), &(agent_config(file, receiver) + &rules::config()))
+            }
             Self::SyslogNg { buffer, workers } => {
                 let arguments = [
                     "--foreground",
@@ -72,6 +76,7 @@ impl Display for Program {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
             Self::Tidegate => f.write_str("tidegate"),
+            Self::TidegateWithRules => write!(f, "tidegate with {} rules", rules::COUNT),
             Self::SyslogNg { buffer, workers } => {
                 let buffer = match buffer {
                     Buffer::Disk => "disk buffer",
