@@ -53,6 +53,9 @@ async fn measure(program: Program, file: &LogFile) -> Run {
     if !matches!(program, Program::SyslogNg { .. }) {
         assert_eq!(state.signed, state.requests, "{program} sent requests without a signature");
     }
+    if matches!(program, Program::TidegateWithRules) {
+        rules::assert_opened(&process.log());
+    }
     let per_line = |time: Duration| time.as_secs_f64() * 1e6 / file.lines as f64;
     let usage = process.usage();
     let run = Run {

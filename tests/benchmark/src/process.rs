@@ -86,9 +86,14 @@ impl Process {
     /// Panics with the program's errors if it has exited.
     pub(crate) fn assert_running(&mut self) {
         if let Some(status) = self.child.try_wait().expect("a child") {
-            let errors = std::fs::read_to_string(self.folder.path().join(ERRORS)).unwrap_or_default();
+            let errors = self.log();
             panic!("{} ended with {status}:\n{errors}", self.command.get_program().display());
         }
+    }
+
+    /// Returns the program's standard error.
+    pub(crate) fn log(&self) -> String {
+        std::fs::read_to_string(self.folder.path().join(ERRORS)).unwrap_or_default()
     }
 
     /// Returns the resident memory in bytes.

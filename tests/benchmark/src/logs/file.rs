@@ -3,7 +3,9 @@
 use std::fs::File;
 use std::io::{BufWriter, Write as _};
 use std::path::PathBuf;
+use std::time::Duration;
 
+use chrono::{DateTime, Utc};
 use tempfile::TempDir;
 
 /// The length of each line, with its line end.
@@ -23,8 +25,11 @@ impl LogFile {
         let folder = TempDir::new().expect("a folder");
         let path = folder.path().join("log20260725.json");
         let mut writer = BufWriter::with_capacity(1 << 20, File::create(&path).expect("a file"));
+        // The last line is from now, because rules ignore old lines.
+        let now = Utc::now();
         for number in 0..lines {
-            writer.write_all(line(number).as_bytes()).expect("written; `long` needs 5 GB in TMPDIR");
+            let at = now - Duration::from_millis((lines - number) as u64);
+            writer.write_all(line(number, at).as_bytes()).expect("written; `long` needs 5 GB in TMPDIR");
         }
         // Otherwise the kernel writes the file during the first measurement.
         writer.into_inner().expect("written").sync_all().expect("synced");
@@ -32,7 +37,7 @@ impl LogFile {
     }
 }
 
-fn line(number: usize) -> String {
+fn line(number: usize, at: DateTime<Utc>) -> String {
     let value = number % 1_000;
     let event = match number % 4 {
         0 => format!(
@@ -48,7 +53,7 @@ fn line(number: usize) -> String {
             r#""@mt":"Client {{client}} closed the connection after {{seconds}} s: {{reason}}","@l":"Warning","@i":905513847,"client":"shop-{value}","seconds":12.5,"reason":"Socket closed""#
         ),
     };
-    let time = format!("2026-07-25T00:{:02}:{:02}.{value:03}0000+00:00", number / 60_000 % 60, number / 1_000 % 60);
+    let time = at.format("%Y-%m-%dT%H:%M:%S%.3f0000+00:00");
     let mut line = format!(r#"{{"@t":"{time}",{event},"SourceContext":"KurrentDB.Core.Bus.Queue","ThreadId":9,"#);
     let trace = format!("{MARKER}{number:0DIGITS$}");
     let width = LINE_BYTES - line.len() - "\"Trace\":\"\"}\n".len();

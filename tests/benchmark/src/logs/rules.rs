@@ -36,3 +36,9 @@ pub(super) fn config() -> String {
     }
     config
 }
+
+/// Checks in the agent's log that exactly the matching rules have opened issues. They need 3,000 lines.
+pub(super) fn assert_opened(log: &str) {
+    let opened = (0..COUNT).filter(|number| log.contains(&format!("issue opened: Rule log-{number} ")));
+    assert!(opened.eq(KEYS.len()..COUNT), "other rules than expected have opened issues:\n{log}");
+}

@@ -78,7 +78,8 @@ const CASES: [Case; 10] = [
     Case {
         name: "absent",
         script: "missing from 4 to 16; the limit is 5",
-        query: ("absent(worker)", "10s"),
+        // Without `up`, it fires before the first scrape.
+        query: ("absent_over_time(worker[10s]) and on() count(up) == 10", "0s"),
         keys: "metric = 'worker'\nopen = { absent = '10s' }",
         series: |step| Some(if (4..16).contains(&step) { "other 1\n" } else { "other 1\nworker 1\n" }.to_owned()),
     },
