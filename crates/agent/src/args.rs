@@ -10,6 +10,7 @@ mod dead;
 mod explain;
 mod import;
 mod init;
+mod metrics;
 mod mute;
 mod preview;
 mod record;
@@ -20,6 +21,7 @@ mod run;
 mod simulate;
 mod status;
 mod test;
+mod test_rule;
 mod time;
 
 use std::path::PathBuf;
@@ -35,6 +37,7 @@ pub(crate) use self::dead::{DeadArgs, DeadCommand, LetterArgs};
 pub(crate) use self::explain::ExplainArgs;
 pub(crate) use self::import::ImportArgs;
 pub(crate) use self::init::InitArgs;
+pub(crate) use self::metrics::MetricsArgs;
 pub(crate) use self::mute::{MuteArgs, MuteCommand, NewMuteArgs};
 pub(crate) use self::preview::PreviewArgs;
 pub(crate) use self::record::RecordArgs;
@@ -45,6 +48,7 @@ pub(crate) use self::run::{RuleArgs, RunArgs};
 pub(crate) use self::simulate::SimulateArgs;
 pub(crate) use self::status::StatusArgs;
 pub(crate) use self::test::TestArgs;
+pub(crate) use self::test_rule::TestRuleArgs;
 use crate::program::PROGRAM;
 
 /// The configuration file that the commands use by default.
@@ -129,6 +133,24 @@ pub(crate) enum Command {
     /// For example: {program} preview ops alertname=NodeDown team=db. Applies the routes, groups and templates of the file,
     /// and masks the secrets. Sends nothing.
     Preview(PreviewArgs),
+    /// List the series that the sources measure, with their values
+    ///
+    /// For example: {program} metrics flush. Copy the lines "metric" and "match" into a rule. Measures once, and works
+    /// with or without a running agent.
+    ///
+    /// To save samples for test-rule: {program} metrics --for 10m > samples.jsonl
+    ///
+    /// Exit codes: 0 listed, 1 no series matches, 2 invalid arguments or configuration.
+    Metrics(MetricsArgs),
+    /// Print when a rule would open and close, for saved samples or a log
+    ///
+    /// For example: {program} test-rule slow-flushes samples.jsonl
+    ///
+    /// Reads the JSON lines of "{program} metrics --json", Prometheus text with timestamps, and logs in the formats of the
+    /// source tail. Sends nothing.
+    ///
+    /// Exit codes: 0 tested, 1 the rule matches nothing, 2 invalid arguments or configuration.
+    TestRule(TestRuleArgs),
     /// Simulate a KurrentDB cluster with faults, to see alerts arrive
     ///
     /// Plays 15 minutes of a three-node cluster in less than a minute: a disk fills up, memory and load rise, a node
@@ -241,6 +263,8 @@ impl Command {
             Self::Check(_) => "check",
             Self::Test(_) => "test",
             Self::Preview(_) => "preview",
+            Self::Metrics(_) => "metrics",
+            Self::TestRule(_) => "test-rule",
             Self::Simulate(_) => "simulate",
             Self::Record(_) => "record",
             Self::Dead(_) => "dead",

@@ -1,5 +1,7 @@
 //! `tidegate check`.
 
+mod rules;
+
 use std::time::Duration;
 
 use tidegate::config::ConfiguredSource;
@@ -37,12 +39,14 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
         text.push_str("Use --verbose to list the limits of all detectors.\n");
     }
     // At the end, where people look.
-    let warnings = summary::warnings(plan) + &import::warnings(args.file()) + &left_open(&configuration).await;
+    let mut warnings = summary::warnings(plan) + &import::warnings(args.file()) + &left_open(&configuration).await;
     if !args.probe {
         return Ok(text + &warnings);
     }
     screen.say(text);
     let integrations = configuration.integrations();
+    let mut plan = configuration.plan;
+    let rules = rules::take(&mut plan);
     let probing = async {
         let mut failed = Vec::new();
         for source in plan.sources() {
@@ -50,6 +54,7 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
                 failed.push(source.source().name());
             }
         }
+        warnings.push_str(&rules::probe(rules, &plan, screen).await);
         let mut failed_integrations = 0_usize;
         for integration in &integrations {
             failed_integrations += usize::from(!probe(integration, screen).await);

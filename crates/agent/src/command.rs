@@ -13,8 +13,8 @@ use crate::failure::Failure;
 use crate::program::PROGRAM;
 use crate::query::{self, Request};
 use crate::{
-    ack, check, close, explain, guide, import, init, logging, mute, preview, record, repair, route, run, session,
-    simulate, test,
+    ack, check, close, explain, guide, import, init, logging, metrics, mute, preview, record, repair, route, run,
+    session, simulate, test, test_rule,
 };
 
 /// Returns the screen for the output of a command, and the one for log messages and errors.
@@ -76,6 +76,8 @@ async fn dispatch(command: Command, context: &Context) -> Result<String, Failure
         Command::Check(args) => check::run(args, context).await,
         Command::Test(args) => test::run(args, context).await,
         Command::Preview(args) => preview::run(&args, context),
+        Command::Metrics(args) => metrics::run(args, context).await,
+        Command::TestRule(args) => test_rule::run(&args, context),
         Command::Simulate(args) => simulate::run(args, context).await,
         Command::Record(args) => record::run(args, context).await,
         Command::Dead(args) => query::run(&args.state, Request::Dead(args.command.into()), context).await,

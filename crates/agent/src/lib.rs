@@ -43,6 +43,8 @@ mod init;
 mod integrations;
 mod limits;
 mod logging;
+mod measure;
+mod metrics;
 mod mute;
 mod preview;
 mod private_file;
@@ -56,6 +58,7 @@ mod replay;
 mod route;
 mod run;
 mod scheduled_tests;
+mod series;
 mod session;
 mod simulate;
 mod sink_thread;
@@ -68,6 +71,7 @@ mod summary;
 #[cfg(unix)]
 mod systemd;
 mod test;
+mod test_rule;
 mod unrouted;
 
 pub use self::agent::Agent;

@@ -182,6 +182,7 @@ fn configured(source: KurrentDb) -> ConfiguredSource {
     }
     if let Some(interval) = measures {
         configured = configured.with_measure_interval(interval);
+        configured.last_metric = Some("kurrentdb.metrics_missing");
         configured = configured.with_yielding(move |measured| yielding(source, measured));
     }
     configured

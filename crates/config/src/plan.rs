@@ -210,6 +210,11 @@ impl Plan {
         self
     }
 
+    /// Removes the detectors and returns them, to run them without a router.
+    pub fn take_detectors(&mut self) -> Vec<Box<dyn Detector>> {
+        std::mem::take(&mut self.detectors)
+    }
+
     /// Replaces each detector by the result of `change`, such as a wrapper.
     pub fn map_detectors(mut self, change: impl FnMut(Box<dyn Detector>) -> Box<dyn Detector>) -> Self {
         self.detectors = self.detectors.into_iter().map(change).collect();

@@ -15,6 +15,7 @@ pub struct ConfiguredSource {
     pub(crate) has_kurrentdb_logs: bool,
     /// Whether the resources are targets of the source `prometheus`.
     pub(crate) has_targets: bool,
+    pub(crate) last_metric: Option<&'static str>,
     notes: Vec<String>,
     details: Option<Details>,
     probe: Option<Probe>,
@@ -23,6 +24,8 @@ pub struct ConfiguredSource {
     kurrentdb: Option<tidegate_source_kurrentdb::KurrentDb>,
     #[cfg(feature = "source-checks")]
     pub(crate) check: Option<tidegate_source_checks::Check>,
+    #[cfg(feature = "source-tail")]
+    pub(crate) tail: Option<tidegate_source_tail::Tail>,
 }
 
 type Details = Box<dyn Fn() -> Pin<Box<dyn Future<Output = Result<String, SourceError>> + Send>> + Send + Sync>;
@@ -40,6 +43,7 @@ impl ConfiguredSource {
             measured: Vec::new(),
             has_kurrentdb_logs: false,
             has_targets: false,
+            last_metric: None,
             notes: Vec::new(),
             details: None,
             probe: None,
@@ -48,6 +52,8 @@ impl ConfiguredSource {
             kurrentdb: None,
             #[cfg(feature = "source-checks")]
             check: None,
+            #[cfg(feature = "source-tail")]
+            tail: None,
         }
     }
 
@@ -180,6 +186,23 @@ impl ConfiguredSource {
     #[cfg(feature = "source-checks")]
     pub fn check(&self) -> Option<&tidegate_source_checks::Check> {
         self.check.as_ref()
+    }
+
+    /// Returns the source of log files, to parse a saved log with its settings; `None` for other types.
+    #[cfg(feature = "source-tail")]
+    pub fn tail(&self) -> Option<&tidegate_source_tail::Tail> {
+        self.tail.as_ref()
+    }
+
+    /// Returns the measurement interval; `None` if the source does not measure.
+    pub fn measure_interval(&self) -> Option<Duration> {
+        self.measure_interval
+    }
+
+    /// Returns the metric that ends the measurement of a node; `None` if each intake is a whole measurement.
+    #[doc(hidden)]
+    pub fn last_metric(&self) -> Option<&str> {
+        self.last_metric
     }
 
     /// Returns the longest interval at which the source submits data; `None` if it only submits events.

@@ -85,7 +85,9 @@ fn build(section: &Section<'_>) -> Result<ConfiguredSource, Refused> {
     // Without a cluster or node, the files are read even if a cluster is retired.
     let resource = Some(tail.resource().clone()).filter(|resource| !resource.is_empty());
     let has_kurrentdb_logs = matches!(keys.format, FormatName::KurrentDb);
-    Ok(ConfiguredSource::new(tail).with_resources(resource).with_kurrentdb_logs(has_kurrentdb_logs))
+    let mut source = ConfiguredSource::new(tail.clone());
+    source.tail = Some(tail);
+    Ok(source.with_resources(resource).with_kurrentdb_logs(has_kurrentdb_logs))
 }
 
 /// Returns the format. Rejects keys of other formats, which would have no effect.

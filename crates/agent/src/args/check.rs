@@ -15,8 +15,8 @@ pub(crate) struct CheckArgs {
     /// Also list the detectors that the file does not change, with their limits
     #[arg(short, long)]
     pub(crate) verbose: bool,
-    /// Also check the credentials of each integration and the values that the monitored nodes report, without sending a
-    /// message
+    /// Also check the credentials of each integration, the values that the monitored nodes report, and whether each rule
+    /// on metrics matches a series, without sending a message
     #[arg(long)]
     pub(crate) probe: bool,
 }

@@ -237,6 +237,13 @@ impl Engine {
         self.ratios.observe(signal, &mut ratios);
         for ratio in ratios {
             self.readings.add(&ratio);
+            let signal = Signal::from(ratio.clone());
+            self.call_detectors(Some(&signal), |detector, findings| {
+                // Only for a detector that names the ratio: one that reads all samples expects those of the sources.
+                if detector.inputs().metrics().is_some() {
+                    detector.observe(&signal, findings);
+                }
+            });
             self.take_line(Event::Metric(ratio), lines);
         }
     }

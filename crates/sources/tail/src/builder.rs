@@ -47,7 +47,7 @@ pub(crate) struct Settings {
     pub(crate) from: StartFrom,
     pub(crate) interval: Duration,
     pub(crate) clock: Arc<dyn Clock>,
-    format: Format,
+    pub(crate) format: Format,
     start: RecordStart,
     min_level: Option<LogLevel>,
     times: Times,

@@ -4,15 +4,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use chrono::{DateTime, Utc};
 use futures::StreamExt;
 use futures::stream::{self, BoxStream};
-use tidegate_event::{Cursor, Resource};
+use tidegate_event::{Cursor, LogRecord, Resource};
 use tidegate_source::{Ack, AckReceiver, Intake, Source, SourceError, SourceErrorKind};
 use tokio::time::{Instant, sleep};
 
-use crate::TailBuilder;
 use crate::builder::Settings;
 use crate::follow::{Batch, Follower, Now};
+use crate::parser::End;
+use crate::{Format, TailBuilder};
 
 /// The most bytes of unacknowledged intakes, measured in the files or in memory.
 const UNACKED_LIMIT: usize = 1024 * 1024;
@@ -46,6 +48,26 @@ impl Tail {
     /// Returns the resource of the lines: the configured cluster and node.
     pub fn resource(&self) -> &Resource {
         &self.settings.resource
+    }
+
+    /// Returns the format of the lines.
+    pub fn format(&self) -> &Format {
+        &self.settings.format
+    }
+
+    /// Parses a complete log as the source would. `at` is the time for lines without one.
+    pub fn parse(&self, log: &[u8], at: DateTime<Utc>) -> Vec<LogRecord> {
+        let mut parser = self.settings.parser();
+        let mut records = Vec::new();
+        let mut rest = log;
+        while let Some(parsed) = parser.next(rest, End::Abandoned, at) {
+            records.extend(parsed.record.into_iter().chain(parsed.others));
+            rest = rest.get(parsed.bytes..).unwrap_or_default();
+            if parsed.is_truncated {
+                rest = memchr::memchr(b'\n', rest).and_then(|end| rest.get(end + 1..)).unwrap_or_default();
+            }
+        }
+        records
     }
 }
 

@@ -1,0 +1,140 @@
+//! Runs the sources that measure, without a router, a state folder or log files.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use futures::stream::{self, BoxStream};
+use futures::{StreamExt, TryStreamExt};
+use tidegate::config::{ConfiguredSource, Plan};
+use tidegate::detect::Ratios;
+use tidegate::event::{Event, Resource, Sample, Signal};
+use tidegate::sinks::console::escape;
+use tidegate::source::{Intake, SourceError};
+use tokio::time::sleep;
+
+use crate::failure::chain;
+
+/// The time for a response, after the interval in which a source starts its first requests.
+const RESPONSE_TIME: Duration = Duration::from_secs(15);
+/// The longest round, for sources with long intervals.
+const LONGEST_ROUND: Duration = Duration::from_secs(75);
+
+/// A result of a source.
+pub(crate) enum Measured {
+    /// The samples of one measurement, with the ratios that the router derives.
+    Samples(Vec<Sample>),
+    /// A failure or a missing value, as an escaped line.
+    Missing(String),
+}
+
+/// Returns the sources that measure.
+pub(crate) fn sources(plan: &Plan) -> impl Iterator<Item = &ConfiguredSource> {
+    plan.sources().iter().filter(|source| source.measure_interval().is_some())
+}
+
+/// Measures for `duration`, or else until each node has responded or failed once.
+pub(crate) fn measure(plan: &Plan, duration: Option<Duration>) -> BoxStream<'_, Measured> {
+    let runs = sources(plan).map(|source| stream::unfold(Some(Run::new(source, duration)), Run::step));
+    stream::select_all(runs.map(|run| run.flat_map(stream::iter).boxed())).boxed()
+}
+
+/// An open source.
+struct Run<'a> {
+    source: &'a ConfiguredSource,
+    intakes: BoxStream<'a, Result<Intake, SourceError>>,
+    is_one_round: bool,
+    /// The configured nodes without a result.
+    awaited: BTreeSet<Resource>,
+    /// The nodes with a result.
+    measured: BTreeSet<Resource>,
+    /// Some samples, such as the expiry of certificates, come with the gossip.
+    awaits_gossip: bool,
+    /// The last reported gap of each resource.
+    gaps: BTreeMap<Resource, String>,
+    ratios: Ratios,
+}
+
+impl<'a> Run<'a> {
+    fn new(source: &'a ConfiguredSource, duration: Option<Duration>) -> Self {
+        let round = source.measure_interval().unwrap_or_default().saturating_add(RESPONSE_TIME).min(LONGEST_ROUND);
+        let intakes = stream::once(source.source().open(None)).try_flatten();
+        Self {
+            source,
+            intakes: intakes.take_until(sleep(duration.unwrap_or(round))).boxed(),
+            is_one_round: duration.is_none(),
+            awaited: source.resources().iter().filter_map(node_of).collect(),
+            measured: BTreeSet::new(),
+            awaits_gossip: source.kurrentdb().is_some_and(|cluster| cluster.gossip_interval().is_some()),
+            gaps: BTreeMap::new(),
+            ratios: Ratios::standard(),
+        }
+    }
+
+    /// Returns the results of the next intake, and the run unless it has ended.
+    async fn step(run: Option<Self>) -> Option<(Vec<Measured>, Option<Self>)> {
+        let mut run = run?;
+        match run.intakes.next().await {
+            Some(Ok(intake)) => {
+                let results = run.accept(intake.signals);
+                intake.ack.complete();
+                let is_complete = run.is_one_round && run.awaited.is_empty() && !run.awaits_gossip;
+                Some((results, (!is_complete).then_some(run)))
+            }
+            Some(Err(error)) => {
+                let name = escape(run.source.source().name());
+                Some((vec![Measured::Missing(format!("source {name} has stopped: {}", chain(&error)))], None))
+            }
+            None => Some((run.silent_nodes(), None)),
+        }
+    }
+
+    fn accept(&mut self, signals: Vec<Signal>) -> Vec<Measured> {
+        let (mut results, mut samples) = (Vec::new(), Vec::new());
+        for signal in signals {
+            if let Some(node) = self.measured_node(&signal) {
+                self.awaited.remove(&node);
+                self.measured.insert(node);
+            }
+            self.ratios.observe(&signal, &mut samples);
+            match signal {
+                Signal::Event(Event::Metric(sample)) => samples.push(sample),
+                Signal::Views(_) => self.awaits_gossip = false,
+                Signal::Gap { resource, why } if self.gaps.get(&resource) != Some(&why) => {
+                    results.push(Measured::Missing(escape(&format!("{resource}: {why}")).into_owned()));
+                    self.gaps.insert(resource, why);
+                }
+                _ => {}
+            }
+        }
+        results.push(Measured::Samples(samples));
+        results
+    }
+
+    /// Returns the node whose measurement `signal` completes.
+    fn measured_node(&self, signal: &Signal) -> Option<Resource> {
+        let last = self.source.last_metric();
+        match signal {
+            Signal::Event(Event::Metric(sample)) if last.is_none_or(|last| *sample.name == *last) => {
+                node_of(&sample.resource)
+            }
+            Signal::Gap { resource, .. } if last.is_none() || resource.part.as_deref() == Some("metrics") => {
+                node_of(resource)
+            }
+            _ => None,
+        }
+    }
+
+    fn silent_nodes(&self) -> Vec<Measured> {
+        // Discovered nodes replace the configured address.
+        let is_configured = |node: &Resource| self.source.resources().iter().any(|one| node.covers(one));
+        if !self.measured.iter().all(is_configured) {
+            return Vec::new();
+        }
+        let line = |node: &Resource| escape(&format!("{node}: no measurement has arrived in time")).into_owned();
+        self.awaited.iter().map(line).map(Measured::Missing).collect()
+    }
+}
+
+fn node_of(resource: &Resource) -> Option<Resource> {
+    resource.node.is_some().then(|| Resource { part: None, ..resource.clone() })
+}
