@@ -28,11 +28,11 @@ fn manual_has_a_section_for_each_kind_of_issue() {
     let detectors = standard();
     let mut kinds: Vec<&str> = detectors.iter().map(|detector| detector.kind()).collect();
     kinds.extend([NodeFatal::KIND, ScavengeFailed::KIND]);
+    kinds.extend(TARGET_KINDS);
     kinds.extend(OWN_KINDS);
     for kind in &kinds {
         assert!(Guide::explains(&IssueKey::new(*kind, Resource::new())), "{kind}");
     }
-    kinds.extend(TARGET_KINDS);
     kinds.sort_unstable();
     assert_eq!(sections, kinds);
 }

@@ -9,7 +9,7 @@ const LONGEST_URL: usize = 500;
 const LONGEST_COMMAND: usize = 100;
 
 /// The kinds of issue that the guide explains: those of the detectors, the router and the agent.
-const KINDS: [&str; 31] = [
+const KINDS: [&str; 33] = [
     "core-load",
     "disk-usage",
     "memory-usage",
@@ -19,6 +19,8 @@ const KINDS: [&str; 31] = [
     "disk-full-soon",
     "volume-missing",
     "not-measured",
+    "target-unavailable",
+    "target-incomplete",
     "node-restarting",
     "scavenge-failed",
     "node-fatal",
