@@ -53,6 +53,9 @@ pub enum RouterErrorKind {
     /// The acknowledgement has no author, or has ended.
     #[error("invalid acknowledgement")]
     InvalidAcknowledgement,
+    /// The router has lost its lease on a shared state, and has stopped without delivering or saving.
+    #[error("the lease is lost")]
+    Fenced,
 }
 
 impl RouterError {

@@ -7,13 +7,15 @@ use tidegate_detect::{NodeFatal, ScavengeFailed, standard};
 use tidegate_event::{Guide, IssueKey, Resource};
 
 /// The kinds of issue that the router and the agent raise about tidegate itself.
-const OWN_KINDS: [&str; 8] = [
+const OWN_KINDS: [&str; 10] = [
     "alerts-refused",
     "detector-failing",
     "issue-digest",
     "listener-unavailable",
+    "monitoring-down",
     "sink-unavailable",
     "source-unavailable",
+    "standby-missing",
     "store-failing",
     "test-failed",
 ];

@@ -9,7 +9,7 @@ const LONGEST_URL: usize = 500;
 const LONGEST_COMMAND: usize = 100;
 
 /// The kinds of issue that the guide explains: those of the detectors, the router and the agent.
-const KINDS: [&str; 33] = [
+const KINDS: [&str; 35] = [
     "core-load",
     "disk-usage",
     "memory-usage",
@@ -39,8 +39,10 @@ const KINDS: [&str; 33] = [
     "detector-failing",
     "issue-digest",
     "listener-unavailable",
+    "monitoring-down",
     "sink-unavailable",
     "source-unavailable",
+    "standby-missing",
     "store-failing",
     "test-failed",
 ];

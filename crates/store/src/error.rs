@@ -36,6 +36,9 @@ pub enum StoreErrorKind {
     /// The request or the stored format is not supported; a retry cannot succeed.
     #[error("invalid")]
     Invalid,
+    /// Another agent has taken over a shared store, or the store has lost confirmed saves. The state must be loaded again.
+    #[error("fenced")]
+    Fenced,
 }
 
 impl StoreError {

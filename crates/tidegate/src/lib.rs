@@ -102,6 +102,8 @@
 //! | `config` | `config`: builds a router from a TOML file, with the sources and sinks of the enabled features |
 //! | `status` | `status`: the status page, and APIs for notifications and for alerts of Prometheus |
 //! | `store-disk` | `store::DiskLog` and `store::DiskState`: events and state survive restarts |
+//! | `store-postgres` | `postgres`: the state in PostgreSQL, shared by several agents |
+//! | `forward` | `forward`: sends the metrics and logs of a node to a central agent |
 //! | `http`, `aws` | `http`, `aws`: clients for your own sinks |
 //! | `regex` | regular expressions in label matchers; `config` and `status` include it |
 //! | `simulated` | `simulated`: a simulated KurrentDB cluster with scripted faults |
@@ -119,8 +121,12 @@ pub use tidegate_base as base;
 pub use tidegate_config as config;
 pub use tidegate_detect as detect;
 pub use tidegate_event as event;
+#[cfg(feature = "forward")]
+pub use tidegate_forward as forward;
 #[cfg(feature = "http")]
 pub use tidegate_http as http;
+#[cfg(feature = "store-postgres")]
+pub use tidegate_postgres as postgres;
 pub use tidegate_router as router;
 #[cfg(feature = "rules")]
 pub use tidegate_rules as rules;
