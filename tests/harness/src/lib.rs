@@ -6,6 +6,8 @@ pub mod chat;
 pub mod delivery;
 pub mod golden;
 pub mod lossy;
+#[cfg(unix)]
+pub mod postgres;
 pub mod process;
 pub mod quick;
 pub mod recorded;

@@ -1,0 +1,66 @@
+//! The entry point of the crate.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tidegate_store::StoreError;
+
+use crate::connection::Servers;
+use crate::{Shard, schema};
+
+/// A PostgreSQL database with any number of shards. It connects at the first use.
+#[derive(Debug, Clone)]
+pub struct Database {
+    pub(crate) servers: Arc<Servers>,
+    pub(crate) timeout: Duration,
+}
+
+impl Database {
+    /// Parses `postgres://user:password@host:port,host:port/database?name=value` and reads the files that it names.
+    ///
+    /// Of several hosts, the one that accepts writes is used. Each has 2 s to complete the handshake. Connections use TLS
+    /// with a verified certificate, except on loopback and Unix sockets.
+    ///
+    /// | parameter | meaning |
+    /// |---|---|
+    /// | `sslmode=require`, `verify-ca`, `verify-full` | TLS on loopback too; all three verify the certificate and its name |
+    /// | `sslmode=disable` | no TLS |
+    /// | `sslrootcert` | a PEM file with authorities that are trusted in addition to the machine's |
+    /// | `sslcert`, `sslkey` | PEM files with a client certificate and its key |
+    /// | `host=/run/postgresql` | the folder of a Unix socket |
+    ///
+    /// The other parameters of `tokio-postgres` work too, except `hostaddr` and `load_balance_hosts`.
+    ///
+    /// # Errors
+    /// [`Invalid`](tidegate_store::StoreErrorKind::Invalid) if the URL or one of its files is invalid.
+    pub fn new(url: &str) -> Result<Self, StoreError> {
+        Ok(Self { servers: Arc::new(Servers::new(url)?), timeout: Duration::from_secs(5) })
+    }
+
+    /// Sets the time limit for a response. Default: 5 s. A save gets one more second for each MiB and 1,000 changes.
+    pub fn with_timeout(mut self, timeout: Duration) -> Self {
+        self.timeout = timeout.min(Duration::from_hours(24));
+        self
+    }
+
+    /// Returns the shard `name`. The first takeover creates it.
+    pub fn shard(&self, name: impl Into<String>) -> Shard {
+        Shard::new(self.clone(), name.into())
+    }
+
+    /// Checks that an agent could use the database, without changing it.
+    ///
+    /// # Errors
+    /// If no server accepts the connection and writes, the user lacks a privilege, or the tables have a newer format.
+    pub async fn check(&self) -> Result<(), StoreError> {
+        let session = self.servers.connect().await?;
+        schema::check(&session, self.timeout).await
+    }
+}
+
+/// Shows the hosts and the name of the database, without credentials.
+impl std::fmt::Display for Database {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.servers.fmt(f)
+    }
+}
