@@ -84,6 +84,7 @@ pub fn chain(error: &dyn Error) -> String {
 pub fn store_error(context: impl Into<String>, error: StoreError) -> RouterError {
     let kind = match error.kind() {
         StoreErrorKind::Damaged => RouterErrorKind::Unreadable,
+        StoreErrorKind::Fenced => RouterErrorKind::Fenced,
         _ => RouterErrorKind::Store,
     };
     RouterError::new(kind, context).with_source(error)

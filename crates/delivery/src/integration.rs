@@ -14,6 +14,8 @@ pub struct Integration {
     sink: Arc<dyn Sink>,
     subscription: Subscription,
     policy: Policy,
+    /// The node that stands for its shard in the keys of issues.
+    pub(crate) shard: Option<Name>,
     /// The part of the keys of groups for each route, computed on first use.
     route_ids: OnceLock<Arc<[Name]>>,
 }
@@ -27,6 +29,7 @@ impl Integration {
             sink: Arc::new(sink),
             subscription,
             policy: Policy::new(),
+            shard: None,
             route_ids: OnceLock::new(),
         }
     }
@@ -42,6 +45,18 @@ impl Integration {
         self.subscription = subscription;
         self.route_ids = OnceLock::new();
         self
+    }
+
+    /// Sets the node that stands for the shard of its router, so that the keys of its groups differ from those of other shards.
+    #[doc(hidden)]
+    pub fn in_shard(self, shard: Option<Name>) -> Self {
+        Self { shard, route_ids: OnceLock::new(), ..self }
+    }
+
+    /// Returns whether its router shares its state with other machines.
+    #[doc(hidden)]
+    pub fn is_in_shard(&self) -> bool {
+        self.shard.is_some()
     }
 
     /// Returns the name.
@@ -79,7 +94,12 @@ impl Integration {
     }
 
     pub(crate) fn route_ids(&self) -> &[Name] {
-        self.route_ids.get_or_init(|| route_ids(self.sink.profile().destination(), &self.subscription).into())
+        self.route_ids.get_or_init(|| {
+            let destination = self.sink.profile().destination();
+            let scope =
+                self.shard.as_ref().map_or_else(|| destination.to_string(), |shard| format!("{destination}\n{shard}"));
+            route_ids(&scope, &self.subscription).into()
+        })
     }
 
     /// Returns the selected kinds that the sink supports.

@@ -45,6 +45,10 @@ impl Records {
             for (key, bytes) in self.state().load(space, prefix).await.map_err(failed)? {
                 // Unreadable records are reported when they are used.
                 let Ok(found) = serde_json::from_slice::<Positions>(&bytes) else { continue };
+                if space == Space::Lane && key.contains("/batch/") {
+                    // A position from a shared state, which may belong to the log of another machine.
+                    continue;
+                }
                 let is_of_bulk = space == Space::Lane && key.ends_with(&batch_key(""));
                 let farthest = if is_of_bulk { &mut bulk } else { &mut journal };
                 *farthest = [found.position, found.from].into_iter().flatten().fold(*farthest, Position::max);

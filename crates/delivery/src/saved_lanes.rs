@@ -1,12 +1,18 @@
 //! Loads and deletes the saved deliveries of an integration.
 
+use std::cmp::Reverse;
+
+use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use tidegate_store::{Change, EventLog, Position, Space, StateStore, StoreError};
 
-use crate::lane::{AlertLane, BatchLane, LaneRecord, alerts_key, batch_key};
+use crate::lane::{AlertLane, BatchLane, LaneRecord, alerts_key, batch_key, shared_batch_key};
 use crate::logs::end_of;
 use crate::record::Record;
 use crate::{DeadLetter, Events, Integration, RemovedIntegrations, Retention};
+
+/// The most positions in the bulk logs of other machines that a shared state keeps for an integration.
+const MAX_OTHER_LOGS: usize = 7;
 
 /// The saved deliveries of an integration.
 #[derive(Debug)]
@@ -88,25 +94,38 @@ impl BatchLane {
         state: &dyn StateStore,
         (bulk, bulk_number): (&dyn EventLog, u64),
         integration: &Integration,
+        now: DateTime<Utc>,
         changes: &mut Vec<Change>,
     ) -> Result<Option<Self>, StoreError> {
         let name = integration.name().clone();
         let profile = integration.sink().profile();
-        let saved = LaneRecord::find(state, &batch_key(&name)).await?;
+        let records = state.load(Space::Lane, &batch_key(&name)).await?;
+        let read = |(key, bytes): &(String, Bytes)| Ok((key.clone(), LaneRecord::read(key, bytes)?));
+        let mut records = records.iter().map(read).collect::<Result<Vec<_>, StoreError>>()?;
         if !integration.has_batch_lane() {
-            changes.extend(saved.map(|_| Change::delete(Space::Lane, batch_key(&name))));
+            changes.extend(records.into_iter().map(|(key, _)| Change::delete(Space::Lane, key)));
             return Ok(None);
         }
+        let is_shared = integration.is_in_shard();
+        let key = if is_shared { shared_batch_key(&name, bulk_number) } else { batch_key(&name) };
+        // After an import or export, the position in this log has the other kind of key.
+        let is_own = |(found, record): &mut (String, LaneRecord)| *found == key || record.log == Some(bulk_number);
+        let own: Vec<_> = records.extract_if(.., is_own).collect();
+        records.sort_by_key(|(_, record)| Reverse(record.started_at));
+        let old = records.iter().skip(if is_shared { MAX_OTHER_LOGS } else { 0 }).chain(&own);
+        changes.extend(old.filter(|(old, _)| *old != key).map(|(old, _)| Change::delete(Space::Lane, old.clone())));
+        let saved = own.into_iter().map(|(_, record)| record).max_by_key(|record| record.log == Some(bulk_number));
         let end = end_of(bulk).await?;
         // A log in memory starts again after a restart.
         let record = saved.filter(|saved| saved.position <= end);
         let record = record.unwrap_or_else(|| LaneRecord::new(end, profile.destination().clone()));
+        let record = LaneRecord { log: Some(bulk_number), started_at: is_shared.then_some(now), ..record };
         // It may just have been deleted, with an integration of this name.
-        changes.push(record.put(batch_key(&name)));
+        changes.push(record.put(key.clone()));
         let subscription = integration.subscription().clone();
         let policy = integration.policy();
         let lane = Self::resume(name, subscription, profile, policy, record.position, end);
-        Ok(Some(lane.of_log(bulk_number, record.rewound)))
+        Ok(Some(lane.of_log(bulk_number, record.rewound).saved_as(key, record.started_at)))
     }
 }
 

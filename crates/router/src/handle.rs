@@ -59,6 +59,7 @@ pub(crate) enum Command {
     Redeliver(Name),
     Replay(Name),
     SetMuteWindows(Vec<MuteWindow>),
+    EndTakeover,
 }
 
 /// A change of the saved mutes.
@@ -289,6 +290,14 @@ impl Handle {
     /// When the router has stopped.
     pub async fn set_mute_windows(&self, windows: Vec<MuteWindow>) -> Result<(), RouterError> {
         self.change(Command::SetMuteWindows(windows)).await
+    }
+
+    /// Closes the issues that a [takeover](crate::RouterBuilder::with_takeover) has kept, if any.
+    ///
+    /// # Errors
+    /// When the router has stopped.
+    pub async fn end_takeover(&self) -> Result<(), RouterError> {
+        self.change(Command::EndTakeover).await
     }
 
     /// Returns the current state of issues, sources and integrations.

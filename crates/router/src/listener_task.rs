@@ -1,6 +1,7 @@
 //! Keeps a listener connected, and applies the responses that it receives.
 
 use std::panic::AssertUnwindSafe;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,6 +16,7 @@ use tokio::time::Instant;
 
 use crate::engine::Scope;
 use crate::handle::{EpisodeMute, Request};
+use crate::lease::LeaseWatch;
 use crate::source_task::backoff;
 use crate::{Handle, RouterError, RouterErrorKind};
 
@@ -66,11 +68,18 @@ pub(crate) struct ListenerTask {
 }
 
 impl ListenerTask {
-    /// Runs until the task is aborted.
-    pub(crate) async fn run(self, mut random: Random) {
+    /// Runs until the task is aborted. It is connected only while the lease is valid.
+    pub(crate) async fn run(self, mut lease: LeaseWatch, mut random: Random) {
+        loop {
+            lease.while_valid(pin!(self.keep_connected(&mut random))).await;
+            self.connection.send_replace(Connection::default());
+        }
+    }
+
+    async fn keep_connected(&self, random: &mut Random) {
         let mut failures: u32 = 0;
         loop {
-            let ended = AssertUnwindSafe(async { self.listener.listen(&self).await }).catch_unwind().await;
+            let ended = AssertUnwindSafe(async { self.listener.listen(self).await }).catch_unwind().await;
             let error = ended.unwrap_or_else(|_| SinkError::new(SinkErrorKind::Unavailable, "the listener panicked"));
             let why = error.words();
             let before = self.connection.send_replace(Connection { connected_at: None, error: Some(why.clone()) });
@@ -79,7 +88,7 @@ impl ListenerTask {
                 tracing::warn!(connection = %self.name, why, "cannot receive responses to alerts; trying again");
             }
             let requested = error.retry_after().unwrap_or_default().min(LONGEST_RETRY_AFTER);
-            tokio::time::sleep(backoff(failures, &mut random).max(requested)).await;
+            tokio::time::sleep(backoff(failures, random).max(requested)).await;
         }
     }
 

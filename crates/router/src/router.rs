@@ -17,9 +17,11 @@ use tokio::sync::{mpsc, watch};
 use crate::engine::{Channels, Engine, SourceState};
 use crate::handle::Handle;
 use crate::intake_queue::IntakeQueue;
+use crate::lease::{FencedState, LeaseWatch, fenced};
 use crate::{
     ALERTS_REFUSED, AlertSettings, DETECTOR_FAILING, ISSUE_DIGEST, InhibitRule, Integration, LISTENER_UNAVAILABLE,
-    Leftover, MuteWindow, Readings, RouterError, RouterErrorKind, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING,
+    Lease, Leftover, MuteWindow, Readings, RouterError, RouterErrorKind, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE,
+    STORE_FAILING,
 };
 
 /// The kinds of issues that the router opens itself. No detector can have one of them.
@@ -64,6 +66,9 @@ pub struct RouterBuilder {
     pub(crate) reserve: usize,
     pub(crate) has_steady_issues: bool,
     pub(crate) sink_runtime: Option<runtime::Handle>,
+    pub(crate) lease: LeaseWatch,
+    pub(crate) shard: Option<Name>,
+    pub(crate) is_takeover: bool,
 }
 
 impl Default for RouterBuilder {
@@ -88,6 +93,9 @@ impl Default for RouterBuilder {
             reserve: RESERVE_BYTES,
             has_steady_issues: true,
             sink_runtime: None,
+            lease: LeaseWatch::default(),
+            shard: None,
+            is_takeover: false,
         }
     }
 }
@@ -244,12 +252,39 @@ impl RouterBuilder {
         self
     }
 
+    /// Lets the router call sinks and run listeners only while `lease` is valid. Default: always.
+    ///
+    /// After [`Lease::Lost`], or when the sender is dropped, [`Router::run`] ends at once with
+    /// [`Fenced`](RouterErrorKind::Fenced), without delivering or saving.
+    pub fn with_lease(mut self, lease: watch::Receiver<Lease>) -> Self {
+        self.lease = LeaseWatch::new(lease);
+        self
+    }
+
+    /// Declares that the state is shared with other machines under this name, while the bulk log is local.
+    ///
+    /// The keys of groups and of the router's own issues then depend on the name, and all positions of sources are saved in the
+    /// state. While the state fails, every event of an issue that notifies people is sent unsaved.
+    pub fn with_shard(mut self, name: impl Into<Name>) -> Self {
+        self.shard = Some(name.into());
+        self
+    }
+
+    /// Sets whether the router takes over from one that may have had another configuration. Default: false.
+    ///
+    /// It then keeps the issues and the deliveries of detectors, sources, resources and integrations that it lacks, until
+    /// [`Handle::end_takeover`] or a start without this setting.
+    pub fn with_takeover(mut self, is_takeover: bool) -> Self {
+        self.is_takeover = is_takeover;
+        self
+    }
+
     /// Checks the names and creates the router.
     ///
     /// # Errors
     /// When two sources, detectors or integrations have the same name, a name is invalid, or an integration subscribes only
     /// to events that its sink does not accept.
-    pub fn build(self) -> Result<Router, RouterError> {
+    pub fn build(mut self) -> Result<Router, RouterError> {
         unique("source", self.sources.iter().map(|source| &*source.name))?;
         let detected = unique("detector", self.detectors.iter().map(Detector::kind).chain(OWN_KINDS))?;
         let detected = Arc::new(detected.into_iter().map(Name::from).collect());
@@ -258,6 +293,7 @@ impl RouterBuilder {
         let (intake_queue, inbox) = IntakeQueue::new();
         let (sender, requests) = mpsc::channel(16);
         let (stop, stopping) = watch::channel(false);
+        self.state = Arc::new(FencedState { state: self.state, lease: self.lease.clone() });
         let state = Arc::downgrade(&self.state);
         let bulk = Arc::downgrade(&self.bulk);
         let readings = self.readings.clone();
@@ -325,12 +361,18 @@ impl Router {
     /// Needs a tokio runtime with time enabled.
     ///
     /// # Errors
-    /// When the stored state cannot be read at the start, or a store still fails at the end.
+    /// When the stored state cannot be read at the start, or a store still fails at the end. [`RouterErrorKind::Fenced`] as soon
+    /// as the [lease](RouterBuilder::with_lease) is lost or the store returns `Fenced`; it names the issues that were sent unsaved.
     pub async fn run(self) -> Result<Leftover, RouterError> {
         let Self { parts, handle, channels } = self;
         handle.started.store(true, Ordering::Relaxed);
         let grace = parts.grace;
-        Engine::start(parts, handle).await?.run(channels, grace).await
+        let engine = tokio::select! {
+            biased;
+            () = parts.lease.clone().lost() => return Err(fenced(&BTreeSet::new())),
+            engine = Box::pin(Engine::start(parts, handle)) => engine?,
+        };
+        engine.run(channels, grace).await
     }
 }
 

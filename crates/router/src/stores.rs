@@ -18,9 +18,9 @@ pub(crate) struct Stores {
     pub(crate) clock: Arc<dyn Clock>,
 }
 
-/// Returns the wait after a failure of a store: 100 ms, doubling to 30 s.
-pub(crate) fn pause(failures: u32) -> Duration {
-    Duration::from_millis(100 << failures.min(9)).min(Duration::from_secs(30))
+/// Returns the wait after a failure of a store: 100 ms, doubling to `longest`.
+pub(crate) fn pause(failures: u32, longest: Duration) -> Duration {
+    Duration::from_millis(100 << failures.min(9)).min(longest)
 }
 
 impl Stores {

@@ -8,6 +8,7 @@ mod pipeline;
 mod restore;
 mod schedule;
 mod settle;
+mod unsaved;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::sync::Arc;
@@ -89,6 +90,10 @@ pub struct AlertLane {
     /// The issues that are held as duplicates, with the end of the hold once the other alert has closed.
     duplicates: BTreeMap<IssueKey, Option<DateTime<Utc>>>,
     given_up: u64,
+    /// Whether every event that notifies people is sent without its save.
+    sends_pages_unsaved: bool,
+    /// The issues that were sent and are not saved yet.
+    sent_unsaved: BTreeSet<IssueKey>,
 
     /// The entries and the names of the records that must be saved or deleted.
     changed: BTreeSet<usize>,
@@ -130,6 +135,8 @@ impl AlertLane {
             must_save: false,
             duplicates: BTreeMap::new(),
             given_up: 0,
+            sends_pages_unsaved: false,
+            sent_unsaved: BTreeSet::new(),
             changed: BTreeSet::new(),
             deleted: Vec::new(),
         }
@@ -185,6 +192,7 @@ impl AlertLane {
 
     /// Returns the next step. Events are sent once the save with their number is durable.
     pub fn next(&mut self, gate: &mut Gate, durable: u64, unsaved: Unsaved, now: DateTime<Utc>) -> Next {
+        self.forget_saved(durable, unsaved);
         self.queue_reminders(now);
         let reminder = self.reminders.first().map(|(at, _)| *at);
         let first = self.queue.first_due();
@@ -198,8 +206,10 @@ impl AlertLane {
             Admission::Closed => return Next::Wait(None),
         };
         self.limit_new(now);
+        let (sends_pages, limits) = (self.sends_pages_unsaved, self.limits());
         let may_go = |entry: &Entry| {
-            entry.saved_with.is_some_and(|number| number <= durable)
+            entry.is_saved(durable)
+                || (sends_pages && entry.has_page(limits, now))
                 || (unsaved != Unsaved::Wait && entry.has_new_issue() && !entry.was_muted)
                 || (unsaved == Unsaved::SendLastWord && entry.is_about_store())
         };
@@ -211,6 +221,8 @@ impl AlertLane {
                 self.must_save = true;
                 self.changed(turn.entry, now);
             } else {
+                let entry = &self.entries[turn.entry];
+                self.sent_unsaved.extend(entry.issue().filter(|_| !entry.is_saved(durable)).cloned());
                 picked.push(turn.entry);
             }
         }

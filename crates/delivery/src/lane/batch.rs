@@ -31,6 +31,10 @@ const PASSED_BYTES: usize = 64;
 #[derive(Debug)]
 pub struct BatchLane {
     integration: Name,
+    /// The key of its record, and the fields that do not change.
+    key: String,
+    log: Option<u64>,
+    started_at: Option<DateTime<Utc>>,
     ids: DeliveryNamespace,
     subscription: Subscription,
     profile: Profile,
@@ -83,6 +87,9 @@ impl BatchLane {
     ) -> Self {
         Self {
             ids: DeliveryId::namespace(&integration),
+            key: batch_key(&integration),
+            log: None,
+            started_at: None,
             integration,
             subscription: subscription.limited_to(profile.kinds()),
             profile: profile.clone(),
@@ -125,7 +132,12 @@ impl BatchLane {
     /// Sets the number of the log, which distinguishes the ids of its deliveries from those of other logs, and restores
     /// the part that is delivered again.
     pub(crate) fn of_log(self, number: u64, rewound: Option<Rewound>) -> Self {
-        Self { ids: DeliveryId::namespace(&self.integration).within(number), rewound, ..self }
+        Self { ids: DeliveryId::namespace(&self.integration).within(number), log: Some(number), rewound, ..self }
+    }
+
+    /// Sets the key of its record, and the start time in that record.
+    pub(crate) fn saved_as(self, key: String, started_at: Option<DateTime<Utc>>) -> Self {
+        Self { key, started_at, ..self }
     }
 
     /// Applies a changed configuration.
@@ -166,7 +178,7 @@ impl BatchLane {
 
     fn record(&self, cursor: Position) -> Change {
         let record = LaneRecord::new(cursor, self.profile.destination().clone());
-        LaneRecord { rewound: self.rewound, ..record }.put(batch_key(&self.integration))
+        LaneRecord { rewound: self.rewound, log: self.log, started_at: self.started_at, ..record }.put(self.key.clone())
     }
 
     /// Adds the event at `position` of the bulk log.

@@ -29,7 +29,7 @@ impl Waiting {
         Step::of(&self.event)
     }
 
-    fn acknowledgement(&self) -> Option<&Acknowledgement> {
+    pub(super) fn acknowledgement(&self) -> Option<&Acknowledgement> {
         match &*self.event {
             Event::Issue(issue) => issue.acknowledgement(),
             _ => None,

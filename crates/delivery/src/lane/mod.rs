@@ -32,7 +32,7 @@ pub(crate) use gate::Admission;
 pub use gate::{Gate, Health};
 #[allow(deprecated)]
 pub use issue_lane::{IssueLane, Openings};
-pub(crate) use record::{LaneRecord, alerts_key, batch_key};
+pub(crate) use record::{LaneRecord, alerts_key, batch_key, shared_batch_key};
 pub(crate) use subject::{ISSUES, NOTIFICATIONS, Step, Subject, digest};
 
 /// The next step of a lane, for its driver.

@@ -12,12 +12,15 @@ pub(crate) struct LaneRecord {
     pub(crate) position: Position,
     /// With another destination, the lane starts anew.
     pub(crate) destination: Name,
-    /// When the lane started with this destination.
+    /// When the lane started with this destination, or with this bulk log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) started_at: Option<DateTime<Utc>>,
     /// The part of the bulk log that is delivered again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) rewound: Option<Rewound>,
+    /// The number of the bulk log that `position` belongs to.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) log: Option<u64>,
 }
 
 /// Events before `until` are delivered again, with ids derived from `salt`.
@@ -33,7 +36,7 @@ impl Record for LaneRecord {
 
 impl LaneRecord {
     pub(crate) fn new(position: Position, destination: Name) -> Self {
-        Self { position, destination, started_at: None, rewound: None }
+        Self { position, destination, started_at: None, rewound: None, log: None }
     }
 }
 
@@ -45,4 +48,9 @@ pub(crate) fn alerts_key(integration: &str) -> String {
 /// Returns the key of the lane of logs and metrics.
 pub(crate) fn batch_key(integration: &str) -> String {
     format!("{integration}/batch")
+}
+
+/// Returns the key of that lane in a shared state, where each machine has a bulk log of its own.
+pub(crate) fn shared_batch_key(integration: &str, log: u64) -> String {
+    format!("{}/{log:016x}", batch_key(integration))
 }

@@ -160,6 +160,11 @@ impl SavedGroups {
         state
     }
 
+    /// Returns the changes that the load has caused. The unclaimed groups stay open.
+    pub fn take_changes(&mut self) -> Vec<Change> {
+        std::mem::take(&mut self.changes)
+    }
+
     /// Closes the groups that no integration has claimed.
     pub fn finish(self, random: &mut Random, now: DateTime<Utc>) -> Effects {
         let mut effects = close_abandoned(self.groups.into_values().map(|saved| saved.group), random, now);

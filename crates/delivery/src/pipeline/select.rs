@@ -62,7 +62,10 @@ impl Integration {
 
     /// Returns the key of the digest: the group of the issues beyond `new_issues_per_minute`.
     pub(super) fn digest_key(&self) -> IssueKey {
-        IssueKey::new(ISSUE_DIGEST, Resource::new().with_part(self.name().clone()))
+        IssueKey::new(
+            ISSUE_DIGEST,
+            Resource { cluster: None, node: self.shard.clone(), part: Some(self.name().clone()) },
+        )
     }
 
     /// Returns whether a group belongs to one of the routes.

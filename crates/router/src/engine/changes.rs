@@ -1,3 +1,4 @@
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,6 +18,8 @@ pub(super) struct Changes {
     /// Shared with the running save.
     list: Arc<Vec<Change>>,
     bytes: usize,
+    /// The length of the list after the last merge.
+    merged: usize,
     due: Option<Instant>,
     /// Logs and metrics for the bulk log after this save, and the acknowledgements that wait for it.
     pub(super) lines: Lines,
@@ -53,6 +56,19 @@ impl Changes {
     /// Returns the list of changes, to add to it.
     pub(super) fn list(&mut self) -> &mut Vec<Change> {
         Arc::make_mut(&mut self.list)
+    }
+
+    /// Keeps only the last change of each record.
+    pub(super) fn merge(&mut self) {
+        if self.list.len() == self.merged {
+            return;
+        }
+        let mut later = HashSet::new();
+        let mut is_last: Vec<bool> =
+            self.list.iter().rev().map(|change| later.insert((change.space, &change.key))).collect();
+        self.list().retain(|_| is_last.pop().unwrap_or(true));
+        self.bytes = self.list.iter().map(size).sum();
+        self.merged = self.list.len();
     }
 
     /// Returns whether it changes records of the integration with this prefix.

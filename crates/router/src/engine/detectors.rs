@@ -25,10 +25,6 @@ impl Detectors {
         Self { readers: Readers::new(&list), list }
     }
 
-    pub(super) fn has(&self, kind: &str) -> bool {
-        self.list.iter().any(|detector| detector.kind() == kind)
-    }
-
     /// Calls the readers of `signal`, or else all detectors. Drops those that panic, so that the others go on, and returns
     /// their kinds and messages.
     fn call(
@@ -80,11 +76,12 @@ impl Engine {
 
     /// Shows open issues to their detectors.
     pub(super) fn show_open_issues(&mut self, which: impl Fn(&IssueEvent) -> bool) {
-        let ledger = &self.ledger;
+        let mut by_kind: BTreeMap<&str, Vec<&IssueEvent>> = BTreeMap::new();
+        for issue in self.ledger.open().filter(|issue| which(issue) && !self.ledger.is_closing(&issue.key)) {
+            by_kind.entry(issue.key.kind()).or_default().push(issue);
+        }
         let panics = self.detectors.call(None, &mut self.findings, |detector, findings| {
-            let kind = detector.kind().to_owned();
-            let is_its = |issue: &&IssueEvent| **issue.key.kind() == *kind && which(issue);
-            for issue in ledger.open().filter(is_its).filter(|issue| !ledger.is_closing(&issue.key)) {
+            for issue in by_kind.remove(detector.kind()).unwrap_or_default() {
                 detector.observe(&Signal::Event(Event::from(issue.clone())), findings);
             }
         });
@@ -107,7 +104,7 @@ impl Engine {
             remedy: format!("Report the panic to the author of detector {kind}, then restart the program.").into(),
             evidence: Vec::new(),
         };
-        self.findings.push(Finding { key: issue_key(kind), condition: Condition::Met(details), at });
+        self.findings.push(Finding { key: self.own_key(issue_key(kind)), condition: Condition::Met(details), at });
         let is_its = |issue: &&IssueEvent| issue.key.kind() == kind;
         let stale = |issue: &IssueEvent| {
             let why = format!("Detector {kind} is disabled.");

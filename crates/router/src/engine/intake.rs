@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_delivery::{SourcePosition, forget_issue, issue_changed, save_issue};
+use tidegate_delivery::{forget_issue, issue_changed, save_issue};
 use tidegate_detect::{Condition, Ledger};
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Labels, Name, Notification, Resource, Sample, Signal};
 use tidegate_source::{Ack, Intake};
@@ -152,7 +152,7 @@ impl Engine {
                 source.cursor = Some(cursor.clone());
                 // A position must not be durable before the lines that it covers.
                 if lines.events.is_empty() && !(is_behind && source.has_covered_lines) {
-                    source.unsaved = Some(SourcePosition::change(&source.name, source.number, cursor));
+                    source.save_position(source.number, cursor);
                     self.state.next().request();
                 } else {
                     lines.marks.push(Mark { name: source.name.clone(), number: source.number, cursor });
@@ -162,6 +162,16 @@ impl Engine {
         match source.filter(|_| !subscribers.is_empty()) {
             Some(source) => lines.paced.push(Paced { source, ack: intake.ack, subscribers }),
             None => lines.acks.push(intake.ack),
+        }
+    }
+
+    /// Copies the positions of durable lines to a shared state, because the next router has another bulk log.
+    pub(super) fn share_positions(&mut self, marks: &[Mark]) {
+        for mark in marks.iter().filter(|_| self.shard.is_shared()) {
+            if let Some(source) = self.sources.iter_mut().find(|source| source.name == mark.name) {
+                source.save_position(mark.number, mark.cursor.clone());
+                self.state.next().request();
+            }
         }
     }
 

@@ -22,6 +22,7 @@ use super::series::{Sent, Series};
 use super::store_issue::{Store, StoreFault};
 use super::writer::Writer;
 use super::{Changes, Engine};
+use crate::lease::LeaseWatch;
 use crate::sink_calls::call;
 
 type Tasks = JoinSet<Done>;
@@ -63,6 +64,7 @@ pub(super) struct IntegrationState {
     /// The number of the save with its destination.
     saved_with: u64,
     pub(super) gate: Gate,
+    lease: LeaseWatch,
     pub(super) alerts: AlertLane,
     pub(super) pipeline: RecipientState,
     pub(super) batch: Option<BatchLane>,
@@ -87,7 +89,7 @@ impl IntegrationState {
     pub(super) fn new(
         integration: Integration,
         (settings, saved_with): (u64, u64),
-        gate: Gate,
+        (gate, lease): (Gate, LeaseWatch),
         alerts: AlertLane,
         pipeline: RecipientState,
         batch: Option<BatchLane>,
@@ -99,6 +101,7 @@ impl IntegrationState {
             first_settings: settings,
             saved_with,
             gate,
+            lease,
             alerts,
             pipeline,
             batch,
@@ -170,10 +173,19 @@ impl IntegrationState {
         tasks.spawn(async move { Done { integration, settings, output: work.await } })
     }
 
+    /// Starts a task that calls the sink. It runs only while the lease is valid.
+    fn spawn_call(&self, tasks: &mut Tasks, work: impl Future<Output = TaskResult> + Send + 'static) {
+        if self.lease.is_required() {
+            self.spawn(tasks, self.lease.clone().guard(work));
+        } else {
+            self.spawn(tasks, work);
+        }
+    }
+
     fn deliver_alerts(&self, tasks: &mut Tasks, ticket: Ticket, batch: Vec<Delivery>) {
         let sink = Arc::clone(self.integration.sink());
         let timeout = self.integration.policy().delivery_timeout();
-        self.spawn(tasks, async move {
+        self.spawn_call(tasks, async move {
             let began = Instant::now();
             let result = call(sink.deliver(&batch), timeout).await;
             TaskResult::Alerts(ticket, result, began.elapsed())
@@ -190,7 +202,7 @@ impl IntegrationState {
         }
         let sink = Arc::clone(self.integration.sink());
         let timeout = self.integration.policy().delivery_timeout();
-        self.spawn(tasks, async move { TaskResult::Lines(Series::send(&*sink, batches, timeout).await) });
+        self.spawn_call(tasks, async move { TaskResult::Lines(Series::send(&*sink, batches, timeout).await) });
     }
 
     /// Sends issues and notifications. Returns when more is due.
@@ -203,6 +215,7 @@ impl IntegrationState {
         now: DateTime<Utc>,
     ) -> Wake {
         let unsaved = if self.saved_with > durable { Unsaved::Wait } else { unsaved };
+        self.alerts.send_pages_unsaved(unsaved != Unsaved::Wait && self.integration.is_in_shard());
         loop {
             match self.alerts.next(&mut self.gate, durable, unsaved, now) {
                 Next::Deliver(ticket, batch) => self.deliver_alerts(tasks, ticket, links.add_to(batch)),
@@ -269,7 +282,7 @@ impl IntegrationState {
         self.is_probing = true;
         let sink = Arc::clone(self.integration.sink());
         let timeout = self.integration.policy().delivery_timeout();
-        self.spawn(tasks, async move { TaskResult::Probed(call(sink.probe(), timeout).await) });
+        self.spawn_call(tasks, async move { TaskResult::Probed(call(sink.probe(), timeout).await) });
         None
     }
 
@@ -368,6 +381,9 @@ impl Drop for IntegrationState {
 impl Engine {
     /// Starts everything that the integrations can do now. Returns when something else is due.
     pub(super) fn act_integrations(&mut self, now: DateTime<Utc>) -> Wake {
+        if !self.lease.is_valid() {
+            return None;
+        }
         // New tasks start in the entered runtime.
         let _entered = self.sink_runtime.as_ref().map(tokio::runtime::Handle::enter);
         let tasks = &mut self.tasks;

@@ -13,6 +13,7 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::Instant;
 
 use super::Engine;
+use super::shard::plain;
 use crate::LISTENER_UNAVAILABLE;
 use crate::listener_task::{Connection, ListenerTask, Target};
 
@@ -124,16 +125,19 @@ impl Engine {
         let task =
             ListenerTask { name: name.clone(), listener: Arc::clone(listener), handle, clock, connection: sender };
         let _entered = self.sink_runtime.as_ref().map(tokio::runtime::Handle::enter);
-        let task = self.listeners.tasks.spawn(task.run(self.random.fork()));
+        let task = self.listeners.tasks.spawn(task.run(self.lease.clone(), self.random.fork()));
         Running { members: Vec::new(), task, connection, worked_at: Instant::now(), reported: None }
     }
 
     fn close_former_listener_issues(&mut self) {
         let runners = self.listeners.running.values().filter_map(|running| running.members.first());
         let present: Vec<IssueKey> = runners.map(|member| issue_key(&member.integration)).collect();
+        let is_configured = |name: &Name| self.integrations.contains_key(name);
+        let is_kept = |key: &IssueKey| self.is_takeover && !key.resource().part.as_ref().is_some_and(is_configured);
         let open = self.ledger.open().map(|issue| &issue.key);
         let former = open.filter(|key| **key.kind() == *LISTENER_UNAVAILABLE && key.origin() == Origin::Own);
-        let former: Vec<IssueKey> = former.filter(|key| !present.contains(key)).cloned().collect();
+        let former: Vec<IssueKey> =
+            former.filter(|key| !present.contains(&plain(key)) && !is_kept(key)).cloned().collect();
         for key in former {
             let event = self.ledger.close(&key, "The configuration of the connection has changed.", self.now());
             self.emit(event);
@@ -142,9 +146,14 @@ impl Engine {
 
     /// Opens and closes the issues of failing connections.
     pub(super) fn check_listeners(&mut self) {
+        if !self.lease.is_valid() {
+            // They are disconnected on purpose.
+            self.listeners.running.values_mut().for_each(|running| running.worked_at = Instant::now());
+            return;
+        }
         let changed: Vec<_> = self.listeners.running.values_mut().filter_map(Running::check).collect();
         for (key, condition) in changed {
-            self.report(key, condition);
+            self.report_own(key, condition);
         }
     }
 

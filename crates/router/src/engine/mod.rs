@@ -16,21 +16,24 @@ mod links;
 mod listeners;
 mod mute_requests;
 mod mutes;
+mod orphans;
 mod pace;
 mod readers;
 mod refusal_issue;
 mod requests;
 mod results;
 mod series;
+mod shard;
 mod sink_issue;
 mod sources;
 mod start;
 mod steering;
 mod store_issue;
 mod stories;
+mod suspension;
 mod writer;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -38,7 +41,8 @@ use chrono::{DateTime, TimeDelta, Utc};
 use futures_util::FutureExt;
 use tidegate_base::Random;
 use tidegate_delivery::{
-    BatchLane, Effects, Notifications, Pipeline, Recipient, RemovedIntegrations, Unsaved, end_of, later, sooner,
+    BatchLane, Effects, Notifications, Pipeline, Recipient, RemovedIntegrations, SavedGroups, Unsaved, end_of, later,
+    sooner,
 };
 use tidegate_detect::{Condition, Finding, Ledger, Ratios};
 use tidegate_event::{IssueKey, Name};
@@ -59,12 +63,15 @@ use self::listeners::Listeners;
 use self::mutes::Mutes;
 use self::pace::Pace;
 use self::requests::UnsavedRequest;
+use self::shard::Shard;
 pub(crate) use self::sources::SourceState;
 use self::store_issue::StoreFault;
 use self::stories::Stories;
+use self::suspension::Suspension;
 use self::writer::{Batch, Writer, Written};
 use crate::handle::Request;
 use crate::intake_queue::{INPUTS, Input};
+use crate::lease::{LeaseWatch, fenced};
 use crate::source_task::SourceTask;
 use crate::stores::Stores;
 use crate::{Handle, Leftover, Readings, RouterError, RouterErrorKind};
@@ -125,6 +132,13 @@ pub(crate) struct Engine {
     /// The number of invalid signals.
     refused: u64,
     is_stopping: bool,
+    lease: LeaseWatch,
+    suspension: Suspension,
+    shard: Shard,
+    /// Whether it keeps the issues that its configuration does not cover.
+    is_takeover: bool,
+    /// The open groups of the integrations that it lacks, during a takeover.
+    unclaimed_groups: SavedGroups,
 }
 
 /// The receiving ends of the handle.
@@ -140,9 +154,41 @@ impl Engine {
         self.stores.clock.now()
     }
 
-    /// Runs until the router is stopped. Then the sources end, and the integrations deliver for the grace period.
-    pub(crate) async fn run(mut self, mut channels: Channels, grace: Duration) -> Result<Leftover, RouterError> {
+    /// Runs until the router is stopped or its lease is lost.
+    pub(crate) async fn run(mut self, channels: Channels, grace: Duration) -> Result<Leftover, RouterError> {
         let mut sources = JoinSet::new();
+        let ended = tokio::select! {
+            biased;
+            () = self.lease.clone().lost() => None,
+            result = self.serve(&mut sources, channels, grace) => Some(result),
+        };
+        // The stores can be opened again once nobody uses them.
+        self.tasks.shutdown().await;
+        self.listeners.tasks.shutdown().await;
+        self.releases.shutdown().await;
+        sources.shutdown().await;
+        ended.filter(|result| result.is_ok() || !self.lease.is_lost()).unwrap_or_else(|| Err(self.report_fenced()))
+    }
+
+    /// Logs the issues that were sent unsaved, because the next router cannot close them.
+    fn report_fenced(&self) -> RouterError {
+        let mut unsaved = BTreeSet::new();
+        for (integration, state) in &self.integrations {
+            for issue in state.alerts.sent_unsaved().map(IssueKey::id) {
+                tracing::warn!(%integration, issue, "the lease is lost; this issue was sent unsaved and can stay open");
+                unsaved.insert(issue);
+            }
+        }
+        fenced(&unsaved)
+    }
+
+    /// Runs until the router is stopped. Then the sources end, and the integrations deliver for the grace period.
+    async fn serve(
+        &mut self,
+        sources: &mut JoinSet<()>,
+        mut channels: Channels,
+        grace: Duration,
+    ) -> Result<Leftover, RouterError> {
         for (number, state) in self.sources.iter().enumerate() {
             let source = Arc::clone(&state.source);
             let resting = state.resting.subscribe();
@@ -162,6 +208,7 @@ impl Engine {
                 // The router keeps a handle, so this is no error.
                 _ = async { channels.stopping.wait_for(|is_stopping| *is_stopping).await.is_ok() } => break,
                 _ = seconds.tick() => self.tick(),
+                () = self.lease.changed() => {}
                 Some(request) = channels.requests.recv() => self.answer(request).await,
                 result = self.state.ended() => self.saved(result),
                 result = self.bulk.ended() => self.appended(result),
@@ -187,7 +234,7 @@ impl Engine {
     }
 
     /// Delivers until everything is sent or the grace period is over, and saves the rest.
-    async fn stop(mut self, grace: Duration) -> Result<Leftover, RouterError> {
+    async fn stop(&mut self, grace: Duration) -> Result<Leftover, RouterError> {
         self.pace.complete_all();
         self.close_store_issue();
         self.is_stopping = true;
@@ -216,10 +263,6 @@ impl Engine {
                 () = tokio::time::sleep_until(wake.min(Instant::now() + Duration::from_millis(100))) => {}
             }
         }
-        // The stores can be opened again once nobody uses them.
-        self.tasks.shutdown().await;
-        self.listeners.tasks.shutdown().await;
-        self.releases.shutdown().await;
         if !self.state.is_done() {
             let context = "the router was stopped while a store failed; unacknowledged events are not saved";
             return Err(RouterError::new(RouterErrorKind::Store, context));
@@ -242,7 +285,7 @@ impl Engine {
         }
         self.unsaved = Unsaved::SendLastWord;
         let cause = "tidegate was stopped while the store failed, and no longer checks it.";
-        let event = self.ledger.close(&store_issue::key(), cause, now);
+        let event = self.ledger.close(&self.own_key(store_issue::key()), cause, now);
         self.emit(event);
     }
 
@@ -326,6 +369,7 @@ impl Engine {
 
     fn appended(&mut self, result: Written) {
         if let Some((lines, end)) = self.bulk.settle(result) {
+            self.share_positions(&lines.marks);
             self.complete(lines, end);
         }
     }
@@ -339,8 +383,14 @@ impl Engine {
         let now = self.now();
         // First, so that the pipeline has seen each close while its mute was in effect.
         self.mutes.end_resolved(&self.ledger, now);
+        let is_catching_up = self.is_catching_up(now);
+        if self.state.fault().is_some_and(|fault| fault.is_failure(now)) {
+            self.state.next().merge();
+        }
         if self.has_room() {
-            self.call_detectors(None, |detector, findings| detector.tick(now, findings));
+            if !is_catching_up {
+                self.call_detectors(None, |detector, findings| detector.tick(now, findings));
+            }
             let events = self.ledger.tick(now);
             self.emit(events);
             self.check_sources(now);
@@ -352,7 +402,9 @@ impl Engine {
         } else {
             self.alerts.postpone(now);
         }
-        self.check_stores(now);
+        if self.lease.is_valid() {
+            self.check_stores(now);
+        }
         self.refuse_unsaved_requests();
         self.check_mutes();
         for integration in self.integrations.values_mut() {
@@ -371,7 +423,12 @@ impl Engine {
         }
     }
 
-    /// Applies a finding of the router itself.
+    /// Applies a finding about the router itself. `key` is without the shard.
+    fn report_own(&mut self, key: IssueKey, condition: Condition) {
+        self.report(self.own_key(key), condition);
+    }
+
+    /// Applies a finding that no detector has made.
     fn report(&mut self, key: IssueKey, condition: Condition) {
         let at = self.now();
         self.findings.push(Finding { key, condition, at });
@@ -392,10 +449,10 @@ impl Engine {
         if self.state.fault().is_some_and(|fault| fault.has_lasted(now)) {
             self.unsaved = Unsaved::SendNewIssues;
         }
-        let is_open = self.ledger.find(&store_issue::key()).is_some();
+        let is_open = self.ledger.find(&self.own_key(store_issue::key())).is_some();
         if let Some(condition) = store_issue::condition(self.store_faults(), is_open, &mut self.stores_well_since, now)
         {
-            self.report(store_issue::key(), condition);
+            self.report_own(store_issue::key(), condition);
         }
     }
 

@@ -18,14 +18,15 @@ impl Engine {
         self.alerts_refused_at = Some(self.now());
         let cause = format!("New alerts are not sent, because {limit}. Open alerts are still updated and closed.");
         let details = IssueDetails::new(Severity::Critical, "tidegate refuses new alerts").with_cause(cause);
-        self.report(key(), Condition::Met(IssueDetails { remedy: REMEDY.into(), ..details }));
+        self.report_own(key(), Condition::Met(IssueDetails { remedy: REMEDY.into(), ..details }));
     }
 
     /// Closes the issue after some time without a refusal. After a start, that time begins again.
     pub(super) fn check_refusal_issue(&mut self, now: DateTime<Utc>) {
-        if self.ledger.find(&key()).is_some() && (now - *self.alerts_refused_at.get_or_insert(now)).abs() >= STEADY {
+        let is_open = self.ledger.find(&self.own_key(key())).is_some();
+        if is_open && (now - *self.alerts_refused_at.get_or_insert(now)).abs() >= STEADY {
             let cause = format!("No alert was refused for {} minutes.", STEADY.num_minutes());
-            self.report(key(), Condition::cleared(cause));
+            self.report_own(key(), Condition::cleared(cause));
         }
     }
 }

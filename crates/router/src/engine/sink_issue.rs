@@ -10,6 +10,7 @@ use crate::{Health, SINK_UNAVAILABLE};
 impl Engine {
     /// Opens and closes the issues of unavailable integrations.
     pub(super) fn check_integrations(&mut self, now: DateTime<Utc>) {
+        let mut changed = Vec::new();
         for (name, integration) in &mut self.integrations {
             let health = integration.gate.health();
             let is_unavailable = integration.gate.is_unavailable(now);
@@ -26,7 +27,10 @@ impl Engine {
                 Condition::cleared(format!("Integration {name} has no current error and nothing to send."))
             };
             integration.reported = Some(health);
-            self.findings.push(Finding { key: issue_key(name), condition, at: now });
+            changed.push((issue_key(name), condition));
+        }
+        for (key, condition) in changed {
+            self.findings.push(Finding { key: self.own_key(key), condition, at: now });
         }
         self.apply_findings();
     }

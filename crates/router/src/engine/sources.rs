@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_delivery::SourcePosition;
 use tidegate_detect::{Condition, IssueDetails};
 use tidegate_event::{Cursor, IssueKey, Name, Resource, Severity};
 use tidegate_source::{Source, SourceError};
@@ -43,6 +44,8 @@ pub(crate) struct SourceState {
     pub(super) has_covered_lines: bool,
     /// A position that the state does not have yet.
     pub(super) unsaved: Option<Change>,
+    /// The number of the last position that was passed to the state.
+    saved_number: u64,
 }
 
 impl SourceState {
@@ -62,10 +65,19 @@ impl SourceState {
             cursor: None,
             has_covered_lines: false,
             unsaved: None,
+            saved_number: 0,
         }
     }
 
-    /// Returns the key of its issue. The issue belongs to a cluster if all resources do.
+    /// Adds a position to the next save, unless the state has a later one.
+    pub(super) fn save_position(&mut self, number: u64, cursor: Cursor) {
+        if number > self.saved_number {
+            self.saved_number = number;
+            self.unsaved = Some(SourcePosition::change(&self.name, number, cursor));
+        }
+    }
+
+    /// Returns the key of its issue, without the shard. The issue belongs to a cluster if all resources do.
     pub(super) fn issue_key(&self) -> IssueKey {
         let mut clusters = self.resources.iter().map(|resource| resource.cluster.clone());
         let first = clusters.next().flatten();
@@ -97,7 +109,7 @@ impl Engine {
             evidence: Vec::new(),
         };
         let key = source.issue_key();
-        self.report(key, Condition::Met(details));
+        self.report_own(key, Condition::Met(details));
     }
 
     /// Opens and closes polled sources when their resources are restored or retired.
@@ -123,7 +135,7 @@ impl Engine {
         if std::mem::take(&mut source.has_issue) {
             let key = source.issue_key();
             let condition = Condition::cleared(format!("Source {} {how}.", source.name));
-            self.report(key, condition);
+            self.report_own(key, condition);
         }
     }
 

@@ -1,4 +1,4 @@
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 
 use chrono::DateTime;
 use tidegate_delivery::{
@@ -6,7 +6,7 @@ use tidegate_delivery::{
     SavedLanes, Unsaved, is_group, migrate, store_error as failed,
 };
 use tidegate_detect::{Ledger, Ratios};
-use tidegate_event::{Cursor, Event, IssueEvent, Name, Resource};
+use tidegate_event::{Cursor, Event, Name};
 use tidegate_store::{Mark, Position, StoreError};
 use tokio::task::JoinSet;
 
@@ -19,16 +19,14 @@ use super::links::Links;
 use super::listeners::Listeners;
 use super::mutes::Mutes;
 use super::pace::Pace;
-use super::sink_issue::issue_key;
+use super::shard::Shard;
 use super::store_issue::Store;
 use super::stories::Stories;
+use super::suspension::Suspension;
 use super::writer::Writer;
 use super::{Engine, SourceState};
 use crate::stores::{Stores, number_of};
-use crate::{
-    ALERTS_REFUSED, DETECTOR_FAILING, Handle, LISTENER_UNAVAILABLE, RouterBuilder, SINK_UNAVAILABLE,
-    SOURCE_UNAVAILABLE, STORE_FAILING,
-};
+use crate::{Handle, RouterBuilder};
 
 impl Engine {
     /// Restores the saved state and adds the integrations.
@@ -45,10 +43,15 @@ impl Engine {
             migrate(&*journal, &stores.state, &integrations, random.fork(), now).await?;
         }
         let catalog = Catalog::find(&*stores.state, Catalog::KEY).await;
+        let catalog = catalog.map_err(|error| failed("cannot read the catalog", error))?.unwrap_or_default();
         let mutes = Mutes::load(&*stores.state, parts.mute_windows).await;
         let mutes = mutes.map_err(|error| failed("cannot read the mutes", error))?;
         let mut ledger = Ledger::new(random.fork());
         ledger.set_steady_issues(parts.has_steady_issues);
+        // Before the issues, because each call reads all of them.
+        for (resource, why) in &catalog.retired {
+            ledger.retire(resource, why, stores.clock.now());
+        }
         let mut saved =
             SavedEvents::load(&*stores.state).await.map_err(|error| failed("cannot read the open issues", error))?;
         let issues = saved.events.values().filter_map(|event| match &**event {
@@ -60,6 +63,7 @@ impl Engine {
         let mut groups = groups.map_err(|error| failed("cannot read the groups", error))?;
         let mut engine = Self {
             pipeline: Pipeline::new(parts.inhibit_rules, &ledger, random.fork()).with_saved(&mut groups),
+            shard: Shard::new(parts.shard.as_deref(), &ledger),
             ledger,
             random,
             stories: Stories::load(&*stores.state, &saved.events)
@@ -71,7 +75,7 @@ impl Engine {
             readings: parts.readings,
             findings: Vec::new(),
             notifications: std::mem::take(&mut saved.notifications),
-            catalog: catalog.map_err(|error| failed("cannot read the catalog", error))?.unwrap_or_default(),
+            catalog,
             closed: VecDeque::new(),
             sources: parts.sources,
             integrations: BTreeMap::new(),
@@ -89,7 +93,7 @@ impl Engine {
             tasks: JoinSet::new(),
             sink_runtime: parts.sink_runtime,
             releases: JoinSet::new(),
-            state: Writer::new(Store::State),
+            state: Writer::new(if parts.shard.is_some() { Store::SharedState } else { Store::State }),
             bulk: Writer::new(Store::Bulk),
             pace: Pace::default(),
             reserve: parts.reserve,
@@ -100,31 +104,56 @@ impl Engine {
             released: Position::START,
             refused: 0,
             is_stopping: false,
+            lease: parts.lease,
+            suspension: Suspension::default(),
+            is_takeover: parts.is_takeover,
+            unclaimed_groups: groups,
         };
         engine.restore_state(&saved).await.map_err(|error| failed("cannot read the open issues", error))?;
-        let events = saved.events;
-        let mut changes = Vec::new();
-        let removed_integrations =
-            RemovedIntegrations::find(&*engine.stores.state, &integrations, &events, &mut changes).await;
-        engine.removed_integrations =
-            removed_integrations.map_err(|error| failed("cannot read old integrations", error))?;
-        engine.state.next().add_later(changes);
-        engine.check_mutes();
+        engine.restore_integrations(integrations, &saved.events).await?;
+        engine.close_detector_issues();
+        if engine.is_takeover {
+            engine.keep_orphans();
+        } else {
+            engine.close_orphans();
+        }
+        engine.restore_source_issues();
+        engine.show_open_issues(|_| true);
+        Ok(engine)
+    }
+
+    /// Adds the integrations, and starts the replays that were requested.
+    async fn restore_integrations(
+        &mut self,
+        integrations: Vec<Integration>,
+        events: &Events,
+    ) -> Result<(), RouterError> {
+        let mut deletions = Vec::new();
+        let removed = RemovedIntegrations::find(&*self.stores.state, &integrations, events, &mut deletions).await;
+        self.removed_integrations = removed.map_err(|error| failed("cannot read old integrations", error))?;
+        if !self.is_takeover {
+            self.state.next().add_later(deletions);
+        }
+        self.check_mutes();
         for integration in integrations {
             let context = format!("cannot read the deliveries of the integration `{}`", integration.name());
-            engine.add_integration(integration, &events, &mut groups).await.map_err(|error| failed(context, error))?;
+            self.add_integration(integration, events).await.map_err(|error| failed(context, error))?;
         }
-        let abandoned = groups.finish(&mut engine.random, engine.stores.clock.now());
-        engine.save_effects(abandoned);
-        let names: Vec<Name> = engine.integrations.keys().cloned().collect();
+        let names: Vec<Name> = self.integrations.keys().cloned().collect();
         for name in &names {
-            if let Err(error) = engine.start_replay(name).await {
+            if let Err(error) = self.start_replay(name).await {
                 tracing::error!(integration = %name, error = &error as &dyn std::error::Error, "cannot start a replay");
             }
         }
-        engine.close_orphans();
-        engine.show_open_issues(|_| true);
-        Ok(engine)
+        Ok(())
+    }
+
+    fn restore_source_issues(&mut self) {
+        for index in 0..self.sources.len() {
+            let key = self.own_key(self.sources[index].issue_key());
+            self.sources[index].has_issue = self.ledger.find(&key).is_some();
+        }
+        self.update_resting();
     }
 
     /// Restores the closed issues, the positions of the sources, the retired resources and the alerts.
@@ -141,9 +170,20 @@ impl Engine {
         }
         self.closed.make_contiguous().sort_unstable_by_key(|(at, episode, _)| (*at, *episode));
         for Mark { name, number, cursor } in self.stores.bulk.marks().await? {
-            self.restore_position(&name, number, cursor);
+            let source = self.sources.iter_mut().find(|source| source.name == name);
+            match source.filter(|source| self.shard.is_shared() && source.cursor.is_some()) {
+                // Another machine may have continued since, with lower numbers.
+                Some(source) => source.number = source.number.max(number),
+                None => self.restore_position(&name, number, cursor),
+            }
         }
-        for (resource, why) in self.catalog.retired.clone() {
+        if self.shard.is_shared() {
+            // The numbers must exceed those in the logs of other machines, which count again after an export.
+            let least = self.now().timestamp_micros().unsigned_abs();
+            self.sources.iter_mut().for_each(|source| source.number = source.number.max(least));
+        }
+        let has_retired_issue = self.ledger.open().any(|issue| self.ledger.is_retired(issue.key.resource()));
+        for (resource, why) in self.catalog.retired.clone().into_iter().filter(|_| has_retired_issue) {
             let events = self.ledger.retire(&resource, &why, self.stores.clock.now());
             self.emit(events);
         }
@@ -164,9 +204,9 @@ impl Engine {
         &mut self,
         integration: Integration,
         events: &Events,
-        groups: &mut SavedGroups,
     ) -> Result<(), StoreError> {
         let now = self.now();
+        let integration = integration.in_shard(self.shard.node.clone());
         let name = integration.name().clone();
         // The removal of an integration of this name may not be saved yet.
         let prefix = format!("{name}/");
@@ -176,15 +216,16 @@ impl Engine {
         let mut changes = Vec::new();
         let SavedLanes { alerts, retention, letters, is_known, is_moved } =
             SavedLanes::load(state, &integration, events, removed_integrations, is_changing, now, &mut changes).await?;
-        let batch = BatchLane::load(state, self.stores.numbered_bulk(), &integration, &mut changes).await?;
+        let batch = BatchLane::load(state, self.stores.numbered_bulk(), &integration, now, &mut changes).await?;
         self.state.next().add(changes);
-        let pipeline = groups.claim(&integration, &alerts, is_known, &self.ledger);
+        let pipeline = self.unclaimed_groups.claim(&integration, &alerts, is_known, &self.ledger);
         self.settings += 1;
         // Nothing is sent to another destination before that is saved. After a crash, it would be the old one again.
         let saved_with = if is_moved { self.state.number() } else { 0 };
         let gate = Gate::new(integration.sink().profile(), integration.policy(), self.random.fork());
         let version = (self.settings, saved_with);
-        let integration = IntegrationState::new(integration, version, gate, alerts, pipeline, batch, retention);
+        let limits = (gate, self.lease.clone());
+        let integration = IntegrationState::new(integration, version, limits, alerts, pipeline, batch, retention);
         if let Some(mut before) = self.integrations.insert(name.clone(), integration) {
             self.retire_integration(&mut before);
         }
@@ -210,64 +251,8 @@ impl Engine {
         self.state.next().request();
     }
 
-    /// Closes the issues that nothing else would close: their detector, source or integration was removed, or the
-    /// configuration no longer names their resource.
-    fn close_orphans(&mut self) {
-        let now = self.now();
-        let open: Vec<IssueEvent> = self.ledger.open().cloned().collect();
-        for issue in open {
-            if let Some(cause) = self.orphaned(&issue) {
-                let event = self.ledger.close(&issue.key, &cause, now);
-                self.emit(event);
-            }
-        }
-        let ledger = &self.ledger;
-        let detectors = &self.detectors;
-        let known = self.catalog.raised.len();
-        self.catalog.raised.retain(|kind| !detectors.has(kind) && ledger.open().any(|issue| issue.key.kind() == kind));
-        let has_forgotten = self.catalog.raised.len() < known;
-        for source in &mut self.sources {
-            source.has_issue = self.ledger.find(&source.issue_key()).is_some();
-        }
-        self.update_resting();
-        if has_forgotten || self.catalog.watched != self.named_resources() {
-            self.save_catalog();
-        }
-    }
-
-    fn orphaned(&self, issue: &IssueEvent) -> Option<String> {
-        let kind = &**issue.key.kind();
-        let resource = issue.key.resource();
-        let (is_known, what) = match kind {
-            _ if self.alerts.contains(&issue.key) => return None,
-            ALERTS_REFUSED | LISTENER_UNAVAILABLE | STORE_FAILING => return None,
-            SINK_UNAVAILABLE => (self.integrations.keys().any(|name| issue_key(name) == issue.key), "integration"),
-            SOURCE_UNAVAILABLE => (self.sources.iter().any(|source| source.issue_key() == issue.key), "source"),
-            DETECTOR_FAILING if resource.part.as_ref().is_some_and(|kind| self.detectors.has(kind)) => {
-                return Some("The detector was started again.".to_owned());
-            }
-            DETECTOR_FAILING => (false, "detector"),
-            kind if !self.detectors.has(kind) => {
-                if self.catalog.raised.contains(kind) {
-                    return None;
-                }
-                return Some(format!("The detector {kind} is not configured any more."));
-            }
-            _ => {
-                let has_lost = self.catalog.has_lost(resource, &self.named_resources());
-                return has_lost.then(|| format!("The configuration does not name {resource} any more."));
-            }
-        };
-        (!is_known).then(|| format!("The {what} is not configured any more."))
-    }
-
-    fn named_resources(&self) -> BTreeSet<Resource> {
-        self.sources.iter().flat_map(|source| source.resources.iter().cloned()).collect()
-    }
-
     /// Saves the configured and the retired resources.
     pub(super) fn save_catalog(&mut self) {
-        self.catalog.watched = self.named_resources();
         self.catalog.retired = self.retired();
         self.state.next().add([self.catalog.put(Catalog::KEY)]);
     }

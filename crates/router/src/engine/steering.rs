@@ -6,7 +6,7 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tidegate_delivery::{
     BatchLane, DeadLetter, Gate, Integration, Record, Replay, Replayed, RouterError, RouterErrorKind, SavedEvents,
-    SavedGroups, deletions, is_group, store_error as failed,
+    deletions, is_group, store_error as failed,
 };
 use tidegate_event::{Event, IssueEvent, Name, Resource};
 use tidegate_store::{Change, Space, StoreError, StoreErrorKind};
@@ -65,6 +65,12 @@ impl Engine {
             Command::Retell(name) => self.retell(&name),
             Command::Redeliver(name) => self.redeliver(&name).await,
             Command::Replay(name) => self.start_replay(&name).await,
+            Command::EndTakeover => {
+                if self.is_takeover {
+                    self.close_orphans();
+                }
+                Ok(())
+            }
             Command::SetMuteWindows(windows) => {
                 self.mutes.set_windows(windows);
                 self.check_mutes();
@@ -102,12 +108,13 @@ impl Engine {
             in_time(SavedEvents::load(&*state)).await
         };
         let saved = saved.map_err(|error| unchanged(&name, error))?;
-        let added = in_time(self.add_integration(integration, &saved.events, &mut SavedGroups::default())).await;
+        let added = in_time(self.add_integration(integration, &saved.events)).await;
         added.map_err(|error| unchanged(&name, error))
     }
 
     async fn replace(&mut self, integration: Integration) -> Result<(), RouterError> {
         integration.validate()?;
+        let integration = integration.in_shard(self.shard.node.clone());
         let name = integration.name().clone();
         let profile = integration.sink().profile();
         let before = self.integration(&name)?;
@@ -118,7 +125,7 @@ impl Engine {
             let mut changes = Vec::new();
             let state = &*self.stores.state;
             let bulk = self.stores.numbered_bulk();
-            let batch = in_time(BatchLane::load(state, bulk, &integration, &mut changes)).await;
+            let batch = in_time(BatchLane::load(state, bulk, &integration, self.now(), &mut changes)).await;
             let batch = batch.map_err(|error| unchanged(&name, error))?;
             self.state.next().add(changes);
             self.integration(&name)?.batch = batch;
@@ -145,7 +152,8 @@ impl Engine {
         }
         self.state.next().add(changes);
         let now = self.now();
-        let event = self.ledger.close(&issue_key(name), "The integration is not configured any more.", now);
+        let event =
+            self.ledger.close(&self.own_key(issue_key(name)), "The integration is not configured any more.", now);
         self.emit(event);
         Ok(())
     }

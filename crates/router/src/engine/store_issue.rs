@@ -15,11 +15,15 @@ use crate::STORE_FAILING;
 pub(super) const LASTING: TimeDelta = TimeDelta::seconds(10);
 /// How long all stores must work until the issue closes.
 const STEADY: TimeDelta = TimeDelta::seconds(5);
+const DATABASE_REMEDY: &str = "Check that the database runs, has free space, and accepts connections and writes from this \
+    agent. tidegate then continues by itself. Do not restart it: it has unsaved changes.";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Store {
     Bulk,
     State,
+    /// The state, in a database.
+    SharedState,
 }
 
 impl fmt::Display for Store {
@@ -27,6 +31,7 @@ impl fmt::Display for Store {
         f.write_str(match self {
             Self::Bulk => "store for logs and metrics",
             Self::State => "store for issues and notifications",
+            Self::SharedState => "database for issues and notifications",
         })
     }
 }
@@ -100,13 +105,16 @@ fn details(lasting: &[StoreFault]) -> IssueDetails {
         [only] => format!("The {} fails", only.store),
         _ => "The stores fail".to_owned(),
     };
-    let kinds: Vec<StoreErrorKind> = lasting.iter().filter_map(|fault| fault.kind).collect();
+    let (shared, local): (Vec<_>, Vec<_>) = lasting.iter().partition(|fault| fault.store == Store::SharedState);
+    let kinds: Vec<StoreErrorKind> = local.iter().filter_map(|fault| fault.kind).collect();
+    let remedies = [(!shared.is_empty()).then_some(DATABASE_REMEDY), (!local.is_empty()).then(|| remedy(&kinds))];
+    let remedies: Vec<&str> = remedies.into_iter().flatten().collect();
     let is_only_bulk = lasting.iter().all(|fault| fault.store == Store::Bulk);
     IssueDetails {
         severity: if is_only_bulk { Severity::Warning } else { Severity::Error },
         summary,
         cause: cause.join(" "),
-        remedy: remedy(&kinds).into(),
+        remedy: remedies.join(" ").into(),
         evidence: Vec::new(),
     }
 }

@@ -1,10 +1,11 @@
 //! Writes to one store, in order.
 
 use std::mem;
+use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use futures_util::future::BoxFuture;
-use tidegate_store::{Position, StoreError};
+use tidegate_store::{Position, StoreError, StoreErrorKind};
 use tokio::time::Instant;
 
 use super::store_issue::{Store, StoreFault};
@@ -136,15 +137,27 @@ impl<B: Batch> Writer<B> {
         };
         batch.absorb(mem::take(&mut self.next));
         self.next = batch;
-        self.retry_at = Some(Instant::now() + pause(self.failures));
+        self.retry_at = Some(Instant::now() + pause(self.failures, self.longest_pause()));
         self.failures += 1;
         let since = self.fault.as_ref().map_or(since, |fault| fault.since);
         let fault = StoreFault::new(self.store, &error, since);
-        if self.fault.as_ref().is_none_or(|before| before.kind != fault.kind) {
+        let is_new = self.fault.as_ref().is_none_or(|before| before.kind != fault.kind);
+        if is_new && error.kind() != StoreErrorKind::Fenced {
             tracing::error!(store = %self.store, why = fault.why, "a store fails; new data stays in memory until it works");
         }
         self.fault = Some(fault);
         None
+    }
+
+    /// Returns the longest wait before a retry. A database recovers by itself, and its clients wait meanwhile.
+    fn longest_pause(&self) -> Duration {
+        Duration::from_secs(if self.store == Store::SharedState { 2 } else { 30 })
+    }
+
+    /// Counts the time of the running call and of an error from `now`, because the process has not run before.
+    pub(super) fn restart_call_timer(&mut self, now: DateTime<Utc>) {
+        self.running.iter_mut().for_each(|running| running.since = now);
+        self.fault.iter_mut().for_each(|fault| fault.since = now);
     }
 
     /// Returns the error of the store, or that it does not respond.
@@ -157,7 +170,6 @@ impl<B: Batch> Writer<B> {
 #[cfg(test)]
 mod tests {
     use futures_util::FutureExt;
-    use tidegate_store::StoreErrorKind;
 
     use super::*;
 
@@ -195,7 +207,7 @@ mod tests {
         let error = StoreError::new(StoreErrorKind::Full, "the disk is full");
         assert_eq!(writer.settle(Err(error)), None);
         assert!(!writer.is_ready() && writer.durable() < first);
-        tokio::time::sleep(pause(0)).await;
+        tokio::time::sleep(pause(0, Duration::MAX)).await;
         assert_eq!(start(&mut writer), [1, 2]);
         assert_eq!(writer.settle(Ok(Position::new(2))), Some((vec![1, 2], Position::new(2))));
         assert!(writer.durable() >= second && writer.is_done());

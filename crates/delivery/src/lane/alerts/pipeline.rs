@@ -92,7 +92,8 @@ impl AlertLane {
         let (Some(entry), Some(episode)) = (entry, episode) else { return Progress::default() };
         let is_pending = episode.pending.is_some();
         let is_in_flight = entry.in_flight.as_ref().is_some_and(|waiting| waiting.step().episode == episode.id);
-        let is_unsaved = is_pending && !entry.is_muted && entry.saved_with.is_none_or(|number| number > durable);
+        // While the state fails, an edit that waits for its save must not hold back a new member.
+        let is_unsaved = is_pending && !entry.is_muted && !entry.is_saved(durable) && !self.sends_pages_unsaved;
         let delivered = &episode.delivered;
         let mut progress = Progress {
             received: delivered.received(),
