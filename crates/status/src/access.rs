@@ -32,6 +32,8 @@ pub(crate) enum Area {
     Notifications,
     /// The status page and the JSON API.
     Page,
+    /// The requests between agents.
+    Peers,
 }
 
 impl Area {
@@ -40,6 +42,7 @@ impl Area {
         match self {
             Self::Notifications => "`[intake]`",
             Self::Page => "`[status]`",
+            Self::Peers => "`[shared_state]`",
         }
     }
 
@@ -47,6 +50,7 @@ impl Area {
         match self {
             Self::Notifications => "notifications",
             Self::Page => "the status page",
+            Self::Peers => "other agents",
         }
     }
 }
@@ -58,6 +62,13 @@ pub(crate) enum Role {
     Operator,
     /// Only reads.
     Reader,
+}
+
+/// An extension of each request that an authenticated standby has forwarded.
+#[derive(Clone)]
+pub(crate) struct Forwarded {
+    /// The result of [`not_local`] at the standby.
+    pub(crate) not_local: Option<String>,
 }
 
 /// Checks the bearer token, or without one that the request comes from this machine.
@@ -140,29 +151,34 @@ pub(crate) fn is_equal(found: &[u8], expected: &[u8]) -> bool {
 }
 
 fn check_local(area: Area, head: &Parts) -> Result<(), Refusal> {
-    let refuse = |reason: &str| {
-        let section = area.section();
-        let reason = format!(
-            "only requests from this machine are accepted without a token, and {reason}; set `token` in {section}"
-        );
-        Err(Refusal::new(StatusCode::FORBIDDEN, reason))
-    };
+    let Some(reason) = not_local(head) else { return Ok(()) };
+    let section = area.section();
+    let reason =
+        format!("only requests from this machine are accepted without a token, and {reason}; set `token` in {section}");
+    Err(Refusal::new(StatusCode::FORBIDDEN, reason))
+}
+
+/// Returns the reason why a request does not count as one from this machine; `None` if it does.
+pub(crate) fn not_local(head: &Parts) -> Option<String> {
+    if let Some(Forwarded { not_local }) = head.extensions.get() {
+        return not_local.clone();
+    }
     let Some(ConnectInfo(peer)) = head.extensions.get::<ConnectInfo<SocketAddr>>() else {
-        return refuse("this server does not provide the client's address");
+        return Some("this server does not provide the client's address".to_owned());
     };
     let peer = peer.ip().to_canonical();
     if !peer.is_loopback() {
-        return refuse(&format!("this one comes from {peer}"));
+        return Some(format!("this one comes from {peer}"));
     }
     if PROXY_HEADERS.iter().any(|name| head.headers.contains_key(*name)) {
-        return refuse("this one comes from a proxy");
+        return Some("this one comes from a proxy".to_owned());
     }
     // A web page whose host name resolves to this machine sends that name.
     let mut hosts = head.headers.get_all(HOST).iter().filter_map(|host| host.to_str().ok());
     match (hosts.next(), hosts.next()) {
-        (Some(host), None) if is_local_host(host) => Ok(()),
-        (Some(host), None) => refuse(&format!("`host` is {}, not localhost or an IP address", quoted(host))),
-        _ => refuse("this one does not have exactly one `host` header"),
+        (Some(host), None) if is_local_host(host) => None,
+        (Some(host), None) => Some(format!("`host` is {}, not localhost or an IP address", quoted(host))),
+        _ => Some("this one does not have exactly one `host` header".to_owned()),
     }
 }
 

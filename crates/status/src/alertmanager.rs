@@ -26,7 +26,7 @@ mod alerts;
 mod config;
 mod json;
 mod management;
-mod posted;
+pub(crate) mod posted;
 mod query;
 mod silences;
 
@@ -38,15 +38,23 @@ const NO_RECEIVER: &str = "(none)";
 type Shared = State<Arc<Monitor>>;
 
 /// Returns the routes for health checks and for posting alerts, and with a `monitor` all others.
-pub(crate) fn service<S: Clone + Send + Sync + 'static>(intake: Intake, monitor: Option<Arc<Monitor>>) -> Router<S> {
+pub(crate) fn service<S: Clone + Send + Sync + 'static>(
+    intake: Arc<Intake>,
+    monitor: Option<Arc<Monitor>>,
+) -> Router<S> {
     let mut management = management::health(intake.handle.clone());
     let accept = async |State(intake): State<Arc<Intake>>, request: Request| posted::accept(&intake, request).await;
-    let mut api = routes([(ALERTS, post(accept).with_state(Arc::new(intake)))]);
+    let mut api = routes([(ALERTS, post(accept).with_state(intake))]);
     if let Some(monitor) = monitor {
         management = management.merge(management::reloads(Arc::clone(&monitor)));
         api = api.merge(queries(monitor));
     }
     api.route_layer(map_response(error_as_text)).merge(management)
+}
+
+/// Returns the routes that a standby serves itself: the health checks, and `alerts`.
+pub(crate) fn of_standby(alerts: MethodRouter) -> Router {
+    routes([(ALERTS, alerts)]).merge(management::health_of_standby())
 }
 
 /// Serves each path also with a slash after it, and with one before it, which comes from a base URL that ends with one.
@@ -82,15 +90,22 @@ fn queries<S: Clone + Send + Sync + 'static>(monitor: Arc<Monitor>) -> Router<S>
 }
 
 /// Converts an error to the form of this API: one JSON string, with 400 for all invalid requests and 500 for all failures.
-async fn error_as_text(response: Response) -> Response {
+pub(crate) async fn error_as_text(mut response: Response) -> Response {
+    if response.extensions().get::<Refusal>().is_some() {
+        *response.status_mut() = match response.status().as_u16() {
+            401 | 403 | 404 => response.status(),
+            429 | 500.. => StatusCode::INTERNAL_SERVER_ERROR,
+            _ => StatusCode::BAD_REQUEST,
+        };
+    }
+    as_text(response)
+}
+
+/// Converts the body of an error to one JSON string.
+pub(crate) fn as_text(response: Response) -> Response {
     let (mut head, body) = response.into_parts();
     head.headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
     let Some(refusal) = head.extensions.remove::<Refusal>() else { return Response::from_parts(head, body) };
-    head.status = match head.status.as_u16() {
-        401 | 403 | 404 => head.status,
-        429 | 500.. => StatusCode::INTERNAL_SERVER_ERROR,
-        _ => StatusCode::BAD_REQUEST,
-    };
     head.headers.remove(CONTENT_LENGTH);
     Response::from_parts(head, format!("{}\n", json!(refusal.reasons.join("; "))).into())
 }

@@ -22,6 +22,7 @@ use crate::response::{Id, Refusal, json};
 use paging::Paging;
 
 pub(crate) mod acknowledgements;
+pub(crate) mod agents;
 mod changes;
 pub(crate) mod clusters;
 pub(crate) mod dead_letters;
@@ -112,6 +113,10 @@ fn routes() -> Vec<(&'static str, MethodRouter<Arc<Monitor>>)> {
             get(async |State(monitor): Shared, uri: Uri| {
                 respond(notifications::list(&monitor, Paging::parse(&uri)?).await)
             }),
+        ),
+        (
+            "/api/v1/agents",
+            get(async |State(monitor): Shared, uri: Uri| respond(Ok(agents::list(&monitor, Paging::parse(&uri)?)))),
         ),
         ("/api/v1/changes", get(changes)),
         ("/api/v1/openapi.json", get(async || json(StatusCode::OK, DESCRIPTION.to_owned()))),

@@ -26,6 +26,8 @@ pub enum StatusErrorKind {
     Io,
     /// The TLS certificate or its key is unreadable or invalid.
     Certificate,
+    /// Another agent is unreachable, or has refused the request.
+    Peer,
 }
 
 impl StatusError {
@@ -48,6 +50,17 @@ impl StatusError {
     pub(crate) fn file(noun: &str, path: &Path, source: io::Error) -> Self {
         let context = format!("cannot use the TLS {noun} {}", path.display());
         Self { kind: StatusErrorKind::Certificate, context, source: Arc::new(source) }
+    }
+
+    /// Creates the error for the certificate authorities of other agents.
+    pub(crate) fn authorities(source: tidegate_http::TransportError) -> Self {
+        let context = "cannot use the certificate authorities for other agents".to_owned();
+        Self { kind: StatusErrorKind::Certificate, context, source: Arc::new(io::Error::other(source)) }
+    }
+
+    pub(crate) fn peer(address: &str, cause: String) -> Self {
+        let context = format!("cannot get the role of the agent at {address}");
+        Self { kind: StatusErrorKind::Peer, context, source: Arc::new(io::Error::other(cause)) }
     }
 
     /// Returns the kind of error.

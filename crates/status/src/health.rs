@@ -2,11 +2,14 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use axum::response::Response;
+use futures::FutureExt as _;
 use tidegate_router::{Handle, RouterErrorKind};
 use tokio::time::timeout;
 
 use crate::response::ResponseBody;
+use crate::{AgentRole, Peers};
 
+pub(crate) const ACTIVE: &str = "/health/active";
 /// The time limit for a response of the router.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -19,6 +22,28 @@ pub(crate) async fn ready(handle: &Handle, notes: &[String]) -> Response {
     let (status, code) =
         if reasons.is_empty() { ("ready", StatusCode::OK) } else { ("unready", StatusCode::SERVICE_UNAVAILABLE) };
     ResponseBody::new(status, reasons).with_notes(notes).respond(code)
+}
+
+/// Returns 200 if this agent delivers. A failing store does not change that.
+pub(crate) fn active(handle: &Handle, peers: Option<&Peers>) -> Response {
+    match peers.map_or(AgentRole::Active, Peers::role) {
+        _ if handle.closed().now_or_never().is_some() => inactive("the router has stopped"),
+        AgentRole::Active => ResponseBody::new("active", Vec::new()).respond(StatusCode::OK),
+        AgentRole::Paused => inactive("the lease of this agent has run out"),
+        AgentRole::Standby | AgentRole::Missing => standby_active(),
+    }
+}
+
+pub(crate) fn standby_ready() -> Response {
+    ResponseBody::new("ready", Vec::new()).respond(StatusCode::OK)
+}
+
+pub(crate) fn standby_active() -> Response {
+    inactive("this agent is a standby")
+}
+
+fn inactive(reason: &str) -> Response {
+    ResponseBody::new("inactive", vec![reason.to_owned()]).respond(StatusCode::SERVICE_UNAVAILABLE)
 }
 
 /// Returns the error of a store, if the router has reported one.

@@ -4,40 +4,34 @@ use std::future::pending;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use axum::body::HttpBody as _;
 use axum::extract::{Request, State};
-use axum::http::header::{ALLOW, CONTENT_TYPE, RETRY_AFTER};
+use axum::http::header::{ALLOW, CONTENT_TYPE};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, post};
 use futures::future::join_all;
 use tidegate_event::Notification;
 use tidegate_router::{Handle, RouterError, RouterErrorKind};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
-use crate::access::{self, Area, Token};
+use crate::access::{Area, Token};
 use crate::response::{Refusal, ResponseBody};
-use crate::{Notifications, connections, health};
+use crate::{Notifications, health};
 use acknowledged::{Acknowledged, Known, Summary};
 pub(crate) use body::read as read_body;
 pub(crate) use fields::quoted;
+pub(crate) use gate::Gate;
 use parse::{ParsedBody, ParsedNotification};
 
 mod acknowledged;
 mod body;
 mod fields;
+mod gate;
 pub(crate) mod heartbeats;
 mod parse;
 pub(crate) mod tree;
 
 pub(crate) const PATH: &str = "/v1/notifications";
-/// The maximum number of concurrent requests: with bodies of 1 MiB each, 64 MiB in memory.
-const MAX_REQUESTS: usize = 64;
-/// How many of them can have a larger body, or one of unknown size. Parsed alerts need many times the size of their body.
-const MAX_LARGE_REQUESTS: usize = 2;
-/// How long a further large request waits. Prometheus waits for 10 s.
-const LARGE_TIMEOUT: Duration = Duration::from_secs(8);
 /// The time limit for making a notification durable.
 const PUBLISH_TIMEOUT: Duration = Duration::from_secs(30);
 /// The time limit if a store fails.
@@ -47,52 +41,14 @@ const FAILURE_TIMEOUT: Duration = Duration::from_secs(2);
 pub(crate) struct Intake {
     pub(crate) handle: Handle,
     notifications: Notifications,
-    token: Token,
-    permits: Arc<Semaphore>,
-    large_permits: Arc<Semaphore>,
+    pub(crate) gate: Gate,
     acknowledged: Mutex<Acknowledged>,
-}
-
-/// Counts a request as in progress until it is dropped.
-pub(crate) struct Permit {
-    _request: OwnedSemaphorePermit,
-    _large: Option<OwnedSemaphorePermit>,
 }
 
 impl Intake {
     pub(crate) fn new(handle: Handle, notifications: Notifications) -> Self {
-        let permits = Arc::new(Semaphore::new(MAX_REQUESTS));
-        let large_permits = Arc::new(Semaphore::new(MAX_LARGE_REQUESTS));
-        let token = Token::new(Area::Notifications, notifications.token.clone());
-        Self { handle, notifications, token, permits, large_permits, acknowledged: Mutex::default() }
-    }
-
-    /// Authorizes a request and reads its JSON body. The request counts as in progress until the permit is dropped.
-    pub(crate) async fn read(&self, request: Request, max_mib: usize) -> Result<(Vec<u8>, Permit), Refusal> {
-        let (head, body) = request.into_parts();
-        access::authorize(Area::Notifications, self.token.reveal().await?.as_deref(), &head)?;
-        connections::keep(&head);
-        check_content_type(&head.headers)?;
-        let is_small = |bytes| bytes <= (body::MAX_MIB as u64) << 20;
-        let is_large = max_mib > body::MAX_MIB && !body.size_hint().upper().is_some_and(is_small);
-        let permit = self.permit(is_large).await?;
-        Ok((body::read_up_to(body, max_mib).await?, permit))
-    }
-
-    async fn permit(&self, is_large: bool) -> Result<Permit, Refusal> {
-        let busy = |requests: String| {
-            let reason = format!("{requests} are in progress, the maximum; try again later");
-            Refusal::new(StatusCode::TOO_MANY_REQUESTS, reason).with_header(RETRY_AFTER, "1")
-        };
-        let request = Arc::clone(&self.permits).try_acquire_owned();
-        let request = request.map_err(|_| busy(format!("{MAX_REQUESTS} requests")))?;
-        let mut large = None;
-        if is_large {
-            let permit = timeout(LARGE_TIMEOUT, Arc::clone(&self.large_permits).acquire_owned()).await;
-            // The semaphore is never closed.
-            large = permit.map_err(|_| busy(format!("{MAX_LARGE_REQUESTS} large requests")))?.ok();
-        }
-        Ok(Permit { _request: request, _large: large })
+        let gate = Gate::new(Token::new(Area::Notifications, notifications.token.clone()));
+        Self { handle, notifications, gate, acknowledged: Mutex::default() }
     }
 
     /// Waits for a call that saves something. The error is the cause, for the client.
@@ -109,7 +65,7 @@ impl Intake {
     }
 
     async fn accept(&self, request: Request) -> Result<Response, Refusal> {
-        let (body, _permit) = self.read(request, body::MAX_MIB).await?;
+        let (body, _permit) = self.gate.read(request, body::MAX_MIB).await?;
         tree::check_size(&body)?;
         let parsed = ParsedBody::parse(&body, self.notifications.clock.now());
         let (response, all) = match parsed.map_err(|reasons| Refusal::with_reasons(StatusCode::BAD_REQUEST, reasons))? {

@@ -42,17 +42,22 @@
 //! # Alerts of Prometheus
 //! With [`Status::with_alerts`], the server has version 2 of Alertmanager's API. `docs/sources/alertmanager.md` describes it.
 //!
+//! # Several agents
+//! Agents that share a state each have a [`Peers`]. The active one serves a [`Status`] [with it](Status::with_peers), and
+//! the others a [`Standby`], which forwards to the active one.
+//!
 //! # Health checks
 //! | path | 200 | 503 |
 //! |---|---|---|
 //! | `/health/live` | the process responds | |
 //! | `/health/ready` | the router runs and its storage is writable | otherwise, or if the router does not respond within 2 s |
+//! | `/health/active` | the router runs, and with [peers](Peers) this agent holds the lease | otherwise |
 //!
-//! Both accept `GET` and `HEAD` and return a JSON object on one line:
+//! All accept `GET` and `HEAD` and return a JSON object on one line:
 //! ```json
 //! {"status":"unready","reasons":["a store fails: writing state.log: storage full"]}
 //! ```
-//! `status` is `live`, `ready` or `unready`. `reasons` is present with `unready`, `notes` if
+//! `status` is `live`, `ready`, `unready`, `active` or `inactive`. `reasons` is present with 503, `notes` if
 //! [configured](Status::with_notes). An unavailable sink does not make the router unready: the other integrations still
 //! deliver, and its events are kept.
 //!
@@ -127,9 +132,11 @@ mod metrics;
 mod monitor;
 mod notifications;
 mod page;
+mod peers;
 mod proxy;
 mod response;
 mod serve;
+mod standby;
 mod status_page;
 mod tls;
 
@@ -142,6 +149,8 @@ pub mod fuzzing {
 pub use error::{StatusError, StatusErrorKind};
 pub use integration_store::{IntegrationError, IntegrationStore, StoredIntegration};
 pub use notifications::Notifications;
+pub use peers::{AgentRole, AgentStatus, PeerRole, Peers};
 pub use serve::{Bound, Status};
+pub use standby::Standby;
 pub use status_page::StatusPage;
 pub use tls::Tls;

@@ -22,7 +22,7 @@ use crate::access::{self, Area, Role, Token, session};
 use crate::proxy::ExternalUrl;
 use crate::response::Refusal;
 use crate::status_page::Reload;
-use crate::{StatusPage, connections};
+use crate::{Peers, StatusPage, connections};
 
 /// How long a snapshot is used. Several browsers must not slow down the router.
 const FRESH: Duration = Duration::from_secs(1);
@@ -33,6 +33,7 @@ const MAX_READS: usize = 2;
 
 pub(crate) struct Monitor {
     pub(crate) handle: Handle,
+    pub(crate) peers: Option<Peers>,
     pub(crate) issue_kinds: Vec<String>,
     pub(crate) reload: Option<Reload>,
     pub(crate) token: Token,
@@ -62,9 +63,10 @@ pub(crate) struct Cached {
 }
 
 impl Monitor {
-    pub(crate) fn new(handle: Handle, page: StatusPage) -> Self {
+    pub(crate) fn new(handle: Handle, page: StatusPage, peers: Option<Peers>) -> Self {
         Self {
             handle,
+            peers,
             issue_kinds: page.issue_kinds,
             reload: page.reload,
             token: Token::new(Area::Page, page.token),

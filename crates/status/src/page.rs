@@ -19,6 +19,7 @@ use crate::api::paging::{Page, Paging};
 use crate::api::{self, dead_letters, integrations, issues, notifications};
 use crate::monitor::Monitor;
 use crate::response::{Id, Refusal};
+use crate::{AgentRole, AgentStatus};
 use chart::Chart;
 use layout::Layout;
 use mutes::Muted;
@@ -79,6 +80,13 @@ struct NotificationsPage {
 }
 
 #[derive(Template)]
+#[template(path = "agents.html")]
+struct AgentsPage {
+    layout: Layout,
+    agents: Vec<AgentStatus>,
+}
+
+#[derive(Template)]
 #[template(path = "guide.html")]
 struct GuidePage {
     layout: Layout,
@@ -116,6 +124,7 @@ pub(crate) fn service<S: Clone + Send + Sync + 'static>(monitor: Arc<Monitor>) -
         .route("/dead-letters/{id}/retry", post(retry))
         .route("/dead-letters/{id}/delete", post(delete))
         .route("/notifications", get(notifications))
+        .route("/agents", get(agents))
         .route("/mutes", post(mutes::add).get(async || see("/")))
         .route("/mutes/new", get(mutes::form))
         .route("/mutes/{id}/end", post(mutes::end).get(async || see("/")))
@@ -231,6 +240,11 @@ async fn delete(State(monitor): Shared, Id(id): Id) -> Html {
 async fn notifications(State(monitor): Shared, uri: Uri) -> Html {
     let notifications = notifications::list(&monitor, Paging::parse(&uri)?.with_limit(ITEMS)).await?;
     Ok(html(&NotificationsPage { layout: Layout::new(&monitor, "Notifications"), notifications }))
+}
+
+async fn agents(State(monitor): Shared) -> Response {
+    let agents = api::agents::list(&monitor, Paging::all()).items;
+    html(&AgentsPage { layout: Layout::new(&monitor, "Agents"), agents })
 }
 
 async fn guide(State(monitor): Shared) -> Response {

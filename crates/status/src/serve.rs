@@ -1,4 +1,5 @@
-use std::future::Future;
+use std::convert::Infallible;
+use std::future::{Future, pending};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,8 +13,10 @@ use tokio::net::TcpListener;
 use crate::connections::Connections;
 use crate::intake::{self, Intake, heartbeats};
 use crate::monitor::Monitor;
+use crate::peers::routes as peer_routes;
 use crate::{
-    Notifications, StatusError, StatusPage, Tls, alertmanager, api, cloud, health, metrics, page, proxy, response,
+    Notifications, Peers, Standby, StatusError, StatusPage, Tls, alertmanager, api, cloud, health, metrics, page,
+    proxy, response, standby,
 };
 
 /// The time limit for open requests at shutdown. A client that does not read must not delay the end of the program.
@@ -28,12 +31,21 @@ pub struct Status {
     accepts_alerts: bool,
     notes: Arc<[String]>,
     tls: Option<Tls>,
+    peers: Option<Peers>,
 }
 
 impl Status {
     /// Creates a server with the health checks of a router.
     pub fn new(handle: Handle) -> Self {
-        Self { handle, notifications: None, page: None, accepts_alerts: false, notes: Arc::default(), tls: None }
+        Self {
+            handle,
+            notifications: None,
+            page: None,
+            accepts_alerts: false,
+            notes: Arc::default(),
+            tls: None,
+            peers: None,
+        }
     }
 
     /// Adds `POST /v1/notifications`. Default: not served.
@@ -72,13 +84,21 @@ impl Status {
         self
     }
 
+    /// Makes this the server of one of several agents. Default: a single agent.
+    ///
+    /// It then shows all agents, and accepts the requests that a [`Standby`] forwards. [`Bound::serve`] also submits the
+    /// alerts that this agent has kept as a standby.
+    pub fn with_peers(mut self, peers: Peers) -> Self {
+        self.peers = Some(peers);
+        self
+    }
+
     /// Listens at `address`; port 0 selects a free port. Requests wait until [`Bound::serve`] runs.
     ///
     /// # Errors
     /// When the port is in use, the address does not exist on this machine, or the permission is missing.
     pub async fn bind(self, address: SocketAddr) -> Result<Bound, StatusError> {
-        let listener = TcpListener::bind(address).await.map_err(|error| StatusError::new(address, error))?;
-        self.with_listener(listener)
+        self.with_listener(listen(address).await?)
     }
 
     /// Uses an existing listener, such as [that of another server](Bound::listener).
@@ -86,9 +106,7 @@ impl Status {
     /// # Errors
     /// When the listener's address cannot be determined.
     pub fn with_listener(self, listener: impl Into<Arc<TcpListener>>) -> Result<Bound, StatusError> {
-        let listener = listener.into();
-        let address = listener.local_addr().map_err(|error| StatusError::new("the listener", error))?;
-        Ok(Bound { status: self, listener, address })
+        Bound::new(Server::Status(Box::new(self)), listener.into())
     }
 
     /// Returns the routes, for use in your own axum server.
@@ -96,7 +114,8 @@ impl Status {
     /// Serve them with `into_make_service_with_connect_info::<SocketAddr>()`: without the client's address,
     /// notifications need a token.
     pub fn into_service(self) -> Router {
-        self.into_routes().all
+        let peers = self.peers.clone();
+        with_peers(self.into_routes().all, peers)
     }
 
     fn into_routes(self) -> Routes {
@@ -105,14 +124,23 @@ impl Status {
         let ready = async move |State(handle): State<Handle>| health::ready(&handle, &notes).await;
         let mut service =
             Router::new().route("/health/live", get(async || health::live())).route("/health/ready", get(ready));
-        service =
-            service.route(metrics::PATH, get(async |State(handle): State<Handle>| metrics::metrics(&handle).await));
-        let mut paths = vec!["/health/live", "/health/ready", metrics::PATH];
+        let peers = self.peers.clone();
+        let active = async move |State(handle): State<Handle>| health::active(&handle, peers.as_ref());
+        let peers = self.peers.clone();
+        let metrics = async move |State(handle): State<Handle>| metrics::metrics(&handle, peers.as_ref()).await;
+        service = service.route(health::ACTIVE, get(active)).route(metrics::PATH, get(metrics));
+        if let Some(peers) = &self.peers {
+            service = service.merge(peer_routes::role(peers.clone()));
+        }
+        let mut paths = vec!["/health/live", "/health/ready", health::ACTIVE, metrics::PATH];
         let integrations = self.page.as_ref().and_then(|page| page.integrations.clone());
-        let monitor = self.page.map(|page| Arc::new(Monitor::new(self.handle.clone(), page)));
+        let monitor = self.page.map(|page| Arc::new(Monitor::new(self.handle.clone(), page, self.peers.clone())));
         let has_token = monitor.as_ref().is_some_and(|monitor| monitor.has_token());
         if self.accepts_alerts {
-            let intake = Intake::new(self.handle.clone(), self.notifications.clone().unwrap_or_default());
+            let intake = Arc::new(Intake::new(self.handle.clone(), self.notifications.clone().unwrap_or_default()));
+            if self.peers.is_some() {
+                service = service.merge(peer_routes::alerts(Arc::clone(&intake)));
+            }
             service = service.merge(alertmanager::service(intake, monitor.clone()));
             paths.push(alertmanager::ALERTS);
         }
@@ -147,15 +175,62 @@ pub(crate) struct Routes {
     pub(crate) has_token: bool,
 }
 
-/// A [`Status`] server that listens at an address.
+pub(crate) async fn listen(address: SocketAddr) -> Result<TcpListener, StatusError> {
+    TcpListener::bind(address).await.map_err(|error| StatusError::new(address, error))
+}
+
+fn with_peers(service: Router, peers: Option<Peers>) -> Router {
+    peers.into_iter().fold(service, peer_routes::with_authentication)
+}
+
+#[derive(Debug, Clone)]
+pub(crate) enum Server {
+    Status(Box<Status>),
+    Standby(Standby),
+}
+
+impl Server {
+    fn into_connections(self) -> Connections {
+        match self {
+            Self::Status(status) => {
+                let (tls, peers) = (status.tls.clone(), status.peers.clone());
+                let external_url = status.page.as_ref().map(|page| page.external_url.clone()).unwrap_or_default();
+                Connections::new(with_peers(proxy::with_sub_path(status.into_routes(), external_url), peers), tls)
+            }
+            Self::Standby(standby) => {
+                let tls = standby.tls.clone();
+                Connections::new(standby.into_service(), tls)
+            }
+        }
+    }
+
+    /// Passes the alerts that a standby has kept to the active agent, which can be this one.
+    async fn submit_kept_alerts(&self) -> Infallible {
+        match self {
+            Self::Status(status) => {
+                let Some(peers) = &status.peers else { return pending().await };
+                let intake = Intake::new(status.handle.clone(), Notifications::new());
+                peers.alerts().drain(|alerts| peer_routes::submit(&intake, alerts)).await
+            }
+            Self::Standby(standby) => standby::alerts::forward_kept(&standby.peers).await,
+        }
+    }
+}
+
+/// A [`Status`] or [`Standby`] server that listens at an address.
 #[derive(Debug)]
 pub struct Bound {
-    status: Status,
+    server: Server,
     listener: Arc<TcpListener>,
     address: SocketAddr,
 }
 
 impl Bound {
+    pub(crate) fn new(server: Server, listener: Arc<TcpListener>) -> Result<Self, StatusError> {
+        let address = listener.local_addr().map_err(|error| StatusError::new("the listener", error))?;
+        Ok(Self { server, listener, address })
+    }
+
     /// Returns the address, with the actual port.
     pub fn address(&self) -> SocketAddr {
         self.address
@@ -173,17 +248,20 @@ impl Bound {
     /// # Errors
     /// None at present.
     pub async fn serve(self, stop: impl Future<Output = ()> + Send + 'static) -> Result<(), StatusError> {
-        let Self { status, listener, address } = self;
+        let Self { server, listener, address } = self;
         tracing::info!(%address, "serving the status");
-        let tls = status.tls.clone();
-        let external_url = status.page.as_ref().map(|page| page.external_url.clone()).unwrap_or_default();
-        let mut connections = Connections::new(proxy::with_sub_path(status.into_routes(), external_url), tls);
+        let mut connections = server.clone().into_connections();
+        let serve = async move {
+            tokio::select! {
+                never = connections.accept(&listener) => match never {},
+                () = stop => {}
+            }
+            drop(listener);
+            connections.stop(SHUTDOWN_TIMEOUT).await;
+        };
         tokio::select! {
-            never = connections.accept(&listener) => match never {},
-            () = stop => {}
+            never = server.submit_kept_alerts() => match never {},
+            () = serve => Ok(()),
         }
-        drop(listener);
-        connections.stop(SHUTDOWN_TIMEOUT).await;
-        Ok(())
     }
 }

@@ -50,7 +50,7 @@ fn sign(token: &str, expires: i64) -> String {
     digest(token, &format!("tidegate session {expires}"))
 }
 
-fn digest(token: &str, text: &str) -> String {
+pub(crate) fn digest(token: &str, text: &str) -> String {
     let digest = hmac_sha256::HMAC::mac(text, token);
     digest.iter().fold(String::new(), |mut hex, byte| {
         // Writing to a String cannot fail.

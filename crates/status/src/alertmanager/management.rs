@@ -26,6 +26,10 @@ pub(super) fn health<S: Clone + Send + Sync + 'static>(handle: Handle) -> Router
     Router::new().route(HEALTHY, get("OK")).route(READY, get(async move || ready(&handle).await))
 }
 
+pub(super) fn health_of_standby() -> Router {
+    Router::new().route(HEALTHY, get("OK")).route(READY, get("OK"))
+}
+
 pub(super) fn reloads<S: Clone + Send + Sync + 'static>(monitor: Arc<Monitor>) -> Router<S> {
     let Some(function) = monitor.reload.clone() else { return Router::new() };
     let route = post(async move |stop: Option<Extension<Stop>>| reload(&function, stop).await);

@@ -17,7 +17,7 @@ use crate::response::Refusal;
 pub(crate) mod fuzzing;
 
 /// The largest body. Some senders put all alerts of a rule into one request.
-const MAX_BODY_MIB: usize = 16;
+pub(crate) const MAX_BODY_MIB: usize = 16;
 /// The most alerts that are read from a request, valid or not. The router cannot have more open alerts.
 const MAX_ITEMS: usize = 200_000;
 /// The most bytes in the labels of an alert. They are its identity, and cannot be cut.
@@ -54,26 +54,41 @@ impl<'a> Fields<'a> for Posted<'a> {
 
 /// The alerts of a request.
 #[derive(Default)]
-struct Batch {
+pub(crate) struct Batch {
     alerts: Vec<Alert>,
     /// The number of alerts that were read, including the invalid ones.
     total: usize,
     first_error: Option<String>,
 }
 
-/// Submits the valid alerts, even if others are invalid: one wrong rule must not stop all alerts.
 pub(super) async fn accept(intake: &Intake, request: Request) -> Result<(), Refusal> {
-    let (body, _permit) = intake.read(request, MAX_BODY_MIB).await?;
-    let batch = Batch::parse(&json::decode(body));
-    let result = match batch {
-        Ok(batch) => batch.submit(intake).await,
-        Err(error) => Err(invalid(format!("the body is not a list of alerts: {error}"))),
+    let (body, _permit) = intake.gate.read(request, MAX_BODY_MIB).await?;
+    let submit = |alerts| async move {
+        let saved = intake.durable(intake.handle.submit_alerts(alerts)).await;
+        saved.map_err(|cause| Refusal::temporary(format!("{cause}; send the alerts again")))
     };
-    // Prometheus logs only the status code.
-    result.inspect_err(|refusal| tracing::warn!(reason = refusal.reasons.concat(), "alerts were refused"))
+    Batch::submit_body(body, submit).await
 }
 
 impl Batch {
+    /// Submits the valid alerts, even if others are invalid: one wrong rule must not stop all alerts.
+    pub(crate) async fn submit_body<F>(body: Vec<u8>, submit: impl FnOnce(Vec<Alert>) -> F) -> Result<(), Refusal>
+    where
+        F: Future<Output = Result<(), Refusal>>,
+    {
+        let batch = Self::parse(&json::decode(body));
+        let result = match batch {
+            Ok(Self { alerts, total, first_error }) => {
+                let accepted = alerts.len();
+                let partly = |error| Err(invalid(format!("{error} ({accepted} of {total} alerts were accepted)")));
+                submit(alerts).await.and_then(|()| first_error.map_or(Ok(()), partly))
+            }
+            Err(error) => Err(invalid(format!("the body is not a list of alerts: {error}"))),
+        };
+        // Prometheus logs only the status code.
+        result.inspect_err(|refusal| tracing::warn!(reason = refusal.reasons.concat(), "alerts were refused"))
+    }
+
     fn parse(text: &str) -> serde_json::Result<Self> {
         let mut batch = Self::default();
         match json::items(text, |item| batch.add(item))? {
@@ -105,16 +120,6 @@ impl Batch {
             Err(_) => {}
         }
         true
-    }
-
-    async fn submit(self, intake: &Intake) -> Result<(), Refusal> {
-        let Self { alerts, total, first_error } = self;
-        let accepted = alerts.len();
-        match (intake.durable(intake.handle.submit_alerts(alerts)).await, first_error) {
-            (Ok(()), None) => Ok(()),
-            (Ok(()), Some(error)) => Err(invalid(format!("{error} ({accepted} of {total} alerts were accepted)"))),
-            (Err(cause), _) => Err(Refusal::temporary(format!("{cause}; send the alerts again"))),
-        }
     }
 }
 

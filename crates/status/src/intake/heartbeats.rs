@@ -26,7 +26,7 @@ pub(crate) fn service(intake: Intake) -> Router<Handle> {
 
 async fn accept(intake: Arc<Intake>, request: Request, has_failed: bool) -> Result<Response, Refusal> {
     let (mut head, body) = request.into_parts();
-    access::authorize(Area::Notifications, intake.token.reveal().await?.as_deref(), &head)?;
+    access::authorize(Area::Notifications, intake.gate.token.reveal().await?.as_deref(), &head)?;
     // Any content type is accepted, so a page of another website could post a form.
     access::check_origin(&head.headers, None)?;
     connections::keep(&head);
@@ -35,7 +35,7 @@ async fn accept(intake: Arc<Intake>, request: Request, has_failed: bool) -> Resu
         let reason = format!("unknown heartbeat {}; use the `name` of a [[check]] with `heartbeat`", quoted(&name));
         return Err(Refusal::new(StatusCode::NOT_FOUND, reason));
     };
-    let _permit = intake.permit(false).await?;
+    let _permit = intake.gate.permit(false).await?;
     let body = body::read(body).await?;
     let failure = has_failed.then(|| String::from_utf8_lossy(&body).into_owned());
     let saved = report(failure);

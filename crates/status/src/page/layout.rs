@@ -13,17 +13,19 @@ pub(super) struct Layout {
     pub(super) root: String,
     /// Whether the visitor may change anything.
     pub(super) can_change: bool,
-    has_rules: bool,
+    /// The pages that are not in the menu.
+    hidden: [Option<&'static str>; 2],
     now: DateTime<Utc>,
 }
 
 impl Layout {
-    const PAGES: [(&'static str, &'static str); 6] = [
+    const PAGES: [(&'static str, &'static str); 7] = [
         ("Issues", "/"),
         ("Clusters", "/clusters"),
         ("Rules", "/rules"),
         ("Integrations", "/integrations"),
         ("Notifications", "/notifications"),
+        ("Agents", "/agents"),
         ("Guide", "/guide"),
     ];
 
@@ -33,14 +35,17 @@ impl Layout {
             has_session: monitor.has_token(),
             root: visit::root(),
             can_change: !visit::is_read_only(),
-            has_rules: !monitor.handle.rule_names().is_empty(),
+            hidden: [
+                monitor.handle.rule_names().is_empty().then_some("Rules"),
+                monitor.peers.is_none().then_some("Agents"),
+            ],
             now: monitor.now(),
         }
     }
 
     /// Returns the pages in the menu, with their paths.
     pub(super) fn pages(&self) -> Vec<(&'static str, &'static str)> {
-        Self::PAGES.into_iter().filter(|(name, _)| self.has_rules || *name != "Rules").collect()
+        Self::PAGES.into_iter().filter(|(name, _)| !self.hidden.contains(&Some(name))).collect()
     }
 
     /// Formats the time from `at` to now: `2 h 5 min`.

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use chrono::DateTime;
 use tidegate_event::Notification;
 use tidegate_router::{Handle, Router};
-use tidegate_status::{Status, StatusErrorKind};
+use tidegate_status::{Bound, Status, StatusErrorKind};
 use tidegate_store::{Change, MemoryLog, MemoryState, Space, StateStore, StoreError, StoreErrorKind};
 use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpListener, TcpStream};
@@ -19,7 +19,7 @@ use crate::client;
 const READY: &str = "GET /health/ready";
 const LIVE: &str = "GET /health/live";
 
-fn any_port() -> SocketAddr {
+pub(crate) fn any_port() -> SocketAddr {
     SocketAddr::from(([127, 0, 0, 1], 0))
 }
 
@@ -39,7 +39,10 @@ impl Server {
     }
 
     pub(crate) async fn with(status: Status) -> Self {
-        let bound = status.bind(any_port()).await.expect("a free port");
+        Self::serve(status.bind(any_port()).await.expect("a free port"))
+    }
+
+    pub(crate) fn serve(bound: Bound) -> Self {
         let address = bound.address();
         let (stop, stopping) = oneshot::channel::<()>();
         let task = tokio::spawn(async move {
@@ -165,7 +168,10 @@ async fn unknown_paths_and_methods_are_rejected() {
     let server = Server::start(router.handle()).await;
     let (code, body) = server.request("GET /").await;
     assert_eq!(code, 404);
-    assert!(body.contains("unknown path; the valid paths are /health/live, /health/ready and /metrics"), "{body}");
+    assert!(
+        body.contains("unknown path; the valid paths are /health/live, /health/ready, /health/active and /metrics"),
+        "{body}"
+    );
     assert_eq!(server.request("POST /health/live").await.0, 405);
 }
 

@@ -7,3 +7,4 @@ mod health;
 mod metrics;
 mod notifications;
 mod page;
+mod standby;

@@ -131,7 +131,9 @@ async fn unknown_methods_and_paths_are_rejected() {
     let response = request(server.address, "POST /v1/notification", "host: localhost\r\n", "").await;
     assert_eq!(response.code, 404);
     assert!(
-        response.body.contains("/health/live, /health/ready, /metrics, /api/v2/alerts and /v1/notifications"),
+        response
+            .body
+            .contains("/health/live, /health/ready, /health/active, /metrics, /api/v2/alerts and /v1/notifications"),
         "{response:?}"
     );
 }
