@@ -37,7 +37,10 @@ impl Database {
         Ok(Self { servers: Arc::new(Servers::new(url)?), timeout: Duration::from_secs(5) })
     }
 
-    /// Sets the time limit for a response. Default: 5 s. A save gets one more second for each MiB and 1,000 changes.
+    /// Sets the time limit for loads and saves. Default: 5 s.
+    ///
+    /// It applies to each record of a load. A save gets one more second for each MiB and 1,000 changes. The calls for the
+    /// lease have 30 % of its duration instead, and at least 3 s.
     pub fn with_timeout(mut self, timeout: Duration) -> Self {
         self.timeout = timeout.min(Duration::from_hours(24));
         self

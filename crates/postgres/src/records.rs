@@ -1,6 +1,7 @@
 //! Loads.
 
 use std::pin::pin;
+use std::sync::Arc;
 
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -103,7 +104,7 @@ impl ShardReader {
     }
 
     /// Receives the rows as a stream. The time limit applies to each row, so a load can have any size.
-    async fn stream(&self, session: std::sync::Arc<Session>, parameters: &Parameters<'_>) -> Result<Snapshot, Failure> {
+    async fn stream(&self, session: Arc<Session>, parameters: &Parameters<'_>) -> Result<Snapshot, Failure> {
         let limit = self.connection.database.timeout;
         let rows = session.client.query_typed_raw(LOAD, parameters.to_vec());
         let mut rows = pin!(Failure::limit(limit, rows).await?);

@@ -10,7 +10,7 @@ use tokio_postgres::types::Type;
 
 use crate::connection::{Connection, Parameters};
 use crate::error::column;
-use crate::{AgentInfo, Database, Phase, PostgresState, ShardReader, ShardStatus, schema, status};
+use crate::{AgentInfo, Database, PostgresState, ShardReader, ShardStatus, schema, status};
 
 const REGISTER: &str = "
     INSERT INTO tidegate_agent (shard, name, address, version, seen_at) VALUES ($1, $2, $3, $4, now())
@@ -84,11 +84,10 @@ impl Shard {
 
     /// Takes the lease if it is free. Returns `None` while it is held, also by an agent of the same name.
     ///
-    /// A shard that is not [`Ready`](Phase::Ready) is an error: [`InUse`](StoreErrorKind::InUse) during an import, and
+    /// A shard that is not [`Ready`](crate::Phase::Ready) is an error: [`InUse`](StoreErrorKind::InUse) during an import, and
     /// [`Invalid`](StoreErrorKind::Invalid) after a move.
     pub async fn acquire(&self, agent: &AgentInfo) -> Result<Option<PostgresState>, StoreError> {
-        let phase: Phase = self.poll(agent).await?.phase;
-        phase.check(&self.name)?;
+        self.poll(agent).await?.phase.check(&self.name)?;
         self.take(agent, false).await
     }
 

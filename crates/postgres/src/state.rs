@@ -1,7 +1,7 @@
 //! Fenced saves, and the renewal of the lease.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -75,7 +75,7 @@ pub struct PostgresState {
     /// The number of the last attempt that the database has confirmed.
     acknowledged: AtomicI64,
     /// Whether a call has returned `Fenced`. A delayed save must not make the checks pass again.
-    fenced: std::sync::OnceLock<()>,
+    fenced: AtomicBool,
     writer: Connection,
     reader: ShardReader,
 }
@@ -87,7 +87,7 @@ impl PostgresState {
             reader: shard.reader(),
             attempt: Mutex::new(save),
             acknowledged: AtomicI64::new(save),
-            fenced: std::sync::OnceLock::new(),
+            fenced: AtomicBool::new(false),
             shard,
             agent,
             token,
@@ -163,7 +163,7 @@ impl PostgresState {
     }
 
     fn acknowledged(&self) -> Result<i64, StoreError> {
-        self.require(self.fenced.get().is_none())?;
+        self.require(!self.fenced.load(Ordering::SeqCst))?;
         Ok(self.acknowledged.load(Ordering::SeqCst))
     }
 
@@ -172,7 +172,7 @@ impl PostgresState {
         if valid {
             return Ok(());
         }
-        self.fenced.get_or_init(|| ());
+        self.fenced.store(true, Ordering::SeqCst);
         let name = &self.shard.name;
         let context = format!("the lease of shard `{name}` has ended, or the database has lost confirmed saves");
         Err(StoreError::new(StoreErrorKind::Fenced, context))

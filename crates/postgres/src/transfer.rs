@@ -84,7 +84,8 @@ impl Shard {
     /// # Errors
     /// If an agent is active, the shard does not exist, `destination` has other records, or a store fails.
     pub async fn export(&self, destination: &dyn StateStore) -> Result<Transfer, StoreError> {
-        self.check_exportable(self.stage().await?.exists.then_some(Phase::Ready))?;
+        let before = self.stage().await?;
+        self.check_exportable(before.exists.then_some(before.phase))?;
         let state = self.take_for_transfer().await?;
         let result = self.export_records(destination, Some(&state)).await;
         state.release().await.ok();

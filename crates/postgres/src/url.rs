@@ -138,6 +138,8 @@ fn base_config(credentials: &str, path: &str, parameters: &[&str]) -> Result<Con
     if config.get_application_name().is_none() {
         config.application_name("tidegate");
     }
+    // The default of two hours lets firewalls drop the idle connection for loads.
+    config.keepalives_idle(config.get_keepalives_idle().min(Duration::from_mins(1)));
     // Leaves time for a second address of the same host name.
     config.connect_timeout(Duration::from_millis(1200));
     config.target_session_attrs(TargetSessionAttrs::ReadWrite);

@@ -1,0 +1,130 @@
+//! Saves that are lost, delayed or blocked.
+
+use std::time::Duration;
+
+use tidegate_harness::postgres::Postgres;
+use tidegate_postgres::PostgresState;
+use tidegate_store::StoreErrorKind::{Fenced, Io};
+use tidegate_store::{Change, Space, StateStore};
+use tokio_postgres::{Client, NoTls};
+
+use crate::proxy::{Caught, Proxy};
+use crate::{LONG, acquire, assert_error, contents, database, expire_leases, put, shard};
+
+/// Starts a save, and cancels it once the proxy has its request.
+async fn delay(proxy: &Proxy, state: &PostgresState, key: &str, value: &'static str) -> Caught {
+    let caught = proxy.catch();
+    tokio::select! {
+        result = put(state, key, value) => panic!("the save has ended: {result:?}"),
+        caught = caught => caught.expect("a save"),
+    }
+}
+
+async fn connect(server: &Postgres) -> Client {
+    let (client, connection) = tokio_postgres::connect(&server.url(), NoTls).await.expect("a connection");
+    tokio::spawn(connection);
+    client
+}
+
+async fn wait_until_blocked(server: &Postgres, requests: usize) {
+    while server.query("SELECT count(*) FROM pg_locks WHERE NOT granted") != requests.to_string() {
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
+}
+
+#[tokio::test]
+async fn the_newest_value_stays_when_requests_or_responses_are_lost() {
+    let server = Postgres::start();
+    let proxy = Proxy::start(&server).await;
+    let state = acquire(&shard(&proxy.url, "default"), "a").await;
+    put(&state, "k", "1").await.expect("saved");
+
+    let caught = proxy.catch();
+    let (saved, ()) = tokio::join!(put(&state, "k", "2"), async { caught.await.expect("a save").deliver().await });
+    saved.expect("the save is repeated after its lost response");
+    assert_eq!(contents(&state).await, "k=2");
+
+    let late = delay(&proxy, &state, "k", "3").await;
+    put(&state, "k", "4").await.expect("saved");
+    late.deliver().await;
+    assert_eq!(contents(&state).await, "k=4");
+
+    let late = delay(&proxy, &state, "k", "5").await;
+    expire_leases(&server);
+    let successor = acquire(&shard(&server.url(), "default"), "b").await;
+    late.deliver().await;
+    assert_eq!(contents(&successor).await, "k=4");
+}
+
+#[tokio::test]
+async fn a_blocked_save_delays_no_renewal_and_hides_no_record_from_its_retry() {
+    let server = Postgres::start();
+    let proxy = Proxy::start(&server).await;
+    let shard = shard(&proxy.url, "default");
+    let state = acquire(&shard, "a").await;
+    let blocker = connect(&server).await;
+    blocker.batch_execute("BEGIN; INSERT INTO tidegate_record VALUES ('default', 1, 'k', '')").await.expect("locked");
+
+    let first = tokio::spawn(delay(&proxy, &state, "k", "1").await.deliver());
+    wait_until_blocked(&server, 1).await;
+    state.renew().await.expect("the renewal passes the save");
+    assert_eq!(contents(&state).await, "");
+
+    let deletion = [Change::delete(Space::Key, "k")];
+    let (deleted, ()) = tokio::join!(state.save(&deletion), async {
+        wait_until_blocked(&server, 2).await;
+        blocker.batch_execute("ROLLBACK").await.expect("unlocked");
+    });
+    deleted.expect("saved");
+    first.await.expect("the first save ends");
+    assert_eq!(contents(&state).await, "");
+}
+
+#[tokio::test]
+async fn a_frozen_connection_is_an_error_and_is_replaced() {
+    let server = Postgres::start();
+    let proxy = Proxy::start(&server).await;
+    acquire(&shard(&server.url(), "creates the tables"), "a").await;
+    let shard = database(&proxy.url).with_timeout(Duration::from_millis(500)).shard("default").with_lease(LONG);
+    let state = acquire(&shard, "a").await;
+
+    let mut caught = proxy.catch();
+    let _frozen = loop {
+        assert_error(put(&state, "k", "1").await, Io, "no response within");
+        if let Ok(caught) = caught.try_recv() {
+            break caught;
+        }
+    };
+    while let Err(error) = put(&state, "k", "2").await {
+        assert_eq!(error.kind(), Io);
+    }
+    assert_eq!(server.query("SELECT encode(value, 'escape') FROM tidegate_record"), "2");
+}
+
+#[tokio::test]
+async fn a_restart_keeps_the_lease_and_a_lagging_replica_ends_it() {
+    let mut server = Postgres::start();
+    let shards = ["save", "empty save", "renew", "load"].map(|name| shard(&server.url(), name));
+    let mut states = Vec::new();
+    for shard in &shards {
+        let state = acquire(shard, "a").await;
+        put(&state, "k", "copied").await.expect("saved");
+        states.push(state);
+    }
+    let replica = server.lagging_replica();
+    server.stop();
+    assert_error(put(&states[0], "k", "lost").await, Io, "check that the server is running");
+    server.restart();
+    for state in &states {
+        put(state, "k", "lost").await.expect("saved after the restart");
+    }
+
+    server.promote(replica);
+    assert_error(put(&states[0], "k", "later").await, Fenced, "lost confirmed saves");
+    assert_error(states[1].save(&[]).await, Fenced, "lost confirmed saves");
+    assert_error(states[2].renew().await, Fenced, "lost confirmed saves");
+    assert_error(states[3].load(Space::Key, "").await, Fenced, "lost confirmed saves");
+
+    states[0].release().await.expect("released");
+    assert_eq!(contents(&acquire(&shards[0], "a").await).await, "k=copied");
+}
