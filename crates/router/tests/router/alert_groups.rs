@@ -12,7 +12,7 @@ use crate::alerts::{alert, ending, last, matchers, submit};
 use crate::mock_sink::MockSink;
 use crate::world::{World, integration, issues_and_notifications, run, wait};
 
-fn grouped(sink: &MockSink, wait: u64) -> Integration {
+pub(crate) fn grouped(sink: &MockSink, wait: u64) -> Integration {
     let subscription = issues_and_notifications().with_route(Route::default().with_group_by(["alertname"]));
     let policy = Policy::new().with_update_interval(Duration::ZERO).with_group_wait(Duration::from_secs(wait));
     Integration::new("chat", sink.clone(), subscription).with_policy(policy)

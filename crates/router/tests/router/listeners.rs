@@ -418,3 +418,19 @@ async fn an_alert_links_to_the_page_of_its_episode() {
     let issue = last(&ops);
     assert_eq!(issue.url(), Some(&*format!("https://t.example/issues/{}", issue.episode)));
 }
+
+#[tokio::test(start_paused = true)]
+async fn listener_is_connected_only_while_the_lease_is_valid() {
+    let (world, service) = (World::new(), Service::new(Mode::Works));
+    let (lease, leased) = watch::channel(crate::lease::for_seconds(8));
+    let chat = integration("chat", &Channel::new("chat", &service, "ada"));
+    let router = run(world.router().with_lease(leased).with_integration(chat)).await;
+    assert!(service.is_connected());
+    wait(9).await;
+    assert!(!service.is_connected());
+    wait(300).await;
+    lease.send_replace(crate::lease::for_seconds(60));
+    wait(30).await;
+    assert!(service.is_connected());
+    assert_eq!((service.attempts(), router.open().await), (2, Vec::new()));
+}

@@ -19,7 +19,7 @@ const OPEN: &str = "store-failing stores open";
 const CLOSED: &str = "store-failing stores closed";
 
 /// Publishes without waiting for the acknowledgement.
-fn publish(router: &Running, event: Event) -> tokio::task::JoinHandle<()> {
+pub(crate) fn publish(router: &Running, event: Event) -> tokio::task::JoinHandle<()> {
     let handle = router.handle.clone();
     tokio::spawn(async move { handle.publish([event]).await.unwrap_or_default() })
 }

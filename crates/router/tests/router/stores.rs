@@ -169,6 +169,7 @@ struct Failing {
     /// The key of the record whose saves fail.
     saves_of: Option<&'static str>,
     loads: bool,
+    is_fenced: bool,
     save_delay: Duration,
 }
 
@@ -206,6 +207,15 @@ impl State {
         self.failing().saves_of = key;
     }
 
+    /// Lets all saves and loads return `Fenced`.
+    pub(crate) fn fence(&self) {
+        self.failing().is_fenced = true;
+    }
+
+    fn check_fence(&self) -> Result<(), StoreError> {
+        if self.failing().is_fenced { Err(StoreError::new(StoreErrorKind::Fenced, "taken over")) } else { Ok(()) }
+    }
+
     /// Lets all loads fail, or none.
     pub(crate) fn fail_loads(&self, failing: bool) {
         self.failing().loads = failing;
@@ -240,6 +250,7 @@ fn saved_event(change: &Change) -> Option<String> {
 #[async_trait]
 impl StateStore for State {
     async fn load(&self, space: Space, prefix: &str) -> Result<Vec<(String, Bytes)>, StoreError> {
+        self.check_fence()?;
         if self.failing().loads {
             return Err(broken("load"));
         }
@@ -247,6 +258,7 @@ impl StateStore for State {
     }
 
     async fn save(&self, changes: &[Change]) -> Result<(), StoreError> {
+        self.check_fence()?;
         let delay = self.inner.1.lock().expect("no test panics here").save_delay;
         if !delay.is_zero() {
             tokio::time::sleep(delay).await;

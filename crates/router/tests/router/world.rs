@@ -51,6 +51,11 @@ impl World {
             .with_random(Random::seeded(11))
     }
 
+    /// Returns another machine: the same state, and a bulk log of its own.
+    pub(crate) fn other_machine(&self) -> Self {
+        Self { bulk: Log::default(), ..self.clone() }
+    }
+
     pub(crate) fn now(&self) -> DateTime<Utc> {
         self.clock.now()
     }

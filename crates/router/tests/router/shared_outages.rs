@@ -1,0 +1,123 @@
+//! A shared state whose database is unavailable.
+
+use std::time::Duration;
+
+use tidegate_event::{Event, Severity};
+use tidegate_router::{Handle, Integration, Mute, MuteMatcher, Route, RouteSettings};
+
+use crate::alert_groups::grouped;
+use crate::alerts::{alert, ending, last, submit};
+use crate::mock_sink::MockSink;
+use crate::store_failures::publish;
+use crate::world::{Running, World, integration, issues_and_notifications, run, wait};
+
+/// Returns the accepted events, without those of `store-failing`.
+fn pages(sink: &MockSink) -> Vec<String> {
+    sink.accepted().into_iter().filter(|event| !event.starts_with("store-failing")).collect()
+}
+
+async fn start(world: &World, integration: Integration) -> Running {
+    run(world.router().with_shard("eu").with_steady_issues(false).with_integration(integration)).await
+}
+
+/// Lets the state fail until issues are sent unsaved.
+async fn begin_outage(world: &World) {
+    world.state.fail_saves(true);
+    wait(25).await;
+}
+
+async fn submit_unsaved(handle: &Handle, alert: tidegate_router::Alert) {
+    let handle = handle.clone();
+    tokio::spawn(async move { handle.submit_alerts(vec![alert]).await });
+    wait(2).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn new_issues_arrive_throughout_an_hour_without_the_database() {
+    for hangs in [false, true] {
+        let (world, sink) = (World::new(), MockSink::new("ops"));
+        let builder = || world.router().with_shard("eu").with_integration(integration("ops", &sink));
+        let router = run(builder().with_reserve_bytes(200_000)).await;
+        if hangs {
+            world.state.block()
+        } else {
+            world.state.fail_saves(true)
+        }
+        for minute in 0..60 {
+            publish(&router, world.level(&format!("node-{minute}"), 0.9));
+            for revision in 0..30 {
+                publish(&router, world.notification("progress", minute * 30 + revision));
+                wait(2).await;
+            }
+            assert_eq!(pages(&sink).len(), minute as usize + 1);
+        }
+        world.state.unblock();
+        world.state.fail_saves(false);
+        wait(3).await;
+        assert_eq!(pages(&sink)[60..], ["progress 1799"], "a retry takes at most 2 s");
+        wait(10).await;
+        router.crash().await;
+        let router = run(builder()).await;
+        wait(60).await;
+        assert_eq!((router.open().await.len(), pages(&sink).len()), (60, 61));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn higher_severity_and_next_episode_are_sent_without_the_database() {
+    let (world, sink) = (World::new(), MockSink::new("ops"));
+    let router = start(&world, integration("ops", &sink)).await;
+    router.publish(world.level("a", 0.9)).await;
+    begin_outage(&world).await;
+    let failing = last(&sink);
+    assert!(failing.remedy.contains("database") && !failing.remedy.contains("folder"), "{}", failing.remedy);
+    for (level, expected) in [(0.99, 2), (0.1, 2), (0.9, 4)] {
+        publish(&router, world.level("a", level));
+        wait(2).await;
+        assert_eq!(pages(&sink).len(), expected, "at {level}");
+    }
+    world.state.fail_saves(false);
+    wait(60).await;
+    assert_eq!(pages(&sink), ["level a open", "level a open", "level a closed", "level a open"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn new_member_is_sent_without_the_database_although_an_edit_waits() {
+    let (world, sink) = (World::new(), MockSink::new("chat"));
+    let router = start(&world, grouped(&sink, 0)).await;
+    let [first, second] = ["a", "b"].map(|node| alert(&world, "Down", node, ""));
+    submit(&router, &[&first, &second]).await;
+    begin_outage(&world).await;
+    let calls = sink.calls().len();
+    submit_unsaved(&router.handle, ending(&world, &first, 0)).await;
+    assert_eq!(sink.calls().len(), calls);
+    submit_unsaved(&router.handle, alert(&world, "Down", "c", "")).await;
+    assert!(last(&sink).cause.contains("instance=c"), "{:?}", last(&sink));
+}
+
+#[tokio::test(start_paused = true)]
+async fn issue_is_sent_without_the_database_when_its_mute_ends() {
+    let (world, sink) = (World::new(), MockSink::new("ops"));
+    let router = start(&world, integration("ops", &sink)).await;
+    let until = world.now() + Duration::from_mins(1);
+    let mute = Mute::new("m", MuteMatcher::new().with_kind("level"), world.now(), until);
+    router.handle.mute(mute).await.expect("saved");
+    router.publish(world.level("a", 0.9)).await;
+    begin_outage(&world).await;
+    assert_eq!(pages(&sink), Vec::<String>::new());
+    wait(40).await;
+    assert_eq!(pages(&sink), ["level a open"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn issue_escalates_without_the_database() {
+    let (world, sink) = (World::new(), MockSink::new("pager"));
+    let settings = RouteSettings::new().with_escalate_after(Duration::from_mins(1));
+    let subscription = issues_and_notifications().with_route(Route::default().with_settings(settings));
+    let router = start(&world, Integration::new("pager", sink.clone(), subscription)).await;
+    router.publish(world.level("a", 0.99)).await;
+    begin_outage(&world).await;
+    wait(40).await;
+    let call = sink.calls().pop().expect("a call");
+    assert!(matches!(&*call.batch[0].event, Event::Issue(issue) if issue.severity == Severity::Critical));
+}
