@@ -17,7 +17,7 @@ use crate::failure::Failure;
 use crate::query::Request;
 use crate::session::or_stopped;
 use crate::stop::Stop;
-use crate::{certificate, control, import, summary};
+use crate::{certificate, control, import, shard, summary};
 
 /// The timeout of a request, the same as in the router. Sinks that use the network have shorter ones.
 const TIMEOUT: Duration = Duration::from_mins(2);
@@ -30,11 +30,12 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
     configuration.check_proxy().map_err(|error| Failure::failed(&error))?;
     let tls = certificate::read(plan)?;
     certificate::check_expiry(tls.as_ref())?;
+    plan.shared_state().map(shard::check).transpose()?;
     let mut text = format!("{} is valid:\n{}", escape(&configuration.name()), summary::components(plan, args.verbose));
     if let Some(address) = plan.status() {
         summary::Server::new(plan, tls.as_ref()).describe(&mut text, address);
     }
-    summary::state(&mut text, plan.storage().dir());
+    summary::state(&mut text, plan.storage().dir(), plan.shared_state());
     if !args.verbose {
         text.push_str("Use --verbose to list the limits of all detectors.\n");
     }
@@ -48,10 +49,15 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
     let mut plan = configuration.plan;
     let rules = rules::take(&mut plan);
     let probing = async {
-        let mut failed = Vec::new();
+        let mut failures = Vec::new();
+        if let Some(settings) = plan.shared_state()
+            && !shard::probe(settings, plan.storage().dir(), screen).await
+        {
+            failures.push(format!("shard {}", settings.shard()));
+        }
         for source in plan.sources() {
             if !probe_source(source, screen).await {
-                failed.push(source.source().name());
+                failures.push(format!("source {}", escape(source.source().name())));
             }
         }
         warnings.push_str(&rules::probe(rules, &plan, screen).await);
@@ -59,7 +65,6 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
         for integration in &integrations {
             failed_integrations += usize::from(!probe(integration, screen).await);
         }
-        let mut failures: Vec<String> = failed.iter().map(|name| format!("source {}", escape(name))).collect();
         if failed_integrations > 0 {
             failures.push(format!("{failed_integrations} of {} integrations", integrations.len()));
         }

@@ -40,6 +40,9 @@ pub(crate) async fn left_open(tools: &Tools, integrations: &[String]) -> Result<
 }
 
 pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, String> {
+    if tools.member.is_some() {
+        return Err("stop all agents of the shard first, so that none opens the alerts again".to_owned());
+    }
     if tools.handle.is_some() {
         return Err(format!("{PROGRAM} is running; stop it first, so that it does not open the alerts again"));
     }

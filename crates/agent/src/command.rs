@@ -73,7 +73,7 @@ pub(crate) async fn run(command: Command, registry: Registry) -> ExitCode {
 async fn dispatch(command: Command, context: &Context) -> Result<String, Failure> {
     match command {
         Command::Run(args) => Box::pin(run::run(*args, context)).await,
-        Command::Check(args) => check::run(args, context).await,
+        Command::Check(args) => Box::pin(check::run(args, context)).await,
         Command::Test(args) => test::run(args, context).await,
         Command::Preview(args) => preview::run(&args, context),
         Command::Metrics(args) => metrics::run(args, context).await,

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -9,7 +10,7 @@ use tidegate::config::{ChangedSection, Config, ConfiguredSource, Plan, PlannedIn
 use tidegate::http::{TransportError, check_proxy};
 use tidegate::router::Integration;
 use tidegate::sinks::console::escape;
-use tidegate::status::{Notifications, Status, StatusErrorKind, StatusPage, Tls};
+use tidegate::status::{Notifications, Status, StatusError, StatusErrorKind, StatusPage, Tls};
 use tokio::sync::mpsc;
 
 use crate::args::{DEFAULT_FILE, RunArgs};
@@ -25,12 +26,11 @@ use crate::integrations::{Created, Integrations};
 use crate::program::PROGRAM;
 use crate::query::Tools;
 use crate::readings::Readings;
-use crate::reload::{self, Listener, Reloader, Requests};
+use crate::reload::{self, Listener, Reloader};
 use crate::scheduled_tests::{ScheduledTests, schedule};
 use crate::session::Session;
-use crate::sink_thread;
 use crate::stores::Stores;
-use crate::summary;
+use crate::{summary, threads};
 
 pub(crate) struct Configuration {
     /// The file; `None` for the default configuration.
@@ -119,13 +119,13 @@ impl Configuration {
         self.plan.integrations().iter().map(|planned| planned.integration().clone()).collect()
     }
 
-    /// Prints a summary, and returns the router with its server and the parts that stay when the configuration is
-    /// reloaded.
-    pub(crate) async fn start(
+    /// Opens the stores, calls `first` to build the first session or server, and prints a summary. Also returns the parts
+    /// that stay when the configuration is reloaded.
+    pub(crate) async fn start<T>(
         self,
-        readings: Option<Readings>,
         context: &Context,
-    ) -> Result<(Session, Reloader), Failure> {
+        first: impl AsyncFnOnce(&mut Reloader, Plan) -> Result<T, Failure>,
+    ) -> Result<(T, Reloader), Failure> {
         // Destinations that need no proxy must still receive their alerts.
         if let Err(error) = self.check_proxy() {
             tracing::warn!(%error, "requests that need the proxy will fail");
@@ -153,18 +153,21 @@ impl Configuration {
         let is_default = self.file.is_none();
         let storage = self.plan.storage().clone();
         let stores = Stores::open(&storage).await?;
+        let shared_state = self.plan.shared_state().cloned();
+        let warnings = warnings + &stores.check_origin(shared_state.is_some()).await?;
         let tests = ScheduledTests::new(stores.dir(), schedule(&self.plan));
         let integrations = Integrations::new(stores.dir(), context.registry.clone());
         self.file.iter().for_each(|file| integrations.configure(file));
-        let requests = Requests::new();
-        let socket = Socket { former: None, tls: tls.clone() };
-        let session =
-            build(self.plan, &stores, socket, &tests, &integrations, requests.sender.clone(), readings).await?;
-        if let Some(server) = &session.server {
-            server_summary.describe(&mut text, server.address());
+        let mut reloader = Reloader::new(self.file, storage, stores.clone(), tests, integrations, tls.clone(), context);
+        let first = first(&mut reloader, self.plan).await?;
+        if let Some(address) = reloader.address() {
+            server_summary.describe(&mut text, address);
         }
         let dir = stores.dir();
-        summary::state(&mut text, dir);
+        summary::state(&mut text, dir, shared_state.as_ref());
+        if shared_state.is_some() {
+            summary::row(&mut text, "role", "standby, until this agent acquires the lease");
+        }
         text.push_str(&dir.map(|dir| changes::since_last_start(dir, &components)).unwrap_or_default());
         text.push_str(&warnings);
         if is_default && Path::new(DEFAULT_FILE).exists() {
@@ -172,9 +175,7 @@ impl Configuration {
         }
         text.push_str("Press Ctrl-C to stop.\n\n");
         context.screen.print(crate::logging::report(tracing::Level::INFO, text));
-        let reloader =
-            Reloader::new(storage, stores, tests, integrations, requests, &session, context).with_file(self.file);
-        Ok((session, reloader))
+        Ok((first, reloader))
     }
 }
 
@@ -194,6 +195,15 @@ pub(crate) struct Socket<'a> {
     /// The listener of the present server, which is reused if the address is the same.
     pub(crate) former: Option<&'a Listener>,
     pub(crate) tls: Option<Tls>,
+}
+
+/// Describes why a server cannot listen at `address`. A reload keeps the `former` listener until the new server starts.
+pub(crate) fn bind_failure(error: &StatusError, address: SocketAddr, former: Option<&Listener>) -> Failure {
+    let is_own_port = |(_, former): &Listener| former.local_addr().is_ok_and(|own| own.port() == address.port());
+    if error.kind() == StatusErrorKind::InUse && former.is_some_and(is_own_port) {
+        return Failure::Failed(format!("`listen` has changed to {address}; restart {PROGRAM} to apply it"));
+    }
+    Failure::failed(error)
 }
 
 /// Builds the router with its HTTP server.
@@ -224,7 +234,7 @@ pub(crate) async fn build(
     if let Some(readings) = readings {
         router = router.with_detector(readings);
     }
-    if let Some(runtime) = sink_thread::runtime() {
+    if let Some(runtime) = threads::for_sinks() {
         router = router.with_sink_runtime(runtime);
     }
     let router = stores.attach(router).build().map_err(|error| Failure::failed(&error))?;
@@ -240,29 +250,24 @@ pub(crate) async fn build(
         let status = Status::new(router.handle()).with_notifications(notifications).with_page(page).with_notes(notes);
         let status = if accepts_alerts { status.with_alerts() } else { status };
         let status = tls.clone().into_iter().fold(status, Status::with_tls);
+        let status = stores.member().map(|member| member.peers.clone()).into_iter().fold(status, Status::with_peers);
         let bound = match former.filter(|(former, _)| *former == address) {
             Some((_, listener)) => status.with_listener(Arc::clone(listener)),
             None => status.bind(address).await,
         };
-        // A reload keeps the present server until the new session starts.
-        let is_own_port = |(_, former): &Listener| former.local_addr().is_ok_and(|own| own.port() == address.port());
-        let bound = bound.map_err(|error| {
-            if error.kind() == StatusErrorKind::InUse && former.is_some_and(is_own_port) {
-                return Failure::Failed(format!("`listen` has changed to {address}; restart {PROGRAM} to apply it"));
-            }
-            Failure::failed(&error)
-        })?;
+        let bound = bound.map_err(|error| bind_failure(&error, address, former))?;
         listener = Some((address, bound.listener()));
         server = Some(bound);
     }
     let tools = match stores {
-        Stores::Disk(_, state) => Some(Arc::new(Tools {
+        Stores::Disk(_, state) | Stores::Shared(_, state, _) => Some(Arc::new(Tools {
             registry: registry.clone(),
             state: state.clone(),
             integrations,
             alerts,
             windows: Vec::new(),
             handle: Some(router.handle()),
+            member: stores.member().cloned(),
         })),
         Stores::Memory(..) => None,
     };

@@ -11,6 +11,7 @@ use tokio::time::timeout;
 
 use crate::query::{Request, Tools};
 use crate::reload;
+use crate::shard::{self, Member};
 
 /// The maximum size of a request or response: 64 MiB, about ten thousand dead letters.
 #[cfg(unix)]
@@ -24,6 +25,24 @@ fn socket(dir: &Path) -> std::path::PathBuf {
 
 /// The text to print, or an error message.
 pub(crate) type Response = Result<String, String>;
+
+/// The component that answers requests.
+#[derive(Clone)]
+pub(crate) enum Responder {
+    Starting,
+    Router(Arc<Tools>),
+    Standby(Arc<Member>),
+}
+
+impl Responder {
+    async fn answer(self, request: Request) -> Response {
+        match self {
+            Self::Starting => Err("the agent is starting; try again".to_owned()),
+            Self::Router(tools) => tools.answer(request).await,
+            Self::Standby(member) => shard::answer_on_standby(&member, &request),
+        }
+    }
+}
 
 /// Sends a request to the program that has the state in `dir` open.
 ///
@@ -69,7 +88,7 @@ async fn write_line(stream: &mut tokio::net::UnixStream, value: &impl serde::Ser
 #[cfg(unix)]
 pub(crate) async fn serve(
     dir: std::path::PathBuf,
-    tools: watch::Receiver<Arc<Tools>>,
+    responder: watch::Receiver<Responder>,
     reloads: mpsc::Sender<reload::Request>,
 ) {
     use std::os::unix::fs::PermissionsExt as _;
@@ -92,7 +111,7 @@ pub(crate) async fn serve(
         match listener.accept().await {
             Ok((mut stream, _)) => {
                 // One at a time is enough for requests typed by people.
-                if let Ok(Err(error)) = timeout(TIMEOUT, respond(&mut stream, &tools, &reloads)).await {
+                if let Ok(Err(error)) = timeout(TIMEOUT, respond(&mut stream, &responder, &reloads)).await {
                     tracing::debug!(%error, "a control request failed");
                 }
             }
@@ -103,20 +122,20 @@ pub(crate) async fn serve(
 }
 
 #[cfg(not(unix))]
-pub(crate) async fn serve(_: std::path::PathBuf, _: watch::Receiver<Arc<Tools>>, _: mpsc::Sender<reload::Request>) {}
+pub(crate) async fn serve(_: std::path::PathBuf, _: watch::Receiver<Responder>, _: mpsc::Sender<reload::Request>) {}
 
 #[cfg(unix)]
 async fn respond(
     stream: &mut tokio::net::UnixStream,
-    tools: &watch::Receiver<Arc<Tools>>,
+    responder: &watch::Receiver<Responder>,
     reloads: &mpsc::Sender<reload::Request>,
 ) -> std::io::Result<()> {
     use tokio::io::AsyncWriteExt as _;
     let response: Response = match serde_json::from_slice(&read_line(stream).await?) {
         Ok(Request::Reload) => reload::request(reloads).await,
         Ok(request) => {
-            let tools = Arc::clone(&tools.borrow());
-            tools.answer(request).await
+            let responder = responder.borrow().clone();
+            responder.answer(request).await
         }
         Err(error) => Err(format!("invalid request, possibly from another version of tidegate: {error}")),
     };

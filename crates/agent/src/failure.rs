@@ -20,6 +20,8 @@ pub(crate) enum Failure {
     Variable(String),
     /// An invalid configuration file.
     Config(ConfigErrors),
+    /// The router has ended, or could not start, although no stop was requested.
+    Router(String),
     /// Any other error.
     Failed(String),
 }
@@ -29,7 +31,9 @@ impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Config(errors) => errors.fmt(f),
-            Self::Usage(message) | Self::Variable(message) | Self::Failed(message) => f.write_str(message),
+            Self::Usage(message) | Self::Variable(message) | Self::Router(message) | Self::Failed(message) => {
+                f.write_str(message)
+            }
         }
     }
 }
@@ -43,7 +47,7 @@ impl Failure {
     pub(crate) fn code(&self) -> ExitCode {
         match self {
             Self::Usage(_) | Self::Variable(_) | Self::Config(_) => ExitCode::from(2),
-            Self::Failed(_) => ExitCode::FAILURE,
+            Self::Router(_) | Self::Failed(_) => ExitCode::FAILURE,
         }
     }
 
@@ -61,7 +65,9 @@ impl Failure {
                 };
                 format!("{errors}\n{advice}")
             }
-            Self::Variable(message) | Self::Failed(message) => format!("{PROGRAM}: {message}\n"),
+            Self::Variable(message) | Self::Router(message) | Self::Failed(message) => {
+                format!("{PROGRAM}: {message}\n")
+            }
         }
     }
 }

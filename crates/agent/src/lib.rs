@@ -60,8 +60,8 @@ mod run;
 mod scheduled_tests;
 mod series;
 mod session;
+mod shard;
 mod simulate;
-mod sink_thread;
 mod state;
 mod status;
 mod status_line;
@@ -72,6 +72,7 @@ mod summary;
 mod systemd;
 mod test;
 mod test_rule;
+mod threads;
 mod unrouted;
 
 pub use self::agent::Agent;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use tidegate::config::{Config, Registry, Storage};
+use tidegate::postgres::check_not_moved;
 use tidegate::router::{AlertSettings, Handle, Integration, MuteWindow, StateDir};
 use tidegate::store::StoreErrorKind;
 
@@ -14,6 +15,7 @@ use crate::context::Context;
 use crate::failure::{Failure, chain};
 use crate::integrations::valid_integrations;
 use crate::program::PROGRAM;
+use crate::shard::{self, Member};
 use crate::state::{self, LOGS, failure};
 use crate::{ack, close, control, dead_letters, explain, mute, replay, route, status};
 
@@ -48,6 +50,8 @@ pub(crate) struct Tools {
     pub(crate) windows: Vec<MuteWindow>,
     /// The running router, if there is one.
     pub(crate) handle: Option<Handle>,
+    /// The running agent as a member of its shard, if it has one.
+    pub(crate) member: Option<Arc<Member>>,
 }
 
 impl Tools {
@@ -170,7 +174,8 @@ pub(crate) async fn run(args: &StateArgs, request: Request, context: &Context) -
         Ok(state) => {
             let Settings { integrations, alerts, windows } = Settings::read(config.as_ref(), Some(&dir), context);
             let registry = context.registry.clone();
-            Tools { registry, state, integrations, alerts, windows, handle: None }.answer(request).await
+            let tools = Tools { registry, state, integrations, alerts, windows, handle: None, member: None };
+            answer_when_stopped(tools, &dir, config.as_ref(), request).await?
         }
         Err(error) if error.kind() == StoreErrorKind::InUse => control::send(&dir, &request)
             .await
@@ -182,6 +187,24 @@ pub(crate) async fn run(args: &StateArgs, request: Request, context: &Context) -
         Err(error) => return Err(failure(&dir, &error)),
     };
     print(answer.map_err(Failure::Failed)?).await
+}
+
+/// Answers a request while no agent has the state folder open.
+async fn answer_when_stopped(
+    tools: Tools,
+    dir: &Path,
+    config: Option<&Config>,
+    request: Request,
+) -> Result<control::Response, Failure> {
+    if let Some(settings) = config.map(Config::shared_state).transpose().map_err(Failure::Config)?.flatten() {
+        return Ok(shard::answer_when_stopped(&settings, tools, request).await);
+    }
+    if config.is_none() && shard::is_shard_folder(dir) {
+        let advice = "run the command on the active agent, or with --config";
+        return Ok(Err(format!("the agent of {} is not running, and its state is shared; {advice}", dir.display())));
+    }
+    check_not_moved(tools.state.state()).await.map_err(|error| failure(dir, &error))?;
+    Ok(tools.answer(request).await)
 }
 
 /// Prints on standard output. Ignores a reader that has closed it, such as `head`.

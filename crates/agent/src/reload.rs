@@ -1,6 +1,8 @@
 //! Reloads the configuration file while the agent runs: on SIGHUP, by `tidegate reload` or `POST /-/reload`, and with
 //! `--watch-config` when the file changes.
 
+mod roles;
+
 use std::future::pending;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -12,18 +14,23 @@ use tidegate::sinks::console::escape;
 use tidegate::status::Tls;
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, oneshot, watch};
+use tokio::task::JoinSet;
 use tokio::time::sleep;
 
+use self::roles::Membership;
 use crate::configuration::{ConfigFile, Configuration, Socket, build};
 use crate::context::Context;
-use crate::control::Response;
+use crate::control::{Responder, Response};
 use crate::failure::Failure;
 use crate::file_watch::FileWatch;
 use crate::integrations::Integrations;
 use crate::program::PROGRAM;
 use crate::query::Tools;
+use crate::readings::Readings;
 use crate::scheduled_tests::{ScheduledTests, schedule};
 use crate::session::Session;
+use crate::shard::Term;
+use crate::stop::Stop;
 use crate::stores::Stores;
 use crate::{certificate, changes, control, summary};
 
@@ -42,13 +49,13 @@ pub(crate) struct Request {
 }
 
 /// The queue of requests.
-pub(crate) struct Requests {
-    pub(crate) sender: mpsc::Sender<Request>,
+struct Requests {
+    sender: mpsc::Sender<Request>,
     receiver: mpsc::Receiver<Request>,
 }
 
 impl Requests {
-    pub(crate) fn new() -> Self {
+    fn new() -> Self {
         // One waiting request is enough: it reads the latest file.
         let (sender, receiver) = mpsc::channel(1);
         Self { sender, receiver }
@@ -98,8 +105,12 @@ pub(crate) struct Reloader {
     listener: Option<Listener>,
     /// The certificate in use.
     tls: Option<Tls>,
-    /// The tools that answer requests on the control socket.
-    tools: Option<watch::Sender<Arc<Tools>>>,
+    /// Answers requests on the control socket.
+    responder: watch::Sender<Responder>,
+    /// `None` for a single agent.
+    membership: Option<Membership>,
+    /// `None` for a single agent or a standby.
+    term: Option<Term>,
     requests: Requests,
     context: Context,
 }
@@ -113,45 +124,59 @@ pub(crate) struct Reloaded {
 
 impl Reloader {
     pub(crate) fn new(
+        file: Option<ConfigFile>,
         storage: Storage,
         stores: Stores,
         tests: ScheduledTests,
         integrations: Integrations,
-        requests: Requests,
-        session: &Session,
+        tls: Option<Tls>,
         context: &Context,
     ) -> Self {
-        let tools = session.tools.clone().map(watch::Sender::new);
-        let listener = session.listener.clone();
-        let tls = session.tls.clone();
-        let context = context.clone();
-        let file_watch = None;
-        Self { file: None, file_watch, storage, stores, tests, integrations, listener, tls, tools, requests, context }
-    }
-
-    pub(crate) fn with_file(self, file: Option<ConfigFile>) -> Self {
-        Self { file, ..self }
-    }
-
-    /// Makes changes of the configuration file cause a reload.
-    pub(crate) fn watch_file(&mut self) {
-        self.file_watch = self.file.as_ref().map(|file| FileWatch::new(file.path.clone()));
-    }
-
-    /// Returns the sender of requests.
-    pub(crate) fn requests(&self) -> mpsc::Sender<Request> {
-        self.requests.sender.clone()
-    }
-
-    /// Serves the control socket in the state folder, if there is one.
-    pub(crate) fn serve_control(&self) -> impl Future<Output = ()> + Send + 'static {
-        let served = self.stores.dir().zip(self.tools.as_ref()).map(|(dir, tools)| (dir.to_owned(), tools.subscribe()));
-        let reloads = self.requests();
-        async move {
-            if let Some((dir, tools)) = served {
-                control::serve(dir, tools, reloads).await;
-            }
+        Self {
+            file,
+            file_watch: None,
+            storage,
+            stores,
+            tests,
+            integrations,
+            listener: None,
+            tls,
+            responder: watch::Sender::new(Responder::Starting),
+            membership: None,
+            term: None,
+            requests: Requests::new(),
+            context: context.clone(),
         }
+    }
+
+    /// Builds the session at the start of a single agent.
+    pub(crate) async fn first_session(&mut self, plan: Plan, readings: Option<Readings>) -> Result<Session, Failure> {
+        self.session(plan, self.tls.clone(), readings).await
+    }
+
+    /// Returns the address at which the HTTP server listens.
+    pub(crate) fn address(&self) -> Option<SocketAddr> {
+        self.listener.as_ref()?.1.local_addr().ok()
+    }
+
+    pub(crate) fn has_shard(&self) -> bool {
+        self.membership.is_some()
+    }
+
+    /// Makes SIGHUP cause a reload, and with `watches_file` a change of the file. Returns the task that serves the
+    /// control socket, if there is a state folder.
+    pub(crate) fn accept_requests(&mut self, stop: &mut Stop, watches_file: bool) -> JoinSet<()> {
+        stop.reload_on_hangup(self.requests());
+        self.file_watch = self.file.as_ref().filter(|_| watches_file).map(|file| FileWatch::new(file.path.clone()));
+        let mut tasks = JoinSet::new();
+        if let Some(dir) = self.stores.dir() {
+            tasks.spawn(control::serve(dir.to_owned(), self.responder.subscribe(), self.requests()));
+        }
+        tasks
+    }
+
+    fn requests(&self) -> mpsc::Sender<Request> {
+        self.requests.sender.clone()
     }
 
     /// Sends the scheduled test messages.
@@ -164,15 +189,9 @@ impl Reloader {
     pub(crate) async fn next(&mut self, handle: &Handle) -> Reloaded {
         let mut api_delay = None; // if changes by the integrations API are pending
         loop {
-            let file_changed = async {
-                match &mut self.file_watch {
-                    Some(watch) => watch.changed().await,
-                    None => pending().await,
-                }
-            };
             let (request, cause) = tokio::select! {
                 Some(request) = self.requests.receiver.recv() => (request, Cause::Request),
-                () = file_changed => (Request::default(), Cause::File),
+                () = file_changed(self.file_watch.as_mut()) => (Request::default(), Cause::File),
                 () = sleep(api_delay.unwrap_or_default()), if api_delay.is_some() => (Request::default(), Cause::Api),
                 () = self.integrations.changed() => {
                     api_delay = Some(API_DELAY);
@@ -206,18 +225,8 @@ impl Reloader {
 
     /// Reads the configuration and applies it. Returns a description of the changes, and another session if one is needed.
     async fn reload(&mut self, handle: &Handle, cause: Cause) -> Result<(Option<Session>, String), Failure> {
-        let Some(before) = &self.file else {
-            return Err(Failure::Failed(format!("{PROGRAM} runs without a configuration file")));
-        };
-        let configuration = match cause {
-            Cause::Request | Cause::File => Configuration::read(&before.path, &self.context.registry)?,
-            // The file may have changes that are not finished.
-            Cause::Api => Configuration::build(&before.path, before.config.clone(), &self.context.registry)?,
-        };
-        let Configuration { file: Some(file), plan } = configuration else {
-            return Err(Failure::Failed("there is no configuration file".to_owned()));
-        };
-        self.check_storage(plan.storage())?;
+        let (file, plan) = self.read(cause)?;
+        let before = self.file.as_ref().unwrap_or(&file);
         let (changed, deleted) = (file.changes_since(before), file.deleted_since(before));
         if changed.is_empty() && cause != Cause::Request {
             return Ok((None, String::new())); // an earlier reload has applied the change, or only a comment was changed
@@ -232,10 +241,23 @@ impl Reloader {
         let schedule = schedule(&plan);
         check_stores(handle).await?;
         let mut applied = Vec::new();
+        let ends_takeover = self.term.is_some() && cause != Cause::Api;
+        if let Some(term) = self.term.as_mut().filter(|_| ends_takeover) {
+            term.is_takeover = false;
+        }
         let session = if is_live(&changed) && !is_renewed && self.apply(handle, &plan, &changed, &mut applied).await {
+            if ends_takeover {
+                handle.end_takeover().await.map_err(|error| Failure::failed(&error))?;
+            }
+            self.set_membership(self.membership_for(&plan));
             None
         } else {
-            let session = self.prepare(handle, plan, tls).await.map_err(|failure| with_applied(failure, &applied))?;
+            // `apply` may have failed because of a store.
+            let session = async {
+                check_stores(handle).await?;
+                self.session(plan, tls, None).await
+            };
+            let session = session.await.map_err(|failure| with_applied(failure, &applied))?;
             Some(Session { deleted, ..session })
         };
         self.tests.replace(schedule);
@@ -249,6 +271,26 @@ impl Reloader {
         self.integrations.configure(&file);
         self.file = Some(file);
         Ok((session, text))
+    }
+
+    /// Builds the present configuration, and checks that it needs no restart.
+    fn read(&self, cause: Cause) -> Result<(ConfigFile, Plan), Failure> {
+        let Some(before) = &self.file else {
+            return Err(Failure::Failed(format!("{PROGRAM} runs without a configuration file")));
+        };
+        let configuration = match cause {
+            Cause::Request | Cause::File => Configuration::read(&before.path, &self.context.registry)?,
+            // The file may have changes that are not finished.
+            Cause::Api => Configuration::build(&before.path, before.config.clone(), &self.context.registry)?,
+        };
+        let Configuration { file: Some(file), plan } = configuration else {
+            return Err(Failure::Failed("there is no configuration file".to_owned()));
+        };
+        self.check_storage(plan.storage())?;
+        if file.changes_since(before).iter().any(|section| section.key == "shared_state") {
+            return Err(Failure::Failed(format!("`[shared_state]` has changed; restart {PROGRAM} to apply it")));
+        }
+        Ok((file, plan))
     }
 
     /// The stores stay open, so that no other process can lock them.
@@ -275,25 +317,25 @@ impl Reloader {
             tracing::warn!(error, "cannot change an integration while the router runs; starting a new router");
             return false;
         }
-        if let Some(tools) = &self.tools {
-            let integrations = plan.integrations().iter().map(|planned| planned.integration().clone()).collect();
-            tools.send_modify(|tools| {
+        self.responder.send_modify(|responder| {
+            if let Responder::Router(tools) = responder {
+                let integrations = plan.integrations().iter().map(|planned| planned.integration().clone()).collect();
                 *tools = Arc::new(Tools { integrations, ..Tools::clone(tools) });
-            });
-        }
+            }
+        });
         true
     }
 
     /// Builds a session that continues with the same stores, and with the same listener if its address is the same.
-    async fn prepare(&mut self, handle: &Handle, plan: Plan, tls: Option<Tls>) -> Result<Session, Failure> {
-        // `apply` may have failed because of a store.
-        check_stores(handle).await?;
-        let socket = Socket { former: self.listener.as_ref(), tls };
-        let session = build(plan, &self.stores, socket, &self.tests, &self.integrations, self.requests(), None).await?;
+    async fn session(&mut self, plan: Plan, tls: Option<Tls>, readings: Option<Readings>) -> Result<Session, Failure> {
+        let (stores, socket) = (self.stores.during(self.term.as_ref()), Socket { former: self.listener.as_ref(), tls });
+        let membership = self.membership_for(&plan);
+        let session = build(plan, &stores, socket, &self.tests, &self.integrations, self.requests(), readings).await?;
+        self.set_membership(membership);
         self.listener.clone_from(&session.listener);
         self.tls.clone_from(&session.tls);
-        if let (Some(current), Some(tools)) = (&self.tools, &session.tools) {
-            current.send_replace(Arc::clone(tools));
+        if let Some(tools) = &session.tools {
+            self.responder.send_replace(Responder::Router(Arc::clone(tools)));
         }
         Ok(session)
     }
@@ -301,6 +343,14 @@ impl Reloader {
     fn report(&self, text: String, request: Request) {
         self.context.screen.print(crate::logging::report(tracing::Level::INFO, text.clone()));
         respond(request, Ok(text));
+    }
+}
+
+/// Completes when the watched file has changed.
+async fn file_changed(watch: Option<&mut FileWatch>) {
+    match watch {
+        Some(watch) => watch.changed().await,
+        None => pending().await,
     }
 }
 

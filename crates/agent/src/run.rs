@@ -2,14 +2,16 @@
 
 use std::future::pending;
 
-use tokio::task::JoinSet;
+use tidegate::sinks::console::Screen;
 
 use crate::args::{DEFAULT_FILE, RunArgs};
 use crate::configuration::Configuration;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::readings::Readings;
-use crate::session::{RELOAD, or_stopped};
+use crate::reload::Reloader;
+use crate::session::{End, RELOAD, Session, or_stopped};
+use crate::shard::{self, Member};
 use crate::status_line;
 use crate::stop::Stop;
 
@@ -26,24 +28,37 @@ pub(crate) async fn run(args: RunArgs, context: &Context) -> Result<String, Fail
         Some(path) => Configuration::read(path, &context.registry)?,
         None => Configuration::from_flags(&args, &context.registry)?,
     };
+    if let Some((settings, dir)) = configuration.plan.shared_state().zip(configuration.plan.storage().dir()) {
+        let member = Member::new(settings, dir)?;
+        return Box::pin(shard::run(configuration, member, args.watch_config, stop, context)).await;
+    }
     // JSON on a terminal is for programs, which cannot handle a line that rewrites itself.
     let readings = (is_default && !args.print.json).then(|| Readings::new(screen.clone(), &args.rules));
-    let (mut session, mut reloader) = match or_stopped(configuration.start(readings, context), stop.signal()).await {
+    let start = configuration.start(context, async |reloader, plan| reloader.first_session(plan, readings).await);
+    let (session, mut reloader) = match or_stopped(Box::pin(start), stop.signal()).await {
         Ok(started) => started?,
         Err(signal) => return Ok(format!("Stopped by {signal} before monitoring began.\n")),
     };
-    stop.reload_on_hangup(reloader.requests());
-    if args.watch_config {
-        reloader.watch_file();
-    }
-    let mut helpers = JoinSet::new();
-    helpers.spawn(reloader.serve_control());
+    let mut helpers = reloader.accept_requests(&mut stop, args.watch_config);
     helpers.spawn(reloader.run_tests());
+    let end = monitor(session, &mut reloader, &mut stop, !is_default, screen).await?;
+    helpers.shutdown().await;
+    Ok(end.summary())
+}
+
+/// Runs `session`, and those that follow after reloads, until the program stops or a router fails.
+pub(crate) async fn monitor(
+    mut session: Session,
+    reloader: &mut Reloader,
+    stop: &mut Stop,
+    has_status_line: bool,
+    screen: &Screen,
+) -> Result<End, Failure> {
     loop {
         let (handle, heartbeat, mut next) = (session.router.handle(), session.heartbeat.take(), None);
         let task = async {
             let status = status_line::show(&handle, screen, || None);
-            let status = async { if is_default { pending().await } else { status.await } };
+            let status = async { if has_status_line { status.await } else { pending().await } };
             let beat = async {
                 match &heartbeat {
                     Some(heartbeat) => match heartbeat.run(&handle).await {},
@@ -59,13 +74,14 @@ pub(crate) async fn run(args: RunArgs, context: &Context) -> Result<String, Fail
                 }
             }
         };
-        let end = Box::pin(session.run(screen, &mut stop, task, async |_| {})).await?;
-        match next {
-            Some(next) if end.reason == RELOAD => session = reloader.finish(next),
-            _ => {
-                helpers.shutdown().await;
-                return Ok(end.summary());
+        match (Box::pin(session.run(screen, stop, task, async |_| {})).await, next) {
+            (Ok(end), Some(next)) if end.reason == RELOAD => session = reloader.finish(next),
+            (Err(failure @ Failure::Router(_)), Some(next)) if reloader.has_shard() => {
+                // The agent continues as a standby, with the new configuration.
+                drop(reloader.finish(next));
+                return Err(failure);
             }
+            (end, _) => return end,
         }
     }
 }

@@ -13,12 +13,15 @@ use tidegate::config::{Plan, TEST_FAILED};
 use tidegate::detect::{Condition, Detector, Finding, Inputs, IssueDetails};
 use tidegate::event::{Event, IssueKey, Resource, Severity, Signal, time};
 use tidegate::router::{Integration, send_test};
+use tidegate::store::{Change, Space, StateStore, StoreError};
 
 use crate::private_file;
 use crate::program::PROGRAM;
 
 /// The file in the state folder with the results of the last tests.
 const FILE: &str = "last-tests.json";
+/// The record with these results in the state of a shard.
+const KEY: &str = "agent/last-tests";
 const POLL: Duration = Duration::from_secs(1);
 /// The time until a failed test is repeated. An issue opens if it fails again.
 const FIRST_RETRY: TimeDelta = TimeDelta::minutes(1);
@@ -44,6 +47,8 @@ pub(crate) fn schedule(plan: &Plan) -> Schedule {
 #[derive(Default)]
 struct Shared {
     file: Option<PathBuf>,
+    /// The state of the shard, while this agent is active.
+    shard: Option<Arc<dyn StateStore>>,
     schedule: Schedule,
     /// The last test of each integration in the schedule; for a new one, the time when it was added.
     last: BTreeMap<String, LastTest>,
@@ -76,7 +81,7 @@ impl ScheduledTests {
         let file = dir.map(|dir| dir.join(FILE));
         let text = file.as_ref().and_then(|file| std::fs::read(file).ok()).unwrap_or_default();
         let last = serde_json::from_slice(&text).unwrap_or_default();
-        let tests = Self { shared: Arc::new(Mutex::new(Shared { file, schedule: Vec::new(), last })) };
+        let tests = Self { shared: Arc::new(Mutex::new(Shared { file, shard: None, schedule: Vec::new(), last })) };
         tests.replace(schedule);
         tests
     }
@@ -96,10 +101,37 @@ impl ScheduledTests {
         }
     }
 
+    /// Continues with the results of the previous active agent, so that a takeover causes no test.
+    pub(crate) async fn share(&self, state: Arc<dyn StateStore>) -> Result<(), StoreError> {
+        let records = state.load(Space::Catalog, KEY).await?;
+        let mut shared = self.lock();
+        if let Some(last) = records.first().and_then(|(_, text)| serde_json::from_slice(text).ok()) {
+            shared.last = last;
+        }
+        shared.shard = Some(state);
+        Ok(())
+    }
+
+    /// Closes the state of the shard.
+    pub(crate) fn unshare(&self) {
+        self.lock().shard = None;
+    }
+
+    /// Saves the results in the shard, unless they equal `saved`. After a failure, the next call tries again.
+    async fn save_in_shard(&self, saved: &mut Vec<u8>) {
+        let Some(shard) = self.lock().shard.clone() else { return };
+        let text = serde_json::to_vec(&self.lock().last).unwrap_or_default();
+        if text != *saved && shard.save(&[Change::put(Space::Catalog, KEY, text.clone())]).await.is_ok() {
+            *saved = text;
+        }
+    }
+
     /// Sends each test message when it is due.
     pub(crate) async fn run(self) -> Infallible {
         let clock = SystemClock::new();
+        let mut saved = b"{}".to_vec();
         loop {
+            self.save_in_shard(&mut saved).await;
             tokio::time::sleep(POLL).await;
             let Some(integration) = self.lock().due(clock.now()) else { continue };
             let mut error = None;

@@ -70,26 +70,41 @@ impl Session {
         if let Some(tools) = &self.tools {
             close_deleted(tools.state.records(), self.deleted).await;
         }
-        let (handle, is_persistent) = (self.router.handle(), self.tools.is_some());
+        let handle = self.router.handle();
+        let outcome = match &self.tools {
+            Some(tools) if tools.member.is_some() => "saved for later",
+            Some(_) => "sent after the next start",
+            None => "lost",
+        };
         let mut running = tokio::spawn(self.router.run());
         let mut server = Server::start(self.server);
         let mut watchdog = JoinSet::new();
         #[cfg(unix)]
         watchdog.spawn(systemd::report(handle.clone()));
+        let member = self.tools.as_ref().and_then(|tools| tools.member.clone());
+        let mut pulse = JoinSet::new();
+        if let Some(member) = &member {
+            pulse.spawn(Arc::clone(member).watch_router(handle.clone()));
+        }
         let mut reason = tokio::select! {
-            ended = &mut running => return Err(ended_early(ended)),
+            ended = &mut running => return Err(Failure::Router(ended_early(ended))),
             signal = stop.signal() => Some(signal),
             reason = task => Some(reason),
             () = screen.gone() => None,
         };
         screen.set_status(None);
+        drop(pulse);
+        if let Some(member) = &member {
+            member.router_changes();
+        }
         let is_reload = reason == Some(RELOAD);
         #[cfg(unix)]
         if !is_reload {
             systemd::report_stop();
         }
         let stopping = async {
-            if is_reload {
+            // In a shard, the next active agent delivers the rest, so it need not wait for a failing service.
+            if is_reload || member.is_some() {
                 // The server accepts alerts meanwhile. If the router has ended, its result has the error.
                 let _ = handle.prepare_handover(HANDOVER).await;
                 // New requests wait for the next server instead of failing.
@@ -116,21 +131,22 @@ impl Session {
             }
         };
         match (reason, ended) {
-            (Some(reason), Ok(Ok(leftover))) => Ok(End { reason, snapshot, gaps, leftover, is_persistent }),
+            (Some(reason), Ok(Ok(leftover))) => Ok(End { reason, snapshot, gaps, leftover, outcome }),
             (None, _) => Err(Failure::Failed("standard output was closed; stopped".to_owned())),
-            (Some(_), ended) => Err(ended_early(ended)),
+            (Some(RELOAD), ended) => Err(Failure::Router(ended_early(ended))),
+            (Some(_), ended) => Err(Failure::Failed(ended_early(ended))),
         }
     }
 }
 
-/// The HTTP server, which runs as long as the router.
-struct Server {
+/// A running HTTP server. When it is dropped, it stops in the background.
+pub(crate) struct Server {
     stop: Option<oneshot::Sender<()>>,
     task: Option<JoinHandle<()>>,
 }
 
 impl Server {
-    fn start(bound: Option<Bound>) -> Self {
+    pub(crate) fn start(bound: Option<Bound>) -> Self {
         let (stop, stopped) = oneshot::channel::<()>();
         let task = bound.map(|bound| {
             tokio::spawn(async move {
@@ -146,7 +162,7 @@ impl Server {
     }
 
     /// Stops the server, unless it has stopped.
-    async fn stop(&mut self) {
+    pub(crate) async fn stop(&mut self) {
         drop(self.stop.take());
         if let Some(task) = self.task.take() {
             let _ = task.await; // it logs its errors
@@ -154,12 +170,12 @@ impl Server {
     }
 }
 
-fn ended_early(ended: Result<Result<Leftover, RouterError>, JoinError>) -> Failure {
-    Failure::Failed(match ended {
+fn ended_early(ended: Result<Result<Leftover, RouterError>, JoinError>) -> String {
+    match ended {
         Ok(Ok(_)) => "the router stopped unexpectedly".to_owned(),
         Ok(Err(error)) => chain(&error),
         Err(error) => format!("the router failed: {error}"),
-    })
+    }
 }
 
 /// Returns the output of `work`, or the signal that arrived first.
@@ -189,7 +205,8 @@ pub(crate) struct End {
     pub(crate) snapshot: Option<Snapshot>,
     pub(crate) gaps: BTreeMap<Resource, String>,
     pub(crate) leftover: Leftover,
-    pub(crate) is_persistent: bool,
+    /// The fate of undelivered events, such as `lost`.
+    outcome: &'static str,
 }
 
 impl End {
@@ -226,7 +243,7 @@ impl End {
             // Writing to a String cannot fail.
             let _ = writeln!(text, "Integration {} was {state}: {}", integration.name, escape(cause));
         }
-        let outcome = if self.is_persistent { "sent after the next start" } else { "lost" };
+        let outcome = self.outcome;
         for (name, issues, others) in &self.leftover.integrations {
             let _ = writeln!(
                 text,

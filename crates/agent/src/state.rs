@@ -14,7 +14,7 @@ pub(crate) const LOGS: [&str; 2] = [StateDir::JOURNAL, StateDir::BULK];
 
 /// All files and folders in the state folder.
 #[cfg(unix)]
-const FILES: [&str; 12] = [
+const FILES: [&str; 15] = [
     "bulk",
     "control.sock",
     "integrations.new",
@@ -24,6 +24,9 @@ const FILES: [&str; 12] = [
     "last-tests.json",
     "last-tests.new",
     "lock",
+    "outage",
+    "peers.json",
+    "peers.new",
     "state.log",
     "state.new",
     "state.redb",

@@ -17,6 +17,7 @@ use crate::context::Context;
 use crate::failure::{Failure, chain};
 use crate::program::PROGRAM;
 use crate::query::{self, Tools};
+use crate::shard;
 
 /// The format of the times, which omits the seconds.
 const TIME: &str = "%Y-%m-%d %H:%M UTC";
@@ -25,7 +26,7 @@ const TIME: &str = "%Y-%m-%d %H:%M UTC";
 pub(crate) struct Request {
     filter: String,
     all: bool,
-    json: bool,
+    pub(crate) json: bool,
 }
 
 pub(crate) async fn run(args: StatusArgs, context: &Context) -> Result<String, Failure> {
@@ -53,9 +54,11 @@ pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, St
     issues.retain(|issue| filter.matches(issue));
     issues.sort_by_key(|issue| urgency(issue));
     if request.json {
-        return json::describe(&snapshot, &issues, &holds).map_err(|error| chain(&error));
+        return json::describe(&snapshot, &issues, &holds, tools.member.as_deref()).map_err(|error| chain(&error));
     }
-    Ok(issues::describe(&issues, open, &holds, request.all) + &components(&snapshot))
+    let store = if tools.member.is_some() { "The state" } else { "The state folder" };
+    let agents = tools.member.as_deref().map(shard::describe_agents).unwrap_or_default();
+    Ok(issues::describe(&issues, open, &holds, request.all) + &components(&snapshot, store) + &agents)
 }
 
 /// Returns whether an issue only combines others for an integration.
@@ -81,7 +84,7 @@ pub(crate) fn title(issue: &IssueEvent) -> String {
 }
 
 /// Describes the sources, the integrations and a failing store.
-fn components(snapshot: &Snapshot) -> String {
+fn components(snapshot: &Snapshot, store: &str) -> String {
     let mut text = String::from("Sources:\n");
     // Writing to a String cannot fail.
     for source in &snapshot.sources {
@@ -105,7 +108,7 @@ fn components(snapshot: &Snapshot) -> String {
         text.push('\n');
     }
     if let Some(why) = &snapshot.store_failing {
-        let _ = writeln!(text, "The state folder cannot be written: {}", escape(why));
+        let _ = writeln!(text, "{store} cannot be written: {}", escape(why));
     }
     text
 }

@@ -5,11 +5,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tidegate::config::Storage;
+use tidegate::postgres::check_not_moved;
 use tidegate::router::{RouterBuilder, StateDir};
-use tidegate::store::{MemoryLog, MemoryState, StoreErrorKind};
+use tidegate::sinks::console::escape;
+use tidegate::store::{MemoryLog, MemoryState, Space, StoreErrorKind};
 use tokio::time::Instant;
 
 use crate::failure::Failure;
+use crate::program::PROGRAM;
+use crate::shard::{self, Member, Term};
 use crate::state::{self, failure};
 
 /// The maximum size of logs and metrics in memory.
@@ -21,6 +25,8 @@ const LOCK_WAIT: Duration = Duration::from_secs(5);
 #[derive(Clone)]
 pub(crate) enum Stores {
     Disk(PathBuf, StateDir),
+    /// The bulk log in the folder, and the state of a shard.
+    Shared(PathBuf, StateDir, Term),
     Memory(Arc<MemoryLog>, Arc<MemoryState>),
 }
 
@@ -47,15 +53,55 @@ impl Stores {
     /// Returns the folder; `None` if everything is in memory.
     pub(crate) fn dir(&self) -> Option<&Path> {
         match self {
-            Self::Disk(dir, _) => Some(dir),
+            Self::Disk(dir, _) | Self::Shared(dir, ..) => Some(dir),
             Self::Memory(..) => None,
         }
+    }
+
+    /// Returns the stores for a router during `term`. Keep `self`, which locks the folder.
+    pub(crate) fn during(&self, term: Option<&Term>) -> Self {
+        match (self, term) {
+            (Self::Disk(dir, state), Some(term)) => {
+                Self::Shared(dir.clone(), state.with_state(Arc::clone(&term.state)), term.clone())
+            }
+            _ => self.clone(),
+        }
+    }
+
+    /// Returns this agent's membership if the state is shared.
+    pub(crate) fn member(&self) -> Option<&Arc<Member>> {
+        match self {
+            Self::Shared(.., term) => Some(&term.member),
+            Self::Disk(..) | Self::Memory(..) => None,
+        }
+    }
+
+    /// Checks that the state in the folder fits the configuration. Returns a warning if a shard ignores it.
+    pub(crate) async fn check_origin(&self, has_shard: bool) -> Result<String, Failure> {
+        let Self::Disk(dir, state) = self else { return Ok(String::new()) };
+        let unmoved = check_not_moved(state.state()).await;
+        if !has_shard {
+            unmoved.map_err(|error| failure(dir, &error))?;
+            shard::forget_folder(dir);
+            return Ok(String::new());
+        }
+        let is_used = state.state().load(Space::Lane, "").await.is_ok_and(|lanes| !lanes.is_empty());
+        if unmoved.is_err() || !is_used {
+            return Ok(String::new());
+        }
+        Ok(format!(
+            "warning: {} has the state of a single agent, which was not imported. The shard does not have its mutes, sends \
+             its open issues again, and cannot close their earlier alerts. `{PROGRAM} state import` moves it into an unused \
+             shard; to discard it, use an empty `state_dir`\n",
+            escape(&dir.display().to_string())
+        ))
     }
 
     /// Makes `router` use these stores.
     pub(crate) fn attach(&self, router: RouterBuilder) -> RouterBuilder {
         match self {
             Self::Disk(_, state) => state.attach(router),
+            Self::Shared(_, state, term) => term.attach(state.attach(router)),
             Self::Memory(bulk, state) => router.with_storage(Arc::clone(bulk), Arc::clone(state)),
         }
     }

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 
 use tidegate::base::{Clock, Secret, SystemClock};
-use tidegate::config::{ConfiguredSource, Plan, PlannedIntegration};
+use tidegate::config::{ConfiguredSource, Plan, PlannedIntegration, SharedState};
 use tidegate::event::Severity;
 use tidegate::router::RouteSettings;
 use tidegate::sinks::console::escape;
@@ -108,8 +108,13 @@ pub(crate) fn certificate(text: &mut String, tls: Option<&Tls>) {
     }
 }
 
-/// Describes the folder of the stores.
-pub(crate) fn state(text: &mut String, dir: Option<&Path>) {
+/// Describes the folder of the stores, and the shard.
+pub(crate) fn state(text: &mut String, dir: Option<&Path>, shared: Option<&SharedState>) {
+    if let Some((dir, shared)) = dir.zip(shared) {
+        row(text, "state", &format!("shard {} in PostgreSQL; logs and metrics in {}", shared.shard(), dir.display()));
+        row(text, "agent", &format!("{} at {}, lease {:?}", shared.name(), shared.advertise(), shared.lease()));
+        return;
+    }
     let dir = dir.map(|dir| dir.display().to_string());
     row(
         text,

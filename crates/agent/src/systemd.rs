@@ -6,17 +6,23 @@ use tidegate::router::Handle;
 /// Reports that the program is ready, then regularly that the router responds. systemd restarts the service if that
 /// ends. Does nothing without systemd.
 pub(crate) async fn report(handle: Handle) {
-    if handle.snapshot().await.is_err() {
+    report_while(|| async { handle.snapshot().await.is_ok() }).await;
+}
+
+/// Like [`report`], for a standby, which has no router.
+pub(crate) async fn report_standby() {
+    report_while(|| async { true }).await;
+}
+
+async fn report_while<F: Future<Output = bool>>(responds: impl Fn() -> F) {
+    if !responds().await {
         return;
     }
     notify(NotifyState::Ready);
     let Some(timeout) = sd_notify::watchdog_enabled() else { return };
-    loop {
-        tokio::time::sleep(timeout / 3).await;
-        if handle.snapshot().await.is_err() {
-            return;
-        }
+    while responds().await {
         notify(NotifyState::Watchdog);
+        tokio::time::sleep(timeout / 3).await;
     }
 }
 

@@ -6,7 +6,10 @@ use std::fmt::Write as _;
 use tidegate::base::{Clock, SystemClock};
 use tidegate::config::{ConfiguredSource, Plan};
 use tidegate::event::{Name, Resource, Severity};
-use tidegate::router::{ALERTS_REFUSED, DETECTOR_FAILING, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING};
+use tidegate::router::{
+    ALERTS_REFUSED, DETECTOR_FAILING, MONITORING_DOWN, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STANDBY_MISSING,
+    STORE_FAILING,
+};
 use tidegate::sinks::console::escape;
 
 use crate::chains;
@@ -27,7 +30,8 @@ pub(crate) fn warnings(plan: &Plan) -> String {
         warn(&mut text, &subject, &lost(plan, fixed_kinds(plan).chain([SOURCE_UNAVAILABLE]), &resources));
     }
     let refused = plan.accepts_alerts().then_some(ALERTS_REFUSED);
-    let own = [DETECTOR_FAILING, SINK_UNAVAILABLE, STORE_FAILING].into_iter().chain(refused);
+    let of_shard = plan.shared_state().into_iter().flat_map(|_| [MONITORING_DOWN, STANDBY_MISSING]);
+    let own = [DETECTOR_FAILING, SINK_UNAVAILABLE, STORE_FAILING].into_iter().chain(refused).chain(of_shard);
     warn(&mut text, "about tidegate itself", &lost(plan, own, &[&Resource::new()]));
     if !text.is_empty() {
         text.push_str("To receive these issues, add a route with match = 'origin=\"tidegate\"', or an integration without filters.\n");

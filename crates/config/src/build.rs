@@ -20,7 +20,7 @@ use crate::suggestion::suggestion;
 use crate::tree::{Node, Span, Table, Value};
 use crate::{
     ConfigErrorKind, ConfigErrors, ConfiguredSource, DurationConfig, Plan, PlannedIntegration, Registry, Section,
-    Storage,
+    SharedState, Storage,
 };
 
 mod alerts;
@@ -33,12 +33,13 @@ mod named;
 mod routes;
 mod rules;
 mod server;
+mod shared_state;
 mod storage;
 
 pub(crate) use self::integration::kinds_schema;
 
 /// The top-level keys.
-const KEYS: [&str; 15] = [
+const KEYS: [&str; 16] = [
     "state_dir",
     "journal_size",
     "bulk_size",
@@ -47,6 +48,7 @@ const KEYS: [&str; 15] = [
     "status",
     "intake",
     "heartbeat",
+    "shared_state",
     "source",
     "detector",
     "rule",
@@ -65,6 +67,10 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
     builder.check_keys();
     let storage = storage::read(&report, root);
     let status = builder.status();
+    let shared_state = builder.shared_state();
+    if let Some(shared) = &shared_state {
+        builder.check_shard(shared, &status, &storage);
+    }
     let guide = builder.guide_url().or(status.guide);
     let external_url = Some(builder.external_url()).filter(|url| !url.is_empty());
     let acknowledgement_timeout = builder.acknowledgement_timeout();
@@ -105,6 +111,7 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
         status_tls: status.tls,
         intake_token,
         heartbeat,
+        shared_state,
         storage,
         warnings,
     })
@@ -115,6 +122,13 @@ pub(crate) fn storage(document: &Document, root: &Table) -> Result<Storage, Conf
     let storage = storage::read(&report, root);
     report.finish(root)?;
     Ok(storage)
+}
+
+pub(crate) fn shared_state(document: &Document, root: &Table) -> Result<Option<SharedState>, ConfigErrors> {
+    let report = Report::new(document);
+    let shared_state = Builder { report: &report, registry: &Registry::new(), root }.shared_state();
+    report.finish(root)?;
+    Ok(shared_state)
 }
 
 pub(crate) fn value<T: DeserializeOwned>(
@@ -285,6 +299,9 @@ impl<'a> Builder<'a> {
         }
         let word = kind?;
         let kind = self.registry.resolve(&word);
+        if self.rejects_in_shard(&section, kind) {
+            return None;
+        }
         let Some(factory) = self.registry.sources.get(kind) else {
             if kind.eq_ignore_ascii_case(ALERTMANAGER) {
                 self.alert_source(&section, alerts);

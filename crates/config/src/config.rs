@@ -6,12 +6,14 @@ use std::path::Path;
 use serde::de::DeserializeOwned;
 use tidegate_router::{AlertSettings, MuteWindow};
 
-use crate::build::{alert_settings, build, integrations, mute_windows, storage, value};
+use crate::build::{alert_settings, build, integrations, mute_windows, shared_state, storage, value};
 use crate::difference::changes;
 use crate::document::{Document, Masks};
 use crate::report::{Problem, Report};
 use crate::tree::Table;
-use crate::{ChangedSection, ConfigErrorKind, ConfigErrors, Plan, PlannedIntegration, Registry, Storage, syntax};
+use crate::{
+    ChangedSection, ConfigErrorKind, ConfigErrors, Plan, PlannedIntegration, Registry, SharedState, Storage, syntax,
+};
 
 /// The largest configuration file accepted: 4 MiB.
 const MAX_BYTES: u64 = 4 * 1024 * 1024;
@@ -62,6 +64,19 @@ impl Config {
     /// If one of these settings is invalid.
     pub fn storage(&self) -> Result<Storage, ConfigErrors> {
         storage(&self.document, &self.root)
+    }
+
+    /// Returns whether the file has `[shared_state]`. Nothing is checked, and no secrets are read.
+    pub fn has_shared_state(&self) -> bool {
+        self.root.get("shared_state").is_some()
+    }
+
+    /// Returns the settings of `[shared_state]`, if the file has them. The rest of the file is not checked.
+    ///
+    /// # Errors
+    /// If one of these settings is invalid, or a secret cannot be read.
+    pub fn shared_state(&self) -> Result<Option<SharedState>, ConfigErrors> {
+        shared_state(&self.document, &self.root)
     }
 
     /// Builds the integrations that have no errors, and returns the errors of the others. The rest of the file is not

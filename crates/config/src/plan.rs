@@ -9,7 +9,7 @@ use tidegate_detect::Detector;
 use tidegate_event::Guide;
 use tidegate_router::{AlertSettings, InhibitRule, Integration, MuteWindow, Router, RouterBuilder};
 
-use crate::{ConfigError, ConfiguredSource};
+use crate::{ConfigError, ConfiguredSource, SharedState};
 
 /// The components of a valid configuration, built but not running yet.
 pub struct Plan {
@@ -34,6 +34,7 @@ pub struct Plan {
     pub(crate) status_tls: Option<(PathBuf, PathBuf)>,
     pub(crate) intake_token: Option<Secret>,
     pub(crate) heartbeat: Option<Heartbeat>,
+    pub(crate) shared_state: Option<SharedState>,
     pub(crate) storage: Storage,
     pub(crate) warnings: Vec<ConfigError>,
 }
@@ -169,6 +170,11 @@ impl Plan {
         self.external_url.as_deref()
     }
 
+    /// Returns the location of the guide, to which alerts refer.
+    pub fn guide(&self) -> Option<&Guide> {
+        self.guide.as_ref()
+    }
+
     /// Returns the bearer token for posting notifications, `intake.token`; `None` if only this machine can post.
     pub fn intake_token(&self) -> Option<&Secret> {
         self.intake_token.as_ref()
@@ -177,6 +183,11 @@ impl Plan {
     /// Returns the heartbeat, if it is configured. The program has to send it.
     pub fn heartbeat(&self) -> Option<&Heartbeat> {
         self.heartbeat.as_ref()
+    }
+
+    /// Returns the settings of `[shared_state]`, if the file has them. The program has to acquire and renew the lease.
+    pub fn shared_state(&self) -> Option<&SharedState> {
+        self.shared_state.as_ref()
     }
 
     /// Returns the folder and the sizes of the stores. The router of [`into_router`](Plan::into_router) keeps everything

@@ -3,7 +3,7 @@ use std::fmt;
 
 use serde::de::DeserializeOwned;
 use tidegate_detect::Detector;
-use tidegate_router::OWN_KINDS;
+use tidegate_router::{MONITORING_DOWN, OWN_KINDS, STANDBY_MISSING};
 use tidegate_sink::{Metadata, Registration, Setup, Sink};
 
 use crate::service::refuse_setting;
@@ -149,7 +149,12 @@ impl Registry {
 
     /// Returns the kinds of issues that the detectors, the router and the agent can open.
     pub fn issue_kinds(&self) -> Vec<&str> {
-        self.detectors.keys().map(String::as_str).chain(OWN_KINDS).chain([TEST_FAILED]).collect()
+        self.detectors
+            .keys()
+            .map(String::as_str)
+            .chain(OWN_KINDS)
+            .chain([MONITORING_DOWN, STANDBY_MISSING, TEST_FAILED])
+            .collect()
     }
 
     /// Returns all values of `type` in a `[[source]]`.

@@ -16,7 +16,7 @@ impl Registry {
     /// keys.
     pub fn schema(&self) -> Value {
         let top = "state_dir = 1\njournal_size = 1\nbulk_size = 1\nguide_url = 1\nacknowledgement_timeout = 1\n\
-             [status]\n[intake]\n[heartbeat]\n[[mute]]\n[[inhibit]]\n[[check]]\n[[rule]]\nmetric = 1\n[[rule]]\nlog = 1\n"
+             [status]\n[intake]\n[heartbeat]\n[shared_state]\n[[mute]]\n[[inhibit]]\n[[check]]\n[[rule]]\nmetric = 1\n[[rule]]\nlog = 1\n"
             .to_owned();
         let sources =
             self.source_types().into_iter().map(|kind| format!("[[source]]\nname = {kind:?}\ntype = {kind:?}\n"));

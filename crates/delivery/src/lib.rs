@@ -92,3 +92,7 @@ pub const SINK_UNAVAILABLE: &str = "sink-unavailable";
 pub const SOURCE_UNAVAILABLE: &str = "source-unavailable";
 /// The kind of the issue for a store that fails or does not respond.
 pub const STORE_FAILING: &str = "store-failing";
+/// The kind of issue for a shard without an active agent. The program has to raise it.
+pub const MONITORING_DOWN: &str = "monitoring-down";
+/// The kind of issue for a shard without a standby. The program has to raise it.
+pub const STANDBY_MISSING: &str = "standby-missing";

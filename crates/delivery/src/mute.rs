@@ -13,8 +13,8 @@ use crate::error::store_error;
 use crate::record::Record;
 use crate::records::Records;
 use crate::{
-    ALERTS_REFUSED, DETECTOR_FAILING, Matchers, RouterError, RouterErrorKind, SINK_UNAVAILABLE, STORE_FAILING,
-    Selector, later, validate_name,
+    ALERTS_REFUSED, DETECTOR_FAILING, MONITORING_DOWN, Matchers, RouterError, RouterErrorKind, SINK_UNAVAILABLE,
+    STANDBY_MISSING, STORE_FAILING, Selector, later, validate_name,
 };
 
 /// The start of the record names.
@@ -164,8 +164,16 @@ impl MuteMatcher {
 
 /// Returns whether an issue shows that tidegate itself may lose alerts.
 pub(crate) fn is_about_tidegate(issue: &IssueKey) -> bool {
-    issue.origin() == Origin::Own
-        && [ALERTS_REFUSED, STORE_FAILING, SINK_UNAVAILABLE, DETECTOR_FAILING, "test-failed"].contains(&&**issue.kind())
+    const KINDS: [&str; 7] = [
+        ALERTS_REFUSED,
+        DETECTOR_FAILING,
+        MONITORING_DOWN,
+        SINK_UNAVAILABLE,
+        STANDBY_MISSING,
+        STORE_FAILING,
+        "test-failed",
+    ];
+    issue.origin() == Origin::Own && KINDS.contains(&&**issue.kind())
 }
 
 /// Writes the matcher for people: `disk-usage on node n3, for ops-slack`.

@@ -149,7 +149,15 @@ mod tests {
 
     #[test]
     fn issues_about_lost_alerts_are_muted_only_by_name() {
-        for kind in ["alerts-refused", "store-failing", "sink-unavailable", "detector-failing", "test-failed"] {
+        for kind in [
+            "alerts-refused",
+            "store-failing",
+            "sink-unavailable",
+            "detector-failing",
+            "test-failed",
+            "monitoring-down",
+            "standby-missing",
+        ] {
             let issue = IssueKey::new(kind, Resource::new().with_cluster("orders"));
             let is_muted = |criteria: &str| {
                 let request: NewMute =

@@ -4,8 +4,8 @@ use tidegate_event::{Event, EventKind, IssueEvent, Labels, LogLevel, LogRecord, 
 use tidegate_sink::EventKinds;
 
 use crate::{
-    ALERTS_REFUSED, DETECTOR_FAILING, ISSUE_DIGEST, LISTENER_UNAVAILABLE, Policy, Route, RouteSettings,
-    SINK_UNAVAILABLE, STORE_FAILING, integration_of_group,
+    ALERTS_REFUSED, DETECTOR_FAILING, ISSUE_DIGEST, LISTENER_UNAVAILABLE, MONITORING_DOWN, Policy, Route,
+    RouteSettings, SINK_UNAVAILABLE, STANDBY_MISSING, STORE_FAILING, integration_of_group,
 };
 
 /// Selects the events that an integration receives.
@@ -167,10 +167,9 @@ impl Subscription {
             SINK_UNAVAILABLE if resource.part.as_deref() == Some(integration) => {
                 Some("an integration does not receive alerts about itself")
             }
-            // Failures of detectors, integrations and stores concern all clusters.
-            ALERTS_REFUSED | DETECTOR_FAILING | LISTENER_UNAVAILABLE | SINK_UNAVAILABLE | STORE_FAILING => {
-                self.refuse_alert(issue.severity)
-            }
+            // Failures of agents, detectors, integrations and stores concern all clusters.
+            ALERTS_REFUSED | DETECTOR_FAILING | LISTENER_UNAVAILABLE | MONITORING_DOWN | SINK_UNAVAILABLE
+            | STANDBY_MISSING | STORE_FAILING => self.refuse_alert(issue.severity),
             _ => self.refuse_alert(issue.severity).or_else(|| self.refuse_cluster(resource)),
         }
     }

@@ -100,10 +100,10 @@ pub use test_messages::{TestError, send_test};
 pub use tidegate_delivery::{
     ALERT_GROUP, ALERTS_REFUSED, About, Action, Attempt, BatchLane, DETECTOR_FAILING, DeadLetter, DeadLetters, Gate,
     Health, History, Hold, Holds, ISSUE_DIGEST, InhibitRule, Inhibitions, Integration, IssueFilter, KeptLetter,
-    LISTENER_UNAVAILABLE, Matcher, MatcherError, Matchers, Mute, MuteDates, MuteMatcher, MuteSchedule, MuteWindow,
-    NewMute, Operator, Policy, Records, ReplayPlan, Route, RouteSettings, RouterError, RouterErrorKind,
-    SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING, Selection, Selector, Silence, StoryEntry, StoryKind,
-    Subscription, Ticket, TimelineEntry, TimelineKind, Timing,
+    LISTENER_UNAVAILABLE, MONITORING_DOWN, Matcher, MatcherError, Matchers, Mute, MuteDates, MuteMatcher, MuteSchedule,
+    MuteWindow, NewMute, Operator, Policy, Records, ReplayPlan, Route, RouteSettings, RouterError, RouterErrorKind,
+    SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STANDBY_MISSING, STORE_FAILING, Selection, Selector, Silence, StoryEntry,
+    StoryKind, Subscription, Ticket, TimelineEntry, TimelineKind, Timing,
 };
 #[allow(deprecated)]
 pub use tidegate_delivery::{IssueLane, Openings};

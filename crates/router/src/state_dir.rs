@@ -4,7 +4,7 @@ use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
 
-use tidegate_store::{DiskLog, DiskLogOptions, DiskState, EventLog, MemoryLog, StoreError, StoreErrorKind};
+use tidegate_store::{DiskLog, DiskLogOptions, DiskState, EventLog, MemoryLog, StateStore, StoreError, StoreErrorKind};
 
 use crate::{Records, RouterBuilder};
 
@@ -19,7 +19,7 @@ pub struct StateDir {
     /// The journal of state that was not converted before this start.
     journal: Option<Arc<DiskLog>>,
     bulk: Arc<DiskLog>,
-    state: Arc<DiskState>,
+    state: Arc<dyn StateStore>,
     records: Records,
 }
 
@@ -58,6 +58,19 @@ impl StateDir {
             }
         }
         Ok(Self { journal, bulk, state, records })
+    }
+
+    /// Returns stores with this log for logs and metrics, and another state, such as one in a database.
+    ///
+    /// Keep `self`, which locks the folder.
+    pub fn with_state(&self, state: impl StateStore + 'static) -> Self {
+        let state = Arc::new(state);
+        Self { journal: None, bulk: Arc::clone(&self.bulk), records: Records::new(Arc::clone(&state)), state }
+    }
+
+    /// Returns the store of everything except logs and metrics.
+    pub fn state(&self) -> &dyn StateStore {
+        &*self.state
     }
 
     /// Makes `router` use these stores.

@@ -5,17 +5,26 @@ use tidegate::event::{IssueEvent, time};
 use tidegate::router::{Holds, IntegrationStatus, Snapshot, SourceStatus};
 
 use crate::holds;
+use crate::shard::{self, Member};
 
-pub(super) fn describe(snapshot: &Snapshot, issues: &[&IssueEvent], holds: &Holds) -> serde_json::Result<String> {
+pub(super) fn describe(
+    snapshot: &Snapshot,
+    issues: &[&IssueEvent],
+    holds: &Holds,
+    member: Option<&Member>,
+) -> serde_json::Result<String> {
     let issues: Vec<Value> = issues.iter().map(|one| issue(one, holds)).collect::<Result<_, _>>()?;
     let sources: Vec<Value> = snapshot.sources.iter().map(source).collect();
     let integrations: Vec<Value> = snapshot.integrations.iter().map(integration).collect();
-    let status = json!({
+    let mut status = json!({
         "issues": issues,
         "sources": sources,
         "integrations": integrations,
         "store_error": snapshot.store_failing,
     });
+    if let Some(member) = member {
+        status["shard"] = shard::agents_json(member);
+    }
     Ok(format!("{status}\n"))
 }
 

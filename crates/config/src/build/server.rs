@@ -92,7 +92,7 @@ impl Builder<'_> {
     }
 }
 
-fn is_same(first: Option<&Secret>, second: Option<&Secret>) -> bool {
+pub(super) fn is_same(first: Option<&Secret>, second: Option<&Secret>) -> bool {
     let reveal = |secret: Option<&Secret>| secret?.reveal().ok();
     reveal(first).zip(reveal(second)).is_some_and(|(first, second)| *first == *second)
 }
@@ -120,7 +120,7 @@ fn guide_at(section: &Section<'_>, url: &str) -> Result<Guide, Refused> {
 }
 
 /// Rejects a token that cannot be part of an HTTP header. An unreadable one is already recorded.
-fn checked(section: &Section<'_>, key: &str, token: SecretConfig) -> Secret {
+pub(super) fn checked(section: &Section<'_>, key: &str, token: SecretConfig) -> Secret {
     let token: Secret = token.into();
     if !token.reveal().is_ok_and(|token| token.bytes().all(|byte| byte.is_ascii_graphic())) {
         section.refuse_at(key, format!("`{key}` is invalid; use ASCII letters, digits and symbols, without spaces"));

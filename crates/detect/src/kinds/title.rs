@@ -3,7 +3,7 @@
 use tidegate_event::{IssueKey, Origin};
 
 /// The text before the resource, for each kind of issue that tidegate detects itself.
-const TITLES: [(&str, &str); 33] = [
+const TITLES: [(&str, &str); 35] = [
     ("alerts-refused", "Refusal of new"),
     ("certificate-expiry", "Certificate expiry of"),
     ("cluster-consensus", "Problem with"),
@@ -18,6 +18,7 @@ const TITLES: [(&str, &str); 33] = [
     ("listener-unavailable", "Lost connection of integration"),
     ("log-truncation", "Log truncation on"),
     ("memory-usage", "High memory usage on"),
+    ("monitoring-down", "Monitoring outage of shard"),
     ("node-fatal", "Fatal error on"),
     ("node-restarting", "Repeated restarts of"),
     ("not-measured", "Missing metrics of"),
@@ -29,6 +30,7 @@ const TITLES: [(&str, &str); 33] = [
     ("scavenge-failed", "Failed scavenge on"),
     ("sink-unavailable", "Failed deliveries to integration"),
     ("source-unavailable", "Failure of source"),
+    ("standby-missing", "Missing standby of shard"),
     ("store-failing", "Failure of tidegate's storage"),
     ("subscription-parked", "Parked messages of"),
     ("subscription-stalled", "Stalled"),

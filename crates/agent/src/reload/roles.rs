@@ -1,0 +1,126 @@
+//! The configuration of an agent in a shard, as its role changes.
+
+use std::sync::Arc;
+
+use tidegate::config::Plan;
+use tidegate::sinks::console::escape;
+use tidegate::status::{Bound, Notifications, Standby};
+
+use super::{Cause, Reloader, Request, file_changed, refuse};
+use crate::configuration::bind_failure;
+use crate::control::Responder;
+use crate::failure::Failure;
+use crate::scheduled_tests::schedule;
+use crate::session::Session;
+use crate::shard::{Member, Recipients, Term};
+use crate::{certificate, changes, summary};
+
+/// The settings of a standby, to which the agent returns after each term.
+pub(super) struct Membership {
+    member: Arc<Member>,
+    /// The token for posting alerts; `None` without the source `alertmanager`.
+    alerts: Option<Notifications>,
+    recipients: Recipients,
+}
+
+impl Membership {
+    fn new(member: Arc<Member>, plan: &Plan) -> Self {
+        let notifications =
+            plan.intake_token().cloned().into_iter().fold(Notifications::new(), Notifications::with_token);
+        Self { member, alerts: plan.accepts_alerts().then_some(notifications), recipients: Recipients::new(plan) }
+    }
+}
+
+impl Reloader {
+    /// Starts as a standby. Returns its server.
+    pub(crate) async fn join(&mut self, member: Arc<Member>, plan: &Plan) -> Result<Bound, Failure> {
+        member.claim_folder();
+        self.listen(&member, plan).await?;
+        self.set_membership(Some(Membership::new(member, plan)));
+        self.step_down()
+    }
+
+    /// Returns the settings of a standby with `plan`; `None` for a single agent.
+    pub(super) fn membership_for(&self, plan: &Plan) -> Option<Membership> {
+        Some(Membership::new(Arc::clone(&self.membership.as_ref()?.member), plan))
+    }
+
+    pub(super) fn set_membership(&mut self, membership: Option<Membership>) {
+        if let Some(Membership { member, recipients, .. }) = &membership {
+            member.set_recipients(recipients.clone());
+        }
+        self.membership = membership;
+    }
+
+    /// Builds the first session of a term, with new sources and detectors.
+    pub(crate) async fn take_over(&mut self, term: Term) -> Result<Session, Failure> {
+        self.tests.share(Arc::clone(&term.state) as _).await.map_err(|error| Failure::failed(&error))?;
+        let (file, plan) = self.read(Cause::Api)?;
+        self.term = Some(term);
+        self.tests.replace(schedule(&plan));
+        let session = self.session(plan, self.tls.clone(), None).await?;
+        self.integrations.configure(&file);
+        self.file = Some(file);
+        Ok(session)
+    }
+
+    /// Ends a term, and returns the server of the standby.
+    pub(crate) fn step_down(&mut self) -> Result<Bound, Failure> {
+        self.term = None;
+        self.tests.unshare();
+        let (Some(Membership { member, alerts, .. }), Some((_, listener))) = (&self.membership, &self.listener) else {
+            return Err(Failure::Failed("a standby needs `[shared_state]` and `[status]`".to_owned()));
+        };
+        self.responder.send_replace(Responder::Standby(Arc::clone(member)));
+        let server = alerts.clone().into_iter().fold(Standby::new(member.peers.clone()), Standby::with_alerts);
+        let server = self.tls.clone().into_iter().fold(server, Standby::with_tls);
+        server.with_listener(Arc::clone(listener)).map_err(|error| Failure::failed(&error))
+    }
+
+    /// Handles requests to a standby. Returns the server for a new configuration.
+    pub(crate) async fn next_on_standby(&mut self) -> Bound {
+        loop {
+            let (request, cause) = tokio::select! {
+                Some(request) = self.requests.receiver.recv() => (request, Cause::Request),
+                () = file_changed(self.file_watch.as_mut()) => (Request::default(), Cause::File),
+            };
+            match self.reload_standby(cause).await {
+                Ok((server, text)) => {
+                    self.report(text, request);
+                    return server;
+                }
+                Err(failure) => refuse(&failure, request),
+            }
+        }
+    }
+
+    async fn reload_standby(&mut self, cause: Cause) -> Result<(Bound, String), Failure> {
+        let (file, plan) = self.read(cause)?;
+        let changed = self.file.as_ref().map(|before| file.changes_since(before)).unwrap_or_default();
+        let tls = certificate::read(&plan)?;
+        let is_renewed = tls != self.tls;
+        if is_renewed {
+            certificate::check_expiry(tls.as_ref())?;
+        }
+        if let Some(member) = self.membership.as_ref().map(|membership| Arc::clone(&membership.member)) {
+            self.listen(&member, &plan).await?;
+            self.set_membership(Some(Membership::new(member, &plan)));
+        }
+        let title = format!("Reloaded {} on this standby", escape(&file.path.display().to_string()));
+        let mut text = changes::describe(title, &changed, self.stores.dir(), &summary::components(&plan, true));
+        summary::certificate(&mut text, tls.as_ref().filter(|_| is_renewed));
+        text.push_str(&summary::warnings(&plan));
+        (self.file, self.tls) = (Some(file), tls);
+        Ok((self.step_down()?, text))
+    }
+
+    /// Listens at the address of `plan`, unless it is the present one.
+    async fn listen(&mut self, member: &Member, plan: &Plan) -> Result<(), Failure> {
+        let present = self.listener.as_ref().map(|(address, _)| *address);
+        let Some(address) = plan.status().filter(|address| present != Some(*address)) else { return Ok(()) };
+        let bound = Standby::new(member.peers.clone()).bind(address).await;
+        let bound = bound.map_err(|error| bind_failure(&error, address, self.listener.as_ref()))?;
+        self.listener = Some((address, bound.listener()));
+        Ok(())
+    }
+}

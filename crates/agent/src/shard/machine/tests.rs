@@ -1,0 +1,174 @@
+use std::ops::RangeInclusive;
+
+use super::*;
+
+/// A machine with a lease of 10 s. All times are seconds since its start.
+struct Script {
+    machine: Machine,
+    start: Instant,
+}
+
+impl Script {
+    fn standby() -> Self {
+        let start = Instant::now();
+        Self { machine: Machine::new(Times { lease: Duration::from_secs(10) }, start), start }
+    }
+
+    /// Returns an agent that took over at 0 with epoch 5.
+    fn active() -> Self {
+        let mut script = Self::standby();
+        script.machine.acquired(script.start, 5);
+        script
+    }
+
+    fn at(&self, second: u64) -> Instant {
+        self.start + Duration::from_secs(second)
+    }
+
+    fn until(&self) -> Option<u64> {
+        self.machine.permit().map(|(_, until)| (until - self.start).as_secs())
+    }
+
+    fn poll(&mut self, second: u64, is_held: bool) -> bool {
+        self.machine.polled(self.at(second), is_held)
+    }
+
+    /// Calls `step` and advances the time in each of these seconds.
+    fn run(&mut self, seconds: RangeInclusive<u64>, mut step: impl FnMut(&mut Machine, Instant)) {
+        for second in seconds {
+            let now = self.at(second);
+            self.machine.tick(now);
+            step(&mut self.machine, now);
+        }
+    }
+}
+
+fn renew(has_standby: bool) -> impl FnMut(&mut Machine, Instant) {
+    move |machine, now| {
+        machine.router_responded(now);
+        assert!(machine.start_renewal(now));
+        machine.renewed(now, has_standby);
+    }
+}
+
+/// Returns a step without the database, in which these peers respond.
+fn offline(leaders: &[Leader]) -> impl FnMut(&mut Machine, Instant) {
+    move |machine, now| {
+        machine.router_responded(now);
+        machine.start_renewal(now);
+        machine.renewal_failed();
+        machine.disconnected();
+        if machine.needs_peers(now) {
+            machine.peers_responded(now, leaders);
+        }
+    }
+}
+
+fn leader(epoch: u64) -> Leader {
+    Leader { epoch, is_paused: false }
+}
+
+#[test]
+fn standby_takes_a_free_lease_at_once_but_waits_after_an_outage() {
+    let mut script = Script::standby();
+    assert!(script.poll(0, false));
+    assert!(!script.poll(1, true));
+    script.machine.disconnected();
+    assert!(!script.poll(20, false));
+    assert!(!script.poll(29, false));
+    assert!(script.poll(30, false));
+}
+
+#[test]
+fn active_agent_pauses_and_then_delivers_without_the_database() {
+    let mut script = Script::active();
+    script.run(1..=2, renew(true));
+    script.run(3..=12, offline(&[]));
+    assert_eq!(script.until(), Some(10));
+    script.run(13..=13, offline(&[]));
+    assert_eq!(script.until(), Some(21));
+    script.run(14..=3600, offline(&[]));
+    assert_eq!(script.until(), Some(3608));
+}
+
+#[test]
+fn only_a_later_takeover_ends_the_term() {
+    let mut script = Script::active();
+    script.run(1..=20, offline(&[leader(4), leader(5)]));
+    assert_eq!(script.until(), Some(28));
+    script.run(21..=21, offline(&[Leader { epoch: 6, is_paused: true }]));
+    assert_eq!(script.until(), None);
+    script.machine.renewed(script.at(21), true);
+    assert_eq!(script.until(), None, "a late response");
+}
+
+#[test]
+fn frozen_time_does_not_count_as_a_failure() {
+    let mut active = Script::active();
+    active.run(1..=1, offline(&[]));
+    active.run(100..=101, offline(&[]));
+    assert_eq!(active.until(), Some(8));
+
+    let mut standby = Script::standby();
+    standby.run(100..=101, offline(&[]));
+    assert_eq!(standby.machine.is_down(), None);
+}
+
+#[test]
+fn hung_router_gets_no_renewal_and_no_permission() {
+    let mut script = Script::active();
+    assert!(script.machine.start_renewal(script.at(59)), "it starts");
+    assert!(!script.machine.start_renewal(script.at(60)));
+
+    let mut script = Script::active();
+    script.run(1..=1, offline(&[]));
+    script.run(2..=30, |machine, now| machine.peers_responded(now, &[]));
+    assert!(!script.machine.start_renewal(script.at(11)));
+    assert_eq!(script.until(), Some(8));
+    script.machine.router_changes(script.at(30));
+    assert!(script.machine.start_renewal(script.at(80)), "a reload");
+}
+
+#[test]
+fn monitoring_is_down_after_three_leases_without_an_active_agent() {
+    let mut script = Script::standby();
+    script.run(1..=100, offline(&[leader(1)]));
+    script.run(101..=129, offline(&[Leader { epoch: 1, is_paused: true }]));
+    assert_eq!(script.machine.is_down(), Some(false));
+    script.run(130..=130, offline(&[]));
+    assert_eq!(script.machine.is_down(), Some(true));
+
+    // Neither the database nor a lease is enough: the router has to run.
+    script.poll(131, false);
+    script.machine.acquired(script.at(131), 2);
+    script.run(131..=135, |_, _| {});
+    assert_eq!(script.machine.is_down(), Some(true));
+    script.run(136..=137, renew(true));
+    assert_eq!(script.machine.is_down(), Some(false));
+}
+
+#[test]
+fn failed_takeovers_count_as_an_outage() {
+    let mut script = Script::standby();
+    script.run(1..=30, |machine, now| {
+        if machine.polled(now, false) {
+            machine.acquired(now, 1);
+            machine.step_down(now);
+        }
+    });
+    assert_eq!(script.machine.is_down(), Some(true));
+}
+
+#[test]
+fn standby_is_missing_after_thirty_leases_with_the_database() {
+    let mut script = Script::active();
+    script.run(1..=200, renew(false));
+    script.run(201..=600, offline(&[]));
+    script.run(601..=900, renew(false));
+    assert_eq!(script.machine.is_standby_missing(), None);
+    script.run(901..=901, renew(false));
+    assert_eq!(script.machine.is_standby_missing(), Some(true));
+    script.run(902..=902, renew(true));
+    script.run(903..=1000, renew(false));
+    assert_eq!(script.machine.is_standby_missing(), Some(false));
+}

@@ -1,0 +1,28 @@
+//! The threads next to the main one, each with a runtime.
+
+use std::future::pending;
+use std::io;
+use std::sync::LazyLock;
+use std::thread;
+
+use tokio::runtime::{Builder, Handle};
+
+/// Returns the runtime that calls the sinks; `None` if it cannot be started.
+///
+/// With it, requests and TLS do not delay the sources and the HTTP server.
+/// With one runtime for both threads, each request moves between threads, which takes a third more CPU time.
+pub(crate) fn for_sinks() -> Option<Handle> {
+    static RUNTIME: LazyLock<Option<Handle>> = LazyLock::new(|| {
+        let warn = |error: &io::Error| tracing::warn!(%error, "cannot start a thread; the main thread calls the sinks");
+        start("tidegate-sinks").inspect_err(warn).ok()
+    });
+    RUNTIME.clone()
+}
+
+/// Starts a thread that runs until the program ends, and returns its runtime.
+pub(crate) fn start(name: &str) -> io::Result<Handle> {
+    let runtime = Builder::new_current_thread().enable_all().build()?;
+    let handle = runtime.handle().clone();
+    thread::Builder::new().name(name.to_owned()).spawn(move || runtime.block_on(pending::<()>()))?;
+    Ok(handle)
+}
