@@ -1,13 +1,16 @@
 //! Runs the sources that measure, without a router, a state folder or log files.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
+use chrono::{DateTime, Utc};
 use futures::stream::{self, BoxStream};
 use futures::{StreamExt, TryStreamExt};
+use serde::{Deserialize, Serialize};
+use tidegate::base::{Clock, SystemClock};
 use tidegate::config::{ConfiguredSource, Plan};
 use tidegate::detect::Ratios;
-use tidegate::event::{Event, Resource, Sample, Signal};
+use tidegate::event::{Event, Resource, Sample, Signal, time};
 use tidegate::sinks::console::escape;
 use tidegate::source::{Intake, SourceError};
 use tokio::time::sleep;
@@ -23,8 +26,32 @@ const LONGEST_ROUND: Duration = Duration::from_secs(75);
 pub(crate) enum Measured {
     /// The samples of one measurement, with the ratios that the router derives.
     Samples(Vec<Sample>),
-    /// A failure or a missing value, as an escaped line.
+    /// A failure or a missing value that the source has reported.
+    Gap(Gap),
+    /// A source that has stopped or a node without a result, as an escaped line.
     Missing(String),
+}
+
+/// A failed measurement. `metrics --for` saves it as a line of JSON, and `test-rule` plays it.
+#[derive(Serialize, Deserialize)]
+#[serde(tag = "type", rename = "gap")]
+pub(crate) struct Gap {
+    pub(crate) resource: Resource,
+    pub(crate) why: String,
+    #[serde(with = "time")]
+    pub(crate) at: DateTime<Utc>,
+}
+
+impl Gap {
+    /// Returns whether all metrics of a node or cluster are missing.
+    pub(crate) fn is_total(&self) -> bool {
+        self.resource.part.as_deref().is_none_or(|part| part == "metrics")
+    }
+
+    /// Returns the resource and the reason as an escaped line.
+    pub(crate) fn line(&self) -> String {
+        escape(&format!("{}: {}", self.resource, self.why)).into_owned()
+    }
 }
 
 /// Returns the sources that measure.
@@ -49,8 +76,6 @@ struct Run<'a> {
     measured: BTreeSet<Resource>,
     /// Some samples, such as the expiry of certificates, come with the gossip.
     awaits_gossip: bool,
-    /// The last reported gap of each resource.
-    gaps: BTreeMap<Resource, String>,
     ratios: Ratios,
 }
 
@@ -65,7 +90,6 @@ impl<'a> Run<'a> {
             awaited: source.resources().iter().filter_map(node_of).collect(),
             measured: BTreeSet::new(),
             awaits_gossip: source.kurrentdb().is_some_and(|cluster| cluster.gossip_interval().is_some()),
-            gaps: BTreeMap::new(),
             ratios: Ratios::standard(),
         }
     }
@@ -99,9 +123,8 @@ impl<'a> Run<'a> {
             match signal {
                 Signal::Event(Event::Metric(sample)) => samples.push(sample),
                 Signal::Views(_) => self.awaits_gossip = false,
-                Signal::Gap { resource, why } if self.gaps.get(&resource) != Some(&why) => {
-                    results.push(Measured::Missing(escape(&format!("{resource}: {why}")).into_owned()));
-                    self.gaps.insert(resource, why);
+                Signal::Gap { resource, why } => {
+                    results.push(Measured::Gap(Gap { resource, why, at: SystemClock::new().now() }));
                 }
                 _ => {}
             }

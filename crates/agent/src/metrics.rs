@@ -1,9 +1,11 @@
 //! `tidegate metrics`: lists the series that the sources measure, or saves their samples.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::io::{self, ErrorKind, Write as _};
 
 use futures::StreamExt;
+use serde::Serialize;
 use serde_json::Value;
 use tidegate::event::{Event, Sample, SampleKind};
 use tidegate::sinks::console::{escape, escape_json};
@@ -27,17 +29,27 @@ pub(crate) async fn run(args: MetricsArgs, context: &Context) -> Result<String, 
     let pattern = args.pattern.as_deref().unwrap_or_default();
     let is_json = args.json || args.duration.is_some();
     let (mut selected, mut others) = (Series::default(), Series::default());
+    let mut last_gaps = BTreeMap::new();
     let mut results = measure::measure(&configuration.plan, args.duration);
     while let Some(result) = results.next().await {
         let samples = match result {
             Measured::Samples(samples) => samples,
+            Measured::Gap(gap) => {
+                if last_gaps.insert(gap.resource.clone(), gap.why.clone()).as_ref() != Some(&gap.why) {
+                    context.screen.print(format!("not measured: {}\n", gap.line()));
+                }
+                if args.duration.is_some() && !print(&json_lines([gap])?)? {
+                    return Ok(String::new());
+                }
+                continue;
+            }
             Measured::Missing(line) => {
                 context.screen.print(format!("not measured: {line}\n"));
                 continue;
             }
         };
         let (samples, rest): (Vec<_>, Vec<_>) = samples.into_iter().partition(|one| matches(pattern, &one.name));
-        if is_json && !print(&json_lines(&samples)?)? {
+        if is_json && !print(&json_lines(samples.iter().cloned().map(Event::Metric))?)? {
             return Ok(String::new());
         }
         for sample in samples {
@@ -80,9 +92,9 @@ fn matches(pattern: &str, name: &str) -> bool {
     plain(pattern).split('*').try_fold(name.as_str(), |rest, part| Some(rest.split_once(part)?.1)).is_some()
 }
 
-fn json_lines(samples: &[Sample]) -> Result<String, Failure> {
-    let line = |sample: &Sample| Ok(escape_json(serde_json::to_string(&Event::Metric(sample.clone()))?) + "\n");
-    samples.iter().map(line).collect::<serde_json::Result<String>>().map_err(|error| Failure::failed(&error))
+fn json_lines<T: Serialize>(values: impl IntoIterator<Item = T>) -> Result<String, Failure> {
+    let line = |value: T| Ok(escape_json(serde_json::to_string(&value)?) + "\n");
+    values.into_iter().map(line).collect::<serde_json::Result<String>>().map_err(|error| Failure::failed(&error))
 }
 
 /// Describes a metric and its series as keys of a rule, with the values in comments.

@@ -11,6 +11,7 @@ use tidegate::base::{Clock, SystemClock};
 use tidegate::config::{ConfiguredSource, Plan};
 use tidegate::detect::{Detector, RuleStatus, SeriesState};
 use tidegate::event::{figure, text};
+use tidegate::rules::format_reading;
 use tidegate::sinks::console::escape;
 
 use self::data::Data;
@@ -45,9 +46,7 @@ pub(crate) fn run(args: &TestRuleArgs, context: &Context) -> Result<String, Fail
 
     let has_input = !data.events.is_empty();
     let mut playback = Playback::new(detector, first);
-    for event in std::mem::take(&mut data.events) {
-        playback.observe(event);
-    }
+    playback.play(std::mem::take(&mut data.events), std::mem::take(&mut data.gaps));
     playback.finish(last);
     let status = playback.status();
     let is_matched = has_input && (playback.has_matched() || status.is_none());
@@ -96,7 +95,7 @@ fn unknown(noun: &str, name: &str, mut names: Vec<&str>) -> Failure {
 /// Describes the series that are nearest to the limit at the end of the data.
 fn last_values(status: &RuleStatus) -> impl Iterator<Item = String> {
     status.series.iter().take(MAX_VALUES).map(|series| {
-        let value = series.last.as_ref().map_or("no value".to_owned(), |(reading, _)| figure::reading(reading));
+        let value = series.last.as_ref().map_or("no value".to_owned(), |(reading, _)| format_reading(reading));
         let note = if series.state == SeriesState::Pending { ", but not for long enough" } else { "" };
         format!("  At the end, {}\n", escape(&format!("{}: {value}{note}", series.resource)))
     })

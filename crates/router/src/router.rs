@@ -372,7 +372,8 @@ impl Router {
             () = parts.lease.clone().lost() => return Err(fenced(&BTreeSet::new())),
             engine = Box::pin(Engine::start(parts, handle)) => engine?,
         };
-        engine.run(channels, grace).await
+        // The engine is large, and would be part of the future of each caller.
+        Box::pin(engine.run(channels, grace)).await
     }
 }
 

@@ -299,7 +299,8 @@ impl Detector for MetricRule {
     }
 
     fn status(&self) -> Option<RuleStatus> {
-        let mut all: Vec<_> = self.all().map(|(node, series)| (series.rank(&self.settings), node, series)).collect();
+        let matched = self.all().filter(|(_, series)| series.is_matched());
+        let mut all: Vec<_> = matched.map(|(node, series)| (series.rank(&self.settings), node, series)).collect();
         let mut status = RuleStatus::new(self.description());
         status.matched = all.len();
         status.left_out = self.overflow.len();

@@ -29,10 +29,20 @@ pub(super) async fn probe(mut rules: Vec<Box<dyn Detector>>, plan: &Plan, screen
     }
     let inputs: Vec<_> = rules.iter().map(Detector::inputs).collect();
     let mut series = Series::default();
+    let mut failure = None;
     let mut results = measure::measure(plan, None);
     while let Some(result) = results.next().await {
-        // The probe of each source has printed its failures.
-        let Measured::Samples(samples) = result else { continue };
+        let samples = match result {
+            Measured::Samples(samples) => samples,
+            Measured::Gap(gap) => {
+                failure = failure.or_else(|| gap.is_total().then(|| gap.line()));
+                continue;
+            }
+            Measured::Missing(line) => {
+                failure = failure.or(Some(line));
+                continue;
+            }
+        };
         for sample in samples {
             for (rule, _) in rules.iter_mut().zip(&inputs).filter(|(_, inputs)| inputs.has_metric(&sample.name)) {
                 rule.observe(&Signal::from(sample.clone()), &mut Vec::new());
@@ -44,11 +54,14 @@ pub(super) async fn probe(mut rules: Vec<Box<dyn Detector>>, plan: &Plan, screen
     for (rule, inputs) in rules.iter().zip(&inputs) {
         let name = escape(rule.kind());
         let (matched, left_out) = rule.status().map(|status| (status.matched, status.left_out)).unwrap_or_default();
-        let is_missing = !series.is_full() && !series.missing(inputs).is_empty();
+        let is_unmatched = matched == 0 || (!series.is_full() && !series.missing(inputs).is_empty());
         if series.is_empty() {
             warnings
                 .push(format!("warning: the rule {name} was not checked, because no source has returned samples\n"));
-        } else if matched == 0 || is_missing {
+        } else if let Some(failure) = failure.as_ref().filter(|_| is_unmatched) {
+            warnings
+                .push(format!("warning: the rule {name} was not checked, because a measurement failed: {failure}\n"));
+        } else if is_unmatched {
             warnings.push(format!("warning: the rule {name} matches no series: {}\n", series.hint(inputs)));
         } else if left_out > 0 {
             warnings.push(format!("warning: the rule {name} ignores {left_out} series, because it has too many\n"));

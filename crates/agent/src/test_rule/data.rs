@@ -14,6 +14,7 @@ use tidegate::sources::tail::{Format, JsonNames, Tail};
 
 use super::exposition;
 use crate::failure::Failure;
+use crate::measure::Gap;
 use crate::series::Series;
 
 /// The most invalid lines that are reported one by one.
@@ -26,6 +27,8 @@ pub(super) struct Data {
     pub(super) inputs: Inputs,
     /// The events that the detector reads, oldest first.
     pub(super) events: Vec<Event>,
+    /// The failed measurements, oldest first.
+    pub(super) gaps: Vec<Gap>,
     /// The times of all events, also of those that the detector does not read.
     pub(super) times: BTreeSet<DateTime<Utc>>,
     /// The number of log lines.
@@ -44,6 +47,7 @@ impl Data {
         Self {
             inputs,
             events: Vec::new(),
+            gaps: Vec::new(),
             times: BTreeSet::new(),
             lines: 0,
             now: now.trunc_subsecs(3),
@@ -60,7 +64,7 @@ impl Data {
         let first = || text.lines().filter(|line| !line.trim().is_empty()).take(FIRST_LINES);
         let objects: Vec<Value> = first().filter_map(|line| line.parse().ok()).filter(Value::is_object).collect();
         let is_event = |object: &Value| {
-            let is_known = matches!(object["type"].as_str(), Some("metric" | "log" | "issue" | "notification"));
+            let is_known = matches!(object["type"].as_str(), Some("metric" | "log" | "issue" | "notification" | "gap"));
             is_known && object.get("at").is_some()
         };
         let has_families = first().any(|line| line.starts_with("# TYPE ") || line.starts_with("# HELP "));
@@ -74,14 +78,21 @@ impl Data {
             self.read_log(text, &tail);
         }
         self.events.sort_by_key(Event::at);
+        self.gaps.sort_by_key(|gap| gap.at);
         Ok(())
     }
 
     fn read_events(&mut self, text: &str) {
         for (line, number) in text.lines().zip(1_usize..).filter(|(line, _)| !line.trim().is_empty()) {
-            match serde_json::from_str(line) {
+            let event =
+                serde_json::from_str(line).map_err(|error| serde_json::from_str::<Gap>(line).map_err(|_| error));
+            match event {
                 Ok(event) => self.add(event),
-                Err(error) => {
+                Err(Ok(gap)) => {
+                    self.times.insert(gap.at);
+                    self.gaps.push(gap);
+                }
+                Err(Err(error)) => {
                     let message = error.to_string();
                     let reason = message.rsplit_once(" at line ").map_or(message.as_str(), |(reason, _)| reason);
                     self.reject(format!("line {number}, column {}: {}", error.column(), text::line(reason, 200)));

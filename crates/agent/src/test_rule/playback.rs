@@ -9,6 +9,7 @@ use tidegate::detect::{Detector, Finding, Ledger, RuleStatus};
 use tidegate::event::{Event, IssueEvent, IssueKey, Severity, Signal, figure};
 use tidegate::sinks::console::escape;
 
+use crate::measure::Gap;
 use crate::program::PROGRAM;
 
 /// The time between two ticks, as in the router.
@@ -45,7 +46,28 @@ impl Playback {
         playback
     }
 
-    pub(super) fn observe(&mut self, event: Event) {
+    /// Plays the events and the gaps in the order of their times. Both must be sorted.
+    pub(super) fn play(&mut self, events: Vec<Event>, gaps: Vec<Gap>) {
+        let mut gaps = gaps.into_iter().peekable();
+        for event in events {
+            while let Some(gap) = gaps.next_if(|gap| gap.at < event.at()) {
+                self.observe_gap(gap);
+            }
+            self.observe(event);
+        }
+        for gap in gaps {
+            self.observe_gap(gap);
+        }
+    }
+
+    fn observe_gap(&mut self, Gap { resource, why, at }: Gap) {
+        self.advance(at, |_| true);
+        let mut findings = Vec::new();
+        self.detector.observe(&Signal::Gap { resource, why }, &mut findings);
+        self.apply(findings);
+    }
+
+    fn observe(&mut self, event: Event) {
         self.advance(event.at(), |_| true);
         let is_line = matches!(event, Event::Log(_));
         let mut findings = Vec::new();

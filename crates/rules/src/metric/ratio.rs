@@ -35,6 +35,10 @@ impl Ratio {
         self.find(identity::of_sample(sample)).is_ok()
     }
 
+    pub(super) fn has_both_sides(&self) -> bool {
+        self.terms.iter().any(|term| term.sides.is_dividend) && self.terms.iter().any(|term| term.sides.is_divisor)
+    }
+
     fn find(&self, id: u64) -> Result<usize, usize> {
         self.terms.binary_search_by_key(&id, |term| term.id)
     }

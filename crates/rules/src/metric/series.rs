@@ -97,6 +97,11 @@ impl Series {
         self.ratio().is_some_and(|ratio| ratio.waiting.is_some())
     }
 
+    /// Returns `false` for a ratio that has only ever had one side.
+    pub(super) fn is_matched(&self) -> bool {
+        self.issue.is_some() || self.last.is_some() || self.ratio().is_none_or(Ratio::has_both_sides)
+    }
+
     pub(super) fn is_silent(&self) -> bool {
         self.is_silent
     }

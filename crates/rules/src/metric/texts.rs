@@ -9,6 +9,7 @@ use super::counter::Value;
 use super::ratio::Undefined;
 use super::series::Series;
 use super::settings::{Settings, Trigger};
+use crate::format_reading;
 
 /// The units that alerts show.
 #[derive(Debug, Clone, Copy)]
@@ -84,7 +85,7 @@ impl Settings {
     pub(super) fn met(&self, series: &Series, node: &Resource, value: Value, began: i64, at: i64) -> Finding {
         let resource = series.resource(node);
         let reading = self.reading(series.unit, value.number);
-        let figures = figure::reading(&reading);
+        let figures = format_reading(&reading);
         let summary = format!("{}{} is {figures}", self.reading_name, on(&resource));
         let state = match self.trigger {
             Trigger::Limit { open, close } if !open.is_met(value.number) => {
@@ -103,7 +104,7 @@ impl Settings {
 
     pub(super) fn cleared(&self, series: &Series, node: &Resource, value: Value, at: i64) -> Finding {
         let reading = self.reading(series.unit, value.number);
-        let cause = format!("Measured {}. Rule: {}.", figure::reading(&reading), self.description());
+        let cause = format!("Measured {}. Rule: {}.", format_reading(&reading), self.description());
         self.finding(series.resource(node), &series.labels, Condition::Cleared { cause, evidence: vec![reading] }, at)
     }
 

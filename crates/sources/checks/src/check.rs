@@ -13,7 +13,7 @@ use tidegate_detect::Detector;
 use tidegate_event::{Cursor, Labels, Reading, Resource, Sample, SampleKind, Signal, figure};
 use tidegate_rules::RuleAlert;
 use tidegate_source::{Inspection, Intake, Source, SourceError};
-use tokio::time::{Instant, Interval, MissedTickBehavior, interval};
+use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep};
 
 use crate::config::invalid;
 use crate::detector::CheckDetector;
@@ -25,6 +25,8 @@ use crate::{CheckConfig, Reporter};
 const SUCCESS: &str = "tidegate.check.success";
 const INTERVAL: Duration = Duration::from_secs(30);
 const CERTIFICATE_INTERVAL: Duration = Duration::from_mins(5);
+/// The time between two tests for a clock that was set back.
+const CLOCK_INTERVAL: Duration = Duration::from_secs(1);
 /// The longest name, so that the name of the source has at most 128 characters.
 const MAX_NAME: usize = 122;
 
@@ -151,13 +153,19 @@ impl Check {
     /// Returns the reports and the samples in separate intakes. The router saves a cursor without samples in its state.
     fn reports(&self, heartbeat: Arc<Heartbeat>, from: Option<&Cursor>) -> BoxStream<'static, Intake> {
         let saved = from.and_then(LastReport::from_cursor);
-        let last = saved.unwrap_or_else(|| LastReport { at: self.clock.now(), report: Report::Start });
+        let mut last = saved.unwrap_or_else(|| LastReport { at: self.clock.now(), report: Report::Start });
+        // A time in the future would postpone the deadline.
+        last.at = last.at.min(self.clock.now());
         let first = self.record(&last);
         let next = |(check, heartbeat, mut ticks, mut last): (Self, Arc<Heartbeat>, Interval, LastReport)| async move {
             let intake = tokio::select! {
                 Some((report, ack)) = async { heartbeat.reports.lock().await.recv().await } => {
                     last = LastReport { at: check.clock.now(), report };
                     check.record(&last).with_ack(ack)
+                }
+                now = check.wait_for_clock_before(last.at) => {
+                    last.at = now;
+                    check.record(&last)
                 }
                 _ = ticks.tick() => {
                     let now = check.clock.now();
@@ -168,6 +176,17 @@ impl Check {
             Some((intake, (check, heartbeat, ticks, last)))
         };
         stream::iter([first]).chain(stream::unfold((self.clone(), heartbeat, self.ticks(), last), next)).boxed()
+    }
+
+    /// Waits until the clock is set back to before `at`, and returns the new time.
+    async fn wait_for_clock_before(&self, at: DateTime<Utc>) -> DateTime<Utc> {
+        loop {
+            let now = self.clock.now();
+            if now < at {
+                return now;
+            }
+            sleep(CLOCK_INTERVAL).await;
+        }
     }
 
     fn record(&self, last: &LastReport) -> Intake {

@@ -91,8 +91,9 @@ impl LastReport {
         let late = |cause| Outcome::failure(format!("no heartbeat for more than {limit}"), cause, CHECK_SCHEDULE);
         let outcome = match &self.report {
             Report::Failure(text) => {
-                let text = if text.is_empty() { ".".to_owned() } else { format!(": {text}") };
-                let cause = format!("The job reported a failure at {at}{text}");
+                // The ledger reads its own notes from the end of a cause, so the job's text must not end it.
+                let text = if text.is_empty() { String::new() } else { format!(": \"{text}\"") };
+                let cause = format!("The job reported a failure at {at}{text}.");
                 return Outcome::failure("the job has failed".to_owned(), cause, RUN_AGAIN);
             }
             Report::Start if age > period => {

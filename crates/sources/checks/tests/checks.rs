@@ -139,6 +139,35 @@ async fn http_compares_status_and_text_and_shows_no_secret() {
 }
 
 #[tokio::test]
+async fn http_sends_the_bearer_token() {
+    let server = Server::start(|request| {
+        let is_authorized = request.headers().get("authorization").is_some_and(|value| value == "Bearer t0ken");
+        text(if is_authorized { 200 } else { 401 }, "")
+    })
+    .await;
+    assert_eq!(failure(json!({ "http": server.url(), "bearer_token": "t0ken" })).await, "");
+    let failure = failure(json!({ "http": server.url(), "bearer_token": "s3cret" })).await;
+    assert!(failure.contains("401 Unauthorized") && !failure.contains("s3cret"), "{failure}");
+}
+
+#[tokio::test]
+async fn http_fails_if_the_response_is_slow_or_missing() {
+    let server = Server::start(|_| {
+        std::thread::sleep(Duration::from_millis(5));
+        text(200, "")
+    })
+    .await;
+    let slow = failure(json!({ "http": server.url(), "max_duration": "1ms" })).await;
+    assert!(slow.contains("200 OK") && slow.ends_with("(limit 0.001 s)."), "{slow}");
+
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+    let url = format!("http://{}", listener.local_addr().expect("bound"));
+    tokio::time::pause();
+    let missing = failure(json!({ "http": url, "timeout": "3s" })).await;
+    assert!(missing.starts_with("The attempt failed") && missing.contains("timed out"), "{missing}");
+}
+
+#[tokio::test]
 async fn tcp_names_the_error() {
     let socket = TcpSocket::new_v4().expect("a socket");
     socket.bind(([127, 0, 0, 1], 0).into()).expect("a port");
@@ -205,8 +234,27 @@ async fn deadline_and_failure_of_a_job_survive_a_restart() {
     assert!(running.tick().starts_with("open: The last heartbeat arrived"));
 
     let failure = running.report(Some("disk\nfull\n")).await;
-    assert!(running.tick().ends_with("disk full"));
+    assert!(running.tick().ends_with(": \"disk full\"."));
     assert!(Running::start(config, &clock, failure).await.tick().starts_with("open: The job reported a failure"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_clock_that_is_set_back_does_not_postpone_the_deadline() {
+    let (config, clock) = (json!({ "heartbeat": "1h" }), ManualClock::new());
+    let correct = clock.now();
+    clock.advance(Duration::from_hours(1000));
+    let mut running = Running::start(config.clone(), &clock, None).await;
+    let in_the_future = running.report(None).await;
+    clock.set(correct);
+    let corrected = [running.intake().await, running.intake().await].into_iter().find_map(|intake| intake.cursor);
+    assert!(corrected.is_some());
+    let restarted = Running::start(config.clone(), &clock, in_the_future).await;
+
+    clock.advance(Duration::from_mins(61));
+    for mut running in [running, restarted, Running::start(config, &clock, corrected).await] {
+        let findings = running.tick();
+        assert!(findings.contains("open: The last heartbeat arrived"), "{findings}");
+    }
 }
 
 #[test]

@@ -26,6 +26,18 @@ pub(super) async fn read_up_to(body: Body, mib: usize) -> Result<Vec<u8>, Refusa
     })
 }
 
+/// Returns the first `limit` bytes, and discards the rest. A slow or incomplete body is not an error.
+pub(super) async fn read_start(body: Body, limit: usize) -> Vec<u8> {
+    let (mut stream, mut bytes) = (body.into_data_stream(), Vec::new());
+    let read = async {
+        while let Some(Ok(piece)) = stream.next().await {
+            bytes.extend(piece.iter().take(limit - bytes.len()));
+        }
+    };
+    let _ = timeout(TIMEOUT, read).await;
+    without_bom(bytes)
+}
+
 async fn collect(body: Body, mib: usize) -> Result<Vec<u8>, Refusal> {
     let limit = mib * 1024 * 1024;
     let mut stream = body.into_data_stream();
@@ -46,9 +58,13 @@ async fn collect(body: Body, mib: usize) -> Result<Vec<u8>, Refusal> {
     if length > limit {
         return Err(Refusal::new(StatusCode::PAYLOAD_TOO_LARGE, format!("the body is larger than {mib} MiB")));
     }
-    // Editors on Windows add a byte order mark.
+    Ok(without_bom(bytes))
+}
+
+/// Removes the byte order mark that editors on Windows add.
+fn without_bom(mut bytes: Vec<u8>) -> Vec<u8> {
     if bytes.starts_with("\u{feff}".as_bytes()) {
         bytes.drain(..3);
     }
-    Ok(bytes)
+    bytes
 }

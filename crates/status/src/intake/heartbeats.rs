@@ -15,6 +15,8 @@ use crate::connections;
 use crate::response::{Id, Refusal, ResponseBody};
 
 pub(crate) const PATH: &str = "/v1/heartbeats/{name}";
+/// The part of a body that is kept, in bytes. An alert quotes less.
+const MAX_TEXT: usize = 8 * 1024;
 
 pub(crate) fn service(intake: Intake) -> Router<Handle> {
     let route = |has_failed: bool| {
@@ -36,7 +38,7 @@ async fn accept(intake: Arc<Intake>, request: Request, has_failed: bool) -> Resu
         return Err(Refusal::new(StatusCode::NOT_FOUND, reason));
     };
     let _permit = intake.gate.permit(false).await?;
-    let body = body::read(body).await?;
+    let body = body::read_start(body, MAX_TEXT).await;
     let failure = has_failed.then(|| String::from_utf8_lossy(&body).into_owned());
     let saved = report(failure);
     let cause = match intake.durable(async { Ok(saved.await) }).await {

@@ -29,7 +29,8 @@ async fn issues_of_checks_survive_a_kill_and_close_at_a_success() {
         send(&address, &format!("POST /v1/heartbeats/{path}"), body).await.expect("a response").status
     };
     assert_eq!(post(agent.address(), "shop", "").await, 404);
-    assert_eq!(post(agent.address(), "backup/fail", "the tape is full").await, 202);
+    let log = "the tape is full\n".to_owned() + &"retrying\n".repeat(250_000);
+    assert_eq!(post(agent.address(), "backup/fail", &log).await, 202);
     let before = agent.kill();
 
     let agent = site.start();

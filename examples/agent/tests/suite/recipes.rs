@@ -40,16 +40,22 @@ fn test_rule(site: &Site, name: &str, file: &str) -> String {
 #[test]
 fn recipes_on_metrics_open_only_for_their_fault() {
     let site = site();
-    let faulty = |series: &str, value: f64, round: f64| match series {
-        _ if series.contains("flush_duration") => 2.0,
-        _ if series.contains("incoming_grpc_calls") => value + 300.0 * round,
-        _ => value,
+    let node = |flush: f64, failures: f64| {
+        move |series: &str, value: f64, round: f64| match series {
+            _ if series.contains("flush_duration") => flush,
+            _ if series.contains(r#"kind="total""#) => value + 300.0 * round,
+            _ if series.contains(r#"kind="failed""#) => value + failures * round,
+            _ => value,
+        }
     };
     for fixture in ["v24.10-leader.prom", "v26.1-leader.prom"] {
-        let healthy = site.write("healthy.prom", responses(fixture, |_, value, _| value));
-        let faulty = site.write("faulty.prom", responses(fixture, faulty));
-        for name in ["slow-flushes", "grpc-failures"] {
-            assert_contains(&test_rule(&site, name, healthy.to_str().expect("UTF-8")), &["No issue would open."]);
+        let healthy = site.write("healthy.prom", responses(fixture, node(0.0041, 3.0)));
+        let faulty = site.write("faulty.prom", responses(fixture, node(2.0, 30.0)));
+        for (name, value) in [("slow-flushes", "0.0041 s (limit 0.5 s)"), ("grpc-failures", "0.01 (limit 0.05)")] {
+            assert_contains(
+                &test_rule(&site, name, healthy.to_str().expect("UTF-8")),
+                &["No issue would open.", value],
+            );
             assert_contains(&test_rule(&site, name, faulty.to_str().expect("UTF-8")), &["Issues: 1 opened"]);
         }
     }

@@ -2,10 +2,12 @@
 
 use std::fs::File;
 
+use serde_json::Value;
 use tidegate_testkit::kurrentdb::Cluster;
+use tidegate_testkit::server::{self, Server};
 
 use crate::common::site::Site;
-use crate::common::{ClosedPort, Ended, assert_contains, wait_until};
+use crate::common::{ClosedPort, Ended, Process, assert_contains, wait_until};
 
 const CONSOLE: &str = "[[integration]]\nname = \"lines\"\nsink = \"console\"\n";
 const RULES: &str = r#"
@@ -123,6 +125,71 @@ fn metrics_reports_a_target_that_fails() {
     let Ended { code, stderr, .. } = Site::new(&format!("{CONSOLE}{source}")).run(&["metrics", "queue"]);
     assert_eq!(code, Some(1));
     assert_contains(&stderr, &[&format!("not measured: node {} of cluster shop", port.address()), "refused"]);
+}
+
+/// Starts a target with one series of `queue_depth`.
+async fn queue_target() -> Server {
+    Server::start(|_| server::text(200, "queue_depth{queue=\"mail\"} 150\n")).await
+}
+
+fn prometheus(targets: &[String]) -> String {
+    format!("[[source]]\ntype = \"prometheus\"\ncluster = \"shop\"\ntargets = {targets:?}\ninterval = \"2s\"\n")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn samples_of_a_target_are_listed_and_reach_a_sink() {
+    let target = queue_target().await;
+    let site = Site::new(&format!("{CONSOLE}source = [\"metrics\"]\n{}", prometheus(&[target.url()])));
+    let series = format!("match = 'queue=\"mail\"'  # 150, node {} of cluster shop", target.address());
+    assert_contains(&site.succeed(&["metrics", "queue"]), &["metric = \"queue_depth\"", &series]);
+    let agent = site.start();
+    wait_until("the sample", || agent.output().contains("queue_depth = 150")).await;
+    agent.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn probe_reports_half_a_ratio_and_a_rule_whose_target_may_be_down() {
+    let (target, port) = (queue_target().await, ClosedPort::new());
+    let rule = |name: &str, keys: &str| format!("[[rule]]\nname = \"{name}\"\nopen = {{ above = 0 }}\n{keys}\n");
+    let ratio = |queue: &str| {
+        format!("rate = \"queue_depth\"\ndivided_by = \"queue_depth\"\ndivided_by_match = 'queue=\"{queue}\"'")
+    };
+    let rules = rule("both", &ratio("mail")) + &rule("half", &ratio("all")) + &rule("jobs", "metric = \"jobs\"");
+    let probe = |targets: &[String]| {
+        let ended = Site::new(&format!("{CONSOLE}{}{rules}", prometheus(targets))).run(&["check", "--probe"]);
+        ended.stdout + &ended.stderr
+    };
+    assert_contains(&probe(&[target.url()]), &["both:\n  ok", "half matches no series", "no metric `jobs`"]);
+    let report = probe(&[target.url(), port.url()]);
+    assert_contains(&report, &["both:\n  ok", "jobs was not checked"]);
+    assert!(!report.contains("no metric"), "{report}");
+}
+
+#[test]
+fn test_rule_plays_the_gaps_that_metrics_saves() {
+    let port = ClosedPort::new();
+    let rule = "[[rule]]\nname = \"gone\"\nmetric = \"queue_depth\"\nopen = { absent = \"1m\" }\n";
+    let site = Site::new(&format!("{CONSOLE}{}{rule}", prometheus(&[port.url()]).replace("2s", "100ms")));
+    let mut metrics = Process::of(site.command(&["metrics", "--for", "1m"]).spawn().expect("started"));
+    let (mut sample, mut gap) = (Value::Null, Value::Null);
+    while sample.is_null() || gap.is_null() {
+        let line = metrics.read_json();
+        if line["type"] == "gap" { gap = line } else { sample = line }
+    }
+    let play = |during_failure: &Value| {
+        let line = |round: u32| {
+            let mut line = if round == 0 { sample.clone() } else { during_failure.clone() };
+            if round == 0 {
+                line["name"] = "queue_depth".into();
+            }
+            line["at"] = format!("2026-01-01T00:0{}:{}0Z", round / 2, round % 2 * 3).into();
+            format!("{line}\n")
+        };
+        let file = site.write("saved.jsonl", (0..8).map(line).collect::<Vec<_>>().concat());
+        site.succeed(&["test-rule", "gone", file.to_str().expect("UTF-8")])
+    };
+    assert_contains(&play(&gap), &["No issue would open."]);
+    assert_contains(&play(&sample), &["1 opened"]);
 }
 
 #[tokio::test]
