@@ -7,7 +7,7 @@ use std::io::{self, ErrorKind, Write as _};
 use futures::StreamExt;
 use serde::Serialize;
 use serde_json::Value;
-use tidegate::event::{Event, Sample, SampleKind};
+use tidegate::event::{Event, SampleKind};
 use tidegate::sinks::console::{escape, escape_json};
 
 use crate::args::MetricsArgs;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 use futures::stream::{self, BoxStream, StreamExt as _};
 use tidegate_base::setting::{SettingError, SettingErrorKind};
 use tidegate_base::{Clock, SystemClock};
@@ -47,6 +47,9 @@ enum Target {
     Probe(Arc<Probe>),
     Heartbeat(Arc<Heartbeat>),
 }
+
+/// The state of the stream of a heartbeat check. The time is the last system time.
+type Reports = (Check, Arc<Heartbeat>, Interval, LastReport, DateTime<Utc>);
 
 impl Check {
     /// Creates a check whose issue has the name, severity, labels and texts of `alert`. Reads the certificate files.
@@ -105,7 +108,14 @@ impl Check {
     /// Returns the detector that opens and closes the issue. Use only one for a check and its clones.
     pub fn detector(&self) -> impl Detector + use<> {
         let period = self.heartbeat().map(|heartbeat| heartbeat.period);
-        CheckDetector::new(self.alert.clone(), self.resource.clone(), self.rule(), period, self.updates.clone())
+        CheckDetector::new(
+            self.alert.clone(),
+            self.resource.clone(),
+            self.rule(),
+            period,
+            self.updates.clone(),
+            Arc::clone(&self.clock),
+        )
     }
 
     /// Returns the recipient of a job's reports; `None` unless this is a heartbeat check.
@@ -151,46 +161,50 @@ impl Check {
     }
 
     /// Returns the reports and the samples in separate intakes. The router saves a cursor without samples in its state.
+    ///
+    /// Heartbeats use the system time, because `Clock::now` runs at half speed after the clock was set back.
     fn reports(&self, heartbeat: Arc<Heartbeat>, from: Option<&Cursor>) -> BoxStream<'static, Intake> {
-        let saved = from.and_then(LastReport::from_cursor);
-        let mut last = saved.unwrap_or_else(|| LastReport { at: self.clock.now(), report: Report::Start });
+        let start = self.clock.system_time();
+        let mut last =
+            from.and_then(LastReport::from_cursor).unwrap_or(LastReport { at: start, report: Report::Start });
         // A time in the future would postpone the deadline.
-        last.at = last.at.min(self.clock.now());
-        let first = self.record(&last);
-        let next = |(check, heartbeat, mut ticks, mut last): (Self, Arc<Heartbeat>, Interval, LastReport)| async move {
+        let update = if last.at > start { Update::Correction } else { Update::Report };
+        last.at = last.at.min(start);
+        let first = self.record(update, &last);
+        let next = |(check, heartbeat, mut ticks, mut last, mut seen): Reports| async move {
             let intake = tokio::select! {
                 Some((report, ack)) = async { heartbeat.reports.lock().await.recv().await } => {
-                    last = LastReport { at: check.clock.now(), report };
-                    check.record(&last).with_ack(ack)
+                    seen = check.clock.system_time();
+                    last = LastReport { at: seen, report };
+                    check.record(Update::Report, &last).with_ack(ack)
                 }
-                now = check.wait_for_clock_before(last.at) => {
-                    last.at = now;
-                    check.record(&last)
+                step = check.wait_for_step_back(&mut seen) => {
+                    last.at = last.at.checked_sub_signed(step).unwrap_or(seen);
+                    check.record(Update::Correction, &last)
                 }
                 _ = ticks.tick() => {
-                    let now = check.clock.now();
-                    let outcome = last.outcome(heartbeat.period, now);
-                    check.samples(&outcome, outcome.reading.clone(), now)
+                    let outcome = last.outcome(heartbeat.period, check.clock.system_time());
+                    check.samples(&outcome, outcome.reading.clone(), check.clock.now())
                 }
             };
-            Some((intake, (check, heartbeat, ticks, last)))
+            Some((intake, (check, heartbeat, ticks, last, seen)))
         };
-        stream::iter([first]).chain(stream::unfold((self.clone(), heartbeat, self.ticks(), last), next)).boxed()
+        stream::iter([first]).chain(stream::unfold((self.clone(), heartbeat, self.ticks(), last, start), next)).boxed()
     }
 
-    /// Waits until the clock is set back to before `at`, and returns the new time.
-    async fn wait_for_clock_before(&self, at: DateTime<Utc>) -> DateTime<Utc> {
+    /// Waits until the system time is set back, and returns by how much. `seen` is its last value.
+    async fn wait_for_step_back(&self, seen: &mut DateTime<Utc>) -> TimeDelta {
         loop {
-            let now = self.clock.now();
-            if now < at {
-                return now;
+            let before = std::mem::replace(seen, self.clock.system_time());
+            if *seen < before {
+                return before - *seen;
             }
             sleep(CLOCK_INTERVAL).await;
         }
     }
 
-    fn record(&self, last: &LastReport) -> Intake {
-        self.updates.push(Update::Report(last.clone()));
+    fn record(&self, update: fn(LastReport) -> Update, last: &LastReport) -> Intake {
+        self.updates.push(update(last.clone()));
         Intake::new(Vec::new()).with_cursor(last.to_cursor())
     }
 

@@ -1,6 +1,9 @@
 //! Opens and closes the issue of a check.
 
+use std::sync::Arc;
+
 use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_base::Clock;
 use tidegate_detect::{Condition, Detector, Finding, Inputs, IssueDetails, RuleStatus, SeriesState, SeriesStatus};
 use tidegate_event::{Event, IssueKey, Labels, Reading, Resource, Signal, figure};
 use tidegate_rules::RuleAlert;
@@ -15,6 +18,7 @@ pub(crate) struct CheckDetector {
     /// The longest time between two heartbeats; `None` for other checks.
     period: Option<TimeDelta>,
     updates: Updates,
+    clock: Arc<dyn Clock>,
     state: SeriesState,
     /// The time of the first failure after the last success.
     failing_since: Option<DateTime<Utc>>,
@@ -31,6 +35,7 @@ impl CheckDetector {
         rule: String,
         period: Option<TimeDelta>,
         updates: Updates,
+        clock: Arc<dyn Clock>,
     ) -> Self {
         let key = alert.key(resource, &Labels::new());
         let state = SeriesState::Unknown;
@@ -40,6 +45,7 @@ impl CheckDetector {
             rule,
             period,
             updates,
+            clock,
             state,
             failing_since: None,
             reading: None,
@@ -63,10 +69,11 @@ impl CheckDetector {
     /// Returns a finding if the report is new or its deadline has just passed.
     fn check_deadline(&mut self, is_new: bool, now: DateTime<Utc>) -> Option<Finding> {
         let last = self.last_report.as_ref()?;
-        let (outcome, has_reported) = (last.outcome(self.period?, now), last.report != Report::Start);
+        let (outcome, has_reported) =
+            (last.outcome(self.period?, self.clock.system_time()), last.report != Report::Start);
         self.reading = outcome.reading.clone().map(|reading| (reading, now));
-        let has_changed = outcome.failure.is_some() != (self.state == SeriesState::Open);
-        let finding = (is_new || has_changed).then(|| self.finding(outcome, now));
+        let is_overdue = outcome.failure.is_some() && self.state != SeriesState::Open;
+        let finding = (is_new || is_overdue).then(|| self.finding(outcome, now));
         if !has_reported && self.state == SeriesState::Ok {
             self.state = SeriesState::Unknown;
         }
@@ -121,6 +128,11 @@ impl Detector for CheckDetector {
                 Update::Report(report) => {
                     self.last_report = Some(report);
                     self.check_deadline(true, now)
+                }
+                Update::Correction(report) => {
+                    self.last_report = Some(report);
+                    // It is no heartbeat, so it must not close the issue.
+                    self.check_deadline(self.state != SeriesState::Open, now)
                 }
             });
         }

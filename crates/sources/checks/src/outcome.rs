@@ -47,6 +47,8 @@ impl Outcome {
 pub(crate) enum Update {
     Attempt(Outcome, DateTime<Utc>),
     Report(LastReport),
+    /// The last report with an earlier time, because the clock was set back.
+    Correction(LastReport),
 }
 
 /// The queue from the source to the detector. Samples cannot carry the text of an error.

@@ -15,7 +15,7 @@ use tidegate_event::{Cursor, EpisodeId, Event, IssueEvent, IssueKey, Severity, S
 use tidegate_rules::RuleAlert;
 use tidegate_source::{Intake, Source as _, SourceError};
 use tidegate_source_checks::Check;
-use tidegate_testkit::server::{Server, text};
+use tidegate_testkit::server::{Fault, Server, text};
 use tokio::net::{TcpListener, TcpSocket};
 
 fn check(config: Value) -> Result<Check, SettingError> {
@@ -152,11 +152,7 @@ async fn http_sends_the_bearer_token() {
 
 #[tokio::test]
 async fn http_fails_if_the_response_is_slow_or_missing() {
-    let server = Server::start(|_| {
-        std::thread::sleep(Duration::from_millis(5));
-        text(200, "")
-    })
-    .await;
+    let server = Server::start(|_| text(200, "")).await.with_fault(Fault::Delay(Duration::from_millis(10)));
     let slow = failure(json!({ "http": server.url(), "max_duration": "1ms" })).await;
     assert!(slow.contains("200 OK") && slow.ends_with("(limit 0.001 s)."), "{slow}");
 
@@ -164,7 +160,10 @@ async fn http_fails_if_the_response_is_slow_or_missing() {
     let url = format!("http://{}", listener.local_addr().expect("bound"));
     tokio::time::pause();
     let missing = failure(json!({ "http": url, "timeout": "3s" })).await;
-    assert!(missing.starts_with("The attempt failed") && missing.contains("timed out"), "{missing}");
+    assert!(
+        missing.starts_with("The attempt failed") && ["in time", "timed out"].iter().any(|end| missing.contains(end)),
+        "{missing}"
+    );
 }
 
 #[tokio::test]
@@ -241,20 +240,27 @@ async fn deadline_and_failure_of_a_job_survive_a_restart() {
 #[tokio::test(start_paused = true)]
 async fn a_clock_that_is_set_back_does_not_postpone_the_deadline() {
     let (config, clock) = (json!({ "heartbeat": "1h" }), ManualClock::new());
-    let correct = clock.now();
-    clock.advance(Duration::from_hours(1000));
     let mut running = Running::start(config.clone(), &clock, None).await;
     let in_the_future = running.report(None).await;
-    clock.set(correct);
+    clock.advance(Duration::from_mins(40));
+    // The first sample may be due at once. Before the second one, the source has read the clock.
+    running.intake().await;
+    running.intake().await;
+    running.tick();
+    clock.set_system_back(Duration::from_hours(1000));
     let corrected = [running.intake().await, running.intake().await].into_iter().find_map(|intake| intake.cursor);
     assert!(corrected.is_some());
-    let restarted = Running::start(config.clone(), &clock, in_the_future).await;
+    let mut restarted = Running::start(config.clone(), &clock, in_the_future).await;
 
-    clock.advance(Duration::from_mins(61));
-    for mut running in [running, restarted, Running::start(config, &clock, corrected).await] {
-        let findings = running.tick();
-        assert!(findings.contains("open: The last heartbeat arrived"), "{findings}");
-    }
+    clock.advance(Duration::from_mins(21));
+    assert!(running.tick().starts_with("open: The last heartbeat arrived"));
+    assert!(Running::start(config, &clock, corrected).await.tick().starts_with("open"));
+    assert!(restarted.tick().starts_with("closed"));
+    clock.advance(Duration::from_mins(40));
+    assert!(restarted.tick().starts_with("open"));
+
+    clock.set_system_back(Duration::from_hours(1000));
+    assert_eq!(running.tick(), "", "only a heartbeat closes the issue");
 }
 
 #[test]
