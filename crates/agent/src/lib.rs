@@ -41,6 +41,7 @@ mod holds;
 mod import;
 mod init;
 mod integrations;
+mod kept_rules;
 mod limits;
 mod logging;
 mod measure;

@@ -24,6 +24,7 @@ use crate::control::{Responder, Response};
 use crate::failure::Failure;
 use crate::file_watch::FileWatch;
 use crate::integrations::Integrations;
+use crate::kept_rules::KeptRules;
 use crate::program::PROGRAM;
 use crate::query::Tools;
 use crate::readings::Readings;
@@ -102,6 +103,7 @@ pub(crate) struct Reloader {
     stores: Stores,
     tests: ScheduledTests,
     integrations: Integrations,
+    rules: KeptRules,
     listener: Option<Listener>,
     /// The certificate in use.
     tls: Option<Tls>,
@@ -139,6 +141,7 @@ impl Reloader {
             stores,
             tests,
             integrations,
+            rules: KeptRules::default(),
             listener: None,
             tls,
             responder: watch::Sender::new(Responder::Starting),
@@ -151,6 +154,7 @@ impl Reloader {
 
     /// Builds the session at the start of a single agent.
     pub(crate) async fn first_session(&mut self, plan: Plan, readings: Option<Readings>) -> Result<Session, Failure> {
+        let plan = self.rules.attach(plan, &[]);
         self.session(plan, self.tls.clone(), readings).await
     }
 
@@ -252,6 +256,7 @@ impl Reloader {
             self.set_membership(self.membership_for(&plan));
             None
         } else {
+            let plan = self.rules.attach(plan, &changed);
             // `apply` may have failed because of a store.
             let session = async {
                 check_stores(handle).await?;

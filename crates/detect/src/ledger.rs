@@ -65,6 +65,9 @@ pub struct Ledger {
 }
 
 impl Ledger {
+    /// The annotation of an own issue that replaces its summary when the problem has ended, such as `Check website`.
+    pub const TITLE: &str = "tidegate_title";
+
     /// Creates an empty ledger. `random` generates the ids of the episodes.
     pub fn new(random: Random) -> Self {
         Self {

@@ -1,7 +1,7 @@
 //! The name, severity, labels and texts of the issues of a rule.
 
 use chrono::{DateTime, Utc};
-use tidegate_detect::IssueDetails;
+use tidegate_detect::{IssueDetails, Ledger};
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, IssueState, Labels, Name, Resource, Severity};
 use tidegate_template::{TemplateError, Templates};
 
@@ -20,12 +20,19 @@ pub struct RuleAlert {
     severity: Severity,
     labels: Labels,
     templates: Option<Templates>,
+    has_summary: bool,
 }
 
 impl RuleAlert {
     /// Creates a warning with the default texts. `name` is the kind of the issues.
     pub fn new(name: impl Into<Name>) -> Self {
-        Self { name: name.into(), severity: Severity::Warning, labels: Labels::new(), templates: None }
+        Self {
+            name: name.into(),
+            severity: Severity::Warning,
+            labels: Labels::new(),
+            templates: None,
+            has_summary: false,
+        }
     }
 
     /// Sets the severity. Default: warning.
@@ -49,7 +56,7 @@ impl RuleAlert {
     /// # Errors
     /// If the syntax is invalid or a variable is unknown.
     pub fn with_summary(self, template: &str) -> Result<Self, RuleError> {
-        self.with_template(|templates| templates.with_summary(template))
+        Self { has_summary: true, ..self }.with_template(|templates| templates.with_summary(template))
     }
 
     /// Sets the template for the recommended action.
@@ -70,16 +77,22 @@ impl RuleAlert {
         self.severity
     }
 
-    /// Returns the key of the issue at `resource`, with the labels of its series and of the rule.
+    /// Returns the key of the issue at `resource`, with the labels of its series and of the rule, and its [title](Ledger::TITLE).
     pub fn key(&self, resource: Resource, series: &Labels) -> IssueKey {
         let labels = series.iter().chain(self.labels.iter()).map(|(name, value)| (name.clone(), value.clone()));
-        IssueKey::new(self.name.clone(), resource).with_extra_labels(labels.collect())
+        let place = if resource.is_empty() { String::new() } else { format!(" for {resource}") };
+        let title = Labels::from_iter([(Ledger::TITLE, format!("Rule {}{place}", self.name))]);
+        IssueKey::new(self.name.clone(), resource).with_extra_labels(labels.collect()).with_annotations(title)
+    }
+
+    /// Returns whether a template replaces the default summary.
+    pub(crate) fn has_summary(&self) -> bool {
+        self.has_summary
     }
 
     /// Replaces the default texts in `details` by those of the templates. If a template fails, the default text stays.
     ///
-    /// The variables `value` and `limit` are those of the first reading. With templates, a call starts a thread, so call it
-    /// only for a finding.
+    /// The variables `value` and `limit` are those of the first reading. Templates are slow, so call it only for a finding.
     pub fn render(&self, key: &IssueKey, details: IssueDetails, opened_at: DateTime<Utc>) -> IssueDetails {
         let Some(templates) = &self.templates else { return details };
         let IssueDetails { severity, summary, cause, remedy, evidence } = details;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_detect::{Condition, Detector, Finding, Inputs, RuleStatus};
-use tidegate_event::{Event, Labels, LogRecord, Resource, Signal};
+use tidegate_event::{Event, IssueEvent, Labels, LogRecord, Resource, Signal};
 
 use self::builder::Settings;
 use self::filter::Filter;
@@ -56,6 +56,8 @@ pub struct LogRule {
     /// The resource of the last line, and the key of its node if the rule selects it. Lines arrive in batches from one
     /// file, so this saves a look-up for most of them.
     current: Option<(Resource, Option<Resource>)>,
+    /// The nodes with an open issue that the rule no longer selects. The next tick closes their issues.
+    excluded: Vec<Resource>,
     /// The time of the last tick.
     now: Option<DateTime<Utc>>,
 }
@@ -102,6 +104,15 @@ impl LogRule {
         Some(key)
     }
 
+    fn resume(&mut self, issue: &IssueEvent) {
+        let resource = issue.key.resource();
+        if self.filter.selects(resource) || resource.part.as_deref() == Some(OTHER_NODES) {
+            self.nodes.entry(resource.clone()).or_default().resume(issue);
+        } else {
+            self.excluded.push(resource.clone());
+        }
+    }
+
     fn gap(&mut self, gap: &Resource, why: &str) {
         let source = Resource { part: None, ..gap.clone() };
         for (_, node) in self.nodes.iter_mut().filter(|(resource, _)| source.covers(resource)) {
@@ -124,7 +135,7 @@ impl Detector for LogRule {
         match signal {
             Signal::Event(Event::Log(record)) => self.read(record, findings),
             Signal::Event(Event::Issue(issue)) if issue.key.kind() == self.settings.alert.name() => {
-                self.nodes.entry(issue.key.resource().clone()).or_default().resume(issue);
+                self.resume(issue);
             }
             Signal::Gap { resource, why } if resource.part.as_deref() == Some(LOGS) => self.gap(resource, why),
             Signal::Retired { resource, .. } | Signal::Restored { resource } => {
@@ -141,6 +152,10 @@ impl Detector for LogRule {
     fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>) {
         let has_new_clock = self.now.replace(now).is_none_or(|earlier| now < earlier);
         self.current = None;
+        for resource in self.excluded.drain(..) {
+            let condition = Condition::cleared("The rule no longer matches this node.");
+            findings.push(finding(&self.settings, &resource, condition, now));
+        }
         self.nodes.retain(|resource, node| {
             if has_new_clock {
                 node.set_clock(now);

@@ -66,6 +66,10 @@ pub struct MetricRule {
     obsolete: Vec<(IssueKey, &'static str)>,
     /// Whether the issue about a metric without any series is open.
     is_missing: bool,
+    /// The last resource whose metrics could not be read, and the time.
+    unread: Option<(Resource, i64)>,
+    /// Whether the issue about a metric without any series names such a resource.
+    names_unread: bool,
     /// The times of the first and the last tick, in milliseconds.
     ticks: Option<(i64, i64)>,
     /// The time of the next search for silent series.
@@ -105,6 +109,8 @@ impl MetricRule {
             waiting: Vec::new(),
             obsolete: Vec::new(),
             is_missing: false,
+            unread: None,
+            names_unread: false,
             ticks: None,
             next_sweep: i64::MIN,
         }
@@ -164,8 +170,10 @@ impl MetricRule {
         } else if !settings.query.has_series(&origin, &labels) {
             self.obsolete.push((issue.key.clone(), "The rule no longer matches this series."));
         } else {
+            let id = identity::of_series(part.as_ref(), labels.iter());
+            let node = self.nodes.get(&identity::of_node(resource));
+            self.used += usize::from(node.is_none_or(|node| !node.series.contains_key(&id)));
             add(&mut self.nodes, resource, Series::new(settings, part, labels)).resume(settings, issue);
-            self.used += 1;
             self.next_sweep = i64::MIN;
         }
     }
@@ -174,6 +182,9 @@ impl MetricRule {
         let now = self.now();
         let part = resource.part.as_ref().filter(|part| &***part != METRICS);
         let owner = Resource { part: None, ..resource.clone() };
+        if part.is_none() && !owner.is_empty() {
+            self.unread = Some((owner.clone(), now.unwrap_or(i64::MAX)));
+        }
         let mut mark = |node: &mut Node| {
             for series in node.series.values_mut().filter(|series| part.is_none() || part == series.part.as_ref()) {
                 series.gap(&self.settings, &node.resource, why, now, findings);
@@ -217,6 +228,14 @@ impl MetricRule {
             });
         }
         self.count();
+    }
+
+    /// Returns the finding for a metric without any series, if it is new or a target has failed or recovered.
+    fn missing(&mut self, duration: i64, started: i64, now: i64) -> Option<Finding> {
+        let unread = self.unread.as_ref().filter(|(_, at)| now - at <= duration).map(|(resource, _)| resource);
+        let is_reported = self.is_missing && self.names_unread == unread.is_some();
+        (self.is_missing, self.names_unread) = (true, unread.is_some());
+        (!is_reported).then(|| self.settings.missing(unread, started, now))
     }
 
     fn count(&mut self) {
@@ -281,11 +300,12 @@ impl Detector for MetricRule {
             self.sweep(now, findings);
         }
         if let Trigger::Absent(duration) = self.settings.trigger {
+            self.unread = self.unread.take().map(|(resource, at)| (resource, at.min(now)));
             if !self.nodes.is_empty() {
                 // If the last series is retired, the time starts again.
                 self.ticks = Some((now, now));
-            } else if now - started >= duration && !std::mem::replace(&mut self.is_missing, true) {
-                findings.push(self.settings.absent(Resource::new(), &Labels::new(), started, now));
+            } else if now - started >= duration {
+                findings.extend(self.missing(duration, started, now));
             }
         }
         findings.extend(self.overflow.tick(&self.settings, now));

@@ -17,12 +17,19 @@ pub struct Texts {
     bytes: usize,
     max_bytes: usize,
     keeps: fn(&str, &str) -> bool,
+    reserved: &'static [&'static str],
 }
 
 impl Texts {
     /// Creates a cache that starts again at `max_bytes`. `keeps` selects labels by name and value.
     pub fn new(max_bytes: usize, keeps: fn(&str, &str) -> bool) -> Self {
-        Self { names: HashSet::default(), labels: HashMap::default(), bytes: 0, max_bytes, keeps }
+        Self { names: HashSet::default(), labels: HashMap::default(), bytes: 0, max_bytes, keeps, reserved: &[] }
+    }
+
+    /// Sets the names of labels that get the prefix `exported_`, as in Prometheus. Default: none.
+    #[must_use]
+    pub fn with_reserved(self, reserved: &'static [&'static str]) -> Self {
+        Self { reserved, ..self }
     }
 
     /// Returns the shared copy of `text`.
@@ -44,10 +51,22 @@ impl Texts {
             return known.clone();
         }
         let pairs = labels.iter().filter(|(name, value)| keeps(name, value));
-        let converted: Labels = pairs.map(|(name, value)| (self.name(name), self.name(&value))).collect();
+        let converted: Labels =
+            pairs.map(|(name, value)| (self.label_name(name, &labels), self.name(&value))).collect();
         self.make_room(size(text, &converted));
         self.labels.insert(text.into(), (converted.clone(), true));
         converted
+    }
+
+    fn label_name(&mut self, name: &str, labels: &ServerLabels<'_>) -> Name {
+        if !self.reserved.contains(&name) {
+            return self.name(name);
+        }
+        let mut name = format!("exported_{name}");
+        while labels.iter().any(|(other, _)| other == name) {
+            name.insert_str(0, "exported_");
+        }
+        self.name(&name)
     }
 
     /// Removes the labels that were not used since the last call, and the names that nothing refers to.
@@ -60,7 +79,7 @@ impl Texts {
 
     fn make_room(&mut self, bytes: usize) {
         if self.bytes >= self.max_bytes {
-            *self = Self::new(self.max_bytes, self.keeps);
+            *self = Self::new(self.max_bytes, self.keeps).with_reserved(self.reserved);
         }
         self.bytes += ENTRY_BYTES + bytes;
     }

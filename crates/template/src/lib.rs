@@ -55,6 +55,7 @@ mod rewrite;
 mod sink;
 mod syntax;
 mod templates;
+mod worker;
 
 pub use sink::Templated;
 #[doc(hidden)]

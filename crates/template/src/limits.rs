@@ -36,6 +36,8 @@ const MAX_INDENT: usize = 16;
 /// Enough for the deepest value that [`FUEL`] can build, also in a debug build. Only the pages in use take memory.
 const STACK: usize = 128 * 1024 * 1024;
 
+pub(crate) const PANICKED: &str = "the template engine panicked";
+
 /// Sets the fuel, and charges for lists and maps before they are printed.
 ///
 /// `minijinja` charges afterwards. That is too late for a list that holds the same large list many times.
@@ -132,10 +134,14 @@ fn tojson(value: &Value, arguments: Rest<ValueOrKwargs>) -> Result<Value, Error>
 /// Runs `work` on a thread with a large stack, because `minijinja` compiles, prints and drops by recursion.
 pub(crate) fn on_large_stack<T: Send>(work: impl FnOnce() -> T + Send) -> Result<T, String> {
     thread::scope(|scope| {
-        let thread = thread::Builder::new().name("template".to_owned()).stack_size(STACK).spawn_scoped(scope, work);
+        let thread = large_thread().spawn_scoped(scope, work);
         let thread = thread.map_err(|error| format!("cannot start a thread: {error}"))?;
-        thread.join().map_err(|_| "the template engine panicked".to_owned())
+        thread.join().map_err(|_| PANICKED.to_owned())
     })
+}
+
+pub(crate) fn large_thread() -> thread::Builder {
+    thread::Builder::new().name("template".to_owned()).stack_size(STACK)
 }
 
 /// Checks the limits that apply before a template is compiled.

@@ -6,7 +6,7 @@ use tidegate_sink::Sink;
 
 pub use self::text::TextTemplate;
 use crate::context::{sample, variables};
-use crate::{Templated, filters, labels, limits, patterns, rewrite};
+use crate::{Templated, filters, labels, limits, patterns, rewrite, worker};
 
 pub(crate) mod field;
 
@@ -81,10 +81,11 @@ impl Templates {
 
     /// Returns the issue with the texts of the templates. If a template fails, the default text stays.
     pub fn render(&self, issue: &IssueEvent) -> IssueEvent {
-        let texts = limits::on_large_stack(|| {
-            let variables = variables(issue, None);
+        let (environment, copy) = (self.environment.clone(), issue.clone());
+        let texts = worker::run(move || {
+            let variables = variables(&copy, None);
             [SUMMARY, CAUSE, REMEDY].map(|name| {
-                let template = self.environment.get_template(name).ok()?;
+                let template = environment.get_template(name).ok()?;
                 Some(template.render(&variables).map_err(|error| TemplateError::new(name, &describe(&error))))
             })
         });

@@ -10,6 +10,7 @@ use super::{Cause, Reloader, Request, file_changed, refuse};
 use crate::configuration::bind_failure;
 use crate::control::Responder;
 use crate::failure::Failure;
+use crate::kept_rules::KeptRules;
 use crate::scheduled_tests::schedule;
 use crate::session::Session;
 use crate::shard::{Member, Recipients, Term};
@@ -58,6 +59,9 @@ impl Reloader {
         let (file, plan) = self.read(Cause::Api)?;
         self.term = Some(term);
         self.tests.replace(schedule(&plan));
+        // The rules of an earlier term have missed the samples since then.
+        self.rules = KeptRules::default();
+        let plan = self.rules.attach(plan, &[]);
         let session = self.session(plan, self.tls.clone(), None).await?;
         self.integrations.configure(&file);
         self.file = Some(file);

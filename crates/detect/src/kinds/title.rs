@@ -2,6 +2,8 @@
 
 use tidegate_event::{IssueKey, Origin};
 
+use crate::Ledger;
+
 /// The text before the resource, for each kind of issue that tidegate detects itself.
 const TITLES: [(&str, &str); 35] = [
     ("alerts-refused", "Refusal of new"),
@@ -46,8 +48,11 @@ pub(crate) fn is_known(key: &IssueKey) -> bool {
     start(key).is_some()
 }
 
-/// Returns the title, such as `High load on node n1 of cluster orders`; `None` for an unknown kind.
+/// Returns the title, such as `High load on node n1 of cluster orders`; `None` for an unknown kind without its own.
 pub(crate) fn of(key: &IssueKey) -> Option<String> {
+    if let Some(title) = key.annotations().value(Ledger::TITLE).filter(|_| key.origin() == Origin::Own) {
+        return Some(title.to_string());
+    }
     let start = start(key)?;
     let resource = key.resource();
     if resource.is_empty() || **key.kind() == *"store-failing" {

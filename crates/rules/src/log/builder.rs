@@ -99,7 +99,7 @@ impl LogRuleBuilder {
         let within = span("open.within", within)?;
         let quiet = quiet.map(|quiet| span("close.quiet", quiet)).transpose()?;
         let settings = Settings { alert, selection, count, within, quiet };
-        Ok(LogRule { settings, filter, nodes: BTreeMap::new(), current: None, now: None })
+        Ok(LogRule { settings, filter, nodes: BTreeMap::new(), current: None, excluded: Vec::new(), now: None })
     }
 }
 

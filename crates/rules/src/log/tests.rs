@@ -180,3 +180,13 @@ fn nodes_beyond_the_limit_share_an_issue() {
     }
     assert!(run.rule.nodes.is_empty());
 }
+
+#[test]
+fn the_issue_of_an_excluded_node_closes() {
+    let mut run = Run::new(payments().with_matchers("instance!=\"a\"".parse().expect("valid")));
+    let key = IssueKey::new("payment-errors", node("a"));
+    run.send(IssueEvent::new(key, EpisodeId::new(at(-900), [0; 10]), Severity::Warning, "Open", at(-900)));
+    run.send(Signal::Gap { resource: node("a").with_part("logs"), why: "app.log is missing".to_owned() });
+    run.until(1000);
+    assert_eq!(run.changes(), [("closed", 1)]);
+}

@@ -45,7 +45,7 @@ impl Overflow {
     }
 
     pub(super) fn resume(&mut self) {
-        self.last = Some(i64::MAX);
+        self.last.get_or_insert(i64::MAX);
     }
 
     pub(super) fn tick(&mut self, settings: &Settings, now: i64) -> Option<Finding> {

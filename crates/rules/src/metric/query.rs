@@ -6,6 +6,7 @@ use tidegate_delivery::{Matcher, Matchers};
 use tidegate_event::figure::span;
 use tidegate_event::{Labels, Name, Resource, Sample};
 
+use super::identity;
 use super::limit::to_ms;
 
 /// The series that a [`MetricRule`](crate::MetricRule) reads, and how it computes their values.
@@ -58,6 +59,26 @@ impl Query {
     /// Returns the metric if the query selects its plain values in all series.
     pub(super) fn whole_metric(&self) -> Option<&Name> {
         (self.rate.is_none() && self.divisor.is_none() && self.matchers.is_empty()).then_some(&self.metric)
+    }
+
+    /// Returns whether both sides of a ratio are one metric.
+    pub(super) fn is_share(&self) -> bool {
+        self.divisor.as_ref().is_some_and(|(metric, _)| *metric == self.metric)
+    }
+
+    /// Returns the value of one series in words: `the rate of calls{kind="failed"}`.
+    pub(super) fn subject(&self, labels: &Labels) -> String {
+        let labels = identity::format(None, labels).map(|labels| labels.to_string());
+        let summed = self.matchers.as_slice().iter().filter(|matcher| self.is_summed(matcher.name()));
+        let pairs: Vec<String> = labels.into_iter().chain(summed.map(ToString::to_string)).collect();
+        let braces = if pairs.is_empty() { String::new() } else { format!("{{{}}}", pairs.join(", ")) };
+        let series = format!("{}{braces}", self.metric);
+        match &self.divisor {
+            Some(_) if self.is_share() => format!("the share of {series}"),
+            Some((divisor, _)) => format!("the ratio of {series} to {divisor}"),
+            None if self.rate.is_some() => format!("the rate of {series}"),
+            None => series,
+        }
     }
 
     /// Returns the matchers of the divisor.

@@ -24,6 +24,20 @@ struct Term {
     value: Option<Value>,
     /// Whether there was a sample since the last ratio.
     is_new: bool,
+    /// The time between the last two samples.
+    interval: Option<i64>,
+}
+
+impl Term {
+    fn age(&self, at: i64) -> i64 {
+        self.counter.at().map_or(i64::MAX, |last| (at - last).abs())
+    }
+
+    /// Returns whether the series still exists. It may miss one sample, because a response can arrive in parts.
+    fn exists(&self, settings: &Settings, at: i64) -> bool {
+        let longest = self.interval.map_or(i64::MAX, |interval| interval.saturating_add(interval / 2).max(SETTLE));
+        self.age(at) <= longest.min(settings.stale_after)
+    }
 }
 
 impl Ratio {
@@ -53,13 +67,17 @@ impl Ratio {
         let (id, at) = (identity::of_sample(sample), sample.at.timestamp_millis());
         let index = self.find(id).unwrap_or_else(|index| {
             self.terms.reserve_exact(1);
-            self.terms.insert(index, Term { id, sides, counter: Counter::default(), value: None, is_new: false });
+            self.terms.insert(
+                index,
+                Term { id, sides, counter: Counter::default(), value: None, is_new: false, interval: None },
+            );
             index
         });
         let term = &mut self.terms[index];
         if term.counter.is_old(settings, at) {
             return false;
         }
+        term.interval = term.counter.at().map(|last| (at - last).abs());
         term.value = term.counter.add(settings, at, sample.value());
         term.is_new = true;
         self.waiting.get_or_insert(at);
@@ -69,25 +87,28 @@ impl Ratio {
 
     /// Returns the ratio at `at`, or the reason why there is none.
     pub(super) fn value(&mut self, settings: &Settings, at: i64) -> Result<Value, Undefined> {
-        let age = |term: &Term| term.counter.at().map_or(i64::MAX, |last| (at - last).abs());
-        self.terms.retain(|term| age(term) <= settings.memory());
+        self.terms.retain(|term| term.age(at) <= settings.memory());
+        // A program exports no series for an error that has not occurred since its start.
+        let has_dividend = |term: &Term| term.sides.is_dividend && term.exists(settings, at);
+        let is_zero = settings.query.is_share() && !self.terms.iter().any(has_dividend);
         // An old value on one side could open or close an issue.
         let is_new =
             |is_on_side: fn(Sides) -> bool| self.terms.iter().any(|term| term.is_new && is_on_side(term.sides));
-        if !is_new(|sides| sides.is_dividend) || !is_new(|sides| sides.is_divisor) {
+        let is_complete = (is_zero || is_new(|sides| sides.is_dividend)) && is_new(|sides| sides.is_divisor);
+        if !is_complete {
             return Err(Undefined::OneSide);
         }
         for term in &mut self.terms {
             term.is_new = false;
         }
         let sum = |is_on_side: fn(Sides) -> bool| {
-            let recent = self.terms.iter().filter(|term| is_on_side(term.sides) && age(term) <= settings.stale_after);
+            let recent = self.terms.iter().filter(|term| is_on_side(term.sides) && term.exists(settings, at));
             recent.filter_map(|term| term.value).reduce(|sum, value| Value {
                 number: sum.number + value.number,
                 is_partial: sum.is_partial && value.is_partial,
             })
         };
-        let dividend = sum(|sides| sides.is_dividend).ok_or(Undefined::Missing)?;
+        let dividend = sum(|sides| sides.is_dividend).or(is_zero.then(Value::default)).ok_or(Undefined::Missing)?;
         let divisor = sum(|sides| sides.is_divisor).ok_or(Undefined::Missing)?;
         let number = Some(dividend.number / divisor.number).filter(|number| number.is_finite());
         Ok(Value { number: number.ok_or(Undefined::ZeroDivisor)?, is_partial: divisor.is_partial })

@@ -1,7 +1,7 @@
 //! The state of one series. Times are in milliseconds.
 
 use tidegate_detect::{Finding, SeriesState, SeriesStatus};
-use tidegate_event::{IssueEvent, Labels, Name, Resource, Sample};
+use tidegate_event::{IssueEvent, Labels, Name, Resource, Sample, Severity};
 
 use super::counter::{Counter, Value};
 use super::identity;
@@ -49,6 +49,13 @@ struct Issue {
     reported: Option<(f64, i64)>,
     /// The reported reason why the issue is stale.
     stale: Option<String>,
+    is_critical: bool,
+}
+
+impl Issue {
+    fn new(began: i64) -> Self {
+        Self { began, reported: None, stale: None, is_critical: false }
+    }
 }
 
 impl Series {
@@ -75,7 +82,9 @@ impl Series {
             Trigger::Absent(duration) => duration,
         };
         let began = issue.opened_at.timestamp_millis() - held;
-        self.issue = Some(Box::new(Issue { began, reported: None, stale: None }));
+        let is_critical = settings.critical.is_some() && issue.severity == Severity::Critical;
+        // A rule that is kept through a reload still has the issue.
+        self.issue.get_or_insert(Box::new(Issue { is_critical, ..Issue::new(began) }));
     }
 
     /// Returns the resource of the issue.
@@ -177,18 +186,21 @@ impl Series {
             if self.issue.take().is_some() {
                 return findings.push(settings.cleared(self, node, value, at));
             }
-            self.issue = Some(Box::new(Issue { began, reported: None, stale: None }));
+            self.issue = Some(Box::new(Issue::new(began)));
         }
+        let can_rise = open.is_above || self.ratio().is_some();
         let Some(issue) = &mut self.issue else { return };
+        let is_beyond = settings.is_critical(value.number);
+        let is_critical = if value.is_partial { issue.is_critical || (can_rise && is_beyond) } else { is_beyond };
         let is_due = issue.reported.is_none_or(|(reported, reported_at)| {
             let has_changed = reported.total_cmp(&value.number).is_ne();
-            (has_changed && (at - reported_at).abs() >= REPORT_INTERVAL)
-                || settings.is_critical(reported) != settings.is_critical(value.number)
+            (has_changed && (at - reported_at).abs() >= REPORT_INTERVAL) || issue.is_critical != is_critical
         });
         if is_due && (!value.is_partial || open.is_met(value.number)) {
             (issue.reported, issue.stale) = (Some((value.number, at)), None);
+            issue.is_critical = is_critical;
             let began = issue.began;
-            findings.push(settings.met(self, node, value, began, at));
+            findings.push(settings.met(self, node, value, is_critical, began, at));
         }
     }
 
@@ -239,8 +251,8 @@ impl Series {
         if is_absent {
             if !std::mem::replace(&mut self.is_silent, true) {
                 let began = self.last.map_or(self.measured, |(_, at)| at);
-                let began = self.issue.get_or_insert(Box::new(Issue { began, reported: None, stale: None })).began;
-                findings.push(settings.absent(self.resource(node), &self.labels, began, now));
+                let began = self.issue.get_or_insert(Box::new(Issue::new(began))).began;
+                findings.push(settings.absent(self, node, began, now));
             }
             return Some(i64::MAX);
         }

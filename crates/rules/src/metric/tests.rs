@@ -46,6 +46,10 @@ impl Run {
 
     fn reload(&mut self, rule: MetricRuleBuilder) {
         self.rule = rule.build().unwrap();
+        self.show_issues();
+    }
+
+    fn show_issues(&mut self) {
         for issue in self.ledger.open() {
             self.rule.observe(&Signal::Event(issue.clone().into()), &mut Vec::new());
         }
@@ -107,8 +111,8 @@ fn opens_after_its_duration_and_closes_at_the_limit() {
     let open = Limit::above(100.0).with_duration(seconds(30));
     let run = Run::new(rule(Query::value("m"), open)).values(&[101.0, 100.0, 101.0, 102.0, 120.0, 100.0]);
     assert_eq!(run.story(), "open 60, closed 75");
-    assert_eq!(run.events[0].summary, r#"m at k="x" on node a of cluster shop is 120 (limit 100)"#);
-    let cause = "Measured 120 (limit 100). Rule: m above 100 for 30 s. It began at 1970-01-01 00:00:30 UTC or earlier.";
+    assert_eq!(run.events[0].summary, r#"r: m{k="x"} is 120 on node a of cluster shop (limit 100)"#);
+    let cause = "Rule: m above 100 for 30 s. It began at 1970-01-01 00:00:30 UTC or earlier.";
     assert_eq!(run.events[0].cause, cause);
 }
 
@@ -199,7 +203,7 @@ fn a_ratio_adds_up_the_labels_of_its_divisor() {
         run.scrape(&[("m", "500", failed), ("m", "503", failed), ("m", "200", 80.0)]);
     }
     assert_eq!(run.story(), "open 15, closed 30");
-    assert_eq!(run.events[0].summary, "m / m on node a of cluster shop is 0.2 (limit 0.1)");
+    assert_eq!(run.events[0].summary, r#"r: the share of m{k!="200"} is 0.2 on node a of cluster shop (limit 0.1)"#);
 }
 
 #[test]
@@ -268,4 +272,77 @@ fn rejects_invalid_settings() {
         let error = rule.build().unwrap_err().to_string();
         assert!(error.starts_with(start), "{error}");
     }
+}
+
+fn server_errors() -> MetricRuleBuilder {
+    let query = Query::rate("m", seconds(30)).with_matchers(matchers(r#"k="500""#));
+    rule(query.with_divisor("m", matchers(r#"k!="""#)), Limit::above(0.1)).with_stale_after(seconds(600))
+}
+
+#[test]
+fn a_share_without_a_dividend_is_zero() {
+    let mut run = Run::new(server_errors());
+    for count in [0.0, 10.0, 20.0] {
+        run.scrape(&[("m", "200", count), ("m", "500", count)]);
+    }
+    for count in [5.0, 15.0] {
+        run.scrape(&[("m", "200", count)]);
+    }
+    assert_eq!(run.story(), "open 15, closed 60");
+}
+
+#[test]
+fn a_vanished_series_does_not_dilute_a_ratio() {
+    let mut run = Run::new(server_errors());
+    for count in [0.0, 1.0, 2.0] {
+        run.scrape(&[("m", "200", count * 1_000.0), ("m", "500", count)]);
+    }
+    for count in [3.0, 4.0] {
+        run.scrape(&[("m", "500", count)]);
+    }
+    assert_eq!(run.story(), "open 60");
+}
+
+#[test]
+fn a_partial_rate_is_a_lower_bound_and_keeps_the_severity() {
+    let calls = || rule(Query::rate("m", seconds(60)), Limit::above(1.0)).with_critical(5.0);
+    let mut run = Run::new(calls()).values(&[0.0, 600.0]);
+    run.reload(calls());
+    let run = run.values(&[0.0, 70.0, 140.0, 210.0]);
+    assert!(run.events.iter().all(|event| event.severity == Severity::Critical));
+    assert!(run.events[0].summary.starts_with(r#"r: the rate of m{k="x"} is at least 10"#));
+    let run = run.values(&[280.0]);
+    assert!(run.last().severity == Severity::Warning && !run.last().summary.contains("at least"));
+}
+
+#[test]
+fn a_closed_issue_has_a_neutral_title() {
+    let title = r#"Rule r for k="x" on node a of cluster shop"#;
+    assert_eq!(Run::new(depth()).values(&[200.0, 1.0]).last().summary, title);
+    let mut run = Run::new(depth()).values(&[200.0]);
+    let key = run.last().key.clone();
+    assert_eq!(run.ledger.close(&key, "Removed.", texts::date(0)).unwrap().summary, title);
+}
+
+#[test]
+fn the_cause_has_the_value_if_the_summary_is_a_template() {
+    let alert = RuleAlert::new("r").with_summary("Too many").unwrap();
+    let run = Run::new(MetricRule::builder(alert, Query::value("m"), Limit::above(100.0))).values(&[200.0]);
+    assert!(run.last().cause.starts_with("Measured 200 (limit 100). Rule:"));
+}
+
+#[test]
+fn a_metric_is_not_called_absent_while_a_target_fails() {
+    let mut run = Run::new(absent()).gaps(5);
+    assert_eq!(run.last().summary, "r: no sample of m has arrived, and node a of cluster shop could not be read");
+    run = run.silence(5);
+    assert_eq!(run.ledger.tick(texts::date(1_000_000))[0].summary, "r: m is absent");
+}
+
+#[test]
+fn a_kept_rule_counts_its_open_series_once() {
+    let mut run = Run::new(depth().with_max_series(2)).values(&[200.0]);
+    run.show_issues();
+    run.scrape(&[("m", "y", 200.0)]);
+    assert_eq!(run.last().key.resource().part.as_deref(), Some(r#"k="y""#));
 }

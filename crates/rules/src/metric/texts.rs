@@ -46,13 +46,18 @@ fn words(limit: Limit) -> String {
     format!("{equal}{} {}{held}", limit.side(), limit.value)
 }
 
-/// Returns the resource to follow a metric: ` at queue="mail" on node a`, ` on node a`, or nothing.
+/// Returns the resource to follow a metric: ` at /var on node a`, ` on node a`, or nothing.
 fn on(resource: &Resource) -> String {
     match resource {
         resource if resource.is_empty() => String::new(),
         resource if resource.part.is_some() => format!(" at {resource}"),
         resource => format!(" on {resource}"),
     }
+}
+
+/// Returns the part and the node of a series, to follow its value.
+fn place(series: &Series, node: &Resource) -> String {
+    on(&Resource { part: series.part.clone(), ..node.clone() })
 }
 
 impl Settings {
@@ -82,11 +87,22 @@ impl Settings {
         }
     }
 
-    pub(super) fn met(&self, series: &Series, node: &Resource, value: Value, began: i64, at: i64) -> Finding {
+    pub(super) fn met(
+        &self,
+        series: &Series,
+        node: &Resource,
+        value: Value,
+        is_critical: bool,
+        began: i64,
+        at: i64,
+    ) -> Finding {
         let resource = series.resource(node);
         let reading = self.reading(series.unit, value.number);
         let figures = format_reading(&reading);
-        let summary = format!("{}{} is {figures}", self.reading_name, on(&resource));
+        let (number, limit) = figures.split_at(figures.find(" (limit").unwrap_or(figures.len()));
+        let bound = if value.is_partial && self.query.divisor.is_none() { "at least " } else { "" };
+        let (name, subject) = (self.alert.name(), self.query.subject(&series.labels));
+        let summary = format!("{name}: {subject} is {bound}{number}{}{limit}", place(series, node));
         let state = match self.trigger {
             Trigger::Limit { open, close } if !open.is_met(value.number) => {
                 format!("The issue closes when the value is {}.", words(close))
@@ -95,9 +111,11 @@ impl Settings {
             _ => format!("It began at {} or earlier.", figure::time(date(began))),
         };
         let partial = if value.is_partial { " The samples cover only a part of the period." } else { "" };
-        let cause = format!("Measured {figures}. Rule: {}. {state}{partial}", self.description());
-        let severity = if self.is_critical(value.number) { Severity::Critical } else { self.alert.severity() };
-        let remedy = format!("Find out why the value has changed. If it is normal, adjust rule {}.", self.alert.name());
+        // The user's own summary may lack the value.
+        let measured = if self.alert.has_summary() { format!("Measured {bound}{figures}. ") } else { String::new() };
+        let cause = format!("{measured}Rule: {}. {state}{partial}", self.description());
+        let severity = if is_critical { Severity::Critical } else { self.alert.severity() };
+        let remedy = format!("Find out why the value has changed. If it is normal, adjust rule {name}.");
         let details = IssueDetails::new(severity, summary).with_cause(cause).with_remedy(remedy);
         self.open(resource, &series.labels, details.with_evidence([reading]), began, at)
     }
@@ -139,24 +157,37 @@ impl Settings {
         )
     }
 
-    /// Returns the finding for an absent series, or with an empty resource for a metric without any series.
-    pub(super) fn absent(&self, resource: Resource, labels: &Labels, began: i64, at: i64) -> Finding {
-        let since = figure::time(date(began));
-        let (cause, remedy) = if resource.is_empty() {
-            let remedy = "Check the source, and compare the rule with the output of `tidegate metrics`.";
-            (format!("No series has matched since {since} or earlier."), remedy.to_owned())
-        } else {
-            let remedy = format!("Check the program that reports the metric. {}", self.how_to_end());
-            (format!("The series has had no sample since {since}."), remedy)
+    /// Returns the finding for an absent series.
+    pub(super) fn absent(&self, series: &Series, node: &Resource, began: i64, at: i64) -> Finding {
+        let problem = format!("{} is absent{}", self.query.subject(&series.labels), place(series, node));
+        let cause = format!("The series has had no sample since {}.", figure::time(date(began)));
+        let remedy = format!("Check the program that reports the metric. {}", self.how_to_end());
+        let details = self.absence(&problem, &cause, at - began).with_remedy(remedy);
+        self.open(series.resource(node), &series.labels, details, began, at)
+    }
+
+    /// Returns the finding for a metric without any series. `unread` is a resource whose metrics could not be read.
+    pub(super) fn missing(&self, unread: Option<&Resource>, began: i64, at: i64) -> Finding {
+        let (metric, since) = (&self.query.metric, figure::time(date(began)));
+        let (problem, doubt) = match unread {
+            Some(resource) => (
+                format!("no sample of {metric} has arrived, and {resource} could not be read"),
+                " The metric may exist on a target that fails.",
+            ),
+            None => (format!("{metric} is absent"), ""),
         };
+        let cause = format!("No series has matched since {since} or earlier.{doubt}");
+        let remedy = "Check the source, and compare the rule with the output of `tidegate metrics`.";
+        let details = self.absence(&problem, &cause, at - began).with_remedy(remedy);
+        self.open(Resource::new(), &Labels::new(), details, began, at)
+    }
+
+    fn absence(&self, problem: &str, cause: &str, duration: i64) -> IssueDetails {
         let seconds = |duration: i64| (duration / 1_000) as f64;
-        let reading = Reading::new(self.reading_name.clone(), seconds(at - began), "s");
-        let details =
-            IssueDetails::new(self.alert.severity(), format!("{}{} is absent", self.query.metric, on(&resource)))
-                .with_cause(format!("{cause} Rule: {}.", self.description()))
-                .with_remedy(remedy)
-                .with_evidence([reading.with_limit(seconds(self.silence()))]);
-        self.open(resource, labels, details, began, at)
+        let reading = Reading::new(self.reading_name.clone(), seconds(duration), "s");
+        IssueDetails::new(self.alert.severity(), format!("{}: {problem}", self.alert.name()))
+            .with_cause(format!("{cause} Rule: {}.", self.description()))
+            .with_evidence([reading.with_limit(seconds(self.silence()))])
     }
 
     /// Returns the finding for an absent series that has a sample again.

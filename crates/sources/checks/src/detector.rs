@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Clock;
-use tidegate_detect::{Condition, Detector, Finding, Inputs, IssueDetails, RuleStatus, SeriesState, SeriesStatus};
+use tidegate_detect::{
+    Condition, Detector, Finding, Inputs, IssueDetails, Ledger, RuleStatus, SeriesState, SeriesStatus,
+};
 use tidegate_event::{Event, IssueKey, Labels, Reading, Resource, Signal, figure};
 use tidegate_rules::RuleAlert;
 
@@ -37,7 +39,8 @@ impl CheckDetector {
         updates: Updates,
         clock: Arc<dyn Clock>,
     ) -> Self {
-        let key = alert.key(resource, &Labels::new());
+        let title = Labels::from_iter([(Ledger::TITLE, format!("Check {}", alert.name()))]);
+        let key = alert.key(resource, &Labels::new()).with_annotations(title);
         let state = SeriesState::Unknown;
         Self {
             alert,

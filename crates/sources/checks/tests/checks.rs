@@ -54,6 +54,10 @@ impl Running {
             Condition::Cleared { cause, .. } => format!("closed: {cause}"),
             Condition::Unknown { why } => why,
         };
+        for finding in &findings {
+            let title = finding.key.annotations().value(tidegate_detect::Ledger::TITLE).expect("a title");
+            assert_eq!(**title, format!("Check {}", finding.key.kind()));
+        }
         findings.into_iter().map(|finding| describe(finding.condition)).collect()
     }
 

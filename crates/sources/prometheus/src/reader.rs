@@ -121,6 +121,9 @@ impl<'a> Reader<'a> {
         if let (0, Some((_, error))) = (self.valid, &self.invalid) {
             return Err(format!("the response is not Prometheus or OpenMetrics text: {error}"));
         }
+        if self.valid == 0 {
+            return Err("the response has no metrics".to_owned());
+        }
         let mut reasons = Vec::new();
         if let Some((count, name)) = self.beyond {
             let (limit, name) = (self.max_series, text::line(name, NAME_LIMIT));

@@ -57,7 +57,9 @@ impl Prometheus {
             client: Client::new(&settings)?,
             filter: Filter::new(&settings.include, &settings.exclude),
             // As in Prometheus, an empty label is a missing one.
-            texts: Mutex::new(Texts::new(CACHE_BYTES, |_, value| !value.is_empty())),
+            texts: Mutex::new(
+                Texts::new(CACHE_BYTES, |_, value| !value.is_empty()).with_reserved(&["cluster", "instance"]),
+            ),
             settings,
         };
         Ok(Self { shared: Arc::new(shared), clock: Arc::new(SystemClock::new()) })

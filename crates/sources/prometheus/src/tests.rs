@@ -72,6 +72,13 @@ async fn samples_keep_their_names_and_get_kinds_and_units() {
 }
 
 #[tokio::test]
+async fn labels_that_clash_with_the_node_are_renamed() {
+    let body = "up{cluster=\"a\",instance=\"b\",exported_instance=\"c\"} 1\n";
+    let intakes = scrape(text(200, body), |_| {}).await;
+    assert_eq!(lines(&intakes[0]), "up{exported_cluster=a,exported_exported_instance=b,exported_instance=c} 1 1");
+}
+
+#[tokio::test]
 async fn intakes_are_small_and_series_beyond_the_limit_are_reported() {
     let body = (0..1_500).map(|number| format!("m{number} 1\n")).collect::<Vec<_>>().concat() + "oops{\n";
     let intakes = scrape(text(200, body), |settings| settings.max_series = 1_200).await;
@@ -90,6 +97,8 @@ async fn a_failure_is_a_gap_of_the_node_with_its_reason() {
     for (response, reason) in [
         (text(401, "up 1\n"), "401 Unauthorized; set `credentials`"),
         (text(200, "{\"up\":1}\n"), "not Prometheus or OpenMetrics text: line 1"),
+        (text(200, ""), "has no metrics"),
+        (text(200, "# TYPE up gauge\n\n"), "has no metrics"),
         (page, "a web page"),
         (gzip(&large), "larger than 1.0 KiB"),
         (gzip(&large).map(|body| body.slice(..20)), "not valid gzip"),

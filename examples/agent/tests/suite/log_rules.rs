@@ -63,3 +63,30 @@ async fn a_rule_quotes_its_lines_after_a_mute_and_a_reload() {
     wait_until("the close", || received("payment-errors is not configured any more")).await;
     agent.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_reload_keeps_the_count_of_an_unchanged_rule() {
+    let webhook = WebhookReceiver::new([SIGNING_SECRET]);
+    let mock = webhook.clone();
+    let server = Server::start(move |request| mock.answer(request)).await;
+    let site = Site::new("");
+    let first = "[[rule]]\nname = \"first\"\nlog = 'payment'\n";
+    site.write("tidegate.toml", config(&server.url(), &(rule(2) + first)));
+    std::fs::create_dir(site.path("logs")).expect("created");
+    let mut log = File::create(site.path("logs").join("log20260725.json")).expect("created");
+    let agent = site.start();
+    agent.wait_until_started().await;
+    let now = SystemClock::new().now().to_rfc3339();
+    let received = |text: &str| format!("{:?}", webhook.messages()).contains(text);
+
+    writeln!(log, r#"{{"@t":"{now}","@mt":"payment 1 failed"}}"#).expect("written");
+    wait_until("the first line", || received("Rule first matches")).await;
+    site.write("tidegate.toml", config(&server.url(), &rule(2)));
+    site.succeed(&["reload"]);
+    wait_until("the neutral title", || received("Rule first for node a of cluster shop")).await;
+    assert!(!received("Rule payment-errors matches"));
+
+    writeln!(log, r#"{{"@t":"{now}","@mt":"payment 2 failed"}}"#).expect("written");
+    wait_until("the alert", || received("Rule payment-errors matches") && received("2 lines")).await;
+    agent.stop().await;
+}

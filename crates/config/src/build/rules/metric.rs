@@ -8,7 +8,8 @@ use tidegate_router::Matchers;
 use tidegate_rules::{Limit, MetricRule, MetricRuleBuilder, Query, RuleAlert};
 
 use crate::detectors::{STALE_AFTER, stale_after};
-use crate::{DurationConfig, Refused, Section};
+use crate::report::Problem;
+use crate::{ConfigErrorKind, DurationConfig, Refused, Section};
 
 #[derive(Deserialize)]
 struct MetricKeys {
@@ -47,12 +48,12 @@ struct Close {
 /// Parses the section, sets its rule in words and returns the detector.
 pub(super) fn build(section: &Section<'_>, alert: RuleAlert) -> Result<Box<dyn Detector>, Refused> {
     let keys: MetricKeys = section.parse()?;
-    check_interval(section, "stale_after", keys.stale_after)?;
-    check_interval(section, "open.absent", keys.open.absent)?;
+    check_interval(section, "stale_after", keys.stale_after);
+    check_interval(section, "open.absent", keys.open.absent);
     let mut builder = builder(section, alert, &keys)?;
     builder = builder.with_stale_after(stale_after(keys.stale_after, STALE_AFTER, section.measure_interval()));
     if let Some(absent) = keys.close.as_ref().and_then(|close| close.absent) {
-        check_interval(section, "close.absent", Some(absent))?;
+        check_interval(section, "close.absent", Some(absent));
         builder = builder.with_close_absent(absent.get());
     }
     if let Some(critical) = keys.critical {
@@ -131,15 +132,16 @@ pub(super) fn check_sources(section: &Section<'_>, sources: &[crate::ConfiguredS
     }
 }
 
-/// Rejects a time that can pass between two regular samples.
-fn check_interval(section: &Section<'_>, key: &str, duration: Option<DurationConfig>) -> Result<(), Refused> {
-    let (Some(duration), Some(interval)) = (duration, section.measure_interval()) else { return Ok(()) };
+/// Warns of a time that can pass between two regular samples. It is no error, because the rule may read a faster source.
+fn check_interval(section: &Section<'_>, key: &str, duration: Option<DurationConfig>) {
+    let (Some(duration), Some(interval)) = (duration, section.measure_interval()) else { return };
     let minimum = interval.saturating_mul(2);
     if duration.get() >= minimum {
-        return Ok(());
+        return;
     }
-    let (found, minimum) = (duration.get().as_secs_f64(), minimum.as_secs_f64());
-    let message =
-        format!("`{key}` is {found}s; it must be at least {minimum}s, twice the longest interval of the sources");
-    Err(section.refuse_at(key, message))
+    let (found, minimum, label) = (duration.get().as_secs_f64(), minimum.as_secs_f64(), &section.label);
+    let message = format!(
+        "`{key}` is {found}s; if the rule reads the slowest source, it needs at least {minimum}s, twice the interval ({label})"
+    );
+    section.report.warn(Problem::new(ConfigErrorKind::InvalidValue, section.span_of(key), message));
 }
