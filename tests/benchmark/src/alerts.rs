@@ -1,6 +1,7 @@
 //! Alerts of Prometheus, next to Alertmanager.
 
 pub(crate) mod page;
+pub(crate) mod postgres;
 mod receiver;
 mod setup;
 pub(crate) mod steady;
@@ -27,9 +28,13 @@ async fn start(program: Program) -> Setup {
             "receivers": [{ "name": "hook", "webhook_configs": [{ "url": url }] }],
         })
         .to_string(),
-        Program::Tidegate => format!("[[integration]]\nname = 'hook'\nsink = 'webhook'\nurl = '{url}'\n"),
+        Program::Tidegate => webhook(url),
     };
     Setup::start(program, config).await
+}
+
+fn webhook(url: &str) -> String {
+    format!("[[integration]]\nname = 'hook'\nsink = 'webhook'\nurl = '{url}'\n")
 }
 
 fn alert(number: usize) -> Value {
@@ -54,13 +59,12 @@ struct Run {
     bytes_each: f64,
 }
 
-async fn measure(program: Program) -> Run {
-    let setup = start(program).await;
+async fn measure(setup: Setup) -> Run {
     let idle = setup.process.memory();
     let sent = setup.send(ALERTS, alert).await;
     setup.receiver.wait_for(ALERTS).await;
     let state = setup.receiver.state();
-    assert_eq!(state.arrivals.len(), ALERTS, "{} lost alerts", program.name());
+    assert_eq!(state.arrivals.len(), ALERTS, "the program lost alerts");
     let mut waits: Vec<Duration> = state.arrivals.iter().map(|(number, at)| *at - sent[number / PER_REQUEST]).collect();
     waits.sort();
     let total = *state.arrivals.values().max().expect("alerts") - sent[0];
@@ -77,7 +81,7 @@ pub(crate) async fn burst() {
     let mut results = [Program::Tidegate, Program::Alertmanager].map(|program| (program, Vec::new()));
     for _ in 0..turns() {
         for (program, runs) in &mut results {
-            runs.push(measure(*program).await);
+            runs.push(measure(start(*program).await).await);
         }
     }
     let title = format!("{} new alerts, median of {} turns:", count(ALERTS), turns());

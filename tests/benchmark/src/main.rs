@@ -16,8 +16,8 @@ use std::process::ExitCode;
 
 use rustix::process::{Resource, getrlimit, setrlimit};
 
-const PARTS: [&str; 10] =
-    ["logs", "long", "recovery", "metrics", "same-rules", "rules", "burst", "outages", "page", "steady"];
+const PARTS: [&str; 11] =
+    ["logs", "long", "recovery", "metrics", "same-rules", "rules", "burst", "postgres", "outages", "page", "steady"];
 
 /// Returns the number in an environment variable, if it is set.
 fn setting(name: &str) -> Option<usize> {
@@ -47,6 +47,7 @@ async fn run(part: &str) {
         "same-rules" => rules::same::compare().await,
         "rules" => rules::compare().await,
         "burst" => alerts::burst().await,
+        "postgres" => alerts::postgres::compare().await,
         "outages" => alerts::outages().await,
         "page" => alerts::page::measure().await,
         "steady" => alerts::steady::compare().await,

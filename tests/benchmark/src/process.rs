@@ -83,6 +83,12 @@ impl Process {
         Self::start(&*AGENT, &["run", "--config", "config"], &format!("[status]\nlisten = '{address}'\n{config}"))
     }
 
+    /// Starts an agent of a shard in the database with this URL.
+    pub(crate) fn agent_of_shard(address: SocketAddr, database: &str, shard: &str, config: &str) -> Self {
+        let settings = format!("postgres = '{database}'\nadvertise = 'http://{address}'\nshard = '{shard}'");
+        Self::agent(address, &format!("[shared_state]\n{settings}\ntoken = 'token-of-the-benchmark'\n{config}"))
+    }
+
     /// Panics with the program's errors if it has exited.
     pub(crate) fn assert_running(&mut self) {
         if let Some(status) = self.child.try_wait().expect("a child") {

@@ -35,17 +35,24 @@ pub(super) struct Setup {
 impl Setup {
     /// Starts a program. `config` returns its routes for the URL of the receiver.
     pub(super) async fn start(program: Program, config: impl FnOnce(&str) -> String) -> Self {
-        let receiver = Receiver::start();
-        let address = free_address();
-        let config = config(&format!("http://{}/", receiver.address()));
-        let mut process = match program {
+        Self::start_with(|address, url| match program {
             Program::Alertmanager => {
                 let listen = format!("--web.listen-address={address}");
                 let arguments = ["--config.file=config", "--storage.path=data", "--cluster.listen-address=", &listen];
-                Process::start("prometheus-alertmanager", &arguments, &config)
+                Process::start("prometheus-alertmanager", &arguments, &config(url))
             }
-            Program::Tidegate => Process::agent(address, &format!("[[source]]\ntype = 'alertmanager'\n{config}")),
-        };
+            Program::Tidegate => {
+                Process::agent(address, &format!("[[source]]\ntype = 'alertmanager'\n{}", config(url)))
+            }
+        })
+        .await
+    }
+
+    /// Calls `start` with the address for the program and the URL of the receiver.
+    pub(super) async fn start_with(start: impl FnOnce(SocketAddr, &str) -> Process) -> Self {
+        let receiver = Receiver::start();
+        let address = free_address();
+        let mut process = start(address, &format!("http://{}/", receiver.address()));
         sleep(Duration::from_secs(1)).await;
         process.assert_running();
         Self { process, address, receiver }
