@@ -92,7 +92,7 @@ fn explain_client(error: &Error) -> (StoreErrorKind, String) {
     }
 }
 
-/// Reads a column without a panic, even if somebody has altered the tables.
+/// Reads a column without a panic, even if the tables were altered.
 pub(crate) fn column<'a, T: FromSql<'a>>(row: &'a Row, index: usize) -> Result<T, StoreError> {
     let context = "a table tidegate_* has an unexpected value";
     row.try_get(index).map_err(|error| StoreError::new(Damaged, context).with_source(error))
