@@ -19,6 +19,7 @@ mod replay;
 mod route;
 mod run;
 mod simulate;
+mod state;
 mod status;
 mod test;
 mod test_rule;
@@ -46,6 +47,7 @@ pub(crate) use self::replay::ReplayArgs;
 pub(crate) use self::route::RouteArgs;
 pub(crate) use self::run::{RuleArgs, RunArgs};
 pub(crate) use self::simulate::SimulateArgs;
+pub(crate) use self::state::{TransferArgs, TransferCommand};
 pub(crate) use self::status::StatusArgs;
 pub(crate) use self::test::TestArgs;
 pub(crate) use self::test_rule::TestRuleArgs;
@@ -242,6 +244,10 @@ pub(crate) enum Command {
     ///
     /// Only unreadable records are lost. Stop {program} first.
     Repair(RepairArgs),
+    /// Move the state between a folder and PostgreSQL, or back it up
+    ///
+    /// Uses the database and the shard of the configuration file. No alert is repeated, and an interrupted command can be run again.
+    State(TransferArgs),
     /// Print a JSON Schema of the configuration file, for editors
     ///
     /// Save it as tidegate.schema.json, and start the configuration file with the line: #:schema ./tidegate.schema.json
@@ -277,6 +283,7 @@ impl Command {
             Self::Guide { .. } => "guide",
             Self::Reload(_) => "reload",
             Self::Repair(_) => "repair",
+            Self::State(_) => "state",
             Self::Init(_) => "init",
             Self::Import(_) => "import",
             Self::Status(_) => "status",

@@ -14,7 +14,7 @@ use crate::program::PROGRAM;
 use crate::query::{self, Request};
 use crate::{
     ack, check, close, explain, guide, import, init, logging, metrics, mute, preview, record, repair, route, run,
-    session, simulate, test, test_rule,
+    session, simulate, test, test_rule, transfer,
 };
 
 /// Returns the screen for the output of a command, and the one for log messages and errors.
@@ -25,6 +25,7 @@ fn screens(command: &Command) -> io::Result<(Screen, Screen)> {
             | Command::Test(_)
             | Command::Preview(_)
             | Command::Repair(_)
+            | Command::State(_)
             | Command::Init(_)
             | Command::Import(_)
             | Command::Guide { .. }
@@ -94,6 +95,7 @@ async fn dispatch(command: Command, context: &Context) -> Result<String, Failure
         Command::Guide { kind } => guide::run(kind.as_deref(), &context.registry),
         Command::Reload(state) => query::run(&state, Request::Reload, context).await,
         Command::Repair(args) => repair::run(&args, &context.screen),
+        Command::State(args) => Box::pin(transfer::run(args)).await,
         Command::Init(args) => init::run(args, context),
         Command::Import(args) => import::run(&args),
         Command::Status(args) => crate::status::run(args, context).await,

@@ -1,5 +1,8 @@
 //! The integrations that clients create with the integrations API. They are stored in the state folder, in the form of a
-//! configuration file.
+//! configuration file, and in the shared state if there is one.
+
+pub(crate) mod sealed;
+mod shard;
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -13,6 +16,7 @@ use tidegate::config::{Config, ConfigErrors, PlannedIntegration, Registry};
 use tidegate::status::{IntegrationError, IntegrationStore, StoredIntegration};
 use tokio::sync::Notify;
 
+use self::shard::Origin;
 use crate::configuration::ConfigFile;
 use crate::failure::Failure;
 use crate::private_file;
@@ -52,6 +56,17 @@ pub(crate) fn valid_integrations(dir: &Path, registry: &Registry) -> (Vec<Planne
     let Some(config) = config else { return (Vec::new(), true) };
     let (integrations, errors) = config.integrations(registry);
     (integrations, errors.is_some())
+}
+
+/// Returns the text of the file in the state folder `dir`.
+pub(crate) fn read_file(dir: &Path) -> Result<String, String> {
+    read(&dir.join(FILE))
+}
+
+/// Replaces the text of the file in the state folder `dir`.
+pub(crate) fn write_file(dir: &Path, text: &str) -> Result<(), String> {
+    let file = dir.join(FILE);
+    private_file::replace(&file, text.as_bytes()).map_err(|error| format!("cannot write {}: {error}", file.display()))
 }
 
 /// Returns the text of the file, which is empty if there is none.
@@ -112,6 +127,7 @@ struct Shared {
     created: Mutex<Option<Vec<StoredIntegration>>>,
     /// Locked while the file changes.
     writer: Mutex<()>,
+    origin: Mutex<Origin>,
     changed: Notify,
 }
 
@@ -119,7 +135,8 @@ impl Integrations {
     pub(crate) fn new(dir: Option<&Path>, registry: Arc<Registry>) -> Self {
         let (dir, changed) = (dir.map(Path::to_path_buf), Notify::new());
         let (configured, created, writer) = (Mutex::default(), Mutex::default(), Mutex::default());
-        Self { shared: Arc::new(Shared { dir, registry, configured, created, writer, changed }) }
+        let origin = Mutex::new(Origin::File);
+        Self { shared: Arc::new(Shared { dir, registry, configured, created, writer, origin, changed }) }
     }
 
     pub(crate) fn registry(&self) -> &Arc<Registry> {
@@ -144,6 +161,8 @@ impl Integrations {
             return Err(IntegrationError::Failed(reason.to_owned()));
         };
         let _writer = lock(&self.shared.writer);
+        let origin = lock(&self.shared.origin).clone();
+        origin.check()?;
         let file = dir.join(FILE);
         let before = read(&file).map_err(IntegrationError::Failed)?;
         let stored =
@@ -155,7 +174,11 @@ impl Integrations {
         // A client may send the same settings again; a reload would restart the agent's components.
         if text != before {
             Created::parse(&file, &text, &self.shared.registry).map_err(|errors| invalid(&errors, &text))?;
-            write_or_undo(&file, &before, &text, private_file::replace).map_err(IntegrationError::Failed)?;
+            origin.save(&text)?;
+            if let Err(reason) = write_or_undo(&file, &before, &text, private_file::replace) {
+                origin.save(&before)?;
+                return Err(IntegrationError::Failed(reason));
+            }
             *lock(&self.shared.created) = None;
             self.shared.changed.notify_one();
         }
@@ -173,6 +196,7 @@ impl Integrations {
 
 impl IntegrationStore for Integrations {
     fn list(&self) -> Result<Vec<StoredIntegration>, IntegrationError> {
+        lock(&self.shared.origin).check()?;
         let mut created = lock(&self.shared.created);
         let created = match &mut *created {
             Some(created) => created,

@@ -74,6 +74,7 @@ mod systemd;
 mod test;
 mod test_rule;
 mod threads;
+mod transfer;
 mod unrouted;
 
 pub use self::agent::Agent;

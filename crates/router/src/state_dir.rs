@@ -4,7 +4,10 @@ use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
 
-use tidegate_store::{DiskLog, DiskLogOptions, DiskState, EventLog, MemoryLog, StateStore, StoreError, StoreErrorKind};
+use tidegate_delivery::{SavedEvents, SourcePosition};
+use tidegate_store::{
+    Change, DiskLog, DiskLogOptions, DiskState, EventLog, MemoryLog, StateStore, StoreError, StoreErrorKind,
+};
 
 use crate::{Records, RouterBuilder};
 
@@ -71,6 +74,20 @@ impl StateDir {
     /// Returns the store of everything except logs and metrics.
     pub fn state(&self) -> &dyn StateStore {
         &*self.state
+    }
+
+    /// Returns the changes that add the latest positions of the sources to a copy of the [state](Self::state). Those of
+    /// logs and metrics are otherwise only in the bulk log.
+    ///
+    /// # Errors
+    /// When a store cannot be read.
+    pub async fn positions_in_bulk(&self) -> Result<Vec<Change>, StoreError> {
+        let saved = SavedEvents::load(self.state()).await?;
+        let saved = saved.positions()?;
+        let mut marks = self.bulk.marks().await?;
+        marks.retain(|mark| *mark.name != *crate::stores::MARK);
+        marks.retain(|mark| saved.iter().all(|(name, saved)| **name != *mark.name || saved.number < mark.number));
+        Ok(marks.into_iter().map(|mark| SourcePosition::change(&mark.name, mark.number, mark.cursor)).collect())
     }
 
     /// Makes `router` use these stores.

@@ -6,7 +6,7 @@ use tidegate_event::Cursor;
 use tidegate_store::{EventLog, Mark, StateStore, StoreError};
 
 /// The mark that identifies a bulk log. No source can have this name.
-const MARK: &str = "router/log";
+pub(crate) const MARK: &str = "router/log";
 
 /// The stores and the clock.
 #[derive(Clone)]

@@ -56,6 +56,7 @@ impl Reloader {
     /// Builds the first session of a term, with new sources and detectors.
     pub(crate) async fn take_over(&mut self, term: Term) -> Result<Session, Failure> {
         self.tests.share(Arc::clone(&term.state) as _).await.map_err(|error| Failure::failed(&error))?;
+        self.integrations.share(Arc::clone(&term.state) as _, term.member.settings.token()).await?;
         let (file, plan) = self.read(Cause::Api)?;
         self.term = Some(term);
         self.tests.replace(schedule(&plan));
@@ -72,6 +73,7 @@ impl Reloader {
     pub(crate) fn step_down(&mut self) -> Result<Bound, Failure> {
         self.term = None;
         self.tests.unshare();
+        self.integrations.unshare();
         let (Some(Membership { member, alerts, .. }), Some((_, listener))) = (&self.membership, &self.listener) else {
             return Err(Failure::Failed("a standby needs `[shared_state]` and `[status]`".to_owned()));
         };
@@ -114,6 +116,7 @@ impl Reloader {
         let mut text = changes::describe(title, &changed, self.stores.dir(), &summary::components(&plan, true));
         summary::certificate(&mut text, tls.as_ref().filter(|_| is_renewed));
         text.push_str(&summary::warnings(&plan));
+        self.integrations.configure(&file);
         (self.file, self.tls) = (Some(file), tls);
         Ok((self.step_down()?, text))
     }

@@ -1,0 +1,94 @@
+//! The integrations of the API in a shared state. The file in the state folder is the working copy of the active agent.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use tidegate::base::Secret;
+use tidegate::status::IntegrationError;
+use tidegate::store::StateStore;
+use tokio::runtime;
+
+use super::{Created, Integrations, lock, read_file, sealed, write_file};
+use crate::failure::{Failure, chain};
+
+/// The place that receives each change before the file does.
+#[derive(Clone)]
+pub(super) enum Origin {
+    /// There is only the file.
+    File,
+    Shard(Arc<dyn StateStore>, Secret),
+    /// The file may differ from the shared state, for this reason. A change would overwrite that state.
+    Unusable(String),
+}
+
+impl Origin {
+    pub(super) fn check(&self) -> Result<(), IntegrationError> {
+        match self {
+            Self::Unusable(reason) => Err(IntegrationError::Failed(reason.clone())),
+            Self::File | Self::Shard(..) => Ok(()),
+        }
+    }
+
+    /// Saves the text of the file. Blocks the thread.
+    pub(super) fn save(&self, text: &str) -> Result<(), IntegrationError> {
+        let Self::Shard(state, token) = self else { return self.check() };
+        let change = sealed::seal(text, token).map_err(IntegrationError::Failed)?;
+        let runtime = runtime::Handle::try_current().map_err(|error| IntegrationError::Failed(error.to_string()))?;
+        runtime.block_on(state.save(&[change])).map_err(|error| {
+            IntegrationError::Failed(format!("{}; the change may still apply after a takeover", chain(&error)))
+        })
+    }
+}
+
+impl Integrations {
+    /// Copies the integrations in `state` to the file, and saves later changes there. If they are unusable, logs the cause
+    /// and keeps the file, so that the other integrations still deliver.
+    ///
+    /// # Errors
+    /// If `state` fails.
+    pub(crate) async fn share(&self, state: Arc<dyn StateStore>, token: &Secret) -> Result<(), Failure> {
+        let Some(dir) = &self.shared.dir else { return Ok(()) };
+        let copied = match sealed::find(&*state).await.map_err(Failure::Failed)? {
+            Some(value) => sealed::open(&value, token).and_then(|text| self.copy(dir, &text)),
+            // A new shard adopts the integrations of a folder that was not imported.
+            None => match read_file(dir).map_err(Failure::Failed)?.as_str() {
+                "" => Ok(()),
+                text => {
+                    let change = sealed::seal(text, token).map_err(Failure::Failed)?;
+                    Ok(state.save(&[change]).await.map_err(|error| Failure::failed(&error))?)
+                }
+            },
+        };
+        *lock(&self.shared.origin) = match copied {
+            Ok(()) => Origin::Shard(state, token.clone()),
+            Err(reason) => {
+                tracing::error!(reason, "only the integrations in the files of this agent receive alerts");
+                Origin::Unusable(reason)
+            }
+        };
+        Ok(())
+    }
+
+    /// Refuses changes until the next takeover.
+    pub(crate) fn unshare(&self) {
+        *lock(&self.shared.origin) = Origin::Unusable("this agent is no longer active; try again".to_owned());
+    }
+
+    /// Replaces the file, unless `text` would make the configuration invalid.
+    fn copy(&self, dir: &Path, text: &str) -> Result<(), String> {
+        if read_file(dir).is_ok_and(|present| present == text) {
+            return Ok(());
+        }
+        let created = Created::parse(&dir.join(super::FILE), text, &self.shared.registry).map_err(|errors| {
+            // The complete errors quote their lines, which can hold secrets.
+            let messages: Vec<_> = errors.iter().map(tidegate::config::ConfigError::message).collect();
+            format!("this agent cannot run the integrations of the API: {}", messages.join("; "))
+        })?;
+        let is_configured = |name| lock(&self.shared.configured).iter().any(|one| one.integration.name() == name);
+        let mut names = created.integrations.iter().map(|created| created.integration().name());
+        match names.find(|name| is_configured(*name)) {
+            Some(name) => Err(format!("the API has created an integration {name} too; rename the one in the file")),
+            None => write_file(dir, text),
+        }
+    }
+}
