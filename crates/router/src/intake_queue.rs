@@ -68,6 +68,12 @@ impl IntakeQueue {
         self.send(Input::Intake { source, intake, room }).await
     }
 
+    /// Returns whether the intakes that no source waits for have taken half of their room.
+    pub(crate) fn is_filling(&self) -> bool {
+        let [_, others] = &self.room;
+        others.available_permits() < UNITS as usize / 2
+    }
+
     /// Submits alerts once there is room for them.
     pub(crate) async fn submit_alerts(
         &self,

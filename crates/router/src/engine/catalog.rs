@@ -15,6 +15,9 @@ pub(super) struct Catalog {
     /// No detector closes their issues.
     #[serde(default)]
     pub(super) raised: BTreeSet<Name>,
+    /// Whether the state was shared at the last start. It then has the latest position of each source.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_shared: bool,
 }
 
 impl Record for Catalog {

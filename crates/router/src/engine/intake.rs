@@ -161,7 +161,7 @@ impl Engine {
         }
         match source.filter(|_| !subscribers.is_empty()) {
             Some(source) => lines.paced.push(Paced { source, ack: intake.ack, subscribers }),
-            None => lines.acks.push(intake.ack),
+            None => lines.acks.extend(Some(intake.ack).filter(Ack::is_awaited)),
         }
     }
 
@@ -179,7 +179,9 @@ impl Engine {
     /// Otherwise the sources would stop, and new issues would not be detected.
     fn must_drop_lines(&mut self) -> bool {
         let held = self.state.unsaved().map(|changes| changes.lines.bytes).sum::<usize>();
-        let must_drop = self.bulk.bytes() + held >= self.reserve && self.failure(self.now()).is_some();
+        // A line keeps the room of its whole intake, which can be much larger.
+        let is_full = self.bulk.bytes() + held >= self.reserve || self.handle.intake_queue.is_filling();
+        let must_drop = is_full && self.failure(self.now()).is_some();
         if must_drop && !self.drops_lines {
             tracing::warn!("logs and metrics are dropped until the store works again");
         }

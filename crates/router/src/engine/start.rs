@@ -171,16 +171,14 @@ impl Engine {
         self.closed.make_contiguous().sort_unstable_by_key(|(at, episode, _)| (*at, *episode));
         for Mark { name, number, cursor } in self.stores.bulk.marks().await? {
             let source = self.sources.iter_mut().find(|source| source.name == name);
-            match source.filter(|source| self.shard.is_shared() && source.cursor.is_some()) {
+            match source.filter(|source| self.catalog.is_shared && source.cursor.is_some()) {
                 // Another machine may have continued since, with lower numbers.
                 Some(source) => source.number = source.number.max(number),
                 None => self.restore_position(&name, number, cursor),
             }
         }
-        if self.shard.is_shared() {
-            // The numbers must exceed those in the logs of other machines, which count again after an export.
-            let least = self.now().timestamp_micros().unsigned_abs();
-            self.sources.iter_mut().for_each(|source| source.number = source.number.max(least));
+        if self.catalog.is_shared != self.shard.is_shared() {
+            self.adopt_positions();
         }
         let has_retired_issue = self.ledger.open().any(|issue| self.ledger.is_retired(issue.key.resource()));
         for (resource, why) in self.catalog.retired.clone().into_iter().filter(|_| has_retired_issue) {
@@ -188,6 +186,18 @@ impl Engine {
             self.emit(events);
         }
         self.alerts.restore(&*self.stores.state, &self.ledger, self.stores.clock.now()).await
+    }
+
+    /// Saves the positions after an import or export, because the next start chooses between state and log by the other rule.
+    fn adopt_positions(&mut self) {
+        for source in &mut self.sources {
+            if let Some(cursor) = source.cursor.clone() {
+                source.number += 1;
+                source.save_position(source.number, cursor);
+            }
+        }
+        self.catalog.is_shared = self.shard.is_shared();
+        self.save_catalog();
     }
 
     /// Restores a position, unless a later one is known. The state and the bulk log have one each.

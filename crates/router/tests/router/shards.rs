@@ -117,6 +117,30 @@ async fn source_continues_at_the_position_of_the_last_machine() {
     assert_eq!(feed.opened(), [None, Some("1".into()), Some("2".into())]);
 }
 
+#[tokio::test(start_paused = true)]
+async fn source_continues_after_an_import_and_an_export() {
+    let (first, sink, feed) = (World::new(), MockSink::new("archive"), Feed::new("feed"));
+    let second = first.other_machine();
+    let single = |world: &World| world.router().with_source(feed.clone()).with_integration(archive(&sink));
+    let shared = |world: &World| single(world).with_shard("eu");
+    let runs = [
+        (single(&first), Some("folder")),
+        (shared(&first), None),
+        (shared(&second), Some("shard")),
+        (single(&first), None),
+        (single(&first), None),
+    ];
+    for (builder, cursor) in runs {
+        let router = run(builder).await;
+        let _acks =
+            cursor.map(|cursor| [feed.publish_all(Vec::new(), "old"), feed.publish(first.line("line"), cursor)]);
+        wait(1).await;
+        router.crash().await;
+    }
+    let opened: Vec<String> = feed.opened().into_iter().flatten().collect();
+    assert_eq!(opened, ["folder", "folder", "shard", "shard"]);
+}
+
 /// Returns the keys of an issue of the router and of a group.
 async fn keys(shard: impl Fn(RouterBuilder) -> RouterBuilder) -> [IssueKey; 2] {
     let (world, chat, feed) = (World::new(), MockSink::new("chat"), Feed::new("feed"));

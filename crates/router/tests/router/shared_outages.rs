@@ -2,14 +2,15 @@
 
 use std::time::Duration;
 
-use tidegate_event::{Event, Severity};
-use tidegate_router::{Handle, Integration, Mute, MuteMatcher, Route, RouteSettings};
+use tidegate_event::{Event, EventKind, Severity};
+use tidegate_router::{Handle, Integration, Mute, MuteMatcher, Route, RouteSettings, Subscription};
 
 use crate::alert_groups::grouped;
 use crate::alerts::{alert, ending, last, submit};
+use crate::feed::Feed;
 use crate::mock_sink::MockSink;
 use crate::store_failures::publish;
-use crate::world::{Running, World, integration, issues_and_notifications, run, wait};
+use crate::world::{Running, World, integration, issues_and_notifications, run, settle, wait};
 
 /// Returns the accepted events, without those of `store-failing`.
 fn pages(sink: &MockSink) -> Vec<String> {
@@ -39,9 +40,9 @@ async fn new_issues_arrive_throughout_an_hour_without_the_database() {
         let builder = || world.router().with_shard("eu").with_integration(integration("ops", &sink));
         let router = run(builder().with_reserve_bytes(200_000)).await;
         if hangs {
-            world.state.block()
+            world.state.block();
         } else {
-            world.state.fail_saves(true)
+            world.state.fail_saves(true);
         }
         for minute in 0..60 {
             publish(&router, world.level(&format!("node-{minute}"), 0.9));
@@ -120,4 +121,19 @@ async fn issue_escalates_without_the_database() {
     wait(40).await;
     let call = sink.calls().pop().expect("a call");
     assert!(matches!(&*call.batch[0].event, Event::Issue(issue) if issue.severity == Severity::Critical));
+}
+
+#[tokio::test(start_paused = true)]
+async fn small_samples_that_wait_for_the_database_do_not_stop_their_source() {
+    let (world, sink, feed) = (World::new(), MockSink::new("ops"), Feed::new("feed"));
+    let metrics = Integration::new("metrics", MockSink::new("metrics"), Subscription::new([EventKind::Metric]));
+    let builder = world.router().with_shard("eu").with_source(feed.clone()).with_reserve_bytes(1 << 30);
+    let _router = run(builder.with_integration(metrics).with_integration(integration("ops", &sink))).await;
+    begin_outage(&world).await;
+    for _ in 0..66_000 {
+        feed.publish_unacknowledged(world.level("a", 0.1));
+    }
+    feed.publish_unacknowledged(world.level("a", 0.9));
+    settle().await;
+    assert_eq!(pages(&sink), ["level a open"]);
 }
