@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use tidegate::config::{ChangedSection, Config, ConfiguredSource, Plan, PlannedIntegration, Registry};
+use tidegate::forward::SubmitError;
 use tidegate::http::{TransportError, check_proxy};
 use tidegate::router::Integration;
 use tidegate::sinks::console::escape;
@@ -190,6 +191,22 @@ fn with_heartbeats(notifications: Notifications, plan: &Plan) -> Notifications {
     })
 }
 
+/// Connects the source `agents` to its route.
+fn with_node_agents(notifications: Notifications, plan: &Plan) -> Notifications {
+    let Some((agents, token)) = plan.sources().iter().find_map(ConfiguredSource::agents) else { return notifications };
+    let agents = agents.clone();
+    notifications.with_node_agents(token.clone(), move |body| {
+        let agents = agents.clone();
+        async move {
+            match agents.submit(&body).await {
+                Ok(()) => Ok(true),
+                Err(SubmitError::Invalid(reason)) => Err(reason),
+                Err(_) => Ok(false),
+            }
+        }
+    })
+}
+
 /// How the HTTP server accepts connections.
 pub(crate) struct Socket<'a> {
     /// The listener of the present server, which is reused if the address is the same.
@@ -223,7 +240,7 @@ pub(crate) async fn build(
     let integrations = plan.integrations().iter().map(|planned| planned.integration().clone()).collect();
     let (heartbeat, accepts_alerts) = (Heartbeat::new(&plan)?, plan.accepts_alerts());
     let alerts = plan.alert_settings().cloned().unwrap_or_default();
-    let notifications = with_heartbeats(Notifications::new(), &plan);
+    let notifications = with_node_agents(with_heartbeats(Notifications::new(), &plan), &plan);
     let gap_watch = GapWatch::default();
     let gaps = gap_watch.gaps().clone();
     let is_steady = PROGRAM.has_steady_issues();

@@ -20,6 +20,10 @@ const MAX_KINDS: usize = 5;
 
 /// Returns a warning for each cluster, and for tidegate itself, with kinds of issues that are lost at every severity.
 pub(crate) fn warnings(plan: &Plan) -> String {
+    // The central agent reports the problems of a node agent.
+    if plan.is_node_agent() && plan.detectors().next().is_none() {
+        return String::new();
+    }
     let mut clusters: BTreeMap<Option<&Name>, Vec<&Resource>> = BTreeMap::new();
     for resource in plan.sources().iter().flat_map(ConfiguredSource::resources) {
         clusters.entry(resource.cluster.as_ref()).or_default().push(resource);

@@ -30,6 +30,8 @@ mod heartbeat;
 mod integration;
 mod mutes;
 mod named;
+#[cfg(feature = "forward")]
+mod node_agents;
 mod routes;
 mod rules;
 mod server;
@@ -37,6 +39,8 @@ mod shared_state;
 mod storage;
 
 pub(crate) use self::integration::kinds_schema;
+#[cfg(feature = "forward")]
+pub(crate) use self::server::checked as checked_token;
 
 /// The top-level keys.
 const KEYS: [&str; 16] = [
@@ -57,6 +61,8 @@ const KEYS: [&str; 16] = [
     "mute",
     "inhibit",
 ];
+/// The sink of a node agent.
+pub(crate) const FORWARDING_SINK: &str = "tidegate";
 /// The longest name of a source or an integration.
 const MAX_NAME: usize = 128;
 /// The detectors that are active if a source reads the logs of KurrentDB. Other programs write other lines.
@@ -85,6 +91,8 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
     detectors.extend(named.detectors);
     rules.extend(named.rules);
     let integrations = builder.integrations();
+    #[cfg(feature = "forward")]
+    let sources = builder.node_agents(sources, &integrations);
     let mutes = builder.mutes();
     let inhibit_rules = builder.inhibit_rules();
     let warnings = report.finish(root)?;
@@ -216,6 +224,24 @@ impl<'a> Builder<'a> {
         Some(timeout)
     }
 
+    /// Returns the tables of the integrations that forward to a central agent.
+    fn forwarding(&self) -> impl Iterator<Item = Section<'a>> {
+        self.sections_with("integration", "sink", FORWARDING_SINK)
+    }
+
+    /// Returns the `[[table]]`s whose `key` is the type `kind`. Records no errors.
+    fn sections_with(&self, table: &str, key: &str, kind: &str) -> impl Iterator<Item = Section<'a>> {
+        let nodes = match self.root.get(table) {
+            Some(Node { value: Value::List(nodes), .. }) => nodes.as_slice(),
+            _ => &[],
+        };
+        let sections = nodes.iter().map(move |node| Section::new(self.report, node, &[], &format!("this {table}")));
+        sections.filter(move |section| {
+            let word = section.find(key).and_then(|node| text_of(node).ok()?);
+            word.is_some_and(|word| self.registry.resolve(&word) == kind)
+        })
+    }
+
     /// Returns the `[[key]]` tables.
     fn tables(&self, key: &str) -> Vec<&'a Node> {
         self.tables_in(self.root.get(key), key)
@@ -339,12 +365,14 @@ impl<'a> Builder<'a> {
         let (mut detectors, mut rules) = (Vec::new(), BTreeMap::new());
         let has_kurrentdb_logs = sources.iter().any(|source| source.has_kurrentdb_logs);
         let has_targets = sources.iter().any(|source| source.has_targets);
+        // The central agent runs the detectors.
+        let is_node_agent = self.forwarding().next().is_some();
         for (kind, entry) in &self.registry.detectors {
             let given = table.and_then(|table| table.get(kind));
             let by_default = entry.by_default
                 || (has_kurrentdb_logs && FOR_KURRENTDB_LOGS.contains(&&**kind))
                 || (has_targets && TARGET_KINDS.contains(&&**kind));
-            if given.is_none() && !by_default {
+            if given.is_none() && (is_node_agent || !by_default) {
                 continue;
             }
             let node = given.unwrap_or(&empty);

@@ -130,12 +130,12 @@
 //! | `certificate-expiry`, `license-expiry` | `open = { below }`, `critical` with durations such as `"30d"`, `stale_after` |
 //! | `projection-state-size`, `subscription-parked` | as `core-load` |
 //! | `gc-pause`, `queue-delay` | as `core-load`, with durations such as `"1s"` |
-//! | `projection-stalled`, `subscription-stalled` | `open = { for }`, `stale_after` |
+//! | `projection-stalled`, `subscription-stalled`, `not-measured` | `open = { for }`, `stale_after` |
 //! | `projection-faulted` | `stale_after` |
 //! | `unstable-leadership` | `open = { changes, within }`, `stale_after` |
 //! | `node-fatal`, `log-truncation` | `quiet`, `stale_after` |
 //! | `scavenge-failed` | none |
-//! | `volume-missing`, `not-measured`, `node-restarting`, `target-unavailable`, `target-incomplete` | `stale_after` |
+//! | `volume-missing`, `node-restarting`, `target-unavailable`, `target-incomplete` | `stale_after` |
 //!
 //! All detectors accept `severity` and `remedy`. `node-fatal` and `scavenge-failed` are active if a source reads KurrentDB's
 //! log files, or if they have a section, which may be empty. The same holds for `target-*` and a source
@@ -172,6 +172,8 @@ mod document;
 mod earlier_defaults;
 mod error;
 mod field_sink;
+#[cfg(feature = "forward")]
+mod forward;
 mod habits;
 #[cfg(feature = "source-host")]
 mod host;

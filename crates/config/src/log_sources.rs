@@ -12,7 +12,9 @@ const LOG_DETECTORS: [&str; 3] = [NodeFatal::KIND, LogTruncation::KIND, Scavenge
 pub(crate) fn limit_to_sources(detector: Box<dyn Detector>, sources: &[ConfiguredSource]) -> Box<dyn Detector> {
     // Any source that does not poll may read logs, and one without resources may read those of any node.
     let readers = || sources.iter().filter(|one| one.measure_interval.is_none() && one.round_interval.is_none());
-    if !LOG_DETECTORS.contains(&detector.kind()) || readers().any(|reader| reader.resources.is_empty()) {
+    let reads_any_node =
+        sources.iter().any(|source| source.has_node_agents) || readers().any(|reader| reader.resources.is_empty());
+    if !LOG_DETECTORS.contains(&detector.kind()) || reads_any_node {
         return detector;
     }
     let resources = readers().flat_map(|reader| reader.resources.clone()).collect();

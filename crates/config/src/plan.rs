@@ -140,6 +140,11 @@ impl Plan {
         self.alerts.is_some()
     }
 
+    /// Returns whether an integration forwards to a central agent, which then detects the problems of this node.
+    pub fn is_node_agent(&self) -> bool {
+        self.integrations.iter().any(|one| one.kind == crate::build::FORWARDING_SINK)
+    }
+
     /// Returns the settings of the source `alertmanager`, if there is one.
     pub fn alert_settings(&self) -> Option<&AlertSettings> {
         self.alerts.as_ref()

@@ -15,6 +15,8 @@ pub struct ConfiguredSource {
     pub(crate) has_kurrentdb_logs: bool,
     /// Whether the resources are targets of the source `prometheus`.
     pub(crate) has_targets: bool,
+    /// Whether it receives the samples and logs of any node.
+    pub(crate) has_node_agents: bool,
     pub(crate) last_metric: Option<&'static str>,
     notes: Vec<String>,
     details: Option<Details>,
@@ -26,6 +28,8 @@ pub struct ConfiguredSource {
     pub(crate) check: Option<tidegate_source_checks::Check>,
     #[cfg(feature = "source-tail")]
     pub(crate) tail: Option<tidegate_source_tail::Tail>,
+    #[cfg(feature = "forward")]
+    pub(crate) agents: Option<(tidegate_forward::Agents, tidegate_base::Secret)>,
 }
 
 type Details = Box<dyn Fn() -> Pin<Box<dyn Future<Output = Result<String, SourceError>> + Send>> + Send + Sync>;
@@ -43,6 +47,7 @@ impl ConfiguredSource {
             measured: Vec::new(),
             has_kurrentdb_logs: false,
             has_targets: false,
+            has_node_agents: false,
             last_metric: None,
             notes: Vec::new(),
             details: None,
@@ -54,6 +59,8 @@ impl ConfiguredSource {
             check: None,
             #[cfg(feature = "source-tail")]
             tail: None,
+            #[cfg(feature = "forward")]
+            agents: None,
         }
     }
 
@@ -192,6 +199,12 @@ impl ConfiguredSource {
     #[cfg(feature = "source-tail")]
     pub fn tail(&self) -> Option<&tidegate_source_tail::Tail> {
         self.tail.as_ref()
+    }
+
+    /// Returns the source `agents` with its token; `None` for other types. The program has to pass the batches to it.
+    #[cfg(feature = "forward")]
+    pub fn agents(&self) -> Option<(&tidegate_forward::Agents, &tidegate_base::Secret)> {
+        self.agents.as_ref().map(|(agents, token)| (agents, token))
     }
 
     /// Returns the measurement interval; `None` if the source does not measure.

@@ -6,6 +6,8 @@ impl Registry {
     /// Creates a registry with the standard detectors, and the sources and sinks whose features are on.
     pub fn standard() -> Self {
         let registry = crate::detectors::register(Self::new());
+        #[cfg(feature = "forward")]
+        let registry = crate::forward::register(registry);
         #[cfg(feature = "source-host")]
         let registry = crate::host::register(registry);
         #[cfg(feature = "source-kurrentdb")]

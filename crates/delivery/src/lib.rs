@@ -46,6 +46,7 @@ pub use error::{RouterError, RouterErrorKind, chain, store_error};
 pub use inhibition::{InhibitRule, Inhibitions};
 pub use integration::{Integration, validate_name};
 pub use issue_log::{issue_changed, mute_ended, mute_started};
+pub use lane::log_position;
 pub use lane::{Action, AlertLane, BatchLane, DeadLetter, Gate, Health, Next, Ticket, Unsaved, later, size, sooner};
 #[allow(deprecated)]
 pub use lane::{IssueLane, Openings};

@@ -1,2 +1,21 @@
 //! Forwards the metrics and logs of a node to a central tidegate agent.
+//!
+//! On the node, a [`Forwarder`] is the sink of an integration, and a [`NodeReporter`] adds the gaps and failures of the
+//! sources as samples. In the central agent, [`Agents`] is a source. The program passes it the bodies of
+//! `POST /v1/forward`, as `Notifications::with_node_agents` of `tidegate-status` does.
+//!
+//! `docs/node-agents.md` describes the configuration and the guarantees.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
+
+mod agents;
+mod nodes;
+mod positions;
+mod reporter;
+mod sink;
+#[cfg(test)]
+mod tests;
+mod wire;
+
+pub use agents::{Agents, SubmitError};
+pub use reporter::NodeReporter;
+pub use sink::{Forwarder, ForwarderConfig, registration};

@@ -34,6 +34,8 @@ pub(crate) enum Area {
     Page,
     /// The requests between agents.
     Peers,
+    /// The batches of node agents.
+    NodeAgents,
 }
 
 impl Area {
@@ -43,6 +45,7 @@ impl Area {
             Self::Notifications => "`[intake]`",
             Self::Page => "`[status]`",
             Self::Peers => "`[shared_state]`",
+            Self::NodeAgents => "the source `agents`",
         }
     }
 
@@ -51,6 +54,7 @@ impl Area {
             Self::Notifications => "notifications",
             Self::Page => "the status page",
             Self::Peers => "other agents",
+            Self::NodeAgents => "node agents",
         }
     }
 }
@@ -81,7 +85,7 @@ pub(crate) fn authorize(area: Area, token: Option<&str>, head: &Parts) -> Result
 
 /// The configured token of an area.
 pub(crate) struct Token {
-    area: Area,
+    pub(crate) area: Area,
     secret: Option<Secret>,
     reads: Arc<Semaphore>,
 }

@@ -26,6 +26,7 @@ use parse::{ParsedBody, ParsedNotification};
 mod acknowledged;
 mod body;
 mod fields;
+pub(crate) mod forward;
 mod gate;
 pub(crate) mod heartbeats;
 mod parse;

@@ -8,18 +8,22 @@ use tidegate_base::{Clock, Secret, SystemClock};
 /// Saves a heartbeat, or a failure with its text. Returns whether it is durable.
 pub(crate) type Report = Arc<dyn Fn(Option<String>) -> BoxFuture<'static, bool> + Send + Sync>;
 
+/// Saves the batch of a node agent. Returns whether it is durable, or why it is invalid.
+pub(crate) type Submit = Arc<dyn Fn(Vec<u8>) -> BoxFuture<'static, Result<bool, String>> + Send + Sync>;
+
 /// Settings of the notifications API, for [`Status::with_notifications`](crate::Status::with_notifications).
 #[derive(Clone)]
 pub struct Notifications {
     pub(crate) token: Option<Secret>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) heartbeats: BTreeMap<String, Report>,
+    pub(crate) node_agents: Option<(Secret, Submit)>,
 }
 
 impl Notifications {
     /// Creates the default settings: no token, so only requests from this machine are accepted.
     pub fn new() -> Self {
-        Self { token: None, clock: Arc::new(SystemClock::new()), heartbeats: BTreeMap::new() }
+        Self { token: None, clock: Arc::new(SystemClock::new()), heartbeats: BTreeMap::new(), node_agents: None }
     }
 
     /// Sets the bearer token. Every request then needs it, from this machine too.
@@ -43,6 +47,17 @@ impl Notifications {
         F: Future<Output = bool> + Send + 'static,
     {
         self.heartbeats.insert(name.into(), Arc::new(move |failure| Box::pin(report(failure))));
+        self
+    }
+
+    /// Accepts the batches of node agents as `POST /v1/forward`, with their own bearer token.
+    ///
+    /// `submit` receives the body, of at most 8 MiB. It returns whether the batch is durable, or why it is invalid.
+    pub fn with_node_agents<F>(mut self, token: Secret, submit: impl Fn(Vec<u8>) -> F + Send + Sync + 'static) -> Self
+    where
+        F: Future<Output = Result<bool, String>> + Send + 'static,
+    {
+        self.node_agents = Some((token, Arc::new(move |body| Box::pin(submit(body)))));
         self
     }
 

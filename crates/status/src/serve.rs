@@ -11,7 +11,7 @@ use tidegate_router::Handle;
 use tokio::net::TcpListener;
 
 use crate::connections::Connections;
-use crate::intake::{self, Intake, heartbeats};
+use crate::intake::{self, Intake, forward, heartbeats};
 use crate::monitor::Monitor;
 use crate::peers::routes as peer_routes;
 use crate::{
@@ -145,6 +145,10 @@ impl Status {
             paths.push(alertmanager::ALERTS);
         }
         if let Some(notifications) = self.notifications {
+            if let Some((token, submit)) = notifications.node_agents.clone() {
+                service = service.route(forward::PATH, forward::route(self.handle.clone(), token, submit));
+                paths.push(forward::PATH);
+            }
             let has_heartbeats = !notifications.heartbeats.is_empty();
             service = service.merge(heartbeats::service(Intake::new(self.handle.clone(), notifications.clone())));
             service = service.route(intake::PATH, intake::route(Intake::new(self.handle.clone(), notifications)));

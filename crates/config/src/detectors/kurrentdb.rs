@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use chrono::TimeDelta;
 use serde::Deserialize;
 use tidegate_detect::{Rule, Stalled, StalledBuilder, Threshold, ThresholdBuilder, UnstableLeadership};
 use tidegate_event::Severity;
-use tidegate_event::figure::number;
+use tidegate_event::figure::{number, span};
 
 use super::share::Share;
 use super::{CommonKeys, STALE_AFTER, STALE_ROUNDS, describe, stale_after, threshold, threshold_with, without_limits};
@@ -17,15 +18,35 @@ const STALE_DATE: Duration = Duration::from_hours(4);
 /// The default `stale_after` of state sizes, which are reported only while they are large.
 const STALE_SIZE: Duration = Duration::from_mins(10);
 
+#[derive(Deserialize)]
+struct NotMeasuredKeys {
+    open: Option<OpenFor>,
+    severity: Option<Severity>,
+    remedy: Option<String>,
+    stale_after: Option<DurationConfig>,
+}
+
+#[derive(Deserialize)]
+struct OpenFor {
+    #[serde(rename = "for")]
+    duration: DurationConfig,
+}
+
+fn not_measured(section: &Section<'_>) -> Result<Threshold, Refused> {
+    let keys: NotMeasuredKeys = section.parse()?;
+    let builder = Threshold::not_measured();
+    let open = super::rule(builder.open(), keys.open.map(|open| open.duration), None);
+    let duration = span(TimeDelta::from_std(open.duration()).unwrap_or(TimeDelta::MAX));
+    section.set_rule(format!("opens if the metrics of a node cannot be read for {duration}, closes when they can"));
+    finish!(section, builder.with_open(open), keys, section.measure_interval(), STALE_AFTER)
+}
+
 pub(super) fn register(registry: Registry) -> Registry {
     let seconds = |limit| format!("{} s", number(limit));
     registry
         .with_default_detector("certificate-expiry", |section| expiry(section, Threshold::certificate_expiry()))
         .with_default_detector("license-expiry", |section| expiry(section, Threshold::license_expiry()))
-        .with_default_detector("not-measured", |section| {
-            let rule = "opens if the metrics of a node cannot be read for 5 min, closes when they can";
-            without_limits(section, Threshold::not_measured(), rule)
-        })
+        .with_default_detector("not-measured", not_measured)
         .with_default_detector("node-restarting", |section| {
             let rule = "opens after 3 starts of a node within 15 min, closes after 15 min without one";
             let keys: CommonKeys = section.parse()?;

@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::pager::registry;
 
 /// The pages about the sources and sinks with another name.
-const PAGES: [(&str, &str); 1] = [("tail", "log-files")];
+const PAGES: [(&str, &str); 3] = [("tail", "log-files"), ("agents", "../node-agents"), ("tidegate", "../node-agents")];
 
 fn read(page: &str) -> String {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs").join(page);

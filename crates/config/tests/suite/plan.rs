@@ -237,6 +237,15 @@ fn host_source_takes_precedence_for_its_node() {
 }
 
 #[test]
+fn a_listed_node_agent_takes_precedence_for_its_node() {
+    let agents = "[[source]]\ntype = \"agents\"\ntoken = \"t\"\nnodes = [\"orders/10.0.0.2:2113\"]\n";
+    let plan = with(&format!("{CLUSTER}{agents}[status]\nlisten = \"127.0.0.1:0\"\n"));
+    let notes = plan.sources()[0].notes();
+    assert!(notes.len() == 2 && !notes.iter().any(|note| note.contains("10.0.0.2")), "{notes:?}");
+    assert!(plan.detectors().any(|kind| kind == "scavenge-failed"));
+}
+
+#[test]
 fn stale_after_of_consensus_must_be_three_gossip_intervals() {
     let text = CLUSTER.replace("20s", "60s") + "[detector.cluster-consensus]\nstale_after = \"100s\"\n";
     let text = format!("[[integration]]\nname = \"ops\"\nsink = \"console\"\n{text}");

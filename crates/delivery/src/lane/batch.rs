@@ -11,6 +11,7 @@ use tidegate_sink::{DeliveryId, DeliveryNamespace, Profile};
 use tidegate_store::{Change, Position};
 
 use self::items::Item;
+pub use self::items::log_position;
 use super::again::Again;
 use super::gate::{Admission, Gate};
 use super::record::{LaneRecord, Rewound, batch_key};

@@ -25,7 +25,7 @@ use tidegate_store::Change;
 
 pub(crate) use alerts::Progress;
 pub use alerts::{AlertLane, Next, Unsaved};
-pub use batch::BatchLane;
+pub use batch::{BatchLane, log_position};
 pub use dead::DeadLetter;
 pub(crate) use entry::{Delivered, Waiting, read_episode};
 pub(crate) use gate::Admission;

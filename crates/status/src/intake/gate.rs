@@ -11,7 +11,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
 
 use super::{body, check_content_type};
-use crate::access::{self, Area, Token};
+use crate::access::{self, Token};
 use crate::connections;
 use crate::response::Refusal;
 
@@ -44,7 +44,7 @@ impl Gate {
     /// Authorizes a request and reads its JSON body. The request counts as in progress until the permit is dropped.
     pub(crate) async fn read(&self, request: Request, max_mib: usize) -> Result<(Vec<u8>, Permit), Refusal> {
         let (head, body) = request.into_parts();
-        access::authorize(Area::Notifications, self.token.reveal().await?.as_deref(), &head)?;
+        access::authorize(self.token.area, self.token.reveal().await?.as_deref(), &head)?;
         connections::keep(&head);
         check_content_type(&head.headers)?;
         self.read_body(body, max_mib).await

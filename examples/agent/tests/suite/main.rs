@@ -17,6 +17,7 @@ mod log_files;
 mod log_format;
 mod log_rules;
 mod mutes;
+mod node_agents;
 mod preview;
 mod proxy;
 mod recipes;

@@ -44,6 +44,16 @@ impl Item {
     }
 }
 
+/// Returns the identity of the log that a delivery of a batch lane comes from, and its position there; `None` for a replay
+/// or a dead letter. The identity differs between integrations.
+#[doc(hidden)]
+pub fn log_position(delivery: &Delivery) -> Option<(u64, u64)> {
+    // The inverse of `DeliveryNamespace::numbered`. The two highest bits of the number hold the UUID's variant.
+    let uuid = delivery.id.as_uuid();
+    let (log, number) = uuid.as_u64_pair();
+    (uuid.get_version_num() == 8).then(|| (log ^ fingerprint(&delivery.event) << 16, number & u64::MAX >> 2))
+}
+
 /// Distinguishes events that got the same position in copies of a log.
 fn fingerprint(event: &Event) -> u64 {
     let sum = match event {

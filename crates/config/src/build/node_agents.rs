@@ -1,0 +1,81 @@
+//! Checks the files of node agents and of their central agent, and makes a node agent report the state of its sources.
+
+use tidegate_event::{EventKind, Resource};
+use tidegate_forward::NodeReporter;
+
+use super::{ALERTMANAGER, Builder};
+use crate::forward::AGENTS;
+use crate::{ConfiguredSource, PlannedIntegration, Section};
+
+impl Builder<'_> {
+    /// Returns the sources, in a node agent with their reporter.
+    pub(super) fn node_agents(
+        &self,
+        sources: Vec<ConfiguredSource>,
+        integrations: &[PlannedIntegration],
+    ) -> Vec<ConfiguredSource> {
+        self.check_central_agent();
+        let Some(section) = self.forwarding().next() else { return sources };
+        self.check_node_agent(&section, integrations);
+        let mut reporter = NodeReporter::new();
+        let mut watched = Vec::new();
+        for mut source in sources {
+            // A check has a detector of its own.
+            let is_check = source.resources.first().is_some_and(|resource| resource.part.is_some());
+            match node_of(&source) {
+                _ if is_check => {}
+                Ok(node) => source.source = Box::new(reporter.watch(source.source, node, source.measure_interval)),
+                Err(problem) => {
+                    section.refuse_at("sink", format!("source `{}` {problem}", source.source.name().escape_debug()));
+                }
+            }
+            watched.push(source);
+        }
+        watched.push(ConfiguredSource::new(reporter));
+        watched
+    }
+
+    fn check_central_agent(&self) {
+        for (index, section) in self.sections_with("source", "type", AGENTS).enumerate() {
+            if index > 0 {
+                section.refuse_at("type", "two sources have the type `agents`; use one for all nodes");
+            } else if self.root.get("status").is_none() {
+                let problem = "`agents` needs an address; add `[status]` with `listen`, such as \"0.0.0.0:2115\"";
+                section.refuse_at("type", problem);
+            }
+        }
+    }
+
+    fn check_node_agent(&self, first: &Section<'_>, integrations: &[PlannedIntegration]) {
+        for section in self.forwarding() {
+            // The central agent would ignore a batch that another one has overtaken.
+            let order = ("concurrency", "batches are sent in order");
+            let filter = "the central agent needs the samples of all sources";
+            for (key, reason) in [order, ("source", filter), ("cluster_ids", filter)] {
+                if section.has(key) {
+                    section
+                        .refuse_at(key, format!("the sink `tidegate` does not support `{key}`: {reason}; remove it"));
+                }
+            }
+        }
+        let has_issues = ["detector", "rule", "check"].into_iter().any(|key| self.root.get(key).is_some())
+            || self.sections_with("source", "type", ALERTMANAGER).next().is_some();
+        let accepts_issues =
+            |one: &PlannedIntegration| one.integration.sink().profile().kinds().contains(EventKind::Issue);
+        if has_issues && !integrations.iter().any(accepts_issues) {
+            let problem = "the sink `tidegate` forwards no issues; move the detectors, rules, checks and the source \
+                           `alertmanager` to the central agent";
+            first.refuse_at("sink", problem);
+        }
+    }
+}
+
+/// Returns the node that a source reads, or why the central agent could not monitor the source.
+fn node_of(source: &ConfiguredSource) -> Result<Resource, &'static str> {
+    let is_remote = source.measure_interval.is_some() && source.measured.is_empty();
+    if is_remote || source.round_interval.is_some() || source.has_node_agents {
+        return Err("cannot be forwarded; move it to the central agent");
+    }
+    let node = source.resources.first().filter(|resource| resource.node.is_some());
+    node.cloned().ok_or("needs `node`, so that the central agent can distinguish the nodes")
+}

@@ -1,0 +1,170 @@
+//! The source of the central agent.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use chrono::TimeDelta;
+use futures::stream::{self, BoxStream, StreamExt as _};
+use serde::{Deserialize, Serialize};
+use tidegate_base::{Clock, SystemClock};
+use tidegate_event::{Cursor, Event, Name, Resource, Signal};
+use tidegate_source::{Ack, Intake, Source, SourceError};
+use tokio::sync::{Mutex, mpsc};
+use tokio::time::{Interval, MissedTickBehavior, interval};
+
+use crate::nodes::{Expected, Nodes};
+use crate::positions::Positions;
+use crate::wire::{Batch, Item, Pulse, gap_of};
+
+/// The default interval, as for the source `host`.
+const INTERVAL: Duration = Duration::from_secs(10);
+/// The age from which a sample is dropped, because detectors treat each sample as the present state.
+const MAX_AGE: TimeDelta = TimeDelta::seconds(30);
+/// The most batches that wait for the source. Further ones wait in their callers.
+const MAX_WAITING: usize = 16;
+
+/// A source that receives the samples and log records of node agents. Cheap to clone.
+///
+/// It ignores repeated events, and samples that are older than 30 s. At each interval, it reports the silent nodes to the
+/// detector `not-measured`. Its cursor has the nodes and the position of each sender.
+#[derive(Clone)]
+pub struct Agents {
+    name: Name,
+    expected: Arc<Expected>,
+    clock: Arc<dyn Clock>,
+    sender: mpsc::Sender<(Batch, Ack)>,
+    batches: Arc<Mutex<mpsc::Receiver<(Batch, Ack)>>>,
+}
+
+/// The reason why [`Agents::submit`] has not saved a batch.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum SubmitError {
+    /// The body is not a batch of samples and log records.
+    #[error("{0}")]
+    Invalid(String),
+    /// The router has stopped. The node agent must send the batch again.
+    #[error("the router stopped before it saved the batch")]
+    Stopped,
+}
+
+impl Agents {
+    /// Creates a source without expected nodes. A node is expected from its first report on.
+    pub fn new(name: impl Into<Name>) -> Self {
+        let (sender, receiver) = mpsc::channel(MAX_WAITING);
+        Self {
+            name: name.into(),
+            expected: Arc::new(Expected { listed: BTreeSet::new(), removed: BTreeSet::new(), interval: INTERVAL }),
+            clock: Arc::new(SystemClock::new()),
+            sender,
+            batches: Arc::new(Mutex::new(receiver)),
+        }
+    }
+
+    /// Sets the nodes that must send host metrics, even if they have never reported. A node that was in this list before a
+    /// restart and no longer is counts as [removed](Self::with_removed), until it reports again.
+    pub fn with_nodes(mut self, nodes: impl IntoIterator<Item = Resource>) -> Self {
+        Arc::make_mut(&mut self.expected).listed = nodes.into_iter().collect();
+        self
+    }
+
+    /// Sets the nodes that are no longer expected. Their issues close.
+    pub fn with_removed(mut self, nodes: impl IntoIterator<Item = Resource>) -> Self {
+        Arc::make_mut(&mut self.expected).removed = nodes.into_iter().collect();
+        self
+    }
+
+    /// Sets the longest interval at which a node measures, from 1 ms to 1 day. Default: 10 s.
+    pub fn with_interval(mut self, interval: Duration) -> Self {
+        Arc::make_mut(&mut self.expected).interval = interval.clamp(Duration::from_millis(1), Duration::from_hours(24));
+        self
+    }
+
+    /// Sets the clock. Default: the system clock.
+    pub fn with_clock(self, clock: impl Clock + 'static) -> Self {
+        Self { clock: Arc::new(clock), ..self }
+    }
+
+    /// Returns the longest interval at which a node measures.
+    pub fn interval(&self) -> Duration {
+        self.expected.interval
+    }
+
+    /// Submits the body of a request. Returns when the batch is durable, so it waits while no router runs the source.
+    ///
+    /// # Errors
+    /// If the body is invalid, or the router stops.
+    pub async fn submit(&self, body: &[u8]) -> Result<(), SubmitError> {
+        let batch = Batch::parse(body).map_err(SubmitError::Invalid)?;
+        let (ack, saved) = Ack::new();
+        self.sender.send((batch, ack)).await.map_err(|_| SubmitError::Stopped)?;
+        saved.await.map_err(|_| SubmitError::Stopped)
+    }
+}
+
+#[async_trait]
+impl Source for Agents {
+    fn name(&self) -> &str {
+        &self.name
+    }
+
+    async fn open(&self, from: Option<Cursor>) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError> {
+        let mut state: State = from.and_then(|cursor| serde_json::from_str(cursor.as_str()).ok()).unwrap_or_default();
+        let first = Intake::new(state.nodes.configure(&self.expected)).with_cursor(state.to_cursor());
+        let mut ticks = interval(self.interval());
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let next = |(agents, mut state, mut ticks): (Self, State, Interval)| async move {
+            let intake = tokio::select! {
+                biased;
+                _ = ticks.tick() => Intake::new(state.nodes.samples(agents.clock.now())),
+                // A repeated batch waits for a save too, because its first copy may not be durable yet.
+                Some((batch, ack)) = async { agents.batches.lock().await.recv().await } => {
+                    Intake::new(state.accept(batch, &agents)).with_cursor(state.to_cursor()).with_ack(ack)
+                }
+            };
+            Some((intake, (agents, state, ticks)))
+        };
+        Ok(stream::iter([first]).chain(stream::unfold((self.clone(), state, ticks), next)).map(Ok).boxed())
+    }
+}
+
+impl fmt::Debug for Agents {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Agents").field("name", &self.name).finish_non_exhaustive()
+    }
+}
+
+/// The cursor of the source.
+#[derive(Debug, Default, Serialize, Deserialize)]
+struct State {
+    positions: Positions,
+    nodes: Nodes,
+}
+
+impl State {
+    fn accept(&mut self, Batch { sent_at, mut items }: Batch, agents: &Agents) -> Vec<Signal> {
+        let now = agents.clock.now();
+        self.positions.keep_new(&mut items, now);
+        let mut signals = Vec::with_capacity(items.len());
+        for Item { event, .. } in items {
+            let is_current = sent_at - event.at() <= MAX_AGE;
+            if let Some(pulse) = Pulse::of(&event) {
+                self.nodes.observe(pulse, is_current, &agents.expected, now);
+            } else if let Some(gap) = gap_of(&event) {
+                // A source reports a gap only once, so an old one may still apply.
+                signals.push(gap);
+            } else if is_current || matches!(event, Event::Log(_)) {
+                signals.push(event.into());
+            }
+        }
+        signals
+    }
+
+    fn to_cursor(&self) -> Cursor {
+        // Serializing texts and integers cannot fail.
+        Cursor::new(serde_json::to_string(self).unwrap_or_default())
+    }
+}

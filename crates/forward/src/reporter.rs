@@ -1,0 +1,144 @@
+//! Reports the state of a node agent's sources as samples.
+
+use std::fmt;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use async_trait::async_trait;
+use futures::stream::{self, BoxStream, StreamExt as _};
+use tidegate_base::error::describe;
+use tidegate_base::{Clock, SystemClock};
+use tidegate_event::{Cursor, Resource};
+use tidegate_source::{Intake, Source, SourceError};
+use tokio::time::{Interval, MissedTickBehavior, interval};
+
+use crate::wire::{Pulse, gap_sample};
+
+/// The longest time between two pulses.
+pub(crate) const MAX_PERIOD: Duration = Duration::from_secs(10);
+
+/// A source that reports regularly that a node agent is alive, and which of its sources fail.
+///
+/// Add it to the router next to the sources that [`watch`](Self::watch) returns. Its name is `tidegate.node`.
+#[derive(Clone)]
+pub struct NodeReporter {
+    sources: Vec<Arc<SourceState>>,
+    clock: Arc<dyn Clock>,
+}
+
+#[derive(Debug)]
+struct SourceState {
+    name: String,
+    node: Resource,
+    interval: Option<Duration>,
+    problem: Mutex<Option<String>>,
+}
+
+impl SourceState {
+    fn set_error(&self, error: Option<&SourceError>) {
+        let problem = error.map(|error| format!("the source {} fails: {}", self.name, describe(error)));
+        *self.problem.lock().unwrap_or_else(PoisonError::into_inner) = problem;
+    }
+
+    fn problem(&self) -> Option<String> {
+        self.problem.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+}
+
+impl NodeReporter {
+    /// Creates a reporter without sources.
+    pub fn new() -> Self {
+        Self { sources: Vec::new(), clock: Arc::new(SystemClock::new()) }
+    }
+
+    /// Sets the clock, also for the sources that are added later. Default: the system clock.
+    pub fn with_clock(self, clock: impl Clock + 'static) -> Self {
+        Self { clock: Arc::new(clock), ..self }
+    }
+
+    /// Adds a source of `node`, and returns a replacement that also submits its gaps as samples. `interval` is the time
+    /// between two measurements, or `None` for a source of logs.
+    pub fn watch<S: Source>(&mut self, source: S, node: Resource, interval: Option<Duration>) -> impl Source + use<S> {
+        let state = Arc::new(SourceState { name: source.name().to_owned(), node, interval, problem: Mutex::default() });
+        self.sources.push(Arc::clone(&state));
+        Watched { source, state, clock: Arc::clone(&self.clock) }
+    }
+
+    fn period(&self) -> Duration {
+        let intervals = self.sources.iter().filter_map(|source| source.interval);
+        intervals.fold(MAX_PERIOD, Duration::min).max(Duration::from_secs(1))
+    }
+
+    /// Returns one pulse for each node.
+    fn pulses(&self) -> Intake {
+        let (at, period) = (self.clock.now(), self.period());
+        let mut pulses: Vec<Pulse> = Vec::new();
+        for source in &self.sources {
+            let (node, interval, problem) = (source.node.clone(), source.interval, source.problem());
+            if let Some(pulse) = pulses.iter_mut().find(|pulse| pulse.node == node) {
+                pulse.interval = pulse.interval.max(interval);
+                pulse.problem = pulse.problem.take().or(problem);
+            } else {
+                pulses.push(Pulse { node, at, period, interval, problem });
+            }
+        }
+        Intake::new(pulses.into_iter().filter_map(Pulse::into_signal).collect())
+    }
+}
+
+impl Default for NodeReporter {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
+impl fmt::Debug for NodeReporter {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("NodeReporter").field("sources", &self.sources).finish_non_exhaustive()
+    }
+}
+
+#[async_trait]
+impl Source for NodeReporter {
+    fn name(&self) -> &'static str {
+        "tidegate.node"
+    }
+
+    async fn open(&self, _: Option<Cursor>) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError> {
+        let mut ticks = interval(self.period());
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let next = |(reporter, mut ticks): (Self, Interval)| async move {
+            ticks.tick().await;
+            Some((Ok(reporter.pulses()), (reporter, ticks)))
+        };
+        Ok(stream::unfold((self.clone(), ticks), next).boxed())
+    }
+}
+
+struct Watched<S> {
+    source: S,
+    state: Arc<SourceState>,
+    clock: Arc<dyn Clock>,
+}
+
+#[async_trait]
+impl<S: Source> Source for Watched<S> {
+    fn name(&self) -> &str {
+        self.source.name()
+    }
+
+    async fn open(&self, from: Option<Cursor>) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError> {
+        let opened = self.source.open(from).await;
+        self.state.set_error(opened.as_ref().err());
+        let (state, clock) = (Arc::clone(&self.state), Arc::clone(&self.clock));
+        let report = move |result: Result<Intake, SourceError>| {
+            let mut intake = result.inspect_err(|error| state.set_error(Some(error)))?;
+            let now = clock.now();
+            // The order matters: a later line or sample ends a gap.
+            let signals = intake.signals.into_iter().flat_map(|signal| [gap_sample(&signal, now), Some(signal)]);
+            intake.signals = signals.flatten().collect();
+            Ok(intake)
+        };
+        Ok(opened?.map(report).boxed())
+    }
+}

@@ -1,0 +1,101 @@
+//! The body of `POST /v1/forward`, and the samples that carry the state of a node agent.
+
+use std::time::Duration;
+
+use chrono::{DateTime, Utc};
+use serde::{Deserialize, Serialize};
+use tidegate_event::{Event, Labels, Resource, Sample, Signal, text, time};
+
+pub(crate) const PATH: &str = "/v1/forward";
+/// The most events in a batch.
+pub(crate) const MAX_ITEMS: usize = 1000;
+/// The largest body that the central agent accepts.
+pub(crate) const MAX_BYTES: usize = 8 * 1024 * 1024;
+
+const PULSE: &str = "tidegate.node.pulse";
+const GAP: &str = "tidegate.node.gap";
+/// The longest text in a label, in characters.
+const MAX_TEXT: usize = 500;
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Batch<E = Event> {
+    /// The time of the request by the node's clock. The age of a sample follows from it, even if that clock is wrong.
+    #[serde(with = "time")]
+    pub(crate) sent_at: DateTime<Utc>,
+    pub(crate) items: Vec<Item<E>>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Item<E = Event> {
+    /// The identity of the node's log, and the position in it; `None` if an operator sends the event again.
+    pub(crate) position: Option<(u64, u64)>,
+    pub(crate) event: E,
+}
+
+impl Batch {
+    pub(crate) fn parse(body: &[u8]) -> Result<Self, String> {
+        let invalid = |error: serde_json::Error| format!("invalid batch: {}", text::line(&error.to_string(), MAX_TEXT));
+        let batch: Self = serde_json::from_slice(body).map_err(invalid)?;
+        if batch.items.len() > MAX_ITEMS {
+            return Err(format!("the batch has {} events; the maximum is {MAX_ITEMS}", batch.items.len()));
+        }
+        match batch.items.iter().find(|item| !matches!(item.event, Event::Log(_) | Event::Metric(_))) {
+            Some(item) => Err(format!("the batch has the type `{}`; valid: log, metric", item.event.kind())),
+            None => Ok(batch),
+        }
+    }
+}
+
+/// The regular sign of life of a node agent.
+#[derive(Debug)]
+pub(crate) struct Pulse {
+    pub(crate) node: Resource,
+    pub(crate) at: DateTime<Utc>,
+    /// The time until the next pulse.
+    pub(crate) period: Duration,
+    /// The interval at which the agent measures its machine; `None` if it only reads logs.
+    pub(crate) interval: Option<Duration>,
+    /// The error of a source that fails.
+    pub(crate) problem: Option<String>,
+}
+
+impl Pulse {
+    pub(crate) fn into_signal(self) -> Option<Signal> {
+        let interval = self.interval.map(|interval| ("interval_ms", interval.as_millis().to_string()));
+        let problem = self.problem.map(|problem| ("problem", text::line(&problem, MAX_TEXT)));
+        let sample = Sample::new(PULSE, self.node, self.period.as_secs_f64(), "s", self.at).ok()?;
+        Some(sample.with_labels(interval.into_iter().chain(problem).collect()).into())
+    }
+
+    pub(crate) fn of(event: &Event) -> Option<Self> {
+        let sample = named(event, PULSE)?;
+        let interval = sample.labels.value("interval_ms").and_then(|interval| interval.parse().ok());
+        Some(Self {
+            node: sample.resource.clone(),
+            at: sample.at,
+            period: Duration::try_from_secs_f64(sample.value()).unwrap_or_default(),
+            interval: interval.map(Duration::from_millis),
+            problem: sample.labels.value("problem").map(|problem| text::line(problem, MAX_TEXT)),
+        })
+    }
+}
+
+/// Returns the sample that carries a gap, because a sink receives only events.
+pub(crate) fn gap_sample(signal: &Signal, at: DateTime<Utc>) -> Option<Signal> {
+    let Signal::Gap { resource, why } = signal else { return None };
+    let labels: Labels = [("why", text::line(why, MAX_TEXT))].into_iter().collect();
+    Some(Sample::new(GAP, resource.clone(), 1.0, "1", at).ok()?.with_labels(labels).into())
+}
+
+/// Returns the gap that a sample carries.
+pub(crate) fn gap_of(event: &Event) -> Option<Signal> {
+    let sample = named(event, GAP)?;
+    Some(Signal::Gap { resource: sample.resource.clone(), why: text::line(sample.labels.value("why")?, MAX_TEXT) })
+}
+
+fn named<'a>(event: &'a Event, name: &str) -> Option<&'a Sample> {
+    match event {
+        Event::Metric(sample) if *sample.name == *name => Some(sample),
+        _ => None,
+    }
+}
