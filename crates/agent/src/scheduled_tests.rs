@@ -249,6 +249,22 @@ mod tests {
     use super::*;
     use crate::counter::Counter;
 
+    #[tokio::test]
+    async fn a_takeover_continues_with_the_results_in_the_shard() {
+        let integration = Counter::new().integration();
+        let (name, start) = (integration.name().clone(), SystemClock::new().now());
+        let schedule = || vec![(integration.clone(), TimeDelta::days(1))];
+        let [active, standby] = [(), ()].map(|()| ScheduledTests::new(None, schedule()));
+        let state: Arc<dyn StateStore> = Arc::new(tidegate::store::MemoryState::new());
+        active.share(Arc::clone(&state)).await.expect("loaded");
+        active.lock().record(&name, Ok(()), start + TimeDelta::hours(48));
+        active.save_in_shard(&mut Vec::new()).await;
+        standby.share(state).await.expect("loaded");
+        standby.replace(schedule());
+        let is_due = |hours| standby.lock().due(start + TimeDelta::hours(hours)).is_some();
+        assert_eq!((is_due(71), is_due(72)), (false, true));
+    }
+
     #[test]
     fn the_issue_has_the_last_error_and_closes_with_the_reason() {
         let integration = Counter::new().integration();

@@ -206,7 +206,7 @@ pub(crate) struct End {
     pub(crate) gaps: BTreeMap<Resource, String>,
     pub(crate) leftover: Leftover,
     /// The fate of undelivered events, such as `lost`.
-    outcome: &'static str,
+    pub(crate) outcome: &'static str,
 }
 
 impl End {

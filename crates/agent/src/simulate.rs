@@ -352,7 +352,7 @@ mod tests {
     fn end(reason: &'static str, undelivered: usize) -> End {
         let mut leftover = Leftover::default();
         leftover.integrations.extend((undelivered > 0).then(|| ("ops".into(), undelivered, 0)));
-        End { reason, snapshot: None, gaps: BTreeMap::new(), leftover, is_persistent: false }
+        End { reason, snapshot: None, gaps: BTreeMap::new(), leftover, outcome: "lost" }
     }
 
     async fn counter(events: impl IntoIterator<Item = Event>) -> Counter {

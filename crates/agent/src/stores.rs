@@ -92,7 +92,7 @@ impl Stores {
         Ok(format!(
             "warning: {} has the state of a single agent, which was not imported. The shard does not have its mutes, sends \
              its open issues again, and cannot close their earlier alerts. `{PROGRAM} state import` moves it into an unused \
-             shard; to discard it, use an empty `state_dir`\n",
+             shard; to discard it, set `state_dir` to a new folder\n",
             escape(&dir.display().to_string())
         ))
     }

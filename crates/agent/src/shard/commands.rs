@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use tidegate::config::SharedState;
-use tidegate::postgres::{Phase, ShardStatus};
+use tidegate::postgres::ShardStatus;
 use tidegate::sinks::console::{Screen, escape};
 use tidegate::status::{AgentRole, AgentStatus, Peers};
 
@@ -141,9 +141,6 @@ async fn probe_database(settings: &SharedState, screen: &Screen) -> Result<(Shar
     database.check().await.map_err(|error| Failure::failed(&error))?;
     screen.say(format!("  ok           PostgreSQL at {} accepts this user\n", escape(&database.to_string())));
     let status = database.shard(settings.shard()).status().await.map_err(|error| Failure::failed(&error))?;
-    if status.phase != Phase::Ready {
-        let problem = "the state was exported, or its import is incomplete";
-        return Err(Failure::Failed(format!("{problem}; run `{PROGRAM} state import`")));
-    }
+    roster::check_phase(&status).map_err(|error| Failure::failed(&error))?;
     Ok((status, peers))
 }

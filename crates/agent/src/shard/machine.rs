@@ -68,6 +68,10 @@ pub(super) struct Machine {
     last_tick: Instant,
     /// When an agent was last seen to be active, or the start of this one.
     active_seen_at: Instant,
+    /// The time of the last successful poll.
+    polled_at: Option<Instant>,
+    /// Since when each poll has found a holder.
+    held_since: Option<Instant>,
     /// Whether no agent is active; `None` until that is certain.
     is_down: Option<bool>,
 }
@@ -98,12 +102,25 @@ struct Term {
 
 impl Machine {
     pub(super) fn new(times: Times, now: Instant) -> Self {
-        Self { times, role: Role::Standby(Some(now)), last_tick: now, active_seen_at: now, is_down: None }
+        Self {
+            times,
+            role: Role::Standby(Some(now)),
+            last_tick: now,
+            active_seen_at: now,
+            polled_at: None,
+            held_since: None,
+            is_down: None,
+        }
     }
 
     /// Returns the epoch and the end of the permission to deliver; `None` for a standby.
     pub(super) fn permit(&self) -> Option<(u64, Instant)> {
         self.term().map(|term| (term.epoch, term.until))
+    }
+
+    /// Returns whether a router has responded in this term.
+    pub(super) fn has_started(&self) -> bool {
+        self.term().is_some_and(|term| term.has_started)
     }
 
     /// Returns whether the shard has no active agent; `None` until that is certain.
@@ -119,6 +136,8 @@ impl Machine {
     /// Returns whether the database is unavailable, so that only the peers can report their roles.
     pub(super) fn needs_peers(&self, now: Instant) -> bool {
         match &self.role {
+            // A poll that hangs can take longer than a short lease to fail.
+            Role::Standby(_) if now >= self.active_seen_at + self.times.lease / 2 => true,
             Role::Standby(acquire_at) => acquire_at.is_none_or(|at| now < at),
             Role::Active(term) => term.unrenewed_since.is_some_and(|since| now >= since + self.times.renewal()),
         }
@@ -148,7 +167,12 @@ impl Machine {
 
     /// Records a successful poll. Returns whether to acquire the lease.
     pub(super) fn polled(&mut self, now: Instant, is_held: bool) -> bool {
-        if is_held {
+        if self.polled_at.replace(now).is_some_and(|before| now > before + self.times.lease) {
+            self.disconnected();
+        }
+        // An agent whose router cannot start holds the lease only for a moment.
+        self.held_since = is_held.then(|| self.held_since.unwrap_or(now));
+        if self.held_since.is_some_and(|since| now >= since + self.times.renewal()) {
             self.saw_active(now);
         }
         let Role::Standby(acquire_at) = &mut self.role else { return false };

@@ -159,6 +159,7 @@ impl Member {
     async fn attempt(self: Arc<Self>) -> Result<Option<Tenure>, StoreError> {
         let status = self.shard.poll(&self.identity).await?;
         self.list(&status);
+        roster::check_phase(&status)?;
         let is_first = !std::mem::replace(&mut self.view().has_polled, true);
         // The database may have just returned, and the holder has not renewed yet.
         if is_first && status.holder.is_some() && status.is_free() && !self.leaders().await.is_empty() {
@@ -293,7 +294,9 @@ impl Member {
         let result = change(&mut view);
         let permit = view.machine.permit();
         match permit {
-            Some((epoch, until)) => self.peers.set_active(epoch, until),
+            Some((epoch, until)) if view.machine.has_started() => self.peers.set_active(epoch, until),
+            // It counts as paused until its router runs.
+            Some((epoch, _)) => self.peers.set_active(epoch, Instant::now()),
             None => self.peers.set_standby(view.active_address()),
         }
         publish(&self.lease, permit.map_or(Lease::Lost, |(_, until)| Lease::Until(until)));

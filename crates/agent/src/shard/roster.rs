@@ -6,11 +6,13 @@ use std::time::Duration;
 use chrono::TimeDelta;
 use tidegate::base::{Clock, SystemClock};
 use tidegate::config::SharedState;
-use tidegate::postgres::{self, ShardStatus};
+use tidegate::postgres::{self, Phase, ShardStatus};
 use tidegate::status::{AgentRole, AgentStatus, Peers};
+use tidegate::store::{StoreError, StoreErrorKind};
 
 use crate::failure::{Failure, chain};
 use crate::private_file;
+use crate::program::PROGRAM;
 
 /// The file with the addresses. It also marks the folder as that of a shard.
 const FILE: &str = "peers.json";
@@ -74,6 +76,15 @@ pub(super) fn peers(settings: &SharedState) -> Result<Peers, Failure> {
     let read = |file: &Path| std::fs::read(file).map_err(|error| format!("cannot read {}: {error}", file.display()));
     let authorities = settings.ca_file().map(read).transpose().map_err(invalid)?.unwrap_or_default();
     Peers::new(settings.name(), settings.token().clone(), &authorities).map_err(|error| invalid(chain(&error)))
+}
+
+/// Checks that agents can use the shard.
+pub(super) fn check_phase(status: &ShardStatus) -> Result<(), StoreError> {
+    if status.phase == Phase::Ready {
+        return Ok(());
+    }
+    let problem = format!("the shard was exported, or its import is incomplete; run `{PROGRAM} state import`");
+    Err(StoreError::new(StoreErrorKind::Invalid, problem))
 }
 
 /// Returns the agents with their roles. One that has not polled for a lease is missing.

@@ -10,6 +10,7 @@ mod plan;
 mod registration;
 mod routes;
 mod schema;
+mod shared_state;
 mod texts;
 mod values;
 mod webhook;

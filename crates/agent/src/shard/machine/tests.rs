@@ -74,9 +74,21 @@ fn standby_takes_a_free_lease_at_once_but_waits_after_an_outage() {
     assert!(script.poll(0, false));
     assert!(!script.poll(1, true));
     script.machine.disconnected();
-    assert!(!script.poll(20, false));
-    assert!(!script.poll(29, false));
-    assert!(script.poll(30, false));
+    assert!(!script.poll(5, false));
+    assert!(!script.poll(14, false));
+    assert!(script.poll(15, false));
+    assert!(!script.poll(26, false), "the database has hung for a lease");
+}
+
+#[test]
+fn standby_relies_on_its_peers_while_a_poll_hangs() {
+    let mut script = Script::standby();
+    script.run(1..=60, |machine, now| {
+        if machine.needs_peers(now) {
+            machine.peers_responded(now, &[leader(1)]);
+        }
+        assert_ne!(machine.is_down(), Some(true));
+    });
 }
 
 #[test]
@@ -156,7 +168,12 @@ fn failed_takeovers_count_as_an_outage() {
             machine.step_down(now);
         }
     });
-    assert_eq!(script.machine.is_down(), Some(true));
+    script.poll(31, true);
+    script.poll(32, false);
+    script.poll(33, true);
+    assert_eq!(script.machine.is_down(), Some(true), "another agent fails too");
+    script.poll(35, true);
+    assert_eq!(script.machine.is_down(), Some(false));
 }
 
 #[test]
