@@ -7,12 +7,20 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::task::{AbortHandle, JoinSet};
 
+const JSON: &str = "content-type: application/json\r\n";
+
 /// A request or a response.
 #[derive(Default)]
 pub(crate) struct Message {
     /// The first line and the headers, in lower case.
     pub(crate) head: String,
     pub(crate) body: Vec<u8>,
+}
+
+impl Message {
+    fn is_success(&self) -> bool {
+        self.head.starts_with("http/1.1 20")
+    }
 }
 
 pub(crate) type Response = Arc<[u8]>;
@@ -56,6 +64,13 @@ impl Drop for Server {
     }
 }
 
+/// Posts JSON on a new connection, and returns whether the response is a success. The server may be down.
+pub(crate) async fn try_post(address: SocketAddr, path: &str, body: &str) -> bool {
+    let Ok(stream) = TcpStream::connect(address).await else { return false };
+    let response = Connection::new(stream).exchange(&format!("POST {path}"), JSON, body.as_bytes()).await;
+    response.is_some_and(|response| response.is_success())
+}
+
 pub(crate) struct Connection(BufReader<TcpStream>);
 
 impl Connection {
@@ -79,7 +94,7 @@ impl Connection {
 
     /// Posts JSON, and waits for a successful response.
     pub(crate) async fn post(&mut self, path: &str, body: &str) {
-        self.request(&format!("POST {path}"), "content-type: application/json\r\n", body.as_bytes()).await;
+        self.request(&format!("POST {path}"), JSON, body.as_bytes()).await;
     }
 
     /// Returns the body of a page.
@@ -89,14 +104,19 @@ impl Connection {
 
     /// Sends a request, and returns the body of its successful response. Each of the `headers` ends with CRLF.
     pub(crate) async fn request(&mut self, method_and_path: &str, headers: &str, body: &[u8]) -> Vec<u8> {
+        let response = self.exchange(method_and_path, headers, body).await.expect("a response");
+        assert!(response.is_success(), "{}{}", response.head, response.body.escape_ascii());
+        response.body
+    }
+
+    async fn exchange(&mut self, method_and_path: &str, headers: &str, body: &[u8]) -> Option<Message> {
         let length = body.len();
         let head =
             format!("{method_and_path} HTTP/1.1\r\nhost: localhost\r\n{headers}content-length: {length}\r\n\r\n");
-        self.0.write_all(&[head.as_bytes(), body].concat()).await.expect("sent");
+        self.0.write_all(&[head.as_bytes(), body].concat()).await.ok()?;
         let mut response = Message::default();
-        self.read(&mut response).await.expect("a response");
-        assert!(response.head.starts_with("http/1.1 20"), "{}{}", response.head, response.body.escape_ascii());
-        response.body
+        self.read(&mut response).await?;
+        Some(response)
     }
 
     /// Reads the next message into the buffers of the last one. Returns nothing at the end of the connection.

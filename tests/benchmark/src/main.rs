@@ -4,6 +4,7 @@
 #![allow(clippy::disallowed_methods, reason = "measures real time")]
 
 mod alerts;
+mod failover;
 mod floor;
 mod http;
 mod logs;
@@ -16,8 +17,21 @@ use std::process::ExitCode;
 
 use rustix::process::{Resource, getrlimit, setrlimit};
 
-const PARTS: [&str; 11] =
-    ["logs", "long", "recovery", "metrics", "same-rules", "rules", "burst", "postgres", "outages", "page", "steady"];
+const PARTS: [&str; 13] = [
+    "logs",
+    "long",
+    "recovery",
+    "metrics",
+    "same-rules",
+    "rules",
+    "burst",
+    "postgres",
+    "outages",
+    "page",
+    "steady",
+    "failover",
+    "shards",
+];
 
 /// Returns the number in an environment variable, if it is set.
 fn setting(name: &str) -> Option<usize> {
@@ -51,6 +65,8 @@ async fn run(part: &str) {
         "outages" => alerts::outages().await,
         "page" => alerts::page::measure().await,
         "steady" => alerts::steady::compare().await,
+        "failover" => failover::compare().await,
+        "shards" => metrics::shards::measure().await,
         _ => unreachable!("`main` checks the names"),
     }
 }

@@ -5,6 +5,7 @@ mod collector;
 pub(crate) mod floor;
 mod nodes;
 mod otlp;
+pub(crate) mod shards;
 
 use std::fmt::Write as _;
 use std::time::Duration;

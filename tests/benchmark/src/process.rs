@@ -8,6 +8,7 @@ use std::process::{Child, Command, Stdio};
 use std::sync::LazyLock;
 use std::time::Duration;
 
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -117,6 +118,10 @@ impl Process {
         kib.and_then(|kib| kib.parse::<f64>().ok()).expect("a running program") * 1024.0
     }
 
+    pub(crate) fn signal(&self, signal: Signal) {
+        kill_process(Pid::from_child(&self.child), signal).expect("a running program");
+    }
+
     pub(crate) fn kill(&mut self) {
         let _ = self.child.kill().and_then(|()| self.child.wait());
     }
@@ -135,9 +140,22 @@ impl Drop for Process {
 
 /// Returns the user and system time of all threads of a process.
 pub(crate) fn cpu_time(id: u32) -> Duration {
-    let stat = read(id, "stat");
+    times(&read(id, "stat"), 2)
+}
+
+/// Returns the CPU time of a process and of its children, running or ended.
+pub(crate) fn cpu_time_with_children(id: u32) -> Duration {
+    let entries = std::fs::read_dir("/proc").expect("Linux").flatten();
+    let stats = entries.filter_map(|entry| std::fs::read_to_string(entry.path().join("stat")).ok());
+    let parent = id.to_string();
+    let is_child = |stat: &String| stat.rsplit(')').next().and_then(|fields| fields.split(' ').nth(2)) == Some(&parent);
+    stats.filter(is_child).chain([read(id, "stat")]).map(|stat| times(&stat, 4)).sum()
+}
+
+/// Adds the first `count` of the times in a `stat` file: user, system, and the same for ended children.
+fn times(stat: &str, count: usize) -> Duration {
     let (_, fields) = stat.rsplit_once(')').expect("the name of the process");
-    fields.split_whitespace().skip(11).take(2).map(|ticks| TICK * ticks.parse().expect("a number")).sum()
+    fields.split_whitespace().skip(11).take(count).map(|ticks| TICK * ticks.parse().expect("a number")).sum()
 }
 
 fn read(id: u32, file: &str) -> String {

@@ -22,7 +22,8 @@ const LOCAL_SOURCES: [&str; 2] = ["host", "tail"];
 #[derive(Deserialize)]
 struct SharedStateKeys {
     postgres: SecretConfig,
-    advertise: String,
+    /// No secret, but agents that share one file read it from a variable.
+    advertise: SecretConfig,
     token: SecretConfig,
     shard: Option<String>,
     name: Option<String>,
@@ -38,7 +39,9 @@ impl Builder<'_> {
     pub(super) fn shared_state(&self) -> Option<SharedState> {
         let section = self.shared_state_section()?;
         let keys: SharedStateKeys = section.parse().ok()?;
-        let advertise = keys.advertise.trim().trim_end_matches('/');
+        // An unreadable value is already recorded.
+        let advertise = keys.advertise.get().reveal().ok()?;
+        let advertise = advertise.trim().trim_end_matches('/');
         let (scheme, authority) = split_url(advertise).unwrap_or_else(|problem| {
             let example = "write the URL at which the other agents reach this one, such as \"https://agent1:2115\"";
             section.refuse_at("advertise", format!("`advertise` {problem}; {example}"));

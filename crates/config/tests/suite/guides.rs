@@ -12,7 +12,7 @@ const SECRETS: [(&str, &str); 11] = [
     ("access_key_id", "AKIA0123456789ABCDEF"),
     ("secret_access_key", "0123456789/0123456789+0123456789"),
     ("session_token", "0123456789"),
-    ("token", "xoxb-1"),
+    ("token", "xoxb-0123456789abcdef"),
     ("url", "https://hooks.slack.com/services/T0/B0/x"),
     ("api_key", "eb243592-faa2-4ba2-a551-1afdf565c889"),
     ("routing_key", "0123456789abcdef0123456789abcdef"),

@@ -15,12 +15,14 @@ pub(crate) struct Site {
     program: PathBuf,
     /// A process whose mounts the program uses.
     mounts: Option<u32>,
+    variables: Vec<(String, String)>,
 }
 
 impl Site {
     /// Creates a site. Relative paths in `config` start in its folder.
     pub(crate) fn new(config: &str) -> Self {
-        let site = Self { folder: TempDir::new().expect("created"), program: PROGRAM.into(), mounts: None };
+        let folder = TempDir::new().expect("created");
+        let site = Self { folder, program: PROGRAM.into(), mounts: None, variables: Vec::new() };
         site.write("tidegate.toml", format!("state_dir = \"state\"\n{config}"));
         site
     }
@@ -33,6 +35,11 @@ impl Site {
     /// Makes the program use the mounts of the process with this ID.
     pub(crate) fn with_mounts_of(self, process: u32) -> Self {
         Self { mounts: Some(process), ..self }
+    }
+
+    /// Sets an environment variable for the program.
+    pub(crate) fn set_variable(&mut self, name: &str, value: &str) {
+        self.variables.push((name.to_owned(), value.to_owned()));
     }
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {
@@ -49,7 +56,7 @@ impl Site {
 
     pub(crate) fn command(&self, args: &[&str]) -> Command {
         let mut command = command(&self.program, args);
-        command.arg("--config").arg(self.path("tidegate.toml"));
+        command.arg("--config").arg(self.path("tidegate.toml")).envs(self.variables.iter().cloned());
         command
     }
 

@@ -18,6 +18,7 @@ mod log_format;
 mod log_rules;
 mod mutes;
 mod node_agents;
+mod packaging;
 mod preview;
 mod proxy;
 mod recipes;
