@@ -1,16 +1,15 @@
 //! Agents whose clocks are wrong. `TIDEGATE_FAKETIME` is the path of `libfaketimeMT.so.1`.
 
-use tidegate_harness::postgres::Postgres;
 use tokio::time::sleep;
 
 use crate::common::assert_contains;
-use crate::setup::{LONG, Shard};
+use crate::setup::{LONG, Shard, start_database};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL, and libfaketime in TIDEGATE_FAKETIME"]
 async fn clocks_that_differ_by_hours_do_not_move_the_lease() {
     let library = std::env::var("TIDEGATE_FAKETIME").expect("TIDEGATE_FAKETIME");
-    let database = Postgres::start();
+    let database = start_database();
     let shard = Shard::new(&database, LONG).await;
     let (mut behind, mut ahead) = (shard.member("behind", "").await, shard.member("ahead", "").await);
     for (member, offset) in [(&mut behind, "-1h"), (&mut ahead, "+1h")] {

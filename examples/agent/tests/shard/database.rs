@@ -2,19 +2,18 @@
 
 use std::time::Duration;
 
-use tidegate_harness::postgres::Postgres;
 use tokio::time::{Instant, sleep};
 
 use crate::common::assert_contains;
 use crate::receiver::{CLOSED, OPENED};
-use crate::setup::{Alert, SHORT, Shard};
+use crate::setup::{Alert, SHORT, Shard, start_database};
 
 /// `TIDEGATE_OUTAGE` sets the shortest duration of the outage in seconds, such as 3600.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn new_alerts_arrive_throughout_an_outage_and_are_saved_afterwards() {
     let seconds = std::env::var("TIDEGATE_OUTAGE").map_or(20, |text| text.parse().expect("a whole number"));
-    let mut database = Postgres::start();
+    let mut database = start_database();
     let shard = Shard::new(&database, SHORT).await;
     let [mut a, mut b] = shard.pair("").await;
     database.stop();
@@ -46,7 +45,7 @@ async fn new_alerts_arrive_throughout_an_outage_and_are_saved_afterwards() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn a_standby_reports_the_loss_of_the_database_and_the_active_agent() {
-    let mut database = Postgres::start();
+    let mut database = start_database();
     let shard = Shard::new(&database, SHORT).await;
     let [mut a, b] = shard.pair("").await;
     database.stop();
@@ -64,7 +63,7 @@ async fn a_standby_reports_the_loss_of_the_database_and_the_active_agent() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn the_agent_detects_the_commits_that_a_promoted_replica_lacks() {
-    let mut database = Postgres::start();
+    let mut database = start_database();
     let shard = Shard::new(&database, SHORT).await;
     let mut a = shard.member("a", "").await;
     a.start_active().await;

@@ -4,14 +4,13 @@ use std::fs::File;
 use std::io::Write as _;
 
 use tidegate::base::{Clock, SystemClock};
-use tidegate_harness::postgres::Postgres;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 
 use crate::common::site::Site;
 use crate::common::wait_until;
 use crate::receiver::Receiver;
-use crate::setup::{SHORT, Shard};
+use crate::setup::{SHORT, Shard, start_database};
 
 const NODE_TOKEN: &str = "token = 's3cret-of-the-nodes'";
 const FIRST: &str = "first payment failed";
@@ -59,7 +58,7 @@ fn senders(receiver: &Receiver, line: &str) -> Vec<String> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn a_line_that_is_repeated_after_a_failover_counts_once() {
-    let database = Postgres::start();
+    let database = start_database();
     let shard = Shard::new(&database, SHORT).await;
     let [mut a, b] = shard.pair(&format!("source = 'logs'\n[[source]]\ntype = 'agents'\n{NODE_TOKEN}")).await;
     let node = Site::new(&format!(

@@ -4,12 +4,12 @@ use tidegate_harness::postgres::Postgres;
 
 use crate::common::assert_contains;
 use crate::receiver::{CLOSED, OPENED};
-use crate::setup::{Alert, LONG, Shard};
+use crate::setup::{Alert, LONG, Shard, start_database};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn a_clean_stop_releases_the_lease_and_repeats_nothing() {
-    let database = Postgres::start();
+    let database = start_database();
     let shard = Shard::new(&database, LONG).await;
     let mut a = shard.member("a", "").await;
     a.start_active().await;
@@ -32,7 +32,7 @@ fn held_leases(database: &Postgres) -> String {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn a_rolling_restart_repeats_nothing() {
-    let database = Postgres::start();
+    let database = start_database();
     let shard = Shard::new(&database, LONG).await;
     let [mut a, mut b] = shard.pair("").await;
     let alerts = ["First", "Second", "Third"].map(|name| (name, Alert::new(name)));
@@ -57,7 +57,7 @@ async fn a_rolling_restart_repeats_nothing() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn a_standby_serves_the_page_and_its_mutes_outlive_a_takeover() {
-    let database = Postgres::start();
+    let database = start_database();
     let shard = Shard::new(&database, LONG).await;
     let [mut a, b] = shard.pair("").await;
     b.request_until("GET /health/ready", "", 200).await;
@@ -80,7 +80,7 @@ async fn a_standby_serves_the_page_and_its_mutes_outlive_a_takeover() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn shards_in_one_database_share_nothing() {
-    let database = Postgres::start();
+    let database = start_database();
     let (mut east, mut west) = (Shard::new(&database, LONG).await, Shard::new(&database, LONG).await);
     (east.name, west.name) = ("east", "west");
     let (mut in_east, mut in_west) = (east.member("a", "").await, west.member("a", "").await);

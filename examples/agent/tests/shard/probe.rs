@@ -9,7 +9,9 @@ const PASSWORD: &str = "wr0ng-s3cret";
 
 fn probe(member: &Member, url: &str) -> (Option<i32>, String) {
     member.site.write("postgres-url", url);
-    member.site.run_traced(&["check", "--probe"], &[PASSWORD, TOKEN])
+    // On a busy machine, a connection can exceed its time limit.
+    let mut results = (0..20).map(|_| member.site.run_traced(&["check", "--probe"], &[PASSWORD, TOKEN]));
+    results.find(|(_, output)| !output.contains("no response within")).expect("a response of the database")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

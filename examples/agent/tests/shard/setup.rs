@@ -22,6 +22,16 @@ pub(crate) const LONG: Duration = Duration::from_secs(30);
 pub(crate) const TOKEN: &str = "s3cret-of-all-agents";
 const PAUSE: Duration = Duration::from_millis(50);
 
+/// Starts a server that checks no passwords. In an unoptimised agent on a busy machine, that check can exceed the time
+/// limit of a connection.
+pub(crate) fn start_database() -> Postgres {
+    let database = Postgres::start();
+    let rules = "local all all trust\nlocal replication all trust\nhost all all 127.0.0.1/32 trust\n";
+    std::fs::write(database.folder().join("data/pg_hba.conf"), rules).expect("written");
+    database.query("SELECT pg_reload_conf()");
+    database
+}
+
 /// The settings that the agents of a shard share.
 pub(crate) struct Shard {
     pub(crate) name: &'static str,

@@ -4,18 +4,17 @@ use std::time::Duration;
 
 use rustix::process::Signal;
 use serde_json::json;
-use tidegate_harness::postgres::Postgres;
 use tidegate_testkit::server::{self, Fault, Point, Server};
 use tokio::time::{sleep, timeout};
 
 use crate::common::wait_until;
 use crate::receiver::{CLOSED, OPENED, Receiver, UPDATED};
-use crate::setup::{Alert, SHORT, Shard};
+use crate::setup::{Alert, SHORT, Shard, start_database};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn a_kill_before_the_save_acknowledges_nothing() {
-    let database = Postgres::start();
+    let database = start_database();
     let shard = Shard::new(&database, SHORT).await;
     let [mut a, b] = shard.pair("").await;
     let alert = Alert::new("Unsaved");
@@ -31,7 +30,7 @@ async fn a_kill_before_the_save_acknowledges_nothing() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn acknowledged_events_arrive_after_a_kill() {
-    let database = Postgres::start();
+    let database = start_database();
     let shard = Shard::new(&database, SHORT).await;
     let [mut a, b] = shard.pair("").await;
     shard.receiver.0.script(vec![Fault::status(503); 1_000]);
@@ -52,7 +51,7 @@ async fn acknowledged_events_arrive_after_a_kill() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn a_kill_during_a_delivery_repeats_it_with_the_same_id() {
-    let database = Postgres::start();
+    let database = start_database();
     let shard = Shard::new(&database, SHORT).await;
     let [mut a, b] = shard.pair("").await;
     shard.receiver.0.script(vec![Fault::Hang(Point::Applied); 1_000]);
@@ -71,7 +70,7 @@ async fn a_kill_during_a_delivery_repeats_it_with_the_same_id() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn an_alert_that_fires_and_resolves_during_a_failover_is_reported_once() {
-    let database = Postgres::start();
+    let database = start_database();
     let shard = Shard::new(&database, SHORT).await;
     let [mut a, b] = shard.pair("").await;
     // The link keeps the standby from taking over before it has both requests.
@@ -91,7 +90,7 @@ async fn an_alert_that_fires_and_resolves_during_a_failover_is_reported_once() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn a_woken_agent_does_not_reopen_an_alert() {
-    let database = Postgres::start();
+    let database = start_database();
     let shard = Shard::new(&database, SHORT).await;
     // A reminder is due when the agent wakes.
     let [a, mut b] = shard.pair(&format!("repeat_interval = '{}s'", SHORT.as_secs())).await;
@@ -114,7 +113,7 @@ async fn a_woken_agent_does_not_reopen_an_alert() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn an_agent_without_the_database_sends_nothing_after_the_takeover() {
-    let database = Postgres::start();
+    let database = start_database();
     // The agent sends again if its peer does not respond within a part of the lease.
     let lease = 2 * SHORT;
     let shard = Shard::new(&database, lease).await;
@@ -137,7 +136,7 @@ async fn an_agent_without_the_database_sends_nothing_after_the_takeover() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn a_takeover_with_an_older_configuration_closes_nothing() {
-    let database = Postgres::start();
+    let database = start_database();
     let shard = Shard::new(&database, SHORT).await;
     let target = Server::start(|_| server::text(200, "queue_depth 500\n")).await;
     let pager = Receiver::start().await;
