@@ -19,6 +19,12 @@ use crate::{Database, schema};
 /// The time for one server, from the DNS query to the check that it accepts writes.
 const CONNECT_LIMIT: Duration = Duration::from_secs(2);
 
+/// A placeholder for a condition that is always true, and limits the statement's waits for locks to its time limit.
+///
+/// A server does not notice a closed socket while it waits, so each retry would occupy another connection. Every statement that
+/// locks rows needs it before its first lock. The setting ends with the transaction, as `PgBouncer` requires.
+const LIMIT_LOCK_WAITS: &str = "{limit_lock_waits}";
+
 pub(crate) type Parameters<'a> = [(&'a (dyn ToSql + Sync), Type)];
 
 /// The servers of a URL.
@@ -82,14 +88,17 @@ pub(crate) struct Session {
 }
 
 impl Session {
-    /// Runs an unnamed statement, in one round trip.
+    /// Runs an unnamed statement, in one round trip. Replaces [`LIMIT_LOCK_WAITS`] in it.
     pub(crate) async fn query(
         &self,
         statement: &str,
         parameters: &Parameters<'_>,
         limit: Duration,
     ) -> Result<Vec<Row>, Failure> {
-        Failure::limit(limit, self.client.query_typed(statement, parameters)).await
+        let condition =
+            format!("(SELECT set_config('lock_timeout', '{}', true)) IS NOT NULL", limit.as_millis().max(1));
+        let statement = statement.replace(LIMIT_LOCK_WAITS, &condition);
+        Failure::limit(limit, self.client.query_typed(&statement, parameters)).await
     }
 }
 

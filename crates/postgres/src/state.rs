@@ -21,7 +21,7 @@ use crate::{AgentInfo, Phase, Shard, ShardReader, ShardStatus};
 /// The comparison with `seen` rejects it. Deletions go by `ctid`, so that they use the index even with stale statistics.
 const SAVE: &str = "
     WITH seen AS (
-        SELECT save FROM tidegate_fence WHERE shard = $1 AND token = $2::uuid AND save >= $3
+        SELECT save FROM tidegate_fence WHERE shard = $1 AND token = $2::uuid AND save >= $3 AND {limit_lock_waits}
     ), fence AS (
         UPDATE tidegate_fence SET save = $4
         WHERE shard = $1 AND token = $2::uuid AND save = (SELECT save FROM seen) AND save < $4
@@ -44,18 +44,18 @@ const CHECK: &str = "SELECT 1 FROM tidegate_fence WHERE shard = $1 AND token = $
 /// Only reads the fence, so it does not wait for a save.
 const RENEW: &str = "
     UPDATE tidegate_shard SET expires_at = clock_timestamp() + make_interval(secs => $4)
-    WHERE name = $1 AND token = $2::uuid AND (SELECT save FROM tidegate_fence WHERE shard = $1) >= $3
+    WHERE name = $1 AND token = $2::uuid AND (SELECT save FROM tidegate_fence WHERE shard = $1) >= $3 AND {limit_lock_waits}
     RETURNING 1";
 
 const SET_PHASE: &str = "
     UPDATE tidegate_shard SET phase = $4, import = $5
-    WHERE name = $1 AND token = $2::uuid AND (SELECT save FROM tidegate_fence WHERE shard = $1) >= $3
+    WHERE name = $1 AND token = $2::uuid AND (SELECT save FROM tidegate_fence WHERE shard = $1) >= $3 AND {limit_lock_waits}
     RETURNING 1";
 
 const RELEASE: &str = "
     WITH released AS (
         UPDATE tidegate_shard SET token = NULL, holder = NULL, address = NULL, expires_at = now()
-        WHERE name = $1 AND token = $2::uuid
+        WHERE name = $1 AND token = $2::uuid AND {limit_lock_waits}
         RETURNING 1
     )
     UPDATE tidegate_fence SET token = NULL WHERE shard = $1 AND EXISTS (SELECT FROM released)";

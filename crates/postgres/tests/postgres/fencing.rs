@@ -9,7 +9,7 @@ use tidegate_store::{Change, Space, StateStore};
 use tokio_postgres::{Client, NoTls};
 
 use crate::proxy::{Caught, Proxy};
-use crate::{LONG, acquire, assert_error, contents, database, expire_leases, put, shard};
+use crate::{LONG, acquire, agent, assert_error, contents, database, expire_leases, put, shard};
 
 /// Starts a save, and cancels it once the proxy has its request.
 async fn delay(proxy: &Proxy, state: &PostgresState, key: &str, value: &'static str) -> Caught {
@@ -78,6 +78,41 @@ async fn a_blocked_save_delays_no_renewal_and_hides_no_record_from_its_retry() {
     deleted.expect("saved");
     first.await.expect("the first save ends");
     assert_eq!(contents(&state).await, "");
+}
+
+#[tokio::test]
+async fn the_server_ends_blocked_statements_that_have_timed_out() {
+    let server = Postgres::start();
+    let bouncer = server.pgbouncer();
+    let short = Duration::from_secs(1);
+    let hasty = |url: &str, name: &str| database(url).with_timeout(short).shard(name).with_lease(short);
+    let mut states = Vec::new();
+    for (url, name) in [(server.url(), "direct"), (bouncer.url(), "pooled")] {
+        // A slow machine can exceed the short time limits.
+        states.push(loop {
+            if let Ok(Some(state)) = hasty(&url, name).acquire(&agent("a")).await {
+                break state;
+            }
+        });
+    }
+    let blocker = connect(&server).await;
+    let locks = ["shard", "fence", "agent"].map(|table| format!("SELECT FROM tidegate_{table} FOR UPDATE;"));
+    blocker.batch_execute(&format!("BEGIN; {}", locks.concat())).await.expect("locked");
+
+    let others = ["direct", "direct", "pooled"].map(|name| hasty(&server.url(), name));
+    let (first, second) = (agent("a"), agent("b"));
+    let failed = tokio::join!(
+        async { put(&states[0], "k", "1").await.is_err() },
+        async { put(&states[1], "k", "1").await.is_err() },
+        async { states[0].renew().await.is_err() },
+        async { states[1].release().await.is_err() },
+        async { others[0].poll(&first).await.is_err() },
+        async { others[1].acquire(&second).await.is_err() },
+        async { others[2].remove_agent("a").await.is_err() },
+    );
+    assert_eq!(<[bool; 7]>::from(failed), [true; 7]);
+    let ended = tokio::time::timeout(Duration::from_mins(1), wait_until_blocked(&server, 0)).await;
+    ended.expect("no statement waits for a lock");
 }
 
 #[tokio::test]
