@@ -1,23 +1,22 @@
 //! The permission to deliver, for a router whose state is shared with other machines.
 
-use std::collections::BTreeSet;
+use std::fmt;
 use std::future::{pending, poll_fn};
 use std::ops::ControlFlow;
 use std::pin::{Pin, pin};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::task::Poll;
-use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
+use chrono::{DateTime, Utc};
+use tidegate_base::Clock;
 use tidegate_store::{Change, Space, StateStore, StoreError, StoreErrorKind};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use crate::{RouterError, RouterErrorKind};
-
-/// The most issues that an error names.
-const MAX_NAMED: usize = 10;
+/// The context of the error of a router that has lost its lease.
+pub(crate) const STOPPED: &str = "the router has stopped";
 
 /// The permission of a router to call its sinks. See [`RouterBuilder::with_lease`](crate::RouterBuilder::with_lease).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,13 +33,44 @@ pub(crate) struct LeaseWatch {
     /// `None` if the router needs no lease.
     lease: Option<watch::Receiver<Lease>>,
     is_fenced: watch::Sender<bool>,
-    /// An instant that has passed, although the monotonic clock does not show it.
-    outdated: Option<Instant>,
+    /// Shared by all clones. `None` until the router is built.
+    wall_clock: Option<Arc<Mutex<WallClock>>>,
+}
+
+/// Measures a lease by the router's clock too, because the monotonic clock stands still while a machine sleeps.
+struct WallClock {
+    clock: Arc<dyn Clock>,
+    /// The last check, by both clocks.
+    checked_at: (DateTime<Utc>, Instant),
+    /// The end of the present lease, and the last check before it arrived. The machine may have slept since that check.
+    lease: Option<(Instant, (DateTime<Utc>, Instant))>,
+}
+
+impl fmt::Debug for WallClock {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("WallClock").field("lease", &self.lease).finish_non_exhaustive()
+    }
+}
+
+impl WallClock {
+    fn is_before(&mut self, end: Instant) -> bool {
+        let now = self.clock.now();
+        self.lease.take_if(|(known, _)| *known != end);
+        let (_, (since, since_instant)) = *self.lease.get_or_insert((end, self.checked_at));
+        self.checked_at = (now, Instant::now());
+        (now - since).to_std().unwrap_or_default() < end.saturating_duration_since(since_instant)
+    }
 }
 
 impl LeaseWatch {
     pub(crate) fn new(lease: watch::Receiver<Lease>) -> Self {
         Self { lease: Some(lease), ..Self::default() }
+    }
+
+    /// Lets a lease also expire by `clock`.
+    pub(crate) fn set_clock(&mut self, clock: Arc<dyn Clock>) {
+        let checked_at = (clock.now(), Instant::now());
+        self.wall_clock = Some(Arc::new(Mutex::new(WallClock { clock, checked_at, lease: None })));
     }
 
     /// Returns whether the router has a lease at all.
@@ -59,22 +89,17 @@ impl LeaseWatch {
     /// Returns whether a sink may be called now.
     pub(crate) fn is_valid(&self) -> bool {
         self.present().is_none_or(|lease| match lease {
-            Lease::Until(end) => Instant::now() < end && self.outdated != Some(end),
+            Lease::Until(end) => {
+                let wall_clock =
+                    self.wall_clock.as_ref().map(|clock| clock.lock().unwrap_or_else(PoisonError::into_inner));
+                wall_clock.is_none_or(|mut clock| clock.is_before(end)) && Instant::now() < end
+            }
             Lease::Lost => false,
         })
     }
 
     pub(crate) fn is_lost(&self) -> bool {
         self.present() == Some(Lease::Lost)
-    }
-
-    /// Records that the monotonic clock has missed this time, as it does while a machine sleeps.
-    pub(crate) fn skip(&mut self, missed: Duration) {
-        if let Some(Lease::Until(end)) = self.present()
-            && end.saturating_duration_since(Instant::now()) <= missed
-        {
-            self.outdated = Some(end);
-        }
     }
 
     /// Waits for another lease. Never returns once it is lost. Cancel-safe.
@@ -163,15 +188,4 @@ impl StateStore for FencedState {
         }
         self.state.save(changes).await.inspect_err(|error| self.check(error))
     }
-}
-
-/// Returns the error of a router that has lost its lease, with the IDs of the issues that it has sent `unsaved`.
-pub(crate) fn fenced(unsaved: &BTreeSet<String>) -> RouterError {
-    let mut context = "the router has stopped".to_owned();
-    if !unsaved.is_empty() {
-        let mut names: Vec<String> = unsaved.iter().take(MAX_NAMED).cloned().collect();
-        names.extend((unsaved.len() > MAX_NAMED).then(|| format!("and {} more in the log", unsaved.len() - MAX_NAMED)));
-        context = format!("{context} after sending unsaved issues, which can stay open ({})", names.join(", "));
-    }
-    RouterError::new(RouterErrorKind::Fenced, context)
 }

@@ -17,7 +17,7 @@ use tokio::sync::{mpsc, watch};
 use crate::engine::{Channels, Engine, SourceState};
 use crate::handle::Handle;
 use crate::intake_queue::IntakeQueue;
-use crate::lease::{FencedState, LeaseWatch, fenced};
+use crate::lease::{FencedState, LeaseWatch, STOPPED};
 use crate::{
     ALERTS_REFUSED, AlertSettings, DETECTOR_FAILING, ISSUE_DIGEST, InhibitRule, Integration, LISTENER_UNAVAILABLE,
     Lease, Leftover, MuteWindow, Readings, RouterError, RouterErrorKind, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE,
@@ -264,7 +264,8 @@ impl RouterBuilder {
     /// Declares that the state is shared with other machines under this name, while the bulk log is local.
     ///
     /// The keys of groups and of the router's own issues then depend on the name, and all positions of sources are saved in the
-    /// state. While the state fails, every event of an issue that notifies people is sent unsaved.
+    /// state. While the state fails, every event of an issue that notifies people is sent unsaved, and so is the close of
+    /// an issue that was never saved.
     pub fn with_shard(mut self, name: impl Into<Name>) -> Self {
         self.shard = Some(name.into());
         self
@@ -293,6 +294,7 @@ impl RouterBuilder {
         let (intake_queue, inbox) = IntakeQueue::new();
         let (sender, requests) = mpsc::channel(16);
         let (stop, stopping) = watch::channel(false);
+        self.lease.set_clock(Arc::clone(&self.clock));
         self.state = Arc::new(FencedState { state: self.state, lease: self.lease.clone() });
         let state = Arc::downgrade(&self.state);
         let bulk = Arc::downgrade(&self.bulk);
@@ -362,14 +364,15 @@ impl Router {
     ///
     /// # Errors
     /// When the stored state cannot be read at the start, or a store still fails at the end. [`RouterErrorKind::Fenced`] as soon
-    /// as the [lease](RouterBuilder::with_lease) is lost or the store returns `Fenced`; it names the issues that were sent unsaved.
+    /// as the [lease](RouterBuilder::with_lease) is lost or the store returns `Fenced`. Both errors at the end name the issues
+    /// that were sent unsaved.
     pub async fn run(self) -> Result<Leftover, RouterError> {
         let Self { parts, handle, channels } = self;
         handle.started.store(true, Ordering::Relaxed);
         let grace = parts.grace;
         let engine = tokio::select! {
             biased;
-            () = parts.lease.clone().lost() => return Err(fenced(&BTreeSet::new())),
+            () = parts.lease.clone().lost() => return Err(RouterError::new(RouterErrorKind::Fenced, STOPPED)),
             engine = Box::pin(Engine::start(parts, handle)) => engine?,
         };
         // The engine is large, and would be part of the future of each caller.

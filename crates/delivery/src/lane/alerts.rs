@@ -179,6 +179,7 @@ impl AlertLane {
         self.index.remove(&entry.subject);
         if let Subject::Issue(issue) = &entry.subject {
             self.duplicates.remove(issue);
+            self.sent_unsaved.remove(issue);
         }
         self.deleted.extend(entry.episodes.iter().map(|episode| entry.subject.record(episode.id)));
         if let Some(turn) = &entry.turn {
@@ -209,7 +210,7 @@ impl AlertLane {
         let (sends_pages, limits) = (self.sends_pages_unsaved, self.limits());
         let may_go = |entry: &Entry| {
             entry.is_saved(durable)
-                || (sends_pages && entry.has_page(limits, now))
+                || (sends_pages && (entry.has_page(limits, now) || entry.closes_unsaved_alert(durable)))
                 || (unsaved != Unsaved::Wait && entry.has_new_issue() && !entry.was_muted)
                 || (unsaved == Unsaved::SendLastWord && entry.is_about_store())
         };
@@ -298,6 +299,9 @@ impl AlertLane {
         for id in std::mem::take(&mut self.changed) {
             let entry = &mut self.entries[id];
             entry.saved_with.get_or_insert(number);
+            if !entry.is_muted || entry.episodes.iter().any(|episode| episode.delivered.is_seen) {
+                entry.first_saved_with.get_or_insert(number);
+            }
             changes.extend(entry.records(&self.integration));
         }
     }

@@ -146,6 +146,8 @@ pub(super) struct Entry {
     pub(super) was_muted: bool,
     /// The number of the save with the latest event; `None` before that has started.
     pub(super) saved_with: Option<u64>,
+    /// The number of the first save after which the next router would close the alert.
+    pub(super) first_saved_with: Option<u64>,
     /// Whether the problem of the open issue has ended, by its latest event.
     pub(super) is_recovering: bool,
     pub(super) failures: u32,
@@ -166,6 +168,7 @@ impl Entry {
             is_muted: false,
             was_muted: false,
             saved_with: None,
+            first_saved_with: None,
             is_recovering: false,
             failures: 0,
             not_before: None,

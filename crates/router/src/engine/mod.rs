@@ -71,7 +71,7 @@ use self::suspension::Suspension;
 use self::writer::{Batch, Writer, Written};
 use crate::handle::Request;
 use crate::intake_queue::{INPUTS, Input};
-use crate::lease::{LeaseWatch, fenced};
+use crate::lease::{LeaseWatch, STOPPED};
 use crate::source_task::SourceTask;
 use crate::stores::Stores;
 use crate::{Handle, Leftover, Readings, RouterError, RouterErrorKind};
@@ -80,6 +80,8 @@ use crate::{Handle, Leftover, Readings, RouterError, RouterErrorKind};
 const LAST_SAVE: Duration = Duration::from_secs(5);
 /// The time between two checks of a store without changes.
 const STORE_CHECK: TimeDelta = TimeDelta::seconds(10);
+/// The most issues that an error names.
+const MAX_NAMED: usize = 10;
 
 pub(crate) struct Engine {
     stores: Stores,
@@ -167,19 +169,28 @@ impl Engine {
         self.listeners.tasks.shutdown().await;
         self.releases.shutdown().await;
         sources.shutdown().await;
-        ended.filter(|result| result.is_ok() || !self.lease.is_lost()).unwrap_or_else(|| Err(self.report_fenced()))
+        match ended {
+            Some(Ok(leftover)) => Ok(leftover),
+            Some(Err(error)) if !self.lease.is_lost() => Err(error),
+            _ => Err(RouterError::new(RouterErrorKind::Fenced, format!("{STOPPED}{}", self.report_unsaved()))),
+        }
     }
 
-    /// Logs the issues that were sent unsaved, because the next router cannot close them.
-    fn report_fenced(&self) -> RouterError {
+    /// Logs the issues that were sent unsaved, because the next router cannot close them. Returns the end of an error message.
+    fn report_unsaved(&self) -> String {
         let mut unsaved = BTreeSet::new();
         for (integration, state) in &self.integrations {
             for issue in state.alerts.sent_unsaved().map(IssueKey::id) {
-                tracing::warn!(%integration, issue, "the lease is lost; this issue was sent unsaved and can stay open");
+                tracing::warn!(%integration, issue, "the router stops; this issue was sent unsaved and can stay open");
                 unsaved.insert(issue);
             }
         }
-        fenced(&unsaved)
+        if unsaved.is_empty() {
+            return String::new();
+        }
+        let mut names: Vec<String> = unsaved.iter().take(MAX_NAMED).cloned().collect();
+        names.extend((unsaved.len() > MAX_NAMED).then(|| format!("and {} more in the log", unsaved.len() - MAX_NAMED)));
+        format!("; issues that were sent unsaved can stay open ({})", names.join(", "))
     }
 
     /// Runs until the router is stopped. Then the sources end, and the integrations deliver for the grace period.
@@ -265,7 +276,7 @@ impl Engine {
         }
         if !self.state.is_done() {
             let context = "the router was stopped while a store failed; unacknowledged events are not saved";
-            return Err(RouterError::new(RouterErrorKind::Store, context));
+            return Err(RouterError::new(RouterErrorKind::Store, format!("{context}{}", self.report_unsaved())));
         }
         let now = self.now();
         let is_left = |one: &IntegrationState| !one.is_flushed(end, now) || !one.is_idle();

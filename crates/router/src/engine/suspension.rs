@@ -15,8 +15,7 @@ const CATCH_UP: Duration = Duration::from_secs(10);
 
 #[derive(Default)]
 pub(super) struct Suspension {
-    /// The last tick, by the router's clock and by the monotonic one.
-    ticked_at: Option<(DateTime<Utc>, Instant)>,
+    ticked_at: Option<DateTime<Utc>>,
     /// The end of the catch-up.
     until: Option<Instant>,
 }
@@ -25,13 +24,9 @@ impl Engine {
     /// Records a tick. Returns whether the sources are catching up after a suspension, so that silence means nothing.
     pub(super) fn is_catching_up(&mut self, now: DateTime<Utc>) -> bool {
         let instant = Instant::now();
-        let before = self.suspension.ticked_at.replace((now, instant));
-        let Some((at, at_instant)) = before.filter(|_| self.lease.is_required()) else { return false };
+        let before = self.suspension.ticked_at.replace(now);
+        let Some(at) = before.filter(|_| self.lease.is_required()) else { return false };
         let gap = (now - at).to_std().unwrap_or_default();
-        let missed = gap.saturating_sub(instant - at_instant);
-        if missed > Duration::from_secs(1) {
-            self.lease.skip(missed);
-        }
         // Another gap does not prolong it, or an overloaded machine would detect nothing.
         if gap > LONGEST_GAP && self.suspension.until.is_none() {
             self.suspension.until = Some(instant + CATCH_UP);

@@ -3,12 +3,13 @@
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::task::Poll;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_base::Clock;
 use tidegate_detect::{Condition, Detector, Finding, IssueDetails};
 use tidegate_event::{IssueKey, Severity, Signal};
 use tidegate_router::{Lease, Leftover, RouterBuilder, RouterError, RouterErrorKind};
@@ -18,7 +19,7 @@ use tokio::time::{Instant, timeout};
 
 use crate::mock_sink::MockSink;
 use crate::store_failures::publish;
-use crate::world::{Running, World, integration, resource, run, settle, wait};
+use crate::world::{Running, TokioClock, World, integration, resource, run, settle, wait};
 
 pub(crate) fn for_seconds(seconds: u64) -> Lease {
     Lease::Until(Instant::now() + Duration::from_secs(seconds))
@@ -121,6 +122,31 @@ async fn running_call_makes_no_request_without_a_valid_lease() {
     lease.send_replace(for_seconds(100));
     wait(60).await;
     assert_eq!(sink.1.load(Ordering::Relaxed), 2, "the call continues, and is not repeated");
+}
+
+/// A clock that is an hour ahead of the monotonic one once the machine has slept.
+struct SleepingClock(TokioClock, Arc<AtomicBool>);
+
+impl Clock for SleepingClock {
+    fn now(&self) -> DateTime<Utc> {
+        self.0.now() + TimeDelta::hours(self.1.load(Ordering::Relaxed).into())
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn lease_expires_while_the_machine_sleeps() {
+    let (world, sink, has_slept) = (World::new(), TwoRequests(Profile::new("ops"), Arc::default()), Arc::default());
+    let (lease, leased) = watch::channel(for_seconds(8));
+    let builder = world.router().with_clock(SleepingClock(world.clock.clone(), Arc::clone(&has_slept)));
+    let router = run(builder.with_lease(leased).with_integration(integration("ops", &sink))).await;
+    router.publish(world.level("a", 0.9)).await;
+    has_slept.store(true, Ordering::Relaxed);
+    router.publish(world.level("b", 0.9)).await;
+    wait(7).await;
+    assert_eq!(sink.1.load(Ordering::Relaxed), 1, "no call starts or continues");
+    lease.send_replace(for_seconds(100));
+    wait(20).await;
+    assert_eq!(sink.1.load(Ordering::Relaxed), 4);
 }
 
 #[tokio::test(start_paused = true)]

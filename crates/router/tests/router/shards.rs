@@ -51,6 +51,27 @@ async fn takeover_keeps_unknown_issues_and_integrations() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn takeover_with_another_destination_sends_the_open_issues_and_closes_none() {
+    let world = World::new();
+    let [first, second] = ["first", "second"].map(|name| (MockSink::new(name), MockSink::new(&format!("{name}-chat"))));
+    for (turn, (ops, chat)) in [&first, &second, &first].into_iter().enumerate() {
+        let builder = world.router().with_shard("eu").with_takeover(true);
+        let calls = (ops.accepted().len(), chat.accepted().len());
+        let router = run(builder.with_integration(integration("ops", ops)).with_integration(grouped(chat, 0))).await;
+        if turn == 0 {
+            router.publish(world.level("a", 0.9)).await;
+            submit(&router, &[&alert(&world, "Down", "b", "")]).await;
+        }
+        wait(10).await;
+        router.stop().await;
+        assert!(ops.accepted()[calls.0..].contains(&"level a open".to_owned()), "{turn}");
+        assert!(chat.accepted().len() > calls.1, "{turn}");
+    }
+    let all = [first.0, first.1, second.0, second.1].map(|sink| sink.accepted()).concat();
+    assert!(all.iter().all(|event| !event.contains("closed")), "{all:?}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn resource_that_a_takeover_has_kept_is_closed_at_a_reload() {
     let world = World::new();
     let watching = |node| world.router().with_source_watching(Feed::new("feed"), [resource(node)]);

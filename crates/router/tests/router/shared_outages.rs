@@ -83,6 +83,39 @@ async fn higher_severity_and_next_episode_are_sent_without_the_database() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn only_an_issue_that_was_never_saved_closes_without_the_database() {
+    let (world, sink) = (World::new(), MockSink::new("ops"));
+    let router = start(&world, integration("ops", &sink)).await;
+    router.publish(world.level("saved", 0.9)).await;
+    begin_outage(&world).await;
+    for (node, level) in
+        [("brief", 0.9), ("lasting", 0.9), ("brief", 0.1), ("saved", 0.1), ("saved", 0.9), ("saved", 0.1)]
+    {
+        publish(&router, world.level(node, level));
+        wait(2).await;
+    }
+    let unsaved = ["brief open", "lasting open", "brief closed", "saved closed", "saved open"];
+    assert_eq!(pages(&sink)[1..], unsaved.map(|event| format!("level {event}")));
+    let error = router.end().await.expect_err("the state fails").to_string();
+    assert!(error.contains("_n.lasting") && !error.contains("_n.brief"), "{error}");
+}
+
+/// `docs/limits.md` derives its figure from this one.
+#[tokio::test(start_paused = true)]
+async fn reserve_limits_the_episodes_of_an_outage() {
+    let (world, sink) = (World::new(), MockSink::new("ops"));
+    let builder = world.router().with_shard("eu").with_steady_issues(false).with_reserve_bytes(256 << 10);
+    let router = run(builder.with_integration(integration("ops", &sink))).await;
+    begin_outage(&world).await;
+    for level in [0.9, 0.1].repeat(400) {
+        publish(&router, world.level("a", level));
+        wait(1).await;
+    }
+    let episodes = pages(&sink).len() / 2;
+    assert!((180..270).contains(&episodes), "{episodes}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn new_member_is_sent_without_the_database_although_an_edit_waits() {
     let (world, sink) = (World::new(), MockSink::new("chat"));
     let router = start(&world, grouped(&sink, 0)).await;

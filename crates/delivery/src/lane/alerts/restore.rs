@@ -77,6 +77,7 @@ impl AlertLane {
             self.schedule(id, now);
             if is_unsent {
                 self.entries[id].saved_with = None;
+                self.entries[id].first_saved_with = None;
                 self.entries[id].was_muted = true;
                 self.changed.insert(id);
             }
@@ -95,6 +96,7 @@ impl AlertLane {
     ) -> usize {
         let id = self.entry_of(subject);
         self.entries[id].saved_with = Some(0);
+        self.entries[id].first_saved_with = Some(0);
         let episode = self.entries[id].episode_or_new(episode);
         episode.delivered = delivered;
         episode.pending = waiting;

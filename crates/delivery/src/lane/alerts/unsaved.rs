@@ -36,6 +36,14 @@ impl Entry {
         self.saved_with.is_some_and(|number| number <= durable)
     }
 
+    /// Returns whether the next event closes an alert that was never saved, so that no other router would close it.
+    ///
+    /// An earlier episode counts too: if it is saved as open, the next router would not page again.
+    pub(super) fn closes_unsaved_alert(&self, durable: u64) -> bool {
+        let closes = self.head().is_some_and(|(_, waiting)| waiting.step().closes);
+        closes && self.issue().is_some() && self.first_saved_with.is_none_or(|number| number > durable)
+    }
+
     /// Returns whether the next event of an issue notifies people, or is a close that a new episode waits for.
     pub(super) fn has_page(&self, limits: Limits, now: DateTime<Utc>) -> bool {
         let (Some((episode, waiting)), Some(decision)) = (self.head(), self.decision(limits, now)) else {
