@@ -72,12 +72,12 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
     let builder = Builder { report: &report, registry, root };
     builder.check_keys();
     let storage = storage::read(&report, root);
-    let status = builder.status();
+    let mut status = builder.status();
     let shared_state = builder.shared_state();
     if let Some(shared) = &shared_state {
         builder.check_shard(shared, &status, &storage);
     }
-    let guide = builder.guide_url().or(status.guide);
+    let guide = builder.guide_url().or(status.guide.take());
     let external_url = Some(builder.external_url()).filter(|url| !url.is_empty());
     let acknowledgement_timeout = builder.acknowledgement_timeout();
     let intake_token = builder.intake_token(status.read_token.as_ref());
@@ -91,6 +91,8 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
     detectors.extend(named.detectors);
     rules.extend(named.rules);
     let integrations = builder.integrations();
+    #[cfg(feature = "forward")]
+    builder.check_node_token(&sources, &status, intake_token.as_ref(), shared_state.as_ref());
     #[cfg(feature = "forward")]
     let sources = builder.node_agents(sources, &integrations);
     let mutes = builder.mutes();

@@ -23,6 +23,8 @@ use crate::wire::{Batch, Item, Pulse, gap_of};
 const INTERVAL: Duration = Duration::from_secs(10);
 /// The age from which a sample is dropped, because detectors treat each sample as the present state.
 const MAX_AGE: TimeDelta = TimeDelta::seconds(30);
+/// The difference between the clocks from which the time of a sample is corrected. A smaller one can be a slow request.
+const MAX_SKEW: TimeDelta = TimeDelta::seconds(5);
 /// The most batches that wait for the source. Further ones wait in their callers.
 const MAX_WAITING: usize = 16;
 
@@ -64,8 +66,8 @@ impl Agents {
         }
     }
 
-    /// Sets the nodes that must send host metrics, even if they have never reported. A node that was in this list before a
-    /// restart and no longer is counts as [removed](Self::with_removed), until it reports again.
+    /// Sets the nodes that must send host metrics, even if they have never reported. A node that leaves this list stays
+    /// expected until it is [removed](Self::with_removed).
     pub fn with_nodes(mut self, nodes: impl IntoIterator<Item = Resource>) -> Self {
         Arc::make_mut(&mut self.expected).listed = nodes.into_iter().collect();
         self
@@ -94,6 +96,7 @@ impl Agents {
     }
 
     /// Submits the body of a request. Returns when the batch is durable, so it waits while no router runs the source.
+    /// For the live samples of a [`NodeReporter`](crate::NodeReporter), it returns when the source has read them.
     ///
     /// # Errors
     /// If the body is invalid, or the router stops.
@@ -120,9 +123,8 @@ impl Source for Agents {
             let intake = tokio::select! {
                 biased;
                 _ = ticks.tick() => Intake::new(state.nodes.samples(agents.clock.now())),
-                // A repeated batch waits for a save too, because its first copy may not be durable yet.
                 Some((batch, ack)) = async { agents.batches.lock().await.recv().await } => {
-                    Intake::new(state.accept(batch, &agents)).with_cursor(state.to_cursor()).with_ack(ack)
+                    state.intake(batch, ack, &agents)
                 }
             };
             Some((intake, (agents, state, ticks)))
@@ -145,18 +147,35 @@ struct State {
 }
 
 impl State {
+    fn intake(&mut self, batch: Batch, ack: Ack, agents: &Agents) -> Intake {
+        let is_live = batch.is_live();
+        let intake = Intake::new(self.accept(batch, agents));
+        if is_live {
+            ack.complete();
+            return intake;
+        }
+        // A repeated batch waits for a save too, because its first copy may not be durable yet.
+        intake.with_cursor(self.to_cursor()).with_ack(ack)
+    }
+
     fn accept(&mut self, Batch { sent_at, mut items }: Batch, agents: &Agents) -> Vec<Signal> {
         let now = agents.clock.now();
         self.positions.keep_new(&mut items, now);
         let mut signals = Vec::with_capacity(items.len());
-        for Item { event, .. } in items {
-            let is_current = sent_at - event.at() <= MAX_AGE;
+        for Item { mut event, position } in items {
+            let age = sent_at - event.at();
+            let is_current = age <= MAX_AGE;
             if let Some(pulse) = Pulse::of(&event) {
-                self.nodes.observe(pulse, is_current, &agents.expected, now);
+                self.nodes.observe(pulse, is_current, position.is_some(), &agents.expected, now);
             } else if let Some(gap) = gap_of(&event) {
                 // A source reports a gap only once, so an old one may still apply.
                 signals.push(gap);
             } else if is_current || matches!(event, Event::Log(_)) {
+                if let Event::Metric(sample) = &mut event
+                    && (now - sent_at).abs() > MAX_SKEW
+                {
+                    sample.at = now - age.max(TimeDelta::zero());
+                }
                 signals.push(event.into());
             }
         }

@@ -1,13 +1,14 @@
 //! Forwards the metrics and logs of a node to a central tidegate agent.
 //!
-//! On the node, a [`Forwarder`] is the sink of an integration, and a [`NodeReporter`] adds the gaps and failures of the
-//! sources as samples. In the central agent, [`Agents`] is a source. The program passes it the bodies of
+//! On the node, a [`Forwarder`] is the sink of an integration, and a [`NodeReporter`] uses the same sink to send the
+//! samples and the state of the sources. In the central agent, [`Agents`] is a source. The program passes it the bodies of
 //! `POST /v1/forward`, as `Notifications::with_node_agents` of `tidegate-status` does.
 //!
 //! `docs/node-agents.md` describes the configuration and the guarantees.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod agents;
+mod live;
 mod nodes;
 mod positions;
 mod reporter;

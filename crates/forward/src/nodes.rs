@@ -16,6 +16,8 @@ pub(crate) const MAX_NODES: usize = 1000;
 const MAX_NAME: usize = 255;
 /// The time for batching and sending a pulse.
 const DELAY: Duration = Duration::from_secs(2);
+/// The further time for a pulse that travels with the log lines, in milliseconds. It covers the waits between retries.
+const QUEUE_DELAY_MS: u64 = 60_000;
 /// The part of the issue. It distinguishes the issue from that of another source for the same node.
 const PART: &str = "agent";
 /// The metrics that the detector `not-measured` reads.
@@ -40,6 +42,9 @@ struct Node {
     is_listed: bool,
     /// The arrival of the last current pulse, and the time until the node counts as silent, both in milliseconds.
     pulse: Option<(i64, u64)>,
+    /// The arrival of the last current pulse that travelled with the log lines, or else of the first pulse.
+    #[serde(default)]
+    queued_pulse: Option<i64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     problem: Option<String>,
 }
@@ -58,10 +63,12 @@ fn as_list<S: serde::Serializer>(nodes: &BTreeMap<Resource, Node>, serializer: S
 impl Nodes {
     /// Applies the configuration. Returns the signals that close the issues of removed nodes.
     pub(crate) fn configure(&mut self, expected: &Expected) -> Vec<Signal> {
-        let is_removed = |resource: &Resource, node: &mut Node| {
-            expected.removed.contains(resource) || (node.is_listed && !expected.listed.contains(resource))
-        };
+        // A node that is only missing from the list stays: after a takeover, the file can be an older one.
+        let is_removed = |resource: &Resource, _: &mut Node| expected.removed.contains(resource);
         let removed: Vec<Resource> = self.0.extract_if(.., is_removed).map(|(resource, _)| resource).collect();
+        for node in self.0.values_mut() {
+            node.is_listed = false;
+        }
         for resource in &expected.listed {
             self.0.entry(resource.clone()).or_default().is_listed = true;
         }
@@ -77,8 +84,15 @@ impl Nodes {
         [Signal::Retired { resource: resource.clone(), why }, Signal::Restored { resource }]
     }
 
-    /// Records a pulse. An old one only adds its node.
-    pub(crate) fn observe(&mut self, pulse: Pulse, is_current: bool, expected: &Expected, now: DateTime<Utc>) {
+    /// Records a pulse. An old one only adds its node. `is_queued`: whether it has travelled with the log lines.
+    pub(crate) fn observe(
+        &mut self,
+        pulse: Pulse,
+        is_current: bool,
+        is_queued: bool,
+        expected: &Expected,
+        now: DateTime<Utc>,
+    ) {
         if expected.removed.contains(&pulse.node) {
             return;
         }
@@ -92,6 +106,7 @@ impl Nodes {
         if is_current {
             let limit = pulse.period.min(MAX_PERIOD) * 3 + DELAY;
             node.pulse = Some((now.timestamp_millis(), u64::try_from(limit.as_millis()).unwrap_or(u64::MAX)));
+            node.queued_pulse = node.queued_pulse.filter(|_| !is_queued).or(Some(now.timestamp_millis()));
             node.problem = pulse.problem.or_else(|| mismatch(pulse.interval, node.is_listed, expected.interval));
         }
     }
@@ -115,11 +130,14 @@ impl Node {
     fn why_missing(&self, now: DateTime<Utc>) -> Option<String> {
         let Some((at, limit)) = self.pulse else { return Some("the agent has never sent current data".to_owned()) };
         // The clock may have been set back.
-        if now.timestamp_millis().abs_diff(at) <= limit {
-            return self.problem.clone();
+        let age = |at| now.timestamp_millis().abs_diff(at);
+        let time = |at| figure::time(DateTime::from_timestamp_millis(at).unwrap_or(DateTime::UNIX_EPOCH));
+        if age(at) > limit {
+            return Some(format!("the agent has sent no current data since {}", time(at)));
         }
-        let since = figure::time(DateTime::from_timestamp_millis(at).unwrap_or(DateTime::UNIX_EPOCH));
-        Some(format!("the agent has sent no current data since {since}"))
+        let late = self.queued_pulse.filter(|at| age(*at) > limit.saturating_add(QUEUE_DELAY_MS));
+        let late = late.map(|at| format!("the agent's queue for log lines has been behind since {}", time(at)));
+        self.problem.clone().or(late)
     }
 }
 

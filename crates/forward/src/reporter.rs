@@ -5,24 +5,32 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use futures::future::{self, join_all};
 use futures::stream::{self, BoxStream, StreamExt as _};
 use tidegate_base::error::describe;
 use tidegate_base::{Clock, SystemClock};
-use tidegate_event::{Cursor, Resource};
+use tidegate_event::{Cursor, Event, Resource, Signal};
+use tidegate_sink::Sink;
 use tidegate_source::{Intake, Source, SourceError};
+use tokio::sync::broadcast;
 use tokio::time::{Interval, MissedTickBehavior, interval};
 
-use crate::wire::{Pulse, gap_sample};
+use crate::live::LiveQueue;
+use crate::wire::{MAX_ITEMS, Pulse, gap_sample};
 
 /// The longest time between two pulses.
 pub(crate) const MAX_PERIOD: Duration = Duration::from_secs(10);
 
-/// A source that reports regularly that a node agent is alive, and which of its sources fail.
+/// A source that reports regularly that a node agent is alive, and which of its sources fail. It also sends the
+/// samples of those sources, ahead of the log lines that wait in the integration.
 ///
 /// Add it to the router next to the sources that [`watch`](Self::watch) returns. Its name is `tidegate.node`.
 #[derive(Clone)]
 pub struct NodeReporter {
     sources: Vec<Arc<SourceState>>,
+    live: broadcast::Sender<Arc<Event>>,
+    queues: Vec<Arc<LiveQueue>>,
+    has_local_samples: bool,
     clock: Arc<dyn Clock>,
 }
 
@@ -46,9 +54,17 @@ impl SourceState {
 }
 
 impl NodeReporter {
-    /// Creates a reporter without sources.
-    pub fn new() -> Self {
-        Self { sources: Vec::new(), clock: Arc::new(SystemClock::new()) }
+    /// Creates a reporter without sources. `sinks` are the [`Forwarder`](crate::Forwarder)s of the integrations.
+    pub fn new(sinks: impl IntoIterator<Item = Arc<dyn Sink>>) -> Self {
+        let live = broadcast::Sender::new(MAX_ITEMS);
+        let queues = sinks.into_iter().map(|sink| Arc::new(LiveQueue::new(sink, &live))).collect();
+        Self { sources: Vec::new(), live, queues, has_local_samples: false, clock: Arc::new(SystemClock::new()) }
+    }
+
+    /// Sets whether the sources that are added later also submit their samples to this router, for its detectors and
+    /// other integrations. They then take room in the batches of log lines. Default: `false`.
+    pub fn with_local_samples(self, has_local_samples: bool) -> Self {
+        Self { has_local_samples, ..self }
     }
 
     /// Sets the clock, also for the sources that are added later. Default: the system clock.
@@ -61,7 +77,8 @@ impl NodeReporter {
     pub fn watch<S: Source>(&mut self, source: S, node: Resource, interval: Option<Duration>) -> impl Source + use<S> {
         let state = Arc::new(SourceState { name: source.name().to_owned(), node, interval, problem: Mutex::default() });
         self.sources.push(Arc::clone(&state));
-        Watched { source, state, clock: Arc::clone(&self.clock) }
+        let (live, clock) = (self.live.clone(), Arc::clone(&self.clock));
+        Watched { source, state, live, has_local_samples: self.has_local_samples, clock }
     }
 
     fn period(&self) -> Duration {
@@ -69,7 +86,7 @@ impl NodeReporter {
         intervals.fold(MAX_PERIOD, Duration::min).max(Duration::from_secs(1))
     }
 
-    /// Returns one pulse for each node.
+    /// Sends one pulse for each node. The returned copies travel with the log lines, and show how late those are.
     fn pulses(&self) -> Intake {
         let (at, period) = (self.clock.now(), self.period());
         let mut pulses: Vec<Pulse> = Vec::new();
@@ -82,13 +99,18 @@ impl NodeReporter {
                 pulses.push(Pulse { node, at, period, interval, problem });
             }
         }
-        Intake::new(pulses.into_iter().filter_map(Pulse::into_signal).collect())
+        let signals: Vec<_> = pulses.into_iter().filter_map(Pulse::into_signal).collect();
+        send_samples(&self.live, &signals);
+        Intake::new(signals)
     }
 }
 
-impl Default for NodeReporter {
-    fn default() -> Self {
-        Self::new()
+fn send_samples(live: &broadcast::Sender<Arc<Event>>, signals: &[Signal]) {
+    for signal in signals {
+        if let Signal::Event(event @ Event::Metric(_)) = signal {
+            // It fails only if there is no sink.
+            let _ = live.send(Arc::new(event.clone()));
+        }
     }
 }
 
@@ -111,13 +133,17 @@ impl Source for NodeReporter {
             ticks.tick().await;
             Some((Ok(reporter.pulses()), (reporter, ticks)))
         };
-        Ok(stream::unfold((self.clone(), ticks), next).boxed())
+        let sending = join_all(self.queues.iter().cloned().map(LiveQueue::run));
+        let sending = stream::once(sending).filter_map(|_| future::ready(None));
+        Ok(stream::select(stream::unfold((self.clone(), ticks), next), sending).boxed())
     }
 }
 
 struct Watched<S> {
     source: S,
     state: Arc<SourceState>,
+    live: broadcast::Sender<Arc<Event>>,
+    has_local_samples: bool,
     clock: Arc<dyn Clock>,
 }
 
@@ -131,8 +157,11 @@ impl<S: Source> Source for Watched<S> {
         let opened = self.source.open(from).await;
         self.state.set_error(opened.as_ref().err());
         let (state, clock) = (Arc::clone(&self.state), Arc::clone(&self.clock));
+        let (live, has_local_samples) = (self.live.clone(), self.has_local_samples);
         let report = move |result: Result<Intake, SourceError>| {
             let mut intake = result.inspect_err(|error| state.set_error(Some(error)))?;
+            send_samples(&live, &intake.signals);
+            intake.signals.retain(|signal| has_local_samples || !matches!(signal, Signal::Event(Event::Metric(_))));
             let now = clock.now();
             // The order matters: a later line or sample ends a gap.
             let signals = intake.signals.into_iter().flat_map(|signal| [gap_sample(&signal, now), Some(signal)]);

@@ -18,7 +18,7 @@ use tidegate_event::EventKind;
 use tidegate_http::{Call, HttpTransport, Transport, Verdict, failure, rejection, reveal, tls};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, Registration, Sink, SinkError, SinkErrorKind};
 
-use crate::wire::{Batch, Item, MAX_BYTES, MAX_ITEMS, PATH};
+use crate::wire::{Batch, Item, MAX_BYTES, MAX_ITEMS, PATH, is_measurement};
 
 /// The size of a batch in memory. Its JSON usually stays below 1 MiB, the default limit of nginx.
 const BATCH_BYTES: usize = 512 * 1024;
@@ -69,7 +69,9 @@ fn read_certificates(path: &Path) -> io::Result<Vec<u8>> {
     fs::read(path)
 }
 
-/// A sink that sends samples and log records to a central agent, in order.
+/// A sink that sends log records to a central agent, in order.
+///
+/// It sends samples only for a [`NodeReporter`](crate::NodeReporter), and skips those in the batches of its integration.
 pub struct Forwarder {
     profile: Profile,
     urls: Vec<String>,
@@ -108,8 +110,9 @@ impl Forwarder {
     /// Tries each URL once. If all fail, it prefers an error that does not pause the integration.
     async fn send(&self, batch: &[Delivery]) -> Result<Outcome, SinkError> {
         let mut errors = Vec::new();
-        for _ in &self.urls {
-            let index = self.current.load(Ordering::Relaxed);
+        // Read once, because samples and lines are sent at the same time.
+        let first = self.current.load(Ordering::Relaxed);
+        for index in (first..self.urls.len()).chain(0..first) {
             match self.post(&self.urls[index], batch).await {
                 Ok(outcome) => return Ok(outcome),
                 Err(error) => errors.push(error),
@@ -145,7 +148,8 @@ impl Forwarder {
     }
 
     fn body(&self, batch: &[Delivery]) -> Result<Bytes, SinkError> {
-        let items = batch.iter().map(|one| Item { position: log_position(one), event: &*one.event }).collect();
+        let items = batch.iter().map(|one| Item { position: log_position(one), event: &*one.event });
+        let items = items.filter(|item| item.position.is_none() || !is_measurement(item.event)).collect();
         let body = serde_json::to_vec(&Batch { sent_at: self.clock.now(), items });
         let invalid = |error| SinkError::new(SinkErrorKind::Misconfigured, "cannot write the batch").with_source(error);
         body.map(Bytes::from).map_err(invalid)

@@ -9,7 +9,7 @@ use serde_json::json;
 use tidegate_base::{Clock as _, ManualClock, Secret};
 use tidegate_event::{Cursor, Event, LogRecord, Resource, Sample, Signal};
 use tidegate_http::{Transport, TransportError};
-use tidegate_sink::{Delivery, DeliveryId, Outcome, Sink as _, SinkErrorKind};
+use tidegate_sink::{Delivery, DeliveryId, Outcome, Sink, SinkErrorKind};
 use tidegate_source::{Intake, Source, SourceError, SourceErrorKind};
 
 use crate::nodes::{MAX_NODES, MISSING, MISSING_REASON};
@@ -163,7 +163,9 @@ async fn silent_nodes_are_missing_across_restarts_until_they_are_removed() {
     assert_eq!(central.missing().await, ["listed: the agent has never sent current data"]);
 
     central.clock.advance(SECOND);
-    let closed = central.restart(agents()).await;
+    assert_eq!(central.restart(agents()).await, [], "an older file removes no node");
+    assert_eq!(central.missing().await.len(), 2);
+    let closed = central.restart(agents().with_removed([node("listed")])).await;
     assert!(
         matches!(&*closed, [Signal::Retired { resource, .. }, Signal::Restored { .. }] if *resource == node("listed"))
     );
@@ -218,7 +220,74 @@ async fn only_lines_and_samples_are_accepted() {
     }
 }
 
-/// Submits a gap, and then fails.
+/// Passes requests to the source, as the route does.
+struct Route(Agents);
+
+#[async_trait]
+impl Transport for Route {
+    async fn send(&self, request: http::Request<Bytes>) -> Result<http::Response<Bytes>, TransportError> {
+        self.0.submit(request.body()).await.expect("accepted");
+        Ok(http::Response::builder().status(202).body(Bytes::new()).expect("a response"))
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn samples_pass_unsaved_lines_also_from_a_wrong_clock() {
+    for minutes in [-10, 0, 10] {
+        let mut central = Central::start(agents()).await;
+        let clock = ManualClock::new();
+        central.clock.advance(Duration::from_mins(10));
+        clock.advance(Duration::from_mins(u64::try_from(10 + minutes).expect("not negative")));
+        let load = |at| Signal::from(Sample::new("system.load.1m", node("a"), 9.0, "1", at).expect("finite"));
+        let urls = vec!["https://central.example".to_owned()];
+        let sink = Forwarder::new(urls, Secret::literal("t0ken"), Route(central.agents.clone())).expect("valid");
+        let sink: Arc<dyn Sink> = Arc::new(sink.with_clock(clock.clone()));
+        let mut reporter = NodeReporter::new([sink]).with_clock(clock.clone());
+        let source = reporter.watch(Failing(load(clock.now())), node("a"), Some(10 * SECOND));
+        let pulses = tokio::spawn(reporter.open(None).await.expect("opened").count());
+        let (agents, body) = (central.agents.clone(), central.body(1, 0, vec![central.line("a")]));
+        let lines = tokio::spawn(async move { agents.submit(&body).await });
+
+        // No intake is acknowledged, as during an outage of the store.
+        let mut unsaved = Vec::new();
+        for _ in 0..3 {
+            let local = source.open(None).await.expect("opened").next().await.expect("one").expect("an intake");
+            assert_eq!(local.signals, [], "samples take no room in the batches of lines");
+            let mut has_arrived = false;
+            for _ in 0..10 {
+                let intake = central.intakes.next().await.expect("endless").expect("an intake");
+                has_arrived |= intake.signals.contains(&load(central.clock.now()));
+                unsaved.push(intake);
+            }
+            assert!(has_arrived, "{minutes} min");
+        }
+        assert!(!lines.is_finished());
+        lines.abort();
+        pulses.abort();
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_live_node_is_missing_only_while_its_lines_are_far_behind() {
+    let mut central = Central::start(agents()).await;
+    for (seconds, is_late) in [(0, false), (92, false), (1, true)] {
+        let sent_at = central.clock.advance(seconds * SECOND);
+        let items = vec![Item { position: None, event: central.pulse("a", None) }];
+        let body = serde_json::to_vec(&Batch { sent_at, items }).expect("JSON");
+        let agents = central.agents.clone();
+        let mut submitted = Box::pin(agents.submit(&body));
+        while (&mut submitted).now_or_never().is_none() {
+            central.intakes.next().await;
+        }
+        let missing = central.missing().await;
+        assert_eq!(missing.len(), usize::from(is_late));
+        assert!(missing.iter().all(|one| one.contains("queue for log lines has been behind")), "{missing:?}");
+    }
+    central.send(1, 0, vec![central.pulse("a", None)]).await;
+    assert!(central.missing().await.is_empty());
+}
+
+/// Submits a signal, and then fails.
 struct Failing(Signal);
 
 #[async_trait]
@@ -237,7 +306,7 @@ impl Source for Failing {
 async fn gaps_and_failures_of_sources_reach_the_central_agent() {
     let mut central = Central::start(agents()).await;
     let gap = Signal::Gap { resource: node("a").with_part("logs"), why: "the file is missing".to_owned() };
-    let mut reporter = NodeReporter::new().with_clock(central.clock.clone());
+    let mut reporter = NodeReporter::new([]).with_clock(central.clock.clone());
     let source = reporter.watch(Failing(gap.clone()), node("a"), None);
     let intakes = source.open(None).await.expect("opened").chain(reporter.open(None).await.expect("opened"));
     let intakes: Vec<_> = intakes.take(3).collect().await;

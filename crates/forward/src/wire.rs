@@ -27,7 +27,7 @@ pub(crate) struct Batch<E = Event> {
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Item<E = Event> {
-    /// The identity of the node's log, and the position in it; `None` if an operator sends the event again.
+    /// The identity of the node's log, and the position in it; `None` for a live sample and for a replay.
     pub(crate) position: Option<(u64, u64)>,
     pub(crate) event: E,
 }
@@ -43,6 +43,11 @@ impl Batch {
             Some(item) => Err(format!("the batch has the type `{}`; valid: log, metric", item.event.kind())),
             None => Ok(batch),
         }
+    }
+
+    /// Returns whether the batch has only samples without a position. The node does not repeat those.
+    pub(crate) fn is_live(&self) -> bool {
+        self.items.iter().all(|item| item.position.is_none() && matches!(item.event, Event::Metric(_)))
     }
 }
 
@@ -91,6 +96,11 @@ pub(crate) fn gap_sample(signal: &Signal, at: DateTime<Utc>) -> Option<Signal> {
 pub(crate) fn gap_of(event: &Event) -> Option<Signal> {
     let sample = named(event, GAP)?;
     Some(Signal::Gap { resource: sample.resource.clone(), why: text::line(sample.labels.value("why")?, MAX_TEXT) })
+}
+
+/// Returns whether the event is a sample other than a pulse or a gap.
+pub(crate) fn is_measurement(event: &Event) -> bool {
+    matches!(event, Event::Metric(sample) if ![PULSE, GAP].contains(&&*sample.name))
 }
 
 fn named<'a>(event: &'a Event, name: &str) -> Option<&'a Sample> {

@@ -1,11 +1,15 @@
 //! Checks the files of node agents and of their central agent, and makes a node agent report the state of its sources.
 
+use std::sync::Arc;
+
+use tidegate_base::Secret;
 use tidegate_event::{EventKind, Resource};
 use tidegate_forward::NodeReporter;
 
-use super::{ALERTMANAGER, Builder};
+use super::server::{Status, is_same};
+use super::{ALERTMANAGER, Builder, FORWARDING_SINK};
 use crate::forward::AGENTS;
-use crate::{ConfiguredSource, PlannedIntegration, Section};
+use crate::{ConfiguredSource, PlannedIntegration, Section, SharedState};
 
 impl Builder<'_> {
     /// Returns the sources, in a node agent with their reporter.
@@ -17,7 +21,9 @@ impl Builder<'_> {
         self.check_central_agent();
         let Some(section) = self.forwarding().next() else { return sources };
         self.check_node_agent(&section, integrations);
-        let mut reporter = NodeReporter::new();
+        let (central, others): (Vec<_>, Vec<_>) = integrations.iter().partition(|one| one.kind == FORWARDING_SINK);
+        let sinks = central.iter().map(|one| Arc::clone(one.integration.sink()));
+        let mut reporter = NodeReporter::new(sinks).with_local_samples(!others.is_empty());
         let mut watched = Vec::new();
         for mut source in sources {
             // A check has a detector of its own.
@@ -33,6 +39,28 @@ impl Builder<'_> {
         }
         watched.push(ConfiguredSource::new(reporter));
         watched
+    }
+
+    /// Rejects a token of the source `agents` that also gives other access, because each node has it.
+    pub(super) fn check_node_token(
+        &self,
+        sources: &[ConfiguredSource],
+        status: &Status,
+        intake: Option<&Secret>,
+        shared: Option<&SharedState>,
+    ) {
+        let Some(section) = self.sections_with("source", "type", AGENTS).next() else { return };
+        let token = sources.iter().find_map(ConfiguredSource::agents).map(|(_, token)| token);
+        for (other, name, access) in [
+            (status.token.as_ref(), "`token` of `[status]`", "make changes"),
+            (status.read_token.as_ref(), "`read_token` of `[status]`", "read the status page"),
+            (intake, "`token` of `[intake]`", "post alerts"),
+            (shared.map(|shared| &shared.token), "`token` of `[shared_state]`", "act as central agents"),
+        ] {
+            if is_same(token, other) {
+                section.refuse_at("token", format!("`token` equals {name}, so nodes could {access}; use another one"));
+            }
+        }
     }
 
     fn check_central_agent(&self) {

@@ -246,6 +246,28 @@ fn a_listed_node_agent_takes_precedence_for_its_node() {
 }
 
 #[test]
+fn the_token_of_node_agents_gives_no_other_access() {
+    let errors = |token: &str| {
+        let text = format!(
+            "[status]\nlisten = \"127.0.0.1:2115\"\ntoken = \"a\"\nread_token = \"b\"\n[intake]\ntoken = \"c\"\n\
+             [shared_state]\npostgres = \"postgres://db\"\ntoken = \"0123456789abcdef\"\nadvertise = \"http://a:1\"\n\
+             [[source]]\ntype = \"agents\"\ntoken = {token:?}\n[[integration]]\nname = \"ops\"\nsink = \"console\"\n"
+        );
+        let plan = Config::parse("tidegate.toml", text).expect("valid TOML").build(&registry());
+        plan.err().map(|errors| errors.to_string()).unwrap_or_default()
+    };
+    for (token, other) in [
+        ("a", "`token` of `[status]`"),
+        ("b", "`read_token` of `[status]`"),
+        ("c", "`token` of `[intake]`"),
+        ("0123456789abcdef", "`token` of `[shared_state]`"),
+    ] {
+        assert!(errors(token).contains(&format!("equals {other}, so nodes")), "{}", errors(token));
+    }
+    assert_eq!(errors("d"), "");
+}
+
+#[test]
 fn stale_after_of_consensus_must_be_three_gossip_intervals() {
     let text = CLUSTER.replace("20s", "60s") + "[detector.cluster-consensus]\nstale_after = \"100s\"\n";
     let text = format!("[[integration]]\nname = \"ops\"\nsink = \"console\"\n{text}");

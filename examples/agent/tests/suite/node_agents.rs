@@ -86,7 +86,7 @@ async fn the_central_agent_alerts_once_and_receives_each_line_once_through_kills
     wait_until("the silent node", || received("the agent has sent no current data since")).await;
     assert_eq!(opened("No measurements of agent on node never of cluster orders"), 1);
 
-    let without = central_config(&server.url()).replace(", \"orders/never\"", "");
+    let without = central_config(&server.url()).replace(", \"orders/never\"", "]\nremoved = [\"orders/never\"");
     central_site.write("tidegate.toml", format!("state_dir = \"state\"\n{without}"));
     central_site.succeed(&["reload"]);
     wait_until("the close", || received("has removed the agent of node never")).await;
