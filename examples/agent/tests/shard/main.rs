@@ -13,3 +13,4 @@ mod probe;
 mod receiver;
 mod setup;
 mod takeover;
+mod transfer;
