@@ -181,6 +181,13 @@ impl Machine {
         !is_held && now >= acquire_at
     }
 
+    /// Records that another agent has released the lease, so a standby has nobody to wait for.
+    pub(super) fn released(&mut self, now: Instant) {
+        if let Role::Standby(acquire_at) = &mut self.role {
+            *acquire_at = Some(now);
+        }
+    }
+
     /// Records that a standby cannot use the database.
     pub(super) fn disconnected(&mut self) {
         if let Role::Standby(acquire_at) = &mut self.role {

@@ -326,6 +326,9 @@ impl View {
             None if is_first && holder.is_some() => tracing::warn!("this agent is a standby until the lease expires"),
             _ => {}
         }
+        if self.holder.is_some() && status.holder.is_none() {
+            self.machine.released(now);
+        }
         self.holder = address;
         let has_same_name = holder.is_some_and(|holder| holder.name == settings.name());
         self.same_name_since = has_same_name.then(|| self.same_name_since.unwrap_or(now));

@@ -160,6 +160,15 @@ fn monitoring_is_down_after_three_leases_without_an_active_agent() {
 }
 
 #[test]
+fn a_release_ends_the_wait_of_a_replaced_agent() {
+    let mut script = Script::active();
+    script.machine.step_down(script.at(20));
+    assert!(!script.poll(21, true) && !script.poll(22, false));
+    script.machine.released(script.at(23));
+    assert!(script.poll(23, false));
+}
+
+#[test]
 fn failed_takeovers_count_as_an_outage() {
     let mut script = Script::standby();
     script.run(1..=30, |machine, now| {
