@@ -12,6 +12,7 @@ use tidegate::config::{ChangedSection, Difference, Plan, Storage};
 use tidegate::router::{Handle, RouterError};
 use tidegate::sinks::console::escape;
 use tidegate::status::Tls;
+use tidegate::store::{Space, StateStore as _};
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinSet;
@@ -21,7 +22,7 @@ use self::roles::Membership;
 use crate::configuration::{ConfigFile, Configuration, Socket, build};
 use crate::context::Context;
 use crate::control::{Responder, Response};
-use crate::failure::Failure;
+use crate::failure::{Failure, chain};
 use crate::file_watch::FileWatch;
 use crate::integrations::Integrations;
 use crate::kept_rules::KeptRules;
@@ -243,7 +244,7 @@ impl Reloader {
         }
         let (components, warnings) = (summary::components(&plan, true), summary::warnings(&plan));
         let schedule = schedule(&plan);
-        check_stores(handle).await?;
+        check_stores(handle, self.term.as_ref()).await?;
         let mut applied = Vec::new();
         let ends_takeover = self.term.is_some() && cause != Cause::Api;
         if let Some(term) = self.term.as_mut().filter(|_| ends_takeover) {
@@ -259,7 +260,7 @@ impl Reloader {
             let plan = self.rules.attach(plan, &changed);
             // `apply` may have failed because of a store.
             let session = async {
-                check_stores(handle).await?;
+                check_stores(handle, self.term.as_ref()).await?;
                 self.session(plan, tls, None).await
             };
             let session = session.await.map_err(|failure| with_applied(failure, &applied))?;
@@ -360,12 +361,15 @@ async fn file_changed(watch: Option<&mut FileWatch>) {
 }
 
 /// Refuses a reload while a store fails: the router could not be stopped without loss.
-async fn check_stores(handle: &Handle) -> Result<(), Failure> {
+async fn check_stores(handle: &Handle, term: Option<&Term>) -> Result<(), Failure> {
     let snapshot = handle.snapshot().await.map_err(|error| Failure::failed(&error))?;
-    match snapshot.store_failing {
-        Some(why) => Err(Failure::Failed(format!("a store fails, so no change can be applied without loss: {why}"))),
-        None => Ok(()),
+    if let Some(why) = snapshot.store_failing {
+        return Err(Failure::Failed(format!("a store fails, so no change can be applied without loss: {why}")));
     }
+    // A router with nothing to save does not detect an outage, but the next one could not load the state.
+    let Some(term) = term else { return Ok(()) };
+    let unreadable = |error| Failure::Failed(format!("cannot read the shared state: {}", chain(&error)));
+    term.state.load(Space::Catalog, "").await.map(drop).map_err(unreadable)
 }
 
 /// Adds the changes that the running router has applied before the failure.

@@ -56,6 +56,7 @@ pub(crate) async fn monitor(
 ) -> Result<End, Failure> {
     loop {
         let (handle, heartbeat, mut next) = (session.router.handle(), session.heartbeat.take(), None);
+        let integrations = reloader.report_integrations(handle.clone());
         let task = async {
             let status = status_line::show(&handle, screen, || None);
             let status = async { if has_status_line { status.await } else { pending().await } };
@@ -68,6 +69,7 @@ pub(crate) async fn monitor(
             tokio::select! {
                 reason = status => reason,
                 reason = beat => reason,
+                reason = integrations => reason,
                 found = reloader.next(&handle) => {
                     next = Some(found);
                     RELOAD

@@ -18,7 +18,7 @@ use tokio::task::JoinSet;
 
 pub(crate) use self::commands::{agents_json, answer_on_standby, answer_when_stopped, describe_agents, probe};
 pub(crate) use self::member::Member;
-pub(crate) use self::outage::Recipients;
+pub(crate) use self::outage::{Recipients, unfinished_outage};
 pub(crate) use self::roster::{forget_folder, is_shard_folder};
 use self::term::Tenure;
 pub(crate) use self::term::Term;
@@ -58,6 +58,9 @@ pub(crate) async fn run(
     mut stop: Stop,
     context: &Context,
 ) -> Result<String, Failure> {
+    // A hung router can block the main thread.
+    let outage_thread = crate::threads::start("tidegate-outage");
+    let outage_thread = outage_thread.map_err(|error| Failure::Failed(format!("cannot start a thread: {error}")))?;
     let start = configuration.start(context, async |reloader, plan| reloader.join(Arc::clone(&member), &plan).await);
     let (mut server, mut reloader) = match or_stopped(start, stop.signal()).await {
         Ok(started) => started?,
@@ -65,14 +68,17 @@ pub(crate) async fn run(
     };
     let mut helpers = reloader.accept_requests(&mut stop, watches_file);
     member.spawn(&mut helpers, Arc::clone(&member).watch_peers());
-    helpers.spawn(outage::report(Arc::clone(&member)));
+    helpers.spawn_on(outage::report(Arc::clone(&member)), &outage_thread);
     let end = loop {
         let (tenure, standby) = match stand_by(&member, server, &mut reloader, &mut stop, context).await {
             Ok(acquired) => acquired,
-            Err(end) => break end,
+            Err(end) => {
+                member.leave(RELEASE).await;
+                break end;
+            }
         };
         let end = lead(&tenure.term, standby, &mut reloader, &mut stop, context).await;
-        tenure.end(RELEASE).await;
+        tenure.end(RELEASE, !matches!(end, Err(Failure::Router(_)))).await;
         match end {
             Err(Failure::Router(reason)) => member.report_loss(&reason),
             end => break end,

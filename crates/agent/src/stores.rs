@@ -76,14 +76,14 @@ impl Stores {
         }
     }
 
-    /// Checks that the state in the folder fits the configuration. Returns a warning if a shard ignores it.
+    /// Checks that the state in the folder fits the configuration. Returns a warning if a part of it is ignored.
     pub(crate) async fn check_origin(&self, has_shard: bool) -> Result<String, Failure> {
         let Self::Disk(dir, state) = self else { return Ok(String::new()) };
         let unmoved = check_not_moved(state.state()).await;
         if !has_shard {
             unmoved.map_err(|error| failure(dir, &error))?;
             shard::forget_folder(dir);
-            return Ok(String::new());
+            return Ok(shard::unfinished_outage(dir));
         }
         let is_used = state.state().load(Space::Lane, "").await.is_ok_and(|lanes| !lanes.is_empty());
         if unmoved.is_err() || !is_used {

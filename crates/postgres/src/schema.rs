@@ -19,7 +19,8 @@ const MIGRATIONS: [&str; 1] = [r#"
         token uuid,
         holder text,
         address text,
-        expires_at timestamptz NOT NULL
+        expires_at timestamptz NOT NULL,
+        running boolean NOT NULL DEFAULT false
     );
     CREATE TABLE tidegate_fence (
         shard text COLLATE "C" PRIMARY KEY,

@@ -25,7 +25,7 @@ const ACQUIRE: &str = "
         SELECT $1, 'ready', 1, $2::uuid, $3, $4, clock_timestamp() + make_interval(secs => $5) WHERE {limit_lock_waits}
         ON CONFLICT (name) DO UPDATE
         SET epoch = s.epoch + (s.token IS DISTINCT FROM $2::uuid)::int, token = $2::uuid, holder = $3, address = $4,
-            expires_at = clock_timestamp() + make_interval(secs => $5)
+            expires_at = clock_timestamp() + make_interval(secs => $5), running = false
         WHERE (s.token IS NULL OR s.token = $2::uuid OR s.expires_at <= clock_timestamp()
                OR ($6 AND s.holder = $3 AND s.address = $4))
           AND (s.phase = 'ready' OR $6)

@@ -43,7 +43,7 @@ const CHECK: &str = "SELECT 1 FROM tidegate_fence WHERE shard = $1 AND token = $
 
 /// Only reads the fence, so it does not wait for a save.
 const RENEW: &str = "
-    UPDATE tidegate_shard SET expires_at = clock_timestamp() + make_interval(secs => $4)
+    UPDATE tidegate_shard SET expires_at = clock_timestamp() + make_interval(secs => $4), running = $5
     WHERE name = $1 AND token = $2::uuid AND (SELECT save FROM tidegate_fence WHERE shard = $1) >= $3 AND {limit_lock_waits}
     RETURNING 1";
 
@@ -76,6 +76,7 @@ pub struct PostgresState {
     acknowledged: AtomicI64,
     /// Whether a call has returned `Fenced`. A delayed save must not make the checks pass again.
     fenced: AtomicBool,
+    running: AtomicBool,
     writer: Connection,
     reader: ShardReader,
 }
@@ -88,6 +89,7 @@ impl PostgresState {
             attempt: Mutex::new(save),
             acknowledged: AtomicI64::new(save),
             fenced: AtomicBool::new(false),
+            running: AtomicBool::new(false),
             shard,
             agent,
             token,
@@ -98,6 +100,11 @@ impl PostgresState {
     /// Returns the number of this takeover.
     pub fn epoch(&self) -> u64 {
         self.epoch
+    }
+
+    /// Makes the next renewal record that the router has started. A lease alone does not show that.
+    pub fn mark_running(&self) {
+        self.running.store(true, Ordering::SeqCst);
     }
 
     /// Extends the lease, also an expired one that no other agent has taken. Returns the lease and the agents.
@@ -112,6 +119,7 @@ impl PostgresState {
             (&self.token, Type::TEXT),
             (&self.acknowledged()?, Type::INT8),
             (&self.shard.lease.as_secs_f64(), Type::FLOAT8),
+            (&self.running.load(Ordering::SeqCst), Type::BOOL),
         ];
         self.require(!self.shard.query(RENEW, parameters).await?.is_empty())?;
         self.shard.poll(&self.agent).await

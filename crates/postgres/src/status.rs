@@ -10,7 +10,7 @@ use crate::error::column;
 /// One row for each agent, or a single row without an agent.
 pub(crate) const QUERY: &str = "
     SELECT s.phase, s.epoch, s.holder, s.address, extract(epoch FROM s.expires_at - now())::float8,
-           a.name, a.address, a.version, extract(epoch FROM now() - a.seen_at)::float8
+           a.name, a.address, a.version, extract(epoch FROM now() - a.seen_at)::float8, s.running
     FROM (SELECT) one
     LEFT JOIN tidegate_shard s ON s.name = $1
     LEFT JOIN tidegate_agent a ON a.shard = $1
@@ -59,6 +59,8 @@ pub struct Holder {
     pub address: String,
     /// The time until the lease expires; zero if it has expired.
     pub remaining: Duration,
+    /// Whether the agent has [started its router](crate::PostgresState::mark_running).
+    pub running: bool,
 }
 
 /// A registered agent.
@@ -140,7 +142,8 @@ impl ShardStatus {
             status.epoch = column::<i64>(first, 1)?.unsigned_abs();
         }
         if let Some(name) = column(first, 2)? {
-            status.holder = Some(Holder { name, address: column(first, 3)?, remaining: duration(first, 4)? });
+            let (address, remaining, running) = (column(first, 3)?, duration(first, 4)?, column(first, 9)?);
+            status.holder = Some(Holder { name, address, remaining, running });
         }
         for row in rows {
             let Some(name) = column::<Option<String>>(row, 5)? else { continue };

@@ -4,6 +4,10 @@ use std::path::Path;
 use std::sync::Arc;
 
 use tidegate::base::Secret;
+use tidegate::config::SharedState;
+use tidegate::detect::IssueDetails;
+use tidegate::event::{IssueKey, Resource, Severity};
+use tidegate::router::{Handle, RouterError, SINK_UNAVAILABLE};
 use tidegate::status::IntegrationError;
 use tidegate::store::StateStore;
 use tokio::runtime;
@@ -49,7 +53,7 @@ impl Integrations {
     pub(crate) async fn share(&self, state: Arc<dyn StateStore>, token: &Secret) -> Result<(), Failure> {
         let Some(dir) = &self.shared.dir else { return Ok(()) };
         let copied = match sealed::find(&*state).await.map_err(Failure::Failed)? {
-            Some(value) => sealed::open(&value, token).and_then(|text| self.copy(dir, &text)),
+            Some(value) => sealed::open(&value, token).and_then(|text| self.copy(dir, &text)).map(drop),
             // A new shard adopts the integrations of a folder that was not imported.
             None => match read_file(dir).map_err(Failure::Failed)?.as_str() {
                 "" => Ok(()),
@@ -69,15 +73,43 @@ impl Integrations {
         Ok(())
     }
 
+    /// Copies the integrations in `state` to the file of a standby. Returns whether the file has changed.
+    pub(crate) async fn refresh(&self, state: &dyn StateStore, token: &Secret) -> Result<bool, String> {
+        // The polls log the errors of the database.
+        let (Some(dir), Ok(Some(value))) = (&self.shared.dir, sealed::find(state).await) else { return Ok(false) };
+        self.copy(dir, &sealed::open(&value, token)?)
+    }
+
+    /// Opens `sink-unavailable` if the takeover has found unusable integrations, and closes it otherwise.
+    pub(crate) async fn report(&self, handle: &Handle, settings: &SharedState) -> Result<(), RouterError> {
+        let (shard, name) = (settings.shard(), settings.name());
+        // Without a part, the key differs from that of each integration.
+        let key = IssueKey::new(SINK_UNAVAILABLE, Resource::new().with_node(format!("shard:{shard}")));
+        let origin = lock(&self.shared.origin).clone();
+        let Origin::Unusable(reason) = origin else {
+            return handle.clear(key, format!("The active agent {name} has loaded the integrations of the API.")).await;
+        };
+        let details = IssueDetails {
+            severity: Severity::Critical,
+            summary: format!("Shard {shard} cannot load the integrations of the API"),
+            cause: format!(
+                "The active agent {name} has only its last copy of them, if any, so they may receive no alerts: {reason}."
+            ),
+            remedy: format!("Correct the configuration of {name}, and restart that agent.").into(),
+            evidence: Vec::new(),
+        };
+        handle.raise(key, details).await
+    }
+
     /// Refuses changes until the next takeover.
     pub(crate) fn unshare(&self) {
         *lock(&self.shared.origin) = Origin::Unusable("this agent is no longer active; try again".to_owned());
     }
 
-    /// Replaces the file, unless `text` would make the configuration invalid.
-    fn copy(&self, dir: &Path, text: &str) -> Result<(), String> {
+    /// Replaces the file, unless `text` would make the configuration invalid. Returns whether it has changed.
+    fn copy(&self, dir: &Path, text: &str) -> Result<bool, String> {
         if read_file(dir).is_ok_and(|present| present == text) {
-            return Ok(());
+            return Ok(false);
         }
         let created = Created::parse(&dir.join(super::FILE), text, &self.shared.registry).map_err(|errors| {
             // The complete errors quote their lines, which can hold secrets.
@@ -88,7 +120,7 @@ impl Integrations {
         let mut names = created.integrations.iter().map(|created| created.integration().name());
         match names.find(|name| is_configured(*name)) {
             Some(name) => Err(format!("the API has created an integration {name} too; rename the one in the file")),
-            None => write_file(dir, text),
+            None => write_file(dir, text).map(|()| true),
         }
     }
 }

@@ -1,15 +1,19 @@
 //! The configuration of an agent in a shard, as its role changes.
 
+use std::future::pending;
 use std::sync::Arc;
 
 use tidegate::config::Plan;
+use tidegate::router::Handle;
 use tidegate::sinks::console::escape;
 use tidegate::status::{Bound, Notifications, Standby};
+use tokio::time::sleep;
 
 use super::{Cause, Reloader, Request, file_changed, refuse};
 use crate::configuration::bind_failure;
 use crate::control::Responder;
 use crate::failure::Failure;
+use crate::integrations::Integrations;
 use crate::kept_rules::KeptRules;
 use crate::scheduled_tests::schedule;
 use crate::session::Session;
@@ -89,6 +93,12 @@ impl Reloader {
             let (request, cause) = tokio::select! {
                 Some(request) = self.requests.receiver.recv() => (request, Cause::Request),
                 () = file_changed(self.file_watch.as_mut()) => (Request::default(), Cause::File),
+                () = copy_integrations(self.membership.as_ref(), &self.integrations) => {
+                    if let Err(failure) = self.update_recipients() {
+                        tracing::warn!("cannot apply the integrations of the API on this standby: {failure}");
+                    }
+                    continue;
+                }
             };
             match self.reload_standby(cause).await {
                 Ok((server, text)) => {
@@ -97,6 +107,28 @@ impl Reloader {
                 }
                 Err(failure) => refuse(&failure, request),
             }
+        }
+    }
+
+    /// Makes the present integrations of the API receive `monitoring-down`.
+    fn update_recipients(&mut self) -> Result<(), Failure> {
+        let (file, plan) = self.read(Cause::Api)?;
+        self.set_membership(self.membership_for(&plan));
+        self.integrations.configure(&file);
+        self.file = Some(file);
+        Ok(())
+    }
+
+    /// Opens or closes the issue for unusable integrations of the API. It does not return.
+    pub(crate) fn report_integrations<T>(&self, handle: Handle) -> impl Future<Output = T> + use<T> {
+        let (integrations, member) =
+            (self.integrations.clone(), self.term.as_ref().map(|term| Arc::clone(&term.member)));
+        async move {
+            if let Some(member) = member {
+                // If the router has ended, its result has the error.
+                let _ = integrations.report(&handle, &member.settings).await;
+            }
+            pending().await
         }
     }
 
@@ -129,5 +161,23 @@ impl Reloader {
         let bound = bound.map_err(|error| bind_failure(&error, address, self.listener.as_ref()))?;
         self.listener = Some((address, bound.listener()));
         Ok(())
+    }
+}
+
+/// Compares the copy of the API's integrations with the shared state, once per lease. Completes when it has replaced the copy.
+async fn copy_integrations(membership: Option<&Membership>, integrations: &Integrations) {
+    let Some(Membership { member, .. }) = membership else { return pending().await };
+    let (reader, mut logged) = (member.reader(), None);
+    loop {
+        match integrations.refresh(&reader, member.settings.token()).await {
+            Ok(true) => return,
+            Ok(false) => {}
+            Err(reason) if logged.as_ref() == Some(&reason) => {}
+            Err(reason) => {
+                tracing::warn!(reason, "this standby keeps its last copy of the API's integrations");
+                logged = Some(reason);
+            }
+        }
+        sleep(member.settings.lease()).await;
     }
 }

@@ -84,6 +84,7 @@ pub(crate) async fn answer_when_stopped(settings: &SharedState, tools: Tools, re
     };
     let Some(state) = state.map(Arc::new) else { return Err(not_running(settings, &status)) };
     let answer = Tools { state: tools.state.with_state(Arc::clone(&state)), ..tools.clone() }.answer(request).await;
+    let _ = shard.remove_agent(settings.name()).await; // this command is no standby
     let _ = state.release().await; // otherwise the lease expires
     answer
 }

@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// The leases without an active agent after which a standby sends `monitoring-down`.
+/// The leases without an active agent after which an agent sends `monitoring-down`.
 pub(super) const DOWN_LEASES: u32 = 3;
 /// The leases without a standby after which `standby-missing` opens. A rolling restart takes less.
 pub(super) const ALONE_LEASES: u32 = 30;
@@ -61,6 +61,15 @@ pub(super) struct Leader {
     pub(super) is_paused: bool,
 }
 
+/// The holder of the lease, according to the database.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Holder {
+    Nobody,
+    /// Its router has not responded yet, and may fail to load the state.
+    Starting,
+    Running,
+}
+
 #[derive(Debug)]
 pub(super) struct Machine {
     times: Times,
@@ -70,8 +79,6 @@ pub(super) struct Machine {
     active_seen_at: Instant,
     /// The time of the last successful poll.
     polled_at: Option<Instant>,
-    /// Since when each poll has found a holder.
-    held_since: Option<Instant>,
     /// Whether no agent is active; `None` until that is certain.
     is_down: Option<bool>,
 }
@@ -108,7 +115,6 @@ impl Machine {
             last_tick: now,
             active_seen_at: now,
             polled_at: None,
-            held_since: None,
             is_down: None,
         }
     }
@@ -133,12 +139,14 @@ impl Machine {
         self.term()?.is_standby_missing
     }
 
-    /// Returns whether the database is unavailable, so that only the peers can report their roles.
+    /// Returns whether to request the roles of the peers, because the database may not report them.
     pub(super) fn needs_peers(&self, now: Instant) -> bool {
         match &self.role {
             // A poll that hangs can take longer than a short lease to fail.
             Role::Standby(_) if now >= self.active_seen_at + self.times.lease / 2 => true,
             Role::Standby(acquire_at) => acquire_at.is_none_or(|at| now < at),
+            // Without renewals, the agent would miss a takeover.
+            Role::Active(term) if now >= term.router_deadline => true,
             Role::Active(term) => term.unrenewed_since.is_some_and(|since| now >= since + self.times.renewal()),
         }
     }
@@ -150,35 +158,30 @@ impl Machine {
         let skip = |since: Instant| (since + frozen).min(now);
         self.last_tick = now;
         self.active_seen_at = skip(self.active_seen_at);
-        match &mut self.role {
-            Role::Active(term) => {
-                term.unrenewed_since = term.unrenewed_since.map(skip);
-                term.alone_since = term.alone_since.map(skip);
-                if term.has_started {
-                    self.saw_active(now);
-                }
+        if let Role::Active(term) = &mut self.role {
+            term.unrenewed_since = term.unrenewed_since.map(skip);
+            term.alone_since = term.alone_since.map(skip);
+            if term.has_started && now < term.router_deadline {
+                self.saw_active(now);
             }
-            Role::Standby(_) if now >= self.active_seen_at + self.times.lease * DOWN_LEASES => {
-                self.is_down = Some(true);
-            }
-            Role::Standby(_) => {}
+        }
+        if now >= self.active_seen_at + self.times.lease * DOWN_LEASES {
+            self.is_down = Some(true);
         }
     }
 
     /// Records a successful poll. Returns whether to acquire the lease.
-    pub(super) fn polled(&mut self, now: Instant, is_held: bool) -> bool {
+    pub(super) fn polled(&mut self, now: Instant, holder: Holder) -> bool {
         if self.polled_at.replace(now).is_some_and(|before| now > before + self.times.lease) {
             self.disconnected();
         }
-        // An agent whose router cannot start holds the lease only for a moment.
-        self.held_since = is_held.then(|| self.held_since.unwrap_or(now));
-        if self.held_since.is_some_and(|since| now >= since + self.times.renewal()) {
+        if holder == Holder::Running {
             self.saw_active(now);
         }
         let Role::Standby(acquire_at) = &mut self.role else { return false };
         // After an outage of the database, the holder gets the time to renew first.
         let acquire_at = *acquire_at.get_or_insert(now + self.times.lease);
-        !is_held && now >= acquire_at
+        holder == Holder::Nobody && now >= acquire_at
     }
 
     /// Records that another agent has released the lease, so a standby has nobody to wait for.

@@ -6,16 +6,16 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use tidegate::config::SharedState;
-use tidegate::postgres::{AgentInfo, PostgresState, Shard, ShardStatus};
+use tidegate::postgres::{AgentInfo, PostgresState, Shard, ShardReader, ShardStatus};
 use tidegate::router::{Handle, Lease};
 use tidegate::status::{AgentRole, Peers};
 use tidegate::store::{StoreError, StoreErrorKind};
 use tokio::runtime;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use super::machine::{Leader, Machine, Times};
+use super::machine::{Holder, Leader, Machine, Times};
 use super::outage::Recipients;
 use super::roster::{self, Roster};
 use super::term::Tenure;
@@ -126,6 +126,30 @@ impl Member {
         self.view().active_address().map(str::to_owned)
     }
 
+    /// Returns whether this agent has taken over, and has not stepped down since.
+    pub(super) fn has_term(&self) -> bool {
+        self.view().machine.permit().is_some()
+    }
+
+    /// Returns a view of the shared state that needs no lease.
+    pub(crate) fn reader(&self) -> ShardReader {
+        self.shard.reader()
+    }
+
+    /// Removes this agent from the list. Otherwise it would count as a standby for another lease.
+    pub(super) async fn unregister(&self) {
+        if let Err(error) = self.shard.remove_agent(self.settings.name()).await {
+            tracing::debug!(error = chain(&error), "cannot remove this agent from the list");
+        }
+    }
+
+    /// Unregisters a standby that stops.
+    pub(super) async fn leave(self: &Arc<Self>, time_limit: Duration) {
+        let (member, mut task) = (Arc::clone(self), JoinSet::new());
+        self.spawn(&mut task, async move { timeout(time_limit, member.unregister()).await });
+        task.join_next().await;
+    }
+
     pub(super) fn is_standby_missing(&self) -> Option<bool> {
         self.view().machine.is_standby_missing()
     }
@@ -181,17 +205,31 @@ impl Member {
     /// Renews the lease until it is lost.
     pub(super) async fn renew(self: Arc<Self>, state: Arc<PostgresState>) {
         let (mut was_hung, mut is_pruned) = (false, false);
-        while self.view().machine.permit().is_some() {
+        while self.has_term() {
             let started_at = Instant::now();
             let is_hung = !self.update(|view| view.machine.start_renewal(started_at));
             if is_hung && !was_hung {
                 tracing::warn!("the router does not respond, so the lease is not renewed");
             }
             was_hung = is_hung;
-            if !is_hung && self.renew_once(&state, started_at).await && !is_pruned {
+            if self.view().machine.has_started() {
+                state.mark_running();
+            }
+            if is_hung {
+                self.find_successor(state.epoch()).await;
+            } else if self.renew_once(&state, started_at).await && !is_pruned {
                 is_pruned = self.shard.remove_agents_older_than(LISTED).await.is_ok();
             }
             sleep_until(started_at + self.times.renewal()).await;
+        }
+    }
+
+    /// Checks for a takeover after `epoch`, so that a hung router causes no false `monitoring-down`.
+    async fn find_successor(&self, epoch: u64) {
+        let status = self.shard.status().await;
+        self.set_error(status.as_ref().err().map(|error| chain(error)));
+        if let Some(status) = status.ok().filter(|status| status.epoch != epoch) {
+            self.update(|view| view.machine.polled(Instant::now(), holder_of(&status)));
         }
     }
 
@@ -337,7 +375,15 @@ impl View {
             tracing::error!(name, "the active agent has the same name; give each agent its own `advertise` and `name`");
             self.same_name_since = Some(now + Duration::from_hours(1));
         }
-        self.machine.polled(now, holder.is_some())
+        self.machine.polled(now, holder_of(status))
+    }
+}
+
+fn holder_of(status: &ShardStatus) -> Holder {
+    match status.holder.as_ref().filter(|_| !status.is_free()) {
+        Some(holder) if holder.running => Holder::Running,
+        Some(_) => Holder::Starting,
+        None => Holder::Nobody,
     }
 }
 

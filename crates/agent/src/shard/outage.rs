@@ -1,4 +1,4 @@
-//! The issue `monitoring-down`, which a standby sends from a router with a local state.
+//! The issue `monitoring-down`, which an agent sends from a router with a local state.
 
 use std::future::pending;
 use std::path::Path;
@@ -13,6 +13,7 @@ use tidegate::router::{
     Handle, Integration, MONITORING_DOWN, MuteWindow, Router, RouterBuilder, RouterError, Snapshot, StateDir,
 };
 use tidegate::sink::{Delivery, FieldValues, Outcome, Probe, Profile, Sink, SinkError};
+use tidegate::sinks::console::escape;
 use tokio::time::sleep;
 
 use super::Member;
@@ -43,6 +44,7 @@ impl Recipients {
 
     fn into_router(self) -> RouterBuilder {
         let router = Router::builder().with_mute_windows(self.windows).with_steady_issues(false);
+        let router = crate::threads::for_sinks().into_iter().fold(router, RouterBuilder::with_sink_runtime);
         let router = self.guide.into_iter().fold(router, RouterBuilder::with_guide);
         self.integrations.into_iter().fold(router, RouterBuilder::with_integration)
     }
@@ -145,17 +147,45 @@ fn is_idle(snapshot: &Snapshot) -> bool {
 fn details(member: &Member) -> IssueDetails {
     let (shard, name) = (member.settings.shard(), member.settings.name());
     let seconds = (member.times.lease * DOWN_LEASES).as_secs();
-    let reason = match member.error() {
-        Some(error) => format!("It cannot use the database: {error}."),
-        None => "It reaches the database, but has not taken over; its log has the reason.".to_owned(),
-    };
+    let (reason, remedy) = diagnose(name, member.has_term(), member.error());
     IssueDetails {
         severity: Severity::Critical,
         summary: format!("Monitoring of shard {shard} is down: no active agent was found"),
-        cause: format!("The standby {name} has found no active agent for {seconds} s. {reason}"),
-        remedy: format!("Restore the database. Run `{PROGRAM} check --probe` on {name} to test it.").into(),
+        cause: format!("The agent {name} has found no active agent for {seconds} s. {reason}"),
+        remedy: remedy.into(),
         evidence: Vec::new(),
     }
+}
+
+/// Returns why the agent `name` is not active, and the remedy. `error` is that of the database.
+fn diagnose(name: &str, has_term: bool, error: Option<String>) -> (String, String) {
+    match error {
+        Some(error) => (
+            format!("It cannot use the database: {error}."),
+            format!("Restore the database. Run `{PROGRAM} check --probe` on {name} to test it."),
+        ),
+        None if has_term => (
+            "It has taken over, but its router is still starting or does not respond.".to_owned(),
+            format!("Read the log of {name}. If the router does not recover, restart that agent."),
+        ),
+        None => (
+            "It reaches the database, but no agent has completed a takeover.".to_owned(),
+            "Read the logs of the agents, and correct the error that stops their takeovers.".to_owned(),
+        ),
+    }
+}
+
+/// Returns a warning for a single agent if the state folder `dir` has an outage whose end was not delivered.
+pub(crate) fn unfinished_outage(dir: &Path) -> String {
+    let folder = dir.join(FOLDER);
+    if !folder.exists() {
+        return String::new();
+    }
+    format!(
+        "warning: `{MONITORING_DOWN}` may still be open, and an agent without [shared_state] cannot close it. Resolve it in \
+         your alerting tools, and delete {}\n",
+        escape(&folder.display().to_string())
+    )
 }
 
 /// Only the active agent holds the connections for buttons in chats.
@@ -184,5 +214,26 @@ impl Sink for SendOnly {
 
     async fn probe(&self) -> Result<Probe, SinkError> {
         self.0.probe().await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn remedy_names_the_database_only_if_it_fails() {
+        for has_term in [false, true] {
+            assert!(!diagnose("a", has_term, None).1.contains("database"));
+            assert!(diagnose("a", has_term, Some("refused".to_owned())).1.starts_with("Restore the database"));
+        }
+    }
+
+    #[test]
+    fn only_the_folder_of_an_outage_causes_a_warning() {
+        let dir = tempfile::tempdir().expect("a folder");
+        assert_eq!(unfinished_outage(dir.path()), "");
+        std::fs::create_dir(dir.path().join(FOLDER)).expect("created");
+        assert!(unfinished_outage(dir.path()).contains("`monitoring-down` may still be open"));
     }
 }

@@ -43,13 +43,20 @@ impl Tenure {
     }
 
     /// Releases the lease, so that a standby takes over at once. Call it after the router has ended.
-    pub(super) async fn end(mut self, time_limit: Duration) {
+    pub(super) async fn end(mut self, time_limit: Duration, is_stop: bool) {
         let Term { member, state, .. } = self.term;
         self.renewal.shutdown().await;
         member.step_down();
         // On the lease's thread, because a new connection would stay with the runtime that opens it.
-        member.spawn(&mut self.renewal, async move {
-            let error = match timeout(time_limit, state.release()).await {
+        Arc::clone(&member).spawn(&mut self.renewal, async move {
+            let release = async {
+                // First, or the next active agent could count this one as its standby.
+                if is_stop {
+                    member.unregister().await;
+                }
+                state.release().await
+            };
+            let error = match timeout(time_limit, release).await {
                 Ok(Ok(())) => return,
                 Ok(Err(error)) => chain(&error),
                 Err(_) => format!("no response within {} s", time_limit.as_secs()),

@@ -6,6 +6,7 @@ mod clock;
 #[path = "../common/mod.rs"]
 mod common;
 mod database;
+mod degraded;
 mod link;
 mod node_agent;
 mod operation;

@@ -30,7 +30,7 @@ impl Script {
     }
 
     fn poll(&mut self, second: u64, is_held: bool) -> bool {
-        self.machine.polled(self.at(second), is_held)
+        self.machine.polled(self.at(second), if is_held { Holder::Running } else { Holder::Nobody })
     }
 
     /// Calls `step` and advances the time in each of these seconds.
@@ -170,19 +170,57 @@ fn a_release_ends_the_wait_of_a_replaced_agent() {
 
 #[test]
 fn failed_takeovers_count_as_an_outage() {
-    let mut script = Script::standby();
-    script.run(1..=30, |machine, now| {
-        if machine.polled(now, false) {
-            machine.acquired(now, 1);
-            machine.step_down(now);
+    for load in [0, 2, 9, 25, 59] {
+        let mut script = Script::standby();
+        let mut second = 1;
+        // This agent and another one take turns, and each load fails.
+        while second < 300 {
+            script.machine.acquired(script.at(second), second);
+            script.run(second..=second + load, |_, _| {});
+            second += load;
+            script.machine.step_down(script.at(second));
+            script.run(second..=second + load, |machine, now| {
+                machine.polled(now, Holder::Starting);
+                machine.peers_responded(now, &[Leader { epoch: 1, is_paused: true }]);
+            });
+            second += load;
+            assert_eq!(script.machine.is_down(), (second >= 30).then_some(true), "load {load}, second {second}");
+            second += 1;
         }
-    });
-    script.poll(31, true);
-    script.poll(32, false);
-    script.poll(33, true);
-    assert_eq!(script.machine.is_down(), Some(true), "another agent fails too");
-    script.poll(35, true);
+        script.machine.polled(script.at(second), Holder::Running);
+        assert_eq!(script.machine.is_down(), Some(false));
+    }
+}
+
+#[test]
+fn hung_router_is_an_outage_until_it_responds() {
+    let mut script = Script::active();
+    script.run(1..=5, renew(false));
+    script.run(6..=43, |_, _| {});
     assert_eq!(script.machine.is_down(), Some(false));
+    script.run(44..=44, |_, _| {});
+    assert_eq!(script.machine.is_down(), Some(true));
+    script.run(45..=46, renew(false));
+    assert_eq!(script.machine.is_down(), Some(false));
+
+    script.machine.router_changes(script.at(46));
+    script.run(47..=105, |machine, _| assert_eq!(machine.is_down(), Some(false), "a slow reload"));
+}
+
+#[test]
+fn hung_router_is_no_outage_after_a_takeover() {
+    for has_database in [false, true] {
+        let mut script = Script::active();
+        script.run(1..=5, renew(true));
+        script.run(6..=100, |machine, now| {
+            if has_database {
+                machine.polled(now, Holder::Running);
+            } else if machine.needs_peers(now) {
+                machine.peers_responded(now, &[leader(6)]);
+            }
+            assert_eq!(machine.is_down(), Some(false));
+        });
+    }
 }
 
 #[test]
