@@ -64,6 +64,7 @@ use self::mutes::Mutes;
 use self::pace::Pace;
 use self::requests::UnsavedRequest;
 use self::shard::Shard;
+pub(crate) use self::shard::is_about_unloaded_integrations;
 pub(crate) use self::sources::SourceState;
 use self::store_issue::StoreFault;
 use self::stories::Stories;

@@ -85,8 +85,7 @@ impl Engine {
         let (is_known, what) = match &**key.kind() {
             _ if self.alerts.contains(key) => return None,
             ALERTS_REFUSED | LISTENER_UNAVAILABLE | STORE_FAILING => return None,
-            // The program has raised it, for integrations that it cannot load from the shared state.
-            SINK_UNAVAILABLE if resource.part.is_none() && self.shard.is_shared() => return None,
+            _ if super::is_about_unloaded_integrations(key) && self.shard.is_shared() => return None,
             SINK_UNAVAILABLE => (configured.keys.contains(&plain(key)), "integration"),
             SOURCE_UNAVAILABLE => (configured.keys.contains(&plain(key)), "source"),
             DETECTOR_FAILING => (resource.part.as_ref().is_some_and(|kind| detected.contains(kind)), "detector"),

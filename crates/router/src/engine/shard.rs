@@ -6,7 +6,7 @@ use tidegate_detect::Ledger;
 use tidegate_event::{IssueKey, Name, Origin, Resource};
 
 use super::Engine;
-use crate::OWN_KINDS;
+use crate::{OWN_KINDS, SINK_UNAVAILABLE};
 
 pub(super) struct Shard {
     /// The node in the keys; `None` if the state is not shared.
@@ -33,6 +33,12 @@ impl Shard {
 /// Returns the key of an own issue without its shard.
 pub(super) fn plain(key: &IssueKey) -> IssueKey {
     IssueKey::new(key.kind().clone(), Resource { node: None, ..key.resource().clone() })
+}
+
+/// Returns whether `key` is `sink-unavailable` for a whole shard. The program raises it if it cannot load integrations.
+pub(crate) fn is_about_unloaded_integrations(key: &IssueKey) -> bool {
+    let Resource { node, part, .. } = key.resource();
+    **key.kind() == *SINK_UNAVAILABLE && part.is_none() && node.as_ref().is_some_and(|node| node.starts_with("shard:"))
 }
 
 impl Engine {
