@@ -11,7 +11,6 @@ use tidegate::base::{Clock, SystemClock};
 use tidegate::config::{ConfiguredSource, Plan};
 use tidegate::detect::{Detector, RuleStatus, SeriesState};
 use tidegate::event::{figure, text};
-use tidegate::rules::format_reading;
 use tidegate::sinks::console::escape;
 
 use self::data::Data;
@@ -95,7 +94,7 @@ fn unknown(noun: &str, name: &str, mut names: Vec<&str>) -> Failure {
 /// Describes the series that are nearest to the limit at the end of the data.
 fn last_values(status: &RuleStatus) -> impl Iterator<Item = String> {
     status.series.iter().take(MAX_VALUES).map(|series| {
-        let value = series.last.as_ref().map_or("no value".to_owned(), |(reading, _)| format_reading(reading));
+        let value = series.last.as_ref().map_or("no value".to_owned(), |(reading, _)| figure::reading(reading));
         let note = if series.state == SeriesState::Pending { ", but not for long enough" } else { "" };
         format!("  At the end, {}\n", escape(&format!("{}: {value}{note}", series.resource)))
     })

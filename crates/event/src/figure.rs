@@ -21,13 +21,15 @@ const DECIMALS_ALONE: usize = 3;
 ///
 /// A value without a unit is a percentage if its name ends with `usage`, `utilization` or `ratio`. A value with a limit
 /// has as many decimals as needed to show on which side of the limit it is: one to six, or none for a whole number.
+/// Below 0.1, it has two significant digits if six decimals allow that.
 pub fn reading(reading: &Reading) -> String {
     let scale = Scale::of(reading);
     let value = reading.value * scale.factor;
     let Some(limit) = reading.limit.map(|limit| limit * scale.factor) else {
         return scale.alone(value);
     };
-    let shown = decimals(value, decimals_beside(value, &[limit]).unwrap_or(DECIMALS));
+    let places = decimals_beside(value, &[limit]).unwrap_or(DECIMALS);
+    let shown = small(value, limit).unwrap_or_else(|| decimals(value, places));
     let limit = match reading.limit {
         // 64 MiB, and not 0.0625 GiB.
         Some(small) if &*reading.unit == "By" && limit.abs() < 1.0 => bytes(small),
@@ -151,6 +153,19 @@ fn decimals(value: f64, places: usize) -> String {
     format!("{value:.places$}")
 }
 
+/// Formats a value below 0.1 with two significant digits, or with more to show on which side of the limit it is.
+fn small(value: f64, limit: f64) -> Option<String> {
+    if value.abs() >= 0.1 {
+        return None;
+    }
+    let is_precise = |text: &String| {
+        let shown: f64 = text.parse().unwrap_or(f64::NAN);
+        text.trim_start_matches(['-', '0', '.']).len() >= 2 && shown.partial_cmp(&limit) == value.partial_cmp(&limit)
+    };
+    let text = (1..=DECIMALS).map(|places| format!("{value:.places$}")).find(is_precise)?;
+    Some(text.trim_end_matches('0').to_owned())
+}
+
 /// Formats a number with as few decimals as possible, up to `places`.
 fn shortest(value: f64, places: usize) -> String {
     let text = format!("{value:.places$}");
@@ -183,6 +198,10 @@ mod tests {
             ("odd", 2.0, None, "{}", "2"),
             ("odd", 2.0, None, "{", "2 {"),
             ("drift", -0.000_4, Some(0.0), "s", "-0.0004 s (limit 0 s)"),
+            ("flush", 0.004_12, Some(0.5), "s", "0.0041 s (limit 0.5 s)"),
+            ("flush", 0.049_96, Some(0.05), "s", "0.04996 s (limit 0.05 s)"),
+            ("flush", 0.0, Some(0.5), "s", "0 s (limit 0.5 s)"),
+            ("usage", 0.000_41, Some(0.5), "1", "0.041 % (limit 50 %)"),
             ("free", 512.0, Some(1024.0), "By", "512 B (limit 1024 B)"),
             ("lag", 3_221_225_472.0, Some(67_108_864.0), "By", "3 GiB (limit 64.0 MiB)"),
             ("free", 100.0, None, "By", "100 B"),

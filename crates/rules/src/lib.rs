@@ -5,10 +5,8 @@ mod alert;
 mod error;
 mod log;
 mod metric;
-mod reading;
 
 pub use alert::RuleAlert;
 pub use error::RuleError;
 pub use log::{LogRule, LogRuleBuilder};
 pub use metric::{Limit, MetricRule, MetricRuleBuilder, Query};
-pub use reading::format_reading;

@@ -9,7 +9,6 @@ use super::counter::Value;
 use super::ratio::Undefined;
 use super::series::Series;
 use super::settings::{Settings, Trigger};
-use crate::format_reading;
 
 /// The units that alerts show.
 #[derive(Debug, Clone, Copy)]
@@ -98,7 +97,7 @@ impl Settings {
     ) -> Finding {
         let resource = series.resource(node);
         let reading = self.reading(series.unit, value.number);
-        let figures = format_reading(&reading);
+        let figures = figure::reading(&reading);
         let (number, limit) = figures.split_at(figures.find(" (limit").unwrap_or(figures.len()));
         let bound = if value.is_partial && self.query.divisor.is_none() { "at least " } else { "" };
         let (name, subject) = (self.alert.name(), self.query.subject(&series.labels));
@@ -122,7 +121,7 @@ impl Settings {
 
     pub(super) fn cleared(&self, series: &Series, node: &Resource, value: Value, at: i64) -> Finding {
         let reading = self.reading(series.unit, value.number);
-        let cause = format!("Measured {}. Rule: {}.", format_reading(&reading), self.description());
+        let cause = format!("Measured {}. Rule: {}.", figure::reading(&reading), self.description());
         self.finding(series.resource(node), &series.labels, Condition::Cleared { cause, evidence: vec![reading] }, at)
     }
 
