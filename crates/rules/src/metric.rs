@@ -141,7 +141,12 @@ impl MetricRule {
                 }
                 add(&mut self.nodes, &sample.resource, Series::new(settings, sample.resource.part.clone(), labels))
             }
-            _ => return self.overflow.add(sample, received),
+            known => {
+                if let Some(series) = known.filter(|_| sides.is_dividend) {
+                    series.leave_out_dividend(at);
+                }
+                return self.overflow.add(sample, received);
+            }
         };
         let (weight, was_waiting, was_silent) = (series.weight(), series.is_waiting(), series.is_silent());
         series.add(settings, sample, sides, received, findings);

@@ -14,6 +14,8 @@ pub(super) struct Ratio {
     terms: Vec<Term>,
     /// The time of the first sample that has not been evaluated.
     pub(super) waiting: Option<i64>,
+    /// The time of the last sample of the dividend that `max_series` has left out.
+    pub(super) left_out: Option<i64>,
 }
 
 #[derive(Debug)]
@@ -90,7 +92,8 @@ impl Ratio {
         self.terms.retain(|term| term.age(at) <= settings.memory());
         // A program exports no series for an error that has not occurred since its start.
         let has_dividend = |term: &Term| term.sides.is_dividend && term.exists(settings, at);
-        let is_zero = settings.query.is_share() && !self.terms.iter().any(has_dividend);
+        let is_left_out = self.left_out.is_some_and(|last| (at - last).abs() <= settings.stale_after);
+        let is_zero = settings.query.is_share() && !is_left_out && !self.terms.iter().any(has_dividend);
         // An old value on one side could open or close an issue.
         let is_new =
             |is_on_side: fn(Sides) -> bool| self.terms.iter().any(|term| term.is_new && is_on_side(term.sides));

@@ -102,6 +102,12 @@ impl Series {
         self.ratio().is_some_and(|ratio| ratio.len() >= 2 && !ratio.has(sample))
     }
 
+    pub(super) fn leave_out_dividend(&mut self, at: i64) {
+        if let Input::Ratio(ratio) = &mut self.input {
+            ratio.left_out = Some(at);
+        }
+    }
+
     pub(super) fn is_waiting(&self) -> bool {
         self.ratio().is_some_and(|ratio| ratio.waiting.is_some())
     }

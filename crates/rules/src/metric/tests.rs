@@ -292,6 +292,20 @@ fn a_share_without_a_dividend_is_zero() {
 }
 
 #[test]
+fn a_dividend_beyond_max_series_is_not_zero() {
+    let rule = || server_errors().with_max_series(2);
+    let mut run = Run::new(rule());
+    for count in [0.0, 10.0, 20.0] {
+        run.scrape(&[("m", "200", count), ("m", "500", count)]);
+    }
+    run.reload(rule());
+    for count in [30.0, 40.0, 50.0, 60.0, 70.0] {
+        run.scrape(&[("m", "200", count), ("m", "404", count), ("m", "500", count)]);
+    }
+    assert!(run.story().starts_with("open 15") && !run.story().contains("closed"), "{}", run.story());
+}
+
+#[test]
 fn a_vanished_series_does_not_dilute_a_ratio() {
     let mut run = Run::new(server_errors());
     for count in [0.0, 1.0, 2.0] {
