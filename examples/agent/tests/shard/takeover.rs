@@ -119,6 +119,8 @@ async fn an_agent_without_the_database_sends_nothing_after_the_takeover() {
     let shard = Shard::new(&database, lease).await;
     let [a, b] = shard.pair("repeat_interval = '1s'").await;
     shard.flush(&a, "Repeated").await;
+    // An agent reads the addresses of its peers with each renewal.
+    a.get_until("/api/v1/agents", |agents| agents.contains(&b.address)).await;
     a.link.cut();
     let is_from_b = |sender: &str| sender == b.name;
     wait_until("the takeover", || shard.receiver.all().iter().any(|message| is_from_b(&message.sender))).await;
