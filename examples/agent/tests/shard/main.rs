@@ -5,6 +5,7 @@
 mod clock;
 #[path = "../common/mod.rs"]
 mod common;
+mod compat;
 mod database;
 mod degraded;
 mod link;
