@@ -7,6 +7,7 @@ use crate::common::{assert_contains, run, wait_until};
 fn config(limit: &str) -> String {
     format!(
         "state_dir = \"state\"\n\n[[source]]\ntype = \"host\"\ninterval = \"100ms\"\n\n\
+         [detector.core-load]\nenabled = false\n\n\
          [detector.memory-usage]\nopen = {{ above = {limit} }}\ncritical = 1.0\n\n\
          [[integration]]\nname = \"ops\"\nsink = \"console\"\n"
     )
