@@ -114,5 +114,8 @@ async fn integrations_of_the_api_survive_a_takeover_and_a_wrong_token() {
     assert_contains(&c.site.fail(&["state", "export"]), &["cannot decrypt"]);
 
     a.start_active().await;
-    wait_until("the integration catches up", || slack.service.all().len() == 2).await;
+    // It may also receive the issue about the wrong token, before that closes.
+    let count = |name| slack.service.all().iter().filter(|message| message.mentions(name)).count();
+    wait_until("the integration catches up", || count("Second") == 1).await;
+    assert_eq!(count("First"), 1);
 }
