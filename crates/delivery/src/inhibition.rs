@@ -6,7 +6,7 @@ use std::sync::Arc;
 use tidegate_event::{IssueEvent, IssueKey, Labels, Name, Origin};
 
 use crate::Matchers;
-use crate::mute::is_about_tidegate;
+use crate::mute::{is_about_tidegate, names_kind};
 
 /// Mutes the target alerts while a source alert is open, such as the warnings about a node that is down.
 ///
@@ -44,7 +44,7 @@ impl InhibitRule {
     fn is_target(&self, issue: &IssueKey, labels: &Labels) -> bool {
         self.covers(issue)
             && self.target.matches(labels)
-            && (!is_about_tidegate(issue) || self.target.names(issue.kind()))
+            && (!is_about_tidegate(issue) || names_kind(&self.target, issue.kind()))
     }
 }
 

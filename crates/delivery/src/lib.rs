@@ -7,42 +7,27 @@
 //! `tidegate-router` runs the lanes, and re-exports the types that programs need.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
-mod attempt;
 mod deprecated;
 mod error;
+mod history;
 mod inhibition;
 mod integration;
 mod issue_log;
 mod lane;
-mod logs;
-mod matcher;
-mod migrate;
 mod mute;
-mod mute_dates;
-mod mute_window;
-mod new_mute;
-mod notifications;
 mod pipeline;
 mod policy;
-mod record;
-mod record_queries;
-mod records;
-mod removed;
 mod replay;
-mod retention;
 mod route;
 mod route_settings;
-mod saved_events;
-mod saved_lanes;
-mod silence;
-mod story;
+mod saved;
 mod subscription;
-mod timeline;
 
-pub use attempt::{About, Attempt};
 #[expect(deprecated, reason = "former names stay available")]
 pub use deprecated::Former;
 pub use error::{RouterError, RouterErrorKind, chain, store_error};
+pub use history::{About, Attempt, Retention};
+pub use history::{ClusterLog, StoryEntry, StoryKind, StoryLog, TimelineEntry, TimelineKind};
 pub use inhibition::{InhibitRule, Inhibitions};
 pub use integration::{Integration, validate_name};
 pub use issue_log::{issue_changed, mute_ended, mute_started};
@@ -50,32 +35,25 @@ pub use lane::log_position;
 pub use lane::{Action, AlertLane, BatchLane, DeadLetter, Gate, Health, Next, Ticket, Unsaved, later, size, sooner};
 #[allow(deprecated)]
 pub use lane::{IssueLane, Openings};
-pub use logs::{READ_BYTES, end_of};
-pub use matcher::{IssueFilter, Matcher, MatcherError, Matchers, Operator, Selector};
-pub use migrate::migrate;
-pub use mute::{LONGEST_AUTHOR, Mute, MuteMatcher};
-pub use mute_dates::MuteDates;
-pub use mute_window::{MuteSchedule, MuteWindow};
-pub use new_mute::NewMute;
-pub use notifications::{Notifications, load_notification};
+pub use mute::{LONGEST_AUTHOR, Mute, MuteDates, MuteMatcher, MuteSchedule, MuteWindow, NewMute, Silence};
 pub use pipeline::is_group;
 pub use pipeline::{Effects, Hold, Holds, Pipeline, Recipient, RecipientState, SavedGroups, Selection};
 #[doc(hidden)]
 pub use pipeline::{OpenDeliveries, OpenDelivery};
 pub use policy::Policy;
-pub use record::Record;
-pub use records::{DeadLetters, History, KeptLetter, Records};
-pub use removed::RemovedIntegrations;
 pub use replay::{Replay, ReplayPlan, Replayed};
-pub use retention::Retention;
 pub use route::{Route, alert_key, integration_of_group, is_alert};
 pub use route_settings::{RouteSettings, Timing};
-pub use saved_events::{Events, SavedEvents, SourcePosition, forget_issue, save_issue};
-pub use saved_lanes::{SavedLanes, deletions};
-pub use silence::Silence;
-pub use story::{StoryEntry, StoryKind, StoryLog};
+pub use saved::events::{Events, SavedEvents, SourcePosition, forget_issue, save_issue};
+pub use saved::lanes::{SavedLanes, deletions};
+pub use saved::logs::{READ_BYTES, end_of};
+pub use saved::migrate::migrate;
+pub use saved::notifications::{Notifications, load_notification};
+pub use saved::reader::{DeadLetters, History, KeptLetter, Records};
+pub use saved::record::Record;
+pub use saved::removed::RemovedIntegrations;
 pub use subscription::Subscription;
-pub use timeline::{ClusterLog, TimelineEntry, TimelineKind};
+pub use tidegate_matcher::{IssueFilter, Matcher, MatcherError, Matchers, Operator, Selector};
 
 /// The kind of the issue that lists the alerts of a [group](Route::with_group_by).
 pub const ALERT_GROUP: &str = tidegate_event::Origin::GROUP_KIND;

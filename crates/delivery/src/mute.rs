@@ -1,5 +1,10 @@
 //! Mutes, which delay alerts.
 
+mod dates;
+mod request;
+mod silence;
+mod window;
+
 use std::collections::BTreeSet;
 use std::fmt;
 use std::time::Duration;
@@ -9,12 +14,16 @@ use serde::{Deserialize, Serialize};
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Labels, Name, Origin, Resource, figure, text, time};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
+pub use self::dates::MuteDates;
+pub use self::request::NewMute;
+pub use self::silence::Silence;
+pub use self::window::{MuteSchedule, MuteWindow};
 use crate::error::store_error;
-use crate::record::Record;
-use crate::records::Records;
+use crate::saved::reader::Records;
+use crate::saved::record::Record;
 use crate::{
-    ALERTS_REFUSED, DETECTOR_FAILING, MONITORING_DOWN, Matchers, RouterError, RouterErrorKind, SINK_UNAVAILABLE,
-    STANDBY_MISSING, STORE_FAILING, Selector, later, validate_name,
+    ALERTS_REFUSED, DETECTOR_FAILING, MONITORING_DOWN, Matcher, Matchers, RouterError, RouterErrorKind,
+    SINK_UNAVAILABLE, STANDBY_MISSING, STORE_FAILING, Selector, later, validate_name,
 };
 
 /// The start of the record names.
@@ -125,7 +134,7 @@ impl MuteMatcher {
     pub fn holds(&self, issue: &IssueKey, labels: &Labels, integration: Option<&str>) -> bool {
         self.episodes.is_empty()
             && self.matches_criteria(issue, labels, integration)
-            && (!is_about_tidegate(issue) || self.kind.is_some() || self.labels.matchers.names(issue.kind()))
+            && (!is_about_tidegate(issue) || self.kind.is_some() || names_kind(&self.labels.matchers, issue.kind()))
     }
 
     /// Like [`holds`](Self::holds), for one episode of an issue.
@@ -174,6 +183,12 @@ pub(crate) fn is_about_tidegate(issue: &IssueKey) -> bool {
         "test-failed",
     ];
     issue.origin() == Origin::Own && KINDS.contains(&&**issue.kind())
+}
+
+/// Returns whether a matcher names this kind of issue, and does not merely match it with many others.
+pub(crate) fn names_kind(matchers: &Matchers, kind: &str) -> bool {
+    let names = |matcher: &Matcher| !matcher.operator().is_negated() && matcher.value().contains(kind);
+    matchers.as_slice().iter().any(|matcher| matcher.name() == "alertname" && names(matcher))
 }
 
 /// Writes the matcher for people: `disk-usage on node n3, for ops-slack`.

@@ -11,10 +11,10 @@ use tidegate_store::{EventLog, Position, Space, StateStore, StoreError};
 
 use crate::error::store_error;
 use crate::lane::{DeadLetter, LaneRecord, Subject, alerts_key};
-use crate::logs::{end_of, look_through};
-use crate::record::Record;
-use crate::records::Records;
-use crate::saved_events::SavedEvents;
+use crate::saved::events::SavedEvents;
+use crate::saved::logs::{end_of, look_through};
+use crate::saved::reader::Records;
+use crate::saved::record::Record;
 use crate::{Events, Integration, RouterError};
 
 /// The request to deliver the events since a time again.

@@ -27,7 +27,7 @@ use super::record::{LaneRecord, alerts_key};
 use super::subject::Subject;
 use super::{Admission, Gate, Ticket, later, sooner};
 use crate::pipeline::Action;
-use crate::record::Record;
+use crate::saved::record::Record;
 use crate::{Integration, Policy, Subscription};
 use deprecated::OwnHolds;
 pub(crate) use pipeline::Progress;

@@ -16,7 +16,7 @@ use super::again::Again;
 use super::gate::{Admission, Gate};
 use super::record::{LaneRecord, Rewound, batch_key};
 use super::{Action, DeadLetter, Ticket, later, size, sooner};
-use crate::record::Record;
+use crate::saved::record::Record;
 use crate::{Integration, Policy, Subscription};
 
 /// How often the cursor is saved. A crash repeats what was delivered since.

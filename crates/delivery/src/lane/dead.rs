@@ -7,7 +7,7 @@ use tidegate_event::{Event, Name, time};
 use tidegate_sink::{Delivery, DeliveryId, Reason, Receipt};
 use tidegate_store::{Change, Space};
 
-use crate::record::Record;
+use crate::saved::record::Record;
 
 /// An event that a service has rejected.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

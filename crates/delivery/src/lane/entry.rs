@@ -13,7 +13,7 @@ use super::subject::{Step, Subject};
 use crate::pipeline::{
     Action, Decision, Fingerprint, Limits, Received, Situation, close_due, decide, first_due, is_group,
 };
-use crate::record::Record;
+use crate::saved::record::Record;
 use crate::{STORE_FAILING, Timing};
 
 /// An event that waits for delivery.

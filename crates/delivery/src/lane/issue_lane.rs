@@ -11,8 +11,8 @@ use tidegate_store::{Change, Position, Space, StoreError};
 use super::alerts::{AlertLane, Next, Unsaved};
 use super::subject::{Step, Subject};
 use super::{Action, DeadLetter, Gate, Ticket};
-use crate::migrate::{JournalLane, KeyRecord};
-use crate::record::Record;
+use crate::saved::migrate::{JournalLane, KeyRecord};
+use crate::saved::record::Record;
 use crate::{Events, Policy, Subscription};
 
 /// The start of the names of the records with events.

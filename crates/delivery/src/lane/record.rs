@@ -3,7 +3,7 @@ use serde::{Deserialize, Serialize};
 use tidegate_event::Name;
 use tidegate_store::{Position, Space};
 
-use crate::record::Record;
+use crate::saved::record::Record;
 
 /// The record of a lane: its destination, and how far it has delivered the bulk log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -8,7 +8,7 @@ use tidegate_event::{EpisodeId, GroupedAlert, IssueEvent};
 use tidegate_store::{Change, Space};
 
 use super::group_text;
-use crate::record::Record;
+use crate::saved::record::Record;
 
 /// The start of the record names.
 pub(super) const ENDS: &str = "ends/";

@@ -10,7 +10,7 @@ use tidegate_store::{Change, Space, StateStore, StoreError};
 
 use super::decide::received_at;
 use super::timers::Timers;
-use crate::record::Record;
+use crate::saved::record::Record;
 
 /// The start of the record names.
 const FLAPPING: &str = "flapping/";

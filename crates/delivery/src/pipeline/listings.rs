@@ -9,7 +9,7 @@ use tidegate_event::{EpisodeId, IssueEvent, IssueKey};
 use tidegate_store::{Change, Space};
 
 use super::members::Members;
-use crate::record::Record;
+use crate::saved::record::Record;
 
 /// The start of the record names.
 pub(super) const LISTED: &str = "listed/";

@@ -10,7 +10,7 @@ use tidegate_event::{EpisodeId, IssueEvent, IssueKey, time};
 use tidegate_store::{Change, Space};
 
 use super::timers::Timers;
-use crate::record::Record;
+use crate::saved::record::Record;
 use crate::{lane, later};
 
 /// The start of the record names.

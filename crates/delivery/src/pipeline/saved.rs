@@ -19,7 +19,7 @@ use super::listings::{LISTED, Listing};
 use super::releases::{RELEASED, ReleaseRecord, Releases};
 use super::{Effects, RecipientState, as_issue, group_text, is_group};
 use crate::lane::ISSUES;
-use crate::record::Record;
+use crate::saved::record::Record;
 use crate::{AlertLane, Events, Integration};
 
 /// The start of the record names of [`OldMember`].

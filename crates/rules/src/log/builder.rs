@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_delivery::Matchers;
 use tidegate_event::LogLevel;
+use tidegate_matcher::Matchers;
 
 use super::filter::{Filter, Selection};
 use super::{LogRule, MAX_AGE};

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use memchr::memmem::Finder;
 use regex_automata::Input;
 use regex_automata::meta::{BuildError, Cache, Regex};
-use tidegate_delivery::Matchers;
 use tidegate_event::{Fields, LogLevel, LogRecord, Resource};
+use tidegate_matcher::Matchers;
 
 use crate::RuleError;
 

@@ -2,9 +2,9 @@ use std::fmt;
 use std::time::Duration;
 
 use chrono::TimeDelta;
-use tidegate_delivery::{Matcher, Matchers};
 use tidegate_event::figure::span;
 use tidegate_event::{Labels, Name, Resource, Sample};
+use tidegate_matcher::{Matcher, Matchers};
 
 use super::identity;
 use super::limit::to_ms;

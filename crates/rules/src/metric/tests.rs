@@ -1,7 +1,7 @@
 use tidegate_base::Random;
-use tidegate_delivery::Matchers;
 use tidegate_detect::Ledger;
 use tidegate_event::Severity;
+use tidegate_matcher::Matchers;
 
 use super::*;
 

@@ -4,7 +4,7 @@ use tidegate_sink::{Delivery, Keeps, Outcome, SinkError};
 use tidegate_store::Change;
 
 use super::{AlertLane, Call};
-use crate::attempt::Attempt;
+use crate::history::Attempt;
 use crate::issue_log;
 use crate::lane::entry::Entry;
 use crate::lane::gate::Payload;

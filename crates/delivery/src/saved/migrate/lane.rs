@@ -8,7 +8,7 @@ use tidegate_store::{Position, Space, StateStore, StoreError};
 use super::format_1::{KeyRecord, Lane};
 use crate::Integration;
 use crate::lane::{AlertLane, Step, Subject, alerts_key};
-use crate::record::Record;
+use crate::saved::record::Record;
 
 /// Reads a journal for one integration.
 #[derive(Debug)]

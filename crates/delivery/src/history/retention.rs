@@ -6,7 +6,7 @@ use serde::Deserialize;
 use tidegate_event::time;
 use tidegate_store::{Change, Space};
 
-use crate::attempt::Attempt;
+use crate::history::Attempt;
 
 /// Limits the dead letters and the history of an integration by age, number and size.
 #[derive(Debug)]

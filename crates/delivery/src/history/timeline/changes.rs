@@ -9,7 +9,7 @@ use tidegate_event::{ClusterViews, IssueKey, Member, Name, Resource, time};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
 use super::{TimelineEntry, TimelineKind};
-use crate::record::Record;
+use crate::saved::record::Record;
 
 /// The start of the record names.
 const CLUSTERS: &str = "timeline/";

@@ -6,7 +6,7 @@ use tidegate_sink::{Outcome, Receipt};
 use tidegate_store::{Change, Space};
 
 use crate::StoryKind;
-use crate::record::Record;
+use crate::saved::record::Record;
 
 /// How many attempts are kept for each integration and episode.
 const KEPT: u32 = 20;

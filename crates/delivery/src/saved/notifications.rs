@@ -5,7 +5,7 @@ use tidegate_event::Notification;
 use tidegate_store::{Change, Space, StateStore};
 
 use crate::lane::{NOTIFICATIONS, digest};
-use crate::record::Record;
+use crate::saved::record::Record;
 use crate::{RouterError, store_error};
 
 /// How many notifications are remembered.

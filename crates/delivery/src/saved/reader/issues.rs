@@ -11,13 +11,13 @@ use tidegate_store::{Change, EventLog, Position, Space};
 
 use crate::error::store_error;
 use crate::lane::{Delivered, ISSUES, NOTIFICATIONS, Step, Subject, Waiting, batch_key, read_episode};
-use crate::logs::{end_of, look_through};
-use crate::migrate::{BOOK, Converted, NOTE};
-use crate::notifications::NotificationRecord;
 use crate::pipeline::Continuation;
-use crate::record::Record;
-use crate::records::Records;
-use crate::saved_events::{SavedEvents, find_issue};
+use crate::saved::events::{SavedEvents, find_issue};
+use crate::saved::logs::{end_of, look_through};
+use crate::saved::migrate::{BOOK, Converted, NOTE};
+use crate::saved::notifications::NotificationRecord;
+use crate::saved::reader::Records;
+use crate::saved::record::Record;
 use crate::{Attempt, History, RouterError};
 
 /// The positions in a record of any kind.

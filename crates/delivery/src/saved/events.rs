@@ -9,8 +9,8 @@ use tidegate_event::{Cursor, EpisodeId, Event, IssueEvent};
 use tidegate_store::{Change, Space, StateStore, StoreError, StoreErrorKind};
 
 use crate::lane::{ISSUES, NOTIFICATIONS};
-use crate::notifications::{NotificationRecord, Notifications};
-use crate::record::Record;
+use crate::saved::notifications::{NotificationRecord, Notifications};
+use crate::saved::record::Record;
 
 /// The last event of each episode and notification, by the name of its record.
 pub type Events = BTreeMap<String, Arc<Event>>;

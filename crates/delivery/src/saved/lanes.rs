@@ -7,8 +7,8 @@ use chrono::{DateTime, Utc};
 use tidegate_store::{Change, EventLog, Position, Space, StateStore, StoreError};
 
 use crate::lane::{AlertLane, BatchLane, LaneRecord, alerts_key, batch_key, shared_batch_key};
-use crate::logs::end_of;
-use crate::record::Record;
+use crate::saved::logs::end_of;
+use crate::saved::record::Record;
 use crate::{DeadLetter, Events, Integration, RemovedIntegrations, Retention};
 
 /// The most positions in the bulk logs of other machines that a shared state keeps for an integration.

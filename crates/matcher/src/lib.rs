@@ -1,3 +1,15 @@
+//! Conditions on labels, in the syntax of Alertmanager. Routes, mutes, inhibitions and rules select by them.
+//!
+//! ```
+//! use tidegate_event::Labels;
+//! use tidegate_matcher::Matchers;
+//!
+//! let matchers: Matchers = r#"team="db", env!="test""#.parse()?;
+//! assert!(matchers.matches(&Labels::from_iter([("team", "db")])));
+//! # Ok::<(), tidegate_matcher::MatcherError>(())
+//! ```
+#![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
+
 //! Conditions on labels, with the meaning that they have in Prometheus.
 
 use std::fmt;
@@ -148,10 +160,10 @@ impl fmt::Display for Matcher {
 /// Matchers that must all match. An empty list matches everything.
 ///
 /// ```
-/// # use tidegate_delivery::Matchers;
+/// # use tidegate_matcher::Matchers;
 /// let matchers: Matchers = r#"team="db", env!="dev""#.parse()?;
 /// assert!(matchers.matches(&[("team", "db")].into_iter().collect()));
-/// # Ok::<(), tidegate_delivery::MatcherError>(())
+/// # Ok::<(), tidegate_matcher::MatcherError>(())
 /// ```
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 #[serde(into = "String")]
@@ -171,12 +183,6 @@ impl Matchers {
     /// Returns whether the labels meet all conditions.
     pub fn matches(&self, labels: &Labels) -> bool {
         self.0.iter().all(|matcher| matcher.matches(labels.value(&matcher.name).map_or("", |value| value)))
-    }
-
-    /// Returns whether a matcher names this kind of issue, and does not merely match it with many others.
-    pub(crate) fn names(&self, kind: &str) -> bool {
-        let names = |matcher: &Matcher| !matcher.operator.is_negated() && matcher.value.contains(kind);
-        self.0.iter().any(|matcher| &*matcher.name == "alertname" && names(matcher))
     }
 }
 

@@ -12,7 +12,7 @@ use tidegate_event::{Acknowledgement, EpisodeId, time};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
 use super::{StoryEntry, StoryKind};
-use crate::record::Record;
+use crate::saved::record::Record;
 use crate::{Mute, size};
 
 /// The start of the keys of responses, which continue with the episode, and that of mutes. A number follows.

@@ -16,10 +16,10 @@ const LONGEST: usize = 2_000;
 /// into one. Matchers apply to the [view as labels](IssueEvent::label_view). An empty filter matches every issue.
 ///
 /// ```
-/// # use tidegate_delivery::IssueFilter;
+/// # use tidegate_matcher::IssueFilter;
 /// let filter: IssueFilter = r#"disk "almost full" cluster=orders job!="backup""#.parse()?;
 /// assert!(!filter.is_empty());
-/// # Ok::<(), tidegate_delivery::MatcherError>(())
+/// # Ok::<(), tidegate_matcher::MatcherError>(())
 /// ```
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct IssueFilter {
@@ -117,15 +117,14 @@ fn contains(text: &str, word: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use chrono::DateTime;
-    use tidegate_event::{EpisodeId, Severity};
+    use tidegate_event::{EpisodeId, IssueKey, Resource, Severity};
 
     use super::*;
-    use crate::alert_key;
 
     #[test]
     fn all_words_and_matchers_must_match() {
         let labels = [("job", "Node"), ("team", "db, ops"), ("city", "KÖLN"), ("__group__", "abc123")];
-        let key = alert_key("DiskFull".into(), labels.into_iter().collect());
+        let key = IssueKey::new("DiskFull", Resource::new()).with_labels(labels.into_iter().collect());
         let at = DateTime::UNIX_EPOCH;
         let issue = IssueEvent::new(key, EpisodeId::new(at, [0; 10]), Severity::Error, "It is almost full: a=b", at);
         for (text, expected) in [

@@ -1,3 +1,7 @@
+//! Reads the records for commands and for the status page.
+
+mod issues;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
@@ -10,7 +14,7 @@ use tidegate_store::{Change, Space, StateStore, StoreError};
 
 use crate::error::store_error;
 use crate::lane::ISSUES;
-use crate::record::Record;
+use crate::saved::record::Record;
 use crate::{About, Attempt, DeadLetter, RouterError, RouterErrorKind};
 
 /// Dead letters and the delivery history in a state store.

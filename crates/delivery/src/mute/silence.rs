@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use tidegate_event::{Labels, Name, time};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
-use crate::record::Record;
+use crate::saved::record::Record;
 use crate::{Matcher, Mute, Operator};
 
 /// The start of the record names. They differ from those of mutes, so that a clock that is set back revives no silence.

@@ -9,7 +9,7 @@ use tidegate_sink::Receipt;
 use tidegate_store::{Change, Mark, Position, Space, StateStore, StoreError};
 
 use crate::lane::{Delivered, Subject, Waiting, digest};
-use crate::record::Record;
+use crate::saved::record::Record;
 
 pub(crate) const BOOK: &str = "book";
 pub(crate) const NOTE: &str = "ahead";

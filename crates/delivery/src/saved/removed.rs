@@ -5,8 +5,8 @@ use tidegate_event::{EpisodeId, Event, Name};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
 use crate::lane::{ISSUES, LaneRecord, alerts_key};
-use crate::record::Record;
-use crate::records::owner;
+use crate::saved::reader::owner;
+use crate::saved::record::Record;
 use crate::{Events, Integration};
 
 /// Integrations that were removed from the configuration. Their alerts may still be open, so their deliveries stay saved

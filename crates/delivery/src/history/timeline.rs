@@ -10,10 +10,10 @@ use tidegate_store::{Space, StateStore, StoreError};
 
 pub use self::changes::ClusterLog;
 use crate::error::store_error;
+use crate::history::story::log;
 use crate::lane::{ISSUES, NOTIFICATIONS};
-use crate::notifications::NotificationRecord;
-use crate::record::Record;
-use crate::story::log;
+use crate::saved::notifications::NotificationRecord;
+use crate::saved::record::Record;
 use crate::{Mute, Records, RouterError, StoryEntry, StoryKind};
 
 mod changes;

@@ -20,11 +20,11 @@ use self::format_1::{Book, Note};
 pub(crate) use self::lane::JournalLane;
 use crate::error::store_error;
 use crate::lane::digest;
-use crate::logs::{end_of, look_through};
-use crate::notifications::Notifications;
-use crate::record::Record;
-use crate::records::Records;
-use crate::saved_events::{SourcePosition, save_issue};
+use crate::saved::events::{SourcePosition, save_issue};
+use crate::saved::logs::{end_of, look_through};
+use crate::saved::notifications::Notifications;
+use crate::saved::reader::Records;
+use crate::saved::record::Record;
 use crate::{Integration, RouterError};
 
 /// Converts the state if it is of format 1, and empties the journal.
