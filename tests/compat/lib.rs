@@ -31,6 +31,9 @@ pub mod webhook_receiver_program;
 mod aliases;
 #[cfg(test)]
 mod builders;
+#[cfg(test)]
+#[path = "programs/232e2cba/lane/lane.rs"]
+mod lane;
 
 #[cfg(test)]
 #[path = "programs"]
