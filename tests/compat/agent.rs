@@ -96,6 +96,56 @@ fn accepts_every_configuration_file() {
     assert!(count >= 72, "{count} files");
 }
 
+/// The secrets that only the samples of commit 232e2cba expect.
+const SECRET_FILES_232E2CBA: [(&str, &str); 13] = [
+    ("agents-token", "s3cret-of-the-agents"),
+    ("discord-url", "https://discord.com/api/webhooks/1/token"),
+    ("email-client-secret", "s3cret"),
+    ("email-password", "s3cret"),
+    ("gcp-logging-key.json", r#"{"client_email":"a","private_key":"key","token_uri":"https://oauth2.example"}"#),
+    ("google-chat-url", "https://chat.googleapis.com/v1/spaces/1/messages?key=key&token=token"),
+    ("grafana-token", "s3cret"),
+    ("ntfy-token", "tk_s3cret"),
+    ("postgres-url", "postgres://tidegate:s3cret@db1.example/tidegate"),
+    ("read-token", "read-only"),
+    ("slack-app-token", "xapp-1-A0-s3cret"),
+    ("teams-url", "https://teams.example/workflows/1/triggers/manual/paths/invoke?sig=signature"),
+    ("telegram-token", "123456789:AAEabcdefghijklmnopqrstuvwxyz012345"),
+];
+const VARIABLES_232E2CBA: [(&str, &str); 5] = [
+    ("MATTERMOST_URL", "https://mattermost.example/hooks/1"),
+    ("ONCALL_TOKEN", "s3cret"),
+    ("PUSHOVER_TOKEN", "s3cret"),
+    ("PUSHOVER_USER", "s3cret"),
+    ("TIDEGATE_NODE_TOKEN", "s3cret-of-the-nodes"),
+];
+
+#[test]
+fn accepts_the_configuration_files_of_232e2cba() {
+    let scratch = TempDir::new().expect("created");
+    let write = |name: &str, text: &str| std::fs::write(scratch.path().join(name), text).expect("written");
+    for (name, secret) in SECRET_FILES.into_iter().chain(SECRET_FILES_232E2CBA) {
+        write(name, secret);
+    }
+    let tls = rcgen::generate_simple_self_signed(["agent1".to_owned()]).expect("a certificate");
+    for (certificate, key) in
+        [("agent1.crt", "agent1.key"), ("central.crt", "central.key"), ("fullchain.pem", "privkey.pem")]
+    {
+        write(certificate, &tls.cert.pem());
+        write(key, &tls.signing_key.serialize_pem());
+    }
+    let mut count = 0;
+    for entry in folder("configurations/232e2cba").read_dir().expect("readable") {
+        let source = entry.expect("readable").path();
+        let file = scratch.path().join("tidegate.toml");
+        std::fs::copy(&source, &file).expect("copied");
+        let output = tidegate().arg("check").arg(&file).envs(VARIABLES_232E2CBA).output().expect("started");
+        assert!(output.status.success(), "{}\n{}", source.display(), text(&output));
+        count += 1;
+    }
+    assert_eq!(count, 44);
+}
+
 /// A mock of PagerDuty that refuses events of `node-d`, and all events while it is down.
 struct PagerDuty {
     server: Server,

@@ -1,7 +1,7 @@
 //! Programs written for earlier versions of tidegate. They must compile unchanged and pass their tests.
 //!
 //! `programs/` has the examples of commit 20c5704, and `programs/455b484/` those of that commit. Only the names of their
-//! crates differ.
+//! crates differ. `programs/232e2cba/` has the examples that are new or changed in that commit.
 #![allow(
     clippy::all,
     clippy::pedantic,
@@ -12,6 +12,8 @@
     unused_imports
 )]
 
+#[path = "programs/232e2cba/mod.rs"]
+pub mod commit_232e2cba;
 #[path = "programs/455b484/mod.rs"]
 pub mod commit_455b484;
 #[path = "programs/custom-detector/src/lib.rs"]
