@@ -7,7 +7,7 @@ use tokio::runtime::{Builder, Handle};
 
 use crate::args::Args;
 use crate::program::{PROGRAM, Settings};
-use crate::{command, limits};
+use crate::{commands, limits};
 
 /// The tidegate agent with the sinks, sources and detectors of a registry.
 #[derive(Debug)]
@@ -52,7 +52,7 @@ impl Agent {
                 return ExitCode::FAILURE;
             }
         };
-        let code = runtime.block_on(command::run(args.command, self.registry));
+        let code = runtime.block_on(commands::run(args.command, self.registry));
         // Does not wait for threads that are blocked by an unresponsive volume.
         runtime.shutdown_background();
         code

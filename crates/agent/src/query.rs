@@ -13,16 +13,18 @@ use tidegate::store::StoreErrorKind;
 use crate::args::StateArgs;
 use crate::context::Context;
 use crate::failure::{Failure, chain};
-use crate::integrations::valid_integrations;
 use crate::program::PROGRAM;
-use crate::shard::{self, Member};
-use crate::state::{self, LOGS, failure};
-use crate::{ack, close, control, dead_letters, explain, mute, replay, route, status};
+use crate::report::{route, status};
+use crate::run::control;
+use crate::run::integrations::valid_integrations;
+use crate::run::requests::{ack, close, dead, explain, mute, replay};
+use crate::run::shard::{self, Member};
+use crate::run::state::{self, LOGS, failure};
 
 /// Sent as JSON over the control socket.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Request {
-    Dead(dead_letters::Request),
+    Dead(dead::Request),
     Replay(replay::Request),
     Close(close::Request),
     /// The alerts of all integrations except these.
@@ -58,7 +60,7 @@ impl Tools {
     /// Returns the text to print, or an error message.
     pub(crate) async fn answer(&self, request: Request) -> Result<String, String> {
         match request {
-            Request::Dead(request) => dead_letters::answer(self, request).await,
+            Request::Dead(request) => dead::answer(self, request).await,
             Request::Replay(request) => replay::answer(self, request).await,
             Request::Close(request) => close::answer(self, request).await,
             Request::LeftOpen { integrations } => close::left_open(self, &integrations).await,

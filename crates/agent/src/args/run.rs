@@ -7,8 +7,8 @@ use clap::ValueEnum;
 use tidegate::base::{parse_duration, parse_share};
 
 use super::{DEFAULT_FILE, path};
-use crate::flags::{parse_limit, parse_load};
 use crate::logging::LogFormat;
+use crate::run::flags::{parse_limit, parse_load};
 
 #[derive(Debug, Default, PartialEq, clap::Args)]
 pub(crate) struct RunArgs {

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 
 use super::path;
-use crate::simulate::Simulation;
+use crate::commands::simulate::Simulation;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct SimulateArgs {

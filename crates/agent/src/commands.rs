@@ -1,0 +1,122 @@
+//! Runs one command: opens its output, starts the log, and prints the result.
+
+pub(crate) mod check;
+pub(crate) mod guide;
+pub(crate) mod import;
+mod init;
+pub(crate) mod metrics;
+mod preview;
+mod record;
+mod repair;
+pub(crate) mod run;
+pub(crate) mod simulate;
+mod state;
+mod test;
+mod test_rule;
+
+use std::io;
+use std::process::ExitCode;
+
+use tidegate::config::Registry;
+use tidegate::sinks::console::{Output, Screen};
+use tracing::Level;
+
+use crate::args::{Args, CloseArgs, Command, StateArgs};
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::logging;
+use crate::program::PROGRAM;
+use crate::query::{self, Request};
+use crate::report::route;
+use crate::run::requests::{ack, close, explain, mute};
+use crate::run::session;
+
+/// Returns the screen for the output of a command, and the one for log messages and errors.
+fn screens(command: &Command) -> io::Result<(Screen, Screen)> {
+    if matches!(
+        command,
+        Command::Check(_)
+            | Command::Test(_)
+            | Command::Preview(_)
+            | Command::Repair(_)
+            | Command::State(_)
+            | Command::Init(_)
+            | Command::Import(_)
+            | Command::Guide { .. }
+            | Command::Schema
+    ) {
+        // Their output is a report, which people save or read with a pager.
+        let report = Screen::new(Output::stdout()?, Output::stdout()?)?;
+        return Ok((report, Screen::new(Output::nowhere(), Output::stderr()?)?));
+    }
+    let screen = Screen::standard()?;
+    Ok((screen.clone(), screen))
+}
+
+/// Runs a command and prints its last message.
+pub(crate) async fn run(command: Command, registry: Registry) -> ExitCode {
+    let (screen, errors) = match screens(&command) {
+        Ok(screens) => screens,
+        Err(error) => {
+            eprintln!("{PROGRAM}: cannot open standard output: {error}");
+            return ExitCode::FAILURE;
+        }
+    };
+    let context = Context::new(registry, screen.clone());
+    let name = command.name();
+    let run_args = if let Command::Run(args) = &command { Some(&**args) } else { None };
+    let result = match logging::start(&errors, run_args) {
+        Err(message) => Err(Failure::Variable(message)),
+        Ok(()) => dispatch(command, &context).await,
+    };
+    screen.set_status(None);
+    match result {
+        Ok(message) => {
+            session::print_last(&errors, String::new()).await;
+            session::print_last(&screen, logging::report(Level::INFO, message)).await;
+            ExitCode::SUCCESS
+        }
+        Err(failure) => {
+            session::print_last(&screen, String::new()).await;
+            session::print_last(&errors, logging::report(Level::ERROR, failure.message(name))).await;
+            failure.code()
+        }
+    }
+}
+
+/// Calls the function of a command. Returns its last message.
+async fn dispatch(command: Command, context: &Context) -> Result<String, Failure> {
+    match command {
+        Command::Run(args) => Box::pin(run::run(*args, context)).await,
+        Command::Check(args) => Box::pin(check::run(args, context)).await,
+        Command::Test(args) => test::run(args, context).await,
+        Command::Preview(args) => preview::run(&args, context),
+        Command::Metrics(args) => metrics::run(args, context).await,
+        Command::TestRule(args) => test_rule::run(&args, context),
+        Command::Simulate(args) => simulate::run(args, context).await,
+        Command::Record(args) => record::run(args, context).await,
+        Command::Dead(args) => query::run(&args.state, Request::Dead(args.command.into()), context).await,
+        Command::Close(CloseArgs { file, integration }) => {
+            // Needs the settings of the integration, so a state folder alone does not suffice.
+            let state = StateArgs { file, state_dir: None };
+            query::run(&state, Request::Close(close::Request { integration }), context).await
+        }
+        Command::Replay(args) => query::run(&args.state, Request::Replay((&args).into()), context).await,
+        Command::Ack(args) => ack::run(args, context).await,
+        Command::Mute(args) => mute::run(args, context).await,
+        Command::Explain(args) => explain::run(args, context).await,
+        Command::Route(args) => route::run(args, context).await,
+        Command::Guide { kind } => guide::run(kind.as_deref(), &context.registry),
+        Command::Reload(state) => query::run(&state, Request::Reload, context).await,
+        Command::Repair(args) => repair::run(&args, &context.screen),
+        Command::State(args) => Box::pin(state::run(args)).await,
+        Command::Init(args) => init::run(args, context),
+        Command::Import(args) => import::run(&args),
+        Command::Status(args) => crate::report::status::run(args, context).await,
+        Command::Schema => Ok(format!("{:#}", context.registry.schema())),
+        Command::Completions { shell } => {
+            clap_complete::generate(shell, &mut Args::definition(), PROGRAM.name(), &mut io::stdout());
+            Ok(String::new())
+        }
+    }
+}

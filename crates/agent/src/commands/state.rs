@@ -1,0 +1,104 @@
+//! `tidegate state`: moves the state between a folder and a shard.
+
+use std::path::Path;
+
+use tidegate::config::{Config, SharedState, Storage};
+use tidegate::postgres::{Shard, Transfer};
+use tidegate::router::StateDir;
+use tidegate::sinks::console::escape;
+use tidegate::store::Space;
+
+use crate::args::{TransferArgs, TransferCommand};
+use crate::failure::Failure;
+use crate::program::PROGRAM;
+use crate::run::integrations::{self, sealed};
+use crate::run::state;
+
+pub(crate) async fn run(args: TransferArgs) -> Result<String, Failure> {
+    let config = Config::read(&args.file.config).map_err(Failure::Config)?;
+    let Some(settings) = config.shared_state().map_err(Failure::Config)? else {
+        let file = args.file.config.display();
+        return Err(Failure::Failed(format!(
+            "{file} has no [shared_state]; add it, to name the database and the shard"
+        )));
+    };
+    let storage = config.storage().map_err(Failure::Config)?;
+    let (TransferCommand::Import { folder } | TransferCommand::Export { folder, .. }) = &args.command;
+    let Some(dir) = folder.as_deref().or(storage.dir()) else {
+        return Err(Failure::Usage("the file has no `state_dir`; name a state folder".to_owned()));
+    };
+    let shard = crate::run::shard::open(&settings)?;
+    let name = format!("shard `{}`", settings.shard());
+    let folder = escape(&dir.display().to_string()).into_owned();
+    Ok(match args.command {
+        TransferCommand::Import { .. } => {
+            let summary = summary(&import(&shard, &settings, dir, &storage).await?);
+            format!("Moved {folder} to {name}: {summary}.\nStart the agents.\n")
+        }
+        TransferCommand::Export { backup: false, .. } => {
+            let summary = summary(&export(&shard, &settings, dir, &storage, false).await?);
+            format!(
+                "Moved {name} to {folder}: {summary}.\nRemove [shared_state], and start one agent with this folder.\n"
+            )
+        }
+        TransferCommand::Export { backup: true, .. } => {
+            let summary = summary(&export(&shard, &settings, dir, &storage, true).await?);
+            format!("Copied {name} to {folder}: {summary}.\n")
+        }
+    })
+}
+
+async fn import(shard: &Shard, settings: &SharedState, dir: &Path, storage: &Storage) -> Result<Transfer, Failure> {
+    let empty = || Failure::Failed(format!("{} has no state of a single agent of {PROGRAM}", dir.display()));
+    // Opening it would create a state.
+    if matches!(dir.join("state.redb").try_exists(), Ok(false)) {
+        return Err(empty());
+    }
+    let folder = open(dir, storage).await?;
+    // The folder of a standby would erase an exported shard.
+    if folder.state().load(Space::Lane, "").await.map_err(|error| state::failure(dir, &error))?.is_empty() {
+        return Err(empty());
+    }
+    let mut extra = folder.positions_in_bulk().await.map_err(|error| state::failure(dir, &error))?;
+    let text = integrations::read_file(dir).map_err(Failure::Failed)?;
+    extra.push(sealed::seal(&text, settings.token()).map_err(Failure::Failed)?);
+    shard.import(folder.state(), &extra).await.map_err(|error| Failure::failed(&error))
+}
+
+async fn export(
+    shard: &Shard,
+    settings: &SharedState,
+    dir: &Path,
+    storage: &Storage,
+    is_backup: bool,
+) -> Result<Transfer, Failure> {
+    // A wrong token must stop the export before the shard is marked. The export reports the errors of the shard itself.
+    if let Ok(Some(value)) = sealed::find(&shard.reader()).await {
+        sealed::open(&value, settings.token()).map_err(Failure::Failed)?;
+    }
+    let folder = open(dir, storage).await?;
+    let transfer = if is_backup { shard.backup(folder.state()).await } else { shard.export(folder.state()).await };
+    let transfer = transfer.map_err(|error| Failure::failed(&error))?;
+    let incomplete = |reason| Failure::Failed(format!("{reason}; the folder is incomplete, so repeat the command"));
+    if let Some(text) = sealed::load(folder.state(), settings.token()).await.map_err(incomplete)? {
+        integrations::write_file(dir, &text).map_err(incomplete)?;
+    }
+    crate::run::shard::forget_folder(dir);
+    Ok(transfer)
+}
+
+async fn open(dir: &Path, storage: &Storage) -> Result<StateDir, Failure> {
+    let folder = state::open(dir, storage).await.map_err(|error| state::failure(dir, &error))?;
+    if dir.join(StateDir::JOURNAL).exists() {
+        let advice = "run a single agent with it once, which converts it";
+        return Err(Failure::Failed(format!("{} has the format of an earlier version; {advice}", dir.display())));
+    }
+    Ok(folder)
+}
+
+fn summary(transfer: &Transfer) -> String {
+    if transfer.repeated {
+        return "an earlier run has completed this".to_owned();
+    }
+    format!("records {}, bytes {}, SHA-256 {}", transfer.records, transfer.bytes, transfer.checksum)
+}

@@ -1,0 +1,118 @@
+//! `tidegate route`: shows how each integration would receive an alert.
+
+use std::fmt::Write as _;
+
+use chrono::{DateTime, Utc};
+use serde::{Deserialize, Serialize};
+use tidegate::base::{Clock, SystemClock};
+use tidegate::config::Registry;
+use tidegate::event::{EpisodeId, IssueEvent, IssueKey, Labels, Resource, Severity};
+use tidegate::router::{AlertSettings, Holds, Integration, Selection};
+use tidegate::sinks::console::escape;
+
+use crate::args::RouteArgs;
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::program::PROGRAM;
+use crate::query::{self, Settings, Tools};
+use crate::report::holds;
+use crate::report::summary::row;
+
+/// The labels of an alert.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Request(Labels);
+
+pub(crate) async fn run(args: RouteArgs, context: &Context) -> Result<String, Failure> {
+    // As in Prometheus, an empty label is a missing one.
+    let labels: Labels = args.labels.into_iter().filter(|(_, value)| !value.is_empty()).collect();
+    if labels.is_empty() {
+        return Err(Failure::Usage("all labels are empty; an alert needs one with a value".to_owned()));
+    }
+    let Some(config) = query::config_without_state(&args.state)? else {
+        return query::run(&args.state, query::Request::Route(Request(labels)), context).await;
+    };
+    let Settings { integrations, alerts, windows } = Settings::read(Some(&config), None, context);
+    let issue = issue(labels, &alerts, &context.registry).map_err(Failure::Failed)?;
+    let text = describe(&issue, &integrations, &holds::of_stopped_agent(Vec::new(), &windows));
+    query::print(text + "There is no state folder, so only the mutes in the file were checked, and no inhibitions.\n")
+        .await
+}
+
+pub(crate) async fn answer(tools: &Tools, Request(labels): Request) -> Result<String, String> {
+    if tools.integrations.is_empty() {
+        return Err("this needs a configuration file with a valid integration: use --config".to_owned());
+    }
+    let issue = issue(labels, &tools.alerts, &tools.registry)?;
+    let mut text = describe(&issue, &tools.integrations, &holds::read(tools).await?);
+    if tools.handle.is_none() {
+        let _ = writeln!(text, "{PROGRAM} is not running, so inhibitions were not checked.");
+    }
+    Ok(text)
+}
+
+/// Returns the issue with this view as labels.
+fn issue(labels: Labels, alerts: &AlertSettings, registry: &Registry) -> Result<IssueEvent, String> {
+    let now = SystemClock::new().now();
+    if labels.value("origin").is_none_or(|origin| &**origin != "tidegate") {
+        return Ok(alerts.preview(labels, &registry.issue_kinds(), now));
+    }
+    let kind = labels.value("alertname").ok_or("an own issue needs its kind, such as alertname=disk-usage")?;
+    let word = labels.value("severity").map_or("warning", |word| word);
+    let severity = word.parse().map_err(|valid| format!("unknown severity {word:?}; {valid}"))?;
+    let [cluster, node, part] = ["cluster", "instance", "part"].map(|name| labels.value(name).cloned());
+    let issue = own_issue(kind, Resource { cluster, node, part }, severity, now);
+    Ok(IssueEvent { key: issue.key.clone().with_extra_labels(labels), ..issue })
+}
+
+/// Returns a made-up issue of tidegate.
+pub(crate) fn own_issue(kind: &str, resource: Resource, severity: Severity, now: DateTime<Utc>) -> IssueEvent {
+    IssueEvent::new(IssueKey::new(kind, resource), EpisodeId::new(now, [0; 10]), severity, "", now)
+}
+
+fn describe(issue: &IssueEvent, integrations: &[Integration], holds: &Holds) -> String {
+    let (mut receivers, mut others) = (String::new(), String::new());
+    // Writing to a String cannot fail.
+    for integration in integrations {
+        let name = integration.name();
+        match integration.select(issue) {
+            Ok(selection) => {
+                let _ = writeln!(receivers, "{name}");
+                row(&mut receivers, "route", &route_of(integration, &selection));
+                row(&mut receivers, "group", &group_of(&selection).unwrap_or_else(|| "none".to_owned()));
+                row(&mut receivers, "times", &selection.timing.to_string());
+                let escalation = || holds::escalation(integration, issue, issue.opened_at);
+                let hold = holds.reason(issue, name).or_else(escalation).map(holds::describe);
+                row(&mut receivers, "held", hold.as_deref().unwrap_or("no"));
+            }
+            Err(rule) => {
+                let _ = writeln!(others, "not {name}: {rule}");
+            }
+        }
+    }
+    if receivers.is_empty() {
+        receivers.push_str("No integration would receive it.\n");
+    }
+    let labels = list(&issue.label_view());
+    format!("{}, with the severity {}:\n{receivers}{others}", escape(&labels), issue.severity)
+}
+
+/// Describes a route by its number, from 1, and its matchers.
+fn route_of(integration: &Integration, selection: &Selection) -> String {
+    let route = selection.route.and_then(|index| Some((index, integration.subscription().routes().get(index)?)));
+    match route {
+        Some((index, route)) => format!("{}: {}", index + 1, route.selector()),
+        None => "none: the integration has no routes".to_owned(),
+    }
+}
+
+/// Describes the group of an issue; `None` if it is sent on its own.
+pub(crate) fn group_of(selection: &Selection) -> Option<String> {
+    selection.group.as_ref().map(list)
+}
+
+/// Lists labels as `{team="db"}`. Names that begin with `__` are internal.
+pub(crate) fn list(labels: &Labels) -> String {
+    let labels = labels.iter().filter(|(name, _)| !name.starts_with("__"));
+    let labels: Vec<_> = labels.map(|(name, value)| format!("{name}={value:?}")).collect();
+    format!("{{{}}}", labels.join(", "))
+}

@@ -1,0 +1,58 @@
+//! The output of `tidegate status --json`.
+
+use serde_json::{Value, json};
+use tidegate::event::{IssueEvent, time};
+use tidegate::router::{Holds, IntegrationStatus, Snapshot, SourceStatus};
+
+use crate::report::holds;
+use crate::run::shard::{self, Member};
+
+pub(super) fn describe(
+    snapshot: &Snapshot,
+    issues: &[&IssueEvent],
+    holds: &Holds,
+    member: Option<&Member>,
+) -> serde_json::Result<String> {
+    let issues: Vec<Value> = issues.iter().map(|one| issue(one, holds)).collect::<Result<_, _>>()?;
+    let sources: Vec<Value> = snapshot.sources.iter().map(source).collect();
+    let integrations: Vec<Value> = snapshot.integrations.iter().map(integration).collect();
+    let mut status = json!({
+        "issues": issues,
+        "sources": sources,
+        "integrations": integrations,
+        "store_error": snapshot.store_failing,
+    });
+    if let Some(member) = member {
+        status["shard"] = shard::agents_json(member);
+    }
+    Ok(format!("{status}\n"))
+}
+
+fn issue(issue: &IssueEvent, holds: &Holds) -> serde_json::Result<Value> {
+    let mut value = serde_json::to_value(issue)?;
+    if let Some(fields) = value.as_object_mut() {
+        fields.insert("held".to_owned(), holds::for_all(holds, issue).map(holds::describe).into());
+    }
+    Ok(value)
+}
+
+fn source(source: &SourceStatus) -> Value {
+    json!({
+        "name": source.name,
+        "state": source.state(),
+        "error": source.away.as_ref().map(|(_, error)| error),
+        "last_data_at": source.last_data_at.map(time::format),
+    })
+}
+
+fn integration(integration: &IntegrationStatus) -> Value {
+    let problem = super::problem(&integration.health);
+    json!({
+        "name": integration.name,
+        "state": problem.map_or("working", |(state, _)| state),
+        "error": problem.map(|(_, error)| error),
+        "delivered": integration.delivered,
+        "waiting": integration.issues_waiting + integration.batch_waiting,
+        "dead_letters": integration.dead_letters,
+    })
+}

@@ -1,0 +1,216 @@
+//! The summary of a configuration: one line for each component and setting.
+
+use std::fmt::Write as _;
+use std::net::SocketAddr;
+use std::path::Path;
+
+use tidegate::base::{Clock, Secret, SystemClock};
+use tidegate::config::{ConfiguredSource, Plan, PlannedIntegration, SharedState};
+use tidegate::event::Severity;
+use tidegate::router::RouteSettings;
+use tidegate::sinks::console::escape;
+use tidegate::status::Tls;
+
+use crate::report::unrouted;
+
+/// Describes all sources and integrations, and the detectors that the file changes. `verbose` lists all detectors
+/// and routes.
+pub(crate) fn components(plan: &Plan, verbose: bool) -> String {
+    let mut text = String::new();
+    for one in plan.sources() {
+        source(&mut text, one);
+    }
+    alert_source(&mut text, plan);
+    detectors_and_integrations(&mut text, plan, verbose);
+    text
+}
+
+pub(crate) fn source(text: &mut String, source: &ConfiguredSource) {
+    // A check is listed with the detectors.
+    if source.check().is_some() {
+        return;
+    }
+    let resources: Vec<_> = source.resources().iter().map(ToString::to_string).collect();
+    let name = source.source().name();
+    row(
+        text,
+        "source",
+        &if resources.is_empty() { name.to_owned() } else { format!("{name}: {}", resources.join(", ")) },
+    );
+    for note in source.notes() {
+        row(text, "not measured", note);
+    }
+}
+
+pub(crate) fn alert_source(text: &mut String, plan: &Plan) {
+    if plan.accepts_alerts() {
+        row(text, "source", &format!("alertmanager: alerts posted to /api/v2/alerts, {}", access(plan.intake_token())));
+    }
+}
+
+fn access(token: Option<&Secret>) -> &'static str {
+    if token.is_some() { "with the token" } else { "from this machine only" }
+}
+
+pub(crate) fn detectors_and_integrations(text: &mut String, plan: &Plan, verbose: bool) {
+    let (shown, others): (Vec<_>, Vec<_>) = plan.detectors().partition(|kind| verbose || plan.is_configured(kind));
+    for kind in shown {
+        row(text, plan.detector_table(kind), &format!("{kind}: {}", plan.detector_rule(kind)));
+    }
+    if !others.is_empty() {
+        row(text, "detectors", &format!("{} with their defaults", others.len()));
+    }
+    for planned in plan.integrations() {
+        row(text, "integration", &integration(planned));
+        if verbose {
+            for route in planned.integration().subscription().routes() {
+                row(text, "  route", &format!("{}{}", route.selector(), settings(route.settings())));
+            }
+        }
+    }
+    for window in plan.mutes() {
+        let reason = if window.reason().is_empty() { String::new() } else { format!(" ({})", window.reason()) };
+        row(text, "mute", &format!("{}: {}{reason}", window.matcher(), window.schedule()));
+    }
+}
+
+/// The settings of the HTTP server. Its address is only certain once it listens.
+pub(crate) struct Server<'a> {
+    tls: Option<&'a Tls>,
+    page_access: &'static str,
+    intake_access: &'static str,
+}
+
+impl<'a> Server<'a> {
+    pub(crate) fn new(plan: &Plan, tls: Option<&'a Tls>) -> Self {
+        let has_readers = plan.status_read_token().is_some();
+        let page_access =
+            if has_readers { "with the token or the read-only token" } else { access(plan.status_token()) };
+        Self { tls, page_access, intake_access: access(plan.intake_token()) }
+    }
+
+    /// Describes the addresses, and who can use the status page and post notifications.
+    pub(crate) fn describe(&self, text: &mut String, address: SocketAddr) {
+        let scheme = if self.tls.is_some() { "https" } else { "http" };
+        let url = format!("{scheme}://{address}");
+        row(text, "status page", &format!("{url}/, {}", self.page_access));
+        row(text, "health", &format!("{url}/health/live, {url}/health/ready"));
+        row(text, "metrics", &format!("{url}/metrics"));
+        row(text, "notifications", &format!("{url}/v1/notifications, {}", self.intake_access));
+        certificate(text, self.tls);
+    }
+}
+
+/// Describes the certificate of the HTTP server, if it has one.
+pub(crate) fn certificate(text: &mut String, tls: Option<&Tls>) {
+    if let Some(end) = tls.and_then(Tls::expires_at) {
+        row(text, "certificate", &format!("valid until {end}"));
+    }
+}
+
+/// Describes the folder of the stores, and the shard.
+pub(crate) fn state(text: &mut String, dir: Option<&Path>, shared: Option<&SharedState>) {
+    if let Some((dir, shared)) = dir.zip(shared) {
+        row(text, "state", &format!("shard {} in PostgreSQL; logs and metrics in {}", shared.shard(), dir.display()));
+        row(text, "agent", &format!("{} at {}, lease {:?}", shared.name(), shared.advertise(), shared.lease()));
+        return;
+    }
+    let dir = dir.map(|dir| dir.display().to_string());
+    row(
+        text,
+        "state",
+        &dir.unwrap_or_else(|| "in memory; after a restart, open issues are reported as new".to_owned()),
+    );
+}
+
+/// Returns the warnings about single values, and about components that do not fit together.
+pub(crate) fn warnings(plan: &Plan) -> String {
+    let values = plan.warnings().iter().map(|warning| format!("warning: {}\n", escape(&warning.to_string())));
+    values.chain([mismatches(plan)]).collect()
+}
+
+/// Returns a warning if there is no source, for each integration and mute whose clusters none monitors, and for own
+/// issues that no integration receives.
+fn mismatches(plan: &Plan) -> String {
+    if plan.sources().is_empty() && !plan.accepts_alerts() {
+        let rest = if plan.status().is_some() { "only notifications are sent" } else { "nothing is monitored" };
+        return format!(
+            "warning: there is no [[source]], so {rest}; add one, such as type = \"host\" for this machine\n"
+        );
+    }
+    // A source without resources may send events of any cluster.
+    if plan.accepts_alerts() || plan.sources().iter().any(|source| source.resources().is_empty()) {
+        return unrouted::warnings(plan);
+    }
+    let resources: Vec<_> = plan.sources().iter().flat_map(ConfiguredSource::resources).collect();
+    let monitored: Vec<_> = resources.iter().filter_map(|resource| resource.cluster.as_deref()).collect();
+    let mut text = String::new();
+    for integration in plan.integrations().iter().map(PlannedIntegration::integration) {
+        let clusters: Vec<_> = integration.subscription().clusters().map(|cluster| &**cluster).collect();
+        if !clusters.is_empty() && !monitored.iter().any(|cluster| clusters.contains(cluster)) {
+            // Writing to a String cannot fail.
+            let _ = writeln!(
+                text,
+                "warning: integration {} accepts only events of {}, which no source monitors; set `cluster` in the \
+                 source or correct `cluster_ids`",
+                integration.name(),
+                escape(&clusters.join(", "))
+            );
+        }
+    }
+    // A wrong cluster is the likely cause of lost issues, and has its warning already.
+    if text.is_empty() {
+        text = unrouted::warnings(plan);
+    }
+    let muted = plan.mutes().iter().filter_map(|window| window.matcher().resource.cluster.as_deref());
+    for cluster in muted.filter(|cluster| !monitored.contains(cluster)) {
+        let _ = writeln!(
+            text,
+            "warning: a [[mute]] is for the cluster {}, which no source monitors; correct `cluster`",
+            escape(cluster)
+        );
+    }
+    let now = SystemClock::new().now();
+    for window in plan.mutes().iter().filter(|window| window.schedule().has_ended(now)) {
+        let _ = writeln!(text, "warning: a [[mute]] has ended: {}; correct or remove it", window.schedule());
+    }
+    text
+}
+
+/// Describes an integration: `ops (On-call team): issues, notifications from warning of orders to slack:C0123456789`.
+fn integration(planned: &PlannedIntegration) -> String {
+    let integration = planned.integration();
+    let subscription = integration.subscription();
+    let mut text = integration.name().to_string();
+    // Writing to a String cannot fail.
+    if let Some(description) = planned.description() {
+        let _ = write!(text, " ({description})");
+    }
+    let kinds: Vec<_> = subscription.kinds().iter().map(|kind| format!("{kind}s")).collect();
+    let _ = write!(text, ": {}", kinds.join(", "));
+    if subscription.min_severity() > Severity::Info {
+        let _ = write!(text, " from {}", subscription.min_severity());
+    }
+    let clusters: Vec<_> = subscription.clusters().map(|cluster| &**cluster).collect();
+    if !clusters.is_empty() {
+        let _ = write!(text, " of {}", clusters.join(", "));
+    }
+    let _ = write!(text, " to {}", integration.sink().profile().destination());
+    text.push_str(&settings(subscription.route_defaults()));
+    if !subscription.routes().is_empty() {
+        let _ = write!(text, ", routes: {}", subscription.routes().len());
+    }
+    if subscription.is_muted() {
+        text.push_str(", muted");
+    }
+    text
+}
+
+/// Describes the settings of a route after a comma; empty if none is set.
+fn settings(settings: &RouteSettings) -> String {
+    if *settings == RouteSettings::new() { String::new() } else { format!(", {settings}") }
+}
+
+pub(crate) fn row(text: &mut String, label: &str, value: &str) {
+    let _ = writeln!(text, "  {label:<14}{}", escape(value));
+}

@@ -1,0 +1,290 @@
+//! A valid configuration, and the program built from it.
+
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use tidegate::config::{ChangedSection, Config, ConfiguredSource, Plan, PlannedIntegration, Registry};
+use tidegate::forward::SubmitError;
+use tidegate::http::{TransportError, check_proxy};
+use tidegate::router::Integration;
+use tidegate::sinks::console::escape;
+use tidegate::status::{Notifications, Status, StatusError, StatusErrorKind, StatusPage, Tls};
+use tokio::sync::mpsc;
+
+use crate::args::{DEFAULT_FILE, RunArgs};
+use crate::commands::guide;
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::program::PROGRAM;
+use crate::query::Tools;
+use crate::report::readings::Readings;
+use crate::report::summary;
+use crate::run::gaps::GapWatch;
+use crate::run::heartbeat::Heartbeat;
+use crate::run::integrations::{Created, Integrations};
+use crate::run::reload::{self, Listener, Reloader};
+use crate::run::scheduled_tests::{ScheduledTests, schedule};
+use crate::run::session::Session;
+use crate::run::stores::Stores;
+use crate::run::{certificate, changes, flags, threads};
+
+pub(crate) struct Configuration {
+    /// The file; `None` for the default configuration.
+    pub(crate) file: Option<ConfigFile>,
+    pub(crate) plan: Plan,
+}
+
+/// A valid configuration file.
+pub(crate) struct ConfigFile {
+    pub(crate) path: PathBuf,
+    pub(crate) config: Config,
+    pub(crate) integrations: Vec<PlannedIntegration>,
+    /// The integrations in the state folder, which are part of the plan too.
+    pub(crate) created: Created,
+}
+
+impl ConfigFile {
+    /// Returns the sections that differ from those of `before`, with the integrations in the state folder.
+    pub(crate) fn changes_since(&self, before: &Self) -> Vec<ChangedSection> {
+        let mut changes = self.config.changes_since(&before.config);
+        changes.extend(self.created.config.changes_since(&before.created.config));
+        changes
+    }
+
+    /// Returns the integrations that were in the state folder `before`, and are no longer there.
+    pub(crate) fn deleted_since(&self, before: &Self) -> Vec<Integration> {
+        let before = before.created.integrations.iter().map(PlannedIntegration::integration);
+        let is_kept = |name| self.created.integrations.iter().any(|kept| kept.integration().name() == name);
+        before.filter(|one| !is_kept(one.name())).cloned().collect()
+    }
+}
+
+impl Configuration {
+    /// Reads a configuration file.
+    pub(crate) fn read(path: &Path, registry: &Registry) -> Result<Self, Failure> {
+        Self::build(path, Config::read(path).map_err(Failure::Config)?, registry)
+    }
+
+    /// Builds the configuration of a file, with the integrations in its state folder.
+    pub(crate) fn build(path: &Path, config: Config, registry: &Registry) -> Result<Self, Failure> {
+        let plan = config.build(registry).map_err(Failure::Config)?;
+        let integrations = plan.integrations().to_vec();
+        let created = Created::read(plan.storage().dir(), registry)?;
+        let mut names = created.integrations.iter().map(|created| created.integration().name());
+        if let Some(name) = names.find(|name| plan.integration(name).is_some()) {
+            let file = escape(&path.display().to_string()).into_owned();
+            let message = format!("the API has created an integration {name} too; give the one in {file} another name");
+            return Err(Failure::Failed(message));
+        }
+        let plan = plan.with_integrations(created.integrations.clone()).with_default_guide(guide::command());
+        let file = ConfigFile { path: path.to_owned(), config, integrations, created };
+        Ok(Self { file: Some(file), plan })
+    }
+
+    /// Builds the default configuration with the given flags.
+    pub(crate) fn from_flags(args: &RunArgs, registry: &Registry) -> Result<Self, Failure> {
+        let plan = flags::build(args, registry)?.with_default_guide(guide::command());
+        Ok(Self { file: None, plan })
+    }
+
+    /// Returns the name of the file, for messages.
+    pub(crate) fn name(&self) -> String {
+        match &self.file {
+            Some(file) => file.path.display().to_string(),
+            None => "the default configuration".to_owned(),
+        }
+    }
+
+    /// Checks the proxy variables, unless nothing is sent over the network.
+    pub(crate) fn check_proxy(&self) -> Result<(), TransportError> {
+        let is_offline = self.plan.integrations().iter().all(|planned| planned.kind() == "console");
+        if is_offline && self.plan.heartbeat().is_none() { Ok(()) } else { check_proxy() }
+    }
+
+    /// Returns the integration that the command line names.
+    pub(crate) fn integration(&self, name: &str) -> Result<&PlannedIntegration, Failure> {
+        self.plan.integration(name).ok_or_else(|| {
+            let names: Vec<_> =
+                self.plan.integrations().iter().map(|planned| &**planned.integration().name()).collect();
+            let advice = if Path::new(name).is_file() { "; to use another file, write --config FILE" } else { "" };
+            Failure::Usage(format!("unknown integration {name:?}; {} has {}{advice}", self.name(), names.join(", ")))
+        })
+    }
+
+    pub(crate) fn integrations(&self) -> Vec<Integration> {
+        self.plan.integrations().iter().map(|planned| planned.integration().clone()).collect()
+    }
+
+    /// Opens the stores, calls `first` to build the first session or server, and prints a summary. Also returns the parts
+    /// that stay when the configuration is reloaded.
+    pub(crate) async fn start<T>(
+        self,
+        context: &Context,
+        first: impl AsyncFnOnce(&mut Reloader, Plan) -> Result<T, Failure>,
+    ) -> Result<(T, Reloader), Failure> {
+        // Destinations that need no proxy must still receive their alerts.
+        if let Err(error) = self.check_proxy() {
+            tracing::warn!(%error, "requests that need the proxy will fail");
+        }
+        let mut text = format!("{PROGRAM} {} runs with {}:\n", PROGRAM.version(), escape(&self.name()));
+        for source in self.plan.sources() {
+            summary::source(&mut text, source);
+            // The details need a complete measurement, which would delay the start of the other sources in a file.
+            if self.file.is_none()
+                && let Some(details) = source.details().await
+            {
+                summary::row(&mut text, "", &details.map_err(|error| Failure::failed(&error))?);
+            }
+        }
+        summary::alert_source(&mut text, &self.plan);
+        summary::detectors_and_integrations(&mut text, &self.plan, false);
+        let components = summary::components(&self.plan, true);
+        let warnings = summary::warnings(&self.plan);
+        let tls = certificate::read(&self.plan)?;
+        // An expired certificate must not stop the alerts.
+        if let Err(failure) = certificate::check_expiry(tls.as_ref()) {
+            tracing::warn!("{failure}");
+        }
+        let server_summary = summary::Server::new(&self.plan, tls.as_ref());
+        let is_default = self.file.is_none();
+        let storage = self.plan.storage().clone();
+        let stores = Stores::open(&storage).await?;
+        let shared_state = self.plan.shared_state().cloned();
+        let warnings = warnings + &stores.check_origin(shared_state.is_some()).await?;
+        let tests = ScheduledTests::new(stores.dir(), schedule(&self.plan));
+        let integrations = Integrations::new(stores.dir(), context.registry.clone());
+        self.file.iter().for_each(|file| integrations.configure(file));
+        let mut reloader = Reloader::new(self.file, storage, stores.clone(), tests, integrations, tls.clone(), context);
+        let first = first(&mut reloader, self.plan).await?;
+        if let Some(address) = reloader.address() {
+            server_summary.describe(&mut text, address);
+        }
+        let dir = stores.dir();
+        summary::state(&mut text, dir, shared_state.as_ref());
+        if shared_state.is_some() {
+            summary::row(&mut text, "role", "standby, until this agent acquires the lease");
+        }
+        text.push_str(&dir.map(|dir| changes::since_last_start(dir, &components)).unwrap_or_default());
+        text.push_str(&warnings);
+        if is_default && Path::new(DEFAULT_FILE).exists() {
+            let _ = writeln!(text, "note: because of the flags, {DEFAULT_FILE} is not used; to use it: {PROGRAM} run");
+        }
+        text.push_str("Press Ctrl-C to stop.\n\n");
+        context.screen.print(crate::logging::report(tracing::Level::INFO, text));
+        Ok((first, reloader))
+    }
+}
+
+/// Connects the heartbeat checks to their routes.
+fn with_heartbeats(notifications: Notifications, plan: &Plan) -> Notifications {
+    let reporters = plan.sources().iter().filter_map(|source| source.check()?.reporter());
+    reporters.fold(notifications, |notifications, reporter| {
+        notifications.with_heartbeat(reporter.name().to_owned(), move |failure| {
+            let reporter = reporter.clone();
+            async move { reporter.report(failure.as_deref()).await.is_ok() }
+        })
+    })
+}
+
+/// Connects the source `agents` to its route.
+fn with_node_agents(notifications: Notifications, plan: &Plan) -> Notifications {
+    let Some((agents, token)) = plan.sources().iter().find_map(ConfiguredSource::agents) else { return notifications };
+    let agents = agents.clone();
+    notifications.with_node_agents(token.clone(), move |body| {
+        let agents = agents.clone();
+        async move {
+            match agents.submit(&body).await {
+                Ok(()) => Ok(true),
+                Err(SubmitError::Invalid(reason)) => Err(reason),
+                Err(_) => Ok(false),
+            }
+        }
+    })
+}
+
+/// How the HTTP server accepts connections.
+pub(crate) struct Socket<'a> {
+    /// The listener of the present server, which is reused if the address is the same.
+    pub(crate) former: Option<&'a Listener>,
+    pub(crate) tls: Option<Tls>,
+}
+
+/// Describes why a server cannot listen at `address`. A reload keeps the `former` listener until the new server starts.
+pub(crate) fn bind_failure(error: &StatusError, address: SocketAddr, former: Option<&Listener>) -> Failure {
+    let is_own_port = |(_, former): &Listener| former.local_addr().is_ok_and(|own| own.port() == address.port());
+    if error.kind() == StatusErrorKind::InUse && former.is_some_and(is_own_port) {
+        return Failure::Failed(format!("`listen` has changed to {address}; restart {PROGRAM} to apply it"));
+    }
+    Failure::failed(error)
+}
+
+/// Builds the router with its HTTP server.
+pub(crate) async fn build(
+    plan: Plan,
+    stores: &Stores,
+    Socket { former, tls }: Socket<'_>,
+    tests: &ScheduledTests,
+    managed: &Integrations,
+    reloads: mpsc::Sender<reload::Request>,
+    readings: Option<Readings>,
+) -> Result<Session, Failure> {
+    let (address, page_token, token) = (plan.status(), plan.status_token().cloned(), plan.intake_token().cloned());
+    let read_token = plan.status_read_token().cloned();
+    let external_url = plan.external_url().map(str::to_owned);
+    let notes: Vec<_> = plan.sources().iter().flat_map(ConfiguredSource::notes).cloned().collect();
+    let integrations = plan.integrations().iter().map(|planned| planned.integration().clone()).collect();
+    let (heartbeat, accepts_alerts) = (Heartbeat::new(&plan)?, plan.accepts_alerts());
+    let alerts = plan.alert_settings().cloned().unwrap_or_default();
+    let notifications = with_node_agents(with_heartbeats(Notifications::new(), &plan), &plan);
+    let gap_watch = GapWatch::default();
+    let gaps = gap_watch.gaps().clone();
+    let is_steady = PROGRAM.has_steady_issues();
+    let registry = managed.registry();
+    let kinds: BTreeSet<String> = registry.issue_kinds().into_iter().chain(plan.detectors()).map(Into::into).collect();
+    let mut router =
+        plan.into_router().with_detector(gap_watch).with_detector(tests.detector()).with_steady_issues(is_steady);
+    if let Some(readings) = readings {
+        router = router.with_detector(readings);
+    }
+    if let Some(runtime) = threads::for_sinks() {
+        router = router.with_sink_runtime(runtime);
+    }
+    let router = stores.attach(router).build().map_err(|error| Failure::failed(&error))?;
+    let (mut server, mut listener) = (None, None);
+    if let Some(address) = address {
+        let notifications = token.into_iter().fold(notifications, Notifications::with_token);
+        // Any name of an alert is a valid kind.
+        let page = if accepts_alerts { StatusPage::new() } else { StatusPage::new().with_issue_kinds(kinds) };
+        let page = page_token.into_iter().fold(page, StatusPage::with_token).with_integrations(managed.clone());
+        let page = read_token.into_iter().fold(page, StatusPage::with_read_token);
+        let page = external_url.as_deref().into_iter().fold(page, StatusPage::with_external_url);
+        let page = page.with_reload(move || reload::request_over_http(reloads.clone()));
+        let status = Status::new(router.handle()).with_notifications(notifications).with_page(page).with_notes(notes);
+        let status = if accepts_alerts { status.with_alerts() } else { status };
+        let status = tls.clone().into_iter().fold(status, Status::with_tls);
+        let status = stores.member().map(|member| member.peers.clone()).into_iter().fold(status, Status::with_peers);
+        let bound = match former.filter(|(former, _)| *former == address) {
+            Some((_, listener)) => status.with_listener(Arc::clone(listener)),
+            None => status.bind(address).await,
+        };
+        let bound = bound.map_err(|error| bind_failure(&error, address, former))?;
+        listener = Some((address, bound.listener()));
+        server = Some(bound);
+    }
+    let tools = match stores {
+        Stores::Disk(_, state) | Stores::Shared(_, state, _) => Some(Arc::new(Tools {
+            registry: registry.clone(),
+            state: state.clone(),
+            integrations,
+            alerts,
+            windows: Vec::new(),
+            handle: Some(router.handle()),
+            member: stores.member().cloned(),
+        })),
+        Stores::Memory(..) => None,
+    };
+    Ok(Session { router, gaps, server, listener, tls, heartbeat, tools, deleted: Vec::new() })
+}

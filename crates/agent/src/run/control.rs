@@ -1,0 +1,154 @@
+//! The control socket in the state folder, on which the running program answers requests of other processes.
+//!
+//! Everyone who can write to the folder has access. A request is one line of JSON, and so is the response.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::{mpsc, watch};
+use tokio::time::timeout;
+
+use crate::query::{Request, Tools};
+use crate::run::reload;
+use crate::run::shard::{self, Member};
+
+/// The maximum size of a request or response: 64 MiB, about ten thousand dead letters.
+#[cfg(unix)]
+const MAX_BYTES: u64 = 64 * 1024 * 1024;
+const TIMEOUT: Duration = Duration::from_secs(30);
+
+#[cfg(unix)]
+fn socket(dir: &Path) -> std::path::PathBuf {
+    dir.join("control.sock")
+}
+
+/// The text to print, or an error message.
+pub(crate) type Response = Result<String, String>;
+
+/// The component that answers requests.
+#[derive(Clone)]
+pub(crate) enum Responder {
+    Starting,
+    Router(Arc<Tools>),
+    Standby(Arc<Member>),
+}
+
+impl Responder {
+    async fn answer(self, request: Request) -> Response {
+        match self {
+            Self::Starting => Err("the agent is starting; try again".to_owned()),
+            Self::Router(tools) => tools.answer(request).await,
+            Self::Standby(member) => shard::answer_on_standby(&member, &request),
+        }
+    }
+}
+
+/// Sends a request to the program that has the state in `dir` open.
+///
+/// # Errors
+/// If there is no response.
+pub(crate) async fn send(dir: &Path, request: &Request) -> Result<Response, String> {
+    match timeout(TIMEOUT, exchange(dir, request)).await {
+        Ok(response) => response.map_err(|error| error.to_string()),
+        Err(_) => Err(format!("no response within {} s", TIMEOUT.as_secs())),
+    }
+}
+
+#[cfg(unix)]
+async fn exchange(dir: &Path, request: &Request) -> std::io::Result<Response> {
+    let mut stream = tokio::net::UnixStream::connect(socket(dir)).await?;
+    write_line(&mut stream, request).await?;
+    Ok(serde_json::from_slice(&read_line(&mut stream).await?)?)
+}
+
+#[cfg(not(unix))]
+async fn exchange(_: &Path, _: &Request) -> std::io::Result<Response> {
+    Err(std::io::Error::new(std::io::ErrorKind::Unsupported, "this system has no Unix sockets"))
+}
+
+#[cfg(unix)]
+async fn read_line(stream: &mut tokio::net::UnixStream) -> std::io::Result<Vec<u8>> {
+    use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader};
+    let mut line = Vec::new();
+    BufReader::new(stream.take(MAX_BYTES)).read_until(b'\n', &mut line).await?;
+    Ok(line)
+}
+
+#[cfg(unix)]
+async fn write_line(stream: &mut tokio::net::UnixStream, value: &impl serde::Serialize) -> std::io::Result<()> {
+    use tokio::io::AsyncWriteExt as _;
+    let mut line = serde_json::to_vec(value)?;
+    line.push(b'\n');
+    stream.write_all(&line).await
+}
+
+/// Answers requests until the task is dropped. The caller has the stores in `dir` open, so an existing socket was left by
+/// an earlier process.
+#[cfg(unix)]
+pub(crate) async fn serve(
+    dir: std::path::PathBuf,
+    responder: watch::Receiver<Responder>,
+    reloads: mpsc::Sender<reload::Request>,
+) {
+    use std::os::unix::fs::PermissionsExt as _;
+    let path = socket(&dir);
+    let _ = std::fs::remove_file(&path); // usually there is none
+    let bound = tokio::net::UnixListener::bind(&path).and_then(|listener| {
+        std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o600))?;
+        Ok(listener)
+    });
+    let listener = match bound {
+        Ok(listener) => listener,
+        Err(error) => {
+            let path = path.display();
+            tracing::warn!(%path, %error, "no control socket: `reload` and `ack` do not work, and `dead`, `replay`, `mute` and `explain` only after a stop");
+            return;
+        }
+    };
+    let _remove = RemoveFile(path);
+    loop {
+        match listener.accept().await {
+            Ok((mut stream, _)) => {
+                // One at a time is enough for requests typed by people.
+                if let Ok(Err(error)) = timeout(TIMEOUT, respond(&mut stream, &responder, &reloads)).await {
+                    tracing::debug!(%error, "a control request failed");
+                }
+            }
+            // For example, too many files are open.
+            Err(_) => tokio::time::sleep(Duration::from_secs(1)).await,
+        }
+    }
+}
+
+#[cfg(not(unix))]
+pub(crate) async fn serve(_: std::path::PathBuf, _: watch::Receiver<Responder>, _: mpsc::Sender<reload::Request>) {}
+
+#[cfg(unix)]
+async fn respond(
+    stream: &mut tokio::net::UnixStream,
+    responder: &watch::Receiver<Responder>,
+    reloads: &mpsc::Sender<reload::Request>,
+) -> std::io::Result<()> {
+    use tokio::io::AsyncWriteExt as _;
+    let response: Response = match serde_json::from_slice(&read_line(stream).await?) {
+        Ok(Request::Reload) => reload::request(reloads).await,
+        Ok(request) => {
+            let responder = responder.borrow().clone();
+            responder.answer(request).await
+        }
+        Err(error) => Err(format!("invalid request, possibly from another version of tidegate: {error}")),
+    };
+    write_line(stream, &response).await?;
+    stream.shutdown().await
+}
+
+#[cfg(unix)]
+struct RemoveFile(std::path::PathBuf);
+
+#[cfg(unix)]
+impl Drop for RemoveFile {
+    fn drop(&mut self) {
+        let _ = std::fs::remove_file(&self.0);
+    }
+}

@@ -1,0 +1,453 @@
+//! Reloads the configuration file while the agent runs: on SIGHUP, by `tidegate reload` or `POST /-/reload`, and with
+//! `--watch-config` when the file changes.
+
+mod roles;
+
+use std::future::pending;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tidegate::config::{ChangedSection, Difference, Plan, Storage};
+use tidegate::router::{Handle, RouterError};
+use tidegate::sinks::console::escape;
+use tidegate::status::Tls;
+use tidegate::store::{Space, StateStore as _};
+use tokio::net::TcpListener;
+use tokio::sync::{mpsc, oneshot, watch};
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+
+use self::roles::Membership;
+use crate::context::Context;
+use crate::failure::{Failure, chain};
+use crate::program::PROGRAM;
+use crate::query::Tools;
+use crate::report::readings::Readings;
+use crate::report::summary;
+use crate::run::configuration::{ConfigFile, Configuration, Socket, build};
+use crate::run::control::{self, Responder, Response};
+use crate::run::file_watch::FileWatch;
+use crate::run::integrations::Integrations;
+use crate::run::kept_rules::KeptRules;
+use crate::run::scheduled_tests::{ScheduledTests, schedule};
+use crate::run::session::Session;
+use crate::run::shard::Term;
+use crate::run::stop::Stop;
+use crate::run::stores::Stores;
+use crate::run::{certificate, changes};
+
+/// The time until a change by the integrations API is applied. Clients send several changes and then read them, which a new
+/// session would interrupt.
+const API_DELAY: Duration = Duration::from_secs(1);
+/// The longest delay after repeated errors.
+const MAX_API_DELAY: Duration = Duration::from_mins(1);
+
+/// A request to reload the configuration, and the recipient of the result.
+#[derive(Debug, Default)]
+pub(crate) struct Request {
+    reply: Option<oneshot::Sender<Response>>,
+    /// Whether it came over HTTP. Its connection ends with the present session, so it cannot wait for the next one.
+    is_http: bool,
+}
+
+/// The queue of requests.
+struct Requests {
+    sender: mpsc::Sender<Request>,
+    receiver: mpsc::Receiver<Request>,
+}
+
+impl Requests {
+    fn new() -> Self {
+        // One waiting request is enough: it reads the latest file.
+        let (sender, receiver) = mpsc::channel(1);
+        Self { sender, receiver }
+    }
+}
+
+/// The cause of a reload.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Cause {
+    /// A command, an HTTP request or SIGHUP.
+    Request,
+    /// The configuration file was written.
+    File,
+    /// A client of the integrations API has changed the integrations in the state folder.
+    Api,
+}
+
+/// Requests a reload and returns its result.
+pub(crate) async fn request(reloads: &mpsc::Sender<Request>) -> Response {
+    send(reloads, false).await
+}
+
+/// Requests a reload for `POST /-/reload`. Returns when the new configuration is in use or ready to start.
+pub(crate) async fn request_over_http(reloads: mpsc::Sender<Request>) -> Result<(), String> {
+    send(&reloads, true).await.map(drop)
+}
+
+async fn send(reloads: &mpsc::Sender<Request>, is_http: bool) -> Response {
+    let (reply, result) = oneshot::channel();
+    let stopped = || format!("{PROGRAM} has stopped");
+    reloads.send(Request { reply: Some(reply), is_http }).await.map_err(|_| stopped())?;
+    result.await.map_err(|_| stopped())?
+}
+
+/// The configured address of the HTTP server, and its listener.
+pub(crate) type Listener = (SocketAddr, Arc<TcpListener>);
+
+/// Reloads the configuration. Holds everything that stays open meanwhile.
+pub(crate) struct Reloader {
+    /// The file in use; `None` for the default configuration.
+    file: Option<ConfigFile>,
+    file_watch: Option<FileWatch>,
+    storage: Storage,
+    stores: Stores,
+    tests: ScheduledTests,
+    integrations: Integrations,
+    rules: KeptRules,
+    listener: Option<Listener>,
+    /// The certificate in use.
+    tls: Option<Tls>,
+    /// Answers requests on the control socket.
+    responder: watch::Sender<Responder>,
+    /// `None` for a single agent.
+    membership: Option<Membership>,
+    /// `None` for a single agent or a standby.
+    term: Option<Term>,
+    requests: Requests,
+    context: Context,
+}
+
+/// A session with a new configuration, which starts when the present one has stopped.
+pub(crate) struct Reloaded {
+    session: Session,
+    text: String,
+    request: Request,
+}
+
+impl Reloader {
+    pub(crate) fn new(
+        file: Option<ConfigFile>,
+        storage: Storage,
+        stores: Stores,
+        tests: ScheduledTests,
+        integrations: Integrations,
+        tls: Option<Tls>,
+        context: &Context,
+    ) -> Self {
+        Self {
+            file,
+            file_watch: None,
+            storage,
+            stores,
+            tests,
+            integrations,
+            rules: KeptRules::default(),
+            listener: None,
+            tls,
+            responder: watch::Sender::new(Responder::Starting),
+            membership: None,
+            term: None,
+            requests: Requests::new(),
+            context: context.clone(),
+        }
+    }
+
+    /// Builds the session at the start of a single agent.
+    pub(crate) async fn first_session(&mut self, plan: Plan, readings: Option<Readings>) -> Result<Session, Failure> {
+        let plan = self.rules.attach(plan, &[]);
+        self.session(plan, self.tls.clone(), readings).await
+    }
+
+    /// Returns the address at which the HTTP server listens.
+    pub(crate) fn address(&self) -> Option<SocketAddr> {
+        self.listener.as_ref()?.1.local_addr().ok()
+    }
+
+    pub(crate) fn has_shard(&self) -> bool {
+        self.membership.is_some()
+    }
+
+    /// Makes SIGHUP cause a reload, and with `watches_file` a change of the file. Returns the task that serves the
+    /// control socket, if there is a state folder.
+    pub(crate) fn accept_requests(&mut self, stop: &mut Stop, watches_file: bool) -> JoinSet<()> {
+        stop.reload_on_hangup(self.requests());
+        self.file_watch = self.file.as_ref().filter(|_| watches_file).map(|file| FileWatch::new(file.path.clone()));
+        let mut tasks = JoinSet::new();
+        if let Some(dir) = self.stores.dir() {
+            tasks.spawn(control::serve(dir.to_owned(), self.responder.subscribe(), self.requests()));
+        }
+        tasks
+    }
+
+    fn requests(&self) -> mpsc::Sender<Request> {
+        self.requests.sender.clone()
+    }
+
+    /// Sends the scheduled test messages.
+    pub(crate) fn run_tests(&self) -> impl Future<Output = ()> + Send + 'static {
+        let tests = self.tests.clone();
+        async move { match tests.run().await {} }
+    }
+
+    /// Handles requests. Returns when a new configuration needs another session.
+    pub(crate) async fn next(&mut self, handle: &Handle) -> Reloaded {
+        let mut api_delay = None; // if changes by the integrations API are pending
+        loop {
+            let (request, cause) = tokio::select! {
+                Some(request) = self.requests.receiver.recv() => (request, Cause::Request),
+                () = file_changed(self.file_watch.as_mut()) => (Request::default(), Cause::File),
+                () = sleep(api_delay.unwrap_or_default()), if api_delay.is_some() => (Request::default(), Cause::Api),
+                () = self.integrations.changed() => {
+                    api_delay = Some(API_DELAY);
+                    continue;
+                }
+            };
+            match self.reload(handle, cause).await {
+                Ok((Some(session), text)) if request.is_http => {
+                    respond(request, Ok(String::new()));
+                    return Reloaded { session, text, request: Request::default() };
+                }
+                Ok((Some(session), text)) => return Reloaded { session, text, request },
+                Ok((None, text)) => {
+                    api_delay = None;
+                    self.report(text, request);
+                }
+                Err(failure) => {
+                    refuse(&failure, request);
+                    api_delay = api_delay.map(|delay| (delay * 2).min(MAX_API_DELAY));
+                }
+            }
+        }
+    }
+
+    /// Reports that the new configuration is in use, and returns its session.
+    pub(crate) fn finish(&self, reloaded: Reloaded) -> Session {
+        let Reloaded { session, text, request } = reloaded;
+        self.report(text, request);
+        session
+    }
+
+    /// Reads the configuration and applies it. Returns a description of the changes, and another session if one is needed.
+    async fn reload(&mut self, handle: &Handle, cause: Cause) -> Result<(Option<Session>, String), Failure> {
+        let (file, plan) = self.read(cause)?;
+        let before = self.file.as_ref().unwrap_or(&file);
+        let (changed, deleted) = (file.changes_since(before), file.deleted_since(before));
+        if changed.is_empty() && cause != Cause::Request {
+            return Ok((None, String::new())); // an earlier reload has applied the change, or only a comment was changed
+        }
+        // The files of the certificate may have unfinished changes too.
+        let tls = if cause == Cause::Api { self.tls.clone() } else { certificate::read(&plan)? };
+        let is_renewed = tls != self.tls;
+        if is_renewed {
+            certificate::check_expiry(tls.as_ref())?;
+        }
+        let (components, warnings) = (summary::components(&plan, true), summary::warnings(&plan));
+        let schedule = schedule(&plan);
+        check_stores(handle, self.term.as_ref()).await?;
+        let mut applied = Vec::new();
+        let ends_takeover = self.term.is_some() && cause != Cause::Api;
+        if let Some(term) = self.term.as_mut().filter(|_| ends_takeover) {
+            term.is_takeover = false;
+        }
+        let session = if is_live(&changed) && !is_renewed && self.apply(handle, &plan, &changed, &mut applied).await {
+            if ends_takeover {
+                handle.end_takeover().await.map_err(|error| Failure::failed(&error))?;
+            }
+            self.set_membership(self.membership_for(&plan));
+            None
+        } else {
+            let plan = self.rules.attach(plan, &changed);
+            // `apply` may have failed because of a store.
+            let session = async {
+                check_stores(handle, self.term.as_ref()).await?;
+                self.session(plan, tls, None).await
+            };
+            let session = session.await.map_err(|failure| with_applied(failure, &applied))?;
+            Some(Session { deleted, ..session })
+        };
+        self.tests.replace(schedule);
+        let title = match cause {
+            Cause::Api => "Applied changes of the integrations API".to_owned(),
+            Cause::Request | Cause::File => format!("Reloaded {}", escape(&file.path.display().to_string())),
+        };
+        let mut text = changes::describe(title, &changed, self.stores.dir(), &components);
+        summary::certificate(&mut text, self.tls.as_ref().filter(|_| is_renewed));
+        text.push_str(&warnings);
+        self.integrations.configure(&file);
+        self.file = Some(file);
+        Ok((session, text))
+    }
+
+    /// Builds the present configuration, and checks that it needs no restart.
+    fn read(&self, cause: Cause) -> Result<(ConfigFile, Plan), Failure> {
+        let Some(before) = &self.file else {
+            return Err(Failure::Failed(format!("{PROGRAM} runs without a configuration file")));
+        };
+        let configuration = match cause {
+            Cause::Request | Cause::File => Configuration::read(&before.path, &self.context.registry)?,
+            // The file may have changes that are not finished.
+            Cause::Api => Configuration::build(&before.path, before.config.clone(), &self.context.registry)?,
+        };
+        let Configuration { file: Some(file), plan } = configuration else {
+            return Err(Failure::Failed("there is no configuration file".to_owned()));
+        };
+        self.check_storage(plan.storage())?;
+        if file.changes_since(before).iter().any(|section| section.key == "shared_state") {
+            return Err(Failure::Failed(format!("`[shared_state]` has changed; restart {PROGRAM} to apply it")));
+        }
+        Ok((file, plan))
+    }
+
+    /// The stores stay open, so that no other process can lock them.
+    fn check_storage(&self, storage: &Storage) -> Result<(), Failure> {
+        let changed = match storage {
+            storage if storage.dir() != self.storage.dir() => "state_dir",
+            storage if storage.bulk_bytes() != self.storage.bulk_bytes() => "bulk_size",
+            _ => return Ok(()),
+        };
+        Err(Failure::Failed(format!("`{changed}` has changed; restart {PROGRAM} to apply it")))
+    }
+
+    /// Applies new and changed integrations to the running router, and adds them to `applied`. Returns whether this
+    /// succeeded.
+    async fn apply<'a>(
+        &self,
+        handle: &Handle,
+        plan: &Plan,
+        changed: &'a [ChangedSection],
+        applied: &mut Vec<&'a ChangedSection>,
+    ) -> bool {
+        if let Err(error) = apply(handle, plan, changed, applied).await {
+            let error = &error as &dyn std::error::Error;
+            tracing::warn!(error, "cannot change an integration while the router runs; starting a new router");
+            return false;
+        }
+        self.responder.send_modify(|responder| {
+            if let Responder::Router(tools) = responder {
+                let integrations = plan.integrations().iter().map(|planned| planned.integration().clone()).collect();
+                *tools = Arc::new(Tools { integrations, ..Tools::clone(tools) });
+            }
+        });
+        true
+    }
+
+    /// Builds a session that continues with the same stores, and with the same listener if its address is the same.
+    async fn session(&mut self, plan: Plan, tls: Option<Tls>, readings: Option<Readings>) -> Result<Session, Failure> {
+        let (stores, socket) = (self.stores.during(self.term.as_ref()), Socket { former: self.listener.as_ref(), tls });
+        let membership = self.membership_for(&plan);
+        let session = build(plan, &stores, socket, &self.tests, &self.integrations, self.requests(), readings).await?;
+        self.set_membership(membership);
+        self.listener.clone_from(&session.listener);
+        self.tls.clone_from(&session.tls);
+        if let Some(tools) = &session.tools {
+            self.responder.send_replace(Responder::Router(Arc::clone(tools)));
+        }
+        Ok(session)
+    }
+
+    fn report(&self, text: String, request: Request) {
+        self.context.screen.print(crate::logging::report(tracing::Level::INFO, text.clone()));
+        respond(request, Ok(text));
+    }
+}
+
+/// Completes when the watched file has changed.
+async fn file_changed(watch: Option<&mut FileWatch>) {
+    match watch {
+        Some(watch) => watch.changed().await,
+        None => pending().await,
+    }
+}
+
+/// Refuses a reload while a store fails: the router could not be stopped without loss.
+async fn check_stores(handle: &Handle, term: Option<&Term>) -> Result<(), Failure> {
+    let snapshot = handle.snapshot().await.map_err(|error| Failure::failed(&error))?;
+    if let Some(why) = snapshot.store_failing {
+        return Err(Failure::Failed(format!("a store fails, so no change can be applied without loss: {why}")));
+    }
+    // A router with nothing to save does not detect an outage, but the next one could not load the state.
+    let Some(term) = term else { return Ok(()) };
+    let unreadable = |error| Failure::Failed(format!("cannot read the shared state: {}", chain(&error)));
+    term.state.load(Space::Catalog, "").await.map(drop).map_err(unreadable)
+}
+
+/// Adds the changes that the running router has applied before the failure.
+fn with_applied(failure: Failure, applied: &[&ChangedSection]) -> Failure {
+    match failure {
+        Failure::Failed(message) if !applied.is_empty() => {
+            let applied: Vec<_> = applied.iter().map(ToString::to_string).collect();
+            Failure::Failed(format!("{message}; already applied: {}", applied.join(", ")))
+        }
+        failure => failure,
+    }
+}
+
+/// Logs all errors and returns them to the command.
+fn refuse(failure: &Failure, request: Request) {
+    let text = if let Failure::Config(errors) = failure {
+        errors.iter().for_each(|error| tracing::error!("{error}"));
+        format!("\n{errors}")
+    } else {
+        tracing::error!("{failure}");
+        failure.to_string()
+    };
+    tracing::error!("the configuration was not reloaded; {PROGRAM} continues with the previous one");
+    respond(request, Err(format!("not reloaded, the agent continues with its previous configuration: {text}")));
+}
+
+fn respond(request: Request, response: Response) {
+    if let Some(reply) = request.reply {
+        let _ = reply.send(response); // the command may have been stopped
+    }
+}
+
+/// Returns whether a running router can apply the changes. Without any, the user probably expects that changed files,
+/// such as certificates, are read again. The state of a removed integration is only kept by a new router.
+fn is_live(changed: &[ChangedSection]) -> bool {
+    let is_live = |section: &ChangedSection| match section.key.as_str() {
+        "integration" => section.difference != Difference::Removed,
+        key => key == "mute",
+    };
+    !changed.is_empty() && changed.iter().all(is_live)
+}
+
+async fn apply<'a>(
+    handle: &Handle,
+    plan: &Plan,
+    changed: &'a [ChangedSection],
+    applied: &mut Vec<&'a ChangedSection>,
+) -> Result<(), RouterError> {
+    handle.set_mute_windows(plan.mutes().to_vec()).await?;
+    applied.extend(changed.iter().filter(|section| section.key == "mute"));
+    for section in changed {
+        let Some(planned) = plan.integration(&section.name) else { continue };
+        let integration = planned.integration().clone();
+        match section.difference {
+            Difference::Added => handle.add(integration).await?,
+            Difference::Changed | Difference::Removed => handle.replace(integration).await?,
+        }
+        applied.push(section);
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use tidegate::config::Config;
+
+    use super::*;
+
+    #[test]
+    fn failure_lists_the_changes_that_were_applied() {
+        let parse = |text: &str| Config::parse("tidegate.toml", text).expect("valid TOML");
+        let changed = parse("[[integration]]\nname = \"ops\"\nsink = \"console\"\n").changes_since(&parse(""));
+        let message = |applied: &[&ChangedSection]| match with_applied(Failure::Failed("refused".to_owned()), applied) {
+            Failure::Failed(message) => message,
+            other => panic!("{other:?}"),
+        };
+        assert_eq!(message(&[]), "refused");
+        assert_eq!(message(&[&changed[0]]), "refused; already applied: integration ops added");
+    }
+}

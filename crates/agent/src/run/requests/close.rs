@@ -1,0 +1,116 @@
+//! `tidegate close`: closes the alerts of an integration, before it is removed. The agent does the same when a client of the
+//! integrations API deletes one.
+
+use std::slice;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use tidegate::base::{Clock, SystemClock};
+use tidegate::event::{Event, Name};
+use tidegate::router::{Integration, Records};
+use tidegate::sink::{Delivery, Outcome};
+use tidegate::sinks::console::escape;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+
+use crate::commands::check::with_timeout;
+use crate::failure::chain;
+use crate::program::PROGRAM;
+use crate::query::Tools;
+
+/// The longest wait for a service that limits the rate.
+const LONGEST_WAIT: Duration = Duration::from_mins(1);
+/// The time limit for the alerts of deleted integrations. Nothing is monitored meanwhile.
+const DELETION_TIMEOUT: Duration = Duration::from_secs(10);
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Request {
+    pub(crate) integration: String,
+}
+
+/// Returns a warning for each integration with open alerts that `integrations` does not contain.
+pub(crate) async fn left_open(tools: &Tools, integrations: &[String]) -> Result<String, String> {
+    let alerts = tools.state.records().open_alerts(SystemClock::new().now()).await.map_err(|error| chain(&error))?;
+    let removed = alerts.iter().filter(|(name, _)| !integrations.iter().any(|known| **known == ***name));
+    let warning = |(name, alerts): (&Name, &Vec<Delivery>)| {
+        let advice = format!("to close them, add it again, stop {PROGRAM} and run `{PROGRAM} close {name}`");
+        format!("warning: {name} is not in the file but has open alerts: {}; {advice}\n", alerts.len())
+    };
+    Ok(removed.map(warning).collect())
+}
+
+pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, String> {
+    if tools.member.is_some() {
+        return Err("stop all agents of the shard first, so that none opens the alerts again".to_owned());
+    }
+    if tools.handle.is_some() {
+        return Err(format!("{PROGRAM} is running; stop it first, so that it does not open the alerts again"));
+    }
+    let name = &*request.integration;
+    let integration = tools.integration(name)?;
+    let (closed, failures) = close_all(tools.state.records(), integration).await?;
+    if !failures.is_empty() {
+        let failures = failures.join("\n  ");
+        return Err(format!("these alerts of {name} are still open; run the command again:\n  {failures}\n"));
+    }
+    let advice = "Remove it from the file before the next start; otherwise it gets the open issues again.";
+    Ok(format!("Alerts of {name} closed: {closed}. {advice}\n"))
+}
+
+/// Closes the alerts of integrations that were deleted. Call it only while no router uses the store.
+pub(crate) async fn close_deleted(records: &Records, deleted: Vec<Integration>) {
+    let mut closing = JoinSet::new();
+    for integration in deleted {
+        let records = records.clone();
+        closing.spawn(async move {
+            let reason = match timeout(DELETION_TIMEOUT, close_all(&records, &integration)).await {
+                Ok(Ok((_, failures))) if failures.is_empty() => return,
+                Ok(Ok((_, failures))) => failures.join("; "),
+                Ok(Err(reason)) => reason,
+                Err(_) => format!("not finished within {} s", DELETION_TIMEOUT.as_secs()),
+            };
+            let integration = integration.name();
+            tracing::warn!(%integration, reason, "cannot close all alerts of a deleted integration");
+        });
+    }
+    while closing.join_next().await.is_some() {}
+}
+
+/// Closes the alerts of an integration. Returns the number of closed ones, and a description of each failure.
+async fn close_all(records: &Records, integration: &Integration) -> Result<(usize, Vec<String>), String> {
+    let name = integration.name();
+    let alerts = records.open_alerts(SystemClock::new().now()).await.map_err(|error| chain(&error))?;
+    let (mut closed, mut failures) = (0, Vec::new());
+    for alert in alerts.get(name).into_iter().flatten() {
+        match close(integration, alert).await {
+            Ok(()) => {
+                records.forget_alert(name, alert).await.map_err(|error| chain(&error))?;
+                closed += 1;
+            }
+            Err(reason) => {
+                let Event::Issue(issue) = &*alert.event else { continue };
+                failures.push(format!("{}: {}", escape(&issue.summary), escape(&reason)));
+            }
+        }
+    }
+    Ok((closed, failures))
+}
+
+/// Closes an alert. Waits as long as the service requests.
+async fn close(integration: &Integration, alert: &Delivery) -> Result<(), String> {
+    let mut attempts = 0;
+    loop {
+        let outcomes = with_timeout(integration.sink().deliver(slice::from_ref(alert))).await;
+        let error = match outcomes.map(|mut outcomes| outcomes.pop()) {
+            Ok(Some(Outcome::Accepted(_))) => return Ok(()),
+            Ok(Some(Outcome::Rejected(reason))) => return Err(reason.to_string()),
+            Ok(Some(Outcome::Untouched) | None) => return Err("it was not sent".to_owned()),
+            Ok(Some(Outcome::Failed(error))) | Err(error) => error,
+        };
+        attempts += 1;
+        match error.retry_after().filter(|wait| attempts < 5 && *wait <= LONGEST_WAIT) {
+            Some(wait) => tokio::time::sleep(wait).await,
+            None => return Err(error.words()),
+        }
+    }
+}
