@@ -1,16 +1,29 @@
-//! Runs one command: opens its output, starts the log, and prints the result.
+//! The commands, one module for each. This module opens the output, starts the log, and prints the result.
+//!
+//! A command does not import another command. Shared code is in `run`, in `report` or at the top of the crate.
 
-pub(crate) mod check;
-pub(crate) mod guide;
-pub(crate) mod import;
+mod ack;
+mod check;
+mod close;
+mod completions;
+mod dead;
+mod explain;
+mod guide;
+mod import;
 mod init;
-pub(crate) mod metrics;
+mod metrics;
+mod mute;
 mod preview;
 mod record;
+mod reload;
 mod repair;
-pub(crate) mod run;
+mod replay;
+mod route;
+mod run;
+mod schema;
 pub(crate) mod simulate;
 mod state;
+mod status;
 mod test;
 mod test_rule;
 
@@ -21,14 +34,11 @@ use tidegate::config::Registry;
 use tidegate::sinks::console::{Output, Screen};
 use tracing::Level;
 
-use crate::args::{Args, CloseArgs, Command, StateArgs};
+use crate::args::Command;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::logging;
 use crate::program::PROGRAM;
-use crate::query::{self, Request};
-use crate::report::route;
-use crate::run::requests::{ack, close, explain, mute};
 use crate::run::session;
 
 /// Returns the screen for the output of a command, and the one for log messages and errors.
@@ -95,27 +105,23 @@ async fn dispatch(command: Command, context: &Context) -> Result<String, Failure
         Command::TestRule(args) => test_rule::run(&args, context),
         Command::Simulate(args) => simulate::run(args, context).await,
         Command::Record(args) => record::run(args, context).await,
-        Command::Dead(args) => query::run(&args.state, Request::Dead(args.command.into()), context).await,
-        Command::Close(CloseArgs { file, integration }) => {
-            // Needs the settings of the integration, so a state folder alone does not suffice.
-            let state = StateArgs { file, state_dir: None };
-            query::run(&state, Request::Close(close::Request { integration }), context).await
-        }
-        Command::Replay(args) => query::run(&args.state, Request::Replay((&args).into()), context).await,
+        Command::Dead(args) => dead::run(args, context).await,
+        Command::Close(args) => close::run(args, context).await,
+        Command::Replay(args) => replay::run(args, context).await,
         Command::Ack(args) => ack::run(args, context).await,
         Command::Mute(args) => mute::run(args, context).await,
         Command::Explain(args) => explain::run(args, context).await,
         Command::Route(args) => route::run(args, context).await,
         Command::Guide { kind } => guide::run(kind.as_deref(), &context.registry),
-        Command::Reload(state) => query::run(&state, Request::Reload, context).await,
+        Command::Reload(args) => reload::run(&args, context).await,
         Command::Repair(args) => repair::run(&args, &context.screen),
         Command::State(args) => Box::pin(state::run(args)).await,
         Command::Init(args) => init::run(args, context),
         Command::Import(args) => import::run(&args),
-        Command::Status(args) => crate::report::status::run(args, context).await,
-        Command::Schema => Ok(format!("{:#}", context.registry.schema())),
+        Command::Status(args) => status::run(args, context).await,
+        Command::Schema => Ok(schema::run(&context.registry)),
         Command::Completions { shell } => {
-            clap_complete::generate(shell, &mut Args::definition(), PROGRAM.name(), &mut io::stdout());
+            completions::run(shell);
             Ok(String::new())
         }
     }

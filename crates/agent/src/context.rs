@@ -1,4 +1,4 @@
-//! The registry and the output that all commands share.
+//! The environment of the commands: the registry, the output and the user.
 
 use std::sync::Arc;
 
@@ -18,4 +18,10 @@ impl Context {
     pub(crate) fn new(registry: Registry, screen: Screen) -> Self {
         Self { registry: Arc::new(registry.with_console(screen.clone())), screen }
     }
+}
+
+/// Returns the login name of the user, also of one who uses `sudo`.
+pub(crate) fn login_name() -> String {
+    let names = ["SUDO_USER", "LOGNAME", "USER", "USERNAME"].into_iter().filter_map(|name| std::env::var(name).ok());
+    names.into_iter().find(|name| !name.is_empty()).unwrap_or_default()
 }

@@ -1,90 +1,22 @@
-//! Requests about the stored state: answered directly, or by the running program that has the stores open.
+//! Passes the request of a command to the running agent, or answers it from the stored state.
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
-use tidegate::config::{Config, Registry, Storage};
+use tidegate::config::{Config, Storage};
 use tidegate::postgres::check_not_moved;
-use tidegate::router::{AlertSettings, Handle, Integration, MuteWindow, StateDir};
+use tidegate::router::{AlertSettings, Integration, MuteWindow};
 use tidegate::store::StoreErrorKind;
 
 use crate::args::StateArgs;
 use crate::context::Context;
 use crate::failure::{Failure, chain};
 use crate::program::PROGRAM;
-use crate::report::{route, status};
-use crate::run::control;
+use crate::report;
 use crate::run::integrations::valid_integrations;
-use crate::run::requests::{ack, close, dead, explain, mute, replay};
-use crate::run::shard::{self, Member};
+use crate::run::requests::{Request, Tools};
 use crate::run::state::{self, LOGS, failure};
-
-/// Sent as JSON over the control socket.
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) enum Request {
-    Dead(dead::Request),
-    Replay(replay::Request),
-    Close(close::Request),
-    /// The alerts of all integrations except these.
-    LeftOpen {
-        integrations: Vec<String>,
-    },
-    Ack(ack::Request),
-    Mute(mute::Request),
-    Explain(explain::Request),
-    Route(route::Request),
-    /// The status without options.
-    Status,
-    StatusWith(status::Request),
-    Reload,
-}
-
-/// Everything needed to answer a request.
-#[derive(Clone)]
-pub(crate) struct Tools {
-    pub(crate) registry: Arc<Registry>,
-    pub(crate) state: StateDir,
-    pub(crate) integrations: Vec<Integration>,
-    pub(crate) alerts: AlertSettings,
-    /// The maintenance windows of a stopped agent. A running router has its own.
-    pub(crate) windows: Vec<MuteWindow>,
-    /// The running router, if there is one.
-    pub(crate) handle: Option<Handle>,
-    /// The running agent as a member of its shard, if it has one.
-    pub(crate) member: Option<Arc<Member>>,
-}
-
-impl Tools {
-    /// Returns the text to print, or an error message.
-    pub(crate) async fn answer(&self, request: Request) -> Result<String, String> {
-        match request {
-            Request::Dead(request) => dead::answer(self, request).await,
-            Request::Replay(request) => replay::answer(self, request).await,
-            Request::Close(request) => close::answer(self, request).await,
-            Request::LeftOpen { integrations } => close::left_open(self, &integrations).await,
-            Request::Ack(request) => ack::answer(self, request).await,
-            Request::Mute(request) => mute::answer(self, request).await,
-            Request::Explain(request) => explain::answer(self, request).await,
-            Request::Route(request) => route::answer(self, request).await,
-            Request::Status => status::answer(self, status::Request::default()).await,
-            Request::StatusWith(request) => status::answer(self, request).await,
-            Request::Reload => Err(format!("{PROGRAM} is not running; it reads the configuration when it starts")),
-        }
-    }
-
-    pub(crate) fn integration(&self, name: &str) -> Result<&Integration, String> {
-        let found = self.integrations.iter().find(|one| **one.name() == *name);
-        found.ok_or_else(|| match self.integrations.as_slice() {
-            [] => "this needs the configuration file with the integration: use --config".to_owned(),
-            all => {
-                let names: Vec<_> = all.iter().map(|one| &**one.name()).collect();
-                format!("unknown integration {name:?}; the file has {}", names.join(", "))
-            }
-        })
-    }
-}
+use crate::run::{control, shard};
 
 /// The parts of a configuration that requests need while the agent is stopped.
 pub(crate) struct Settings {
@@ -211,12 +143,8 @@ async fn answer_when_stopped(
 
 /// Prints on standard output. Ignores a reader that has closed it, such as `head`.
 pub(crate) async fn print(text: String) -> Result<String, Failure> {
-    use std::io::Write as _;
-    let printed = tokio::task::spawn_blocking(move || std::io::stdout().lock().write_all(text.as_bytes())).await;
-    match printed {
-        Ok(Err(error)) if error.kind() != std::io::ErrorKind::BrokenPipe => {
-            Err(Failure::Failed(format!("cannot write to standard output: {error}")))
-        }
+    match tokio::task::spawn_blocking(move || report::print(&text)).await {
+        Ok(Err(failure)) => Err(failure),
         _ => Ok(String::new()),
     }
 }

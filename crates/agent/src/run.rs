@@ -22,3 +22,55 @@ mod stores;
 #[cfg(unix)]
 mod systemd;
 mod threads;
+
+use std::future::pending;
+
+use tidegate::sinks::console::Screen;
+
+use self::reload::Reloader;
+use self::session::{End, RELOAD, Session};
+use self::stop::Stop;
+use crate::failure::Failure;
+use crate::report::status_line;
+
+/// Runs `session`, and those that follow after reloads, until the program stops or a router fails.
+pub(crate) async fn monitor(
+    mut session: Session,
+    reloader: &mut Reloader,
+    stop: &mut Stop,
+    has_status_line: bool,
+    screen: &Screen,
+) -> Result<End, Failure> {
+    loop {
+        let (handle, heartbeat, mut next) = (session.router.handle(), session.heartbeat.take(), None);
+        let integrations = reloader.report_integrations(handle.clone());
+        let task = async {
+            let status = status_line::show(&handle, screen, || None);
+            let status = async { if has_status_line { status.await } else { pending().await } };
+            let beat = async {
+                match &heartbeat {
+                    Some(heartbeat) => match heartbeat.run(&handle).await {},
+                    None => pending().await,
+                }
+            };
+            tokio::select! {
+                reason = status => reason,
+                reason = beat => reason,
+                reason = integrations => reason,
+                found = reloader.next(&handle) => {
+                    next = Some(found);
+                    RELOAD
+                }
+            }
+        };
+        match (Box::pin(session.run(screen, stop, task, async |_| {})).await, next) {
+            (Ok(end), Some(next)) if end.reason == RELOAD => session = reloader.finish(next),
+            (Err(failure @ Failure::Router(_)), Some(next)) if reloader.has_shard() => {
+                // The agent continues as a standby, with the new configuration.
+                drop(reloader.finish(next));
+                return Err(failure);
+            }
+            (end, _) => return end,
+        }
+    }
+}

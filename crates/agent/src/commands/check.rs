@@ -2,27 +2,22 @@
 
 mod rules;
 
-use std::time::Duration;
+use std::path::Path;
 
 use tidegate::config::ConfiguredSource;
-use tidegate::router::Integration;
-use tidegate::sink::{Probe, SinkError, SinkErrorKind};
 use tidegate::sinks::console::{Screen, escape};
-use tokio::time::timeout;
+use tidegate_import::lost_destinations;
 
 use crate::args::CheckArgs;
-use crate::commands::import;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::query::Request;
+use crate::report::probe::probe;
 use crate::report::summary;
 use crate::run::configuration::Configuration;
+use crate::run::requests::Request;
 use crate::run::session::or_stopped;
 use crate::run::stop::Stop;
 use crate::run::{certificate, control, shard};
-
-/// The timeout of a request, the same as in the router. Sinks that use the network have shorter ones.
-const TIMEOUT: Duration = Duration::from_mins(2);
 
 /// Validates a file, and with `--probe` the credentials of its integrations and the figures that its sources measure.
 pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Failure> {
@@ -42,7 +37,7 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
         text.push_str("Use --verbose to list the limits of all detectors.\n");
     }
     // At the end, where people look.
-    let mut warnings = summary::warnings(plan) + &import::warnings(args.file()) + &left_open(&configuration).await;
+    let mut warnings = summary::warnings(plan) + &import_warnings(args.file()) + &left_open(&configuration).await;
     if !args.probe {
         return Ok(text + &warnings);
     }
@@ -107,55 +102,10 @@ async fn probe_source(source: &ConfiguredSource, screen: &Screen) -> bool {
     inspection.failures.is_empty()
 }
 
-/// Checks the credentials of an integration and prints the result. Returns whether they are valid.
-pub(crate) async fn probe(integration: &Integration, screen: &Screen) -> bool {
-    let sink = integration.sink();
-    screen.say(format!("{} ({}):\n", integration.name(), escape(sink.profile().destination())));
-    if !print_probe(with_timeout(sink.probe()).await, screen) {
-        return false;
-    }
-    let Some(listener) = sink.listener() else { return true };
-    print_probe(with_timeout(listener.probe()).await, screen)
-}
-
-/// Prints the result of a probe. Returns whether it has passed.
-fn print_probe(result: Result<Probe, SinkError>, screen: &Screen) -> bool {
-    match result {
-        Ok(probe) => {
-            for fact in probe.proven() {
-                screen.say(format!("  ok           {}\n", escape(fact)));
-            }
-            for fact in probe.unproven() {
-                screen.say(format!("  not checked  {}\n", escape(fact)));
-            }
-            true
-        }
-        Err(error) => {
-            screen.say(format!("  FAILED       {}\n{}", escape(&error.words()), advice(error.kind())));
-            screen.say("  not checked  deliveries: nothing was sent\n");
-            false
-        }
-    }
-}
-
-/// Returns the next step for errors whose message does not contain it.
-pub(crate) fn advice(kind: SinkErrorKind) -> String {
-    let advice = match kind {
-        SinkErrorKind::Unreachable => "check the address, port and `https` in the file, and any firewall or proxy",
-        SinkErrorKind::Unconfirmed => {
-            "check whether the message arrived; if not, check the address in the file and try again"
-        }
-        SinkErrorKind::Throttled => {
-            "wait as long as the message says and try again; other programs may use the same key"
-        }
-        SinkErrorKind::Unavailable => "try again later: the service or a proxy has an internal error",
-        SinkErrorKind::Unauthorized | SinkErrorKind::Misconfigured | SinkErrorKind::Gone => return String::new(),
-    };
-    format!("  next step    {advice}\n")
-}
-
-/// Waits for a sink, for two minutes at most.
-pub(crate) async fn with_timeout<T>(response: impl Future<Output = Result<T, SinkError>>) -> Result<T, SinkError> {
-    let late = || SinkError::new(SinkErrorKind::Unconfirmed, format!("no response within {} s", TIMEOUT.as_secs()));
-    timeout(TIMEOUT, response).await.unwrap_or_else(|_| Err(late()))
+/// Returns a warning for each note on a lost destination that is still in a configuration file.
+fn import_warnings(path: &Path) -> String {
+    // A pipe cannot be read a second time.
+    let text = if path.is_file() { std::fs::read_to_string(path).unwrap_or_default() } else { String::new() };
+    let warning = |note| format!("warning: {} Then remove this note from the top of the file.\n", escape(note));
+    lost_destinations(&text).into_iter().map(warning).collect()
 }

@@ -1,15 +1,9 @@
 //! `tidegate guide`: prints the guide to a kind of issue.
 
 use tidegate::config::Registry;
-use tidegate::event::{Guide, text};
+use tidegate::event::text;
 
 use crate::failure::Failure;
-use crate::program::PROGRAM;
-
-/// Returns the location of the guide for a configuration without a URL.
-pub(crate) fn command() -> Guide {
-    Guide::command(&format!("{PROGRAM} guide"))
-}
 
 /// Returns the section on `kind`, or without one the introduction and all kinds.
 pub(crate) fn run(kind: Option<&str>, registry: &Registry) -> Result<String, Failure> {

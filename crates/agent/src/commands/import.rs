@@ -4,8 +4,7 @@ use std::fs::{File, OpenOptions};
 use std::io::{self, ErrorKind, Read as _, Write as _};
 use std::path::Path;
 
-use tidegate::sinks::console::escape;
-use tidegate_import::{MAX_SIZE, NoteKind, from_alertmanager_in, lost_destinations};
+use tidegate_import::{MAX_SIZE, NoteKind, from_alertmanager_in};
 
 use crate::args::ImportArgs;
 use crate::failure::Failure;
@@ -35,14 +34,6 @@ pub(crate) fn run(args: &ImportArgs) -> Result<String, Failure> {
          4. add the address in [status] to `alerting.alertmanagers` in prometheus.yml\n",
         import.report()
     ))
-}
-
-/// Returns a warning for each note on a lost destination that is still in a configuration file.
-pub(crate) fn warnings(path: &Path) -> String {
-    // A pipe cannot be read a second time.
-    let text = if path.is_file() { std::fs::read_to_string(path).unwrap_or_default() } else { String::new() };
-    let warning = |note| format!("warning: {} Then remove this note from the top of the file.\n", escape(note));
-    lost_destinations(&text).into_iter().map(warning).collect()
 }
 
 /// Reads at most one byte more than the conversion accepts.

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
-use std::io::{self, ErrorKind, Write as _};
 
 use futures::StreamExt;
 use serde::Serialize;
@@ -14,6 +13,7 @@ use crate::args::MetricsArgs;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::measure::{self, Measured};
+use crate::report::print;
 use crate::report::series::{MAX_SERIES, Metric, Series, plain};
 use crate::run::configuration::Configuration;
 
@@ -74,16 +74,6 @@ pub(crate) async fn run(args: MetricsArgs, context: &Context) -> Result<String, 
         return Ok(format!("Only the first {MAX_SERIES} series are listed; use a pattern to see others.\n"));
     }
     Ok(String::new())
-}
-
-/// Writes to standard output, and waits for a slow reader. Returns whether there still is a reader.
-pub(crate) fn print(text: &str) -> Result<bool, Failure> {
-    let mut output = io::stdout().lock();
-    match output.write_all(text.as_bytes()).and_then(|()| output.flush()) {
-        Ok(()) => Ok(true),
-        Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(false),
-        Err(error) => Err(Failure::Failed(format!("cannot write to standard output: {error}"))),
-    }
 }
 
 /// Returns whether `name` contains the parts of `pattern` between its stars, in their order.

@@ -1,17 +1,12 @@
 //! `tidegate run`.
 
-use std::future::pending;
-
-use tidegate::sinks::console::Screen;
-
 use crate::args::{DEFAULT_FILE, RunArgs};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::report::readings::Readings;
-use crate::report::status_line;
 use crate::run::configuration::Configuration;
-use crate::run::reload::Reloader;
-use crate::run::session::{End, RELOAD, Session, or_stopped};
+use crate::run::monitor;
+use crate::run::session::or_stopped;
 use crate::run::shard::{self, Member};
 use crate::run::stop::Stop;
 
@@ -44,46 +39,4 @@ pub(crate) async fn run(args: RunArgs, context: &Context) -> Result<String, Fail
     let end = monitor(session, &mut reloader, &mut stop, !is_default, screen).await?;
     helpers.shutdown().await;
     Ok(end.summary())
-}
-
-/// Runs `session`, and those that follow after reloads, until the program stops or a router fails.
-pub(crate) async fn monitor(
-    mut session: Session,
-    reloader: &mut Reloader,
-    stop: &mut Stop,
-    has_status_line: bool,
-    screen: &Screen,
-) -> Result<End, Failure> {
-    loop {
-        let (handle, heartbeat, mut next) = (session.router.handle(), session.heartbeat.take(), None);
-        let integrations = reloader.report_integrations(handle.clone());
-        let task = async {
-            let status = status_line::show(&handle, screen, || None);
-            let status = async { if has_status_line { status.await } else { pending().await } };
-            let beat = async {
-                match &heartbeat {
-                    Some(heartbeat) => match heartbeat.run(&handle).await {},
-                    None => pending().await,
-                }
-            };
-            tokio::select! {
-                reason = status => reason,
-                reason = beat => reason,
-                reason = integrations => reason,
-                found = reloader.next(&handle) => {
-                    next = Some(found);
-                    RELOAD
-                }
-            }
-        };
-        match (Box::pin(session.run(screen, stop, task, async |_| {})).await, next) {
-            (Ok(end), Some(next)) if end.reason == RELOAD => session = reloader.finish(next),
-            (Err(failure @ Failure::Router(_)), Some(next)) if reloader.has_shard() => {
-                // The agent continues as a standby, with the new configuration.
-                drop(reloader.finish(next));
-                return Err(failure);
-            }
-            (end, _) => return end,
-        }
-    }
 }

@@ -6,9 +6,9 @@ use tidegate::router::{Integration, TestError, send_test};
 use tidegate::sinks::console::{Screen, escape};
 
 use crate::args::TestArgs;
-use crate::commands::check::{advice, probe};
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::report::probe::{advice, probe};
 use crate::run::configuration::Configuration;
 use crate::run::session::or_stopped;
 use crate::run::stop::Stop;

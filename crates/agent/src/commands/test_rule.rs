@@ -16,9 +16,9 @@ use tidegate::sinks::console::escape;
 use self::data::Data;
 use self::playback::Playback;
 use crate::args::TestRuleArgs;
-use crate::commands::metrics::print;
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::report::print;
 use crate::run::configuration::Configuration;
 
 /// The most series whose last values are printed.

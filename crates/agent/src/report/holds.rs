@@ -6,19 +6,6 @@ use tidegate::detect::Ledger;
 use tidegate::event::{IssueEvent, Origin};
 use tidegate::router::{Hold, Holds, Inhibitions, Integration, Mute, MuteWindow};
 
-use crate::failure::chain;
-use crate::query::Tools;
-
-/// Returns the holds of the running agent, or else the saved mutes and those of the file.
-pub(crate) async fn read(tools: &Tools) -> Result<Holds, String> {
-    let Some(handle) = &tools.handle else {
-        let saved = tools.state.records().mutes().await.map_err(|error| chain(&error))?;
-        return Ok(of_stopped_agent(saved, &tools.windows));
-    };
-    let snapshot = handle.snapshot().await.map_err(|error| chain(&error))?;
-    Ok(snapshot.holds(SystemClock::new().now()))
-}
-
 /// Returns the active mutes. There are no inhibitions, because it is unknown which alerts still fire.
 pub(crate) fn of_stopped_agent(mut mutes: Vec<Mute>, windows: &[MuteWindow]) -> Holds {
     let now = SystemClock::new().now();

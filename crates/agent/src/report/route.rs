@@ -1,57 +1,19 @@
-//! `tidegate route`: shows how each integration would receive an alert.
+//! The routes and groups in which the integrations would receive an issue.
 
 use std::fmt::Write as _;
 
 use chrono::{DateTime, Utc};
-use serde::{Deserialize, Serialize};
 use tidegate::base::{Clock, SystemClock};
 use tidegate::config::Registry;
 use tidegate::event::{EpisodeId, IssueEvent, IssueKey, Labels, Resource, Severity};
 use tidegate::router::{AlertSettings, Holds, Integration, Selection};
 use tidegate::sinks::console::escape;
 
-use crate::args::RouteArgs;
-use crate::context::Context;
-use crate::failure::Failure;
-use crate::program::PROGRAM;
-use crate::query::{self, Settings, Tools};
 use crate::report::holds;
 use crate::report::summary::row;
 
-/// The labels of an alert.
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct Request(Labels);
-
-pub(crate) async fn run(args: RouteArgs, context: &Context) -> Result<String, Failure> {
-    // As in Prometheus, an empty label is a missing one.
-    let labels: Labels = args.labels.into_iter().filter(|(_, value)| !value.is_empty()).collect();
-    if labels.is_empty() {
-        return Err(Failure::Usage("all labels are empty; an alert needs one with a value".to_owned()));
-    }
-    let Some(config) = query::config_without_state(&args.state)? else {
-        return query::run(&args.state, query::Request::Route(Request(labels)), context).await;
-    };
-    let Settings { integrations, alerts, windows } = Settings::read(Some(&config), None, context);
-    let issue = issue(labels, &alerts, &context.registry).map_err(Failure::Failed)?;
-    let text = describe(&issue, &integrations, &holds::of_stopped_agent(Vec::new(), &windows));
-    query::print(text + "There is no state folder, so only the mutes in the file were checked, and no inhibitions.\n")
-        .await
-}
-
-pub(crate) async fn answer(tools: &Tools, Request(labels): Request) -> Result<String, String> {
-    if tools.integrations.is_empty() {
-        return Err("this needs a configuration file with a valid integration: use --config".to_owned());
-    }
-    let issue = issue(labels, &tools.alerts, &tools.registry)?;
-    let mut text = describe(&issue, &tools.integrations, &holds::read(tools).await?);
-    if tools.handle.is_none() {
-        let _ = writeln!(text, "{PROGRAM} is not running, so inhibitions were not checked.");
-    }
-    Ok(text)
-}
-
 /// Returns the issue with this view as labels.
-fn issue(labels: Labels, alerts: &AlertSettings, registry: &Registry) -> Result<IssueEvent, String> {
+pub(crate) fn issue(labels: Labels, alerts: &AlertSettings, registry: &Registry) -> Result<IssueEvent, String> {
     let now = SystemClock::new().now();
     if labels.value("origin").is_none_or(|origin| &**origin != "tidegate") {
         return Ok(alerts.preview(labels, &registry.issue_kinds(), now));
@@ -69,7 +31,7 @@ pub(crate) fn own_issue(kind: &str, resource: Resource, severity: Severity, now:
     IssueEvent::new(IssueKey::new(kind, resource), EpisodeId::new(now, [0; 10]), severity, "", now)
 }
 
-fn describe(issue: &IssueEvent, integrations: &[Integration], holds: &Holds) -> String {
+pub(crate) fn describe(issue: &IssueEvent, integrations: &[Integration], holds: &Holds) -> String {
     let (mut receivers, mut others) = (String::new(), String::new());
     // Writing to a String cannot fail.
     for integration in integrations {

@@ -1,70 +1,19 @@
-//! `tidegate status`: prints the state of the running program.
+//! The state of the running agent: its issues, sources and integrations.
 
-mod issues;
-mod json;
+pub(crate) mod issues;
+pub(crate) mod json;
 
 use std::cmp::Reverse;
 use std::fmt::Write as _;
 
-use serde::{Deserialize, Serialize};
-use tidegate::base::{Clock, SystemClock};
-use tidegate::event::{IssueEvent, Origin};
-use tidegate::router::{Health, ISSUE_DIGEST, IssueFilter, Snapshot};
+use tidegate::event::{Acknowledgement, IssueEvent, Origin, figure};
+use tidegate::router::{Health, Snapshot};
 use tidegate::sinks::console::escape;
 
-use crate::args::StatusArgs;
-use crate::context::Context;
-use crate::failure::{Failure, chain};
 use crate::program::PROGRAM;
-use crate::query::{self, Tools};
-use crate::run::shard;
 
 /// The format of the times, which omits the seconds.
 const TIME: &str = "%Y-%m-%d %H:%M UTC";
-
-#[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Request {
-    filter: String,
-    all: bool,
-    pub(crate) json: bool,
-}
-
-pub(crate) async fn run(args: StatusArgs, context: &Context) -> Result<String, Failure> {
-    let request = Request { filter: args.filter.join(" "), all: args.all, json: args.json };
-    request.filter().map_err(Failure::Usage)?;
-    // During an upgrade, the running agent supports only the request without options.
-    let request =
-        if request == Request::default() { query::Request::Status } else { query::Request::StatusWith(request) };
-    query::run(&args.state, request, context).await
-}
-
-impl Request {
-    fn filter(&self) -> Result<IssueFilter, String> {
-        self.filter.parse().map_err(|error| format!("invalid filter: {}", chain(&error)))
-    }
-}
-
-pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, String> {
-    let Some(handle) = &tools.handle else { return Err("the agent is not running".to_owned()) };
-    let filter = request.filter()?;
-    let snapshot = handle.snapshot().await.map_err(|error| chain(&error))?;
-    let holds = snapshot.holds(SystemClock::new().now());
-    let mut issues: Vec<&IssueEvent> = snapshot.issues.iter().filter(|issue| !is_group(issue)).collect();
-    let open = issues.len();
-    issues.retain(|issue| filter.matches(issue));
-    issues.sort_by_key(|issue| urgency(issue));
-    if request.json {
-        return json::describe(&snapshot, &issues, &holds, tools.member.as_deref()).map_err(|error| chain(&error));
-    }
-    let store = if tools.member.is_some() { "The state" } else { "The state folder" };
-    let agents = tools.member.as_deref().map(shard::describe_agents).unwrap_or_default();
-    Ok(issues::describe(&issues, open, &holds, request.all) + &components(&snapshot, store) + &agents)
-}
-
-/// Returns whether an issue only combines others for an integration.
-pub(crate) fn is_group(issue: &IssueEvent) -> bool {
-    issue.key.origin() == Origin::Group || **issue.key.kind() == *ISSUE_DIGEST
-}
 
 /// Returns the key that sorts issues: the most severe first, then own issues before alerts, then the latest.
 pub(crate) fn urgency(issue: &IssueEvent) -> impl Ord + use<> {
@@ -84,7 +33,7 @@ pub(crate) fn title(issue: &IssueEvent) -> String {
 }
 
 /// Describes the sources, the integrations and a failing store.
-fn components(snapshot: &Snapshot, store: &str) -> String {
+pub(crate) fn components(snapshot: &Snapshot, store: &str) -> String {
     let mut text = String::from("Sources:\n");
     // Writing to a String cannot fail.
     for source in &snapshot.sources {
@@ -121,4 +70,10 @@ pub(crate) fn problem(health: &Health) -> Option<(&'static str, &str)> {
         Health::Paused { why, .. } => Some(("paused", why)),
         Health::Stopped { why, .. } => Some(("stopped", why)),
     }
+}
+
+/// Describes an acknowledgement for the terminal, with its end.
+pub(crate) fn acknowledgement(acknowledgement: &Acknowledgement) -> String {
+    let until = acknowledgement.until.map(|until| format!(" (until {})", figure::time(until)));
+    format!("{}{}", escape(&acknowledgement.to_string()), until.unwrap_or_default())
 }

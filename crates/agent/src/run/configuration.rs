@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use tidegate::config::{ChangedSection, Config, ConfiguredSource, Plan, PlannedIntegration, Registry};
+use tidegate::event::Guide;
 use tidegate::forward::SubmitError;
 use tidegate::http::{TransportError, check_proxy};
 use tidegate::router::Integration;
@@ -15,17 +16,16 @@ use tidegate::status::{Notifications, Status, StatusError, StatusErrorKind, Stat
 use tokio::sync::mpsc;
 
 use crate::args::{DEFAULT_FILE, RunArgs};
-use crate::commands::guide;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::program::PROGRAM;
-use crate::query::Tools;
 use crate::report::readings::Readings;
 use crate::report::summary;
 use crate::run::gaps::GapWatch;
 use crate::run::heartbeat::Heartbeat;
 use crate::run::integrations::{Created, Integrations};
 use crate::run::reload::{self, Listener, Reloader};
+use crate::run::requests::Tools;
 use crate::run::scheduled_tests::{ScheduledTests, schedule};
 use crate::run::session::Session;
 use crate::run::stores::Stores;
@@ -79,14 +79,14 @@ impl Configuration {
             let message = format!("the API has created an integration {name} too; give the one in {file} another name");
             return Err(Failure::Failed(message));
         }
-        let plan = plan.with_integrations(created.integrations.clone()).with_default_guide(guide::command());
+        let plan = plan.with_integrations(created.integrations.clone()).with_default_guide(default_guide());
         let file = ConfigFile { path: path.to_owned(), config, integrations, created };
         Ok(Self { file: Some(file), plan })
     }
 
     /// Builds the default configuration with the given flags.
     pub(crate) fn from_flags(args: &RunArgs, registry: &Registry) -> Result<Self, Failure> {
-        let plan = flags::build(args, registry)?.with_default_guide(guide::command());
+        let plan = flags::build(args, registry)?.with_default_guide(default_guide());
         Ok(Self { file: None, plan })
     }
 
@@ -287,4 +287,9 @@ pub(crate) async fn build(
         Stores::Memory(..) => None,
     };
     Ok(Session { router, gaps, server, listener, tls, heartbeat, tools, deleted: Vec::new() })
+}
+
+/// Returns the location of the guide for a configuration without a URL.
+fn default_guide() -> Guide {
+    Guide::command(&format!("{PROGRAM} guide"))
 }

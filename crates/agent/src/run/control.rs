@@ -9,8 +9,8 @@ use std::time::Duration;
 use tokio::sync::{mpsc, watch};
 use tokio::time::timeout;
 
-use crate::query::{Request, Tools};
 use crate::run::reload;
+use crate::run::requests::{Request, Tools};
 use crate::run::shard::{self, Member};
 
 /// The maximum size of a request or response: 64 MiB, about ten thousand dead letters.

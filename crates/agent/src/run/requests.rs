@@ -6,3 +6,104 @@ pub(crate) mod dead;
 pub(crate) mod explain;
 pub(crate) mod mute;
 pub(crate) mod replay;
+pub(crate) mod route;
+pub(crate) mod status;
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use tidegate::base::{Clock, SystemClock};
+use tidegate::config::Registry;
+use tidegate::event::{EpisodeId, IssueKey, Resource};
+use tidegate::router::{AlertSettings, Handle, Holds, Integration, MuteWindow, StateDir};
+
+use crate::failure::chain;
+use crate::program::PROGRAM;
+use crate::report::holds;
+use crate::run::shard::Member;
+
+/// Sent as JSON over the control socket.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum Request {
+    Dead(dead::Request),
+    Replay(replay::Request),
+    Close(close::Request),
+    /// The alerts of all integrations except these.
+    LeftOpen {
+        integrations: Vec<String>,
+    },
+    Ack(ack::Request),
+    Mute(mute::Request),
+    Explain(explain::Request),
+    Route(route::Request),
+    /// The status without options.
+    Status,
+    StatusWith(status::Request),
+    Reload,
+}
+
+/// Everything needed to answer a request.
+#[derive(Clone)]
+pub(crate) struct Tools {
+    pub(crate) registry: Arc<Registry>,
+    pub(crate) state: StateDir,
+    pub(crate) integrations: Vec<Integration>,
+    pub(crate) alerts: AlertSettings,
+    /// The maintenance windows of a stopped agent. A running router has its own.
+    pub(crate) windows: Vec<MuteWindow>,
+    /// The running router, if there is one.
+    pub(crate) handle: Option<Handle>,
+    /// The running agent as a member of its shard, if it has one.
+    pub(crate) member: Option<Arc<Member>>,
+}
+
+impl Tools {
+    /// Returns the text to print, or an error message.
+    pub(crate) async fn answer(&self, request: Request) -> Result<String, String> {
+        match request {
+            Request::Dead(request) => dead::answer(self, request).await,
+            Request::Replay(request) => replay::answer(self, request).await,
+            Request::Close(request) => close::answer(self, request).await,
+            Request::LeftOpen { integrations } => close::left_open(self, &integrations).await,
+            Request::Ack(request) => ack::answer(self, request).await,
+            Request::Mute(request) => mute::answer(self, request).await,
+            Request::Explain(request) => explain::answer(self, request).await,
+            Request::Route(request) => route::answer(self, request).await,
+            Request::Status => status::answer(self, status::Request::default()).await,
+            Request::StatusWith(request) => status::answer(self, request).await,
+            Request::Reload => Err(format!("{PROGRAM} is not running; it reads the configuration when it starts")),
+        }
+    }
+
+    pub(crate) fn integration(&self, name: &str) -> Result<&Integration, String> {
+        let found = self.integrations.iter().find(|one| **one.name() == *name);
+        found.ok_or_else(|| match self.integrations.as_slice() {
+            [] => "this needs the configuration file with the integration: use --config".to_owned(),
+            all => {
+                let names: Vec<_> = all.iter().map(|one| &**one.name()).collect();
+                format!("unknown integration {name:?}; the file has {}", names.join(", "))
+            }
+        })
+    }
+
+    /// Returns the holds of the running agent, or else the saved mutes and those of the file.
+    pub(crate) async fn holds(&self) -> Result<Holds, String> {
+        let Some(handle) = &self.handle else {
+            let saved = self.state.records().mutes().await.map_err(|error| chain(&error))?;
+            return Ok(holds::of_stopped_agent(saved, &self.windows));
+        };
+        let snapshot = handle.snapshot().await.map_err(|error| chain(&error))?;
+        Ok(snapshot.holds(SystemClock::new().now()))
+    }
+}
+
+/// Returns whether `query` is a part of the ID of an issue, its episode, or the end of that.
+fn matches(query: &str, id: &str, episode: EpisodeId) -> bool {
+    let episode = episode.to_string();
+    // An ID escapes characters such as the colon of a node's address.
+    let escaped = || IssueKey::new(query, Resource::new()).id();
+    id.contains(query)
+        || (id.contains('_') && id.contains(&escaped()))
+        || episode == query
+        || (query.len() >= 6 && episode.ends_with(query))
+}

@@ -16,11 +16,11 @@ use tokio::task::{JoinError, JoinHandle, JoinSet};
 use tokio::time::timeout;
 
 use crate::failure::{Failure, chain};
-use crate::query::Tools;
 use crate::report::status::problem;
 use crate::run::gaps::Gaps;
 use crate::run::heartbeat::Heartbeat;
 use crate::run::reload::Listener;
+use crate::run::requests::Tools;
 use crate::run::requests::close::close_deleted;
 use crate::run::stop::Stop;
 #[cfg(unix)]

@@ -22,10 +22,10 @@ pub(crate) use self::requests::{agents_json, answer_on_standby, answer_when_stop
 pub(crate) use self::roster::{forget_folder, is_shard_folder};
 use self::term::Tenure;
 pub(crate) use self::term::Term;
-use crate::commands::run::monitor;
 use crate::context::Context;
 use crate::failure::{Failure, chain};
 use crate::run::configuration::Configuration;
+use crate::run::monitor;
 use crate::run::reload::Reloader;
 use crate::run::session::{Server, or_stopped};
 use crate::run::stop::Stop;

@@ -10,7 +10,6 @@ use tidegate::sinks::console::escape;
 use super::{TIME, short_episode, title};
 use crate::program::PROGRAM;
 use crate::report::holds;
-use crate::run::requests::ack;
 
 /// The most issues that are listed without groups.
 const UNGROUPED: usize = 20;
@@ -22,7 +21,7 @@ const ROWS: usize = 40;
 const NODES: usize = 3;
 
 /// Describes the sorted `issues` that a filter has selected from `open` ones.
-pub(super) fn describe(issues: &[&IssueEvent], open: usize, holds: &Holds, all: bool) -> String {
+pub(crate) fn describe(issues: &[&IssueEvent], open: usize, holds: &Holds, all: bool) -> String {
     let mut text = heading(issues, open);
     let rows = if all || issues.len() <= UNGROUPED { singles(issues) } else { grouped(issues) };
     let (listed, omitted) = rows.split_at(if all { rows.len() } else { rows.len().min(ROWS) });
@@ -74,7 +73,7 @@ fn write_issue(text: &mut String, issue: &IssueEvent, holds: &Holds) {
     let since = issue.opened_at.format(TIME);
     // Writing to a String cannot fail.
     let _ = writeln!(text, "  {severity:<8}  {}  {}, since {since}", short_episode(issue), title(issue));
-    let acknowledgement = issue.acknowledgement().map(ack::describe);
+    let acknowledgement = issue.acknowledgement().map(super::acknowledgement);
     let hold = holds::for_all(holds, issue).map(|hold| escape(&holds::describe(hold)).into_owned());
     let stale = issue.stale.then(|| "stale: no recent measurements".to_owned());
     for note in [extra_labels(issue), acknowledgement, hold, stale].into_iter().flatten() {

@@ -5,13 +5,12 @@ use tidegate::event::{IssueEvent, time};
 use tidegate::router::{Holds, IntegrationStatus, Snapshot, SourceStatus};
 
 use crate::report::holds;
-use crate::run::shard::{self, Member};
 
-pub(super) fn describe(
+pub(crate) fn describe(
     snapshot: &Snapshot,
     issues: &[&IssueEvent],
     holds: &Holds,
-    member: Option<&Member>,
+    shard: Option<Value>,
 ) -> serde_json::Result<String> {
     let issues: Vec<Value> = issues.iter().map(|one| issue(one, holds)).collect::<Result<_, _>>()?;
     let sources: Vec<Value> = snapshot.sources.iter().map(source).collect();
@@ -22,8 +21,8 @@ pub(super) fn describe(
         "integrations": integrations,
         "store_error": snapshot.store_failing,
     });
-    if let Some(member) = member {
-        status["shard"] = shard::agents_json(member);
+    if let Some(shard) = shard {
+        status["shard"] = shard;
     }
     Ok(format!("{status}\n"))
 }

@@ -1,49 +1,28 @@
-//! `tidegate ack`: acknowledges open issues, or takes that back.
+//! The request of `tidegate ack`.
 
 use std::fmt::Write as _;
 
-use chrono::TimeDelta;
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
-use tidegate::base::{Clock, SystemClock};
-use tidegate::event::{Acknowledgement, IssueEvent, Origin, Severity, figure};
+use tidegate::event::{Acknowledgement, IssueEvent, Origin, Severity};
 use tidegate::router::{Handle, is_group};
 use tidegate::sinks::console::escape;
 
-use crate::args::AckArgs;
-use crate::context::Context;
-use crate::failure::{Failure, chain};
+use crate::failure::chain;
 use crate::program::PROGRAM;
-use crate::query::{self, Tools};
-use crate::run::requests::explain;
-use crate::run::requests::mute::login_name;
+use crate::report::status;
+use crate::run::requests::{self, Tools};
 
 /// The most issues that the output lists.
 const LISTED: usize = 20;
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Request {
-    issue: String,
+    pub(crate) issue: String,
     /// To take one back, only its author is used.
-    acknowledgement: Acknowledgement,
-    all: bool,
-    undo: bool,
-}
-
-pub(crate) async fn run(args: AckArgs, context: &Context) -> Result<String, Failure> {
-    let author = args.by.unwrap_or_else(login_name);
-    if author.trim().is_empty() {
-        return Err(Failure::Usage("your name is unknown; add --by NAME".to_owned()));
-    }
-    let now = SystemClock::new().now();
-    let mut acknowledgement = Acknowledgement::new(author.trim(), now).with_note(args.note.unwrap_or_default());
-    if let Some(duration) = args.duration {
-        let until = TimeDelta::from_std(duration).ok().and_then(|span| now.checked_add_signed(span));
-        let invalid = || Failure::Usage("--for is zero or too long; leave it out for no end".to_owned());
-        acknowledgement = acknowledgement.with_until(until.filter(|until| *until > now).ok_or_else(invalid)?);
-    }
-    let request = Request { issue: args.issue, acknowledgement, all: args.all, undo: args.undo };
-    query::run(&args.state, query::Request::Ack(request), context).await
+    pub(crate) acknowledgement: Acknowledgement,
+    pub(crate) all: bool,
+    pub(crate) undo: bool,
 }
 
 pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, String> {
@@ -59,7 +38,7 @@ pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, St
         let state = match present.map(IssueEvent::acknowledgement) {
             None => "Resolved".to_owned(),
             Some(None) => "Not acknowledged".to_owned(),
-            Some(Some(given)) => describe(given),
+            Some(Some(given)) => status::acknowledgement(given),
         };
         format!("{}\n  {state}", escape(&issue.summary))
     }))
@@ -100,7 +79,7 @@ async fn apply(handle: &Handle, batch: &[&IssueEvent], request: &Request) -> Res
 /// Returns the issues that a request names. Without `--all`, that must be one.
 fn select(mut issues: Vec<IssueEvent>, request: &Request) -> Result<Vec<IssueEvent>, String> {
     let query = &*request.issue;
-    issues.retain(|issue| explain::matches(query, &issue.key.id(), issue.episode));
+    issues.retain(|issue| requests::matches(query, &issue.key.id(), issue.episode));
     // The ID of a group has the labels of its members, but it may have other members too.
     prefer(&mut issues, |issue| issue.key.origin() != Origin::Group);
     if !request.all {
@@ -137,12 +116,6 @@ fn list(issues: &[IssueEvent], line: impl Fn(&IssueEvent) -> String) -> String {
     text
 }
 
-/// Describes an acknowledgement for the terminal, with its end.
-pub(crate) fn describe(acknowledgement: &Acknowledgement) -> String {
-    let until = acknowledgement.until.map(|until| format!(" (until {})", figure::time(until)));
-    format!("{}{}", escape(&acknowledgement.to_string()), until.unwrap_or_default())
-}
-
 #[cfg(test)]
 mod tests {
     use tidegate::event::{EpisodeId, IssueKey, Resource};
@@ -153,7 +126,7 @@ mod tests {
     fn names_match_as_they_are_written_in_alerts() {
         let key = IssueKey::new("disk_full", Resource::new().with_node("10.0.0.3:2113"));
         let matches =
-            |query: &str| explain::matches(query, &key.id(), EpisodeId::new(chrono::DateTime::UNIX_EPOCH, [0; 10]));
+            |query: &str| requests::matches(query, &key.id(), EpisodeId::new(chrono::DateTime::UNIX_EPOCH, [0; 10]));
         assert!(matches("10.0.0.3:2113") && matches("disk_full") && matches(&key.id()));
         assert!(!matches("10.0.0.3:2114"));
     }

@@ -1,5 +1,4 @@
-//! `tidegate close`: closes the alerts of an integration, before it is removed. The agent does the same when a client of the
-//! integrations API deletes one.
+//! Closes the alerts of an integration: for `tidegate close`, and when a client of the integrations API deletes one.
 
 use std::slice;
 use std::time::Duration;
@@ -13,10 +12,10 @@ use tidegate::sinks::console::escape;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::commands::check::with_timeout;
 use crate::failure::chain;
 use crate::program::PROGRAM;
-use crate::query::Tools;
+use crate::report::probe::with_timeout;
+use crate::run::requests::Tools;
 
 /// The longest wait for a service that limits the rate.
 const LONGEST_WAIT: Duration = Duration::from_mins(1);

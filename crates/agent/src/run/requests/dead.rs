@@ -1,18 +1,18 @@
-//! `tidegate dead`: lists, retries and deletes events that a service rejected.
+//! The requests of `tidegate dead`.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use serde::{Deserialize, Serialize};
 use tidegate::base::Random;
-use tidegate::event::{Event, figure};
+use tidegate::event::figure;
 use tidegate::router::{DeadLetters, KeptLetter};
 use tidegate::sinks::console::escape;
 
-use crate::args::{DeadCommand, LetterArgs};
 use crate::failure::chain;
 use crate::program::PROGRAM;
-use crate::query::Tools;
+use crate::report::describe_event;
+use crate::run::requests::Tools;
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Request {
@@ -26,20 +26,8 @@ pub(crate) enum Request {
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Selection {
     /// IDs or their first characters.
-    ids: Vec<String>,
-    integration: Option<String>,
-}
-
-impl From<DeadCommand> for Request {
-    fn from(command: DeadCommand) -> Self {
-        let selection = |letters: LetterArgs| Selection { ids: letters.ids, integration: letters.integration };
-        match command {
-            DeadCommand::List { integration } => Self::List { integration },
-            DeadCommand::Show { id } => Self::Show { id },
-            DeadCommand::Retry(letters) => Self::Retry(selection(letters)),
-            DeadCommand::Drop(letters) => Self::Drop(selection(letters)),
-        }
-    }
+    pub(crate) ids: Vec<String>,
+    pub(crate) integration: Option<String>,
 }
 
 pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, String> {
@@ -92,7 +80,7 @@ fn list(found: &DeadLetters, integration: Option<&str>) -> String {
             "{}  {}  {integration}{retry}{outdated}\n    {}\n    {}",
             letter.id,
             figure::time(letter.at),
-            escape(&describe(&letter.event)),
+            escape(&describe_event(&letter.event)),
             escape(&letter.reason.to_string())
         );
     }
@@ -104,20 +92,6 @@ fn list(found: &DeadLetters, integration: Option<&str>) -> String {
         let _ = writeln!(text, "{}", chain(error));
     }
     text
-}
-
-/// Describes an event in one line.
-pub(crate) fn describe(event: &Event) -> String {
-    match event {
-        Event::Issue(issue) => {
-            format!("issue {}, {}: {}", issue.state.as_str(), issue.severity, issue.summary)
-        }
-        Event::Notification(notification) => {
-            format!("notification, {}: {}", notification.severity, notification.message)
-        }
-        Event::Log(record) => format!("log: {}", record.message),
-        Event::Metric(sample) => format!("metric: {} {} {}", sample.name, sample.value(), sample.unit),
-    }
 }
 
 fn show(KeptLetter { integration, letter, .. }: &KeptLetter) -> Result<String, String> {

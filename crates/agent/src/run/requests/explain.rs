@@ -1,4 +1,4 @@
-//! `tidegate explain`: shows the history of an issue, and the integrations that receive an event.
+//! The requests of `tidegate explain`.
 
 mod attempts;
 mod groups;
@@ -6,21 +6,17 @@ mod summary;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
-use std::{fs, io};
 
 use chrono::TimeDelta;
 use serde::{Deserialize, Serialize};
-use tidegate::event::{EpisodeId, Event, IssueEvent, IssueKey, Origin, Resource, figure};
+use tidegate::event::{EpisodeId, Event, IssueEvent, Origin, figure};
 use tidegate::router::{About, Attempt, History, Holds, Integration, RouterError, StoryEntry};
 use tidegate::sinks::console::escape;
 
 use self::groups::Groups;
-use crate::args::ExplainArgs;
-use crate::context::Context;
-use crate::failure::{Failure, chain};
-use crate::query::{self, Tools};
-use crate::report::{holds, route, status};
-use crate::run::requests::dead;
+use crate::failure::chain;
+use crate::report::{describe_event, holds, route, status};
+use crate::run::requests::{Tools, matches};
 
 /// The most episodes whose deliveries are read one by one.
 const FEW: usize = 100;
@@ -37,40 +33,15 @@ pub(crate) enum Request {
     Event(String),
 }
 
-pub(crate) async fn run(args: ExplainArgs, context: &Context) -> Result<String, Failure> {
-    let request = match (args.issue, args.event) {
-        (_, Some(path)) => {
-            let read =
-                if path.as_os_str() == "-" { io::read_to_string(io::stdin()) } else { fs::read_to_string(&path) };
-            let unreadable = |error| Failure::Failed(format!("cannot read {}: {error}", path.display()));
-            Request::Event(read.map_err(unreadable)?)
-        }
-        (issue, None) if args.all => Request::EachEpisode(issue.unwrap_or_default()),
-        (issue, None) => Request::Issue(issue.unwrap_or_default()),
-    };
-    query::run(&args.state, query::Request::Explain(request), context).await
-}
-
 pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, String> {
     match request {
         Request::Event(json) => {
             let event: Event = serde_json::from_str(&json).map_err(|error| format!("invalid event: {error}"))?;
-            Ok(format!("{}\n{}", escape(&dead::describe(&event)), recipients(tools, &event)))
+            Ok(format!("{}\n{}", escape(&describe_event(&event)), recipients(tools, &event)))
         }
         Request::Issue(query) => issue(tools, &query, IN_FULL).await,
         Request::EachEpisode(query) => issue(tools, &query, usize::MAX).await,
     }
-}
-
-/// Returns whether `query` is a part of the ID of an issue, its episode, or the end of that.
-pub(crate) fn matches(query: &str, id: &str, episode: EpisodeId) -> bool {
-    let episode = episode.to_string();
-    // An ID escapes characters such as the colon of a node's address.
-    let escaped = || IssueKey::new(query, Resource::new()).id();
-    id.contains(query)
-        || (id.contains('_') && id.contains(&escaped()))
-        || episode == query
-        || (query.len() >= 6 && episode.ends_with(query))
 }
 
 /// Describes the episodes that match, as a summary if there are more than `in_full`.
@@ -100,7 +71,7 @@ async fn issue(tools: &Tools, query: &str, in_full: usize) -> Result<String, Str
     for episode in episodes.values_mut() {
         episode.add_indirect_deliveries(tools, &groups).await.map_err(|error| chain(&error))?;
     }
-    let holds = holds::read(tools).await?;
+    let holds = tools.holds().await?;
     let problems = problems(tools).await?;
     let mut text = String::new();
     if episodes.len() > in_full {

@@ -1,4 +1,4 @@
-//! `tidegate replay`: sends past events to an integration again.
+//! The request of `tidegate replay`.
 
 use std::fmt::Write as _;
 
@@ -9,22 +9,15 @@ use tidegate::event::{Event, figure};
 use tidegate::router::ReplayPlan;
 use tidegate::sinks::console::escape;
 
-use crate::args::ReplayArgs;
 use crate::failure::chain;
 use crate::program::PROGRAM;
-use crate::query::Tools;
+use crate::run::requests::Tools;
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Request {
-    integration: String,
-    since: DateTime<Utc>,
-    dry_run: bool,
-}
-
-impl From<&ReplayArgs> for Request {
-    fn from(args: &ReplayArgs) -> Self {
-        Self { integration: args.integration.clone(), since: args.from, dry_run: args.dry_run }
-    }
+    pub(crate) integration: String,
+    pub(crate) since: DateTime<Utc>,
+    pub(crate) dry_run: bool,
 }
 
 pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, String> {

@@ -15,8 +15,8 @@ use super::member::identity;
 use super::{Member, roster};
 use crate::failure::{Failure, chain};
 use crate::program::PROGRAM;
-use crate::query::{Request, Tools};
 use crate::run::control::Response;
+use crate::run::requests::{Request, Tools};
 
 /// The time limit for the response of a peer to a probe.
 const PEER_TIMEOUT: Duration = Duration::from_secs(5);

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tidegate::event::{EpisodeId, IssueEvent, IssueKey, Origin};
 use tidegate::router::{About, Attempt, History, Integration, RouterError};
 
-use crate::query::Tools;
+use crate::run::requests::Tools;
 
 /// The stored groups of some issues.
 #[derive(Default)]

@@ -10,8 +10,8 @@ use tidegate::sinks::console::escape;
 
 use super::{Episode, attempts};
 use crate::program::PROGRAM;
-use crate::query::Tools;
 use crate::report::status;
+use crate::run::requests::Tools;
 
 /// The most episodes that are listed.
 const EPISODES: usize = 10;

@@ -1,0 +1,24 @@
+//! `tidegate explain`: shows the history of an issue, and the integrations that receive an event.
+
+use std::{fs, io};
+
+use crate::args::ExplainArgs;
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::query;
+use crate::run::requests;
+use crate::run::requests::explain::Request;
+
+pub(crate) async fn run(args: ExplainArgs, context: &Context) -> Result<String, Failure> {
+    let request = match (args.issue, args.event) {
+        (_, Some(path)) => {
+            let read =
+                if path.as_os_str() == "-" { io::read_to_string(io::stdin()) } else { fs::read_to_string(&path) };
+            let unreadable = |error| Failure::Failed(format!("cannot read {}: {error}", path.display()));
+            Request::Event(read.map_err(unreadable)?)
+        }
+        (issue, None) if args.all => Request::EachEpisode(issue.unwrap_or_default()),
+        (issue, None) => Request::Issue(issue.unwrap_or_default()),
+    };
+    query::run(&args.state, requests::Request::Explain(request), context).await
+}
