@@ -28,5 +28,7 @@ mod program;
 mod query;
 mod report;
 mod run;
+#[cfg(test)]
+mod tests;
 
 pub use self::agent::Agent;
