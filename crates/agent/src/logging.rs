@@ -93,6 +93,11 @@ fn format_of_variable() -> Result<LogFormat, String> {
 /// limited to `info`.
 const SDK: [&str; 5] = ["aws_config", "aws_runtime", "aws_sdk", "aws_sigv4", "aws_smithy"];
 
+const CRATE: &str = env!("CARGO_CRATE_NAME");
+
+/// The parents that a directive may omit: earlier versions had `tidegate::reload` for `tidegate::run::reload`.
+const PARENTS: [&str; 3] = ["", "run::", "run::requests::"];
+
 /// Parses the default level and the levels of single modules.
 fn targets(text: &str) -> Result<Targets, String> {
     let mut targets = Targets::new().with_default(LevelFilter::WARN);
@@ -109,9 +114,10 @@ fn targets(text: &str) -> Result<Targets, String> {
             Some(target) if is_sdk(target) && level > Level::INFO => {
                 return Err(format!("{directive:?} would log keys; the highest level of the AWS SDK is info"));
             }
-            // The modules of this crate are also known by the name of the program.
-            Some(target) => match target.strip_prefix("tidegate::") {
-                Some(module) => targets.with_target(format!("{}::{module}", env!("CARGO_CRATE_NAME")), level),
+            Some(target) => match own_module(target) {
+                Some(module) => {
+                    targets.with_targets(PARENTS.map(|parent| (format!("{CRATE}::{parent}{module}"), level)))
+                }
                 None => targets.with_target(target, level),
             },
             None => targets.with_default(level),
@@ -121,6 +127,12 @@ fn targets(text: &str) -> Result<Targets, String> {
         targets = SDK.into_iter().fold(targets, |targets, part| targets.with_target(part, Level::INFO));
     }
     Ok(targets)
+}
+
+/// Returns the path of a module in this crate, whose name may also be written as `tidegate`.
+fn own_module(target: &str) -> Option<&str> {
+    let (name, module) = target.split_once("::")?;
+    (name == "tidegate" || name == CRATE).then_some(module)
 }
 
 /// Prints each message as one line without control characters, as it may quote text of other programs.
@@ -164,6 +176,19 @@ mod tests {
         let message = one_line("WARN a\u{1b}[2J\nforged\n");
         assert_eq!(message, "WARN a\\u{1b}[2J\\nforged\n");
         assert_eq!(one_line("no end"), "no end");
+    }
+
+    #[test]
+    fn modules_of_earlier_versions_select_the_same_messages() {
+        for (directive, module) in [
+            ("tidegate::reload=error", "tidegate_agent_lib::run::reload"),
+            ("tidegate_agent_lib::shard=error", "tidegate_agent_lib::run::shard::member"),
+            ("tidegate::close=error", "tidegate_agent_lib::run::requests::close"),
+        ] {
+            let targets = targets(directive).expect(directive);
+            assert!(!targets.would_enable(module, &Level::WARN), "{directive}");
+            assert!(targets.would_enable("tidegate_agent_lib::run::heartbeat", &Level::WARN), "{directive}");
+        }
     }
 
     #[test]
