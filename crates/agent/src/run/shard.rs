@@ -20,7 +20,7 @@ pub(crate) use self::member::Member;
 pub(crate) use self::outage::{Recipients, unfinished_outage};
 pub(crate) use self::requests::{agents_json, answer_on_standby, answer_when_stopped, describe_agents, probe};
 pub(crate) use self::roster::{forget_folder, is_shard_folder};
-use self::term::Tenure;
+use self::term::HeldLease;
 pub(crate) use self::term::Term;
 use crate::context::Context;
 use crate::failure::{Failure, chain};
@@ -70,15 +70,15 @@ pub(crate) async fn run(
     member.spawn(&mut helpers, Arc::clone(&member).watch_peers());
     helpers.spawn_on(outage::report(Arc::clone(&member)), &outage_thread);
     let end = loop {
-        let (tenure, standby) = match stand_by(&member, server, &mut reloader, &mut stop, context).await {
+        let (lease, standby) = match stand_by(&member, server, &mut reloader, &mut stop, context).await {
             Ok(acquired) => acquired,
             Err(end) => {
                 member.leave(RELEASE).await;
                 break end;
             }
         };
-        let end = lead(&tenure.term, standby, &mut reloader, &mut stop, context).await;
-        tenure.end(RELEASE, !matches!(end, Err(Failure::Router(_)))).await;
+        let end = lead(&lease.term, standby, &mut reloader, &mut stop, context).await;
+        lease.release(RELEASE, !matches!(end, Err(Failure::Router(_)))).await;
         match end {
             Err(Failure::Router(reason)) => member.report_loss(&reason),
             end => break end,
@@ -96,7 +96,7 @@ async fn stand_by(
     reloader: &mut Reloader,
     stop: &mut Stop,
     context: &Context,
-) -> Result<(Tenure, Server), Result<String, Failure>> {
+) -> Result<(HeldLease, Server), Result<String, Failure>> {
     let mut server = Server::start(Some(server));
     let mut watchdog = JoinSet::<()>::new();
     #[cfg(unix)]
@@ -104,7 +104,7 @@ async fn stand_by(
     let mut acquire = std::pin::pin!(member.acquire());
     let end = loop {
         tokio::select! {
-            tenure = &mut acquire => return Ok((tenure, server)),
+            lease = &mut acquire => return Ok((lease, server)),
             next = reloader.next_on_standby() => server = Server::start(Some(next)),
             signal = stop.signal() => break Ok(format!("Stopped by {signal}. This agent was a standby.\n")),
             () = context.screen.gone() => break Err(Failure::Failed("standard output was closed; stopped".to_owned())),

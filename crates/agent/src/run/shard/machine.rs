@@ -87,12 +87,12 @@ pub(super) struct Machine {
 enum Role {
     /// With the earliest time of a takeover; `None` while the database is unavailable.
     Standby(Option<Instant>),
-    Active(Term),
+    Active(ActiveState),
 }
 
-/// The time from a takeover to the loss of the lease.
+/// The state of the active agent, from a takeover to the loss of the lease.
 #[derive(Debug)]
-struct Term {
+struct ActiveState {
     epoch: u64,
     /// The end of the permission to deliver.
     until: Instant,
@@ -121,12 +121,12 @@ impl Machine {
 
     /// Returns the epoch and the end of the permission to deliver; `None` for a standby.
     pub(super) fn permit(&self) -> Option<(u64, Instant)> {
-        self.term().map(|term| (term.epoch, term.until))
+        self.active().map(|active| (active.epoch, active.until))
     }
 
     /// Returns whether a router has responded in this term.
     pub(super) fn has_started(&self) -> bool {
-        self.term().is_some_and(|term| term.has_started)
+        self.active().is_some_and(|active| active.has_started)
     }
 
     /// Returns whether the shard has no active agent; `None` until that is certain.
@@ -136,7 +136,7 @@ impl Machine {
 
     /// Returns whether the active agent has no standby; `None` until that is certain.
     pub(super) fn is_standby_missing(&self) -> Option<bool> {
-        self.term()?.is_standby_missing
+        self.active()?.is_standby_missing
     }
 
     /// Returns whether to request the roles of the peers, because the database may not report them.
@@ -146,8 +146,8 @@ impl Machine {
             Role::Standby(_) if now >= self.active_seen_at + self.times.lease / 2 => true,
             Role::Standby(acquire_at) => acquire_at.is_none_or(|at| now < at),
             // Without renewals, the agent would miss a takeover.
-            Role::Active(term) if now >= term.router_deadline => true,
-            Role::Active(term) => term.unrenewed_since.is_some_and(|since| now >= since + self.times.renewal()),
+            Role::Active(active) if now >= active.router_deadline => true,
+            Role::Active(active) => active.unrenewed_since.is_some_and(|since| now >= since + self.times.renewal()),
         }
     }
 
@@ -158,10 +158,10 @@ impl Machine {
         let skip = |since: Instant| (since + frozen).min(now);
         self.last_tick = now;
         self.active_seen_at = skip(self.active_seen_at);
-        if let Role::Active(term) = &mut self.role {
-            term.unrenewed_since = term.unrenewed_since.map(skip);
-            term.alone_since = term.alone_since.map(skip);
-            if term.has_started && now < term.router_deadline {
+        if let Role::Active(active) = &mut self.role {
+            active.unrenewed_since = active.unrenewed_since.map(skip);
+            active.alone_since = active.alone_since.map(skip);
+            if active.has_started && now < active.router_deadline {
                 self.saw_active(now);
             }
         }
@@ -200,7 +200,7 @@ impl Machine {
 
     /// Records a takeover whose request began at `started_at`.
     pub(super) fn acquired(&mut self, started_at: Instant, epoch: u64) {
-        self.role = Role::Active(Term {
+        self.role = Role::Active(ActiveState {
             epoch,
             until: started_at + self.times.permit(),
             unrenewed_since: None,
@@ -213,22 +213,22 @@ impl Machine {
 
     /// Records that a router stops or starts, during which it does not respond.
     pub(super) fn router_changes(&mut self, now: Instant) {
-        if let Role::Active(term) = &mut self.role {
-            term.router_deadline = now + self.times.start();
+        if let Role::Active(active) = &mut self.role {
+            active.router_deadline = now + self.times.start();
         }
     }
 
     pub(super) fn router_responded(&mut self, now: Instant) {
-        if let Role::Active(term) = &mut self.role {
-            (term.router_deadline, term.has_started) = (now + self.times.lease, true);
+        if let Role::Active(active) = &mut self.role {
+            (active.router_deadline, active.has_started) = (now + self.times.lease, true);
         }
     }
 
     /// Returns whether to renew the lease, and records the start of that renewal. A hung router gets none.
     pub(super) fn start_renewal(&mut self, now: Instant) -> bool {
         match &mut self.role {
-            Role::Active(term) if now < term.router_deadline => {
-                term.unrenewed_since.get_or_insert(now);
+            Role::Active(active) if now < active.router_deadline => {
+                active.unrenewed_since.get_or_insert(now);
                 true
             }
             _ => false,
@@ -237,20 +237,20 @@ impl Machine {
 
     /// Records a successful renewal that began at `started_at`.
     pub(super) fn renewed(&mut self, started_at: Instant, has_standby: bool) {
-        let Role::Active(term) = &mut self.role else { return };
-        term.until = term.until.max(started_at + self.times.permit());
-        term.unrenewed_since = None;
+        let Role::Active(active) = &mut self.role else { return };
+        active.until = active.until.max(started_at + self.times.permit());
+        active.unrenewed_since = None;
         if has_standby {
-            (term.alone_since, term.is_standby_missing) = (None, Some(false));
-        } else if started_at >= *term.alone_since.get_or_insert(started_at) + self.times.lease * ALONE_LEASES {
-            term.is_standby_missing = Some(true);
+            (active.alone_since, active.is_standby_missing) = (None, Some(false));
+        } else if started_at >= *active.alone_since.get_or_insert(started_at) + self.times.lease * ALONE_LEASES {
+            active.is_standby_missing = Some(true);
         }
     }
 
     /// Records a failed renewal. Standbys cannot register without the database either.
     pub(super) fn renewal_failed(&mut self) {
-        if let Role::Active(term) = &mut self.role {
-            term.alone_since = None;
+        if let Role::Active(active) = &mut self.role {
+            active.alone_since = None;
         }
     }
 
@@ -260,11 +260,11 @@ impl Machine {
             Role::Standby(_) if leaders.iter().any(|peer| !peer.is_paused) => self.saw_active(asked_at),
             Role::Standby(_) => {}
             // A peer with an earlier epoch steps down itself. If both did, nobody would monitor.
-            Role::Active(term) if leaders.iter().any(|peer| peer.epoch > term.epoch) => self.step_down(asked_at),
-            Role::Active(term) => {
-                let has_failed = term.unrenewed_since.is_some_and(|since| asked_at >= since + self.times.lease);
-                if has_failed && asked_at < term.router_deadline {
-                    term.until = term.until.max(asked_at + self.times.permit());
+            Role::Active(active) if leaders.iter().any(|peer| peer.epoch > active.epoch) => self.step_down(asked_at),
+            Role::Active(active) => {
+                let has_failed = active.unrenewed_since.is_some_and(|since| asked_at >= since + self.times.lease);
+                if has_failed && asked_at < active.router_deadline {
+                    active.until = active.until.max(asked_at + self.times.permit());
                 }
             }
         }
@@ -272,7 +272,7 @@ impl Machine {
 
     /// Ends the term. The other agents get one lease to take over.
     pub(super) fn step_down(&mut self, now: Instant) {
-        if self.term().is_some() {
+        if self.active().is_some() {
             self.role = Role::Standby(Some(now + self.times.lease));
         }
     }
@@ -282,10 +282,10 @@ impl Machine {
         self.is_down = Some(false);
     }
 
-    fn term(&self) -> Option<&Term> {
+    fn active(&self) -> Option<&ActiveState> {
         match &self.role {
             Role::Standby(_) => None,
-            Role::Active(term) => Some(term),
+            Role::Active(active) => Some(active),
         }
     }
 }

@@ -18,7 +18,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use super::machine::{Holder, Leader, Machine, Times};
 use super::outage::Recipients;
 use super::roster::{self, Roster};
-use super::term::Tenure;
+use super::term::HeldLease;
 use crate::failure::{Failure, chain};
 use crate::program::PROGRAM;
 use crate::run::threads;
@@ -164,12 +164,12 @@ impl Member {
     }
 
     /// Polls until this agent has the lease. The caller drives the polls, so a hung standby stops them.
-    pub(super) async fn acquire(self: &Arc<Self>) -> Tenure {
+    pub(super) async fn acquire(self: &Arc<Self>) -> HeldLease {
         loop {
             let (next, mut attempt) = (Instant::now() + self.times.poll(), JoinSet::new());
             self.spawn(&mut attempt, Arc::clone(self).attempt());
             match attempt.join_next().await {
-                Some(Ok(Ok(Some(tenure)))) => return tenure,
+                Some(Ok(Ok(Some(lease)))) => return lease,
                 Some(Ok(Ok(None))) => self.set_error(None),
                 Some(Ok(Err(error))) => self.disconnect(chain(&error)),
                 Some(Err(error)) => self.disconnect(error.to_string()),
@@ -180,7 +180,7 @@ impl Member {
     }
 
     /// Polls once, and acquires the lease if it is due.
-    async fn attempt(self: Arc<Self>) -> Result<Option<Tenure>, StoreError> {
+    async fn attempt(self: Arc<Self>) -> Result<Option<HeldLease>, StoreError> {
         let status = self.shard.poll(&self.identity).await?;
         self.list(&status);
         roster::check_phase(&status)?;
@@ -199,7 +199,7 @@ impl Member {
             view.machine.acquired(started_at, state.epoch());
         });
         tracing::warn!(shard = self.settings.shard(), epoch = state.epoch(), "this agent is now active");
-        Ok(Some(Tenure::start(self, state)))
+        Ok(Some(HeldLease::start(self, state)))
     }
 
     /// Renews the lease until it is lost.

@@ -29,13 +29,13 @@ impl Term {
     }
 }
 
-/// A term, with the task that renews its lease.
-pub(super) struct Tenure {
+/// The lease during a term, with the task that renews it.
+pub(super) struct HeldLease {
     pub(super) term: Term,
     renewal: JoinSet<()>,
 }
 
-impl Tenure {
+impl HeldLease {
     pub(super) fn start(member: Arc<Member>, state: PostgresState) -> Self {
         let (state, mut renewal) = (Arc::new(state), JoinSet::new());
         member.spawn(&mut renewal, Arc::clone(&member).renew(Arc::clone(&state)));
@@ -43,7 +43,7 @@ impl Tenure {
     }
 
     /// Releases the lease, so that a standby takes over at once. Call it after the router has ended.
-    pub(super) async fn end(mut self, time_limit: Duration, is_stop: bool) {
+    pub(super) async fn release(mut self, time_limit: Duration, is_stop: bool) {
         let Term { member, state, .. } = self.term;
         self.renewal.shutdown().await;
         member.step_down();
