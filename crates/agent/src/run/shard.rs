@@ -59,8 +59,7 @@ pub(crate) async fn run(
     context: &Context,
 ) -> Result<String, Failure> {
     // A hung router can block the main thread.
-    let outage_thread = crate::run::threads::start("tidegate-outage");
-    let outage_thread = outage_thread.map_err(|error| Failure::Failed(format!("cannot start a thread: {error}")))?;
+    let outage_thread = crate::run::threads::start("tidegate-outage")?;
     let start = configuration.start(context, async |reloader, plan| reloader.join(Arc::clone(&member), &plan).await);
     let (mut server, mut reloader) = match or_stopped(start, stop.signal()).await {
         Ok(started) => started?,

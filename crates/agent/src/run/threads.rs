@@ -7,6 +7,8 @@ use std::thread;
 
 use tokio::runtime::{Builder, Handle};
 
+use crate::failure::Failure;
+
 /// Returns the runtime that calls the sinks; `None` if it cannot be started.
 ///
 /// With it, requests and TLS do not delay the sources and the HTTP server.
@@ -14,13 +16,17 @@ use tokio::runtime::{Builder, Handle};
 pub(crate) fn for_sinks() -> Option<Handle> {
     static RUNTIME: LazyLock<Option<Handle>> = LazyLock::new(|| {
         let warn = |error: &io::Error| tracing::warn!(%error, "cannot start a thread; the main thread calls the sinks");
-        start("tidegate-sinks").inspect_err(warn).ok()
+        try_start("tidegate-sinks").inspect_err(warn).ok()
     });
     RUNTIME.clone()
 }
 
 /// Starts a thread that runs until the program ends, and returns its runtime.
-pub(crate) fn start(name: &str) -> io::Result<Handle> {
+pub(crate) fn start(name: &str) -> Result<Handle, Failure> {
+    try_start(name).map_err(|error| Failure::Failed(format!("cannot start a thread: {error}")))
+}
+
+fn try_start(name: &str) -> io::Result<Handle> {
     let runtime = Builder::new_current_thread().enable_all().build()?;
     let handle = runtime.handle().clone();
     thread::Builder::new().name(name.to_owned()).spawn(move || runtime.block_on(pending::<()>()))?;

@@ -60,8 +60,7 @@ struct View {
 impl Member {
     /// Creates a standby with the state folder `dir`. It connects to nothing yet.
     pub(crate) fn new(settings: &SharedState, dir: &Path) -> Result<Arc<Self>, Failure> {
-        let runtime = threads::start("tidegate-lease");
-        let runtime = runtime.map_err(|error| Failure::Failed(format!("cannot start a thread: {error}")))?;
+        let runtime = threads::start("tidegate-lease")?;
         let times = Times { lease: settings.lease() };
         let view = View {
             machine: Machine::new(times, Instant::now()),
