@@ -93,6 +93,7 @@ impl Rule {
     }
 }
 
+#[deny(clippy::missing_trait_methods)]
 impl Detector for Rule {
     fn kind(&self) -> &str {
         self.detector.as_ref().map_or("", Detector::kind)

@@ -12,7 +12,7 @@ use tidegate::event::{Guide, IssueKey, Resource, Severity};
 use tidegate::router::{
     Handle, Integration, MONITORING_DOWN, MuteWindow, Router, RouterBuilder, RouterError, Snapshot, StateDir,
 };
-use tidegate::sink::{Delivery, FieldValues, Outcome, Probe, Profile, Sink, SinkError};
+use tidegate::sink::{Delivery, FieldValues, Listener, Outcome, Probe, Profile, Sink, SinkError};
 use tidegate::sinks::console::escape;
 use tokio::time::sleep;
 
@@ -199,6 +199,7 @@ fn without_listener(integration: &Integration) -> Integration {
 struct SendOnly(Arc<dyn Sink>);
 
 #[async_trait]
+#[deny(clippy::missing_trait_methods)]
 impl Sink for SendOnly {
     fn profile(&self) -> &Profile {
         self.0.profile()
@@ -214,6 +215,18 @@ impl Sink for SendOnly {
 
     async fn probe(&self) -> Result<Probe, SinkError> {
         self.0.probe().await
+    }
+
+    fn preview(&self, delivery: &Delivery) -> Result<String, SinkError> {
+        self.0.preview(delivery)
+    }
+
+    fn preview_with_fields(&self, delivery: &Delivery, fields: &FieldValues) -> Result<String, SinkError> {
+        self.0.preview_with_fields(delivery, fields)
+    }
+
+    fn listener(&self) -> Option<Arc<dyn Listener>> {
+        None
     }
 }
 
