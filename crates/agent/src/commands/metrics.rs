@@ -14,7 +14,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::measure::{self, Measured};
 use crate::report::print;
-use crate::report::series::{MAX_SERIES, Metric, Series, plain};
+use crate::report::series::{LastSamples, MAX_SERIES, Metric, plain};
 use crate::run::configuration::Configuration;
 
 /// The widest column of matchers, so that one long series does not indent all others.
@@ -28,7 +28,7 @@ pub(crate) async fn run(args: MetricsArgs, context: &Context) -> Result<String, 
     }
     let pattern = args.pattern.as_deref().unwrap_or_default();
     let is_json = args.json || args.duration.is_some();
-    let (mut selected, mut others) = (Series::default(), Series::default());
+    let (mut selected, mut others) = (LastSamples::default(), LastSamples::default());
     let mut last_gaps = BTreeMap::new();
     let mut results = measure::measure(&configuration.plan, args.duration);
     while let Some(result) = results.next().await {

@@ -16,12 +16,12 @@ pub(crate) type Metric = BTreeMap<(String, Resource), Sample>;
 
 /// The last sample of each series.
 #[derive(Default)]
-pub(crate) struct Series {
+pub(crate) struct LastSamples {
     metrics: BTreeMap<Name, Metric>,
     count: usize,
 }
 
-impl Series {
+impl LastSamples {
     pub(crate) fn add(&mut self, sample: Sample) {
         if !self.is_full() {
             let metric = self.metrics.entry(sample.name.clone()).or_default();

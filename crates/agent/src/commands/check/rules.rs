@@ -7,7 +7,7 @@ use tidegate::event::Signal;
 use tidegate::sinks::console::{Screen, escape};
 
 use crate::measure::{self, Measured};
-use crate::report::series::Series;
+use crate::report::series::LastSamples;
 
 /// Removes the detectors from `plan`, and returns the rules on metrics.
 pub(super) fn take(plan: &mut Plan) -> Vec<Box<dyn Detector>> {
@@ -28,7 +28,7 @@ pub(super) async fn probe(mut rules: Vec<Box<dyn Detector>>, plan: &Plan, screen
         return String::new();
     }
     let inputs: Vec<_> = rules.iter().map(Detector::inputs).collect();
-    let mut series = Series::default();
+    let mut series = LastSamples::default();
     let mut failure = None;
     let mut results = measure::measure(plan, None);
     while let Some(result) = results.next().await {

@@ -15,7 +15,7 @@ use tidegate::sources::tail::{Format, JsonNames, Tail};
 use super::exposition;
 use crate::failure::Failure;
 use crate::measure::Gap;
-use crate::report::series::Series;
+use crate::report::series::LastSamples;
 
 /// The most invalid lines that are reported one by one.
 const MAX_ERRORS: usize = 5;
@@ -37,7 +37,7 @@ pub(super) struct Data {
     pub(super) now: DateTime<Utc>,
     pub(super) notes: BTreeSet<String>,
     samples: usize,
-    series: Series,
+    series: LastSamples,
     errors: Vec<String>,
     invalid: usize,
 }
@@ -53,7 +53,7 @@ impl Data {
             now: now.trunc_subsecs(3),
             notes: BTreeSet::new(),
             samples: 0,
-            series: Series::default(),
+            series: LastSamples::default(),
             errors: Vec::new(),
             invalid: 0,
         }
