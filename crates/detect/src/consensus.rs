@@ -1,7 +1,8 @@
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{ClusterViews, Event, Name, Resource, Sample, Severity, Signal};
+use tidegate_event::internal::with_nodes;
+use tidegate_event::{ClusterViews, Event, IssueKey, Name, Resource, Sample, Severity, Signal};
 
 use crate::figure::duration;
 use crate::tracker::{State, Tracked, Tracker};
@@ -164,7 +165,17 @@ impl ClusterConsensus {
                     closes.then(|| Condition::Cleared { cause, evidence: check.evidence() })
                 }
             };
-            findings.extend(condition.map(|condition| self.subjects.finding(&subject, condition, views.at)));
+            findings.extend(condition.map(|condition| Finding::new(self.key(subject, &check), condition, views.at)));
+        }
+    }
+
+    /// Returns the key of an issue. That of a cluster has its nodes, so that the ledger can add the cause that one has logged.
+    fn key(&self, subject: Resource, check: &ConsensusCheck) -> IssueKey {
+        let key = IssueKey::new(self.settings.kind, subject);
+        match key.resource().node {
+            Some(_) => key,
+            None if self.settings.kind == Self::UNAVAILABLE => with_nodes(key, check.availability.nodes()),
+            None => with_nodes(key, check.nodes()),
         }
     }
 

@@ -3,14 +3,14 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
-use tidegate_event::{Acknowledgement, EpisodeId, IssueEvent, IssueKey, Name, Origin, Resource, time};
+use tidegate_event::{Acknowledgement, EpisodeId, IssueEvent, IssueKey, Name, Origin, Resource, Stability, time};
 
 use crate::kinds::{self, logged_cause};
 use crate::ledger::content::Content;
 use crate::ledger::entry::Entry;
 use crate::{Condition, Finding};
 
-mod content;
+pub(crate) mod content;
 mod entry;
 #[cfg(test)]
 mod properties;
@@ -142,7 +142,7 @@ impl Ledger {
 
     /// Returns whether the problem of an open issue is gone. The issue stays open for a while, in case it returns.
     pub fn is_recovering(issue: &IssueEvent) -> bool {
-        !issue.is_closed() && issue.cause.ends_with(content::GONE)
+        issue.stability() == Stability::Recovering
     }
 
     /// Processes a finding. Returns the resulting event, if there is one now.

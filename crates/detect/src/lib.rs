@@ -59,6 +59,8 @@ mod error;
 mod figure;
 mod inputs;
 #[doc(hidden)]
+pub mod internal;
+#[doc(hidden)]
 pub mod kinds;
 mod leadership;
 mod ledger;

@@ -1,4 +1,5 @@
 use std::fmt;
+use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
@@ -66,12 +67,14 @@ impl fmt::Display for Acknowledgement {
 impl IssueEvent {
     /// Sets or removes the acknowledgement. The router does this; tests of sinks need it.
     pub fn with_acknowledgement(mut self, acknowledgement: Option<Acknowledgement>) -> Self {
-        self.key = self.key.with_acknowledgement(acknowledgement);
+        if self.acknowledgement() != acknowledgement.as_ref() {
+            self.key.attachments_mut().acknowledgement = acknowledgement.map(Arc::new);
+        }
         self
     }
 
     /// Returns the acknowledgement in effect. A group has one while all its open alerts are acknowledged.
     pub fn acknowledgement(&self) -> Option<&Acknowledgement> {
-        self.key.acknowledgement()
+        self.key.attachments().acknowledgement.as_deref()
     }
 }

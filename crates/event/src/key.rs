@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::{Acknowledgement, GroupContent, Guide, Labels, Name, Notice, Resource};
+use crate::{Acknowledgement, GroupContent, Guide, Labels, Name, Notice, Resource, Stability};
 
 /// The maximum length of an id: PagerDuty's `dedup_key` is the shortest field that holds it (255, Events API v2).
 const LONGEST: usize = 255;
@@ -26,14 +26,24 @@ struct Inner {
     digest: [u8; 16],
     annotations: Labels,
     extra_labels: Labels,
-    // `IssueEvent` cannot hold the following fields, because programs create it with all its fields. They are not part of
-    // the identity, and only the group and the acknowledgement are in the JSON form.
-    group: Option<Arc<GroupContent>>,
-    guide: Option<Guide>,
-    notice: Option<Notice>,
-    acknowledgement: Option<Arc<Acknowledgement>>,
+    attachments: Attachments,
+}
+
+/// The values of an event that are neither identity nor labels.
+///
+/// `IssueEvent` cannot hold them, because programs create it with all its fields. Only the group, the acknowledgement and the
+/// stability are in the JSON form.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Attachments {
+    pub(crate) group: Option<Arc<GroupContent>>,
+    pub(crate) acknowledgement: Option<Arc<Acknowledgement>>,
+    pub(crate) stability: Stability,
+    pub(crate) guide: Option<Guide>,
+    pub(crate) notice: Option<Notice>,
     /// The address of the page of the episode.
-    url: Option<Name>,
+    pub(crate) url: Option<Name>,
+    /// The nodes that an issue of a whole cluster is about.
+    pub(crate) nodes: Option<Arc<[Name]>>,
 }
 
 impl IssueKey {
@@ -68,51 +78,22 @@ impl IssueKey {
 
     /// Sets the alerts of a group. They are not part of the identity.
     pub fn with_group(mut self, content: GroupContent) -> Self {
-        Arc::make_mut(&mut self.inner).group = Some(Arc::new(content));
+        self.attachments_mut().group = Some(Arc::new(content));
         self
     }
 
     /// Returns the alerts of a group; `None` for other issues.
     pub fn group(&self) -> Option<&GroupContent> {
-        self.inner.group.as_deref()
+        self.attachments().group.as_deref()
     }
 
-    pub(crate) fn with_notice(mut self, notice: Notice) -> Self {
-        Arc::make_mut(&mut self.inner).notice = Some(notice);
-        self
+    pub(crate) fn attachments(&self) -> &Attachments {
+        &self.inner.attachments
     }
 
-    pub(crate) fn notice(&self) -> Option<Notice> {
-        self.inner.notice
-    }
-
-    pub(crate) fn with_acknowledgement(mut self, acknowledgement: Option<Acknowledgement>) -> Self {
-        if self.acknowledgement() != acknowledgement.as_ref() {
-            Arc::make_mut(&mut self.inner).acknowledgement = acknowledgement.map(Arc::new);
-        }
-        self
-    }
-
-    pub(crate) fn acknowledgement(&self) -> Option<&Acknowledgement> {
-        self.inner.acknowledgement.as_deref()
-    }
-
-    pub(crate) fn with_url(mut self, url: Option<Name>) -> Self {
-        Arc::make_mut(&mut self.inner).url = url;
-        self
-    }
-
-    pub(crate) fn url(&self) -> Option<&str> {
-        self.inner.url.as_deref()
-    }
-
-    pub(crate) fn with_guide(mut self, guide: Guide) -> Self {
-        Arc::make_mut(&mut self.inner).guide = Some(guide);
-        self
-    }
-
-    pub(crate) fn guide(&self) -> Option<&Guide> {
-        self.inner.guide.as_ref()
+    /// Copies the key if it is shared.
+    pub(crate) fn attachments_mut(&mut self) -> &mut Attachments {
+        &mut Arc::make_mut(&mut self.inner).attachments
     }
 
     /// Returns the labels. The issues of detectors have none.
@@ -278,6 +259,8 @@ struct Wire {
     group: Option<GroupContent>,
     #[serde(default)]
     acknowledgement: Option<Acknowledgement>,
+    #[serde(default)]
+    stability: Stability,
 }
 
 #[derive(Serialize)]
@@ -295,25 +278,43 @@ struct WireRef<'a> {
     group: Option<&'a GroupContent>,
     #[serde(skip_serializing_if = "Option::is_none")]
     acknowledgement: Option<&'a Acknowledgement>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    stability: Option<Stability>,
     /// For readers that cannot compute the id. It is ignored when the key is read.
     id: String,
 }
 
 impl Serialize for IssueKey {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Inner { kind, resource, labels, annotations, extra_labels, .. } = &*self.inner;
-        let (group, acknowledgement) = (self.group(), self.acknowledgement());
-        WireRef { kind, resource, labels, annotations, extra_labels, group, acknowledgement, id: self.id() }
-            .serialize(serializer)
+        let Inner { kind, resource, labels, annotations, extra_labels, attachments, .. } = &*self.inner;
+        let wire = WireRef {
+            kind,
+            resource,
+            labels,
+            annotations,
+            extra_labels,
+            group: attachments.group.as_deref(),
+            acknowledgement: attachments.acknowledgement.as_deref(),
+            stability: Some(attachments.stability).filter(|stability| *stability != Stability::Steady),
+            id: self.id(),
+        };
+        wire.serialize(serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for IssueKey {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let Wire { kind, resource, labels, annotations, extra_labels, group, acknowledgement } =
-            Wire::deserialize(deserializer)?;
-        let key = Self::new(kind, resource).with_labels(labels).with_annotations(annotations);
-        let key = key.with_extra_labels(extra_labels).with_acknowledgement(acknowledgement);
-        Ok(group.into_iter().fold(key, Self::with_group))
+        let wire = Wire::deserialize(deserializer)?;
+        let mut key = Self::new(wire.kind, wire.resource)
+            .with_labels(wire.labels)
+            .with_annotations(wire.annotations)
+            .with_extra_labels(wire.extra_labels);
+        *key.attachments_mut() = Attachments {
+            group: wire.group.map(Arc::new),
+            acknowledgement: wire.acknowledgement.map(Arc::new),
+            stability: wire.stability,
+            ..Attachments::default()
+        };
+        Ok(key)
     }
 }

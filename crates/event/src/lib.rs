@@ -57,11 +57,14 @@ mod resource;
 mod sample;
 mod severity;
 mod signal;
+mod stability;
 mod views;
 
 #[doc(hidden)]
 pub mod address;
 pub mod figure;
+#[doc(hidden)]
+pub mod internal;
 pub mod text;
 pub mod time;
 
@@ -86,4 +89,5 @@ pub use resource::{Name, Resource};
 pub use sample::{Labels, Sample, SampleKind};
 pub use severity::Severity;
 pub use signal::Signal;
+pub use stability::Stability;
 pub use views::{ClusterViews, Detail, Member, MemberRole, NodeView, View, ViewError, ViewErrorKind};

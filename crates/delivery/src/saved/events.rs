@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
-use tidegate_event::{Cursor, EpisodeId, Event, IssueEvent};
+use tidegate_detect::internal::former_stability;
+use tidegate_event::{Cursor, EpisodeId, Event, IssueEvent, Stability};
 use tidegate_store::{Change, Space, StateStore, StoreError, StoreErrorKind};
 
 use crate::lane::{ISSUES, NOTIFICATIONS};
@@ -17,6 +18,21 @@ pub type Events = BTreeMap<String, Arc<Event>>;
 
 /// The start of the keys of source positions.
 const POSITIONS: &str = "source/";
+
+/// The version of the record of an issue. Records without one have no stability.
+const ISSUE_VERSION: u64 = 2;
+
+#[derive(Serialize)]
+struct IssueRecord<'a> {
+    version: u64,
+    #[serde(flatten)]
+    issue: &'a IssueEvent,
+}
+
+#[derive(Deserialize)]
+struct IssueVersion {
+    version: Option<u64>,
+}
 
 /// The records of [`Space::Snapshot`].
 #[derive(Debug, Default)]
@@ -79,7 +95,14 @@ impl SavedEvents {
 
 fn read_issue(key: &str, value: &[u8]) -> Result<IssueEvent, StoreError> {
     let unreadable = |error| StoreError::new(StoreErrorKind::Damaged, format!("the issue `{key}`")).with_source(error);
-    serde_json::from_slice(value).map_err(unreadable)
+    let issue: IssueEvent = serde_json::from_slice(value).map_err(unreadable)?;
+    let former = former_stability(&issue);
+    // Nearly all records mean the same in both versions, and are parsed only once.
+    if former == Stability::Steady {
+        return Ok(issue);
+    }
+    let IssueVersion { version } = serde_json::from_slice(value).map_err(unreadable)?;
+    Ok(if version.is_none() { issue.with_stability(former) } else { issue })
 }
 
 /// Returns the last event of an episode.
@@ -93,7 +116,7 @@ pub fn save_issue(issue: &IssueEvent) -> Change {
     // Most issues fit.
     let mut value = Vec::with_capacity(1024);
     // Plain data with string keys cannot fail to serialise.
-    let _ = serde_json::to_writer(&mut value, issue);
+    let _ = serde_json::to_writer(&mut value, &IssueRecord { version: ISSUE_VERSION, issue });
     Change::put(Space::Snapshot, format!("{ISSUES}{}", issue.episode), value)
 }
 
@@ -120,5 +143,42 @@ impl SourcePosition {
     /// Returns the change that saves the position of a source.
     pub fn change(source: &str, number: u64, cursor: Cursor) -> Change {
         Self { number, cursor }.put(format!("{POSITIONS}{source}"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tidegate_event::{IssueKey, Labels};
+    use tidegate_testkit::sample::{self, Episode};
+
+    use super::*;
+
+    const RECOVERING: &str = "Load 1. The issue closes in 15 minutes unless the problem returns.";
+    const UNSTABLE: &str =
+        "Load 9. The issue opened again within an hour, so it closes after 15 minutes without the problem.";
+
+    fn issue(labels: Labels, cause: &str) -> IssueEvent {
+        let key = IssueKey::new("core-load", sample::node()).with_labels(labels);
+        IssueEvent { cause: cause.to_owned(), ..Episode::of(key, sample::episode(1)).open() }
+    }
+
+    #[test]
+    fn own_issues_of_earlier_versions_get_the_stability_of_their_cause() {
+        let read = |issue| read_issue("", &serde_json::to_vec(&issue).expect("JSON")).expect("valid").stability();
+        assert_eq!(read(issue(Labels::new(), RECOVERING)), Stability::Recovering);
+        assert_eq!(read(issue(Labels::new(), UNSTABLE)), Stability::Unstable);
+        assert_eq!(read(issue(Labels::new(), "Load 9.")), Stability::Steady);
+        assert_eq!(read(issue(Labels::from_iter([("job", "node")]), RECOVERING)), Stability::Steady);
+    }
+
+    /// The cause of a rule can end with a quoted log line.
+    #[test]
+    fn saved_stability_does_not_depend_on_the_cause() {
+        for cause in [RECOVERING, UNSTABLE, "Load 9."] {
+            for stability in [Stability::Steady, Stability::Unstable, Stability::Recovering] {
+                let record = save_issue(&issue(Labels::new(), cause).with_stability(stability)).value.expect("a value");
+                assert_eq!(read_issue("", &record).expect("valid").stability(), stability, "{cause}");
+            }
+        }
     }
 }

@@ -76,6 +76,17 @@ impl Availability {
         }
     }
 
+    /// Returns the nodes that the [cause](Self::cause) is about.
+    pub(super) fn nodes(&self) -> Vec<Name> {
+        let names = |failed: &[(Name, ViewError)]| failed.iter().map(|(node, _)| node.clone()).collect::<Vec<_>>();
+        match self {
+            Self::Leader(leader) => vec![leader.clone()],
+            Self::Unknown(failed) => names(failed),
+            Self::NoLeader(round) => [names(&round.failed), round.reporters.clone()].concat(),
+            Self::Leaders(leaders) => leaders.clone(),
+        }
+    }
+
     /// Describes the state in a few words. `cluster`: such as `cluster orders`.
     pub(super) fn headline(&self, cluster: &str) -> String {
         match self {

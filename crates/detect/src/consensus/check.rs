@@ -77,6 +77,15 @@ impl ConsensusCheck {
         }
     }
 
+    /// Returns the nodes that an issue of the whole cluster is about. The first fault of a node hides one of the cluster.
+    pub(super) fn nodes(&self) -> Vec<Name> {
+        match &self.cluster_fault {
+            Some(ClusterFault::Leaders(nodes) | ClusterFault::Voters { reporters: nodes, .. }) => nodes.clone(),
+            Some(ClusterFault::Differ { groups, .. }) => groups.concat(),
+            None => self.node_faults.keys().take(1).cloned().collect(),
+        }
+    }
+
     /// Describes a node without a fault; `None` if the round shows nothing about it.
     pub(super) fn recovery(&self, node: &Name) -> Option<String> {
         match self.states.get(node) {

@@ -1,5 +1,6 @@
 //! Adds the reason that a node has logged to the issue that shows that it is down.
 
+use tidegate_event::internal::nodes;
 use tidegate_event::{IssueEvent, IssueKey, Resource};
 
 use crate::consensus::host;
@@ -16,16 +17,15 @@ pub(crate) fn add<'a>(outage: &IssueKey, details: &mut IssueDetails, open: impl 
         return;
     }
     let logged = open.filter(|issue| LOGGED_CAUSES.contains(&&**issue.key.kind()));
-    let explaining = logged.filter(|issue| concerns(outage.resource(), details, issue.key.resource()));
+    let explaining = logged.filter(|issue| concerns(outage, issue.key.resource()));
     let Some(logged) = explaining.max_by_key(|logged| logged.at) else { return };
     let reason = logged.cause.split(". ").next().unwrap_or_default().trim_end_matches('.');
     details.cause = format!("{} {}: {reason}.", details.cause, logged.summary);
 }
 
 /// Returns whether an outage concerns the node of a log. A log source may name it without its port.
-fn concerns(outage: &Resource, details: &IssueDetails, log: &Resource) -> bool {
+fn concerns(outage: &IssueKey, log: &Resource) -> bool {
     let Some(logger) = &log.node else { return false };
-    let is_same = |node: &str| node == &**logger || host(node) == &**logger;
-    let is_named = || details.cause.split(' ').any(|word| is_same(word.trim_end_matches([',', ':', ';', '.'])));
-    outage.cluster == log.cluster && outage.node.as_deref().map_or_else(is_named, is_same)
+    let has_node = nodes(outage).iter().any(|node| node == logger || host(node) == &**logger);
+    outage.resource().cluster == log.cluster && has_node
 }

@@ -1,14 +1,14 @@
 use chrono::{DateTime, Utc};
-use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Labels, Name, Reading, Severity};
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Labels, Name, Reading, Severity, Stability};
 
 use crate::IssueDetails;
 use crate::kinds::title;
 use crate::ledger::entry::Entry;
 
-/// The ends of the causes of unstable issues. The ledger recognises them after a restart.
-pub(super) const UNSTABLE: &str =
+/// The ends of the causes of unstable issues.
+pub(crate) const UNSTABLE: &str =
     " The issue opened again within an hour, so it closes after 15 minutes without the problem.";
-pub(super) const GONE: &str = " The issue closes in 15 minutes unless the problem returns.";
+pub(crate) const GONE: &str = " The issue closes in 15 minutes unless the problem returns.";
 
 /// The part of an issue event that can change within an episode.
 #[derive(Debug, Clone)]
@@ -21,6 +21,7 @@ pub(super) struct Content {
     pub(super) annotations: Labels,
     pub(super) extra_labels: Labels,
     pub(super) stale: bool,
+    pub(super) stability: Stability,
 }
 
 impl Content {
@@ -38,6 +39,7 @@ impl Content {
             annotations: key.annotations().clone(),
             extra_labels: key.extra_labels().clone(),
             stale: false,
+            stability: if is_unstable { Stability::Unstable } else { Stability::Steady },
         }
     }
 
@@ -46,7 +48,8 @@ impl Content {
         entry.pending.clone().unwrap_or_else(|| {
             let IssueEvent { key, severity, summary, cause, remedy, evidence, stale, .. } = entry.last.clone();
             let (annotations, extra_labels) = (key.annotations().clone(), key.extra_labels().clone());
-            Self { severity, summary, cause, remedy, evidence, annotations, extra_labels, stale }
+            let stability = entry.last.stability();
+            Self { severity, summary, cause, remedy, evidence, annotations, extra_labels, stale, stability }
         })
     }
 
@@ -54,7 +57,7 @@ impl Content {
     pub(super) fn gone(entry: &Entry, cause: &str) -> Self {
         let latest = Self::latest(entry);
         let summary = title::of(&entry.last.key).map_or(latest.summary, |title| format!("Recovered: {title}"));
-        Self { summary, cause: format!("{cause}{GONE}"), stale: false, ..latest }
+        Self { summary, cause: format!("{cause}{GONE}"), stale: false, stability: Stability::Recovering, ..latest }
     }
 
     /// Returns the latest content, marked as stale.
@@ -65,6 +68,7 @@ impl Content {
     pub(super) fn equals(&self, event: &IssueEvent) -> bool {
         self.severity == event.severity
             && self.stale == event.stale
+            && self.stability == event.stability()
             && self.summary == event.summary
             && self.cause == event.cause
             && self.remedy == event.remedy
@@ -75,10 +79,11 @@ impl Content {
 
     /// Creates the first event of an episode.
     pub(super) fn into_event(self, key: IssueKey, episode: EpisodeId, at: DateTime<Utc>) -> IssueEvent {
-        let Self { severity, summary, cause, remedy, evidence, annotations, extra_labels, stale } = self;
+        let Self { severity, summary, cause, remedy, evidence, annotations, extra_labels, stale, stability } = self;
         let key = key.with_annotations(annotations).with_extra_labels(extra_labels);
         // A detector may reuse the key of an earlier episode.
-        let event = IssueEvent::new(key, episode, severity, summary, at).with_acknowledgement(None);
+        let event =
+            IssueEvent::new(key, episode, severity, summary, at).with_acknowledgement(None).with_stability(stability);
         IssueEvent { cause, remedy, evidence, stale, ..event }
     }
 
@@ -91,6 +96,11 @@ impl Content {
             ..self.into_event(last.key.clone(), last.episode, at.max(last.at)).with_acknowledgement(acknowledgement)
         }
     }
+}
+
+/// Returns the cause of a recovering issue as its detector has written it.
+pub(super) fn without_note(cause: &str) -> String {
+    cause.strip_suffix(GONE).unwrap_or(cause).to_owned()
 }
 
 /// Removes readings that are not finite. JSON cannot represent them, and NaN never equals itself.

@@ -1,5 +1,5 @@
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_event::{IssueEvent, IssueState, Severity};
+use tidegate_event::{IssueEvent, IssueState, Severity, Stability};
 
 use crate::kinds::title;
 use crate::ledger::content::{self, Content};
@@ -28,8 +28,8 @@ pub(super) struct Entry {
 
 impl Entry {
     pub(super) fn new(last: IssueEvent, emitted_at: DateTime<Utc>) -> Self {
-        let gone = last.cause.strip_suffix(content::GONE).map(|cause| (last.at, cause.to_owned()));
-        let is_unstable = gone.is_some() || last.cause.ends_with(content::UNSTABLE);
+        let is_unstable = last.stability() != Stability::Steady;
+        let gone = (last.stability() == Stability::Recovering).then(|| (last.at, content::without_note(&last.cause)));
         Self { last, emitted_at, pending: None, lower: None, is_unstable, gone }
     }
 
@@ -84,7 +84,7 @@ impl Entry {
     pub(super) fn closing(&self, cause: String, at: DateTime<Utc>) -> IssueEvent {
         let latest = Content::latest(self);
         let summary = title::of(&self.last.key).unwrap_or(latest.summary);
-        let content = Content { summary, cause, stale: false, ..latest };
+        let content = Content { summary, cause, stale: false, stability: Stability::Steady, ..latest };
         IssueEvent { state: IssueState::Closed, ..content.into_next(&self.last, at) }
     }
 }

@@ -172,43 +172,25 @@ fn another_problem_is_sent_sooner_than_other_numbers() {
 
 #[test]
 fn outage_contains_the_cause_that_the_node_has_logged() {
-    let finding = |kind: &str, resource: Resource, cause: &str| {
+    let cause = "It has failed, says n1:2113.";
+    let finding = |key: IssueKey, cause: &str| {
         let details = IssueDetails { cause: cause.to_owned(), ..issue_details(Severity::Error, 1.0) };
-        Finding { key: IssueKey::new(kind, resource), condition: Condition::Met(details), at: at(0) }
+        Finding { key, condition: Condition::Met(details), at: at(0) }
     };
-    let logged = "Load over 2.0 a core: The disk is full.";
-    for (kind, resource, cause, expected) in [
-        (
-            "node-restarting",
-            node("n1:2113"),
-            "Node n1:2113 started 3 times.",
-            format!("Node n1:2113 started 3 times. {logged}"),
-        ),
-        (
-            "cluster-consensus",
-            cluster(),
-            "Node n1:2113 does not respond.",
-            format!("Node n1:2113 does not respond. {logged}"),
-        ),
-        ("cluster-consensus", cluster(), "Node n2:2113 does not respond.", "Node n2:2113 does not respond.".to_owned()),
-        (
-            "node-restarting",
-            node("n2:2113"),
-            "Node n2:2113 started 3 times.",
-            "Node n2:2113 started 3 times.".to_owned(),
-        ),
-        (
-            "cluster-unavailable",
-            cluster(),
-            "Cannot read n1:21130: refused.",
-            "Cannot read n1:21130: refused.".to_owned(),
-        ),
-        ("core-load", node("n1:2113"), "Load of node n1:2113.", "Load of node n1:2113.".to_owned()),
+    let of_cluster =
+        |kind, node: &str| tidegate_event::internal::with_nodes(IssueKey::new(kind, cluster()), vec![node.into()]);
+    for (key, logged) in [
+        (IssueKey::new("node-restarting", node("n1:2113")), " Load over 2.0 a core: The disk is full."),
+        (of_cluster("cluster-consensus", "n1:2113"), " Load over 2.0 a core: The disk is full."),
+        (of_cluster("cluster-consensus", "n2:2113"), ""),
+        (IssueKey::new("node-restarting", node("n2:2113")), ""),
+        (of_cluster("cluster-unavailable", "n1:21130"), ""),
+        (IssueKey::new("core-load", node("n1:2113")), ""),
     ] {
         let mut ledger = ledger();
-        ledger.apply(finding(NodeFatal::KIND, node("n1:2113"), "The disk is full.")).expect("opens");
-        let outage = ledger.apply(finding(kind, resource, cause)).expect("opens");
-        assert_eq!(outage.cause, expected);
+        ledger.apply(finding(IssueKey::new(NodeFatal::KIND, node("n1:2113")), "The disk is full.")).expect("opens");
+        let outage = ledger.apply(finding(key, cause)).expect("opens");
+        assert_eq!(outage.cause, format!("{cause}{logged}"), "{:?}", outage.key);
     }
 }
 

@@ -56,6 +56,25 @@ fn single_and_grouped() -> [RouteSettings; 2] {
 }
 
 #[tokio::test(start_paused = true)]
+async fn alert_that_ends_with_a_sentence_of_tidegate_escalates_and_stays_open() {
+    for settings in single_and_grouped() {
+        let chain = Chain::new(settings);
+        let mut quoting = lasting(&chain.world, "a");
+        let description = "It is full. The issue closes in 15 minutes unless the problem returns.";
+        quoting.annotations = [("description", description)].into_iter().collect();
+        let router = run(chain.router()).await;
+        submit(&router, &[&quoting]).await;
+        wait(1_200).await;
+        router.crash().await;
+        let _router = run(chain.router()).await;
+        wait(1_200).await;
+        assert_eq!(chain.timeline(&chain.chat), ["0 open"]);
+        assert_eq!(chain.timeline(&chain.pager), ["15 open"]);
+        assert_eq!(chain.timeline(&chain.phone), ["30 open"]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn restarts_neither_repeat_nor_postpone_a_step_and_an_acknowledgement_stops_the_next() {
     for settings in single_and_grouped() {
         let chain = Chain::new(settings.with_group_wait(Duration::from_mins(2)));

@@ -4,7 +4,7 @@
 use chrono::{DateTime, Utc};
 use tidegate_event::{
     Event, IssueEvent, IssueKey, IssueState, LogFlag, LogLevel, LogRecord, Notification, Reading, Resource, Sample,
-    SampleKind, Severity,
+    SampleKind, Severity, Stability,
 };
 
 use super::bytes::{put_text, put_varint};
@@ -16,15 +16,17 @@ pub(super) const NOTIFICATION: u8 = 2;
 pub(super) const LOG: u8 = 3;
 pub(super) const METRIC: u8 = 4;
 
-/// Returns whether a key has parts that only the JSON form holds.
-fn has_labels(key: &IssueKey) -> bool {
-    [key.labels(), key.annotations(), key.extra_labels()].iter().any(|labels| !labels.is_empty())
+/// Returns whether an issue has parts that only the JSON form holds.
+fn needs_json(issue: &IssueEvent) -> bool {
+    let key = &issue.key;
+    let has_labels = [key.labels(), key.annotations(), key.extra_labels()].iter().any(|labels| !labels.is_empty());
+    has_labels || issue.acknowledgement().is_some() || issue.stability() != Stability::Steady
 }
 
 pub(super) fn encode(event: &Event, bytes: &mut Vec<u8>) {
     let start = bytes.len();
     match event {
-        Event::Issue(issue) if !has_labels(&issue.key) => put_issue(bytes, issue),
+        Event::Issue(issue) if !needs_json(issue) => put_issue(bytes, issue),
         Event::Notification(notification) => put_notification(bytes, notification),
         Event::Metric(sample) => put_sample(bytes, sample),
         Event::Log(record) if put_log(bytes, record).is_some() => {}

@@ -40,6 +40,14 @@ fn accepts_clusters_that_agree() {
 }
 
 #[test]
+fn issue_of_a_cluster_has_the_nodes_of_its_fault() {
+    let nodes = |findings: Vec<Finding>| tidegate_event::internal::nodes(&findings[0].key).join(" ");
+    let availability = ClusterConsensus::availability().build().expect("valid");
+    assert_eq!(nodes(evaluate(availability, Some(3), &down(&["b", "c"]))), "b c a");
+    assert_eq!(nodes(evaluate(detector(), Some(4), &healthy())), "a b c");
+}
+
+#[test]
 fn node_is_down_only_if_the_others_confirm_it() {
     let confirmed = "c: Node c is down | Cannot read c: connection refused; a and b list it as dead.";
     assert_eq!(issues(Some(3), &down(&["c"])), [confirmed]);

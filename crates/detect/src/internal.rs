@@ -1,0 +1,14 @@
+//! Items for the other crates of tidegate. They can change in any version.
+
+use tidegate_event::{IssueEvent, Origin, Stability};
+
+use crate::ledger::content::{GONE, UNSTABLE};
+
+/// Returns the stability of an event that was saved without one. Earlier versions recorded it only at the end of the cause.
+pub fn former_stability(issue: &IssueEvent) -> Stability {
+    match issue.key.origin() {
+        Origin::Own if issue.cause.ends_with(GONE) => Stability::Recovering,
+        Origin::Own if issue.cause.ends_with(UNSTABLE) => Stability::Unstable,
+        _ => Stability::Steady,
+    }
+}

@@ -1,0 +1,32 @@
+use serde::{Deserialize, Serialize};
+
+use crate::IssueEvent;
+
+/// Whether the problem of an open issue comes and goes.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum Stability {
+    /// The issue closes when its problem ends. Alerts of other programs, groups and closed issues are always steady.
+    #[default]
+    Steady,
+    /// The issue opened again soon after it had closed, and its problem exists.
+    Unstable,
+    /// The problem of an unstable issue has ended. The issue stays open for a while, in case the problem returns.
+    Recovering,
+}
+
+impl IssueEvent {
+    /// Sets the stability. The ledger does this; tests of sinks may need it.
+    pub fn with_stability(mut self, stability: Stability) -> Self {
+        if self.key.attachments().stability != stability {
+            self.key.attachments_mut().stability = stability;
+        }
+        self
+    }
+
+    /// Returns whether the problem comes and goes.
+    pub fn stability(&self) -> Stability {
+        if self.is_closed() { Stability::Steady } else { self.key.attachments().stability }
+    }
+}
