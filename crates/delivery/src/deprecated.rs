@@ -1,6 +1,11 @@
-//! Former names. Deprecated code that needs the internals of a lane is in `lane/issue_lane.rs` and
-//! `lane/alerts/deprecated.rs`.
+//! Former names, and former ways to drive a lane.
 
+mod issue_lane;
+mod standalone;
+
+#[allow(deprecated)]
+pub use self::issue_lane::{IssueLane, Openings};
+pub(crate) use self::standalone::Standalone;
 use crate::RemovedIntegrations;
 
 /// The former name of [`RemovedIntegrations`].

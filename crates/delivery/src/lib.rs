@@ -1,8 +1,8 @@
 //! Selects, schedules and records the deliveries of integrations, without a runtime.
 //!
-//! An [`Integration`] is a sink with a [`Subscription`] and a [`Policy`]. Its [`AlertLane`] and [`BatchLane`] decide what
-//! to send and when; they share a [`Gate`]. All three are state machines without I/O and without a clock. Their records
-//! are in the state store, where [`Records`] reads them.
+//! An [`Integration`] is a sink with a [`Subscription`] and a [`Policy`]. The [`Pipeline`] decides which issues it
+//! receives, and when. Its [`AlertLane`] and [`BatchLane`] send the events; they share a [`Gate`]. All are state machines
+//! without I/O and without a clock. Their records are in the state store, where [`Records`] reads them.
 //!
 //! `tidegate-router` runs the lanes, and re-exports the types that programs need.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
@@ -24,7 +24,7 @@ mod saved;
 mod subscription;
 
 #[expect(deprecated, reason = "former names stay available")]
-pub use deprecated::Former;
+pub use deprecated::{Former, IssueLane, Openings};
 pub use error::{RouterError, RouterErrorKind, chain, store_error};
 pub use history::{About, Attempt, Retention};
 pub use history::{ClusterLog, StoryEntry, StoryKind, StoryLog, TimelineEntry, TimelineKind};
@@ -33,8 +33,6 @@ pub use integration::{Integration, validate_name};
 pub use issue_log::{issue_changed, mute_ended, mute_started};
 pub use lane::log_position;
 pub use lane::{Action, AlertLane, BatchLane, DeadLetter, Gate, Health, Next, Ticket, Unsaved, later, size, sooner};
-#[allow(deprecated)]
-pub use lane::{IssueLane, Openings};
 pub use mute::{LONGEST_AUTHOR, Mute, MuteDates, MuteMatcher, MuteSchedule, MuteWindow, NewMute, Silence};
 pub use pipeline::is_group;
 pub use pipeline::{Effects, Hold, Holds, Pipeline, Recipient, RecipientState, SavedGroups, Selection};

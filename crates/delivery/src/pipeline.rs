@@ -1,10 +1,12 @@
-//! Decides who is notified, and when: select, hold, group, decide, queue.
+//! Decides who is notified, and when: select, hold, group, decide. The lane then sends.
 //!
 //! Each step is a function of the present state. An event only marks the issues and groups to look at again, so a restart,
 //! a reload or a failed request leads to the same result.
 
+mod closes;
 mod decide;
 mod deliveries;
+mod duplicates;
 mod ends;
 mod escalations;
 mod flapping;
@@ -20,7 +22,10 @@ mod recipient;
 mod releases;
 mod saved;
 mod select;
+mod single;
+mod singles;
 mod targets;
+mod thread;
 mod timers;
 
 use std::collections::{BTreeSet, HashMap};
@@ -33,17 +38,15 @@ use tidegate_detect::Ledger;
 use tidegate_event::{Event, IssueEvent, IssueKey, Origin};
 use tidegate_store::Change;
 
-pub(crate) use decide::{
-    Action, Decision, Fingerprint, Limits, Received, Situation, close_due, decide, first_due, was_due,
-};
+pub(crate) use closes::{drop_unsent, find_unsent};
 pub use deliveries::{OpenDeliveries, OpenDelivery};
 pub(crate) use flapping::Continuation;
 pub use hold::{Hold, Holds};
-pub(crate) use incidents::find_cover;
 pub use recipient::{Recipient, RecipientState};
 pub use saved::SavedGroups;
 pub use select::Selection;
 pub(crate) use select::route_ids;
+pub(crate) use singles::Singles;
 
 use crate::{InhibitRule, Inhibitions, Mute, sooner};
 use escalations::Escalation;
@@ -101,6 +104,8 @@ impl Pipeline {
     }
 
     /// Brings the lanes of `recipients` up to date. `durable`: the number of the last save that has ended.
+    ///
+    /// Call it after each event, save and delivery, and at [`Effects::wake`].
     pub fn run(
         &mut self,
         recipients: &mut [Recipient<'_>],
@@ -118,7 +123,7 @@ impl Pipeline {
             for (event, escalation) in events.iter().zip(&escalations) {
                 recipient.process(&self.holds, event, *escalation, now, &mut effects);
             }
-            recipient.decide_groups(&self.holds, &mut self.random, durable, now, &mut effects);
+            recipient.decide(&self.holds, &mut self.random, durable, now, &mut effects);
             effects.wake = sooner(effects.wake, recipient.wake());
         }
         effects

@@ -1,375 +1,210 @@
-mod deprecated;
-mod digest;
-mod duplicates;
-mod holds;
-mod offer;
-mod open;
-mod pipeline;
-mod restore;
-mod schedule;
-mod settle;
-mod unsaved;
+//! The lane for issues and notifications: the public side of an [`Outbox`].
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
+use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::Duration;
 
+use bytes::Bytes;
 use chrono::{DateTime, Utc};
-use slab::Slab;
-use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Name, Notice};
-use tidegate_sink::{Delivery, DeliveryId, DeliveryNamespace, Profile};
-use tidegate_store::{Change, Position, Space};
+use tidegate_event::{EpisodeId, Event, IssueKey, Name};
+use tidegate_sink::{OpenAlert, Outcome, Profile, SinkError};
+use tidegate_store::{Change, Position, StoreError};
 
-use super::again::Again;
-use super::entry::{Entry, Waiting};
-use super::queue::Queue;
 use super::record::{LaneRecord, alerts_key};
-use super::subject::Subject;
-use super::{Admission, Gate, Ticket, later, sooner};
-use crate::pipeline::Action;
+use super::{DeadLetter, Gate, Next, Outbox, Stamp, Subject, Ticket, Unsaved, sooner};
+use crate::deprecated::Standalone;
 use crate::saved::record::Record;
-use crate::{Integration, Policy, Subscription};
-use deprecated::OwnHolds;
-pub(crate) use pipeline::Progress;
-
-/// How long a call with several requests should take at most. A more severe event waits for its end.
-const LONGEST_CALL: Duration = Duration::from_millis(100);
-
-/// The next step of a lane.
-#[derive(Debug)]
-pub enum Next {
-    /// Pass these to the sink, then call `settle` with the ticket.
-    Deliver(Ticket, Vec<Delivery>),
-    /// Nothing until this time, or until an event or outcome arrives.
-    Wait(Option<DateTime<Utc>>),
-}
-
-/// The events that are sent although they are not saved. After a crash, the state does not know about them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Unsaved {
-    /// None.
-    Wait,
-    /// New issues. Later events wait: after a crash, an older one would follow them.
-    SendNewIssues,
-    /// Also the close of the issue for the failing store, because the router stops.
-    SendLastWord,
-}
+use crate::{Events, Integration, Policy, Subscription};
 
 /// Delivers the issues and notifications of one integration: one event at a time for each subject, repeated until it is
 /// accepted or rejected.
+///
+/// A [`Pipeline`](crate::Pipeline) decides which issues it sends, and when. Until the lane is part of a
+/// [`Recipient`](crate::Recipient), it uses a private one for the issues that it is offered.
 #[derive(Debug)]
 pub struct AlertLane {
-    integration: Name,
-    ids: DeliveryNamespace,
-    subscription: Subscription,
-    profile: Profile,
-    policy: Policy,
-
-    entries: Slab<Entry>,
-    index: HashMap<Subject, usize, foldhash::fast::FixedState>,
-    /// The entries with an event to send.
-    queue: Queue,
-    turns: u64,
-    /// The delivered issues that wait for a reminder.
-    reminders: BTreeSet<(DateTime<Utc>, usize)>,
-    /// The duration of the last request, if a call has several.
-    request_time: Duration,
-    /// Notifications without an event to send, oldest first. Some have been sent again since.
-    idle: BTreeSet<(DateTime<Utc>, usize)>,
-    tickets: BTreeMap<Ticket, Call>,
-    next_ticket: u64,
-    /// The dead letters that are delivered again.
-    again: Again,
-    /// The episodes in the digest, and when the new issues of the last minute were sent.
-    digest: BTreeSet<EpisodeId>,
-    new_sent: VecDeque<DateTime<Utc>>,
-    /// The issues that were moved into the digest, and the groups whose delivery has ended, for the pipeline.
-    digested: Vec<IssueKey>,
-    settled_groups: BTreeSet<IssueKey>,
-    own_holds: OwnHolds,
-    /// The issues that are held as duplicates, with the end of the hold once the other alert has closed.
-    duplicates: BTreeMap<IssueKey, Option<DateTime<Utc>>>,
-    given_up: u64,
-    /// Whether every event that notifies people is sent without its save.
-    sends_pages_unsaved: bool,
-    /// The issues that were sent and are not saved yet.
-    sent_unsaved: BTreeSet<IssueKey>,
-
-    /// The entries and the names of the records that must be saved or deleted.
-    changed: BTreeSet<usize>,
-    deleted: Vec<String>,
-    must_save: bool,
-}
-
-/// A running call of the sink.
-#[derive(Debug)]
-struct Call {
-    began: DateTime<Utc>,
-    /// With their entries.
-    deliveries: Vec<(usize, Delivery)>,
+    pub(crate) outbox: Outbox,
+    pub(crate) subscription: Subscription,
+    pub(crate) standalone: Standalone,
 }
 
 impl AlertLane {
     pub(crate) fn new(integration: Name, subscription: Subscription, profile: &Profile, policy: &Policy) -> Self {
         Self {
-            ids: DeliveryId::namespace(&integration),
-            integration,
+            outbox: Outbox::new(integration, profile, policy),
             subscription: subscription.limited_to(profile.kinds()),
-            profile: profile.clone(),
-            policy: policy.clone(),
-            entries: Slab::new(),
-            index: HashMap::default(),
-            queue: Queue::default(),
-            reminders: BTreeSet::new(),
-            request_time: Duration::ZERO,
-            turns: 0,
-            idle: BTreeSet::new(),
-            tickets: BTreeMap::new(),
-            next_ticket: 0,
-            again: Again::default(),
-            digest: BTreeSet::new(),
-            new_sent: VecDeque::new(),
-            digested: Vec::new(),
-            settled_groups: BTreeSet::new(),
-            own_holds: OwnHolds::default(),
-            must_save: false,
-            duplicates: BTreeMap::new(),
-            given_up: 0,
-            sends_pages_unsaved: false,
-            sent_unsaved: BTreeSet::new(),
-            changed: BTreeSet::new(),
-            deleted: Vec::new(),
+            standalone: Standalone::new(),
         }
+    }
+
+    /// Restores saved records. Returns an error for each unreadable one; the lane works without those.
+    pub(crate) fn restore(
+        &mut self,
+        records: &[(String, Bytes)],
+        events: &Events,
+        now: DateTime<Utc>,
+    ) -> Vec<StoreError> {
+        let policy = self.outbox.policy().clone();
+        let was_due = |issue: &_| self.subscription.has_been_due(&policy, issue, now);
+        let unreadable = self.outbox.restore(records, events, was_due, now);
+        self.resume_standalone(events, now);
+        unreadable
     }
 
     /// Applies a changed configuration with the same destination.
     pub fn configure(&mut self, integration: &Integration) {
-        self.profile = integration.sink().profile().clone();
-        self.policy = integration.policy().clone();
-        self.subscription = integration.subscription().clone().limited_to(self.profile.kinds());
+        let profile = integration.sink().profile();
+        self.outbox.configure(profile, integration.policy());
+        self.subscription = integration.subscription().clone().limited_to(profile.kinds());
     }
 
     /// Returns the destination.
     pub fn destination(&self) -> &Name {
-        self.profile.destination()
+        self.outbox.profile().destination()
     }
 
-    /// Returns the entry of a subject, and adds one if there is none.
-    fn entry_of(&mut self, subject: Subject) -> usize {
-        if let Some(id) = self.index.get(&subject) {
-            return *id;
-        }
-        let is_muted = self.holds_back(&subject);
-        let id = self.entries.insert(Entry { is_muted, ..Entry::new(subject.clone()) });
-        self.index.insert(subject, id);
-        id
-    }
-
-    /// Saves the entry with the next save, puts it at its place in the queue, and removes it if nothing is left.
-    fn changed(&mut self, id: usize, now: DateTime<Utc>) {
-        self.changed.insert(id);
-        self.schedule(id, now);
-        if self.entries[id].episodes.is_empty() && self.entries[id].in_flight.is_none() {
-            self.remove(id);
+    /// Adds an event. The filter decides only about the first event of an episode, and a close is never the first.
+    pub fn offer(&mut self, event: &Arc<Event>, now: DateTime<Utc>) {
+        let is_selected = || !Stamp::of(event).closes && self.subscription.takes(self.outbox.integration(), event);
+        if (self.has(event) || is_selected()) && !self.offer_standalone(event, now) {
+            self.outbox.put_directly(event, 0, now);
         }
     }
 
-    fn remove(&mut self, id: usize) {
-        let entry = self.entries.remove(id);
-        self.index.remove(&entry.subject);
-        if let Subject::Issue(issue) = &entry.subject {
-            self.duplicates.remove(issue);
-            self.sent_unsaved.remove(issue);
+    /// Adds an event that the destination may know already: an open issue after a restart, or with a `salt` an event
+    /// that is delivered again.
+    pub fn offer_again(&mut self, event: &Arc<Event>, salt: u64, now: DateTime<Utc>) {
+        if self.has(event) || self.subscription.takes_again(self.outbox.integration(), self.outbox.policy(), event) {
+            self.outbox.put_again(event, salt, now);
+            self.hold_standalone(event, now);
         }
-        self.deleted.extend(entry.episodes.iter().map(|episode| entry.subject.record(episode.id)));
-        if let Some(turn) = &entry.turn {
-            self.queue.remove(turn);
-        }
-        if let Some(at) = entry.reminder_at {
-            self.reminders.remove(&(at, id));
-        }
-        self.changed.remove(&id);
+    }
+
+    /// Delivers a dead letter again, as a new delivery. If there are newer events, the letter stays and is marked as
+    /// outdated.
+    pub fn offer_letter(&mut self, letter: DeadLetter, has_newer: bool, now: DateTime<Utc>) -> Option<Change> {
+        let outdated = self.outbox.put_letter(letter, has_newer, now);
+        self.run_standalone(now);
+        outdated
+    }
+
+    /// Returns whether an episode of an issue has passed the filter.
+    pub fn has_issue(&self, issue: &IssueKey, episode: EpisodeId) -> bool {
+        self.outbox.episodes(issue).any(|progress| progress.episode() == episode)
+    }
+
+    /// Returns whether the episode or the notification of an event has passed the filter.
+    pub(crate) fn has(&self, event: &Event) -> bool {
+        Subject::of(event).and_then(|subject| self.outbox.last_order(&subject, Stamp::of(event).episode)).is_some()
     }
 
     /// Returns the next step. Events are sent once the save with their number is durable.
     pub fn next(&mut self, gate: &mut Gate, durable: u64, unsaved: Unsaved, now: DateTime<Utc>) -> Next {
-        self.forget_saved(durable, unsaved);
-        self.queue_reminders(now);
-        let reminder = self.reminders.first().map(|(at, _)| *at);
-        let first = self.queue.first_due();
-        if first.is_none_or(|at| at > now) {
-            return Next::Wait(sooner(first, reminder));
-        }
-        let most = match gate.admission(now) {
-            Admission::Open => self.batch_size(now),
-            Admission::HalfOpen => 1,
-            Admission::Until(at) => return Next::Wait(Some(at)),
-            Admission::Closed => return Next::Wait(None),
-        };
-        self.limit_new(now);
-        let (sends_pages, limits) = (self.sends_pages_unsaved, self.limits());
-        let may_go = |entry: &Entry| {
-            entry.is_saved(durable)
-                || (sends_pages && (entry.has_page(limits, now) || entry.closes_unsaved_alert(durable)))
-                || (unsaved != Unsaved::Wait && entry.has_new_issue() && !entry.was_muted)
-                || (unsaved == Unsaved::SendLastWord && entry.is_about_store())
-        };
-        let mut picked = Vec::new();
-        while picked.len() < most
-            && let Some(turn) = self.queue.pop(now, |id| may_go(&self.entries[id]))
-        {
-            if self.drop_needless_closes(turn.entry, now) {
-                self.must_save = true;
-                self.changed(turn.entry, now);
-            } else {
-                let entry = &self.entries[turn.entry];
-                self.sent_unsaved.extend(entry.issue().filter(|_| !entry.is_saved(durable)).cloned());
-                picked.push(turn.entry);
-            }
-        }
-        if picked.is_empty() {
-            return Next::Wait(sooner(self.queue.next_due(now), reminder));
-        }
-        let deliveries: Vec<(usize, Delivery)> =
-            picked.into_iter().filter_map(|id| Some((id, self.prepare(id, now)?))).collect();
-        gate.started(now);
-        let ticket = Ticket(self.next_ticket);
-        self.next_ticket += 1;
-        let batch = deliveries.iter().map(|(id, delivery)| self.entries[*id].for_sink(delivery)).collect();
-        self.tickets.insert(ticket, Call { began: now, deliveries });
-        Next::Deliver(ticket, batch)
-    }
-
-    /// Returns the most events for the next call.
-    fn batch_size(&self, now: DateTime<Utc>) -> usize {
-        let batch = self.profile.batch();
-        let calls = self.profile.concurrency();
-        match (self.profile.has_separate_requests(), self.profile.rate()) {
-            (false, _) => batch,
-            (true, Some(_)) => 1,
-            (true, None) => {
-                let in_time = LONGEST_CALL.as_micros().checked_div(self.request_time.as_micros());
-                let batch =
-                    in_time.and_then(|count| usize::try_from(count).ok()).map_or(batch, |count| count.clamp(1, batch));
-                self.queue.due(now).take(batch.saturating_mul(calls)).count().div_ceil(calls)
-            }
+        let wake = self.run_standalone(now);
+        match self.outbox.next(gate, durable, unsaved, now) {
+            Next::Wait(at) => Next::Wait(sooner(at, wake)),
+            deliver @ Next::Deliver(..) => deliver,
         }
     }
 
-    fn prepare(&mut self, id: usize, now: DateTime<Utc>) -> Option<Delivery> {
-        self.count_new(id, now);
-        let limits = self.limits();
-        let entry = &mut self.entries[id];
-        let action = entry.decision(limits, now)?.action;
-        let episode = entry.episodes.iter_mut().find(|episode| episode.pending.is_some())?;
-        let waiting = episode.pending.take()?;
-        episode.action = Some(action);
-        let delivered = &mut episode.delivered;
-        delivered.order = delivered.order.max(waiting.step().order);
-        delivered.attempts = delivered.attempts.wrapping_add(1);
-        let mut identity = identity(&waiting);
-        let mut event = Arc::clone(&waiting.event);
-        if let Event::Issue(issue) = &*waiting.event {
-            let has_ended = delivered.may_be_acknowledged && issue.acknowledgement().is_none() && !issue.is_closed();
-            let notice = if has_ended { Some(Notice::AcknowledgementEnded) } else { action.notice() };
-            if let Some(notice) = notice {
-                event = Arc::new(IssueEvent::clone(issue).with_notice(notice).into());
-            }
-        }
-        // A reminder repeats an event. The time of the last notification is the same after a crash.
-        if let Some(received) = delivered.received().filter(|_| action == Action::Remind) {
-            identity = format!("{identity}/reminder/{}", received.notified_at.timestamp_millis());
-        }
-        let delivery = Delivery {
-            id: self.ids.of(identity),
-            event,
-            prior: delivered.receipt.clone(),
-            maybe_applied: delivered.is_seen,
-        };
-        entry.in_flight = Some(waiting);
-        entry.was_muted = false;
-        Some(delivery)
+    /// Records the result of a delivery. Returns the changes of history and dead letters.
+    pub fn settle(
+        &mut self,
+        ticket: Ticket,
+        result: Result<Vec<Outcome>, SinkError>,
+        gate: &mut Gate,
+        now: DateTime<Utc>,
+    ) -> Vec<Change> {
+        let changes = self.outbox.settle(ticket, result, gate, now);
+        self.run_standalone(now);
+        changes
+    }
+
+    /// Sends everything now that waits because of a failure.
+    pub fn end_backoff(&mut self, now: DateTime<Utc>) {
+        self.outbox.end_backoff(now);
+    }
+
+    /// Forgets old delivered notifications, and limits the memory for waiting events. Returns the dead letters.
+    ///
+    /// A lane without a [`Pipeline`](crate::Pipeline) also ends the holds of duplicates here.
+    pub fn clean_up(&mut self, now: DateTime<Utc>) -> Vec<Change> {
+        self.check_standalone_duplicates(now);
+        self.outbox.clean_up(now)
+    }
+
+    /// Forgets a notification whose event is deleted. If it still waits, it becomes a dead letter.
+    pub fn forget(&mut self, notification: u128, now: DateTime<Utc>) -> Option<Change> {
+        self.outbox.forget(notification, now)
     }
 
     /// Adds the changes since the last save to the save `number`.
     pub fn take_changes(&mut self, number: u64, changes: &mut Vec<Change>) {
-        // An episode can be deleted and then delivered again.
-        let key = |name| format!("{}/{name}", self.integration);
-        changes.extend(self.deleted.drain(..).map(|name| Change::delete(Space::Key, key(name))));
-        for id in std::mem::take(&mut self.changed) {
-            let entry = &mut self.entries[id];
-            entry.saved_with.get_or_insert(number);
-            if !entry.is_muted || entry.episodes.iter().any(|episode| episode.delivered.is_seen) {
-                entry.first_saved_with.get_or_insert(number);
-            }
-            changes.extend(entry.records(&self.integration));
-        }
+        self.outbox.take_changes(number, changes);
+    }
+
+    /// Returns whether an entry waits for a save that nothing else may have requested, and resets that.
+    pub fn take_save_request(&mut self) -> bool {
+        self.outbox.take_save_request()
     }
 
     /// Returns the change that saves its destination. `position`: in the journal, if a program reads one.
     pub(crate) fn record(&self, position: Position) -> Change {
-        LaneRecord::new(position, self.destination().clone()).put(alerts_key(&self.integration))
-    }
-
-    /// Saves all entries with the next save.
-    pub(crate) fn save_all(&mut self) {
-        self.changed = self.entries.iter().map(|(id, _)| id).collect();
+        LaneRecord::new(position, self.destination().clone()).put(alerts_key(self.outbox.integration()))
     }
 
     /// Returns the deletion of all records.
     pub fn deletions(&self) -> impl Iterator<Item = Change> {
-        let name = |entry: &Entry, id: EpisodeId| entry.subject.record(id);
-        let entries = self.entries.iter().map(|(_, entry)| entry);
-        let names = entries.flat_map(move |entry| entry.episodes.iter().map(move |episode| name(entry, episode.id)));
-        let key = |name| format!("{}/{name}", self.integration);
-        names.chain(self.deleted.iter().cloned()).map(move |name| Change::delete(Space::Key, key(name)))
+        self.outbox.deletions()
     }
 
-    /// Returns the order of the last known event of an episode.
-    pub(crate) fn last_order(&self, subject: &Subject, episode: EpisodeId) -> Option<u64> {
-        let entry = &self.entries[*self.index.get(subject)?];
-        let episode = entry.episodes.iter().find(|known| known.id == episode)?;
-        let waiting = episode.pending.as_ref().map_or(0, |waiting| waiting.step().order);
-        Some(waiting.max(episode.delivered.order))
+    /// Sets whether every event of an issue that notifies people is sent without its save, not only the first one.
+    #[doc(hidden)]
+    pub fn send_pages_unsaved(&mut self, is_sent: bool) {
+        self.outbox.send_pages_unsaved(is_sent);
+    }
+
+    /// Returns the issues that were sent and are not saved yet.
+    #[doc(hidden)]
+    pub fn sent_unsaved(&self) -> impl Iterator<Item = &IssueKey> {
+        self.outbox.sent_unsaved()
+    }
+
+    /// Returns the episodes in the digest.
+    pub fn digest(&self) -> &BTreeSet<EpisodeId> {
+        self.outbox.digest()
+    }
+
+    /// Returns the episode that continues the alert of the episode `first`. It reads all entries.
+    pub fn continuation(&self, first: EpisodeId) -> Option<EpisodeId> {
+        self.outbox.continuation(first)
+    }
+
+    /// Returns the alerts that the destination has or is receiving, each with the present episode of its issue or group.
+    /// That differs from the episode of an alert that was continued. It may have closed since the last delivery.
+    /// With `only`, it returns just the alerts that were sent with that episode.
+    pub fn open_alerts(&self, only: Option<EpisodeId>) -> impl Iterator<Item = (OpenAlert, EpisodeId)> {
+        self.outbox.last_episodes().filter_map(move |last| Some((self.outbox.open_alert(last, only)?, last.episode())))
     }
 
     /// Returns the number of issues and notifications that wait or are being sent.
     pub fn waiting(&self) -> usize {
-        self.queue.len() + self.tickets.values().map(|call| call.deliveries.len()).sum::<usize>()
+        self.outbox.waiting()
     }
 
     /// Returns the size of the waiting events in memory.
     pub fn waiting_bytes(&self) -> usize {
-        let in_flight = self.tickets.values().flat_map(|call| &call.deliveries).map(|(id, _)| *id);
-        let ids = self.queue.iter().map(|turn| turn.entry).chain(in_flight);
-        ids.filter_map(|id| self.entries.get(id)).map(Entry::waiting_bytes).sum()
+        self.outbox.waiting_bytes()
     }
 
     /// Returns the number of episodes that were dropped before they were sent.
     pub fn given_up(&self) -> u64 {
-        self.given_up
-    }
-
-    /// Returns the waiting events.
-    pub(crate) fn pending(&self) -> impl Iterator<Item = &Arc<Event>> {
-        let episodes = self.entries.iter().flat_map(|(_, entry)| &entry.episodes);
-        episodes.filter_map(|episode| Some(&episode.pending.as_ref()?.event))
+        self.outbox.given_up()
     }
 
     /// Returns whether everything was delivered, except for updates that wait for their interval.
     pub fn is_flushed(&self, now: DateTime<Utc>) -> bool {
-        self.tickets.is_empty() && self.queue.first_due().is_none_or(|at| at > later(now, Duration::from_secs(30)))
+        self.outbox.is_flushed(now)
     }
-}
-
-/// Returns the text from which the id of a delivery is derived.
-fn identity(waiting: &Waiting) -> String {
-    let name = match &*waiting.event {
-        Event::Issue(issue) => format!("issue/{}/{}", issue.episode, issue.sequence),
-        Event::Notification(notification) => format!("notification/{}/{}", notification.revision, notification.id),
-        Event::Log(_) | Event::Metric(_) => String::new(),
-    };
-    if waiting.salt == 0 { name } else { format!("{name}/{}", waiting.salt) }
 }
 
 #[cfg(test)]

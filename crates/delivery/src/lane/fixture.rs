@@ -12,34 +12,34 @@ use super::{Gate, Ticket};
 use crate::Policy;
 
 /// So many milliseconds after the start.
-pub(super) fn ms(milliseconds: i64) -> DateTime<Utc> {
+pub(crate) fn ms(milliseconds: i64) -> DateTime<Utc> {
     sample::at() + TimeDelta::milliseconds(milliseconds)
 }
 
 /// So many seconds after the start.
-pub(super) fn at(seconds: i64) -> DateTime<Utc> {
+pub(crate) fn at(seconds: i64) -> DateTime<Utc> {
     ms(seconds * 1_000)
 }
 
-pub(super) fn gate(profile: &Profile) -> Gate {
+pub(crate) fn gate(profile: &Profile) -> Gate {
     Gate::new(profile, &Policy::new(), Random::seeded(1))
 }
 
-pub(super) fn failure(kind: SinkErrorKind) -> SinkError {
+pub(crate) fn failure(kind: SinkErrorKind) -> SinkError {
     SinkError::new(kind, "the service")
 }
 
 /// All of a batch failed.
-pub(super) fn failed(kind: SinkErrorKind) -> Result<Vec<Outcome>, SinkError> {
+pub(crate) fn failed(kind: SinkErrorKind) -> Result<Vec<Outcome>, SinkError> {
     Err(failure(kind))
 }
 
-pub(super) fn rejected() -> Outcome {
+pub(crate) fn rejected() -> Outcome {
     Outcome::Rejected(Reason::new("too long").with_answer("400"))
 }
 
 /// What one delivery says: an issue's kind, the number of its event and its state, or a notification and its revision.
-pub(super) fn said(delivery: &Delivery) -> String {
+pub(crate) fn said(delivery: &Delivery) -> String {
     match &*delivery.event {
         Event::Issue(issue) => {
             let state = issue.state.as_str();
@@ -51,25 +51,25 @@ pub(super) fn said(delivery: &Delivery) -> String {
     }
 }
 
-pub(super) fn event(event: impl Into<Event>) -> Arc<Event> {
+pub(crate) fn event(event: impl Into<Event>) -> Arc<Event> {
     Arc::new(event.into())
 }
 
 /// A batch that a lane wants delivered.
 #[derive(Debug)]
-pub(super) struct Sent {
-    pub(super) ticket: Ticket,
-    pub(super) batch: Vec<Delivery>,
+pub(crate) struct Sent {
+    pub(crate) ticket: Ticket,
+    pub(crate) batch: Vec<Delivery>,
 }
 
 impl Sent {
     /// What is said, item by item.
-    pub(super) fn said(&self) -> Vec<String> {
+    pub(crate) fn said(&self) -> Vec<String> {
         self.batch.iter().map(said).collect()
     }
 
     /// The one item.
-    pub(super) fn only(&self) -> &Delivery {
+    pub(crate) fn only(&self) -> &Delivery {
         match &*self.batch {
             [only] => only,
             batch => panic!("one item, not {}", batch.len()),

@@ -1,19 +1,17 @@
 //! The delivery queues of an integration: state machines without I/O and without a clock.
 //!
 //! [`AlertLane`] delivers issues and notifications, [`BatchLane`] logs and metrics. Both share a [`Gate`], which limits
-//! the calls of the sink.
+//! the calls of the sink. A lane only sends: the [`Pipeline`](crate::Pipeline) decides what is sent, and when.
 
 mod again;
 mod alerts;
 mod batch;
 mod dead;
-mod entry;
 #[cfg(test)]
-mod fixture;
+pub(crate) mod fixture;
 mod gate;
-mod issue_lane;
+mod outbox;
 mod outcomes;
-mod queue;
 mod record;
 mod subject;
 
@@ -23,17 +21,15 @@ use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_sink::Delivery;
 use tidegate_store::Change;
 
-pub(crate) use alerts::Progress;
-pub use alerts::{AlertLane, Next, Unsaved};
+pub use alerts::AlertLane;
 pub use batch::{BatchLane, log_position};
 pub use dead::DeadLetter;
-pub(crate) use entry::{Delivered, Waiting, read_episode};
 pub(crate) use gate::Admission;
 pub use gate::{Gate, Health};
-#[allow(deprecated)]
-pub use issue_lane::{IssueLane, Openings};
+pub(crate) use outbox::{Delivered, Fingerprint, Outbox, Plan, Progress, Purpose, Received, Waiting, read_episode};
+pub use outbox::{Next, Unsaved};
 pub(crate) use record::{LaneRecord, alerts_key, batch_key, shared_batch_key};
-pub(crate) use subject::{ISSUES, NOTIFICATIONS, Step, Subject, digest};
+pub(crate) use subject::{ISSUES, NOTIFICATIONS, Stamp, Subject, hash};
 
 /// The next step of a lane, for its driver.
 #[derive(Debug)]

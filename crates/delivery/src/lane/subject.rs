@@ -10,7 +10,7 @@ pub(crate) const NOTIFICATIONS: &str = "notification/";
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) enum Subject {
     Issue(IssueKey),
-    /// With the [`digest`] of its id.
+    /// With the [`hash`] of its id.
     Notification(u128),
 }
 
@@ -19,7 +19,7 @@ impl Subject {
     pub(crate) fn of(event: &Event) -> Option<Self> {
         match event {
             Event::Issue(issue) => Some(Self::Issue(issue.key.clone())),
-            Event::Notification(notification) => Some(Self::Notification(digest(&notification.id))),
+            Event::Notification(notification) => Some(Self::Notification(hash(&notification.id))),
             Event::Log(_) | Event::Metric(_) => None,
         }
     }
@@ -28,20 +28,20 @@ impl Subject {
     pub(crate) fn record(&self, episode: EpisodeId) -> String {
         match self {
             Self::Issue(_) => format!("{ISSUES}{episode}"),
-            Self::Notification(digest) => format!("{NOTIFICATIONS}{digest:032x}"),
+            Self::Notification(hash) => format!("{NOTIFICATIONS}{hash:032x}"),
         }
     }
 }
 
-/// Returns the first half of the SHA-256 of a notification's id. Ids can be very long.
-pub(crate) fn digest(id: &str) -> u128 {
-    let hash = hmac_sha256::Hash::hash(id.as_bytes());
-    hash.iter().take(16).fold(0, |value, byte| value << 8 | u128::from(*byte))
+/// Returns the first half of the SHA-256 of a text, such as the id of a notification, which can be very long.
+pub(crate) fn hash(text: &str) -> u128 {
+    let bytes = hmac_sha256::Hash::hash(text.as_bytes());
+    bytes.iter().take(16).fold(0, |value, byte| value << 8 | u128::from(*byte))
 }
 
-/// The position of an event within its subject.
+/// The properties of an event that order it in a queue.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Step {
+pub(crate) struct Stamp {
     /// All revisions of a notification have the same episode.
     pub(crate) episode: EpisodeId,
     /// Increases within the episode.
@@ -50,7 +50,7 @@ pub(crate) struct Step {
     pub(crate) severity: Severity,
 }
 
-impl Step {
+impl Stamp {
     pub(crate) fn of(event: &Event) -> Self {
         let episode = EpisodeId::from(Uuid::nil());
         match event {

@@ -5,6 +5,8 @@ use std::collections::HashMap;
 use foldhash::fast::FixedState;
 use tidegate_event::{EpisodeId, Severity};
 
+use crate::lane::Progress;
+
 /// The delivery state of an open issue.
 #[doc(hidden)]
 #[derive(Debug, Clone, Copy, Default)]
@@ -25,17 +27,23 @@ pub struct OpenDelivery {
 #[derive(Debug, Default)]
 pub struct OpenDeliveries(HashMap<EpisodeId, OpenDelivery, FixedState>);
 
+impl OpenDelivery {
+    pub(super) fn of(progress: Progress<'_>) -> Self {
+        Self { accepted: progress.delivered().severity(), has_failed: progress.has_failed(), ..Self::default() }
+    }
+}
+
 impl OpenDeliveries {
     /// Returns the state of an episode: the default if the integration does not select it, or has no event for it yet.
     pub fn get(&self, episode: EpisodeId) -> OpenDelivery {
         self.0.get(&episode).copied().unwrap_or_default()
     }
 
-    pub(crate) fn with_capacity(capacity: usize) -> Self {
+    pub(super) fn with_capacity(capacity: usize) -> Self {
         Self(HashMap::with_capacity_and_hasher(capacity, FixedState::default()))
     }
 
-    pub(crate) fn entry(&mut self, episode: EpisodeId) -> &mut OpenDelivery {
+    pub(super) fn entry(&mut self, episode: EpisodeId) -> &mut OpenDelivery {
         self.0.entry(episode).or_default()
     }
 }

@@ -1,4 +1,4 @@
-//! Part of step 2: holds an issue until nobody has acknowledged it for `escalate_after`.
+//! Holds an issue until nobody has acknowledged it for `escalate_after`.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,18 +1,21 @@
 //! One group: its members, and its own episode.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_base::Random;
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, IssueState, time};
 
+use super::decide::{Decision, Situation, first_due, received_at, returns_in_time, was_due};
 use super::ends::Ends;
 use super::group_text::Capacity;
 use super::listings::Listings;
 use super::members::Members;
-use super::{Action, Effects, Fingerprint, Situation, as_issue, decide, first_due, group_text, was_due};
-use crate::lane::{AlertLane, Progress};
-use crate::{Timing, later};
+use super::thread::{Sending, Thread, advance};
+use super::{Effects, as_issue, closes, group_text};
+use crate::Timing;
+use crate::lane::{Fingerprint, Outbox, Plan, Progress, Purpose};
 
 #[derive(Debug)]
 pub(super) struct Group {
@@ -82,8 +85,7 @@ impl Group {
 
     /// Returns whether a member returns within `group_interval`, which is no news.
     fn returns_in_time(&self, issue: &IssueEvent, ended_at: DateTime<Utc>, now: DateTime<Utc>) -> bool {
-        let received_at = first_due(issue, &Timing::default(), now);
-        received_at < later(ended_at, self.timing.group_interval.unwrap_or_default())
+        returns_in_time(ended_at, received_at(issue).min(now), &self.timing)
     }
 
     /// Returns whether an event lists an open issue, or an earlier episode that it continues.
@@ -126,39 +128,36 @@ impl Group {
         effects.changes.extend(self.last.as_ref().and_then(|last| self.ends.save(last.episode)));
     }
 
-    /// Passes the action that is due to the lane. Returns when to decide again, unless something changes before.
+    /// Passes the event that is due to the outbox. Returns when to decide again, unless something changes before.
     pub(super) fn decide(
         &mut self,
-        lane: &mut AlertLane,
+        outbox: &mut Outbox,
         random: &mut Random,
-        progress: Progress,
         now: DateTime<Utc>,
         effects: &mut Effects,
     ) -> Option<DateTime<Utc>> {
-        if !progress.is_pending {
+        if !self.is_pending(outbox) {
             self.listings.confirm(&mut effects.changes);
         }
-        let situation = self.situation(&progress, now);
-        let decision = decide(progress.received, situation, &self.timing, lane.limits(), now);
-        let Some(decision) = decision.filter(|decision| decision.at <= now) else {
-            // An event that waits for a retry is no longer due.
-            lane.set_held(&self.key, progress.is_pending, now);
-            return decision.map(|decision| decision.at);
-        };
-        if decision.action == Action::Close {
-            self.close(lane, random, now, effects);
-            return None;
+        advance(&mut GroupThread { group: self, random, effects }, outbox, now)
+    }
+
+    /// Returns the progress of its last event.
+    pub(super) fn progress<'a>(&self, outbox: &'a Outbox) -> Option<Progress<'a>> {
+        outbox.progress(self.last.as_ref()?)
+    }
+
+    fn is_pending(&self, outbox: &Outbox) -> bool {
+        self.progress(outbox).and_then(Progress::pending).is_some()
+    }
+
+    /// Returns the sequence of the last event that the destination has accepted or rejected; 0 if there is none.
+    pub(super) fn received_sequence(&self, outbox: &Outbox) -> u32 {
+        match self.last.as_ref().zip(self.progress(outbox)) {
+            Some((last, progress)) if progress.outgoing().is_none() => last.sequence,
+            Some((_, progress)) => progress.accepted_sequence(),
+            None => 0,
         }
-        let is_new = self.write_event(random, progress.accepted, now, effects);
-        if decision.action == Action::Edit && !is_new && !progress.is_pending {
-            // The changes have cancelled each other out, but a reminder may follow.
-            return self.decide(lane, random, progress, now, effects);
-        }
-        lane.queue_group(self.last.clone()?, decision.action, self.timing, now);
-        // An edit that waits for a retry becomes the reminder when that is due.
-        let may_remind = decision.action == Action::Edit && self.members.acknowledgement().is_none();
-        let received = progress.received.filter(|_| may_remind)?;
-        Some(later(received.notified_at.min(now), self.timing.repeat_interval?))
     }
 
     /// Returns whether an event that waits must not be sent, because no member fires.
@@ -166,7 +165,7 @@ impl Group {
         self.members.firing_count() == 0 && self.ends.last_at().is_none() && !self.members.is_empty()
     }
 
-    fn situation(&mut self, progress: &Progress, now: DateTime<Utc>) -> Situation {
+    fn situation(&mut self, outbox: &Outbox, now: DateTime<Utc>) -> Situation {
         let Some(severity) = self.members.firing().next().map(|member| member.severity) else {
             self.first_due = None;
             return if self.is_held() { Situation::Held } else { Situation::Ended(self.ends.last_at_or(now)) };
@@ -177,9 +176,10 @@ impl Group {
         Situation::Open {
             severity,
             first_due: self.first_due.filter(|_| self.last.is_none()).unwrap_or(now),
-            has_new_member: self.listings.has_new(&self.members, progress.accepted),
-            has_changed: self.has_changed || progress.is_pending,
+            has_new_member: self.listings.has_new(&self.members, self.received_sequence(outbox)),
+            has_changed: self.has_changed || self.is_pending(outbox),
             acknowledgement: self.members.acknowledgement().map(Fingerprint::of),
+            is_recovering: false,
         }
     }
 
@@ -231,18 +231,30 @@ impl Group {
         event
     }
 
-    fn close(&mut self, lane: &mut AlertLane, random: &mut Random, now: DateTime<Utc>, effects: &mut Effects) {
-        // Only the ends of these members have arrived. The lane makes one resolved message of both events.
+    /// Lets the outbox send the last event, at once.
+    fn queue(&self, purpose: Purpose, outbox: &mut Outbox, now: DateTime<Utc>) {
+        let Some(last) = &self.last else { return };
+        let pending = self.progress(outbox).and_then(Progress::outgoing);
+        if pending.is_none_or(|pending| pending.sequence != last.sequence) {
+            outbox.put(&Arc::new(last.clone().into()), now);
+        }
+        outbox.set_held(&self.key, false, now);
+        outbox.plan(last, Some(Plan::at_once(purpose)), now);
+    }
+
+    fn close(&mut self, outbox: &mut Outbox, random: &mut Random, now: DateTime<Utc>, effects: &mut Effects) {
+        // Only the ends of these members have arrived. The outbox makes one resolved message of both events.
         if self.last.is_none() && !self.ends.alerts.is_empty() {
             self.write_event(random, 0, now, effects);
-            if let Some(first) = self.last.clone() {
-                lane.queue_group(first, Action::Open, self.timing, now);
-            }
+            self.queue(Purpose::Open, outbox, now);
         }
-        if let Some(event) = self.closing(random, now, effects) {
-            effects.events.push(event.clone());
-            lane.queue_group(event, Action::Close, self.timing, now);
-        }
+        let Some(closed) = self.closing(random, now, effects) else { return };
+        outbox.put(&Arc::new(closed.clone().into()), now);
+        outbox.plan(&closed, Some(Plan::at_once(Purpose::Close)), now);
+        // The members have waited for these times already.
+        let timing = Timing { group_wait: Duration::ZERO, group_interval: None, ..self.timing };
+        closes::drop_needless(&self.key, &timing, outbox, now);
+        effects.events.push(closed);
     }
 
     /// Ends the episode, and returns its last event. Members that are held stay.
@@ -259,5 +271,47 @@ impl Group {
         effects.changes.extend(self.last.take().and_then(|last| self.ends.deletion(last.episode)));
         self.ends = Ends::default();
         event
+    }
+}
+
+/// A group with the means to create its events.
+struct GroupThread<'a> {
+    group: &'a mut Group,
+    random: &'a mut Random,
+    effects: &'a mut Effects,
+}
+
+impl Thread for GroupThread<'_> {
+    fn last(&self) -> Option<&IssueEvent> {
+        self.group.last.as_ref()
+    }
+
+    fn timing(&self) -> Timing {
+        self.group.timing
+    }
+
+    fn situation(&mut self, outbox: &Outbox, now: DateTime<Utc>) -> Situation {
+        self.group.situation(outbox, now)
+    }
+
+    fn send(&mut self, decision: Decision, outbox: &mut Outbox, now: DateTime<Utc>) -> Sending {
+        let Self { group, random, effects } = self;
+        if decision.purpose == Purpose::Close {
+            group.close(outbox, random, now, effects);
+            return Sending::Planned;
+        }
+        let is_pending = group.is_pending(outbox);
+        let is_new = group.write_event(random, group.received_sequence(outbox), now, effects);
+        if decision.purpose == Purpose::Edit && !is_new && !is_pending {
+            // The changes have cancelled each other out, but a reminder may follow.
+            return Sending::DecideAgain;
+        }
+        group.queue(decision.purpose, outbox, now);
+        Sending::Planned
+    }
+
+    /// Holds an event that waits for a retry. The group creates its next event only when that is due.
+    fn wait(&mut self, _next: Option<Decision>, outbox: &mut Outbox, now: DateTime<Utc>) {
+        outbox.set_held(&self.group.key, self.group.is_pending(outbox), now);
     }
 }

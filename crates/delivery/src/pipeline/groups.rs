@@ -1,4 +1,4 @@
-//! Step 3: the groups of one integration.
+//! The groups of one integration.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -13,8 +13,8 @@ use tidegate_event::{Event, IssueEvent, IssueKey};
 use super::group::Group;
 use super::members::Members;
 use super::timers::Timers;
-use super::{Effects, OpenDeliveries, as_issue, group_text};
-use crate::lane::AlertLane;
+use super::{Effects, OpenDeliveries, OpenDelivery, as_issue, group_text};
+use crate::lane::{Outbox, Progress};
 use crate::{Integration, Timing};
 
 #[derive(Debug, Default)]
@@ -81,27 +81,27 @@ impl Groups {
     }
 
     /// Returns whether the destination has accepted an event that lists an issue, with at least its severity.
-    pub(super) fn has_accepted(&self, issue: &IssueEvent, lane: &AlertLane) -> bool {
+    pub(super) fn has_accepted(&self, issue: &IssueEvent, outbox: &Outbox) -> bool {
         let Some(group) = self.of_member.get(&issue.key).map(|id| &self.all[*id]) else { return false };
-        let progress = lane.progress(group.last.as_ref(), 0);
-        progress.received.is_some_and(|received| received.severity >= issue.severity)
-            && group.listings.get(&issue.key).is_some_and(|listing| listing.is_in(progress.accepted))
+        let received = group.last.as_ref().and_then(|last| outbox.progress(last)?.received(last));
+        received.is_some_and(|received| received.severity >= Some(issue.severity))
+            && group.listings.get(&issue.key).is_some_and(|listing| listing.is_in(group.received_sequence(outbox)))
     }
 
     /// Returns whether the alert that the destination shows for a group lists a member.
-    pub(super) fn shows(&self, member: &IssueKey, lane: &AlertLane) -> bool {
+    pub(super) fn shows(&self, member: &IssueKey, outbox: &Outbox) -> bool {
         let Some(group) = self.of_member.get(member).map(|id| &self.all[*id]) else { return false };
-        let Some(last) = &group.last else { return false };
-        group.listings.get(member).is_some_and(|listing| listing.is_in(lane.shown_sequence(last)))
+        let sequence = shown_sequence(group.progress(outbox));
+        group.last.is_some() && group.listings.get(member).is_some_and(|listing| listing.is_in(sequence))
     }
 
     /// Returns the delivery states of the listed members. It looks up no member, because there may be very many.
-    pub(super) fn deliveries(&self, lane: &AlertLane) -> OpenDeliveries {
+    pub(super) fn deliveries(&self, outbox: &Outbox) -> OpenDeliveries {
         let mut deliveries = OpenDeliveries::with_capacity(self.of_member.len());
         for (_, group) in &self.all {
-            let Some((of_group, sequence)) = group.last.as_ref().and_then(|last| lane.group_delivery(last)) else {
-                continue;
-            };
+            let Some(progress) = group.progress(outbox) else { continue };
+            let of_group = OpenDelivery::of(progress);
+            let sequence = shown_sequence(Some(progress));
             for listing in group.listings.values() {
                 let delivery = deliveries.entry(listing.member);
                 delivery.accepted = of_group.accepted.filter(|_| listing.is_in(sequence));
@@ -166,31 +166,38 @@ impl Groups {
         }
     }
 
-    /// Decides on the groups that have changed, whose delivery has ended, or whose time has come.
+    /// Includes a group in the next decision, because its delivery has progressed.
+    pub(super) fn mark(&mut self, group: &IssueKey) {
+        self.marked.extend(self.by_key.get(group));
+    }
+
+    /// Decides on the groups that are marked, and on those whose time has come.
     pub(super) fn decide(
         &mut self,
-        lane: &mut AlertLane,
+        outbox: &mut Outbox,
         random: &mut Random,
         durable: u64,
         now: DateTime<Utc>,
         effects: &mut Effects,
     ) {
-        self.marked.extend(lane.take_settled_groups().iter().filter_map(|key| self.by_key.get(key)));
         self.marked.extend(self.timers.take_due(now));
         for id in std::mem::take(&mut self.marked) {
             let Some(group) = self.all.get_mut(id) else { continue };
             group.is_whole = self.is_whole;
-            let progress = lane.progress(group.last.as_ref(), durable);
-            if progress.is_busy {
+            let progress = group.progress(outbox);
+            let is_in_flight = progress.is_some_and(Progress::is_in_flight);
+            // While the state fails, an edit that waits for its save must not hold back a new member.
+            let awaits_save = progress.is_some_and(|it| it.awaits_save(durable)) && !outbox.sends_pages_unsaved();
+            if is_in_flight || awaits_save {
                 // An event gets its chance to be sent. Otherwise a group that changes all the time would never be.
                 if group.is_held() {
-                    lane.set_held(&group.key, true, now);
+                    outbox.set_held(&group.key, true, now);
                 }
                 group.save_ends(effects);
-                self.marked.extend((!progress.is_in_flight).then_some(id));
+                self.marked.extend((!is_in_flight).then_some(id));
                 continue;
             }
-            let wake = group.decide(lane, random, progress, now, effects);
+            let wake = group.decide(outbox, random, now, effects);
             group.save_ends(effects);
             if let Some(at) = wake {
                 self.timers.insert(at, id);
@@ -222,4 +229,9 @@ impl Groups {
     pub(super) fn into_all(self) -> impl Iterator<Item = Group> {
         self.all.into_iter().map(|(_, group)| group)
     }
+}
+
+/// Returns the sequence of the last event of a group that the destination has accepted, or else that of the first one.
+fn shown_sequence(progress: Option<Progress<'_>>) -> u32 {
+    progress.map_or(0, Progress::accepted_sequence).max(1)
 }

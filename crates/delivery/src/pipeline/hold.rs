@@ -1,4 +1,4 @@
-//! Step 2: why an issue is held back.
+//! Why an issue is held back.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -48,7 +48,7 @@ impl Incidents {
 
 /// Returns an issue of another kind about the same incident, of at least the same severity. `look_up` returns the episode and
 /// the severity of the issues that count.
-pub(crate) fn find_cover(
+pub(super) fn find_cover(
     issue: &IssueEvent,
     look_up: impl Fn(&IssueKey) -> Option<(EpisodeId, Severity)>,
 ) -> Option<IssueKey> {

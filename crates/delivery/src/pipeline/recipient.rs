@@ -9,19 +9,21 @@ use tidegate_base::Random;
 use tidegate_detect::Ledger;
 use tidegate_event::{EpisodeId, Event, EventKind, IssueEvent, IssueKey};
 
+use super::decide::close_due;
 use super::escalations::{Escalation, Escalations, Step};
 use super::groups::Groups;
 use super::releases::Releases;
 use super::saved::close_abandoned;
-use super::{Effects, Holds, OpenDeliveries, Selection, as_issue, close_due};
-use crate::{AlertLane, Gate, Integration, SINK_UNAVAILABLE, later, sooner};
+use super::{Effects, Holds, OpenDeliveries, OpenDelivery, Selection, Singles, as_issue, closes, is_group};
+use crate::{AlertLane, Gate, Integration, SINK_UNAVAILABLE, Timing, later};
 
 /// How long deliveries must fail until the next step of an escalation does not wait. A single retry must not wake anyone.
 const FAILING_FOR: Duration = Duration::from_secs(30);
 
-/// The state of the pipeline for one integration: its groups, and the issues that it holds back.
+/// The state of the pipeline for one integration: its single issues, its groups, and the issues that it holds back.
 #[derive(Debug)]
 pub struct RecipientState {
+    pub(super) singles: Singles,
     pub(super) groups: Groups,
     pub(super) releases: Releases,
     pub(super) escalations: Escalations,
@@ -73,14 +75,23 @@ impl RecipientState {
 
     /// Returns whether the last event of a group that the destination has accepted lists a member.
     pub fn shows(&self, member: &IssueKey, lane: &AlertLane) -> bool {
-        self.groups.shows(member, lane)
+        self.groups.shows(member, &lane.outbox)
     }
 
     /// Returns the delivery states of the open issues.
     #[doc(hidden)]
     pub fn deliveries(&self, lane: &AlertLane) -> OpenDeliveries {
-        let mut deliveries = self.groups.deliveries(lane);
-        lane.add_deliveries(&mut deliveries);
+        let mut deliveries = self.groups.deliveries(&lane.outbox);
+        for progress in lane.outbox.last_episodes() {
+            let delivery = deliveries.entry(progress.episode());
+            if progress.delivered().in_digest {
+                delivery.is_in_digest = true;
+            } else {
+                // The delay after a hold does not count.
+                let has_no_hold = || progress.key().and_then(|key| self.singles.has_hold(key)) == Some(false);
+                *delivery = OpenDelivery { is_held: progress.is_held() && has_no_hold(), ..OpenDelivery::of(progress) };
+            }
+        }
         for episode in self.releases.with_hold() {
             deliveries.entry(episode).is_held = true;
         }
@@ -101,7 +112,10 @@ impl RecipientState {
 impl<'a> Recipient<'a> {
     /// Combines the parts of an integration.
     pub fn new(integration: &'a Integration, lane: &'a mut AlertLane, state: &'a mut RecipientState) -> Self {
-        state.groups.is_whole = lane.has_whole_groups();
+        state.groups.is_whole = lane.outbox.profile().has_whole_groups();
+        if let Some(singles) = lane.standalone.hand_over() {
+            state.singles = singles.without_groups();
+        }
         Self { integration, lane, state, is_failing: false }
     }
 
@@ -128,7 +142,8 @@ impl<'a> Recipient<'a> {
         if has_new_failure {
             marked.extend(self.state.escalations.scheduled().cloned());
         }
-        marked.extend(self.lane.take_digested());
+        marked.extend(self.lane.outbox.take_digested());
+        marked.extend(self.lane.standalone.take_marked());
         marked
     }
 
@@ -158,7 +173,9 @@ impl<'a> Recipient<'a> {
     }
 
     fn has_accepted(&self, issue: &IssueEvent) -> bool {
-        self.lane.has_accepted(issue) || self.state.groups.has_accepted(issue, self.lane)
+        let outbox = &self.lane.outbox;
+        outbox.progress(issue).is_some_and(|progress| progress.delivered().severity() >= Some(issue.severity))
+            || self.state.groups.has_accepted(issue, outbox)
     }
 
     /// Returns whether an issue reports that this integration is unavailable, and the integration receives issues.
@@ -184,7 +201,7 @@ impl<'a> Recipient<'a> {
         let awaited = escalation.filter(|escalation| self.awaits_escalation(holds, issue, &path, *escalation, now));
         let Some(escalation) = awaited else { return self.group(event, &path, is_held, now, effects) };
         // Outside of the lane and the groups, it hides no duplicate, and its close is not sent.
-        self.lane.drop_unsent(&issue.key, now);
+        closes::drop_unsent(&issue.key, &mut self.lane.outbox, now);
         self.state.groups.remove(&issue.key);
         let due = escalation.due(path.selection.timing.escalate_after);
         self.state.escalations.hold(issue, due, holds.suspension(issue).is_some());
@@ -202,7 +219,7 @@ impl<'a> Recipient<'a> {
         let delay = path.selection.timing.escalate_after;
         !delay.is_zero()
             && (!escalation.has_reached(delay, now) || holds.suspension(issue).is_some())
-            && !self.lane.has_alert(issue, now)
+            && !self.state.singles.has_alert(issue, &self.lane.outbox, now)
             && !self.state.groups.has_alert(issue, path.identity.as_ref(), now)
     }
 
@@ -215,8 +232,9 @@ impl<'a> Recipient<'a> {
             return Some(Path { selection: kept(), identity: Some(integration.digest_key()), is_grouped: true });
         }
         let has_left = || !integration.select(issue).is_ok_and(|selection| selection.group.is_none());
-        if self.lane.is_held_unsent(&issue.key) && has_left() {
-            self.lane.drop_unsent(&issue.key, now);
+        let has_hold = self.state.singles.has_hold(&issue.key) == Some(true);
+        if has_hold && closes::find_unsent(&issue.key, &self.lane.outbox).is_some() && has_left() {
+            closes::drop_unsent(&issue.key, &mut self.lane.outbox, now);
         }
         if self.lane.has_issue(&issue.key, issue.episode) {
             return Some(Path { selection: kept(), identity: None, is_grouped: false });
@@ -249,21 +267,38 @@ impl<'a> Recipient<'a> {
         self.state.releases.is_held(issue, has_hold, delay, now, &mut effects.changes)
     }
 
-    /// Passes an issue to its group, or to the lane if it is a group of one. The lane decides on those itself.
+    /// Passes an issue to its group, or treats it as a single one.
     fn group(&mut self, event: &Arc<Event>, path: &Path, is_held: bool, now: DateTime<Utc>, effects: &mut Effects) {
         let Some(issue) = as_issue(event) else { return };
         if !path.is_grouped {
             self.state.groups.remove(&issue.key);
-            return self.lane.queue_issue(event, path.selection.timing, is_held, self.state.may_know, now);
+            return self.single(event, path.selection.timing, is_held, now);
         }
         self.state.groups.put(event, path.identity.clone(), path.selection.timing, is_held, now, effects);
         if issue.is_closed() && self.lane.digest().contains(&issue.episode) {
-            self.lane.offer(event, now);
+            self.lane.outbox.drop_episode(&issue.key, issue.episode, now);
         }
     }
 
-    /// Queues the events of the groups that are due.
-    pub(super) fn decide_groups(
+    fn single(&mut self, event: &Arc<Event>, timing: Timing, is_held: bool, now: DateTime<Utc>) {
+        let Some(issue) = as_issue(event) else { return };
+        let is_held = is_held || self.lane.standalone.holds(&issue.key, self.integration.name());
+        let outbox = &mut self.lane.outbox;
+        match outbox.progress(issue) {
+            // Only its route or its hold may have changed.
+            Some(progress) if progress.has(issue) => {}
+            None if issue.is_closed() => return,
+            None if self.state.may_know => {
+                outbox.assume_seen(issue);
+                outbox.put(event, now);
+            }
+            _ => Singles::put(event, &timing, outbox, now),
+        }
+        self.state.singles.update(event, timing, is_held, outbox, now);
+    }
+
+    /// Decides on the single issues and the groups that have changed, whose delivery has progressed, or whose time has come.
+    pub(super) fn decide(
         &mut self,
         holds: &Holds,
         random: &mut Random,
@@ -275,10 +310,17 @@ impl<'a> Recipient<'a> {
         for event in std::mem::take(&mut self.state.ended) {
             self.process(holds, &event, None, now, effects);
         }
-        self.state.groups.decide(self.lane, random, durable, now, effects);
+        let outbox = &mut self.lane.outbox;
+        let mut progressed = outbox.take_progressed();
+        for group in progressed.extract_if(.., |issue| is_group(issue)) {
+            self.state.groups.mark(&group);
+        }
+        self.state.singles.decide_due(&progressed, self.integration.subscription(), outbox, now);
+        self.state.groups.decide(outbox, random, durable, now, effects);
     }
 
     pub(super) fn wake(&self) -> Option<DateTime<Utc>> {
-        sooner(self.state.groups.wake(), sooner(self.state.releases.wake(), self.state.escalations.wake()))
+        let RecipientState { singles, groups, releases, escalations, .. } = &*self.state;
+        [singles.wake(), groups.wake(), releases.wake(), escalations.wake()].into_iter().flatten().min()
     }
 }

@@ -47,7 +47,7 @@ struct Held {
 
 impl Releases {
     pub(super) fn new(destination: &str) -> Self {
-        let prefix = format!("{RELEASED}{:032x}/", lane::digest(destination));
+        let prefix = format!("{RELEASED}{:032x}/", lane::hash(destination));
         Self { prefix, held: HashMap::default(), timers: Timers::default() }
     }
 

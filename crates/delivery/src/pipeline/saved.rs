@@ -17,7 +17,7 @@ use super::group::Group;
 use super::groups::Groups;
 use super::listings::{LISTED, Listing};
 use super::releases::{RELEASED, ReleaseRecord, Releases};
-use super::{Effects, RecipientState, as_issue, group_text, is_group};
+use super::{Effects, RecipientState, Singles, as_issue, group_text, is_group};
 use crate::lane::ISSUES;
 use crate::saved::record::Record;
 use crate::{AlertLane, Events, Integration};
@@ -136,6 +136,7 @@ impl SavedGroups {
         ledger: &Ledger,
     ) -> RecipientState {
         let mut state = RecipientState {
+            singles: Singles::default(),
             groups: Groups::default(),
             releases: Releases::new(lane.destination()),
             escalations: Escalations::default(),

@@ -1,16 +1,17 @@
-//! Step 1: whether an integration receives an issue, and by which route.
+//! Whether an integration receives an issue, and by which route.
 
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{EventKind, IssueEvent, IssueKey, Labels, Name, Origin, Resource};
+use tidegate_event::{Event, EventKind, IssueEvent, IssueKey, Labels, Name, Origin, Resource};
 
-use super::decide::received_at;
-use crate::lane::digest;
+use super::decide::{first_due, received_at, was_due};
+use super::is_group;
+use crate::lane::hash;
 use crate::mute::is_about_tidegate;
 use crate::{ALERT_GROUP, ISSUE_DIGEST, Integration, Policy, Route, Subscription, Timing, alert_key, later};
 
-/// The label of a group with the digest of its destination and route.
+/// The label of a group with the hash of its destination and route.
 const GROUP: &str = "__group__";
 
 /// How an integration receives an issue.
@@ -80,7 +81,7 @@ impl Integration {
     }
 }
 
-/// Returns the digest of the destination, the filters and each route, then that for no route.
+/// Returns the hash of the destination, the filters and each route, then that for no route.
 pub(crate) fn route_ids(destination: &str, subscription: &Subscription) -> Vec<Name> {
     // The teams of one Opsgenie account have the same destination, and must not share an alert.
     let clusters: Vec<&str> = subscription.clusters().map(|cluster| &**cluster).collect();
@@ -89,7 +90,7 @@ pub(crate) fn route_ids(destination: &str, subscription: &Subscription) -> Vec<N
         let mut names = route.settings().group_by(subscription.route_defaults()).unwrap_or_default().to_vec();
         names.sort();
         let text = format!("{destination}\n{filters}\n{}\n{}", route.selector(), names.join("\n"));
-        Name::from(format!("{:016x}", digest(&text) >> 64))
+        Name::from(format!("{:016x}", hash(&text) >> 64))
     };
     subscription.routes().iter().chain([&Route::default()]).map(id).collect()
 }
@@ -108,6 +109,27 @@ impl Subscription {
         let selection = self.route(policy, issue);
         let has_route = selection.route.is_some() || self.routes().is_empty();
         has_route.then_some(selection).ok_or("no route matches its labels")
+    }
+
+    /// Returns the times of an issue that is sent on its own. The events of a group have waited already.
+    pub(crate) fn timing(&self, policy: &Policy, issue: &IssueEvent) -> Timing {
+        if is_group(&issue.key) { Timing::default() } else { self.route(policy, issue).timing }
+    }
+
+    /// Returns whether the first message about an issue is or was due.
+    pub(crate) fn has_been_due(&self, policy: &Policy, issue: &IssueEvent, now: DateTime<Utc>) -> bool {
+        let timing = self.timing(policy, issue);
+        if issue.is_closed() { was_due(issue, &timing) } else { first_due(issue, &timing, now) <= now }
+    }
+
+    /// Returns whether a replay sends an event that the lane does not have.
+    ///
+    /// An open issue must escalate first. A close does not show whether its issue has escalated, and a needless close does less
+    /// harm than a missing one.
+    pub(crate) fn takes_again(&self, name: &str, policy: &Policy, event: &Event) -> bool {
+        let must_escalate =
+            |issue: &IssueEvent| !issue.is_closed() && !self.timing(policy, issue).escalate_after.is_zero();
+        self.takes(name, event) && !matches!(event, Event::Issue(issue) if must_escalate(issue))
     }
 
     /// Returns the settings of the first route that matches, or else the defaults.

@@ -72,7 +72,7 @@ impl SavedLanes {
             }
             if is_changing {
                 changes.push(saved.put(alerts_key(name)));
-                alerts.save_all();
+                alerts.outbox.save_all();
             }
         } else {
             // The alerts in another destination stay as they are.

@@ -19,7 +19,7 @@ pub(crate) use self::format_1::{BOOK, Converted, KeyRecord, NOTE};
 use self::format_1::{Book, Note};
 pub(crate) use self::lane::JournalLane;
 use crate::error::store_error;
-use crate::lane::digest;
+use crate::lane::hash;
 use crate::saved::events::{SourcePosition, save_issue};
 use crate::saved::logs::{end_of, look_through};
 use crate::saved::notifications::Notifications;
@@ -135,9 +135,9 @@ impl Reader {
         let mut ledger = Ledger::new(random);
         ledger.restore(book.open.iter().cloned());
         let mut notifications = Notifications::default();
-        let seen = book.seen.iter().filter_map(|(digest, revision)| {
-            let digest = u128::from_str_radix(digest, 16).ok()?;
-            Some(notifications.add_digest(digest, *revision, None).0)
+        let seen = book.seen.iter().filter_map(|(hash, revision)| {
+            let hash = u128::from_str_radix(hash, 16).ok()?;
+            Some(notifications.add_hashed(hash, *revision, None).0)
         });
         let changes = seen.flatten().collect();
         let last = BTreeMap::new();
@@ -184,24 +184,24 @@ impl Reader {
         changes.append(&mut self.changes);
         let mut issues: BTreeMap<EpisodeId, IssueEvent> =
             self.ledger.open().map(|issue| (issue.episode, issue.clone())).collect();
-        for event in self.lanes.iter().flat_map(|lane| lane.alerts.pending()) {
+        for event in self.lanes.iter().flat_map(|lane| lane.alerts.outbox.pending()) {
             match &**event {
                 Event::Issue(issue) => {
                     let last = self.last.get(&issue.episode).filter(|last| last.sequence > issue.sequence);
                     issues.entry(issue.episode).or_insert_with(|| last.unwrap_or(issue).clone());
                 }
                 Event::Notification(notification) => {
-                    let digest = digest(&notification.id);
+                    let id_hash = hash(&notification.id);
                     let notification = (**notification).clone();
                     let revision = notification.revision;
-                    changes.extend(self.notifications.add_digest(digest, revision, Some(notification)).0);
+                    changes.extend(self.notifications.add_hashed(id_hash, revision, Some(notification)).0);
                 }
                 Event::Log(_) | Event::Metric(_) => {}
             }
         }
         changes.extend(issues.values().map(save_issue));
         for JournalLane { alerts, .. } in &mut self.lanes {
-            alerts.save_all();
+            alerts.outbox.save_all();
             alerts.take_changes(0, changes);
             changes.push(alerts.record(Position::START));
         }

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use tidegate_event::Notification;
 use tidegate_store::{Change, Space, StateStore};
 
-use crate::lane::{NOTIFICATIONS, digest};
+use crate::lane::{NOTIFICATIONS, hash};
 use crate::saved::record::Record;
 use crate::{RouterError, store_error};
 
@@ -31,7 +31,7 @@ impl Record for NotificationRecord {
 /// # Errors
 /// When the store fails, or the record is unreadable.
 pub async fn load_notification(state: &dyn StateStore, id: &str) -> Result<Option<Notification>, RouterError> {
-    let record = NotificationRecord::find(state, &key(digest(id))).await;
+    let record = NotificationRecord::find(state, &key(hash(id))).await;
     let record = record.map_err(|error| store_error("cannot read a notification", error))?;
     Ok(record.and_then(|record| record.notification))
 }
@@ -39,64 +39,64 @@ pub async fn load_notification(state: &dyn StateStore, id: &str) -> Result<Optio
 /// The last revision of each notification, so that a repeated one is not delivered again.
 #[derive(Debug, Default)]
 pub struct Notifications {
-    /// The revision and number of each notification, by the digest of its id.
+    /// The revision and number of each notification, by the hash of its id.
     known: HashMap<u128, (u32, u64), foldhash::fast::FixedState>,
-    /// The digests, by number.
+    /// The hashes, by number.
     order: BTreeMap<u64, u128>,
 }
 
 impl Notifications {
     /// Restores a saved record.
     pub(crate) fn restore(&mut self, key: &str, record: &NotificationRecord) {
-        let digest = key.strip_prefix(NOTIFICATIONS).and_then(|digest| u128::from_str_radix(digest, 16).ok());
-        if let Some(digest) = digest {
-            self.order.insert(record.number, digest);
-            self.known.insert(digest, (record.revision, record.number));
+        let hash = key.strip_prefix(NOTIFICATIONS).and_then(|hash| u128::from_str_radix(hash, 16).ok());
+        if let Some(hash) = hash {
+            self.order.insert(record.number, hash);
+            self.known.insert(hash, (record.revision, record.number));
         }
     }
 
     /// Returns whether the notification has a higher revision than the known one.
     pub fn is_new(&self, notification: &Notification) -> bool {
-        let known = self.known.get(&digest(&notification.id));
+        let known = self.known.get(&hash(&notification.id));
         known.is_none_or(|(revision, _)| notification.revision > *revision)
     }
 
     /// Returns whether there is a higher revision.
     pub fn has_newer(&self, notification: &Notification) -> bool {
-        let known = self.known.get(&digest(&notification.id));
+        let known = self.known.get(&hash(&notification.id));
         known.is_some_and(|(revision, _)| *revision > notification.revision)
     }
 
-    /// Remembers a notification. Returns the changes that save this, and the digest of the oldest one if it is forgotten.
+    /// Remembers a notification. Returns the changes that save this, and the hash of the oldest one if it is forgotten.
     pub fn add(&mut self, notification: &Notification) -> (Vec<Change>, Option<u128>) {
-        self.add_digest(digest(&notification.id), notification.revision, Some(notification.clone()))
+        self.add_hashed(hash(&notification.id), notification.revision, Some(notification.clone()))
     }
 
-    /// Remembers a revision by the digest of its id.
-    pub(crate) fn add_digest(
+    /// Remembers a revision by the hash of its id.
+    pub(crate) fn add_hashed(
         &mut self,
-        digest: u128,
+        hash: u128,
         revision: u32,
         notification: Option<Notification>,
     ) -> (Vec<Change>, Option<u128>) {
         let number = self.order.last_key_value().map_or(0, |(number, _)| number + 1);
-        if let Some((_, before)) = self.known.insert(digest, (revision, number)) {
+        if let Some((_, before)) = self.known.insert(hash, (revision, number)) {
             self.order.remove(&before);
         }
-        self.order.insert(number, digest);
-        let forgotten = (self.order.len() > LIMIT).then(|| self.order.pop_first()).flatten().map(|(_, digest)| digest);
-        let mut changes = vec![NotificationRecord { number, revision, notification }.put(key(digest))];
-        if let Some(digest) = forgotten {
-            self.known.remove(&digest);
-            changes.push(Change::delete(Space::Snapshot, key(digest)));
+        self.order.insert(number, hash);
+        let forgotten = (self.order.len() > LIMIT).then(|| self.order.pop_first()).flatten().map(|(_, hash)| hash);
+        let mut changes = vec![NotificationRecord { number, revision, notification }.put(key(hash))];
+        if let Some(hash) = forgotten {
+            self.known.remove(&hash);
+            changes.push(Change::delete(Space::Snapshot, key(hash)));
         }
         (changes, forgotten)
     }
 }
 
 /// Returns the key of the record.
-fn key(digest: u128) -> String {
-    format!("{NOTIFICATIONS}{digest:032x}")
+fn key(hash: u128) -> String {
+    format!("{NOTIFICATIONS}{hash:032x}")
 }
 
 #[cfg(test)]
@@ -133,7 +133,7 @@ mod tests {
             assert_eq!(notifications.add(&notification(&number.to_string(), 0)).1, None);
         }
         notifications.add(&notification("0", 1));
-        assert_eq!(notifications.add(&notification("new", 0)).1, Some(digest("1")));
+        assert_eq!(notifications.add(&notification("new", 0)).1, Some(hash("1")));
         assert!(notifications.is_new(&notification("1", 0)) && !notifications.is_new(&notification("0", 1)));
         assert_eq!((notifications.order.len(), notifications.known.len()), (LIMIT, LIMIT));
     }

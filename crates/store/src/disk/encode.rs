@@ -3,8 +3,8 @@
 
 use chrono::{DateTime, Utc};
 use tidegate_event::{
-    Event, IssueEvent, IssueKey, IssueState, LogFlag, LogLevel, LogRecord, Notification, Reading, Resource, Sample,
-    SampleKind, Severity, Stability,
+    Event, IssueEvent, IssueState, LogFlag, LogLevel, LogRecord, Notification, Reading, Resource, Sample, SampleKind,
+    Severity, Stability,
 };
 
 use super::bytes::{put_text, put_varint};

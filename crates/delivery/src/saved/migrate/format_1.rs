@@ -8,7 +8,7 @@ use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Name, Severity};
 use tidegate_sink::Receipt;
 use tidegate_store::{Change, Mark, Position, Space, StateStore, StoreError};
 
-use crate::lane::{Delivered, Subject, Waiting, digest};
+use crate::lane::{Delivered, Subject, Waiting, hash};
 use crate::saved::record::Record;
 
 pub(crate) const BOOK: &str = "book";
@@ -22,7 +22,7 @@ pub(super) struct Book {
     /// The snapshot contains the journal before this position.
     pub(super) position: Position,
     pub(super) open: Vec<IssueEvent>,
-    /// The digests and revisions, oldest first.
+    /// The hashes and revisions, oldest first.
     pub(super) seen: Vec<(String, u32)>,
 }
 
@@ -116,7 +116,7 @@ impl KeyRecord {
     pub(crate) fn subject(&self) -> Subject {
         match &self.subject {
             KeySubject::Issue(key) => Subject::Issue(key.clone()),
-            KeySubject::Notification(id) => Subject::Notification(digest(id)),
+            KeySubject::Notification(id) => Subject::Notification(hash(id)),
         }
     }
 
@@ -129,9 +129,9 @@ impl KeyRecord {
     /// Returns the episodes with something left to send, now or later.
     pub(crate) fn episodes(&self, destination: &Name) -> Vec<(EpisodeId, Delivered, Option<Waiting>)> {
         let salts = self.salts.iter().copied().chain(std::iter::repeat(0));
-        let waiting = self.pending.iter().zip(salts).map(|(event, salt)| Waiting { event: Arc::clone(event), salt });
+        let waiting = self.pending.iter().zip(salts).map(|(event, salt)| Waiting::new(Arc::clone(event), salt));
         let mut episodes: Vec<(EpisodeId, Delivered, Option<Waiting>)> =
-            waiting.map(|waiting| (waiting.step().episode, Delivered::default(), Some(waiting))).collect();
+            waiting.map(|waiting| (waiting.stamp().episode, Delivered::default(), Some(waiting))).collect();
         if let Some(told) = self.told.as_ref().filter(|told| !told.settled) {
             let delivered = Delivered {
                 // An attempt may have been under way.

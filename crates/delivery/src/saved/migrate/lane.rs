@@ -7,7 +7,7 @@ use tidegate_store::{Position, Space, StateStore, StoreError};
 
 use super::format_1::{KeyRecord, Lane};
 use crate::Integration;
-use crate::lane::{AlertLane, Step, Subject, alerts_key};
+use crate::lane::{AlertLane, Stamp, Subject, alerts_key};
 use crate::saved::record::Record;
 
 /// Reads a journal for one integration.
@@ -65,18 +65,19 @@ impl JournalLane {
         self.closed.extend(record.closed());
         self.known.insert(subject.clone(), record.from);
         for (episode, delivered, waiting) in record.episodes(self.alerts.destination()) {
-            self.alerts.restore_episode(subject.clone(), episode, delivered, waiting, now);
+            self.alerts.outbox.restore_episode(subject.clone(), episode, delivered, waiting, now);
         }
+        self.alerts.run_standalone(now);
     }
 
     /// Offers an event of the journal, unless it is known.
     pub(crate) fn read(&mut self, position: Position, event: &Arc<Event>, now: DateTime<Utc>) {
-        let (Some(subject), step) = (Subject::of(event), Step::of(event)) else { return };
+        let (Some(subject), stamp) = (Subject::of(event), Stamp::of(event)) else { return };
         let from = if matches!(subject, Subject::Issue(_)) { self.issues_from } else { Position::START };
         let from = from.max(self.position).max(self.known.get(&subject).copied().unwrap_or_default());
         // It was sent before the journal had it.
-        let is_known = self.alerts.last_order(&subject, step.episode).is_some_and(|order| order >= step.order);
-        if position >= from && !is_known && !self.closed.contains(&step.episode) {
+        let is_known = self.alerts.outbox.last_order(&subject, stamp.episode).is_some_and(|order| order >= stamp.order);
+        if position >= from && !is_known && !self.closed.contains(&stamp.episode) {
             self.alerts.offer(event, now);
         }
     }

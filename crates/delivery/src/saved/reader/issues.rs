@@ -10,7 +10,7 @@ use tidegate_sink::{Delivery, DeliveryId};
 use tidegate_store::{Change, EventLog, Position, Space};
 
 use crate::error::store_error;
-use crate::lane::{Delivered, ISSUES, NOTIFICATIONS, Step, Subject, Waiting, batch_key, read_episode};
+use crate::lane::{Delivered, ISSUES, NOTIFICATIONS, Stamp, Subject, Waiting, batch_key, read_episode};
 use crate::pipeline::Continuation;
 use crate::saved::events::{SavedEvents, find_issue};
 use crate::saved::logs::{end_of, look_through};
@@ -180,7 +180,7 @@ impl Records {
     /// When the store cannot be read.
     pub async fn attempts(&self, integration: &str, event: &Event) -> Result<Vec<Attempt>, RouterError> {
         let Some(subject) = Subject::of(event) else { return Ok(Vec::new()) };
-        let prefix = format!("{integration}/{}/", subject.record(Step::of(event).episode));
+        let prefix = format!("{integration}/{}/", subject.record(Stamp::of(event).episode));
         let records = self.load(Space::History, &prefix).await?;
         // `history` reports unreadable records.
         Ok(History::read(&records, |_| true).attempts.remove(integration).unwrap_or_default())
@@ -211,7 +211,7 @@ impl Records {
         event: &Event,
     ) -> Result<Option<(Delivered, Option<Waiting>)>, RouterError> {
         let Some(subject) = Subject::of(event) else { return Ok(None) };
-        let key = format!("{integration}/{}", subject.record(Step::of(event).episode));
+        let key = format!("{integration}/{}", subject.record(Stamp::of(event).episode));
         let failed = |error| store_error("cannot read the deliveries", error);
         let records = self.state().load(Space::Key, &key).await.map_err(failed)?;
         let Some((key, bytes)) = records.first() else { return Ok(None) };

@@ -8,9 +8,7 @@ use tidegate_event::{Event, Name};
 use tidegate_sink::{Outcome, Profile, SinkError};
 use tidegate_store::{Change, Position, Space, StoreError};
 
-use super::alerts::{AlertLane, Next, Unsaved};
-use super::subject::{Step, Subject};
-use super::{Action, DeadLetter, Gate, Ticket};
+use crate::lane::{Action, AlertLane, DeadLetter, Gate, Next, Stamp, Subject, Ticket, Unsaved};
 use crate::saved::migrate::{JournalLane, KeyRecord};
 use crate::saved::record::Record;
 use crate::{Events, Policy, Subscription};
@@ -112,7 +110,7 @@ impl IssueLane {
                 unreadable.extend(lane.journal.alerts.restore(&records, &lane.events, AT_ONCE));
             }
         }
-        let waiting: Vec<Arc<Event>> = lane.journal.alerts.pending().cloned().collect();
+        let waiting: Vec<Arc<Event>> = lane.journal.alerts.outbox.pending().cloned().collect();
         for event in &waiting {
             lane.keep(event);
         }
@@ -126,9 +124,9 @@ impl IssueLane {
 
     /// Keeps an event for its record if the subscription has selected it.
     fn keep(&mut self, event: &Arc<Event>) {
-        let (Some(subject), step) = (Subject::of(event), Step::of(event)) else { return };
-        if self.journal.alerts.last_order(&subject, step.episode) == Some(step.order) {
-            self.events.insert(subject.record(step.episode), Arc::clone(event));
+        let (Some(subject), stamp) = (Subject::of(event), Stamp::of(event)) else { return };
+        if self.journal.alerts.outbox.last_order(&subject, stamp.episode) == Some(stamp.order) {
+            self.events.insert(subject.record(stamp.episode), Arc::clone(event));
         }
     }
 

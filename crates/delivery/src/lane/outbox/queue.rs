@@ -1,4 +1,4 @@
-//! Step 5 of the pipeline: the order in which the entries of a lane are sent.
+//! The order in which the entries of an outbox are sent.
 
 use std::collections::BTreeSet;
 

@@ -1,0 +1,196 @@
+//! The events that wait for one integration, and what its destination has.
+//!
+//! The outbox sends an event once it is saved, has a [`Plan`] and is not held. It repeats the event until the service accepts
+//! or rejects it. The pipeline sets plans and holds; notifications and replays need neither.
+
+mod delivered;
+mod entry;
+mod overflow;
+mod plan;
+mod progress;
+mod put;
+mod queue;
+mod restore;
+mod saving;
+mod send;
+mod settle;
+mod storm;
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::time::Duration;
+
+use chrono::{DateTime, Utc};
+use slab::Slab;
+use tidegate_event::{EpisodeId, IssueKey, Name};
+use tidegate_sink::{DeliveryId, DeliveryNamespace, Profile};
+
+pub(crate) use self::delivered::{Delivered, Fingerprint, Received};
+use self::entry::Entry;
+pub(crate) use self::entry::{Waiting, read_episode};
+pub(crate) use self::plan::{Plan, Purpose};
+pub(crate) use self::progress::Progress;
+use self::queue::{Queue, Turn};
+use self::saving::Saving;
+pub use self::saving::Unsaved;
+use self::send::Call;
+pub use self::send::Next;
+use self::storm::Storm;
+use super::again::Again;
+use super::{Subject, Ticket, later};
+use crate::Policy;
+
+/// Delivers the issues, groups and notifications of one integration: one event at a time for each subject.
+#[derive(Debug)]
+pub(crate) struct Outbox {
+    integration: Name,
+    ids: DeliveryNamespace,
+    profile: Profile,
+    policy: Policy,
+    entries: Slab<Entry>,
+    index: HashMap<Subject, usize, foldhash::fast::FixedState>,
+    /// The entries with an event to send.
+    queue: Queue,
+    turns: u64,
+    /// Notifications without an event to send, oldest first. Some have been sent again since.
+    idle: BTreeSet<(DateTime<Utc>, usize)>,
+    calls: BTreeMap<Ticket, Call>,
+    next_ticket: u64,
+    /// The duration of the last request, if a call has several.
+    request_time: Duration,
+    /// The dead letters that are delivered again.
+    again: Again,
+    storm: Storm,
+    saving: Saving,
+    /// The issues and groups whose [`Progress`] has changed without the pipeline, such as by the end of a call.
+    progressed: Vec<IssueKey>,
+    given_up: u64,
+}
+
+impl Outbox {
+    pub(super) fn new(integration: Name, profile: &Profile, policy: &Policy) -> Self {
+        Self {
+            ids: DeliveryId::namespace(&integration),
+            integration,
+            profile: profile.clone(),
+            policy: policy.clone(),
+            entries: Slab::new(),
+            index: HashMap::default(),
+            queue: Queue::default(),
+            turns: 0,
+            idle: BTreeSet::new(),
+            calls: BTreeMap::new(),
+            next_ticket: 0,
+            request_time: Duration::ZERO,
+            again: Again::default(),
+            storm: Storm::default(),
+            saving: Saving::default(),
+            progressed: Vec::new(),
+            given_up: 0,
+        }
+    }
+
+    /// Applies a changed configuration with the same destination.
+    pub(super) fn configure(&mut self, profile: &Profile, policy: &Policy) {
+        self.profile = profile.clone();
+        self.policy = policy.clone();
+    }
+
+    pub(crate) fn integration(&self) -> &Name {
+        &self.integration
+    }
+
+    pub(crate) fn profile(&self) -> &Profile {
+        &self.profile
+    }
+
+    pub(crate) fn policy(&self) -> &Policy {
+        &self.policy
+    }
+
+    /// Returns the issues and groups that need a new decision, some of them twice.
+    pub(crate) fn take_progressed(&mut self) -> Vec<IssueKey> {
+        std::mem::take(&mut self.progressed)
+    }
+
+    /// Returns the number of issues and notifications that wait or are being sent.
+    pub(super) fn waiting(&self) -> usize {
+        self.queue.len() + self.calls.values().map(|call| call.deliveries.len()).sum::<usize>()
+    }
+
+    /// Returns the size of the waiting events in memory.
+    pub(super) fn waiting_bytes(&self) -> usize {
+        let in_flight = self.calls.values().flat_map(|call| &call.deliveries).map(|(id, _)| *id);
+        let ids = self.queue.iter().map(|turn| turn.entry).chain(in_flight);
+        ids.filter_map(|id| self.entries.get(id)).map(Entry::waiting_bytes).sum()
+    }
+
+    pub(super) fn given_up(&self) -> u64 {
+        self.given_up
+    }
+
+    /// Returns whether no call is running, and no event is due in the next 30 s.
+    pub(super) fn is_flushed(&self, now: DateTime<Utc>) -> bool {
+        self.calls.is_empty() && self.queue.first_due().is_none_or(|at| at > later(now, Duration::from_secs(30)))
+    }
+
+    fn find(&self, issue: &IssueKey) -> Option<usize> {
+        self.index.get(&Subject::Issue(issue.clone())).copied()
+    }
+
+    /// Returns the entry of a subject, and adds one if there is none.
+    fn entry_of(&mut self, subject: Subject) -> usize {
+        *self.index.entry(subject).or_insert_with_key(|subject| self.entries.insert(Entry::new(subject.clone())))
+    }
+
+    /// Reports an entry to the pipeline, unless it is a notification.
+    fn report_progress(&mut self, id: usize) {
+        self.progressed.extend(self.entries[id].issue().cloned());
+    }
+
+    /// Saves the entry with the next save, puts it at its place in the queue, and removes it if nothing is left.
+    fn changed(&mut self, id: usize, now: DateTime<Utc>) {
+        self.saving.changed.insert(id);
+        self.schedule(id, now);
+        if self.entries[id].episodes.is_empty() && self.entries[id].in_flight.is_none() {
+            self.remove(id);
+        }
+    }
+
+    /// Puts an entry at its place in the queue.
+    fn schedule(&mut self, id: usize, now: DateTime<Utc>) {
+        let entry = &mut self.entries[id];
+        let before = entry.turn.take();
+        if let Some(turn) = &before {
+            self.queue.remove(turn);
+        }
+        if let Some(due) = entry.due(now) {
+            self.turns += 1;
+            // An entry that is due already keeps its place.
+            let kept = before.filter(|turn| turn.due <= now && due <= now);
+            let (due, order) = kept.map_or((due, self.turns), |turn| (turn.due, turn.order));
+            self.queue.insert(*entry.turn.insert(Turn { due, order, entry: id, rank: entry.rank() }));
+        } else if let Some(since) = entry.idle_since() {
+            self.idle.insert((since, id));
+        }
+    }
+
+    /// Removes an episode and its record. Call [`changed`](Self::changed) next.
+    fn remove_episode(&mut self, id: usize, episode: EpisodeId) {
+        let entry = &mut self.entries[id];
+        entry.episodes.retain(|known| known.id != episode);
+        self.saving.deleted.push(entry.subject.record(episode));
+    }
+
+    fn remove(&mut self, id: usize) {
+        let entry = self.entries.remove(id);
+        self.index.remove(&entry.subject);
+        if let Some(issue) = entry.issue() {
+            self.saving.sent_unsaved.remove(issue);
+        }
+        if let Some(turn) = &entry.turn {
+            self.queue.remove(turn);
+        }
+        self.saving.deleted.extend(entry.episodes.iter().map(|episode| entry.subject.record(episode.id)));
+        self.saving.changed.remove(&id);
+    }
+}

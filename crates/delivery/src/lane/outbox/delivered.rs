@@ -1,0 +1,104 @@
+//! What a destination has.
+
+use chrono::{DateTime, Utc};
+use serde::{Deserialize, Serialize};
+use tidegate_event::{Acknowledgement, EpisodeId, IssueEvent, Severity};
+use tidegate_sink::Receipt;
+
+use crate::lane::hash;
+
+/// What the destination has of an episode. It is saved.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
+pub(crate) struct Delivered {
+    /// A delivery was accepted, or may have been applied.
+    pub(crate) is_seen: bool,
+    /// The order of the last event that was passed to the sink.
+    pub(crate) order: u64,
+    /// The severity and time of the last accepted event.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) accepted: Option<(Severity, DateTime<Utc>)>,
+    /// The order of that event; 0 in the records of earlier versions, and the maximum if it is of an earlier episode.
+    #[serde(default)]
+    pub(crate) accepted_order: u64,
+    /// The time of the last accepted event that was more than an edit, if edits have followed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) notified_at: Option<DateTime<Utc>>,
+    /// The acknowledgement in the last accepted event.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) acknowledgement: Option<Fingerprint>,
+    /// The destination may have an acknowledgement whose receipt was lost in a crash.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) may_be_acknowledged: bool,
+    /// A failed request may have closed the alert of a pager without opening the next one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) may_be_closed: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) receipt: Option<Receipt>,
+    /// The number of attempts, for the history.
+    pub(crate) attempts: u32,
+    /// The issue is only in the digest.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) in_digest: bool,
+    /// The earlier episode that this one continues.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) continues: Option<Box<Continued>>,
+}
+
+/// An episode whose close was not sent, because the issue has returned within `group_interval`.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Continued {
+    pub(super) episode: EpisodeId,
+    pub(super) opened_at: DateTime<Utc>,
+    /// The sequence with which the events continue.
+    pub(super) sequence: u32,
+}
+
+/// The open alert that the destination has.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Received {
+    /// `None` if a failed request may have closed the alert. That is less than any severity.
+    pub(crate) severity: Option<Severity>,
+    /// When it accepted the last event.
+    pub(crate) at: DateTime<Utc>,
+    /// When it accepted the last event that was more than an edit.
+    pub(crate) notified_at: DateTime<Utc>,
+    pub(crate) acknowledgement: Option<Fingerprint>,
+}
+
+/// The hash of an acknowledgement, to detect a change.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Fingerprint(u64);
+
+impl Delivered {
+    /// Returns the severity that the destination is known to show.
+    pub(crate) fn severity(&self) -> Option<Severity> {
+        self.accepted.filter(|_| !self.may_be_closed).map(|(severity, _)| severity)
+    }
+
+    pub(super) fn received(&self) -> Option<Received> {
+        let (_, at) = self.accepted?;
+        let notified_at = self.notified_at.unwrap_or(at);
+        Some(Received { severity: self.severity(), at, notified_at, acknowledgement: self.acknowledgement })
+    }
+}
+
+impl Received {
+    /// Returns the state after a notification with this event.
+    pub(super) fn of(issue: &IssueEvent, at: DateTime<Utc>) -> Self {
+        let acknowledgement = issue.acknowledgement().map(Fingerprint::of);
+        Self { severity: Some(issue.severity), at, notified_at: at, acknowledgement }
+    }
+}
+
+impl Fingerprint {
+    /// The state after a failed request that may have changed the acknowledgement. It differs from every other state.
+    pub(super) const UNKNOWN: Self = Self(0);
+
+    pub(crate) fn of(acknowledgement: &Acknowledgement) -> Self {
+        let start = acknowledgement.at.timestamp_millis();
+        let end = acknowledgement.until.map_or(0, |until| until.timestamp_millis());
+        let text = format!("{start} {end} {}\n{}", acknowledgement.author, acknowledgement.note);
+        Self(u64::try_from(hash(&text) >> 64).unwrap_or_default())
+    }
+}

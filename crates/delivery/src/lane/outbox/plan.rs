@@ -1,0 +1,51 @@
+use chrono::{DateTime, Utc};
+use tidegate_event::Notice;
+
+use crate::StoryKind;
+
+/// Why and when an event is sent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Plan {
+    pub(crate) purpose: Purpose,
+    /// `None`: at once. A time in the past gives the event an earlier place in the queue.
+    pub(crate) at: Option<DateTime<Utc>>,
+}
+
+/// The reason for a delivery.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    Open,
+    /// The first message to an integration with `escalate_after`.
+    Escalate,
+    RaiseSeverity,
+    AnnounceMember,
+    Remind,
+    Edit,
+    Close,
+}
+
+impl Plan {
+    pub(crate) fn at_once(purpose: Purpose) -> Self {
+        Self { purpose, at: None }
+    }
+}
+
+impl Purpose {
+    /// Returns how the story of an issue shows the delivery, if it notifies people.
+    pub(super) fn story_kind(self) -> Option<StoryKind> {
+        match self {
+            Self::Open | Self::RaiseSeverity | Self::AnnounceMember => Some(StoryKind::Notified),
+            Self::Escalate => Some(StoryKind::Escalated),
+            Self::Remind => Some(StoryKind::Reminded),
+            Self::Edit | Self::Close => None,
+        }
+    }
+
+    pub(super) fn notice(self) -> Option<Notice> {
+        match self {
+            Self::AnnounceMember => Some(Notice::NewAlert),
+            Self::Remind => Some(Notice::Reminder),
+            Self::Open | Self::Escalate | Self::RaiseSeverity | Self::Edit | Self::Close => None,
+        }
+    }
+}

@@ -1,0 +1,176 @@
+//! How events get into the outbox, and how the pipeline plans, holds and drops them.
+
+use std::sync::Arc;
+
+use chrono::{DateTime, Utc};
+use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey};
+use tidegate_store::Change;
+
+use super::delivered::Continued;
+use super::entry::{Entry, Episode};
+use super::{Outbox, Plan, Purpose, Waiting};
+use crate::lane::{DeadLetter, Stamp, Subject};
+
+impl Outbox {
+    /// Makes an event the one that waits in its episode. It needs a save and a [plan](Self::plan).
+    pub(crate) fn put(&mut self, event: &Arc<Event>, now: DateTime<Utc>) {
+        let Some(subject) = Subject::of(event) else { return };
+        let id = self.entry_of(subject);
+        self.saving.is_requested = true;
+        self.enqueue(id, Waiting::new(Arc::clone(event), 0), now);
+    }
+
+    /// Lets the last event of an episode wait again, for a reminder. It needs no save: a restart leads to the same decision.
+    pub(crate) fn repeat(&mut self, event: &Arc<Event>) {
+        let Event::Issue(issue) = &**event else { return };
+        if let Some(episode) = self.find(&issue.key).and_then(|id| self.entries[id].episode_mut(issue.episode)) {
+            episode.pending.get_or_insert_with(|| Waiting::new(Arc::clone(event), 0));
+        }
+    }
+
+    /// Sets why and when the event that waits in an episode is sent. Without a plan, it stays in the outbox.
+    pub(crate) fn plan(&mut self, issue: &IssueEvent, plan: Option<Plan>, now: DateTime<Utc>) {
+        let Some(id) = self.find(&issue.key) else { return };
+        let episode = self.entries[id].episode_mut(issue.episode);
+        if let Some(waiting) = episode.and_then(|episode| episode.pending.as_mut()) {
+            waiting.plan = plan;
+            self.schedule(id, now);
+        }
+    }
+
+    /// Sets whether only the closes of an issue or a group are sent. An event that was held is sent after the next save.
+    pub(crate) fn set_held(&mut self, issue: &IssueKey, is_held: bool, now: DateTime<Utc>) {
+        let Some(id) = self.find(issue).filter(|id| self.entries[*id].is_held != is_held) else { return };
+        let entry = &mut self.entries[id];
+        entry.is_held = is_held;
+        if entry.head().is_some() {
+            entry.saved_with = None;
+            entry.was_held = !is_held;
+            self.saving.is_requested = true;
+            self.changed(id, now);
+        }
+    }
+
+    /// Records that the destination may have an episode from a router that could not save.
+    pub(crate) fn assume_seen(&mut self, issue: &IssueEvent) {
+        let id = self.entry_of(Subject::Issue(issue.key.clone()));
+        self.entries[id].episode_or_new(issue.episode).delivered.is_seen = true;
+    }
+
+    /// Forgets an episode that has no event in flight. The destination receives nothing more about it.
+    pub(crate) fn drop_episode(&mut self, issue: &IssueKey, episode: EpisodeId, now: DateTime<Utc>) {
+        let Some(id) = self.find(issue) else { return };
+        self.storm.digest.remove(&episode);
+        self.remove_episode(id, episode);
+        self.report_progress(id);
+        self.saving.is_requested = true;
+        self.changed(id, now);
+    }
+
+    /// Drops the close that waits, and lets the episode of `returned` continue its alert.
+    ///
+    /// `is_known`: the destination has the content of that event, so it is not sent.
+    pub(crate) fn continue_alert(&mut self, returned: &Arc<Event>, is_known: bool, now: DateTime<Utc>) {
+        let Event::Issue(issue) = &**returned else { return };
+        let Some(id) = self.find(&issue.key) else { return };
+        let entry = &mut self.entries[id];
+        let [last] = entry.episodes.as_mut_slice() else { return };
+        let Some(closed) = last.pending.as_ref().and_then(Waiting::issue) else { return };
+        let first = || Box::new(Continued { episode: closed.episode, opened_at: closed.opened_at, sequence: 0 });
+        let continued = last.delivered.continues.get_or_insert_with(first);
+        continued.sequence = continued.sequence.saturating_add(closed.sequence);
+        let order = u64::from(issue.sequence);
+        last.pending = (!is_known).then(|| Waiting::new(Arc::clone(returned), 0));
+        last.delivered.order = order;
+        last.delivered.accepted_order = if is_known { order } else { u64::MAX };
+        let earlier = std::mem::replace(&mut last.id, issue.episode);
+        entry.saved_with = None;
+        self.saving.deleted.push(entry.subject.record(earlier));
+        self.saving.is_requested = true;
+        self.changed(id, now);
+    }
+
+    /// Adds an event that does not come from the pipeline. It is sent after its save, unless the pipeline changes its plan.
+    pub(in crate::lane) fn put_directly(&mut self, event: &Arc<Event>, salt: u64, now: DateTime<Utc>) {
+        let Some(subject) = Subject::of(event) else { return };
+        let id = self.entry_of(subject);
+        let mut waiting = Waiting::new(Arc::clone(event), salt);
+        waiting.plan = Some(Plan::at_once(if waiting.stamp().closes { Purpose::Close } else { Purpose::Open }));
+        self.report_progress(id);
+        self.enqueue(id, waiting, now);
+    }
+
+    /// Adds an event that the destination may have already, unless the outbox has a later one.
+    pub(in crate::lane) fn put_again(&mut self, event: &Arc<Event>, salt: u64, now: DateTime<Utc>) {
+        let (Some(subject), stamp) = (Subject::of(event), Stamp::of(event)) else { return };
+        let known = self.last_order(&subject, stamp.episode);
+        if known.is_some_and(|order| order > stamp.order) {
+            return;
+        }
+        let id = self.entry_of(subject);
+        // Nobody has received an alert that was held so far.
+        let is_delayed = known.is_some() && self.entries[id].is_held;
+        self.storm.digest.remove(&stamp.episode);
+        let delivered = &mut self.entries[id].episode_or_new(stamp.episode).delivered;
+        delivered.is_seen |= !is_delayed;
+        delivered.in_digest = false;
+        self.put_directly(event, salt, now);
+    }
+
+    /// Delivers a dead letter again. If there are newer events, returns the change that marks it as outdated.
+    pub(in crate::lane) fn put_letter(
+        &mut self,
+        letter: DeadLetter,
+        has_newer: bool,
+        now: DateTime<Utc>,
+    ) -> Option<Change> {
+        let subject = Subject::of(&letter.event)?;
+        let salt = letter.asked?;
+        let identity = Waiting::new(Arc::clone(&letter.event), salt).identity();
+        let delivery = self.ids.of(&identity);
+        if !self.again.take_on(delivery, letter.id) {
+            return None;
+        }
+        let entry = self.index.get(&subject).map(|id| &self.entries[*id]);
+        if entry.and_then(Entry::head).is_some_and(|(_, known)| known.identity() == identity) {
+            // The retry began before a restart.
+            return None;
+        }
+        let is_here = letter.destination == *self.profile.destination();
+        if has_newer || !is_current(&letter.event, entry, is_here) {
+            self.again.settled(delivery);
+            tracing::warn!(integration = %self.integration, letter = %letter.id,
+                "the dead letter is not delivered again, because there are newer events");
+            let outdated = DeadLetter { asked: None, outdated: true, ..letter };
+            return Some(outdated.change(&self.integration));
+        }
+        let id = self.entry_of(subject);
+        let delivered = &mut self.entries[id].episode_or_new(Stamp::of(&letter.event).episode).delivered;
+        delivered.is_seen = true;
+        delivered.receipt = delivered.receipt.take().or(letter.prior.filter(|_| is_here));
+        self.put_directly(&letter.event, salt, now);
+        None
+    }
+
+    fn enqueue(&mut self, id: usize, waiting: Waiting, now: DateTime<Utc>) {
+        let entry = &mut self.entries[id];
+        entry.saved_with = None;
+        let pending = &mut entry.episode_or_new(waiting.stamp().episode).pending;
+        *pending = Some(match pending.take() {
+            Some(earlier) => waiting.replacing(&earlier),
+            None => waiting,
+        });
+        self.changed(id, now);
+    }
+}
+
+/// Returns whether the event of a dead letter is the last of its subject. `is_here`: it was for the present destination.
+fn is_current(event: &Event, entry: Option<&Entry>, is_here: bool) -> bool {
+    let stamp = Stamp::of(event);
+    let is_last = |episode: &Episode| episode.delivered.order <= stamp.order;
+    match entry {
+        Some(entry) => entry.is_idle() && entry.episode(stamp.episode).is_some_and(is_last),
+        // The episode is over, or the notification is old.
+        None => matches!(event, Event::Notification(_)) || (stamp.closes && is_here),
+    }
+}

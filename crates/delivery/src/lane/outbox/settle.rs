@@ -1,0 +1,172 @@
+//! Records the outcome of each delivery.
+
+use chrono::{DateTime, Utc};
+use tidegate_event::{Event, Notice, time};
+use tidegate_sink::{Delivery, Keeps, Outcome, Reason, Receipt, SinkError};
+use tidegate_store::Change;
+
+use super::entry::Entry;
+use super::send::Call;
+use super::{Fingerprint, Outbox, Purpose, Waiting};
+use crate::history::Attempt;
+use crate::issue_log;
+use crate::lane::gate::Payload;
+use crate::lane::outcomes::Outcomes;
+use crate::lane::{DeadLetter, Gate, Ticket, later};
+
+/// A delivery that has ended.
+struct Ended {
+    /// Its entry.
+    id: usize,
+    /// The event as it has waited. That of `delivery` can have a notice.
+    waiting: Waiting,
+    delivery: Delivery,
+    at: DateTime<Utc>,
+}
+
+impl Ended {
+    fn purpose(&self) -> Option<Purpose> {
+        self.waiting.issue().and(self.waiting.plan).map(|plan| plan.purpose)
+    }
+}
+
+impl Outbox {
+    /// Records the result of a call. Returns the changes of history and dead letters.
+    pub(in crate::lane) fn settle(
+        &mut self,
+        ticket: Ticket,
+        result: Result<Vec<Outcome>, SinkError>,
+        gate: &mut Gate,
+        now: DateTime<Utc>,
+    ) -> Vec<Change> {
+        let mut changes = Vec::new();
+        let Some(Call { began, deliveries }) = self.calls.remove(&ticket) else { return changes };
+        let requests = u32::try_from(deliveries.len()).unwrap_or(u32::MAX);
+        self.request_time = (now - began).to_std().ok().and_then(|time| time.checked_div(requests)).unwrap_or_default();
+        let outcomes = Outcomes::new(result, deliveries.len(), Payload::Alerts, gate, now);
+        let postponement = Attempt::postponement(&outcomes.all);
+        for ((id, delivery), outcome) in deliveries.into_iter().zip(outcomes.all) {
+            let Some(waiting) = self.entries.get_mut(id).and_then(|entry| entry.in_flight.take()) else { continue };
+            let ended = Ended { id, waiting, delivery, at: now };
+            changes.extend(self.attempt_record(&ended, &outcome, postponement.as_deref()));
+            match outcome {
+                Outcome::Accepted(receipt) => changes.extend(self.accepted(&ended, receipt)),
+                Outcome::Rejected(reason) => changes.push(self.rejected(&ended, reason)),
+                Outcome::Failed(error) => self.failed(ended, &error, gate),
+                Outcome::Untouched => self.untouched(ended, gate),
+            }
+            self.report_progress(id);
+            self.changed(id, now);
+        }
+        if outcomes.is_recovery {
+            self.end_backoff(now);
+        }
+        changes
+    }
+
+    /// Sends everything now that waits because of a failure.
+    pub(in crate::lane) fn end_backoff(&mut self, now: DateTime<Utc>) {
+        let backs_off = |(id, entry): (usize, &mut Entry)| entry.not_before.take().map(|_| id);
+        let ids: Vec<usize> = self.entries.iter_mut().filter_map(backs_off).collect();
+        for id in ids {
+            self.schedule(id, now);
+        }
+    }
+
+    /// Returns the change that adds an attempt to the history.
+    fn attempt_record(&self, ended: &Ended, outcome: &Outcome, postponement: Option<&str>) -> Option<Change> {
+        let entry = &self.entries[ended.id];
+        let episode = entry.episode(ended.waiting.stamp().episode)?;
+        let mut attempt = Attempt::new(&ended.delivery.event, outcome, ended.at)?;
+        attempt.purpose = ended.purpose().and_then(Purpose::story_kind);
+        if matches!(outcome, Outcome::Untouched) {
+            attempt.words = postponement.map(str::to_owned);
+        }
+        let is_first = matches!(outcome, Outcome::Accepted(_)) && episode.delivered.accepted.is_none();
+        let save = if is_first { Attempt::first_delivery } else { Attempt::change };
+        Some(save(&attempt, &self.integration, &entry.subject.record(episode.id), episode.delivered.attempts))
+    }
+
+    /// Returns the deletion of the dead letter, if the event was one.
+    fn accepted(&mut self, ended: &Ended, receipt: Option<Receipt>) -> Option<Change> {
+        let stamp = ended.waiting.stamp();
+        let episode = self.entries[ended.id].episode_or_new(stamp.episode);
+        episode.rejected_at = None;
+        let delivered = &mut episode.delivered;
+        if let Event::Issue(issue) = &*ended.delivery.event
+            && (stamp.closes || delivered.severity() < Some(stamp.severity))
+        {
+            issue_log::delivered(&self.integration, issue, (ended.at - issue.at).to_std().unwrap_or_default());
+        }
+        let is_edit = ended.purpose() == Some(Purpose::Edit);
+        delivered.notified_at = delivered.received().filter(|_| is_edit).map(|received| received.notified_at);
+        delivered.is_seen = true;
+        delivered.accepted = Some((stamp.severity, time::truncate(ended.at)));
+        delivered.accepted_order = stamp.order;
+        delivered.acknowledgement = ended.waiting.acknowledgement().map(Fingerprint::of);
+        delivered.may_be_acknowledged = false;
+        delivered.may_be_closed = false;
+        delivered.receipt = receipt.or(delivered.receipt.take());
+        self.finish(ended);
+        self.again.settled(ended.delivery.id).map(|letter| DeadLetter::deletion(&self.integration, letter))
+    }
+
+    /// Returns the dead letter.
+    fn rejected(&mut self, ended: &Ended, reason: Reason) -> Change {
+        self.entries[ended.id].episode_or_new(ended.waiting.stamp().episode).rejected_at = Some(ended.at);
+        self.finish(ended);
+        let before = self.again.settled(ended.delivery.id);
+        DeadLetter::new(&ended.delivery, before, self.profile.destination(), reason, ended.at).change(&self.integration)
+    }
+
+    fn failed(&mut self, ended: Ended, error: &SinkError, gate: &mut Gate) {
+        let entry = &mut self.entries[ended.id];
+        if error.kind().backs_off() {
+            entry.failures = entry.failures.saturating_add(1);
+            let wait = gate.event_wait(entry.failures, error, Payload::Alerts, ended.at);
+            entry.not_before = Some(later(ended.at, wait));
+        }
+        let episode = entry.episode_or_new(ended.waiting.stamp().episode);
+        let delivered = &mut episode.delivered;
+        delivered.is_seen |= error.kind().may_have_applied();
+        if let Some(receipt) = error.receipt() {
+            delivered.receipt = Some(receipt.clone());
+            // The receipt has the progress of the new page, which the retry must not repeat.
+            if let Event::Issue(issue) = &*ended.delivery.event
+                && issue.notice() == Some(Notice::AcknowledgementEnded)
+            {
+                delivered.may_be_acknowledged = false;
+            }
+        }
+        let may_have_changed = error.kind().may_have_applied() || error.receipt().is_some();
+        if may_have_changed && self.profile.keeps() == Keeps::Alerts {
+            // The next event must not wait for the update interval, even if the severity has fallen again.
+            delivered.may_be_closed |= ended.purpose() == Some(Purpose::RaiseSeverity);
+            // The pager may be acknowledged now, so it needs an event even if the acknowledgement ends before the retry.
+            if delivered.acknowledgement != ended.waiting.acknowledgement().map(Fingerprint::of) {
+                delivered.acknowledgement = Some(Fingerprint::UNKNOWN);
+            }
+        }
+        episode.pending.get_or_insert(ended.waiting);
+    }
+
+    /// Postpones an event that the sink has not attempted.
+    fn untouched(&mut self, ended: Ended, gate: &mut Gate) {
+        let entry = &mut self.entries[ended.id];
+        entry.not_before = Some(later(ended.at, gate.wait(1)));
+        entry.episode_or_new(ended.waiting.stamp().episode).pending.get_or_insert(ended.waiting);
+    }
+
+    /// Ends the attempts for an event that was accepted or rejected. A close ends its episode too.
+    fn finish(&mut self, ended: &Ended) {
+        let entry = &mut self.entries[ended.id];
+        entry.failures = 0;
+        entry.not_before = None;
+        let stamp = ended.waiting.stamp();
+        if stamp.closes {
+            // After a crash, a repeated close would close the alert of the next episode.
+            entry.saved_with = None;
+            self.remove_episode(ended.id, stamp.episode);
+        }
+    }
+}

@@ -1,0 +1,109 @@
+//! One issue that is sent on its own.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use chrono::{DateTime, Utc};
+use tidegate_event::{Event, IssueEvent, Stability};
+
+use super::decide::{Decision, Situation, first_due};
+use super::duplicates::Duplicate;
+use super::thread::{Sending, Thread, advance};
+use super::{as_issue, closes};
+use crate::lane::{Fingerprint, Outbox, Plan, Progress, Purpose};
+use crate::{Timing, later};
+
+/// The time after which to look at a delivery again that is still running.
+const RUNNING_CHECK: Duration = Duration::from_secs(1);
+
+/// An issue that is sent on its own. Unlike a group, it puts each event into the outbox at once, so that the event is saved.
+#[derive(Debug)]
+pub(super) struct Single {
+    pub(super) latest: Arc<Event>,
+    pub(super) timing: Timing,
+    /// Whether a mute or an inhibition holds it, or the delay after one.
+    pub(super) has_hold: bool,
+    pub(super) duplicate: Duplicate,
+    /// Its time in the timers.
+    pub(super) wake: Option<DateTime<Utc>>,
+}
+
+impl Single {
+    pub(super) fn new(latest: &Arc<Event>, timing: Timing) -> Self {
+        Self { latest: Arc::clone(latest), timing, has_hold: false, duplicate: Duplicate::No, wake: None }
+    }
+
+    pub(super) fn is_recovering(&self) -> bool {
+        self.last().is_some_and(|issue| issue.stability() == Stability::Recovering)
+    }
+
+    /// Plans the next delivery. Returns when to decide again, unless something changes before.
+    ///
+    /// The end of a delivery leads to a decision too. The times for that case are for programs that run the pipeline only when
+    /// it asks for it.
+    pub(super) fn decide(&mut self, outbox: &mut Outbox, now: DateTime<Utc>) -> Option<DateTime<Utc>> {
+        let progress = self.progress(outbox)?;
+        if progress.is_in_flight() {
+            return Some(later(now, RUNNING_CHECK));
+        }
+        let is_done = progress.pending().is_none() && self.timing.repeat_interval.is_none();
+        if is_done || progress.delivered().in_digest {
+            return None;
+        }
+        advance(self, outbox, now).or_else(|| Some(later(now, self.timing.repeat_interval?.max(RUNNING_CHECK))))
+    }
+
+    fn progress<'a>(&self, outbox: &'a Outbox) -> Option<Progress<'a>> {
+        outbox.progress(self.last()?)
+    }
+
+    fn plan(&self, plan: Option<Plan>, outbox: &mut Outbox, now: DateTime<Utc>) {
+        if let Some(issue) = self.last() {
+            outbox.plan(issue, plan, now);
+        }
+    }
+}
+
+impl Thread for Single {
+    fn last(&self) -> Option<&IssueEvent> {
+        as_issue(&self.latest)
+    }
+
+    fn timing(&self) -> Timing {
+        self.timing
+    }
+
+    fn situation(&mut self, outbox: &Outbox, now: DateTime<Utc>) -> Situation {
+        match self.last().zip(self.progress(outbox)) {
+            Some((issue, _)) if issue.is_closed() => Situation::Ended(issue.at),
+            Some((issue, progress)) if !progress.is_held() => Situation::Open {
+                severity: issue.severity,
+                first_due: first_due(issue, &self.timing, now),
+                has_new_member: false,
+                has_changed: progress.pending().is_some(),
+                acknowledgement: issue.acknowledgement().map(Fingerprint::of),
+                is_recovering: self.is_recovering(),
+            },
+            _ => Situation::Held,
+        }
+    }
+
+    fn send(&mut self, Decision { purpose, at }: Decision, outbox: &mut Outbox, now: DateTime<Utc>) -> Sending {
+        if self.progress(outbox).is_some_and(|progress| progress.pending().is_none()) {
+            // After a rejection, the reminder may have to be the first message.
+            outbox.repeat(&self.latest);
+            return Sending::DecideAgain;
+        }
+        // A new issue takes its turn behind those that wait already.
+        let is_new = matches!(purpose, Purpose::Open | Purpose::Escalate);
+        self.plan(Some(Plan { purpose, at: (!is_new).then_some(at) }), outbox, now);
+        Sending::Planned
+    }
+
+    /// Plans ahead, so that the event counts as waiting, and a router that stops can still send it.
+    fn wait(&mut self, next: Option<Decision>, outbox: &mut Outbox, now: DateTime<Utc>) {
+        let may_close = |progress| closes::is_allowed(progress, &self.timing, outbox.profile());
+        let next = next.filter(|next| next.purpose != Purpose::Close || self.progress(outbox).is_some_and(may_close));
+        self.plan(next.map(|Decision { purpose, at }| Plan { purpose, at: Some(at) }), outbox, now);
+    }
+}

@@ -1,0 +1,187 @@
+//! The issues that one integration receives on their own.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use chrono::{DateTime, Utc};
+use foldhash::fast::FixedState;
+use tidegate_event::{Event, IssueEvent, IssueKey};
+
+use super::decide::returns_in_time;
+use super::duplicates::{Duplicate, open_alert};
+use super::incidents::find_cover;
+use super::single::Single;
+use super::timers::Timers;
+use super::{as_issue, closes, is_group};
+use crate::lane::{Outbox, Progress};
+use crate::{Subscription, Timing, sooner};
+
+/// The single issues that have an episode in the outbox.
+#[derive(Debug, Default)]
+pub(crate) struct Singles {
+    all: HashMap<IssueKey, Single, FixedState>,
+    timers: Timers<IssueKey>,
+}
+
+impl Singles {
+    /// Passes a new event to the outbox. An issue that returns within `group_interval` continues its alert.
+    pub(crate) fn put(event: &Arc<Event>, timing: &Timing, outbox: &mut Outbox, now: DateTime<Utc>) {
+        let Some(issue) = as_issue(event) else { return };
+        match continued(issue, timing, outbox, now).map(|progress| has_content_of(issue, progress)) {
+            Some(is_known) => outbox.continue_alert(event, is_known, now),
+            None => outbox.put(event, now),
+        }
+    }
+
+    /// Sets the latest event, the times and the hold of an issue that the outbox has, and decides on it.
+    pub(crate) fn update(
+        &mut self,
+        event: &Arc<Event>,
+        timing: Timing,
+        has_hold: bool,
+        outbox: &mut Outbox,
+        now: DateTime<Utc>,
+    ) {
+        let Some(issue) = as_issue(event) else { return };
+        let single = self.all.entry(issue.key.clone()).or_insert_with(|| Single::new(event, timing));
+        single.latest = Arc::clone(event);
+        single.timing = timing;
+        single.has_hold = has_hold;
+        // The close of an issue that was held must find it held, so that it is dropped.
+        if !issue.is_closed() {
+            self.hold(&issue.key, outbox, now);
+        }
+        self.decide(&issue.key, outbox, now);
+    }
+
+    /// Adds an issue that the outbox has from a restart or a replay, unless it is known.
+    pub(crate) fn adopt(&mut self, event: &Arc<Event>, subscription: &Subscription, outbox: &Outbox) {
+        let Some(issue) = as_issue(event) else { return };
+        let single = || Single::new(event, subscription.timing(outbox.policy(), issue));
+        self.all.entry(issue.key.clone()).or_insert_with(single);
+    }
+
+    /// Decides on the issues whose delivery has `progressed`, and on those whose time has come.
+    pub(crate) fn decide_due(
+        &mut self,
+        progressed: &[IssueKey],
+        subscription: &Subscription,
+        outbox: &mut Outbox,
+        now: DateTime<Utc>,
+    ) {
+        for issue in progressed {
+            if let Some(event) = current(issue, outbox).and_then(Progress::pending) {
+                self.adopt(event, subscription, outbox);
+            }
+            self.decide(issue, outbox, now);
+        }
+        for issue in self.timers.take_due(now) {
+            self.check_duplicate(&issue, outbox, now);
+            self.decide(&issue, outbox, now);
+        }
+    }
+
+    /// Sets whether a mute or an inhibition holds an issue.
+    pub(crate) fn set_hold(&mut self, issue: &IssueKey, has_hold: bool, outbox: &mut Outbox, now: DateTime<Utc>) {
+        let Some(single) = self.all.get_mut(issue) else { return };
+        single.has_hold = has_hold;
+        self.hold(issue, outbox, now);
+        self.decide(issue, outbox, now);
+    }
+
+    /// Ends the hold of a duplicate if no other alert covers it any more.
+    pub(crate) fn check_duplicate(&mut self, issue: &IssueKey, outbox: &mut Outbox, now: DateTime<Utc>) {
+        if let Some(single) = self.all.get(issue).filter(|single| single.duplicate != Duplicate::No) {
+            self.set_hold(issue, single.has_hold, outbox, now);
+        }
+    }
+
+    /// Returns whether a mute or an inhibition holds an issue; `None` if it is no single issue.
+    pub(super) fn has_hold(&self, issue: &IssueKey) -> Option<bool> {
+        self.all.get(issue).map(|single| single.has_hold)
+    }
+
+    /// Returns whether the destination may have an alert for an open issue: its own, one that it continues, or the digest.
+    pub(super) fn has_alert(&self, issue: &IssueEvent, outbox: &Outbox, now: DateTime<Utc>) -> bool {
+        let continues = |single: &Single| continued(issue, &single.timing, outbox, now).is_some();
+        outbox.progress(issue).is_some_and(|progress| progress.unsent().is_none())
+            || self.all.get(&issue.key).is_some_and(continues)
+    }
+
+    /// Forgets the groups, which count as single issues in a lane without a pipeline.
+    pub(super) fn without_groups(mut self) -> Self {
+        self.all.retain(|key, _| !is_group(key));
+        self
+    }
+
+    pub(crate) fn wake(&self) -> Option<DateTime<Utc>> {
+        self.timers.wake()
+    }
+
+    /// Holds or releases the events of an open issue.
+    fn hold(&mut self, issue: &IssueKey, outbox: &mut Outbox, now: DateTime<Utc>) {
+        let progress = outbox.episodes(issue).last();
+        let unsent = progress.and_then(Progress::unsent);
+        let is_covered = unsent.is_some_and(|unsent| self.is_covered(unsent, outbox));
+        let Some(single) = self.all.get_mut(issue) else { return };
+        single.duplicate = single.duplicate.next(issue, is_covered, now);
+        // Nobody needs a page for a problem that has ended while it was held.
+        let stays_held = unsent.is_some() && single.is_recovering() && progress.is_some_and(Progress::was_held);
+        outbox.set_held(issue, single.has_hold || single.duplicate != Duplicate::No || stays_held, now);
+    }
+
+    /// Returns whether the destination has or gets another alert about the incident, of at least the same severity.
+    fn is_covered(&self, issue: &IssueEvent, outbox: &Outbox) -> bool {
+        let alert = |other: &IssueKey| {
+            let is_recovering = self.all.get(other).is_some_and(Single::is_recovering);
+            open_alert(outbox.episodes(other).last().filter(|_| !is_recovering)?)
+        };
+        find_cover(issue, alert).is_some()
+    }
+
+    /// Drops the needless closes of an issue, plans its next delivery, and sets its timer.
+    fn decide(&mut self, issue: &IssueKey, outbox: &mut Outbox, now: DateTime<Utc>) {
+        let Some(single) = self.all.get_mut(issue) else { return };
+        if let Some(at) = single.wake.take() {
+            self.timers.remove(at, issue.clone());
+        }
+        closes::drop_needless(issue, &single.timing, outbox, now);
+        let Some(progress) = current(issue, outbox) else {
+            self.all.remove(issue);
+            return;
+        };
+        if let Some(event) = progress.pending() {
+            single.latest = Arc::clone(event);
+        }
+        single.wake = sooner(single.decide(outbox, now), single.duplicate.next_check(now));
+        if let Some(at) = single.wake {
+            self.timers.insert(at, issue.clone());
+        }
+    }
+}
+
+/// Returns the episode to decide on: the open one, or else the last. The outbox closes the others by itself.
+fn current<'a>(issue: &IssueKey, outbox: &'a Outbox) -> Option<Progress<'a>> {
+    outbox.episodes(issue).max_by_key(|progress| !progress.is_closing())
+}
+
+/// Returns the episode whose alert an open issue would continue, because its close still waits for `group_interval`.
+fn continued<'a>(issue: &IssueEvent, timing: &Timing, outbox: &'a Outbox, now: DateTime<Utc>) -> Option<Progress<'a>> {
+    let earlier = outbox.episodes(&issue.key).next().filter(|earlier| earlier.is_only() && !earlier.is_in_flight())?;
+    let closed = earlier.pending_close()?;
+    let delivered = earlier.delivered();
+    let is_open_there = delivered.accepted.is_some() && delivered.order < u64::from(closed.sequence);
+    let has_returned = !issue.is_closed() && issue.episode != closed.episode;
+    (is_open_there && has_returned && returns_in_time(closed.at, now, timing)).then_some(earlier)
+}
+
+/// Returns whether an issue returns with the severity and texts that the destination had when the `earlier` episode closed.
+fn has_content_of(returned: &IssueEvent, earlier: Progress<'_>) -> bool {
+    let Some(closed) = earlier.pending_close() else { return false };
+    // The close may have replaced an update.
+    earlier.delivered().accepted_order.saturating_add(1) == u64::from(closed.sequence)
+        && earlier.delivered().acknowledgement.is_none()
+        && closed.severity == returned.severity
+        && closed.summary == returned.summary
+        && closed.key.annotations() == returned.key.annotations()
+}

@@ -1,0 +1,49 @@
+//! The decision that single issues and groups share.
+
+use chrono::{DateTime, Utc};
+use tidegate_event::IssueEvent;
+
+use super::decide::{Decision, Limits, Situation, decide, reminder_due};
+use crate::Timing;
+use crate::lane::{Outbox, Purpose};
+
+/// One alert in a destination: that of a single issue, or that of a group.
+pub(super) trait Thread {
+    /// Returns its last event; `None` for a group before its first message.
+    fn last(&self) -> Option<&IssueEvent>;
+
+    fn timing(&self) -> Timing;
+
+    fn situation(&mut self, outbox: &Outbox, now: DateTime<Utc>) -> Situation;
+
+    /// Lets the outbox send the event of a decision that is due.
+    fn send(&mut self, decision: Decision, outbox: &mut Outbox, now: DateTime<Utc>) -> Sending;
+
+    /// Stops the outbox from sending now. `next`: the delivery that is due later, if there is one.
+    fn wait(&mut self, next: Option<Decision>, outbox: &mut Outbox, now: DateTime<Utc>);
+}
+
+/// The result of [`Thread::send`].
+pub(super) enum Sending {
+    Planned,
+    /// The situation has changed, and nothing is planned yet.
+    DecideAgain,
+}
+
+/// Decides what a thread sends next, and passes that to the outbox. Returns when to decide again, unless something changes before.
+pub(super) fn advance(thread: &mut impl Thread, outbox: &mut Outbox, now: DateTime<Utc>) -> Option<DateTime<Utc>> {
+    let received = thread.last().and_then(|last| outbox.progress(last)?.received(last));
+    let situation = thread.situation(outbox, now);
+    let timing = thread.timing();
+    let decision = decide(received, situation, &timing, Limits::of(outbox), now);
+    let Some(due) = decision.filter(|decision| decision.at <= now) else {
+        thread.wait(decision, outbox, now);
+        return decision.map(|decision| decision.at);
+    };
+    match thread.send(due, outbox, now) {
+        Sending::DecideAgain => advance(thread, outbox, now),
+        // An edit that waits for a retry becomes the reminder when that is due.
+        Sending::Planned if due.purpose == Purpose::Edit => reminder_due(received?, situation, &timing, now),
+        Sending::Planned => None,
+    }
+}
