@@ -16,6 +16,7 @@ pub trait Clock: Send + Sync {
     }
 }
 
+#[deny(clippy::missing_trait_methods)]
 impl<T: Clock + ?Sized> Clock for Arc<T> {
     fn now(&self) -> DateTime<Utc> {
         (**self).now()
@@ -26,6 +27,7 @@ impl<T: Clock + ?Sized> Clock for Arc<T> {
     }
 }
 
+#[deny(clippy::missing_trait_methods)]
 impl<T: Clock + ?Sized> Clock for Box<T> {
     fn now(&self) -> DateTime<Utc> {
         (**self).now()

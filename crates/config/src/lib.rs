@@ -165,13 +165,13 @@
 mod build;
 mod config;
 mod config_types;
+mod configured_sink;
 mod credential;
 mod detectors;
 mod difference;
 mod document;
 mod earlier_defaults;
 mod error;
-mod field_sink;
 #[cfg(feature = "forward")]
 mod forward;
 mod habits;
@@ -185,7 +185,6 @@ mod nesting;
 mod plan;
 #[cfg(feature = "source-prometheus")]
 mod prometheus;
-mod rate_limited;
 mod read;
 mod recorder;
 mod redact;

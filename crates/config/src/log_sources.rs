@@ -1,7 +1,7 @@
 //! Closes the issues from log lines after the source of these lines was removed. Only another line could close some of them.
 
 use chrono::{DateTime, Utc};
-use tidegate_detect::{Condition, Detector, Finding, Inputs, LogTruncation, NodeFatal, ScavengeFailed};
+use tidegate_detect::{Condition, Detector, Finding, Inputs, LogTruncation, NodeFatal, RuleStatus, ScavengeFailed};
 use tidegate_event::{Event, IssueKey, Resource, Signal};
 
 use crate::ConfiguredSource;
@@ -29,6 +29,7 @@ struct Limited {
     unread: Vec<IssueKey>,
 }
 
+#[deny(clippy::missing_trait_methods)]
 impl Detector for Limited {
     fn kind(&self) -> &str {
         self.detector.kind()
@@ -58,5 +59,13 @@ impl Detector for Limited {
             ));
         }
         self.detector.tick(now, findings);
+    }
+
+    fn metric_limit(&self) -> Option<(&str, f64)> {
+        self.detector.metric_limit()
+    }
+
+    fn status(&self) -> Option<RuleStatus> {
+        self.detector.status()
     }
 }

@@ -138,6 +138,7 @@ pub struct Progress(pub Receipt);
 
 macro_rules! forward {
     ($pointer:ident) => {
+        #[deny(clippy::missing_trait_methods)]
         impl<T: Dialect + ?Sized> Dialect for $pointer<T> {
             fn profile(&self) -> &Profile {
                 (**self).profile()

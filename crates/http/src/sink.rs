@@ -155,6 +155,7 @@ fn may_have_applied(status: StatusCode) -> bool {
 }
 
 #[async_trait]
+#[deny(clippy::missing_trait_methods)]
 impl<D: Dialect, T: Transport> Sink for HttpSink<D, T> {
     fn profile(&self) -> &Profile {
         self.dialect.profile()

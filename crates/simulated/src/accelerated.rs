@@ -2,7 +2,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_detect::{Detector, Finding};
+use tidegate_detect::{Detector, Finding, Inputs, RuleStatus};
 use tidegate_event::{Event, Signal};
 
 use crate::cluster::Inner;
@@ -69,14 +69,27 @@ impl<D: Detector> Accelerated<D> {
     }
 }
 
-// It does not forward `inputs`, because every sample advances the simulated time.
+#[deny(clippy::missing_trait_methods)]
 impl<D: Detector> Detector for Accelerated<D> {
     fn kind(&self) -> &str {
         self.detector.kind()
     }
 
+    /// Returns all inputs, because every sample advances the simulated time.
+    fn inputs(&self) -> Inputs {
+        Inputs::all()
+    }
+
     fn metric_limit(&self) -> Option<(&str, f64)> {
         self.detector.metric_limit()
+    }
+
+    fn status(&self) -> Option<RuleStatus> {
+        let mut status = self.detector.status()?;
+        for (_, at) in status.series.iter_mut().filter_map(|series| series.last.as_mut()) {
+            *at = self.cluster.scale.real_time(*at);
+        }
+        Some(status)
     }
 
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {

@@ -71,6 +71,7 @@ pub trait Sink: Send + Sync {
 }
 
 #[async_trait]
+#[deny(clippy::missing_trait_methods)]
 impl<T: Sink + ?Sized> Sink for Box<T> {
     fn profile(&self) -> &Profile {
         (**self).profile()
@@ -102,6 +103,7 @@ impl<T: Sink + ?Sized> Sink for Box<T> {
 }
 
 #[async_trait]
+#[deny(clippy::missing_trait_methods)]
 impl<T: Sink + ?Sized> Sink for Arc<T> {
     fn profile(&self) -> &Profile {
         (**self).profile()

@@ -143,6 +143,7 @@ pub trait EventLog: Send + Sync {
 macro_rules! forward {
     ($($pointer:ident),+) => {$(
         #[async_trait]
+        #[deny(clippy::missing_trait_methods)]
         impl<T: EventLog + ?Sized> EventLog for $pointer<T> {
             async fn append(&self, append: Append) -> Result<Position, StoreError> {
                 (**self).append(append).await

@@ -25,6 +25,7 @@ impl<S: Sink> Templated<S> {
 }
 
 #[async_trait]
+#[deny(clippy::missing_trait_methods)]
 impl<S: Sink> Sink for Templated<S> {
     fn profile(&self) -> &Profile {
         self.sink.profile()

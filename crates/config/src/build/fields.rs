@@ -9,7 +9,7 @@ use tidegate_sink::{Field, Shape};
 use tidegate_template::{FieldTemplate, MentionTemplate};
 
 use crate::Section;
-use crate::field_sink::{FieldTemplates, TemplateTable, Value};
+use crate::configured_sink::{FieldTemplates, TemplateTable, Value};
 use crate::read::text_of;
 use crate::tree::{self, Node};
 

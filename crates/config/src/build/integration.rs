@@ -10,10 +10,9 @@ use tidegate_sink::{EventKinds, Sink};
 use tidegate_template::{TemplateError, Templates};
 
 use super::{Builder, Names, fields, routes};
+use crate::configured_sink::{ConfiguredSink, recipients_differ};
 use crate::credential;
-use crate::field_sink::{FieldSink, recipients_differ};
 use crate::keys::INTEGRATION;
-use crate::rate_limited::RateLimited;
 use crate::read::text_of;
 use crate::report::Problem;
 use crate::suggestion::suggestion;
@@ -102,16 +101,12 @@ impl Builder<'_> {
         section.finish();
         let mut sink = sink.ok()?;
         let kinds = accepted_kinds(&section, selected.as_deref(), sink.profile().kinds());
-        if rate.is_some() || concurrency.is_some() {
-            sink = Box::new(RateLimited::new(sink, rate.map(RateConfig::get), concurrency.map(usize::from)));
-        }
         if let Some(templates) = templates {
             sink = Box::new(templates.apply(sink));
         }
-        if !declared.is_empty() {
-            let text_mentions = fields::text_mentions(&section, declared);
-            sink = Box::new(FieldSink::new(sink, declared, field_templates, &routes, text_mentions));
-        }
+        let text_mentions = fields::text_mentions(&section, declared);
+        let sink = ConfiguredSink::new(sink, declared, field_templates, &routes, text_mentions)
+            .with_limits(rate.map(RateConfig::get), concurrency.map(usize::from));
         let subscription = subscription(kinds).with_route_defaults(route_defaults);
         let subscription = routes.into_iter().map(|(route, _)| route).fold(subscription, Subscription::with_route);
         let integration = Integration::new(section.name.as_str(), sink, subscription).with_policy(policy);

@@ -9,7 +9,7 @@ use tidegate_sink::Field;
 use super::Builder;
 use super::alerts::selector;
 use super::fields;
-use crate::field_sink::FieldTemplates;
+use crate::configured_sink::FieldTemplates;
 use crate::{DurationConfig, Section};
 
 /// Alertmanager's word for all labels, so that each alert is sent on its own.

@@ -2,9 +2,10 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use tidegate_base::ManualClock;
-use tidegate_detect::Condition;
+use tidegate_detect::{Condition, SeriesState, SeriesStatus};
 use tidegate_event::{
-    ClusterViews, EpisodeId, IssueEvent, IssueKey, IssueState, LogRecord, Notification, Resource, Sample, Severity,
+    ClusterViews, EpisodeId, IssueEvent, IssueKey, IssueState, LogRecord, Notification, Reading, Resource, Sample,
+    Severity,
 };
 
 use super::*;
@@ -44,6 +45,14 @@ impl Detector for Recorder {
 
     fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>) {
         self.record("tick", now, findings);
+    }
+
+    fn status(&self) -> Option<RuleStatus> {
+        let value = Reading::new("figure", 1.0, "1");
+        let measured_at = self.1 + TimeDelta::seconds(4);
+        let mut status = RuleStatus::new("a rule");
+        status.series.push(SeriesStatus::new(Resource::new(), SeriesState::Ok).with_last(value, measured_at));
+        Some(status)
     }
 }
 
@@ -176,4 +185,12 @@ fn findings_of_other_detectors_stay_the_same() {
     accelerated.tick(at(1_000), &mut findings);
     assert_eq!(findings[0], other);
     assert_eq!(accelerated.kind(), "recorder");
+}
+
+#[test]
+fn returns_the_status_in_real_time() {
+    let (accelerated, _cluster, _records) = recorder();
+    let status = accelerated.status().expect("a status");
+    let (_, measured_at) = status.series[0].last.as_ref().expect("a value");
+    assert_eq!(*measured_at, at(2_000));
 }

@@ -1,7 +1,9 @@
 //! The samples about the requests to a target, and the detectors that read them.
 
 use chrono::{DateTime, Utc};
-use tidegate_detect::{Detector, Figures, Finding, Inputs, Measure, Rule, Threshold, ThresholdBuilder, Wording};
+use tidegate_detect::{
+    Detector, Figures, Finding, Inputs, Measure, Rule, RuleStatus, Threshold, ThresholdBuilder, Wording,
+};
 use tidegate_event::{Resource, Sample, SampleKind, Severity, Signal, text};
 
 use crate::reader::Summary;
@@ -83,6 +85,7 @@ fn twice_in_a_row(kind: &str, names: Names) -> ThresholdBuilder {
         .with_subject("state of the target")
 }
 
+#[deny(clippy::missing_trait_methods)]
 impl Detector for TargetDetector {
     fn kind(&self) -> &str {
         self.0.kind()
@@ -100,6 +103,15 @@ impl Detector for TargetDetector {
 
     fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>) {
         self.0.tick(now, findings);
+    }
+
+    /// Returns `None`: the metric is a flag and has no chart.
+    fn metric_limit(&self) -> Option<(&str, f64)> {
+        None
+    }
+
+    fn status(&self) -> Option<RuleStatus> {
+        self.0.status()
     }
 }
 

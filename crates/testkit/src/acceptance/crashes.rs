@@ -14,7 +14,7 @@ use tidegate_base::{Clock, Random};
 use tidegate_detect::{Measure, Rule, Threshold};
 use tidegate_event::{EpisodeId, Event, EventKind, IssueEvent, Sample, Severity, Signal};
 use tidegate_router::{Handle, Integration, Router, Subscription};
-use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
+use tidegate_sink::{Delivery, FieldValues, Listener, Outcome, Probe, Profile, Sink, SinkError};
 use tidegate_store::{MemoryLog, MemoryState};
 use tokio::runtime::{self, Runtime};
 use tokio::time::{Instant, sleep};
@@ -176,30 +176,56 @@ impl Bridge {
         self.runtime.spawn(async move { drop(sender.send(call.await)) });
         receiver.recv().expect("the sink does not panic")
     }
-}
 
-#[async_trait]
-impl Sink for Bridge {
-    fn profile(&self) -> &Profile {
-        self.sink.profile()
-    }
-
-    async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
+    /// Records the issues of `batch`, and runs `call` between two crash points.
+    async fn send<T: Send + 'static>(&self, batch: &[Delivery], call: impl Future<Output = T> + Send + 'static) -> T {
         self.crash.point().await;
         for delivery in batch {
             if let Event::Issue(issue) = &*delivery.event {
                 self.issues.lock().insert(issue.episode, IssueEvent::clone(issue));
             }
         }
-        let sink = self.sink.clone();
-        let batch = batch.to_vec();
-        let outcomes = self.wait_for(async move { sink.deliver(&batch).await });
+        let outcomes = self.wait_for(call);
         self.crash.point().await;
         outcomes
+    }
+}
+
+#[async_trait]
+#[deny(clippy::missing_trait_methods)]
+impl Sink for Bridge {
+    fn profile(&self) -> &Profile {
+        self.sink.profile()
+    }
+
+    async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
+        let sink = self.sink.clone();
+        let copy = batch.to_vec();
+        self.send(batch, async move { sink.deliver(&copy).await }).await
+    }
+
+    async fn deliver_with_fields(&self, batch: &[Delivery], fields: &[FieldValues]) -> Result<Vec<Outcome>, SinkError> {
+        let sink = self.sink.clone();
+        let copy = batch.to_vec();
+        let fields = fields.to_vec();
+        self.send(batch, async move { sink.deliver_with_fields(&copy, &fields).await }).await
     }
 
     async fn probe(&self) -> Result<Probe, SinkError> {
         let sink = self.sink.clone();
         self.wait_for(async move { sink.probe().await })
+    }
+
+    fn preview(&self, delivery: &Delivery) -> Result<String, SinkError> {
+        self.sink.preview(delivery)
+    }
+
+    fn preview_with_fields(&self, delivery: &Delivery, fields: &FieldValues) -> Result<String, SinkError> {
+        self.sink.preview_with_fields(delivery, fields)
+    }
+
+    /// Returns `None`: the router would run the listener in simulated time.
+    fn listener(&self) -> Option<Arc<dyn Listener>> {
+        None
     }
 }

@@ -1,9 +1,10 @@
 //! Runs the conformance suite.
 
 use std::fmt::{self, Debug};
+use std::sync::Arc;
 
 use async_trait::async_trait;
-use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
+use tidegate_sink::{Delivery, FieldValues, Listener, Outcome, Probe, Profile, Sink, SinkError};
 
 use super::{Endpoint, Mock, Rig, SinkTests};
 use crate::conformance::{Report, Shown, Suite};
@@ -72,6 +73,7 @@ impl<S: Debug, M, E> Debug for Rig<S, M, E> {
 
 /// Each delivery also checks that the requests were valid.
 #[async_trait]
+#[deny(clippy::missing_trait_methods)]
 impl<S: Sink, M: Mock, E: Endpoint> Sink for Rig<S, M, E> {
     fn profile(&self) -> &Profile {
         self.sink.profile()
@@ -83,7 +85,25 @@ impl<S: Sink, M: Mock, E: Endpoint> Sink for Rig<S, M, E> {
         outcomes
     }
 
+    async fn deliver_with_fields(&self, batch: &[Delivery], fields: &[FieldValues]) -> Result<Vec<Outcome>, SinkError> {
+        let outcomes = self.sink.deliver_with_fields(batch, fields).await;
+        assert_eq!(self.mock.violations(), [""; 0]);
+        outcomes
+    }
+
     async fn probe(&self) -> Result<Probe, SinkError> {
         self.sink.probe().await
+    }
+
+    fn preview(&self, delivery: &Delivery) -> Result<String, SinkError> {
+        self.sink.preview(delivery)
+    }
+
+    fn preview_with_fields(&self, delivery: &Delivery, fields: &FieldValues) -> Result<String, SinkError> {
+        self.sink.preview_with_fields(delivery, fields)
+    }
+
+    fn listener(&self) -> Option<Arc<dyn Listener>> {
+        self.sink.listener()
     }
 }

@@ -65,6 +65,7 @@ impl<L: EventLog> Drop for PendingAppend<'_, L> {
 }
 
 #[async_trait]
+#[deny(clippy::missing_trait_methods)]
 impl<L: EventLog> EventLog for CrashingLog<L> {
     async fn append(&self, append: Append) -> Result<Position, StoreError> {
         let mut pending = PendingAppend { log: self, append: Some(append) };
@@ -91,6 +92,14 @@ impl<L: EventLog> EventLog for CrashingLog<L> {
     async fn marks(&self) -> Result<Vec<Mark>, StoreError> {
         self.process.crash.point().await;
         self.log.marks().await
+    }
+
+    fn is_filling(&self) -> bool {
+        self.log.is_filling()
+    }
+
+    fn size_bytes(&self) -> Option<u64> {
+        self.log.size_bytes()
     }
 }
 

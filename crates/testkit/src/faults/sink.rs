@@ -3,7 +3,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use futures::future::{BoxFuture, FutureExt, pending};
-use tidegate_sink::{Delivery, Listener, Outcome, Probe, Profile, Reason, Sink, SinkError};
+use tidegate_sink::{Delivery, FieldValues, Listener, Outcome, Probe, Profile, Reason, Sink, SinkError};
 
 use super::{Fault, Faults};
 use crate::Crash;
@@ -61,45 +61,68 @@ impl<S: Sink> FaultySink<S> {
         &mut self.sink
     }
 
+    async fn call(&self, batch: &[Delivery], fields: Option<&[FieldValues]>) -> Result<Vec<Outcome>, SinkError> {
+        self.crash.point().await;
+        let fault = self.faults.lock().next(batch);
+        let delivered = self.deliver_with(batch, fields, fault).await;
+        self.crash.point().await;
+        delivered
+    }
+
     fn deliver_with<'a>(
         &'a self,
         batch: &'a [Delivery],
+        fields: Option<&'a [FieldValues]>,
         fault: Fault,
     ) -> BoxFuture<'a, Result<Vec<Outcome>, SinkError>> {
         async move {
             match fault {
-                Fault::None => self.sink.deliver(batch).await,
+                Fault::None => self.forward(batch, fields).await,
                 Fault::Fail { kind, applied, retry_after } => {
                     assert!(!applied || kind.may_have_applied(), "{kind} errors mean that nothing was applied");
-                    self.apply(applied, batch).await;
+                    self.apply(applied, batch, fields).await;
                     let error = SinkError::new(kind, "an injected fault");
                     Err(retry_after.into_iter().fold(error, SinkError::with_retry_after))
                 }
                 Fault::Reject => Ok(vec![Outcome::Rejected(Reason::new("an injected fault")); batch.len()]),
                 Fault::Untouched => Ok(vec![Outcome::Untouched; batch.len()]),
                 Fault::Hang { applied } => {
-                    self.apply(applied, batch).await;
+                    self.apply(applied, batch, fields).await;
                     pending().await
                 }
                 Fault::Panic => self.panic(),
-                Fault::Partial { done, rest } => self.split(batch, done, *rest).await,
+                Fault::Partial { done, rest } => self.split(batch, fields, done, *rest).await,
             }
         }
         .boxed()
     }
 
-    /// Applies a batch whose response is lost.
-    async fn apply(&self, applied: bool, batch: &[Delivery]) {
-        if applied {
-            let _ = self.sink.deliver(batch).await;
+    async fn forward(&self, batch: &[Delivery], fields: Option<&[FieldValues]>) -> Result<Vec<Outcome>, SinkError> {
+        match fields {
+            Some(fields) => self.sink.deliver_with_fields(batch, fields).await,
+            None => self.sink.deliver(batch).await,
         }
     }
 
-    async fn split(&self, batch: &[Delivery], done: usize, rest: Fault) -> Result<Vec<Outcome>, SinkError> {
+    /// Applies a batch whose response is lost.
+    async fn apply(&self, applied: bool, batch: &[Delivery], fields: Option<&[FieldValues]>) {
+        if applied {
+            let _ = self.forward(batch, fields).await;
+        }
+    }
+
+    async fn split(
+        &self,
+        batch: &[Delivery],
+        fields: Option<&[FieldValues]>,
+        done: usize,
+        rest: Fault,
+    ) -> Result<Vec<Outcome>, SinkError> {
         let (front, back) = batch.split_at(done.min(batch.len()));
-        let mut outcomes = if front.is_empty() { Vec::new() } else { self.sink.deliver(front).await? };
+        let (front_fields, back_fields) = fields.map(|fields| fields.split_at(done.min(fields.len()))).unzip();
+        let mut outcomes = if front.is_empty() { Vec::new() } else { self.forward(front, front_fields).await? };
         if !back.is_empty() {
-            match self.deliver_with(back, rest).await {
+            match self.deliver_with(back, back_fields, rest).await {
                 Ok(more) => outcomes.extend(more),
                 Err(error) => outcomes.extend(back.iter().map(|_| Outcome::Failed(error.clone()))),
             }
@@ -114,21 +137,30 @@ impl<S: Sink> FaultySink<S> {
 }
 
 #[async_trait]
+#[deny(clippy::missing_trait_methods)]
 impl<S: Sink> Sink for FaultySink<S> {
     fn profile(&self) -> &Profile {
         self.sink.profile()
     }
 
     async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
-        self.crash.point().await;
-        let fault = self.faults.lock().next(batch);
-        let delivered = self.deliver_with(batch, fault).await;
-        self.crash.point().await;
-        delivered
+        self.call(batch, None).await
+    }
+
+    async fn deliver_with_fields(&self, batch: &[Delivery], fields: &[FieldValues]) -> Result<Vec<Outcome>, SinkError> {
+        self.call(batch, Some(fields)).await
     }
 
     async fn probe(&self) -> Result<Probe, SinkError> {
         self.sink.probe().await
+    }
+
+    fn preview(&self, delivery: &Delivery) -> Result<String, SinkError> {
+        self.sink.preview(delivery)
+    }
+
+    fn preview_with_fields(&self, delivery: &Delivery, fields: &FieldValues) -> Result<String, SinkError> {
+        self.sink.preview_with_fields(delivery, fields)
     }
 
     fn listener(&self) -> Option<Arc<dyn Listener>> {

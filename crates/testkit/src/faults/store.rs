@@ -104,6 +104,7 @@ impl<L: EventLog> FaultyLog<L> {
 }
 
 #[async_trait]
+#[deny(clippy::missing_trait_methods)]
 impl<L: EventLog> EventLog for FaultyLog<L> {
     async fn append(&self, append: Append) -> Result<Position, StoreError> {
         let fault = self.faults.lock().next();
@@ -129,6 +130,14 @@ impl<L: EventLog> EventLog for FaultyLog<L> {
 
     async fn marks(&self) -> Result<Vec<Mark>, StoreError> {
         self.log.marks().await
+    }
+
+    fn is_filling(&self) -> bool {
+        self.log.is_filling()
+    }
+
+    fn size_bytes(&self) -> Option<u64> {
+        self.log.size_bytes()
     }
 }
 

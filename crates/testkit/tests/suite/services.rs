@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
+use async_trait::async_trait;
 use futures::FutureExt;
 use futures::executor::block_on;
 use tidegate_base::Random;
 use tidegate_event::{EventKind, Severity};
-use tidegate_sink::{Delivery, Outcome, Profile, Receipt, Sink, SinkErrorKind};
-use tidegate_testkit::faults::{Fault, RandomFaults, Rates, Script};
+use tidegate_sink::{Delivery, FieldValues, Outcome, Probe, Profile, Reason, Receipt, Sink, SinkError, SinkErrorKind};
+use tidegate_testkit::faults::{Fault, FaultySink, RandomFaults, Rates, Script};
 use tidegate_testkit::model::{AlertService, AppliedEvent, BatchService, MessageService, Subject};
 use tidegate_testkit::sample::{self, Episode};
 
@@ -242,6 +243,50 @@ fn each_fault_has_its_outcome_and_effect() {
         assert_eq!((result.is_none(), logs.is_empty()), (true, !applied));
     }
     assert!(std::panic::catch_unwind(|| deliver(Fault::Panic)).is_err());
+}
+
+/// A sink that returns the field `team` as its preview, and as the reason for rejecting each event.
+struct Echo(Profile);
+
+#[async_trait]
+impl Sink for Echo {
+    fn profile(&self) -> &Profile {
+        &self.0
+    }
+
+    async fn deliver(&self, _: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
+        Err(SinkError::new(SinkErrorKind::Misconfigured, "no fields"))
+    }
+
+    async fn deliver_with_fields(&self, _: &[Delivery], fields: &[FieldValues]) -> Result<Vec<Outcome>, SinkError> {
+        Ok(fields.iter().map(|fields| Outcome::Rejected(Reason::new(fields.text("team").unwrap()))).collect())
+    }
+
+    async fn probe(&self) -> Result<Probe, SinkError> {
+        Ok(Probe::new())
+    }
+
+    fn preview(&self, _: &Delivery) -> Result<String, SinkError> {
+        Ok("no team".to_owned())
+    }
+
+    fn preview_with_fields(&self, _: &Delivery, fields: &FieldValues) -> Result<String, SinkError> {
+        Ok(fields.text("team").unwrap().to_owned())
+    }
+}
+
+#[test]
+fn a_faulty_sink_passes_on_fields_and_previews() {
+    let split = Fault::partial(1, Fault::None);
+    let sink = FaultySink::new(Echo(Profile::new("echo")), Script::new([split]));
+    let batch = [sample::delivery(sample::log("one")), sample::delivery(sample::log("two"))];
+    let fields = ["db", "web"].map(|team| FieldValues::new().with_text("team", team));
+
+    let outcomes = block_on(sink.deliver_with_fields(&batch, &fields)).unwrap();
+    let [Outcome::Rejected(first), Outcome::Rejected(second)] = &outcomes[..] else { panic!("{outcomes:?}") };
+    assert_eq!([first.to_string(), second.to_string()], ["db", "web"]);
+    assert_eq!(sink.preview(&batch[0]).unwrap(), "no team");
+    assert_eq!(sink.preview_with_fields(&batch[0], &fields[0]).unwrap(), "db");
 }
 
 #[test]

@@ -53,6 +53,14 @@ fn wrappers_without_faults_fulfil_the_contract_of_stores() {
 }
 
 #[test]
+fn wrappers_report_the_size_of_the_inner_log() {
+    let faulty = FaultyLog::new(MemoryLog::new(), VecDeque::new());
+    assert_eq!((faulty.is_filling(), faulty.size_bytes()), (false, Some(0)));
+    let crashing = CrashingLog::new(MemoryLog::new(), Crash::never(), Random::seeded(0));
+    assert_eq!((crashing.is_filling(), crashing.size_bytes()), (false, Some(0)));
+}
+
+#[test]
 fn a_failed_append_is_atomic() {
     let log = Arc::new(MemoryLog::new());
     let effects = [fail(Effect::Nothing), fail(Effect::First(1)), fail(Effect::Everything)];

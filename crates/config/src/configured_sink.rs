@@ -1,4 +1,4 @@
-//! Renders the fields of a sink for each event, from the templates of its route and its integration.
+//! Applies the settings of an integration to its sink: the limits, and the templates of the fields.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -7,7 +7,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, IssueState, Name, Notification, Severity};
 use tidegate_router::{Route, Selector};
-use tidegate_sink::{Delivery, Field, FieldValues, Listener, Outcome, Probe, Profile, Shape, Sink, SinkError};
+use tidegate_sink::{Delivery, Field, FieldValues, Listener, Outcome, Probe, Profile, Rate, Shape, Sink, SinkError};
 use tidegate_template::{FieldTemplate, MentionTemplate};
 
 /// The fields that an integration or a route sets, by key.
@@ -29,16 +29,17 @@ pub(crate) enum Value {
     Mentions(Vec<(Severity, MentionTemplate)>),
 }
 
-/// A sink that receives the values of its fields.
-pub(crate) struct FieldSink {
+/// A sink with the limits of its integration, and the values of its fields for each event.
+pub(crate) struct ConfiguredSink {
     sink: Box<dyn Sink>,
+    profile: Profile,
     declared: Vec<Field>,
     defaults: FieldTemplates,
     routes: Vec<(Selector, FieldTemplates)>,
     text_mentions: Vec<MentionTemplate>,
 }
 
-impl FieldSink {
+impl ConfiguredSink {
     pub(crate) fn new(
         sink: Box<dyn Sink>,
         declared: &[Field],
@@ -47,7 +48,15 @@ impl FieldSink {
         text_mentions: Vec<MentionTemplate>,
     ) -> Self {
         let routes = routes.iter().map(|(route, templates)| (route.selector().clone(), templates.clone())).collect();
-        Self { sink, declared: declared.to_vec(), defaults, routes, text_mentions }
+        let profile = sink.profile().clone();
+        Self { sink, profile, declared: declared.to_vec(), defaults, routes, text_mentions }
+    }
+
+    /// Replaces the limits in the profile. The router enforces them.
+    pub(crate) fn with_limits(mut self, rate: Option<Rate>, concurrency: Option<usize>) -> Self {
+        self.profile = rate.into_iter().fold(self.profile, Profile::with_rate);
+        self.profile = concurrency.into_iter().fold(self.profile, Profile::with_concurrency);
+        self
     }
 
     fn render(&self, event: &Event) -> FieldValues {
@@ -151,14 +160,26 @@ fn as_issue(notification: &Notification) -> IssueEvent {
 }
 
 #[async_trait]
-impl Sink for FieldSink {
+#[deny(clippy::missing_trait_methods)]
+impl Sink for ConfiguredSink {
     fn profile(&self) -> &Profile {
-        self.sink.profile()
+        &self.profile
     }
 
     async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
+        if self.declared.is_empty() {
+            return self.sink.deliver(batch).await;
+        }
         let fields: Vec<FieldValues> = batch.iter().map(|delivery| self.render(&delivery.event)).collect();
         self.sink.deliver_with_fields(batch, &fields).await
+    }
+
+    async fn deliver_with_fields(&self, batch: &[Delivery], fields: &[FieldValues]) -> Result<Vec<Outcome>, SinkError> {
+        if self.declared.is_empty() {
+            return self.sink.deliver_with_fields(batch, fields).await;
+        }
+        // The configured values replace those of the caller.
+        self.deliver(batch).await
     }
 
     async fn probe(&self) -> Result<Probe, SinkError> {
@@ -170,6 +191,16 @@ impl Sink for FieldSink {
     }
 
     fn preview(&self, delivery: &Delivery) -> Result<String, SinkError> {
+        if self.declared.is_empty() {
+            return self.sink.preview(delivery);
+        }
         self.sink.preview_with_fields(delivery, &self.render(&delivery.event))
+    }
+
+    fn preview_with_fields(&self, delivery: &Delivery, fields: &FieldValues) -> Result<String, SinkError> {
+        if self.declared.is_empty() {
+            return self.sink.preview_with_fields(delivery, fields);
+        }
+        self.preview(delivery)
     }
 }
