@@ -32,6 +32,15 @@ type Definitions = BTreeMap<String, Rc<ListNode>>;
 pub(crate) struct GoTemplates {
     definitions: Rc<Definitions>,
     receiver: Option<String>,
+    /// Whether `.Alerts` has only the firing alerts, as without `send_resolved`.
+    hides_resolved: bool,
+}
+
+/// A translated template.
+#[derive(Debug)]
+pub(crate) struct Translation {
+    pub(crate) jinja: String,
+    pub(crate) reads_external_url: bool,
 }
 
 impl GoTemplates {
@@ -46,22 +55,22 @@ impl GoTemplates {
         Ok(())
     }
 
-    /// Returns the same templates with a value for `.Receiver`.
-    pub(crate) fn for_receiver(&self, name: &str) -> Self {
-        Self { definitions: self.definitions.clone(), receiver: Some(name.to_owned()) }
+    /// Returns the same templates with the `.Receiver` and the `.Alerts` of a destination.
+    pub(crate) fn for_receiver(&self, name: &str, sends_resolved: bool) -> Self {
+        Self { definitions: self.definitions.clone(), receiver: Some(name.to_owned()), hides_resolved: !sends_resolved }
     }
 
     /// Returns a valid Jinja template with the same result, or the reason why there is none.
-    pub(crate) fn translate(&self, text: &str) -> Result<String, String> {
+    pub(crate) fn translate(&self, text: &str) -> Result<Translation, String> {
         let (body, definitions) = parse(text)?;
         let mut templates = self.clone();
         templates.define(definitions);
-        let jinja = translator::translate(&templates, &body)?;
-        Templates::new().with_cause(&*jinja).map_err(|error| {
+        let translation = translator::translate(&templates, &body)?;
+        Templates::new().with_cause(&*translation.jinja).map_err(|error| {
             let error = error.to_string();
             format!("its translation is invalid: {}", error.split_once(": ").map_or(&*error, |(_, cause)| cause))
         })?;
-        Ok(jinja)
+        Ok(translation)
     }
 
     fn define(&mut self, definitions: Vec<DefineNode>) {

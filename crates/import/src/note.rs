@@ -72,6 +72,8 @@ impl Notes {
 }
 
 /// Returns the notes of the kind [`NoteKind::NoDestination`] that are still in the comments of a converted file.
+///
+/// The comments are the only record of these notes after the import. The user deletes a note to dismiss its warning.
 pub fn lost_destinations(toml: &str) -> Vec<&str> {
     let lines = toml.lines().skip_while(|line| !line.starts_with("# WARNING: THESE ROUTES HAVE NO DESTINATION"));
     let section = lines.skip(1).take_while(|line| line.starts_with("# - ") || line.starts_with("#  "));

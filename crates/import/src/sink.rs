@@ -43,13 +43,24 @@ pub(crate) struct Sink {
 
 pub(crate) fn read(receiver: &Field<'_>, context: &Context<'_>, notes: &mut Notes) -> Result<Vec<Sink>> {
     let name = receiver.require("name")?.text()?;
-    let texts = &context.texts.for_receiver(name);
     let mut sinks = Vec::new();
     for (service, kind, convert) in SERVICES {
         for config in receiver.list(&format!("{service}_configs"))? {
+            let sends_resolved = config.read("send_resolved", Field::flag)?;
+            let sends_resolved = sends_resolved.unwrap_or(!matches!(service, "slack" | "email"));
+            let texts = &context.texts.for_receiver(name, sends_resolved);
             let sink = Sink { kind, path: config.path.clone(), keys: Toml::default(), is_complete: true };
-            let mut builder =
-                Builder { service, receiver: name, config, context, texts, notes, sink, uses_http_config: false };
+            let mut builder = Builder {
+                service,
+                receiver: name,
+                config,
+                context,
+                texts,
+                notes,
+                sink,
+                sends_resolved,
+                uses_http_config: false,
+            };
             convert(&mut builder)?;
             sinks.push(builder.finish()?);
         }
@@ -79,6 +90,7 @@ struct Builder<'a> {
     texts: &'a Texts,
     config: Field<'a>,
     context: &'a Context<'a>,
+    sends_resolved: bool,
     uses_http_config: bool,
     notes: &'a mut Notes,
     sink: Sink,
@@ -169,10 +181,6 @@ impl<'a> Builder<'a> {
         }
     }
 
-    fn sends_resolved(&self) -> Result<bool> {
-        Ok(self.config.read("send_resolved", Field::flag)?.unwrap_or(!matches!(self.service, "slack" | "email")))
-    }
-
     fn finish(mut self) -> Result<Sink> {
         self.review_global_http_config()?;
         match self.config.read("timeout", duration::read)? {
@@ -180,7 +188,7 @@ impl<'a> Builder<'a> {
             Some(timeout) => self.sink.keys.string("timeout", &duration::format(timeout)),
             None => {}
         }
-        if !self.sends_resolved()? {
+        if !self.sends_resolved {
             self.sink.keys.raw("send_resolved", "false");
         }
         Ok(self.sink)

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use crate::error::{Result, excerpt};
 use crate::field::Field;
 use crate::files::{self, Files};
-use crate::go_template::GoTemplates;
+use crate::go_template::{GoTemplates, Translation};
 use crate::note::{NoteKind, Notes};
 
 pub(crate) struct Texts {
@@ -33,16 +33,14 @@ impl Texts {
         self.templates.add_file(source)
     }
 
-    /// Returns the same templates with a value for `.Receiver`.
-    pub(crate) fn for_receiver(&self, name: &str) -> Self {
-        Self { templates: self.templates.for_receiver(name), sources: Rc::clone(&self.sources) }
+    /// Returns the same templates with the `.Receiver` and the `.Alerts` of a destination.
+    pub(crate) fn for_receiver(&self, name: &str, sends_resolved: bool) -> Self {
+        Self { templates: self.templates.for_receiver(name, sends_resolved), sources: Rc::clone(&self.sources) }
     }
 
     /// Translates a Go template to Jinja. The error names the construct that has no translation.
-    pub(crate) fn translate(&self, text: &str) -> std::result::Result<String, String> {
-        let jinja = self.templates.translate(text)?;
-        let prefix = if reads(&jinja, "group_labels") { GROUP_LABELS } else { "" };
-        Ok(format!("{prefix}{}", jinja.trim_start()))
+    pub(crate) fn translate(&self, text: &str) -> std::result::Result<Translation, String> {
+        self.templates.translate(text)
     }
 
     /// Returns a call of one of Alertmanager's default templates, if a file has replaced it.
@@ -51,17 +49,6 @@ impl Texts {
         let is_replaced = self.sources.contains(&definition);
         is_replaced.then(|| format!("{{{{ template \"{name}\" . }}}}"))
     }
-}
-
-/// With `group_by: ['...']`, an alert is sent on its own, and Alertmanager's group has all its labels.
-const GROUP_LABELS: &str = r#"{% set group_labels = group_labels if kind == "alert-group" else labels %}"#;
-
-/// Returns whether a template may read a variable.
-pub(crate) fn reads(jinja: &str, variable: &str) -> bool {
-    let tags = jinja.split('{').skip(1).filter(|tag| tag.starts_with('%') || tag.contains("}}"));
-    let code = tags.filter_map(|tag| tag.split('}').next());
-    code.flat_map(|code| code.split(|letter: char| !letter.is_alphanumeric() && letter != '_'))
-        .any(|word| word == variable)
 }
 
 /// Returns the files of a pattern. The path is often that in a container, so its ends are tried next to the original.

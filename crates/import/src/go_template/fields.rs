@@ -1,21 +1,28 @@
 //! Translates the fields and methods of Alertmanager's data.
 
-use super::layout;
 use super::value::{Kind, Level, Value};
+use super::{GoTemplates, layout};
 
 /// The end of a firing alert in Alertmanager.
 const ZERO_TIME: &str = r#""0001-01-01T00:00:00Z""#;
 
+/// With `group_by: ['...']`, an alert is sent on its own, and Alertmanager's group has all its labels.
+pub(super) const GROUP_LABELS: &str = r#"(group_labels if kind == "alert-group" else labels)"#;
+
+/// Without `send_resolved`, Alertmanager passes only the firing alerts to a template.
+const ONLY_FIRING: &str = "(firing_alerts or alerts)";
+
 const NANOSECONDS: f64 = 1e9;
 
-pub(super) fn translate(of: &Value, name: &str, arguments: &[Value], receiver: Option<&str>) -> Result<Value, String> {
+pub(super) fn translate(of: &Value, name: &str, arguments: &[Value], templates: &GoTemplates) -> Result<Value, String> {
     let found = match (&of.kind, name, arguments) {
-        (Kind::Data, "Receiver", []) => receiver.map(Value::text),
+        (Kind::Data, "Receiver", []) => templates.receiver.as_deref().map(Value::text),
+        (Kind::Data, "Alerts", []) if templates.hides_resolved => Some(Value::atom(ONLY_FIRING, Kind::Alerts)),
         (Kind::Data, _, []) => of_data(name),
         (Kind::Alert, _, []) => of_alert(of, name),
         (Kind::Alerts, "Firing", []) => Some(with_status(of, "firing")),
         (Kind::Alerts, "Resolved", []) => Some(with_status(of, "resolved")),
-        (Kind::Labels | Kind::Annotations, _, _) => of_labels(of, name, arguments),
+        (Kind::Labels | Kind::Annotations, _, _) => of_labels(of, name, arguments, templates),
         (Kind::Pairs, "Names", []) => Some(of.filter(r#"map(attribute="name")"#, Kind::Texts)),
         (Kind::Pairs, "Values", []) => Some(of.filter(r#"map(attribute="value")"#, Kind::Texts)),
         (Kind::Pair, "Name", []) => Some(of.attribute("name", Kind::Text)),
@@ -36,7 +43,7 @@ fn of_data(name: &str) -> Option<Value> {
     Some(match name {
         "Status" => Value::atom("status", Kind::Text),
         "Alerts" => Value::atom("alerts", Kind::Alerts),
-        "GroupLabels" => Value::atom("group_labels", Kind::Labels),
+        "GroupLabels" => Value::atom(GROUP_LABELS, Kind::Labels),
         "CommonLabels" => Value::atom("labels", Kind::Labels),
         "CommonAnnotations" => Value::atom("annotations", Kind::Annotations),
         "ExternalURL" => Value::atom("external_url", Kind::Text),
@@ -59,18 +66,23 @@ fn of_alert(alert: &Value, name: &str) -> Option<Value> {
     })
 }
 
+/// Returns whether a value is `.Alerts`.
+pub(super) fn is_all_alerts(value: &Value) -> bool {
+    matches!(value.code.as_str(), "alerts" | ONLY_FIRING)
+}
+
 fn with_status(alerts: &Value, status: &str) -> Value {
-    if alerts.code == "alerts" {
+    if is_all_alerts(alerts) {
         return Value::atom(format!("{status}_alerts"), Kind::Alerts);
     }
     alerts.filter(&format!(r#"selectattr("status", "eq", "{status}") | list"#), Kind::Alerts)
 }
 
-fn of_labels(labels: &Value, name: &str, arguments: &[Value]) -> Option<Value> {
+fn of_labels(labels: &Value, name: &str, arguments: &[Value], templates: &GoTemplates) -> Option<Value> {
     let pairs = labels.whole().filter("pairs", Kind::Pairs);
     match (name, arguments) {
         ("SortedPairs", []) => Some(pairs),
-        ("Names" | "Values", []) => translate(&pairs, name, &[], None).ok(),
+        ("Names" | "Values", []) => translate(&pairs, name, &[], templates).ok(),
         ("Remove", [names @ Value { kind: Kind::Texts, .. }]) => {
             Some(labels.whole().filter(&format!("without({})", names.code), Kind::Labels))
         }

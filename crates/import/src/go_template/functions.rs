@@ -1,5 +1,6 @@
 //! Translates the functions of Go and of Alertmanager.
 
+use super::fields::is_all_alerts;
 use super::value::{Kind, Level, Value, operands};
 use super::{layout, printf};
 
@@ -96,7 +97,7 @@ fn length(value: &Value) -> Option<Value> {
     match (&value.kind, value.code.as_str()) {
         // A large group lists only some of its alerts, but `firing` counts all.
         (Kind::Alerts, "firing_alerts") => Some(Value::atom("firing", Kind::Number)),
-        (Kind::Alerts, "alerts") => {
+        (Kind::Alerts, _) if is_all_alerts(value) => {
             Some(Value::new("firing + resolved_alerts | length", Kind::Number, Level::Arithmetic))
         }
         (Kind::Alerts | Kind::Labels | Kind::Annotations | Kind::Pairs | Kind::Texts | Kind::Text, _) => {

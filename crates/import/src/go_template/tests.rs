@@ -38,11 +38,11 @@ fn templates() -> GoTemplates {
     let mut templates = GoTemplates::new();
     templates.add_file(include_str!("tests/first.tmpl")).unwrap();
     templates.add_file(include_str!("tests/second.tmpl")).unwrap();
-    templates.for_receiver("db-team")
+    templates.for_receiver("db-team", true)
 }
 
 fn render(templates: &GoTemplates, go: &str, issue: &IssueEvent) -> Result<String, String> {
-    let jinja = Templates::new().with_external_url("https://alerts.example").with_cause(templates.translate(go)?);
+    let jinja = Templates::new().with_external_url("https://alerts.example").with_cause(templates.translate(go)?.jinja);
     Ok(jinja.unwrap().render(issue).cause)
 }
 
@@ -85,7 +85,7 @@ fn counts_include_alerts_that_are_not_listed() {
 fn translations_are_readable() {
     let go = r#"{{ if eq .Status "firing" }}<!here>{{ end }}{{ range .Alerts.Firing }} {{ .Labels.job | toUpper }}{{ end }}"#;
     let jinja = r#"{% if status == "firing" %}<!here>{% endif %}{% for alert in firing_alerts %} {{ alert.labels.job | upper }}{% endfor %}"#;
-    assert_eq!(templates().translate(go).unwrap(), jinja);
+    assert_eq!(templates().translate(go).unwrap().jinja, jinja);
 }
 
 #[test]
@@ -124,4 +124,10 @@ fn a_truncated_file_causes_no_panic() {
     let text = include_str!("tests/first.tmpl");
     let errors = (0..text.len()).filter(|end| GoTemplates::new().add_file(&text[..*end]).is_err());
     assert!(errors.count() > 100);
+}
+
+#[test]
+fn a_variable_does_not_hide_the_kind_of_the_issue() {
+    let go = r#"{{ $kind := "other" }}{{ .GroupLabels.Values.Join "+" }}"#;
+    assert_eq!(render(&templates(), go, &group(GROUPS[0])).unwrap(), "DiskFull+eu");
 }

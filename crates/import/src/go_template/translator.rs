@@ -7,7 +7,7 @@ use gotmpl::parse::{BranchNode, Expr, ListNode, Node, Number, PipeNode, SmolStr}
 use super::built_in::{self, BuiltIn};
 use super::output::{Output, check_length};
 use super::value::{Kind, Value};
-use super::{GoTemplates, fields, functions};
+use super::{GoTemplates, Translation, fields, functions};
 
 /// The most levels of blocks and calls. This also ends a template that calls itself.
 const MAX_DEPTH: usize = 40;
@@ -17,9 +17,9 @@ const MAX_STEPS: usize = 20_000;
 
 /// The words of Jinja, and the variables that translations read.
 const RESERVED: &str = "alerts and annotations else external_url false False firing firing_alerts group_labels if in is \
-                        labels loop namespace none None not or recursive resolved_alerts self status true True";
+                        kind labels loop namespace none None not or recursive resolved_alerts self status true True";
 
-pub(super) fn translate(templates: &GoTemplates, body: &ListNode) -> Result<String, String> {
+pub(super) fn translate(templates: &GoTemplates, body: &ListNode) -> Result<Translation, String> {
     let run = |reassigned| {
         let mut translator = Translator {
             templates,
@@ -27,6 +27,7 @@ pub(super) fn translate(templates: &GoTemplates, body: &ListNode) -> Result<Stri
             variables: Vec::new(),
             names: Vec::new(),
             reassigned,
+            reads_external_url: false,
             depth: 0,
             steps: 0,
         };
@@ -35,7 +36,7 @@ pub(super) fn translate(templates: &GoTemplates, body: &ListNode) -> Result<Stri
     // A declaration depends on later assignments, which the first pass finds.
     let first = run(BTreeSet::new())?;
     let last = if first.reassigned.is_empty() { first } else { run(first.reassigned)? };
-    Ok(last.output.finish())
+    Ok(Translation { jinja: last.output.finish(), reads_external_url: last.reads_external_url })
 }
 
 struct Translator<'a> {
@@ -47,6 +48,7 @@ struct Translator<'a> {
     names: Vec<String>,
     /// The Go variables that `=` changes. Only the attribute of a namespace keeps such a change after a loop.
     reassigned: BTreeSet<SmolStr>,
+    reads_external_url: bool,
     depth: usize,
     steps: usize,
 }
@@ -126,8 +128,12 @@ impl Translator<'_> {
         }
         match built_in::find(name).filter(|_| argument.kind == Kind::Data) {
             Some(BuiltIn::Alias(other)) => self.call(other, argument),
+            Some(BuiltIn::Field(field)) => {
+                let value = self.field(argument, field, &[])?;
+                self.print(&value)
+            }
             Some(BuiltIn::Jinja(jinja)) => {
-                self.output.tag(jinja);
+                self.output.tag(&jinja);
                 Ok(())
             }
             None if name.starts_with("__") || name.contains(".default.") => {
@@ -219,11 +225,12 @@ impl Translator<'_> {
     }
 
     fn declare(&mut self, variable: &SmolStr, value: &Value) {
+        let is_name = matches!(value.kind, Kind::Data | Kind::Alerts) && !value.code.contains([' ', '.']);
         let declared = if self.reassigned.contains(variable) {
             let name = self.new_name(variable);
             self.output.statement(&format!("set {name} = namespace(value={})", value.code));
             Value::atom(format!("{name}.value"), value.kind.clone())
-        } else if matches!(value.kind, Kind::Data | Kind::Alerts) && !value.code.contains([' ', '.']) {
+        } else if is_name || fields::is_all_alerts(value) {
             // `len` recognises the lists of the group by their names.
             value.clone()
         } else {
@@ -298,10 +305,15 @@ impl Translator<'_> {
         }
         for (index, name) in path.iter().enumerate() {
             let arguments = if index + 1 == path.len() { arguments } else { &[] };
-            value = fields::translate(&value, name, arguments, self.templates.receiver.as_deref())?;
+            value = self.field(&value, name, arguments)?;
             check_length(value.code.len())?;
         }
         Ok(value)
+    }
+
+    fn field(&mut self, of: &Value, name: &str, arguments: &[Value]) -> Result<Value, String> {
+        self.reads_external_url |= of.kind == Kind::Data && name == "ExternalURL";
+        fields::translate(of, name, arguments, self.templates)
     }
 }
 

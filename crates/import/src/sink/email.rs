@@ -94,11 +94,11 @@ fn address(builder: &mut Builder<'_>, key: &str, text: Option<&str>) -> Option<S
         builder.set_secret(key, None);
         return None;
     };
-    let address = builder.texts.translate(text).ok().filter(|address| is_literal(address));
+    let address = builder.texts.translate(text).ok().filter(|address| is_literal(&address.jinja));
     if address.is_none() {
         builder.set_missing(key, "the original is a template");
     }
-    address.map(|address| address.trim().to_owned())
+    address.map(|address| address.jinja.trim().to_owned())
 }
 
 /// Splits a list of addresses at the commas outside of quoted names.

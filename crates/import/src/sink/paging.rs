@@ -62,7 +62,7 @@ pub(super) fn opsgenie(builder: &mut Builder<'_>) -> Result<()> {
     builder.copy_audience("priority")?;
     if let Some(tags) = builder.config.get("tags")? {
         // The sink also splits the result of a template at its commas.
-        let tags = match builder.items(tags.text()?) {
+        let tags = match builder.items(&tags)? {
             Some(items) => items,
             None => Vec::from_iter(builder.audience(Some(tags))?),
         };
@@ -84,7 +84,7 @@ fn responders(builder: &mut Builder<'_>, responder: &Field<'_>) -> Result<Vec<St
     let kind = responder.read("type", Field::text)?.unwrap_or_default().to_ascii_lowercase();
     let table = |kind: &str, key: &str, value: &str| format!("{{ type = {}, {key} = {} }}", quote(kind), quote(value));
     if kind == "teams"
-        && let Some(names) = builder.items(responder.require("name")?.text()?)
+        && let Some(names) = builder.items(&responder.require("name")?)?
     {
         return Ok(names.iter().map(|name| table("team", "name", name)).collect());
     }

@@ -3,26 +3,14 @@
 use super::Builder;
 use crate::error::{Result, excerpt};
 use crate::field::Field;
+use crate::go_template::Translation;
 use crate::note::NoteKind;
-use crate::texts::reads;
-
-/// Without `send_resolved`, Alertmanager passes only the firing alerts to a template.
-const ONLY_FIRING: &str = "{% set alerts = firing_alerts or alerts %}";
 
 impl Builder<'_> {
     /// Translates the template at `path`. If that fails, a note of the given kind lists it.
     pub(super) fn translate(&mut self, path: &str, text: &str, kind: NoteKind) -> Option<String> {
         match self.texts.translate(text) {
-            Ok(jinja) => {
-                if reads(&jinja, "external_url") {
-                    let message = "`.ExternalURL` is empty until you set `external_url` in [status]. Links to \
-                                   Alertmanager's pages no longer work.";
-                    self.notes.add(NoteKind::Difference, path, message);
-                }
-                let hides_resolved = reads(&jinja, "alerts") && matches!(self.sends_resolved(), Ok(false));
-                let prefix = if hides_resolved { ONLY_FIRING } else { "" };
-                Some(format!("{prefix}{}", jinja.trim())).filter(|jinja| !jinja.is_empty())
-            }
+            Ok(translation) => Some(self.accept(path, &translation)).filter(|jinja| !jinja.is_empty()),
             Err(error) => {
                 let message =
                     format!("The default is used, because the template cannot be translated: {}.", excerpt(&error));
@@ -30,6 +18,16 @@ impl Builder<'_> {
                 None
             }
         }
+    }
+
+    /// Returns the text of a translation, and adds its notes.
+    fn accept(&mut self, path: &str, translation: &Translation) -> String {
+        if translation.reads_external_url {
+            let message = "`.ExternalURL` is empty until you set `external_url` in [status]. Links to \
+                           Alertmanager's pages no longer work.";
+            self.notes.add(NoteKind::Difference, path, message);
+        }
+        translation.jinja.trim().to_owned()
     }
 
     /// Translates a value that selects the recipients or the urgency.
@@ -74,9 +72,10 @@ impl Builder<'_> {
     }
 
     /// Translates the items of a list with commas. Returns `None` if a comma is inside an action or a block.
-    pub(super) fn items(&self, text: &str) -> Option<Vec<String>> {
-        let items = text.split(',').map(str::trim).filter(|item| !item.is_empty());
-        items.map(|item| self.texts.translate(item).ok()).collect()
+    pub(super) fn items(&mut self, field: &Field<'_>) -> Result<Option<Vec<String>>> {
+        let items = field.text()?.split(',').map(str::trim).filter(|item| !item.is_empty());
+        let translations: Option<Vec<_>> = items.map(|item| self.texts.translate(item).ok()).collect();
+        Ok(translations.map(|all| all.iter().map(|translation| self.accept(&field.path, translation)).collect()))
     }
 }
 

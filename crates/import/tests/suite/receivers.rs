@@ -239,3 +239,21 @@ fn without_send_resolved_a_text_lists_only_firing_alerts() {
     assert_eq!(slack_cause(text, &group), "a;");
     assert_eq!(slack_cause(&format!("{text}, send_resolved: true"), &group), "a;b;");
 }
+
+#[test]
+fn the_items_of_a_list_are_translated_like_other_templates() {
+    let tags = "'{{ .ExternalURL }}, {{ range .Alerts }}x{{ end }}'";
+    let import = with_receiver(&format!("opsgenie_configs: [{{ api_key: k, send_resolved: false, tags: {tags} }}]"));
+    assert!(import.toml().contains("for alert in (firing_alerts or alerts)"), "{}", import.toml());
+    assert!(has_note(&import, "receivers[0].opsgenie_configs[0].tags"));
+}
+
+#[test]
+fn only_a_template_that_reads_the_external_url_gets_its_note() {
+    for (text, expected) in
+        [(r#"{{ template "slack.default.titlelink" . }}"#, true), ("{{ .CommonLabels.external_url }}", false)]
+    {
+        let import = with_receiver(&format!("slack_configs: [{{ api_url: u, text: '{text}' }}]"));
+        assert_eq!(has_note(&import, "receivers[0].slack_configs[0].text"), expected, "{text}");
+    }
+}
