@@ -6,6 +6,7 @@ mod proxy;
 mod redirect;
 mod request;
 mod resolver;
+pub(crate) mod streaming;
 mod upgrade;
 
 use std::fmt;

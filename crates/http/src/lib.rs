@@ -95,3 +95,9 @@ pub use secrets::{masked, reveal, url_encoded, url_secrets};
 pub use sink::{HasBuilder, HttpSink};
 pub use transport::Transport;
 pub use verdict::{Verdict, failure, judge, rejection};
+
+/// Items for the other crates of tidegate. They can change in every version.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::client::streaming::send_streaming;
+}

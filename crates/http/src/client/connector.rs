@@ -87,6 +87,11 @@ impl Settings {
         Ok(Stream::new(until(deadline, self.secure(io, address)).await?, false))
     }
 
+    pub(super) async fn connect_directly(&self, address: &Uri) -> Result<Stream, ConnectError> {
+        let io = self.open(address, Instant::now() + self.timeout).await?;
+        Ok(Stream::new(io, false))
+    }
+
     /// Opens a direct connection to the host of an `http` address, and closes it. With TLS, returns the expiry date of the
     /// certificate.
     pub(super) async fn try_connect(&self, address: &Uri, has_tls: bool) -> Result<Option<u64>, ConnectError> {

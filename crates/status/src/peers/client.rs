@@ -1,23 +1,17 @@
 //! Sends requests to other agents.
 
-use std::io;
-use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::{Body, Bytes, to_bytes};
 use axum::http::header::{CONNECTION, HOST};
 use axum::http::{self, HeaderName, HeaderValue, Request, Response, StatusCode, Uri};
 use hyper::body::Incoming;
-use hyper::client::conn::http1;
-use hyper_util::rt::TokioIo;
-use rustls::pki_types::ServerName;
 use serde::Deserialize;
 use tidegate_base::error::describe;
 use tidegate_event::text;
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
+use tidegate_http::HttpTransport;
+use tidegate_http::internal::send_streaming;
 use tokio::time::timeout;
-use tokio_rustls::TlsConnector;
 
 use crate::StatusError;
 use crate::access::{Token, session};
@@ -34,7 +28,7 @@ const MAX_RESPONSE: usize = 64 * 1024;
 /// the other agent has closed for a reload.
 pub(crate) struct Client {
     token: Token,
-    tls: TlsConnector,
+    transport: HttpTransport,
 }
 
 /// A failed [call](Client::call).
@@ -46,8 +40,14 @@ pub(crate) struct Failure {
 
 impl Client {
     pub(super) fn new(token: Token, authorities: &[u8]) -> Result<Self, StatusError> {
-        let tls = tidegate_http::tls::configure(authorities, None).map_err(StatusError::authorities)?;
-        Ok(Self { token, tls: Arc::new(tls.config).into() })
+        let transport = HttpTransport::builder()
+            .with_certificates(authorities)
+            .with_connect_timeout(CONNECT_TIMEOUT)
+            .with_http_allowed()
+            .without_proxy()
+            .build()
+            .map_err(StatusError::authorities)?;
+        Ok(Self { token, transport })
     }
 
     /// Returns a digest of the token. The token is also the key of stored secrets, so it is never sent.
@@ -61,22 +61,12 @@ impl Client {
         let invalid = || "the address must look like https://agent1:2115".to_owned();
         let address: Uri = address.parse().map_err(|_| invalid())?;
         let authority = address.authority().ok_or_else(invalid)?;
-        let is_encrypted = match address.scheme_str() {
-            Some("https") => true,
-            Some("http") => false,
-            _ => return Err(invalid()),
-        };
         let credential = self.credential().await.map_err(|refusal| refusal.reasons.concat())?;
         let headers = request.headers_mut();
         headers.insert(PEER, HeaderValue::try_from(credential).map_err(|error| error.to_string())?);
         headers.insert(CONNECTION, HeaderValue::from_static("close"));
         headers.entry(HOST).or_insert(HeaderValue::from_str(authority.as_str()).map_err(|_| invalid())?);
-        let host = authority.host().trim_matches(['[', ']']);
-        let port = authority.port_u16().unwrap_or(if is_encrypted { 443 } else { 80 });
-        let connected = timeout(CONNECT_TIMEOUT, self.connect(host, port, is_encrypted)).await;
-        let connected = connected.map_err(|_| format!("no connection within {} s", CONNECT_TIMEOUT.as_secs()))?;
-        let mut sender = connected.map_err(|error| describe(&error))?;
-        sender.send_request(request).await.map_err(|error| describe(&error))
+        send_streaming(&self.transport, &address, request).await.map_err(|error| describe(&error))
     }
 
     /// Sends a request to a route for peers, and returns the body of a successful response.
@@ -99,25 +89,6 @@ impl Client {
             Err(reason) => Err(Failure { code: None, reason }),
         }
     }
-
-    async fn connect(&self, host: &str, port: u16, is_encrypted: bool) -> io::Result<http1::SendRequest<Body>> {
-        let stream = TcpStream::connect((host, port)).await?;
-        stream.set_nodelay(true)?;
-        if !is_encrypted {
-            return handshake(stream).await;
-        }
-        let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
-        handshake(self.tls.connect(name, stream).await?).await
-    }
-}
-
-async fn handshake(
-    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
-) -> io::Result<http1::SendRequest<Body>> {
-    let (sender, connection) = http1::handshake(TokioIo::new(stream)).await.map_err(io::Error::other)?;
-    // The task ends when the request or its response is dropped. They receive its errors.
-    tokio::spawn(connection);
-    Ok(sender)
 }
 
 /// Returns the reasons in an error response, or else its status code.

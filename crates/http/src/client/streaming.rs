@@ -1,0 +1,36 @@
+//! Sends a request without buffering the bodies, for a server that forwards requests.
+
+use std::error::Error;
+
+use http::{Request, Response, Uri};
+use hyper::body::{Body, Incoming};
+use hyper::client::conn::http1;
+
+use super::failure::{Failure, Route};
+use super::{HttpTransport, peer};
+use crate::TransportError;
+
+/// Sends `request` unchanged to the host of `address`, and returns once the headers of the response have arrived.
+///
+/// The request has its own connection, without a proxy. Of the transport's limits, only the connect timeout applies.
+///
+/// # Errors
+/// Those of [`send`](crate::Transport::send).
+pub async fn send_streaming<B>(
+    transport: &HttpTransport,
+    address: &Uri,
+    request: Request<B>,
+) -> Result<Response<Incoming>, TransportError>
+where
+    B: Body<Data: Send, Error: Into<Box<dyn Error + Send + Sync>>> + Send + 'static,
+{
+    transport.check_uri(address)?;
+    let route = Route { address, proxy: None, hints: transport.hints };
+    let stream = transport.settings.connect_directly(address).await;
+    let stream = stream.map_err(|error| route.connect_error(&error, &peer(address)))?;
+    let failed = |error| route.error(&Failure::Body(error));
+    let (mut sender, connection) = http1::handshake(stream).await.map_err(failed)?;
+    // The task ends when the request or its response is dropped. They receive its errors.
+    tokio::spawn(connection);
+    sender.send_request(request).await.map_err(failed)
+}
