@@ -8,8 +8,9 @@ use serde_json::{Value, json};
 use tidegate_chat::{Access, Call, Chat, Format, Message, Reply, escape_markdown};
 use tidegate_sink::Rate;
 
-/// Discord's proxy refuses clients whose name has another form.
-const CLIENT: &str = concat!("DiscordBot (https://crates.io/crates/tidegate, ", env!("CARGO_PKG_VERSION"), ")");
+/// Discord documents the form `DiscordBot (url, version)`, and its proxy may refuse others. tidegate has no URL, and
+/// webhooks accept a name in its place: <https://github.com/discord/discord-api-docs/issues/4908>.
+const CLIENT: &str = concat!("DiscordBot (tidegate, ", env!("CARGO_PKG_VERSION"), ")");
 const SUPPRESS_NOTIFICATIONS: u32 = 1 << 12;
 
 /// Discord's protocol.
