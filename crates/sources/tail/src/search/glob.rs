@@ -5,6 +5,8 @@ pub(super) fn is_pattern(text: &str) -> bool {
 
 /// Returns whether the name of a file or folder matches a pattern with `*`, `?`, `[a-z]` and `[!a]`. Wildcards do not
 /// match a dot at the start of a name.
+///
+/// The `glob` crate differs from a shell: it refuses `a[b` and `**.log`, and does not negate with `[^a]`.
 pub(super) fn matches(pattern: &str, name: &str) -> bool {
     if name.starts_with('.') && !pattern.starts_with('.') {
         return false;
@@ -88,6 +90,8 @@ mod tests {
             (".*", ".a"),
             ("a[b", "a[b"),
             ("**", "a"),
+            ("**.log", "a.log"),
+            ("[^a-c]x", "dx"),
             ("log2026*", "log2026"),
         ];
         for (pattern, name) in matching {
