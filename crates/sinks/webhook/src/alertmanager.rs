@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use tidegate_event::{Acknowledgement, GroupedAlert, IssueEvent, Labels, Link, Name, Origin, Severity, time};
 use tidegate_sink::{Delivery, Receipt};
 
-use crate::format::Step;
+use crate::format::BatchStep;
 use crate::payload::Payload;
 
 /// The `endsAt` of a firing alert: the zero time of Go.
@@ -73,7 +73,7 @@ struct Notified {
 
 impl Alertmanager {
     /// Returns the request for an event, unless only texts, values or the acknowledgement have changed.
-    pub(crate) fn step(&self, index: usize, delivery: &Delivery, issue: &IssueEvent) -> Step {
+    pub(crate) fn step(&self, index: usize, delivery: &Delivery, issue: &IssueEvent) -> BatchStep {
         let mut alerts = alerts(issue);
         let with_status = |status| alerts.iter().filter(move |alert| alert.status == status);
         let current = Notified {
@@ -90,7 +90,7 @@ impl Alertmanager {
             if !(has_news || issue.is_closed() || delivery.must_notify() || is_in_doubt) {
                 let receipt = Receipt::new(&Notified { firing: prior.firing, ends: prior.ends, ..current }).ok();
                 let note = "not sent: no alert has fired or resolved since the last request";
-                return Step::Skip(index, receipt.map(|receipt| receipt.with_note(note)));
+                return BatchStep::Skip(index, receipt.map(|receipt| receipt.with_note(note)));
             }
             let is_due = |alert: &Alert| alert.status == Status::Firing || !prior.ends.contains(&alert.end());
             // Consumers expect at least one alert.
@@ -99,7 +99,7 @@ impl Alertmanager {
             }
         }
         let message = self.message(issue, &alerts);
-        Step::Post(Payload::of_event(index, delivery, &message, Receipt::new(&current).ok()))
+        BatchStep::Post(Payload::of_event(index, delivery, &message, Receipt::new(&current).ok()))
     }
 
     fn message<'a>(&'a self, issue: &IssueEvent, all: &'a [Alert]) -> Message<'a> {

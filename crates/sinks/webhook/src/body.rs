@@ -13,7 +13,7 @@ use tidegate_sink::{Delivery, Receipt, SinkError};
 use tidegate_template::TextTemplate;
 
 pub(crate) use self::config::BodyConfig;
-use crate::format::Step;
+use crate::format::BatchStep;
 use crate::headers::Masks;
 use crate::payload::Payload;
 
@@ -57,7 +57,7 @@ impl Body {
     /// Returns the request for an event. Fails only if a secret cannot be read.
     ///
     /// An acknowledgement is sent only if the templates show it. It would otherwise read and ring like a new alert.
-    pub(crate) fn step(&self, index: usize, delivery: &Delivery, issue: &IssueEvent) -> Result<Step, SinkError> {
+    pub(crate) fn step(&self, index: usize, delivery: &Delivery, issue: &IssueEvent) -> Result<BatchStep, SinkError> {
         let body = self.render(issue)?;
         // `Delivery::must_notify` reads the severity, and the format of tidegate reads `told`.
         let receipt = Receipt::new(&json!({ "told": true, "severity": issue.severity })).ok();
@@ -67,9 +67,9 @@ impl Body {
             && body == self.render(&issue.clone().with_acknowledgement(None))?
         {
             let note = "not sent: `body` does not show the acknowledgement";
-            return Ok(Step::Skip(index, receipt.map(|receipt| receipt.with_note(note))));
+            return Ok(BatchStep::Skip(index, receipt.map(|receipt| receipt.with_note(note))));
         }
-        Ok(Step::Post(Payload::of_event(index, delivery, &body, receipt)))
+        Ok(BatchStep::Post(Payload::of_event(index, delivery, &body, receipt)))
     }
 
     fn render(&self, issue: &IssueEvent) -> Result<Value, SinkError> {

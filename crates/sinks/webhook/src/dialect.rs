@@ -10,7 +10,7 @@ use tidegate_http::{Call, date, url_secrets};
 use tidegate_sink::{Delivery, Probe, Profile, SinkError};
 
 use crate::address;
-use crate::format::{Format, Step};
+use crate::format::{BatchStep, Format};
 use crate::headers::{Headers, Masks};
 use crate::payload::Payload;
 use crate::response::{Interpreter, Reply};
@@ -55,7 +55,7 @@ impl Webhook {
     }
 
     /// Returns the steps that deliver `batch`, in order.
-    pub(crate) fn steps(&self, batch: &[Delivery]) -> Result<Vec<Step>, SinkError> {
+    pub(crate) fn steps(&self, batch: &[Delivery]) -> Result<Vec<BatchStep>, SinkError> {
         self.format.steps(batch, self.profile.batch_bytes())
     }
 

@@ -37,8 +37,8 @@ pub(crate) enum Format {
     Custom(Body),
 }
 
-/// A step of a delivery.
-pub(crate) enum Step {
+/// A step in the delivery of a batch.
+pub(crate) enum BatchStep {
     Post(Payload),
     /// The item at this index of the batch has no news for the receiver.
     Skip(usize, Option<Receipt>),
@@ -94,10 +94,10 @@ impl Format {
     }
 
     /// Returns the steps that deliver `batch`, in order. `max_bytes` limits the batches of logs and metrics.
-    pub(crate) fn steps(&self, batch: &[Delivery], max_bytes: usize) -> Result<Vec<Step>, SinkError> {
+    pub(crate) fn steps(&self, batch: &[Delivery], max_bytes: usize) -> Result<Vec<BatchStep>, SinkError> {
         let issues = batch.iter().enumerate().filter_map(|(index, one)| Some((index, one, as_issue(&one.event)?)));
         match self {
-            Self::Tidegate => Ok(payload::payloads(batch, max_bytes).into_iter().map(Step::Post).collect()),
+            Self::Tidegate => Ok(payload::payloads(batch, max_bytes).into_iter().map(BatchStep::Post).collect()),
             Self::Alertmanager(format) => {
                 Ok(issues.map(|(index, delivery, issue)| format.step(index, delivery, &issue)).collect())
             }

@@ -9,7 +9,7 @@ use tidegate_http::{HttpTransport, Transport, TransportErrorKind};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
 
 use crate::Webhook;
-use crate::format::Step;
+use crate::format::BatchStep;
 use crate::payload::Payload;
 use crate::response::Reply;
 
@@ -63,12 +63,12 @@ impl<T: Transport> Sink for WebhookSink<T> {
 
     async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
         let mut outcomes = vec![Outcome::Untouched; batch.len()];
-        let mut steps: VecDeque<Step> = self.webhook.steps(batch)?.into();
+        let mut steps: VecDeque<BatchStep> = self.webhook.steps(batch)?.into();
         let start = self.clock.now();
         while let Some(step) = steps.pop_front() {
             let payload = match step {
-                Step::Post(payload) => payload,
-                Step::Skip(index, receipt) => {
+                BatchStep::Post(payload) => payload,
+                BatchStep::Skip(index, receipt) => {
                     outcomes[index] = Outcome::Accepted(receipt);
                     continue;
                 }
@@ -76,8 +76,8 @@ impl<T: Transport> Sink for WebhookSink<T> {
             let reply = self.post(&payload).await;
             if matches!(reply, Reply::TooLarge(_)) && payload.len() > 1 {
                 let (first, second) = payload.split();
-                steps.push_front(Step::Post(second));
-                steps.push_front(Step::Post(first));
+                steps.push_front(BatchStep::Post(second));
+                steps.push_front(BatchStep::Post(first));
                 continue;
             }
             // Logs and metrics stay in order, so nothing may overtake a refused batch.
@@ -104,7 +104,8 @@ impl<T: Transport> Sink for WebhookSink<T> {
     }
 
     fn preview(&self, delivery: &Delivery) -> Result<String, SinkError> {
-        let Some(Step::Post(payload)) = self.webhook.steps(std::slice::from_ref(delivery))?.into_iter().next() else {
+        let Some(BatchStep::Post(payload)) = self.webhook.steps(std::slice::from_ref(delivery))?.into_iter().next()
+        else {
             return Ok("The sink would send nothing.".to_owned());
         };
         let (request, _) = self.webhook.request(&payload, self.clock.system_time())?;

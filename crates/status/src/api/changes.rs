@@ -55,10 +55,10 @@ pub(crate) async fn stream(monitor: Arc<Monitor>, stop: Option<Stop>) -> Result<
 /// Returns the hash of the state. All open pages share it.
 async fn hash(monitor: &Monitor) -> Result<u64, Refusal> {
     let cached = monitor.cached().await?;
-    Ok(*cached.hash.get_or_init(|| digest(&cached.snapshot)))
+    Ok(*cached.hash.get_or_init(|| hash_of(&cached.snapshot)))
 }
 
-fn digest(snapshot: &Snapshot) -> u64 {
+fn hash_of(snapshot: &Snapshot) -> u64 {
     let mut hasher = DefaultHasher::new();
     for issue in &snapshot.issues {
         (issue.episode.as_uuid(), issue.sequence, issue.acknowledgement().map(|given| given.at)).hash(&mut hasher);

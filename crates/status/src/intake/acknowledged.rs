@@ -6,15 +6,15 @@ use tidegate_event::{IssueKey, Notification};
 /// The maximum number of ids remembered: about 1 MiB.
 const MAX_IDS: usize = 10_000;
 
-type Digest = [u8; 32];
+type Sha256 = [u8; 32];
 
 /// The latest acknowledged notifications. The router has stored them too, but reading its store takes longer.
 #[derive(Debug, Default)]
 pub(super) struct Acknowledged {
-    /// By the digest of the id, so that long ids take no more memory.
-    entries: HashMap<Digest, Entry>,
+    /// By the hash of the id, so that long ids take no more memory.
+    entries: HashMap<Sha256, Entry>,
     /// The order in which entries were added. An id is in it again for each new revision.
-    order: VecDeque<(u64, Digest)>,
+    order: VecDeque<(u64, Sha256)>,
     added: u64,
 }
 
@@ -28,16 +28,16 @@ struct Entry {
 /// The parts of a notification that a repetition must have in common with it. The text may differ.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Summary {
-    id: Digest,
+    id: Sha256,
     revision: u32,
-    /// The digest of kind and resource.
-    subject: Digest,
+    /// The hash of kind and resource.
+    subject: Sha256,
 }
 
 impl Summary {
     pub(super) fn of(notification: &Notification) -> Self {
         let subject = IssueKey::new(notification.kind.clone(), notification.resource.clone());
-        Self { id: digest(&notification.id), revision: notification.revision, subject: digest(&subject.id()) }
+        Self { id: hash(&notification.id), revision: notification.revision, subject: hash(&subject.id()) }
     }
 
     /// Compares a notification with the acknowledged one that has the same id.
@@ -85,7 +85,7 @@ impl Acknowledged {
     }
 }
 
-fn digest(text: &str) -> Digest {
+fn hash(text: &str) -> Sha256 {
     hmac_sha256::Hash::hash(text.as_bytes())
 }
 

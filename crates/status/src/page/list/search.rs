@@ -132,7 +132,7 @@ fn folds(issues: &[&IssueEvent], groups: &Groups<'_>) -> Vec<Fold> {
     let mut folds: Vec<_> = issues.iter().map(|issue| Fold { group: groups.find(issue), ..Fold::default() }).collect();
     fold_frequent(&mut folds, |fold| fold.group, 2);
     for (fold, issue) in folds.iter_mut().zip(issues).filter(|(fold, _)| fold.row.is_none()) {
-        fold.kind = Some(digest([(issue.key.origin(), issue.key.kind())]));
+        fold.kind = Some(hash_of([(issue.key.origin(), issue.key.kind())]));
     }
     fold_frequent(&mut folds, |fold| fold.kind, FOLD_FROM);
     folds
@@ -163,7 +163,7 @@ impl<'a> Groups<'a> {
         for group in issues.filter(|issue| issue.key.origin() == Origin::Group) {
             let labels = || group.key.labels().iter().filter(|(name, _)| !name.starts_with("__"));
             names.insert(labels().map(|(name, _)| name).collect::<Vec<_>>());
-            ids.insert(digest(labels()));
+            ids.insert(hash_of(labels()));
         }
         // A group without labels would hide all kinds in one row.
         let mut names: Vec<_> = names.into_iter().filter(|names| !names.is_empty()).collect();
@@ -175,12 +175,12 @@ impl<'a> Groups<'a> {
     fn find(&self, issue: &IssueEvent) -> Option<u64> {
         let labels = issue.key.labels();
         let complete = self.names.iter().filter(|names| names.iter().all(|name| labels.value(name).is_some()));
-        let mut ids = complete.map(|names| digest(labels.iter().filter(|(name, _)| names.contains(name))));
+        let mut ids = complete.map(|names| hash_of(labels.iter().filter(|(name, _)| names.contains(name))));
         ids.find(|id| self.ids.contains(id))
     }
 }
 
-fn digest(parts: impl IntoIterator<Item = impl Hash>) -> u64 {
+fn hash_of(parts: impl IntoIterator<Item = impl Hash>) -> u64 {
     let mut hasher = DefaultHasher::new();
     parts.into_iter().for_each(|part| part.hash(&mut hasher));
     hasher.finish()
