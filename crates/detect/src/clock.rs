@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 /// The time of a series that waits for the first tick.
-pub(crate) const NEXT_TICK: i64 = i64::MAX;
+pub const NEXT_TICK: i64 = i64::MAX;
 
 /// The time of the last tick.
 #[derive(Debug, Clone, Copy, Default)]
@@ -17,9 +17,9 @@ impl TickClock {
         self.now
     }
 
-    /// Sets the time. Returns whether the clock was set back.
+    /// Sets the time. Returns whether this is the first tick, or the clock was set back.
     pub(crate) fn set(&mut self, now: i64) -> bool {
-        self.now.replace(now).is_some_and(|earlier| now < earlier)
+        self.now.replace(now).is_none_or(|earlier| now < earlier)
     }
 
     /// Returns when a measurement of time `at` was received. Ticks are a second apart, so `at` may be a little ahead.
@@ -55,8 +55,8 @@ impl Order {
     }
 }
 
-/// Converts a duration to milliseconds, at most about 30,000 years, so that sums do not overflow.
-pub(crate) fn to_ms(duration: Duration) -> i64 {
-    const LONGEST: i64 = 1 << 50;
+/// Converts a duration to milliseconds, at most about 30 years, so that sums and dates do not overflow.
+pub fn to_ms(duration: Duration) -> i64 {
+    const LONGEST: i64 = 1 << 40;
     i64::try_from(duration.as_millis()).map_or(LONGEST, |ms| ms.min(LONGEST))
 }

@@ -5,7 +5,7 @@ use tidegate_event::internal::with_nodes;
 use tidegate_event::{ClusterViews, Event, IssueKey, Name, Resource, Sample, Severity, Signal};
 
 use crate::figure::duration;
-use crate::tracker::{State, Tracked, Tracker};
+use crate::resources::{Resources, State, Tracked};
 use crate::{Condition, Detector, Finding, Inputs, IssueDetails};
 use alert::Alerts;
 use availability::Availability;
@@ -68,9 +68,9 @@ const LONGEST_CRASH: i64 = 60_000;
 #[derive(Debug)]
 pub struct ClusterConsensus {
     settings: ClusterConsensusBuilder,
-    clusters: Tracker<History>,
+    clusters: Resources<History>,
     /// The nodes and clusters with a recent fault or an open issue.
-    subjects: Tracker<Streak>,
+    subjects: Resources<Streak>,
 }
 
 /// The data of a cluster that lasts for more than a round.
@@ -134,8 +134,8 @@ impl ClusterConsensus {
 
     fn new(settings: ClusterConsensusBuilder) -> Self {
         Self {
-            clusters: Tracker::new(settings.kind, settings.stale_after, MAX_CLUSTERS),
-            subjects: Tracker::new(settings.kind, settings.stale_after, MAX_SUBJECTS),
+            clusters: Resources::new(settings.kind, settings.stale_after, MAX_CLUSTERS),
+            subjects: Resources::new(settings.kind, settings.stale_after, MAX_SUBJECTS),
             settings,
         }
     }

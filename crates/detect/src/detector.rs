@@ -35,6 +35,7 @@ pub trait Detector: Send {
     }
 }
 
+#[deny(clippy::missing_trait_methods)]
 impl<T: Detector + ?Sized> Detector for Box<T> {
     fn kind(&self) -> &str {
         (**self).kind()

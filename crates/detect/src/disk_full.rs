@@ -4,7 +4,7 @@ use chrono::{DateTime, Utc};
 use tidegate_event::{Event, Sample, Signal};
 
 use crate::figure::duration;
-use crate::tracker::Tracker;
+use crate::resources::Resources;
 use crate::{Detector, Finding, Inputs};
 use volume::{Rules, Verdict, Volume};
 
@@ -42,7 +42,7 @@ const SIZE: &str = "system.filesystem.size";
 pub struct DiskFullSoon {
     settings: DiskFullSoonBuilder,
     rules: Rules,
-    volumes: Tracker<Volume>,
+    volumes: Resources<Volume>,
 }
 
 impl DiskFullSoon {

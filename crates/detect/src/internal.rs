@@ -2,7 +2,11 @@
 
 use tidegate_event::{IssueEvent, Origin, Stability};
 
+pub use crate::clock::{NEXT_TICK, to_ms};
 use crate::ledger::content::{GONE, UNSTABLE};
+pub use crate::sequence::{Sequence, Span};
+pub use crate::tracker::{Gap, Subject, Tick, Tracker};
+pub use crate::uncovered::Uncovered;
 
 /// Returns the stability of an event that was saved without one. Earlier versions recorded it only at the end of the cause.
 pub fn former_stability(issue: &IssueEvent) -> Stability {

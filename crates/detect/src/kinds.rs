@@ -1,10 +1,9 @@
 //! The rules for the standard kinds of issues and their metrics. The ledger, the lanes and the router apply them, and name
 //! no kind or metric of KurrentDB themselves.
 
-use chrono::TimeDelta;
 use tidegate_event::{IssueKey, Resource};
 
-use crate::{ClusterConsensus, NodeFatal};
+use crate::ClusterConsensus;
 
 mod consumers;
 pub(crate) mod logged_cause;
@@ -28,39 +27,6 @@ pub const REPLICATION_LAG: &str = "tidegate.replication_lag";
 
 /// The kinds of issues about a target of the source `prometheus`.
 pub const TARGET_KINDS: [&str; 2] = ["target-unavailable", "target-incomplete"];
-
-const RESTARTING: &str = "node-restarting";
-const DISK_INCIDENT: [&str; 2] = ["disk-full-soon", "disk-usage"];
-const NODE_INCIDENT: [&str; 3] = [ClusterConsensus::KIND, RESTARTING, NodeFatal::KIND];
-
-/// Kinds of issues that one incident opens on the same resource.
-#[derive(Debug, Clone, Copy)]
-pub struct Incident {
-    /// The kinds.
-    pub kinds: &'static [&'static str],
-    /// The longest time between their starts. A disk that has been 82 % full for weeks can still fill up suddenly.
-    pub within: TimeDelta,
-}
-
-/// Returns the incident that an issue of `kind` can be a part of.
-pub fn incident(kind: &str) -> Option<Incident> {
-    if DISK_INCIDENT.contains(&kind) {
-        // The forecast looks four hours ahead.
-        Some(Incident { kinds: &DISK_INCIDENT, within: TimeDelta::hours(4) })
-    } else if kind == ClusterConsensus::KIND {
-        // A node that fails later than this has failed again. The earlier alert may have been acknowledged.
-        Some(Incident { kinds: &NODE_INCIDENT, within: TimeDelta::minutes(2) })
-    } else if NODE_INCIDENT.contains(&kind) {
-        Some(Incident { kinds: &NODE_INCIDENT, within: TimeDelta::minutes(30) })
-    } else {
-        None
-    }
-}
-
-/// Returns how long an issue of `kind` stays open after its incident has ended, with a margin.
-pub fn outlasts_incident(kind: &str) -> TimeDelta {
-    if kind == RESTARTING { TimeDelta::minutes(16) } else { TimeDelta::zero() }
-}
 
 pub(crate) fn is_symptom(kind: &str) -> bool {
     kind == ClusterConsensus::KIND

@@ -7,7 +7,7 @@ use tidegate_event::{ClusterViews, MemberRole, Name, Reading, Severity, Signal, 
 
 use crate::clock::to_ms;
 use crate::figure::duration;
-use crate::tracker::{State, Tracked, Tracker};
+use crate::resources::{Resources, State, Tracked};
 use crate::{Condition, DetectError, DetectErrorKind, Detector, Finding, Inputs, IssueDetails};
 
 #[cfg(test)]
@@ -30,7 +30,7 @@ const MAX_NAMED: usize = 5;
 #[derive(Debug)]
 pub struct UnstableLeadership {
     settings: UnstableLeadershipBuilder,
-    clusters: Tracker<Leadership>,
+    clusters: Resources<Leadership>,
 }
 
 /// The settings of an [`UnstableLeadership`] detector.
@@ -153,7 +153,7 @@ impl UnstableLeadershipBuilder {
             }
         }
         crate::threshold::check_stale_after(self.stale_after, self.source_interval)?;
-        let clusters = Tracker::new(UnstableLeadership::KIND, self.stale_after, MAX_CLUSTERS);
+        let clusters = Resources::new(UnstableLeadership::KIND, self.stale_after, MAX_CLUSTERS);
         Ok(UnstableLeadership { settings: self, clusters })
     }
 }

@@ -70,6 +70,7 @@ mod pair;
 mod ratio;
 mod remedy;
 mod replication;
+mod resources;
 mod scope;
 mod sequence;
 mod stalled;
@@ -79,6 +80,7 @@ mod status;
 mod test_util;
 mod threshold;
 mod tracker;
+mod uncovered;
 
 pub use consensus::{ClusterConsensus, ClusterConsensusBuilder, ConsensusCheck};
 #[expect(deprecated, reason = "former names stay available")]

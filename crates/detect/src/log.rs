@@ -3,7 +3,7 @@
 use chrono::{DateTime, Utc};
 use tidegate_event::{IssueEvent, LogRecord, Reading, Resource, figure, text};
 
-use crate::tracker::{State, Tracker};
+use crate::resources::{Resources, State};
 use crate::{Condition, Finding, IssueDetails};
 
 mod fatal;
@@ -91,7 +91,7 @@ impl LoggedIssue {
     }
 }
 
-impl Tracker<LoggedIssue> {
+impl Resources<LoggedIssue> {
     /// Processes a line that reports the problem: opens or updates the issue. `details` creates it from the evidence. A line
     /// that `may_repeat` another one has no effect shortly after it.
     fn failure(

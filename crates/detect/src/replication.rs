@@ -7,8 +7,8 @@ use tidegate_event::{ClusterViews, Member, MemberRole, Name, Signal};
 use crate::clock::to_ms;
 use crate::figure::duration;
 use crate::kinds::REPLICATION_LAG;
+use crate::resources::{Resources, Times, Tracked};
 use crate::sequence::Rules;
-use crate::tracker::{Times, Tracked, Tracker};
 use crate::{Condition, Detector, Finding, Inputs};
 use alert::Nodes;
 use follower::{Follower, Lag, Verdict};
@@ -39,7 +39,7 @@ pub use builder::ReplicationLagBuilder;
 pub struct ReplicationLag {
     settings: ReplicationLagBuilder,
     rules: Rules,
-    nodes: Tracker<Follower>,
+    nodes: Resources<Follower>,
 }
 
 impl ReplicationLag {

@@ -5,13 +5,12 @@ use crate::clock::to_ms;
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct CompiledRule {
     pub(crate) limit: f64,
-    pub(crate) duration: i64,
-    pub(crate) samples: u32,
+    pub(crate) span: Span,
 }
 
 impl CompiledRule {
     pub(crate) fn new(rule: Rule) -> Self {
-        Self { limit: rule.limit(), duration: to_ms(rule.duration()), samples: rule.samples() }
+        Self { limit: rule.limit(), span: Span { count: rule.samples(), milliseconds: to_ms(rule.duration()) } }
     }
 }
 
@@ -28,25 +27,44 @@ impl Rules {
     }
 }
 
-/// Consecutive samples beyond a limit.
+/// A number of measurements that must also last for a time.
+#[derive(Debug, Clone, Copy)]
+pub struct Span {
+    /// The least number.
+    pub count: u32,
+    /// The least time from the first to the last.
+    pub milliseconds: i64,
+}
+
+/// Consecutive measurements with the same result, such as samples beyond a limit.
 #[derive(Debug, Default)]
-pub(crate) struct Sequence {
+pub struct Sequence {
     since: i64,
     count: u32,
 }
 
 impl Sequence {
-    /// Adds a sample beyond the limit. Returns whether the rule is now met.
-    pub(crate) fn extend(&mut self, at: i64, rule: &CompiledRule) -> bool {
+    /// Adds a measurement with its time in milliseconds. Returns whether the sequence has lasted for `span`.
+    pub fn extend(&mut self, at: i64, span: Span) -> bool {
         if self.count == 0 {
             self.since = at;
         }
         self.count = self.count.saturating_add(1);
-        self.count >= rule.samples && at - self.since >= rule.duration
+        self.count >= span.count && at - self.since >= span.milliseconds
     }
 
     /// Ends the sequence.
-    pub(crate) fn end(&mut self) {
+    pub fn end(&mut self) {
         self.count = 0;
+    }
+
+    /// Returns the number of measurements.
+    pub fn count(&self) -> u32 {
+        self.count
+    }
+
+    /// Returns the time of the first measurement, if there is one.
+    pub fn since(&self) -> Option<i64> {
+        (self.count > 0).then_some(self.since)
     }
 }

@@ -7,8 +7,8 @@ use crate::clock::to_ms;
 use crate::figure::{capitalized, duration};
 use crate::list::{self, List};
 use crate::remedy::{Remedy, Target};
+use crate::resources::Resources;
 use crate::scope::Scope;
-use crate::tracker::Tracker;
 use crate::{Condition, DetectError, DetectErrorKind, Detector, Finding, Inputs, IssueDetails};
 use consumer::{Consumer, Stall, Verdict};
 
@@ -34,7 +34,7 @@ const MAX_CONSUMERS: usize = 100_000;
 pub struct Stalled {
     settings: StalledBuilder,
     scope: Scope,
-    consumers: Tracker<Consumer>,
+    consumers: Resources<Consumer>,
 }
 
 /// The settings of a [`Stalled`] detector.
@@ -151,7 +151,7 @@ impl StalledBuilder {
         }
         crate::threshold::check_stale_after(self.stale_after, self.source_interval)?;
         let scope = Scope { parts: vec![self.subject.part.into()], is_cluster: true };
-        let consumers = Tracker::new(self.subject.kind, self.stale_after, MAX_CONSUMERS);
+        let consumers = Resources::new(self.subject.kind, self.stale_after, MAX_CONSUMERS);
         Ok(Stalled { settings: self, scope, consumers })
     }
 }

@@ -10,8 +10,8 @@ use crate::figure::duration;
 use crate::list::List;
 use crate::pair::Quotient;
 use crate::remedy::Remedy;
+use crate::resources::{Resources, Tracked};
 use crate::sequence::Rules;
-use crate::tracker::{Tracked, Tracker};
 use crate::{Condition, Detector, Finding, Inputs, IssueDetails};
 use measure::Part;
 use series::{Series, Verdict};
@@ -67,7 +67,7 @@ pub struct Threshold {
     /// The list that shows when a subject is gone.
     list: Option<&'static List>,
     subject: String,
-    series: Tracker<Series>,
+    series: Resources<Series>,
     /// The common denominator of each cluster.
     common: BTreeMap<Option<Name>, f64>,
 }
@@ -169,7 +169,7 @@ impl Threshold {
 
     /// Returns a sentence on when the problem began, if the issue opened later, with a leading space.
     fn began(&self, resource: &Resource) -> String {
-        let held = self.rules.open.duration;
+        let held = self.rules.open.span.milliseconds;
         let opened_at = self.series.get(resource).and_then(Tracked::opened_at).filter(|_| held > 0);
         let began = opened_at.and_then(|opened_at| DateTime::from_timestamp_millis(opened_at - held));
         // The problem may be older than the first measurement.

@@ -1,51 +1,13 @@
 use std::sync::Arc;
 
 use crate::address::Address;
-use crate::{EventError, EventErrorKind, IssueEvent, IssueKey, Link, Origin, text};
+use crate::kind::Kind;
+use crate::{EventError, EventErrorKind, IssueEvent, IssueKey, Link, text};
 
 /// The longest URL in bytes. It must fit into the footer of a Slack message, next to two other links.
 const LONGEST_URL: usize = 500;
 /// The longest command in characters.
 const LONGEST_COMMAND: usize = 100;
-
-/// The kinds of issue that the guide explains: those of the detectors, the router and the agent.
-const KINDS: [&str; 35] = [
-    "core-load",
-    "disk-usage",
-    "memory-usage",
-    "cluster-unavailable",
-    "cluster-consensus",
-    "replication-lag",
-    "disk-full-soon",
-    "volume-missing",
-    "not-measured",
-    "target-unavailable",
-    "target-incomplete",
-    "node-restarting",
-    "scavenge-failed",
-    "node-fatal",
-    "certificate-expiry",
-    "license-expiry",
-    "projection-faulted",
-    "projection-stalled",
-    "subscription-parked",
-    "subscription-stalled",
-    "log-truncation",
-    "unstable-leadership",
-    "gc-pause",
-    "queue-delay",
-    "projection-state-size",
-    "alerts-refused",
-    "detector-failing",
-    "issue-digest",
-    "listener-unavailable",
-    "monitoring-down",
-    "sink-unavailable",
-    "source-unavailable",
-    "standby-missing",
-    "store-failing",
-    "test-failed",
-];
 
 /// The location of the guide, which has a section for each kind of issue that tidegate detects. Cheap to clone.
 ///
@@ -105,7 +67,7 @@ impl Guide {
 
     /// Returns whether the guide has a section on this issue. It has none on alerts of Prometheus and on custom kinds.
     pub fn explains(key: &IssueKey) -> bool {
-        key.origin() == Origin::Own && KINDS.contains(&&**key.kind())
+        Kind::of(key).is_some()
     }
 
     /// Returns the URL of the section on this issue, if the guide is a page and [explains](Self::explains) the issue.

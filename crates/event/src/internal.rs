@@ -1,5 +1,7 @@
 //! Items for the other crates of tidegate. They can change in any version.
 
+pub use crate::kind::{Incident, Kind};
+pub use crate::signal::{LOGS_PART, METRICS_PART};
 use crate::{IssueKey, Name};
 
 /// Returns the key of an issue of a whole cluster, with the nodes that it is about. They are not part of the identity.

@@ -48,6 +48,7 @@ mod guide;
 mod id;
 mod issue;
 mod key;
+mod kind;
 mod link;
 mod log;
 mod nearest;

@@ -1,5 +1,10 @@
 use crate::{ClusterViews, Event, Resource};
 
+/// The part in the [gap](Signal::Gap) of a node whose log cannot be read.
+pub const LOGS_PART: &str = "logs";
+/// The part in the [gap](Signal::Gap) of a node whose metrics cannot be read.
+pub const METRICS_PART: &str = "metrics";
+
 /// The input of a detector. Only an [`Event`](Signal::Event) also goes to the sinks.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Signal {
@@ -9,7 +14,7 @@ pub enum Signal {
     Views(ClusterViews),
     /// A measurement failed. It neither opens nor closes an issue.
     Gap {
-        /// The resource that could not be measured.
+        /// The resource that could not be measured. The parts `logs` and `metrics` stand for that data of a node.
         resource: Resource,
         /// The reason, as text for people.
         why: String,

@@ -1,13 +1,14 @@
 //! Rules on metrics.
 
-use std::collections::HashMap;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_detect::{Condition, Detector, Finding, Inputs, RuleStatus, SeriesState, SeriesStatus};
-use tidegate_event::{Event, IssueEvent, IssueKey, Labels, Name, Resource, Sample, Signal};
+use tidegate_detect::internal::{Tracker, to_ms};
+use tidegate_detect::{Detector, Finding, Inputs, RuleStatus, SeriesState, SeriesStatus};
+use tidegate_event::{Event, IssueEvent, Name, Resource, Sample, Signal};
 
 use crate::RuleAlert;
+use missing::Missing;
 use overflow::Overflow;
 use query::Sides;
 use series::Series;
@@ -17,6 +18,7 @@ mod builder;
 mod counter;
 mod identity;
 mod limit;
+mod missing;
 mod overflow;
 mod query;
 mod ratio;
@@ -30,13 +32,8 @@ pub use builder::MetricRuleBuilder;
 pub use limit::Limit;
 pub use query::Query;
 
-/// The part in the gap of a source that cannot read the metrics of a node.
-const METRICS: &str = "metrics";
 /// The time for the rest of a response to arrive, in milliseconds.
 const SETTLE: i64 = 1_000;
-
-/// A map by the [hash](identity) of a node or series, so that a lookup copies no names.
-type ById<T> = HashMap<u64, T, foldhash::fast::FixedState>;
 
 /// A detector that compares each series of a metric with a limit, or reports absent series.
 ///
@@ -56,31 +53,11 @@ type ById<T> = HashMap<u64, T, foldhash::fast::FixedState>;
 #[derive(Debug)]
 pub struct MetricRule {
     settings: Settings,
-    nodes: ById<Node>,
-    /// The number of series that count towards `max_series`.
-    used: usize,
+    series: Tracker<Series>,
     overflow: Overflow,
-    /// The ratios that wait for more samples, by node and series.
-    waiting: Vec<(u64, u64)>,
-    /// The issues of an earlier version of the rule, with the cause to close them at the next tick.
-    obsolete: Vec<(IssueKey, &'static str)>,
-    /// Whether the issue about a metric without any series is open.
-    is_missing: bool,
-    /// The last resource whose metrics could not be read, and the time.
-    unread: Option<(Resource, i64)>,
-    /// Whether the issue about a metric without any series names such a resource.
-    names_unread: bool,
-    /// The times of the first and the last tick, in milliseconds.
-    ticks: Option<(i64, i64)>,
-    /// The time of the next search for silent series.
-    next_sweep: i64,
-}
-
-/// The series of one node.
-#[derive(Debug)]
-struct Node {
-    resource: Resource,
-    series: ById<Series>,
+    missing: Missing,
+    /// The ratios that wait for more samples.
+    waiting: Vec<u64>,
 }
 
 impl MetricRule {
@@ -92,7 +69,7 @@ impl MetricRule {
     /// Creates a builder for a rule that opens an issue for each series without a sample for `duration`, and one issue if
     /// there has been no series at all. The time does not count while the source reports a gap for the node.
     pub fn absent(alert: RuleAlert, query: Query, duration: Duration) -> MetricRuleBuilder {
-        MetricRuleBuilder::new(alert, query, Trigger::Absent(limit::to_ms(duration)))
+        MetricRuleBuilder::new(alert, query, Trigger::Absent(to_ms(duration)))
     }
 
     /// Returns the rule in words, such as `queue_depth above 100 for 5 min`.
@@ -101,168 +78,62 @@ impl MetricRule {
     }
 
     fn new(settings: Settings) -> Self {
-        Self {
-            settings,
-            nodes: ById::default(),
-            used: 0,
-            overflow: Overflow::default(),
-            waiting: Vec::new(),
-            obsolete: Vec::new(),
-            is_missing: false,
-            unread: None,
-            names_unread: false,
-            ticks: None,
-            next_sweep: i64::MIN,
-        }
-    }
-
-    /// Returns the time of the last tick.
-    fn now(&self) -> Option<i64> {
-        self.ticks.map(|(_, last)| last)
+        let series = Tracker::new(settings.alert.name().clone(), settings.max_series);
+        Self { settings, series, overflow: Overflow::default(), missing: Missing::default(), waiting: Vec::new() }
     }
 
     fn sample(&mut self, sample: &Sample, sides: Sides, findings: &mut Vec<Finding>) {
         let at = sample.at.timestamp_millis();
         // Silence is measured by the ticks, because the source may have another clock.
-        let received = self.now().map_or(at, |now| at.clamp(now, now + SETTLE));
-        let (settings, query) = (&self.settings, &self.settings.query);
-        let node_id = identity::of_node(&sample.resource);
-        let id = identity::of_series(sample.resource.part.as_ref(), query.paired(&sample.labels));
-        let has_room = self.used < settings.max_series;
-        let known = self.nodes.get_mut(&node_id).and_then(|node| node.series.get_mut(&id));
-        let series = match known {
-            Some(series) if has_room || !series.would_grow(sample) => series,
-            None if has_room => {
-                let labels = query.paired_labels(&sample.labels);
-                self.used += 1;
-                self.next_sweep = self.next_sweep.min(received + settings.silence());
-                if std::mem::take(&mut self.is_missing) {
-                    findings.push(settings.returned(Resource::new(), &Labels::new(), at));
-                }
-                add(&mut self.nodes, &sample.resource, Series::new(settings, sample.resource.part.clone(), labels))
+        let received = self.series.now().map_or(at, |now| at.clamp(now, now + SETTLE));
+        let settings = &self.settings;
+        let id = identity::of_series(&sample.resource, settings.query.paired(&sample.labels));
+        let has_room = self.series.has_room();
+        if has_room && self.series.get(&id).is_none() {
+            let labels = settings.query.paired_labels(&sample.labels);
+            self.series.insert(id, Series::new(settings, sample.resource.clone(), labels));
+            findings.extend(self.missing.close(settings, at));
+        }
+        let is_added = self.series.update(&id, |series| {
+            if !has_room && series.would_grow(sample) {
+                series.leave_out(sides, at);
+                return false;
             }
-            known => {
-                if let Some(series) = known.filter(|_| sides.is_dividend) {
-                    series.leave_out_dividend(at);
-                }
-                return self.overflow.add(sample, received);
+            let was_waiting = series.is_waiting();
+            series.add(settings, sample, sides, received, findings);
+            if series.is_waiting() && !was_waiting {
+                self.waiting.push(id);
             }
-        };
-        let (weight, was_waiting, was_silent) = (series.weight(), series.is_waiting(), series.is_silent());
-        series.add(settings, sample, sides, received, findings);
-        self.used = (self.used + series.weight()).saturating_sub(weight);
-        if series.is_waiting() && !was_waiting {
-            self.waiting.push((node_id, id));
-        }
-        if was_silent {
-            self.next_sweep = self.next_sweep.min(received + settings.silence());
-        }
-    }
-
-    /// Continues an issue that was open before a restart or reload.
-    fn resume(&mut self, issue: &IssueEvent) {
-        let (settings, resource) = (&self.settings, issue.key.resource());
-        if *resource == overflow::resource() {
-            return self.overflow.resume();
-        }
-        let (part, labels) = identity::parse(resource.part.as_ref());
-        let origin = Resource { part: part.clone(), ..resource.clone() };
-        let is_same = issue.evidence.first().is_some_and(|reading| reading.name == settings.reading_name);
-        if !is_same || settings.query.paired_labels(&labels) != labels {
-            self.obsolete.push((issue.key.clone(), "The rule has changed and no longer measures this value."));
-        } else if resource.is_empty() && matches!(settings.trigger, Trigger::Absent(_)) {
-            self.is_missing = true;
-        } else if !settings.query.has_series(&origin, &labels) {
-            self.obsolete.push((issue.key.clone(), "The rule no longer matches this series."));
+            true
+        });
+        if is_added == Some(true) {
+            self.series.check_at(received + settings.silence());
         } else {
-            let id = identity::of_series(part.as_ref(), labels.iter());
-            let node = self.nodes.get(&identity::of_node(resource));
-            self.used += usize::from(node.is_none_or(|node| !node.series.contains_key(&id)));
-            add(&mut self.nodes, resource, Series::new(settings, part, labels)).resume(settings, issue);
-            self.next_sweep = i64::MIN;
+            self.overflow.add(sample, received);
         }
-    }
-
-    fn gap(&mut self, resource: &Resource, why: &str, findings: &mut Vec<Finding>) {
-        let now = self.now();
-        let part = resource.part.as_ref().filter(|part| &***part != METRICS);
-        let owner = Resource { part: None, ..resource.clone() };
-        if part.is_none() && !owner.is_empty() {
-            self.unread = Some((owner.clone(), now.unwrap_or(i64::MAX)));
-        }
-        let mut mark = |node: &mut Node| {
-            for series in node.series.values_mut().filter(|series| part.is_none() || part == series.part.as_ref()) {
-                series.gap(&self.settings, &node.resource, why, now, findings);
-            }
-        };
-        if owner.cluster.is_some() && owner.node.is_some() {
-            self.nodes.get_mut(&identity::of_node(&owner)).into_iter().for_each(&mut mark);
-        } else {
-            self.nodes.values_mut().filter(|node| owner.covers(&node.resource)).for_each(&mut mark);
-        }
-    }
-
-    fn remove(&mut self, resource: &Resource) {
-        let owner = Resource { part: None, ..resource.clone() };
-        for node in self.nodes.values_mut().filter(|node| owner.is_empty() || owner.covers(&node.resource)) {
-            node.series.retain(|_, series| !resource.covers(&series.resource(&node.resource)));
-        }
-        self.count();
     }
 
     /// Evaluates the ratios whose samples have had time to arrive.
     fn settle(&mut self, now: i64, findings: &mut Vec<Finding>) {
-        self.waiting.retain(|(node, id)| {
-            let Some(node) = self.nodes.get_mut(node) else { return false };
-            let Some(series) = node.series.get_mut(id) else { return false };
+        let mut waits = |series: &mut Series| {
             if (now - series.received).abs() > SETTLE {
-                series.settle(&self.settings, &node.resource, findings);
+                series.settle(&self.settings, findings);
             }
             series.is_waiting()
-        });
+        };
+        self.waiting.retain(|id| self.series.update(id, &mut waits) == Some(true));
     }
 
-    /// Reports silent series, and removes those without an issue.
-    fn sweep(&mut self, now: i64, findings: &mut Vec<Finding>) {
-        self.next_sweep = i64::MAX;
-        for node in self.nodes.values_mut() {
-            node.series.retain(|_, series| {
-                let next = series.sweep(&self.settings, &node.resource, now, findings);
-                self.next_sweep = self.next_sweep.min(next.unwrap_or(i64::MAX));
-                next.is_some()
-            });
-        }
-        self.count();
+    /// Returns whether an event is an open issue of this rule at `resource`.
+    fn is_issue_at(&self, issue: &IssueEvent, resource: &Resource) -> bool {
+        **issue.key.kind() == *self.kind() && !issue.is_closed() && issue.key.resource() == resource
     }
 
-    /// Returns the finding for a metric without any series, if it is new or a target has failed or recovered.
-    fn missing(&mut self, duration: i64, started: i64, now: i64) -> Option<Finding> {
-        let unread = self.unread.as_ref().filter(|(_, at)| now - at <= duration).map(|(resource, _)| resource);
-        let is_reported = self.is_missing && self.names_unread == unread.is_some();
-        (self.is_missing, self.names_unread) = (true, unread.is_some());
-        (!is_reported).then(|| self.settings.missing(unread, started, now))
+    /// Returns whether an event is the open issue about a metric without any series.
+    fn is_missing_issue(&self, issue: &IssueEvent) -> bool {
+        let is_absent = matches!(self.settings.trigger, Trigger::Absent(_));
+        is_absent && self.is_issue_at(issue, &Resource::new()) && self.settings.measures(issue)
     }
-
-    fn count(&mut self) {
-        self.nodes.retain(|_, node| !node.series.is_empty());
-        self.used = self.all().map(|(_, series)| series.weight()).sum();
-    }
-
-    fn all(&self) -> impl Iterator<Item = (&Resource, &Series)> {
-        self.nodes.values().flat_map(|node| node.series.values().map(|series| (&node.resource, series)))
-    }
-}
-
-/// Adds a series to the node of `resource`.
-fn add<'a>(nodes: &'a mut ById<Node>, resource: &Resource, series: Series) -> &'a mut Series {
-    let new = || Node { resource: Resource { part: None, ..resource.clone() }, series: ById::default() };
-    let node = nodes.entry(identity::of_node(resource)).or_insert_with(new);
-    node.series.entry(identity::of_series(series.part.as_ref(), series.labels.iter())).or_insert(series)
-}
-
-/// Sorts the findings by issue, so that their order does not depend on hashes.
-fn sort(findings: &mut [Finding]) {
-    findings.sort_by(|one, other| one.key.cmp(&other.key));
 }
 
 impl Detector for MetricRule {
@@ -281,40 +152,24 @@ impl Detector for MetricRule {
                     self.sample(sample, sides, findings);
                 }
             }
-            Signal::Event(Event::Issue(issue)) if **issue.key.kind() == *self.kind() && !issue.is_closed() => {
-                self.resume(issue);
+            Signal::Event(Event::Issue(issue)) if self.is_issue_at(issue, &overflow::resource()) => {
+                self.overflow.resume();
             }
-            Signal::Gap { resource, why } => {
-                let first = findings.len();
-                self.gap(resource, why, findings);
-                sort(&mut findings[first..]);
+            Signal::Event(Event::Issue(issue)) if self.is_missing_issue(issue) => self.missing.resume(),
+            Signal::Gap { resource, .. } => {
+                self.missing.note_gap(resource, self.series.now());
+                self.series.observe(signal, &self.settings, findings);
             }
-            Signal::Retired { resource, .. } | Signal::Restored { resource } => self.remove(resource),
-            Signal::Event(_) | Signal::Views(_) => {}
+            other => self.series.observe(other, &self.settings, findings),
         }
     }
 
     fn tick(&mut self, at: DateTime<Utc>, findings: &mut Vec<Finding>) {
-        let (now, first) = (at.timestamp_millis(), findings.len());
-        let is_set_back = self.now().is_some_and(|last| now < last);
-        let started = self.ticks.map_or(now, |(started, _)| started.min(now));
-        self.ticks = Some((started, now));
-        findings.extend(self.obsolete.drain(..).map(|(key, cause)| Finding::new(key, Condition::cleared(cause), at)));
+        let now = at.timestamp_millis();
         self.settle(now, findings);
-        if now >= self.next_sweep || is_set_back {
-            self.sweep(now, findings);
-        }
-        if let Trigger::Absent(duration) = self.settings.trigger {
-            self.unread = self.unread.take().map(|(resource, at)| (resource, at.min(now)));
-            if !self.nodes.is_empty() {
-                // If the last series is retired, the time starts again.
-                self.ticks = Some((now, now));
-            } else if now - started >= duration {
-                findings.extend(self.missing(duration, started, now));
-            }
-        }
+        self.series.tick(at, findings, |_, series, _, findings| series.check(&self.settings, now, findings));
+        findings.extend(self.missing.tick(&self.settings, !self.series.is_empty(), now));
         findings.extend(self.overflow.tick(&self.settings, now));
-        sort(&mut findings[first..]);
     }
 
     fn metric_limit(&self) -> Option<(&str, f64)> {
@@ -324,15 +179,15 @@ impl Detector for MetricRule {
     }
 
     fn status(&self) -> Option<RuleStatus> {
-        let matched = self.all().filter(|(_, series)| series.is_matched());
-        let mut all: Vec<_> = matched.map(|(node, series)| (series.rank(&self.settings), node, series)).collect();
+        let matched = self.series.iter().map(|(_, series)| series).filter(|series| series.is_matched());
+        let mut all: Vec<_> = matched.map(|series| (series.rank(&self.settings), series)).collect();
         let mut status = RuleStatus::new(self.description());
         status.matched = all.len();
         status.left_out = self.overflow.len();
         all.sort_unstable_by(|(one, ..), (other, ..)| one.0.cmp(&other.0).then(one.1.total_cmp(&other.1)));
         let first = all.into_iter().take(RuleStatus::MAX_SERIES);
-        status.series = first.map(|(_, node, series)| series.status(&self.settings, node)).collect();
-        if self.is_missing {
+        status.series = first.map(|(_, series)| series.status(&self.settings)).collect();
+        if self.missing.is_open() {
             status.series.push(SeriesStatus::new(Resource::new(), SeriesState::Open));
         }
         Some(status)

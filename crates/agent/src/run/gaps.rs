@@ -5,10 +5,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use chrono::{DateTime, Utc};
 use tidegate::detect::{Detector, Finding};
+use tidegate::event::internal::LOGS_PART;
 use tidegate::event::{Event, Resource, Sample, Signal};
-
-/// The part of a node that stands for its log files.
-const LOGS: &str = "logs";
 
 /// The resources without measurements. Cheap to clone.
 #[derive(Debug, Clone, Default)]
@@ -64,12 +62,12 @@ impl Detector for GapWatch {
             // The source of log files logs its own errors, with the name of the file.
             Signal::Event(Event::Log(record)) => {
                 self.gaps.remove(|| {
-                    let files = record.resource.clone().with_part(LOGS);
+                    let files = record.resource.clone().with_part(LOGS_PART);
                     // Without a configured node, each line has its own.
                     vec![Resource { node: None, ..files.clone() }, files]
                 });
             }
-            Signal::Gap { resource, why } if resource.part.as_deref() == Some(LOGS) => {
+            Signal::Gap { resource, why } if resource.part.as_deref() == Some(LOGS_PART) => {
                 self.gaps.add(resource, why);
             }
             Signal::Gap { resource, why } if self.gaps.add(resource, why) => {
@@ -152,7 +150,7 @@ mod tests {
             assert_eq!(observe(sample(name, &measured)), BTreeMap::new(), "{resource}");
         }
         for files in [node(), Resource::new()] {
-            let gap = Signal::Gap { resource: files.with_part(LOGS), why: "leads to no log file yet".to_owned() };
+            let gap = Signal::Gap { resource: files.with_part(LOGS_PART), why: "leads to no log file yet".to_owned() };
             assert_eq!(observe(gap).len(), 1);
             assert_eq!(observe(LogRecord::new(node(), "a line", DateTime::UNIX_EPOCH).into()), BTreeMap::new());
         }

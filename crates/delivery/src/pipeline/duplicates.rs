@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use chrono::{DateTime, SubsecRound, Utc};
-use tidegate_detect::kinds;
+use tidegate_event::internal::Kind;
 use tidegate_event::{EpisodeId, IssueKey, Severity};
 
 use crate::lane::Progress;
@@ -26,7 +26,9 @@ impl Duplicate {
         let end = match self {
             _ if is_covered => return Self::Covered,
             Self::No => return Self::No,
-            Self::Covered => now + kinds::outlasts_incident(issue.kind()),
+            Self::Covered => {
+                Kind::of(issue).and_then(|kind| kind.incident).map_or(now, |incident| now + incident.outlasts)
+            }
             Self::Until(end) => end,
         };
         if now < end { Self::Until(end) } else { Self::No }

@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tidegate_detect::{Ledger, kinds};
-use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Origin, Resource, Severity};
+use tidegate_detect::Ledger;
+use tidegate_event::internal::Kind;
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Resource, Severity};
 
 /// The open issues that can have duplicates.
 #[derive(Debug, Clone, Default)]
@@ -18,7 +19,7 @@ impl Incidents {
     /// Records an event. Returns the issues whose cover may have changed.
     pub(super) fn update(&mut self, issue: &IssueEvent) -> Vec<IssueKey> {
         let key = &issue.key;
-        if key.origin() != Origin::Own || kinds::incident(key.kind()).is_none() {
+        if Kind::of(key).is_none_or(|kind| kind.incident.is_none()) {
             return Vec::new();
         }
         let host = without_port(key.resource()).unwrap_or_else(|| key.resource().clone());
@@ -52,8 +53,8 @@ pub(super) fn find_cover(
     issue: &IssueEvent,
     look_up: impl Fn(&IssueKey) -> Option<(EpisodeId, Severity)>,
 ) -> Option<IssueKey> {
-    let kind = &**issue.key.kind();
-    let incident = kinds::incident(kind).filter(|_| issue.key.origin() == Origin::Own)?;
+    let kind = Kind::of(&issue.key)?;
+    let incident = kind.incident?;
     let covers = |key: &IssueKey| {
         look_up(key).is_some_and(|(episode, severity)| {
             let is_recent = episode.opened_at().is_some_and(|at| (issue.opened_at - at).abs() <= incident.within);
@@ -62,8 +63,7 @@ pub(super) fn find_cover(
     };
     let resource = issue.key.resource();
     let names = || std::iter::once(resource.clone()).chain(without_port(resource));
-    let others = incident.kinds.iter().filter(|other| **other != kind);
-    others.flat_map(|other| names().map(|name| IssueKey::new(*other, name))).find(covers)
+    kind.related().flat_map(|other| names().map(|name| IssueKey::new(other.name, name))).find(covers)
 }
 
 /// Returns a resource without the port of its node, as a log source may name it; `None` if it has no port.

@@ -6,6 +6,7 @@ use tidegate_event::Sample;
 
 use super::ClusterConsensus;
 use crate::clock::to_ms;
+use crate::sequence::Span;
 
 /// Rounds are not exactly on time.
 const TOLERANCE: f64 = 0.95;
@@ -15,13 +16,6 @@ const TOLERANCE: f64 = 0.95;
 pub(super) struct Timing {
     interval: f64,
     confirm: f64,
-}
-
-/// A number of rounds that must also span a duration.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Span {
-    pub(super) rounds: u32,
-    pub(super) milliseconds: i64,
 }
 
 impl Timing {
@@ -40,13 +34,13 @@ impl Timing {
             2 => self.confirm,
             _ => self.interval * f64::from(rounds - 2),
         };
-        Span::new(rounds, seconds)
+        span(rounds, seconds)
     }
 
     /// Returns how long a fault must be absent to close its issue.
     pub(super) fn to_close(self, rounds: u32) -> Span {
         let seconds = self.interval * f64::from(rounds.saturating_sub(1));
-        Span::new(rounds.max(self.rounds_to_end()), seconds)
+        span(rounds.max(self.rounds_to_end()), seconds)
     }
 
     /// Returns the number of rounds without a fault that end it. A single one of the frequent rounds proves little: a
@@ -56,9 +50,7 @@ impl Timing {
     }
 }
 
-impl Span {
-    fn new(rounds: u32, seconds: f64) -> Self {
-        let duration = Duration::try_from_secs_f64(seconds * TOLERANCE).unwrap_or_default();
-        Self { rounds, milliseconds: to_ms(duration) }
-    }
+fn span(rounds: u32, seconds: f64) -> Span {
+    let duration = Duration::try_from_secs_f64(seconds * TOLERANCE).unwrap_or_default();
+    Span { count: rounds, milliseconds: to_ms(duration) }
 }

@@ -6,6 +6,7 @@ use tidegate_event::{Reading, Resource, Severity};
 
 use super::volume::Estimate;
 use super::{CHUNK, DiskFullSoonBuilder};
+use crate::clock::to_ms;
 use crate::figure::{disk, duration};
 use crate::remedy::Target;
 use crate::{Condition, IssueDetails};
@@ -31,7 +32,7 @@ pub(super) fn met(settings: &DiskFullSoonBuilder, resource: &Resource, estimate:
         Forecast::FullIn(left) => format!("{disk} will be full in {left} (limit {open})"),
     };
     let cause = measured(estimate, &limits);
-    let closes = if estimate.recovering || estimate.left >= to_ms(settings.open()) && !estimate.is_full() {
+    let closes = if estimate.recovering || estimate.left >= to_ms(settings.open()) as f64 && !estimate.is_full() {
         let above = duration(settings.close_above());
         format!(" The issue closes{} with more than {above} left.", held(settings, "after"))
     } else {
@@ -126,14 +127,10 @@ fn evidence(estimate: &Estimate, limit: Duration) -> Vec<Reading> {
     let mut evidence = Vec::new();
     if estimate.left.is_finite() {
         let left = Reading::new("tidegate.disk_full.left", estimate.left / HOUR, "h");
-        evidence.push(left.with_limit(to_ms(limit) / HOUR));
+        evidence.push(left.with_limit(to_ms(limit) as f64 / HOUR));
     }
     evidence.push(Reading::new("tidegate.disk_full.rate", estimate.line.rate * HOUR / GIB, "GiBy/h"));
     evidence.push(Reading::new(super::USED, estimate.used, "By"));
     evidence.push(Reading::new(super::SIZE, estimate.size, "By"));
     evidence
-}
-
-fn to_ms(duration: Duration) -> f64 {
-    duration.as_secs_f64() * 1_000.0
 }

@@ -7,8 +7,8 @@ use super::{DiskFullSoon, MAX_VOLUMES, MAX_WINDOW_RATIO, POINTS_PER_LINE, STALE_
 use crate::clock::to_ms;
 use crate::figure::duration;
 use crate::remedy::Remedy;
+use crate::resources::Resources;
 use crate::sequence::CompiledRule;
-use crate::tracker::Tracker;
 use crate::{DetectError, DetectErrorKind, Rule};
 
 /// The settings of a [`DiskFullSoon`] detector.
@@ -201,7 +201,7 @@ impl DiskFullSoonBuilder {
             min_used: self.min_used,
             reach: self.reach,
         };
-        let volumes = Tracker::new(DiskFullSoon::KIND, self.stale_after, self.max_volumes);
+        let volumes = Resources::new(DiskFullSoon::KIND, self.stale_after, self.max_volumes);
         Ok(DiskFullSoon { settings: self, rules, volumes })
     }
 

@@ -3,8 +3,8 @@ use tidegate_event::Severity;
 use super::trend::{Line, Points};
 use super::{CHUNK, FULL};
 use crate::pair::{Pair, Quotient};
+use crate::resources::{State, Tracked};
 use crate::sequence::{CompiledRule, Sequence};
-use crate::tracker::{State, Tracked};
 
 /// The settings of a [`DiskFullSoon`](super::DiskFullSoon) detector. Times are in milliseconds.
 #[derive(Debug, Clone, Copy)]
@@ -124,7 +124,7 @@ impl Tracked<Volume> {
             });
         }
         if recovering {
-            if state.recovering.extend(at, &rules.close) {
+            if state.recovering.extend(at, rules.close.span) {
                 state.reset();
                 state.reported = None;
                 self.close();

@@ -7,7 +7,7 @@ use crate::consensus::host;
 use crate::{ClusterConsensus, IssueDetails, LogTruncation, NodeFatal};
 
 /// Kinds of issues that show that a node is down, but not why.
-const OUTAGES: [&str; 3] = [ClusterConsensus::KIND, ClusterConsensus::UNAVAILABLE, super::RESTARTING];
+const OUTAGES: [&str; 3] = [ClusterConsensus::KIND, ClusterConsensus::UNAVAILABLE, "node-restarting"];
 /// Kinds of issues with the reason why a node has stopped, from its log.
 const LOGGED_CAUSES: [&str; 2] = [NodeFatal::KIND, LogTruncation::KIND];
 

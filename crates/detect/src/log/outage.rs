@@ -8,7 +8,7 @@ use super::{Clock, LoggedIssue, MAX_NODES, quote};
 use crate::clock::to_ms;
 use crate::figure::{duration, on};
 use crate::remedy::{Remedy, Target};
-use crate::tracker::Tracker;
+use crate::resources::Resources;
 use crate::{Condition, DetectError, DetectErrorKind, Finding, Inputs, IssueDetails};
 
 /// Implements the builder and the detector of a kind of outage, which differ only in the lines that open an issue.
@@ -85,7 +85,7 @@ pub(super) struct Outages {
     settings: Settings,
     /// What the lines report, such as `fatal error`.
     subject: &'static str,
-    pub(super) nodes: Tracker<LoggedIssue>,
+    pub(super) nodes: Resources<LoggedIssue>,
 }
 
 #[derive(Debug, Clone)]
@@ -124,7 +124,7 @@ impl Settings {
                 return Err(DetectError::new(DetectErrorKind::Missing, context));
             }
         }
-        let nodes = Tracker::new(kind, self.stale_after, MAX_NODES);
+        let nodes = Resources::new(kind, self.stale_after, MAX_NODES);
         Ok(Outages { settings: self, subject, nodes })
     }
 }

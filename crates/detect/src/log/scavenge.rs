@@ -6,7 +6,7 @@ use tidegate_event::{Event, LogRecord, Name, Severity, Signal};
 use super::{LoggedIssue, MAX_NODES, quote};
 use crate::figure::on;
 use crate::remedy::{Remedy, Target};
-use crate::tracker::Tracker;
+use crate::resources::Resources;
 use crate::{Detector, Finding, Inputs, IssueDetails};
 
 /// The log messages of a failed scavenge: of current versions, and of those before 23.10.
@@ -37,7 +37,7 @@ const STOPPED: [&str; 1] = ["SCAVENGING: Scavenge Stopped"];
 pub struct ScavengeFailed {
     severity: Severity,
     remedy: Remedy,
-    pub(super) nodes: Tracker<LoggedIssue>,
+    pub(super) nodes: Resources<LoggedIssue>,
 }
 
 impl Default for ScavengeFailed {
@@ -46,7 +46,7 @@ impl Default for ScavengeFailed {
             severity: Severity::Warning,
             remedy: Remedy::command(remedy),
             // Silence has no meaning here.
-            nodes: Tracker::new(Self::KIND, Duration::MAX, MAX_NODES),
+            nodes: Resources::new(Self::KIND, Duration::MAX, MAX_NODES),
         }
     }
 }

@@ -5,8 +5,8 @@ use tidegate_event::{Name, Severity};
 
 use super::{CLOSE_AFTER, CLOSE_ROUNDS, LIMIT, MAX_NODES, OPEN_AFTER, ReplicationLag, STALE_AFTER};
 use crate::remedy::Remedy;
+use crate::resources::Resources;
 use crate::sequence::Rules;
-use crate::tracker::Tracker;
 use crate::{DetectError, DetectErrorKind, Rule};
 
 /// The settings of a [`ReplicationLag`] detector.
@@ -116,7 +116,7 @@ impl ReplicationLagBuilder {
         }
         crate::threshold::check_stale_after(self.stale_after, self.source_interval)?;
         let rules = Rules::new(self.in_time(self.open), self.in_time(self.close));
-        let nodes = Tracker::new(ReplicationLag::KIND, self.stale_after, MAX_NODES);
+        let nodes = Resources::new(ReplicationLag::KIND, self.stale_after, MAX_NODES);
         Ok(ReplicationLag { settings: self, rules, nodes })
     }
 }

@@ -1,5 +1,5 @@
+use crate::resources::{State, Tracked};
 use crate::sequence::{CompiledRule, Rules, Sequence};
-use crate::tracker::{State, Tracked};
 
 /// The share of the limit by which the lag of a member that is catching up must shrink to count as progress.
 const STEP: f64 = 1.0 / 64.0;
@@ -75,7 +75,7 @@ impl Over {
     }
 
     fn is_met(&self, at: i64, open: &CompiledRule) -> bool {
-        self.rounds >= open.samples && at - self.since >= open.duration
+        self.rounds >= open.span.count && at - self.since >= open.span.milliseconds
     }
 }
 
@@ -108,7 +108,7 @@ impl Tracked<Follower> {
         }
         if bytes >= rules.close.limit {
             self.state.under.end();
-        } else if self.state.under.extend(at, &rules.close) {
+        } else if self.state.under.extend(at, rules.close.span) {
             self.state.reset();
             self.state.reported = None;
             self.close();

@@ -3,7 +3,7 @@ use tidegate_event::{IssueEvent, Reading};
 
 use super::metrics::{self, METRICS, Role, Values};
 use crate::figure::distinct_percent;
-use crate::tracker::{State, Tracked};
+use crate::resources::{State, Tracked};
 
 /// The state of a consumer. Times are in milliseconds.
 #[derive(Debug, Default)]

@@ -10,8 +10,8 @@ use crate::clock::to_ms;
 use crate::figure::{decimal, duration};
 use crate::list::List;
 use crate::remedy::{Remedy, Target};
+use crate::resources::Resources;
 use crate::sequence::Rules;
-use crate::tracker::Tracker;
 use crate::{DetectError, DetectErrorKind};
 
 /// The default time without a measurement after which the state is unknown.
@@ -169,7 +169,7 @@ impl ThresholdBuilder {
             remedy: self.remedy,
             list: self.list,
             subject: self.subject,
-            series: Tracker::new(self.kind, self.stale_after, self.max_series),
+            series: Resources::new(self.kind, self.stale_after, self.max_series),
             common: BTreeMap::new(),
         })
     }

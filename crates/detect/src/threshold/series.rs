@@ -1,8 +1,8 @@
 use tidegate_event::{IssueEvent, Name};
 
 use crate::pair::{Pair, Quotient};
+use crate::resources::{State, Tracked};
 use crate::sequence::{Rules, Sequence};
-use crate::tracker::{State, Tracked};
 
 /// The state of a series. It stores no samples, only the start of the current sequence.
 #[derive(Debug, Default)]
@@ -71,7 +71,7 @@ impl Tracked<Series> {
             self.state.reason = None;
             return Verdict::Same;
         }
-        if !self.state.sequence.extend(at, &rules.open) {
+        if !self.state.sequence.extend(at, rules.open.span) {
             return Verdict::Same;
         }
         self.state.sequence.end();
@@ -86,7 +86,7 @@ impl Tracked<Series> {
         let is_below = quotient.value < rules.close.limit || (quotient.value == 0.0 && rules.close.limit == 0.0);
         if !is_below {
             self.state.sequence.end();
-        } else if self.state.sequence.extend(at, &rules.close) {
+        } else if self.state.sequence.extend(at, rules.close.span) {
             self.state.sequence.end();
             self.close();
             return Verdict::Cleared;

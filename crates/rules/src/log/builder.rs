@@ -1,14 +1,14 @@
 //! The settings of a rule on logs.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_detect::internal::Tracker;
 use tidegate_event::LogLevel;
 use tidegate_matcher::Matchers;
 
 use super::filter::{Filter, Selection};
-use super::{LogRule, MAX_AGE};
+use super::{LogRule, MAX_AGE, MAX_NODES};
 use crate::{RuleAlert, RuleError};
 
 /// The highest count. A rule keeps the times of that many lines for each node.
@@ -98,8 +98,9 @@ impl LogRuleBuilder {
         }
         let within = span("open.within", within)?;
         let quiet = quiet.map(|quiet| span("close.quiet", quiet)).transpose()?;
+        let nodes = Tracker::new(alert.name().clone(), MAX_NODES);
         let settings = Settings { alert, selection, count, within, quiet };
-        Ok(LogRule { settings, filter, nodes: BTreeMap::new(), current: None, excluded: Vec::new(), now: None })
+        Ok(LogRule { settings, filter, nodes, current: None })
     }
 }
 

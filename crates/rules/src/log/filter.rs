@@ -19,13 +19,21 @@ pub(super) struct Selection {
     pub(super) matchers: Matchers,
 }
 
-/// The compiled conditions.
+/// The compiled conditions for a line.
 #[derive(Debug)]
 pub(super) struct Filter {
     pattern: Option<Pattern>,
     level: Option<LogLevel>,
     fields: Vec<Field>,
-    matchers: Matchers,
+}
+
+impl Selection {
+    pub(super) fn has_node(&self, resource: &Resource) -> bool {
+        self.matchers.as_slice().iter().all(|matcher| {
+            let value = if matcher.name() == "cluster" { &resource.cluster } else { &resource.node };
+            matcher.matches(value.as_deref().unwrap_or_default())
+        })
+    }
 }
 
 impl Filter {
@@ -43,14 +51,6 @@ impl Filter {
             pattern: pattern.as_deref().map(Pattern::new).transpose()?,
             level: *level,
             fields: fields.iter().map(|(name, value)| Field::new(name, value)).collect(),
-            matchers: matchers.clone(),
-        })
-    }
-
-    pub(super) fn selects(&self, resource: &Resource) -> bool {
-        self.matchers.as_slice().iter().all(|matcher| {
-            let value = if matcher.name() == "cluster" { &resource.cluster } else { &resource.node };
-            matcher.matches(value.as_deref().unwrap_or_default())
         })
     }
 

@@ -3,9 +3,12 @@
 use std::collections::VecDeque;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_detect::{Condition, IssueDetails, SeriesState, SeriesStatus};
+use tidegate_detect::internal::{Gap, Subject};
+use tidegate_detect::{Condition, Finding, IssueDetails, SeriesState, SeriesStatus};
+use tidegate_event::internal::LOGS_PART;
 use tidegate_event::{IssueEvent, LogRecord, Resource};
 
+use super::OTHER_NODES;
 use super::builder::Settings;
 use super::text::{self, Quotes, Total};
 
@@ -56,21 +59,11 @@ impl Node {
         }
     }
 
-    pub(super) fn note_gap(&mut self, why: &str) {
-        self.gap = Some(text::gap(why));
-        self.repeat();
-    }
-
     /// Reports the state of an open issue again at the next tick, and restarts the time until it closes.
-    pub(super) fn repeat(&mut self) {
+    fn repeat(&mut self) {
         if let Some(issue) = &mut self.issue {
             (issue.has_changed, issue.reported, issue.readable_since) = (true, None, None);
         }
-    }
-
-    pub(super) fn resume(&mut self, event: &IssueEvent) {
-        let resumed = Some(Box::new(event.clone()));
-        self.issue.get_or_insert(Issue { resumed, ..Issue::default() });
     }
 
     /// Limits all times to `now`, at the first tick or after the clock was set back.
@@ -155,6 +148,43 @@ impl Node {
         let times = || self.lines.iter().map(|line| line.written);
         let (first, last) = (times().min()?, times().max()?);
         (last - first <= settings.within).then_some(first)
+    }
+}
+
+impl Subject for Node {
+    type Key = Resource;
+    type Settings = Settings;
+
+    fn origin<'a>(&'a self, resource: &'a Resource) -> &'a Resource {
+        resource
+    }
+
+    fn of_issue(issue: &IssueEvent, settings: &Settings) -> Result<(Resource, Self), &'static str> {
+        let resource = issue.key.resource();
+        if !settings.selection.has_node(resource) && resource.part.as_deref() != Some(OTHER_NODES) {
+            return Err("The rule no longer matches this node.");
+        }
+        Ok((resource.clone(), Self::default()))
+    }
+
+    fn resume(&mut self, issue: &IssueEvent, _: &Settings, _now: Option<i64>) {
+        let resumed = Some(Box::new(issue.clone()));
+        self.issue.get_or_insert(Issue { resumed, ..Issue::default() });
+    }
+
+    fn gap(&mut self, _: &Resource, gap: Gap<'_>, _: &Settings, _: &mut Vec<Finding>) {
+        self.gap = Some(text::gap(gap.why));
+        self.repeat();
+    }
+
+    fn affected_by(gap: &Resource) -> Option<Resource> {
+        (gap.part.as_deref() == Some(LOGS_PART)).then(|| Resource { part: None, ..gap.clone() })
+    }
+
+    /// The ledger has ignored the findings while the node was retired.
+    fn restore(&mut self) -> bool {
+        self.repeat();
+        true
     }
 }
 

@@ -95,7 +95,9 @@ fn a_quiet_time_needs_no_matching_line() {
 fn late_lines_count_by_their_own_times() {
     let changes = |times: &[i64], has_ticked: bool| {
         let mut run = Run::new(payments().with_count(2));
-        run.rule.now = run.rule.now.filter(|_| has_ticked);
+        if !has_ticked {
+            run.rule = payments().with_count(2).build().expect("valid");
+        }
         for second in times {
             run.fail(*second);
         }

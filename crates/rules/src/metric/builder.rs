@@ -1,6 +1,7 @@
 use std::time::Duration;
 
-use super::limit::to_ms;
+use tidegate_detect::internal::to_ms;
+
 use super::settings::{Settings, Trigger};
 use super::{Limit, MetricRule, Query};
 use crate::{RuleAlert, RuleError};

@@ -5,13 +5,9 @@ use std::hash::{BuildHasher, Hash, Hasher};
 use foldhash::quality::FixedState;
 use tidegate_event::{Labels, Name, Resource, Sample};
 
-pub(super) fn of_node(resource: &Resource) -> u64 {
-    FixedState::default().hash_one((&resource.cluster, &resource.node))
-}
-
-pub(super) fn of_series<'a>(part: Option<&Name>, labels: impl Iterator<Item = (&'a Name, &'a Name)>) -> u64 {
+pub(super) fn of_series<'a>(origin: &Resource, labels: impl Iterator<Item = (&'a Name, &'a Name)>) -> u64 {
     let mut hasher = FixedState::default().build_hasher();
-    part.hash(&mut hasher);
+    origin.hash(&mut hasher);
     labels.for_each(|label| label.hash(&mut hasher));
     hasher.finish()
 }

@@ -1,5 +1,7 @@
 use std::time::Duration;
 
+use tidegate_detect::internal::{Span, to_ms};
+
 /// A limit, and how long the values must be beyond it. A value equal to the limit is not beyond it.
 #[derive(Debug, Clone, Copy, PartialEq)]
 #[must_use]
@@ -42,13 +44,13 @@ impl Limit {
         if self.is_inclusive { self.excess(value) >= 0.0 } else { self.excess(value) > 0.0 }
     }
 
+    /// Returns how long the values must meet it.
+    pub(super) fn span(self) -> Span {
+        Span { count: 1, milliseconds: self.duration }
+    }
+
     /// Returns `above` or `below`.
     pub(super) fn side(self) -> &'static str {
         if self.is_above { "above" } else { "below" }
     }
-}
-
-/// Converts a duration to milliseconds, at most about 30 years, so that sums and dates do not overflow.
-pub(super) fn to_ms(duration: Duration) -> i64 {
-    i64::try_from(duration.as_millis()).unwrap_or(i64::MAX).min(1 << 40)
 }

@@ -1,11 +1,14 @@
 //! The series that a rule leaves out, because it has reached `max_series`.
 
+use std::collections::HashMap;
+
+use foldhash::fast::FixedState;
 use tidegate_detect::{Condition, Finding, IssueDetails};
 use tidegate_event::{Labels, Resource, Sample};
 
+use super::identity;
 use super::settings::Settings;
 use super::texts::date;
-use super::{ById, identity};
 
 /// The most series that are counted.
 const MAX_COUNTED: usize = 10_000;
@@ -13,7 +16,7 @@ const MAX_COUNTED: usize = 10_000;
 #[derive(Debug, Default)]
 pub(super) struct Overflow {
     /// When each series was last received, in milliseconds.
-    series: ById<i64>,
+    series: HashMap<u64, i64, FixedState>,
     /// One of the series.
     example: Option<Resource>,
     /// When a sample was last left out; `i64::MAX` until the first tick after a restart.

@@ -2,12 +2,12 @@ use std::fmt;
 use std::time::Duration;
 
 use chrono::TimeDelta;
+use tidegate_detect::internal::to_ms;
 use tidegate_event::figure::span;
 use tidegate_event::{Labels, Name, Resource, Sample};
 use tidegate_matcher::{Matcher, Matchers};
 
 use super::identity;
-use super::limit::to_ms;
 
 /// The series that a [`MetricRule`](crate::MetricRule) reads, and how it computes their values.
 #[derive(Debug, Clone)]

@@ -1,7 +1,9 @@
 //! The state of one series. Times are in milliseconds.
 
+use tidegate_detect::internal::{Gap, NEXT_TICK, Sequence, Subject};
 use tidegate_detect::{Finding, SeriesState, SeriesStatus};
-use tidegate_event::{IssueEvent, Labels, Name, Resource, Sample, Severity};
+use tidegate_event::internal::METRICS_PART;
+use tidegate_event::{IssueEvent, Labels, Resource, Sample, Severity};
 
 use super::counter::{Counter, Value};
 use super::identity;
@@ -12,12 +14,11 @@ use super::texts::{self, Unit};
 
 /// The shortest time between findings that only change the value. Their texts are costly.
 const REPORT_INTERVAL: i64 = 60_000;
-/// The time of a series that waits for the first tick.
-const NEXT_TICK: i64 = i64::MAX;
 
 #[derive(Debug)]
 pub(super) struct Series {
-    pub(super) part: Option<Name>,
+    /// The resource of its samples.
+    pub(super) origin: Resource,
     pub(super) labels: Labels,
     pub(super) unit: Unit,
     input: Input,
@@ -30,8 +31,8 @@ pub(super) struct Series {
     undefined: Option<Undefined>,
     /// Whether data is missing since the last value.
     is_silent: bool,
-    /// The time of the first of the consecutive values that would open or close the issue.
-    since: Option<i64>,
+    /// The consecutive values that would open or close the issue.
+    sequence: Sequence,
     /// Boxed, because there are many series and few issues.
     issue: Option<Box<Issue>>,
 }
@@ -59,10 +60,10 @@ impl Issue {
 }
 
 impl Series {
-    pub(super) fn new(settings: &Settings, part: Option<Name>, labels: Labels) -> Self {
+    pub(super) fn new(settings: &Settings, origin: Resource, labels: Labels) -> Self {
         let is_ratio = settings.query.divisor.is_some();
         Self {
-            part,
+            origin,
             labels,
             unit: Unit::None,
             input: if is_ratio { Input::Ratio(Ratio::default()) } else { Input::Single(Counter::default()) },
@@ -71,30 +72,14 @@ impl Series {
             last: None,
             undefined: None,
             is_silent: false,
-            since: None,
+            sequence: Sequence::default(),
             issue: None,
         }
     }
 
-    pub(super) fn resume(&mut self, settings: &Settings, issue: &IssueEvent) {
-        let held = match settings.trigger {
-            Trigger::Limit { open, .. } => open.duration,
-            Trigger::Absent(duration) => duration,
-        };
-        let began = issue.opened_at.timestamp_millis() - held;
-        let is_critical = settings.critical.is_some() && issue.severity == Severity::Critical;
-        // A rule that is kept through a reload still has the issue.
-        self.issue.get_or_insert(Box::new(Issue { is_critical, ..Issue::new(began) }));
-    }
-
     /// Returns the resource of the issue.
-    pub(super) fn resource(&self, node: &Resource) -> Resource {
-        Resource { part: identity::format(self.part.as_ref(), &self.labels), ..node.clone() }
-    }
-
-    /// Returns how many series this one counts as.
-    pub(super) fn weight(&self) -> usize {
-        self.ratio().map_or(1, |ratio| ratio.len().max(1))
+    pub(super) fn resource(&self) -> Resource {
+        Resource { part: identity::format(self.origin.part.as_ref(), &self.labels), ..self.origin.clone() }
     }
 
     /// Returns whether `sample` would add a series to a sum. A ratio always has room for two.
@@ -102,8 +87,11 @@ impl Series {
         self.ratio().is_some_and(|ratio| ratio.len() >= 2 && !ratio.has(sample))
     }
 
-    pub(super) fn leave_out_dividend(&mut self, at: i64) {
-        if let Input::Ratio(ratio) = &mut self.input {
+    /// Records that `max_series` has left out a sample of a ratio.
+    pub(super) fn leave_out(&mut self, sides: Sides, at: i64) {
+        if let Input::Ratio(ratio) = &mut self.input
+            && sides.is_dividend
+        {
             ratio.left_out = Some(at);
         }
     }
@@ -115,10 +103,6 @@ impl Series {
     /// Returns `false` for a ratio that has only ever had one side.
     pub(super) fn is_matched(&self) -> bool {
         self.issue.is_some() || self.last.is_some() || self.ratio().is_none_or(Ratio::has_both_sides)
-    }
-
-    pub(super) fn is_silent(&self) -> bool {
-        self.is_silent
     }
 
     fn ratio(&self) -> Option<&Ratio> {
@@ -135,7 +119,7 @@ impl Series {
     ) {
         let at = sample.at.timestamp_millis();
         if self.ratio().is_some_and(|ratio| ratio.is_later(at)) {
-            self.settle(settings, &sample.resource, findings);
+            self.settle(settings, findings);
         }
         self.measured = self.measured.min(received);
         match &mut self.input {
@@ -143,43 +127,36 @@ impl Series {
             Input::Single(counter) => {
                 let value = counter.add(settings, at, sample.value()).filter(|value| value.number.is_finite());
                 (self.received, self.unit) = (received, Unit::of(sample));
-                self.evaluate(settings, &sample.resource, value.ok_or(Undefined::Missing), at, findings);
+                self.evaluate(settings, value.ok_or(Undefined::Missing), at, findings);
             }
             Input::Ratio(ratio) => {
                 self.received = received;
                 if ratio.add(settings, sample, sides) {
-                    self.settle(settings, &sample.resource, findings);
+                    self.settle(settings, findings);
                 }
             }
         }
     }
 
     /// Evaluates a ratio that waits.
-    pub(super) fn settle(&mut self, settings: &Settings, node: &Resource, findings: &mut Vec<Finding>) {
+    pub(super) fn settle(&mut self, settings: &Settings, findings: &mut Vec<Finding>) {
         let Input::Ratio(ratio) = &mut self.input else { return };
         let Some(at) = ratio.waiting.take() else { return };
         let value = ratio.value(settings, at);
-        self.evaluate(settings, node, value, at, findings);
+        self.evaluate(settings, value, at, findings);
     }
 
-    fn evaluate(
-        &mut self,
-        settings: &Settings,
-        node: &Resource,
-        value: Result<Value, Undefined>,
-        at: i64,
-        findings: &mut Vec<Finding>,
-    ) {
+    fn evaluate(&mut self, settings: &Settings, value: Result<Value, Undefined>, at: i64, findings: &mut Vec<Finding>) {
         self.undefined = value.err();
         let is_interrupted = self.undefined.is_some_and(|undefined| undefined != Undefined::OneSide);
         if is_interrupted || self.last.is_some_and(|(_, last)| (at - last).abs() > settings.stale_after) {
-            self.since = None;
+            self.sequence.end();
         }
         let Ok(value) = value else { return };
         (self.last, self.measured, self.is_silent) = (Some((value.number, at)), self.received, false);
         let Trigger::Limit { open, close } = settings.trigger else {
             if self.issue.take().is_some() {
-                findings.push(settings.returned(self.resource(node), &self.labels, at));
+                findings.push(settings.returned(self.resource(), &self.labels, at));
             }
             return;
         };
@@ -187,10 +164,12 @@ impl Series {
         // A partial rate proves only that the rate is high. A partial ratio may open an issue, but not close it.
         let is_proof = if self.ratio().is_some() { self.issue.is_none() } else { limit.is_above };
         let is_met = limit.is_met(value.number) && (is_proof || !value.is_partial);
-        self.since = is_met.then(|| self.since.unwrap_or(at));
-        if let Some(began) = self.since.take_if(|since| at - *since >= limit.duration) {
+        if !is_met {
+            self.sequence.end();
+        } else if self.sequence.extend(at, limit.span()) {
+            let began = std::mem::take(&mut self.sequence).since().unwrap_or(at);
             if self.issue.take().is_some() {
-                return findings.push(settings.cleared(self, node, value, at));
+                return findings.push(settings.cleared(self, value, at));
             }
             self.issue = Some(Box::new(Issue::new(began)));
         }
@@ -206,43 +185,24 @@ impl Series {
             (issue.reported, issue.stale) = (Some((value.number, at)), None);
             issue.is_critical = is_critical;
             let began = issue.began;
-            findings.push(settings.met(self, node, value, is_critical, began, at));
+            findings.push(settings.met(self, value, is_critical, began, at));
         }
     }
 
-    /// Processes a failed measurement.
-    pub(super) fn gap(
-        &mut self,
-        settings: &Settings,
-        node: &Resource,
-        why: &str,
-        now: Option<i64>,
-        findings: &mut Vec<Finding>,
-    ) {
-        self.settle(settings, node, findings);
-        // The source has explained the silence, so it counts from now.
-        self.measured = now.unwrap_or(NEXT_TICK);
-        if matches!(settings.trigger, Trigger::Absent(_)) {
-            return;
-        }
-        self.mark_stale(settings, node, why, now.or(self.last.map(|(_, at)| at)).unwrap_or(0), findings);
+    fn mark_silent(&mut self) {
+        self.sequence.end();
+        self.is_silent = true;
     }
 
-    fn mark_stale(&mut self, settings: &Settings, node: &Resource, why: &str, now: i64, findings: &mut Vec<Finding>) {
-        (self.since, self.is_silent) = (None, true);
+    fn mark_stale(&mut self, settings: &Settings, why: &str, now: i64, findings: &mut Vec<Finding>) {
+        self.mark_silent();
         let Some(issue) = self.issue.as_mut().filter(|issue| issue.stale.as_deref() != Some(why)) else { return };
         (issue.reported, issue.stale) = (None, Some(why.to_owned()));
-        findings.push(settings.unknown(self, node, why, now));
+        findings.push(settings.unknown(self, why, now));
     }
 
     /// Reports the series if it is silent. Returns the time of the next check, or `None` if the series can be removed.
-    pub(super) fn sweep(
-        &mut self,
-        settings: &Settings,
-        node: &Resource,
-        now: i64,
-        findings: &mut Vec<Finding>,
-    ) -> Option<i64> {
+    pub(super) fn check(&mut self, settings: &Settings, now: i64, findings: &mut Vec<Finding>) -> Option<i64> {
         // After a restart, or if the clock was set back, silence counts from now.
         self.received = self.received.min(now);
         self.measured = self.measured.min(now);
@@ -258,26 +218,26 @@ impl Series {
             if !std::mem::replace(&mut self.is_silent, true) {
                 let began = self.last.map_or(self.measured, |(_, at)| at);
                 let began = self.issue.get_or_insert(Box::new(Issue::new(began))).began;
-                findings.push(settings.absent(self, node, began, now));
+                findings.push(settings.absent(self, began, now));
             }
             return Some(i64::MAX);
         }
         let silence = now - self.received.max(self.measured);
         if self.issue.is_some() && settings.close_absent.is_some_and(|duration| silence >= duration) {
-            findings.push(settings.gone(self, node, now));
+            findings.push(settings.gone(self, now));
             return None;
         }
         if self.issue.is_some() {
             let undefined = self.undefined.filter(|_| now - self.received <= settings.stale_after);
-            self.mark_stale(settings, node, &settings.why_stale(undefined), now, findings);
+            self.mark_stale(settings, &settings.why_stale(undefined), now, findings);
         }
-        (self.since, self.is_silent) = (None, true);
+        self.mark_silent();
         Some(now + settings.stale_after)
     }
 
     /// Returns the state, and the distance from the limit.
     pub(super) fn rank(&self, settings: &Settings) -> (SeriesState, f64) {
-        let state = match (&self.issue, self.since) {
+        let state = match (&self.issue, self.sequence.since()) {
             (Some(_), _) => SeriesState::Open,
             (None, Some(_)) => SeriesState::Pending,
             _ if self.is_silent || self.undefined.is_some() || self.last.is_none() => SeriesState::Unknown,
@@ -289,9 +249,67 @@ impl Series {
         }
     }
 
-    pub(super) fn status(&self, settings: &Settings, node: &Resource) -> SeriesStatus {
-        let status = SeriesStatus::new(self.resource(node), self.rank(settings).0);
+    pub(super) fn status(&self, settings: &Settings) -> SeriesStatus {
+        let status = SeriesStatus::new(self.resource(), self.rank(settings).0);
         let Some((value, at)) = self.last else { return status };
         status.with_last(settings.reading(self.unit, value), texts::date(at))
+    }
+}
+
+impl Subject for Series {
+    /// The [hash](identity::of_series), so that a lookup copies no names.
+    type Key = u64;
+    type Settings = Settings;
+
+    fn origin(&self, _: &u64) -> &Resource {
+        &self.origin
+    }
+
+    fn of_issue(issue: &IssueEvent, settings: &Settings) -> Result<(u64, Self), &'static str> {
+        let resource = issue.key.resource();
+        let (part, labels) = identity::parse(resource.part.as_ref());
+        let origin = Resource { part, ..resource.clone() };
+        if !settings.measures(issue) || settings.query.paired_labels(&labels) != labels {
+            return Err("The rule has changed and no longer measures this value.");
+        }
+        if !settings.query.has_series(&origin, &labels) {
+            return Err("The rule no longer matches this series.");
+        }
+        Ok((identity::of_series(&origin, labels.iter()), Self::new(settings, origin, labels)))
+    }
+
+    fn resume(&mut self, issue: &IssueEvent, settings: &Settings, _now: Option<i64>) {
+        let held = match settings.trigger {
+            Trigger::Limit { open, .. } => open.duration,
+            Trigger::Absent(duration) => duration,
+        };
+        let began = issue.opened_at.timestamp_millis() - held;
+        let is_critical = settings.critical.is_some() && issue.severity == Severity::Critical;
+        // A rule that is kept through a reload still has the issue.
+        self.issue.get_or_insert(Box::new(Issue { is_critical, ..Issue::new(began) }));
+    }
+
+    fn gap(&mut self, _: &u64, gap: Gap<'_>, settings: &Settings, findings: &mut Vec<Finding>) {
+        self.settle(settings, findings);
+        // The source has explained the silence, so it counts from now.
+        self.measured = gap.now.unwrap_or(NEXT_TICK);
+        if !matches!(settings.trigger, Trigger::Absent(_)) {
+            let at = gap.now.or(self.last.map(|(_, at)| at)).unwrap_or(0);
+            self.mark_stale(settings, gap.why, at, findings);
+        }
+    }
+
+    fn affected_by(gap: &Resource) -> Option<Resource> {
+        let part = gap.part.clone().filter(|part| **part != *METRICS_PART);
+        Some(Resource { part, ..gap.clone() })
+    }
+
+    fn belongs_to(&self, _: &u64, retired: &Resource) -> bool {
+        retired.covers(&self.resource())
+    }
+
+    /// Each series in the sums of a ratio counts.
+    fn weight(&self) -> usize {
+        self.ratio().map_or(1, |ratio| ratio.len().max(1))
     }
 }

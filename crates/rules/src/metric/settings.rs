@@ -1,4 +1,4 @@
-use tidegate_event::Name;
+use tidegate_event::{IssueEvent, Name};
 
 use super::{Limit, Query};
 use crate::RuleAlert;
@@ -46,6 +46,11 @@ impl Settings {
     /// Returns how long a silent series without an issue is kept.
     pub(super) fn memory(&self) -> i64 {
         self.stale_after.max(self.query.rate.unwrap_or(0)) + GRACE
+    }
+
+    /// Returns whether an issue from before a reload is about the value that the rule measures now.
+    pub(super) fn measures(&self, issue: &IssueEvent) -> bool {
+        issue.evidence.first().is_some_and(|reading| reading.name == self.reading_name)
     }
 
     pub(super) fn is_critical(&self, value: f64) -> bool {

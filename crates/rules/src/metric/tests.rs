@@ -1,5 +1,6 @@
 use tidegate_base::Random;
 use tidegate_detect::Ledger;
+use tidegate_event::Labels;
 use tidegate_event::Severity;
 use tidegate_matcher::Matchers;
 

@@ -55,10 +55,6 @@ fn on(resource: &Resource) -> String {
 }
 
 /// Returns the part and the node of a series, to follow its value.
-fn place(series: &Series, node: &Resource) -> String {
-    on(&Resource { part: series.part.clone(), ..node.clone() })
-}
-
 impl Settings {
     pub(super) fn description(&self) -> String {
         let (open, close) = match self.trigger {
@@ -86,22 +82,14 @@ impl Settings {
         }
     }
 
-    pub(super) fn met(
-        &self,
-        series: &Series,
-        node: &Resource,
-        value: Value,
-        is_critical: bool,
-        began: i64,
-        at: i64,
-    ) -> Finding {
-        let resource = series.resource(node);
+    pub(super) fn met(&self, series: &Series, value: Value, is_critical: bool, began: i64, at: i64) -> Finding {
+        let resource = series.resource();
         let reading = self.reading(series.unit, value.number);
         let figures = figure::reading(&reading);
         let (number, limit) = figures.split_at(figures.find(" (limit").unwrap_or(figures.len()));
         let bound = if value.is_partial && self.query.divisor.is_none() { "at least " } else { "" };
         let (name, subject) = (self.alert.name(), self.query.subject(&series.labels));
-        let summary = format!("{name}: {subject} is {bound}{number}{}{limit}", place(series, node));
+        let summary = format!("{name}: {subject} is {bound}{number}{}{limit}", on(&series.origin));
         let state = match self.trigger {
             Trigger::Limit { open, close } if !open.is_met(value.number) => {
                 format!("The issue closes when the value is {}.", words(close))
@@ -119,20 +107,20 @@ impl Settings {
         self.open(resource, &series.labels, details.with_evidence([reading]), began, at)
     }
 
-    pub(super) fn cleared(&self, series: &Series, node: &Resource, value: Value, at: i64) -> Finding {
+    pub(super) fn cleared(&self, series: &Series, value: Value, at: i64) -> Finding {
         let reading = self.reading(series.unit, value.number);
         let cause = format!("Measured {}. Rule: {}.", figure::reading(&reading), self.description());
-        self.finding(series.resource(node), &series.labels, Condition::Cleared { cause, evidence: vec![reading] }, at)
+        self.finding(series.resource(), &series.labels, Condition::Cleared { cause, evidence: vec![reading] }, at)
     }
 
-    pub(super) fn unknown(&self, series: &Series, node: &Resource, why: &str, at: i64) -> Finding {
-        self.finding(series.resource(node), &series.labels, Condition::Unknown { why: why.to_owned() }, at)
+    pub(super) fn unknown(&self, series: &Series, why: &str, at: i64) -> Finding {
+        self.finding(series.resource(), &series.labels, Condition::Unknown { why: why.to_owned() }, at)
     }
 
-    pub(super) fn gone(&self, series: &Series, node: &Resource, at: i64) -> Finding {
+    pub(super) fn gone(&self, series: &Series, at: i64) -> Finding {
         let silence = span(self.close_absent.unwrap_or(0));
         let cause = format!("The series has had no sample for {silence}, so the rule considers it removed.");
-        self.finding(series.resource(node), &series.labels, Condition::cleared(cause), at)
+        self.finding(series.resource(), &series.labels, Condition::cleared(cause), at)
     }
 
     pub(super) fn why_stale(&self, undefined: Option<Undefined>) -> String {
@@ -157,12 +145,12 @@ impl Settings {
     }
 
     /// Returns the finding for an absent series.
-    pub(super) fn absent(&self, series: &Series, node: &Resource, began: i64, at: i64) -> Finding {
-        let problem = format!("{} is absent{}", self.query.subject(&series.labels), place(series, node));
+    pub(super) fn absent(&self, series: &Series, began: i64, at: i64) -> Finding {
+        let problem = format!("{} is absent{}", self.query.subject(&series.labels), on(&series.origin));
         let cause = format!("The series has had no sample since {}.", figure::time(date(began)));
         let remedy = format!("Check the program that reports the metric. {}", self.how_to_end());
         let details = self.absence(&problem, &cause, at - began).with_remedy(remedy);
-        self.open(series.resource(node), &series.labels, details, began, at)
+        self.open(series.resource(), &series.labels, details, began, at)
     }
 
     /// Returns the finding for a metric without any series. `unread` is a resource whose metrics could not be read.

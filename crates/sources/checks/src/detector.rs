@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Clock;
+use tidegate_detect::internal::Uncovered;
 use tidegate_detect::{
     Condition, Detector, Finding, Inputs, IssueDetails, Ledger, RuleStatus, SeriesState, SeriesStatus,
 };
@@ -27,7 +28,7 @@ pub(crate) struct CheckDetector {
     reading: Option<(Reading, DateTime<Utc>)>,
     last_report: Option<LastReport>,
     /// The open issues of this kind from an earlier configuration, such as with another cluster.
-    outdated: Vec<IssueKey>,
+    uncovered: Uncovered,
 }
 
 impl CheckDetector {
@@ -53,7 +54,7 @@ impl CheckDetector {
             failing_since: None,
             reading: None,
             last_report: None,
-            outdated: Vec::new(),
+            uncovered: Uncovered::default(),
         }
     }
 
@@ -116,15 +117,14 @@ impl Detector for CheckDetector {
         if issue.key.resource() == self.key.resource() {
             (self.state, self.failing_since) = (SeriesState::Open, Some(issue.opened_at));
         } else {
-            self.outdated.push(issue.key.clone());
+            let cause =
+                format!("The configuration of {} has changed, and no longer covers this issue.", self.key.kind());
+            self.uncovered.add(issue.key.clone(), cause);
         }
     }
 
     fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>) {
-        for key in self.outdated.drain(..) {
-            let cause = format!("The configuration of {} has changed, and no longer covers this issue.", key.kind());
-            findings.push(Finding::new(key, Condition::cleared(cause), now));
-        }
+        self.uncovered.close(now, findings);
         for update in self.updates.take() {
             findings.extend(match update {
                 Update::Attempt(outcome, at) => self.take_attempt(outcome, at),

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
+use tidegate_event::internal::METRICS_PART;
 use tidegate_event::{Name, Resource, Sample, Signal, text};
 use tokio::time::{Instant, sleep_until};
 
@@ -238,7 +239,7 @@ impl MetricsPoller {
         // Missing figures are reported again once the node responds.
         self.reported_missing.clear();
         let why = format!("cannot read /metrics: {reason}");
-        Signal::Gap { resource: self.resource.clone().with_part("metrics"), why }
+        Signal::Gap { resource: self.resource.clone().with_part(METRICS_PART), why }
     }
 }
 

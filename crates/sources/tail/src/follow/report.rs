@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use tidegate_base::error::describe;
 use tidegate_event::Signal;
+use tidegate_event::internal::LOGS_PART;
 use tidegate_source::{SourceError, SourceErrorKind};
 
 use super::follower::Follower;
@@ -36,7 +37,7 @@ impl Follower {
             return;
         }
         tracing::warn!(source = %self.settings.name, file = %path, "{problem}");
-        let resource = self.settings.resource.clone().with_part("logs");
+        let resource = self.settings.resource.clone().with_part(LOGS_PART);
         self.gaps.push(Signal::Gap { resource, why: format!("{path} {problem}") });
     }
 

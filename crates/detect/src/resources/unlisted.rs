@@ -1,15 +1,13 @@
 //! Closes the issues of subjects that their source no longer lists.
 
-use std::ops::Bound::{Excluded, Unbounded};
-
 use chrono::{DateTime, Utc};
 use tidegate_event::{Resource, Sample};
 
-use super::{State, Tracker};
+use super::{Resources, State};
 use crate::list::List;
 use crate::{Condition, Finding};
 
-impl<T: State> Tracker<T> {
+impl<T: State> Resources<T> {
     /// Processes `sample` if it belongs to `list`.
     ///
     /// The issue of a missing entry closes once it has not been measured for `stale_after` since the list. A new leader
@@ -33,14 +31,15 @@ impl<T: State> Tracker<T> {
         }
         let received_at = self.times(sample.at.timestamp_millis()).received_at;
         let owner = list.owner(sample);
-        let following = self.sorted.range((Excluded(&owner), Unbounded));
-        for resource in following.take_while(|other| other.cluster == owner.cluster && other.node == owner.node) {
-            let Some(tracked) = self.resources.get_mut(resource).filter(|tracked| tracked.is_open()) else { continue };
-            if entries.includes(resource) {
-                tracked.unlisted = None;
-            } else if tracked.unlisted.replace(cause).is_none() {
-                tracked.received_at = received_at;
-            }
+        let is_entry = |other: &Resource| other.cluster == owner.cluster && other.node == owner.node && *other > owner;
+        for resource in self.tracker.select(&owner, |other, tracked| tracked.is_open() && is_entry(other)) {
+            self.tracker.update(&resource, |tracked| {
+                if entries.includes(&resource) {
+                    tracked.unlisted = None;
+                } else if tracked.unlisted.replace(cause).is_none() {
+                    tracked.received_at = received_at;
+                }
+            });
         }
     }
 

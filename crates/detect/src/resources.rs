@@ -1,0 +1,299 @@
+//! The [`Tracker`] of the standard detectors, which have one issue for each resource.
+
+use std::cell::LazyCell;
+use std::time::Duration;
+
+use chrono::{DateTime, Utc};
+use tidegate_event::{IssueEvent, IssueKey, Name, Resource, Signal};
+
+use crate::clock::{NEXT_TICK, Order, to_ms};
+use crate::list::Entries;
+use crate::tracker::{Gap, Subject, Tracker};
+use crate::{Condition, Finding};
+
+mod unlisted;
+
+/// How long a silent resource without an issue is kept, in milliseconds.
+const FORGET_AFTER: i64 = 3_600_000;
+
+/// The detector-specific state of a resource.
+pub(crate) trait State: Default {
+    /// Starts counting again after missing data.
+    fn reset(&mut self);
+
+    /// Restores an issue that was open before a restart.
+    fn resume(&mut self, issue: &IssueEvent) {
+        let _ = issue;
+    }
+}
+
+/// The resources of a detector. At the limit, silent ones make room; without those, a new one is left out.
+#[derive(Debug)]
+pub(crate) struct Resources<T: State> {
+    kind: Name,
+    tracker: Tracker<Tracked<T>>,
+    /// Whether the last search for room failed. Avoids a search for each measurement.
+    is_full: bool,
+    stale_after: i64,
+    /// The entries of the list that is being received.
+    entries: Entries,
+}
+
+/// The state of a resource. Times are in milliseconds.
+#[derive(Debug, Default)]
+pub(crate) struct Tracked<T> {
+    pub(crate) state: T,
+    /// The time of the last measurement.
+    last: Option<i64>,
+    /// When the last measurement was received, by the clock of the ticks.
+    received_at: i64,
+    /// When the issue opened.
+    open: Option<i64>,
+    /// The reported reason why the state is unknown.
+    unknown: Option<Box<str>>,
+    /// The cause to close the issue with, if the source has listed its subjects without this one.
+    unlisted: Option<&'static str>,
+}
+
+/// The times of a measurement, in milliseconds.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Times {
+    pub(crate) at: i64,
+    pub(crate) stale_after: i64,
+    received_at: i64,
+    /// Whether there was a tick, so that `received_at` is certain.
+    is_ticking: bool,
+}
+
+impl<T: State> Resources<T> {
+    pub(crate) fn new(kind: impl Into<Name>, stale_after: Duration, max: usize) -> Self {
+        let kind = kind.into();
+        let tracker = Tracker::new(kind.clone(), max);
+        Self { kind, tracker, is_full: false, stale_after: to_ms(stale_after), entries: Entries::default() }
+    }
+
+    pub(crate) fn kind(&self) -> &str {
+        &self.kind
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.tracker.len()
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.tracker.is_empty()
+    }
+
+    /// Returns the resources with the same cluster as `resource`, sorted.
+    pub(crate) fn of_cluster(&self, resource: &Resource) -> impl Iterator<Item = &Resource> {
+        self.tracker.of_cluster(resource)
+    }
+
+    pub(crate) fn get(&self, resource: &Resource) -> Option<&Tracked<T>> {
+        self.tracker.get(resource)
+    }
+
+    /// Updates the state of `resource`, which is added if there is room. `at` is the time of the measurement.
+    #[inline]
+    pub(crate) fn update<R>(
+        &mut self,
+        resource: &Resource,
+        at: i64,
+        update: impl FnOnce(&mut Tracked<T>, Times) -> Option<R>,
+    ) -> Option<R> {
+        let times = self.times(at);
+        let update = match self.tracker.try_update(resource, |tracked| update(tracked, times)) {
+            Ok(result) => return result,
+            Err(update) => update,
+        };
+        if !self.tracker.has_room() && !self.make_room() {
+            return None;
+        }
+        self.tracker.insert(resource.clone(), Tracked { received_at: times.received_at, ..Tracked::default() });
+        self.tracker.update(resource, update)?
+    }
+
+    /// Updates the state of `resource` if it has one.
+    #[inline]
+    pub(crate) fn update_existing<R>(
+        &mut self,
+        resource: &Resource,
+        at: i64,
+        update: impl FnOnce(&mut Tracked<T>, Times) -> Option<R>,
+    ) -> Option<R> {
+        let times = self.times(at);
+        self.tracker.update(resource, |tracked| update(tracked, times))?
+    }
+
+    #[inline]
+    fn times(&mut self, at: i64) -> Times {
+        let received_at = self.tracker.clock().received_at(at, self.stale_after);
+        self.tracker.check_at(received_at + self.stale_after + 1);
+        Times { at, stale_after: self.stale_after, received_at, is_ticking: self.tracker.now().is_some() }
+    }
+
+    /// Removes the longest silent resources without an issue, up to 1/16 of all. Returns whether there is room.
+    fn make_room(&mut self) -> bool {
+        if self.is_full {
+            return false;
+        }
+        let silent = self.tracker.iter().filter(|(_, tracked)| !tracked.is_open() && !tracked.is_active());
+        let mut silent: Vec<(i64, Resource)> =
+            silent.map(|(resource, tracked)| (tracked.received_at, resource.clone())).collect();
+        silent.sort_unstable();
+        silent.truncate(self.len() / 16 + 1);
+        for (_, resource) in &silent {
+            self.remove(resource);
+        }
+        self.is_full = silent.is_empty();
+        !self.is_full
+    }
+
+    pub(crate) fn remove(&mut self, resource: &Resource) {
+        self.tracker.remove(resource);
+        self.is_full = false;
+    }
+
+    /// Returns the resources with an open issue that `resource` covers and that were not measured since `time`, sorted.
+    pub(crate) fn open_and_silent(&self, resource: &Resource, time: i64) -> Vec<Resource> {
+        let is_silent = |tracked: &Tracked<T>| tracked.is_open() && tracked.received_at < time;
+        self.tracker.select(resource, |other, tracked| resource.covers(other) && is_silent(tracked))
+    }
+
+    pub(crate) fn finding(&self, resource: &Resource, condition: Condition, at: DateTime<Utc>) -> Finding {
+        finding(&self.kind, resource, condition, at)
+    }
+
+    /// Processes the signals that have the same meaning for all detectors.
+    pub(crate) fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
+        self.tracker.observe(signal, &self.kind, findings);
+    }
+
+    /// Sets the time, and reports silent resources as unknown with the reason `why`, or closes them if they are unlisted.
+    pub(crate) fn tick(&mut self, at: DateTime<Utc>, why: impl FnOnce() -> String, findings: &mut Vec<Finding>) {
+        let now = at.timestamp_millis();
+        let why = LazyCell::new(why);
+        self.tracker.tick(at, findings, |resource, tracked, _, findings| {
+            self.is_full = false;
+            // The clock may have been set back: silence then counts from now.
+            tracked.received_at = tracked.received_at.min(now);
+            let stale_at = tracked.received_at + self.stale_after + 1;
+            let forgotten_at = if tracked.is_open() { i64::MAX } else { tracked.received_at + FORGET_AFTER + 1 };
+            if now >= forgotten_at {
+                return None;
+            }
+            if !tracked.is_active() && tracked.unlisted.is_none() {
+                return Some(forgotten_at);
+            }
+            if now < stale_at {
+                return Some(stale_at);
+            }
+            if let Some(cause) = tracked.unlisted {
+                findings.push(finding(&self.kind, resource, Condition::cleared(cause), at));
+                return None;
+            }
+            findings.extend(tracked.mark_unknown(&self.kind, resource, &why, Some(now)));
+            Some(forgotten_at)
+        });
+    }
+}
+
+impl<T: State> Tracked<T> {
+    /// Records a measurement. Returns whether it is newer than the last one.
+    #[inline]
+    pub(crate) fn advance(&mut self, times: Times) -> bool {
+        match Order::between(self.last, times.at, times.stale_after) {
+            Order::Old => return false,
+            Order::Next => {}
+            Order::Reset => self.state.reset(),
+        }
+        self.last = Some(times.at);
+        self.received_at = times.received_at;
+        self.unlisted = None;
+        true
+    }
+
+    /// Records a log line. Lines may arrive in any order, and before the first tick also old ones, since the source
+    /// continues where it stopped.
+    pub(crate) fn advance_unordered(&mut self, times: Times) {
+        let received_at = if times.is_ticking { times.received_at } else { NEXT_TICK };
+        self.last = self.last.max(Some(times.at));
+        self.received_at = received_at;
+    }
+
+    pub(crate) fn is_open(&self) -> bool {
+        self.open.is_some()
+    }
+
+    pub(crate) fn opened_at(&self) -> Option<i64> {
+        self.open
+    }
+
+    pub(crate) fn open(&mut self, at: i64) {
+        self.open = Some(at);
+    }
+
+    pub(crate) fn close(&mut self) {
+        self.open = None;
+    }
+
+    /// Returns whether there was a measurement or an issue, and no data is missing since.
+    fn is_active(&self) -> bool {
+        self.has_data() && self.unknown.is_none()
+    }
+
+    fn has_data(&self) -> bool {
+        self.last.is_some() || self.open.is_some()
+    }
+
+    /// Notes that there is data again. Returns whether the state was unknown.
+    pub(crate) fn clear_unknown(&mut self) -> bool {
+        self.unknown.take().is_some()
+    }
+
+    /// Notes that the state is unknown. Returns the finding if the reason is new.
+    fn mark_unknown(&mut self, kind: &Name, resource: &Resource, why: &str, now: Option<i64>) -> Option<Finding> {
+        self.state.reset();
+        if !self.has_data() || self.unknown.as_deref() == Some(why) {
+            return None;
+        }
+        self.unknown = Some(why.into());
+        let at = now.or(self.last).or(self.open).and_then(DateTime::from_timestamp_millis).unwrap_or_default();
+        Some(finding(kind, resource, Condition::Unknown { why: why.to_owned() }, at))
+    }
+}
+
+impl<T: State> Subject for Tracked<T> {
+    type Key = Resource;
+    /// The kind of issue.
+    type Settings = Name;
+
+    fn origin<'a>(&'a self, resource: &'a Resource) -> &'a Resource {
+        resource
+    }
+
+    fn of_issue(issue: &IssueEvent, _: &Name) -> Result<(Resource, Self), &'static str> {
+        Ok((issue.key.resource().clone(), Self::default()))
+    }
+
+    fn resume(&mut self, issue: &IssueEvent, _: &Name, now: Option<i64>) {
+        *self = Self::default();
+        self.state.resume(issue);
+        self.received_at = now.unwrap_or(NEXT_TICK);
+        self.open = Some(issue.opened_at.timestamp_millis());
+        // The next measurement then replaces the text about missing data.
+        self.unknown = issue.stale.then(|| issue.cause.as_str().into());
+    }
+
+    fn gap(&mut self, resource: &Resource, gap: Gap<'_>, kind: &Name, findings: &mut Vec<Finding>) {
+        // A source that fails to measure this very resource still has it.
+        if resource == gap.resource {
+            self.unlisted = None;
+        }
+        findings.extend(self.mark_unknown(kind, resource, gap.why, gap.now));
+    }
+}
+
+fn finding(kind: &Name, resource: &Resource, condition: Condition, at: DateTime<Utc>) -> Finding {
+    Finding::new(IssueKey::new(kind.clone(), resource.clone()), condition, at)
+}
