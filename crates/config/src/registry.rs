@@ -3,6 +3,7 @@ use std::fmt;
 
 use serde::de::DeserializeOwned;
 use tidegate_detect::Detector;
+use tidegate_event::internal::API_INTEGRATIONS_FAILING;
 use tidegate_router::{MONITORING_DOWN, OWN_KINDS, STANDBY_MISSING};
 use tidegate_sink::{Metadata, Registration, Setup, Sink};
 
@@ -153,7 +154,7 @@ impl Registry {
             .keys()
             .map(String::as_str)
             .chain(OWN_KINDS)
-            .chain([MONITORING_DOWN, STANDBY_MISSING, TEST_FAILED])
+            .chain([API_INTEGRATIONS_FAILING, MONITORING_DOWN, STANDBY_MISSING, TEST_FAILED])
             .collect()
     }
 

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
+use tidegate_event::internal::API_INTEGRATIONS_FAILING;
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Labels, Name, Origin, Resource, figure, text, time};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
@@ -173,8 +174,9 @@ impl MuteMatcher {
 
 /// Returns whether an issue shows that tidegate itself may lose alerts.
 pub(crate) fn is_about_tidegate(issue: &IssueKey) -> bool {
-    const KINDS: [&str; 7] = [
+    const KINDS: [&str; 8] = [
         ALERTS_REFUSED,
+        API_INTEGRATIONS_FAILING,
         DETECTOR_FAILING,
         MONITORING_DOWN,
         SINK_UNAVAILABLE,

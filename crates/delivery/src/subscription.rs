@@ -1,5 +1,6 @@
 use std::collections::BTreeSet;
 
+use tidegate_event::internal::API_INTEGRATIONS_FAILING;
 use tidegate_event::{Event, EventKind, IssueEvent, Labels, LogLevel, LogRecord, Name, Origin, Resource, Severity};
 use tidegate_sink::EventKinds;
 
@@ -168,8 +169,14 @@ impl Subscription {
                 Some("an integration does not receive alerts about itself")
             }
             // Failures of agents, detectors, integrations and stores concern all clusters.
-            ALERTS_REFUSED | DETECTOR_FAILING | LISTENER_UNAVAILABLE | MONITORING_DOWN | SINK_UNAVAILABLE
-            | STANDBY_MISSING | STORE_FAILING => self.refuse_alert(issue.severity),
+            ALERTS_REFUSED
+            | API_INTEGRATIONS_FAILING
+            | DETECTOR_FAILING
+            | LISTENER_UNAVAILABLE
+            | MONITORING_DOWN
+            | SINK_UNAVAILABLE
+            | STANDBY_MISSING
+            | STORE_FAILING => self.refuse_alert(issue.severity),
             _ => self.refuse_alert(issue.severity).or_else(|| self.refuse_cluster(resource)),
         }
     }

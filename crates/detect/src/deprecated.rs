@@ -41,3 +41,39 @@ impl Ledger {
         self.skip_lost(lost);
     }
 }
+
+/// The former view of the incidents in the table of kinds.
+#[expect(deprecated, reason = "it implements what is deprecated")]
+pub(crate) mod incidents {
+    use std::collections::BTreeMap;
+    use std::sync::LazyLock;
+
+    use chrono::TimeDelta;
+    use tidegate_event::internal::Kind;
+
+    /// Kinds of issues that one incident opens on the same resource.
+    #[deprecated(note = "the pipeline finds duplicates itself")]
+    #[derive(Debug, Clone, Copy)]
+    pub struct Incident {
+        /// The kinds.
+        pub kinds: &'static [&'static str],
+        /// The longest time between their starts.
+        pub within: TimeDelta,
+    }
+
+    /// Returns the incident that an issue of `kind` can be a part of.
+    #[deprecated(note = "the pipeline finds duplicates itself")]
+    pub fn incident(kind: &str) -> Option<Incident> {
+        static KINDS: LazyLock<BTreeMap<&str, Vec<&str>>> = LazyLock::new(|| {
+            let names = |kind: &Kind| kind.related().map(|other| other.name).chain([kind.name]).collect();
+            Kind::ALL.iter().map(|kind| (kind.name, names(kind))).collect()
+        });
+        Some(Incident { kinds: KINDS.get(kind)?, within: Kind::named(kind)?.incident?.within })
+    }
+
+    /// Returns how long an issue of `kind` stays open after its incident has ended, with a margin.
+    #[deprecated(note = "the pipeline finds duplicates itself")]
+    pub fn outlasts_incident(kind: &str) -> TimeDelta {
+        Kind::named(kind).and_then(|kind| kind.incident).map_or(TimeDelta::zero(), |incident| incident.outlasts)
+    }
+}

@@ -9,6 +9,8 @@ mod consumers;
 pub(crate) mod logged_cause;
 pub(crate) mod title;
 
+#[expect(deprecated, reason = "former names stay available")]
+pub use crate::deprecated::incidents::{Incident, incident, outlasts_incident};
 pub use consumers::ConsumerStatus;
 #[doc(hidden)]
 pub use consumers::Consumers;

@@ -7,8 +7,9 @@ use tidegate_detect::{NodeFatal, ScavengeFailed, standard};
 use tidegate_event::{Guide, IssueKey, Resource};
 
 /// The kinds of issue that the router and the agent raise about tidegate itself.
-const OWN_KINDS: [&str; 10] = [
+const OWN_KINDS: [&str; 11] = [
     "alerts-refused",
+    "api-integrations-failing",
     "detector-failing",
     "issue-digest",
     "listener-unavailable",

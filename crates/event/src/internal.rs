@@ -1,6 +1,6 @@
 //! Items for the other crates of tidegate. They can change in any version.
 
-pub use crate::kind::{Incident, Kind};
+pub use crate::kind::{API_INTEGRATIONS_FAILING, Incident, Kind};
 pub use crate::signal::{LOGS_PART, METRICS_PART};
 use crate::{IssueKey, Name};
 

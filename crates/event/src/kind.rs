@@ -4,8 +4,12 @@ use chrono::TimeDelta;
 
 use crate::{IssueKey, Origin};
 
+/// The kind of the issue for a shard whose active agent cannot load the integrations of the API.
+pub const API_INTEGRATIONS_FAILING: &str = "api-integrations-failing";
+
 const KINDS: &[Kind] = &[
     Kind::new("alerts-refused", "Refusal of new"),
+    Kind::new(API_INTEGRATIONS_FAILING, "Failure to load the integrations of the API in shard"),
     Kind::new("certificate-expiry", "Certificate expiry of"),
     Kind::new("cluster-consensus", "Problem with").part_of(NODE_DOWN),
     Kind::new("cluster-unavailable", "Outage of"),

@@ -131,7 +131,7 @@ impl Handle {
 
     async fn report(&self, key: IssueKey, condition: Condition) -> Result<(), RouterError> {
         validate_name("issue kind", key.kind())?;
-        if self.detected.contains(key.kind()) && !crate::engine::is_about_unloaded_integrations(&key) {
+        if self.detected.contains(key.kind()) {
             let context = format!("a detector reports the issues of kind `{}`; use another kind", key.kind());
             return Err(RouterError::new(RouterErrorKind::InvalidName, context));
         }

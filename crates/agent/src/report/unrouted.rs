@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 
 use tidegate::base::{Clock, SystemClock};
 use tidegate::config::{ConfiguredSource, Plan};
+use tidegate::event::internal::API_INTEGRATIONS_FAILING;
 use tidegate::event::{Name, Resource, Severity};
 use tidegate::router::{
     ALERTS_REFUSED, DETECTOR_FAILING, MONITORING_DOWN, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STANDBY_MISSING,
@@ -34,7 +35,8 @@ pub(crate) fn warnings(plan: &Plan) -> String {
         warn(&mut text, &subject, &lost(plan, fixed_kinds(plan).chain([SOURCE_UNAVAILABLE]), &resources));
     }
     let refused = plan.accepts_alerts().then_some(ALERTS_REFUSED);
-    let of_shard = plan.shared_state().into_iter().flat_map(|_| [MONITORING_DOWN, STANDBY_MISSING]);
+    let of_shard =
+        plan.shared_state().into_iter().flat_map(|_| [API_INTEGRATIONS_FAILING, MONITORING_DOWN, STANDBY_MISSING]);
     let own = [DETECTOR_FAILING, SINK_UNAVAILABLE, STORE_FAILING].into_iter().chain(refused).chain(of_shard);
     warn(&mut text, "about tidegate itself", &lost(plan, own, &[&Resource::new()]));
     if !text.is_empty() {

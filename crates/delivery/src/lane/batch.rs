@@ -1,5 +1,5 @@
+mod call_sequence;
 mod items;
-mod series;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;

@@ -157,6 +157,7 @@ mod tests {
             "test-failed",
             "monitoring-down",
             "standby-missing",
+            "api-integrations-failing",
         ] {
             let issue = IssueKey::new(kind, Resource::new().with_cluster("orders"));
             let is_muted = |criteria: &str| {

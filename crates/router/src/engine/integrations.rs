@@ -1,423 +1,236 @@
-//! The integrations at work: their lanes, and the calls of their sinks.
+//! The integrations: the pipeline that decides for them, their lanes, and the calls of their sinks.
 
-use std::mem::{Discriminant, discriminant};
+mod call_sequence;
+mod commands;
+mod links;
+mod results;
+mod selection;
+mod sink_issue;
+mod state;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
 
 use chrono::{DateTime, Utc};
+use tidegate_base::Random;
 use tidegate_delivery::{
-    Action, AlertLane, BatchLane, Gate, Health, Integration, Next, READ_BYTES, Recipient, RecipientState, Replayed,
-    Retention, Ticket, Unsaved, sooner,
+    BatchLane, Events, Inhibitions, Integration, Mute, OpenDeliveries, Pipeline, Recipient, RemovedIntegrations,
+    RouterError, SavedGroups, sooner, store_error as failed,
 };
-use tidegate_event::Name;
-use tidegate_sink::{Delivery, Outcome, Probe, SinkError};
-use tidegate_store::{Change, Chunk, EventLog, Position, StoreError};
-use tokio::task::{AbortHandle, JoinError, JoinSet};
-use tokio::time::Instant;
+use tidegate_detect::Ledger;
+use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Name, Signal};
+use tidegate_source::Intake;
+use tidegate_store::{Change, Position};
+use tokio::runtime;
+use tokio::task::{JoinError, JoinSet};
 
-use super::links::Links;
-use super::pace::MAX_WAIT;
-use super::results::Results;
-use super::series::{Sent, Series};
-use super::store_issue::{Store, StoreFault};
-use super::writer::Writer;
-use super::{Changes, Engine};
+pub(super) use self::commands::NextSave;
+use self::links::Links;
+pub(super) use self::sink_issue::issue_key;
+use self::state::{Done, IntegrationState, TaskResult, Wake};
+use super::effects::Effects;
+use super::issues::Latest;
+use super::storage::{Saves, StoreFault};
 use crate::lease::LeaseWatch;
-use crate::sink_calls::call;
+use crate::status::IntegrationStatus;
+use crate::stores::Stores;
+use crate::{Leftover, RouterBuilder};
 
-type Tasks = JoinSet<Done>;
-/// When something is due.
-type Wake = Option<DateTime<Utc>>;
+/// The most issues that an error names.
+const MAX_NAMED: usize = 10;
 
-/// The end of a task that the engine has started for an integration.
-pub(super) struct Done {
-    integration: Name,
-    /// The number of the settings at its start.
-    settings: u64,
-    output: TaskResult,
-}
+/// The end of a task of an integration.
+pub(super) type Finished = Result<Done, JoinError>;
 
-pub(super) enum TaskResult {
-    /// A call with issues and notifications, and its duration.
-    Alerts(Ticket, Result<Vec<Outcome>, SinkError>, Duration),
-    /// Calls with logs and metrics.
-    Lines(Series),
-    /// With the position from which the chunk was read.
-    Read(Position, Result<Chunk, StoreError>),
-    Probed(Result<Probe, SinkError>),
-    Replay(Result<Replayed, StoreError>),
-}
-
-impl TaskResult {
-    fn is_delivery(&self) -> bool {
-        matches!(self, Self::Alerts(..) | Self::Lines(_))
-    }
-}
-
-pub(super) struct IntegrationState {
-    pub(super) integration: Integration,
-    /// The number of its settings, which increases with each change.
-    settings: u64,
-    /// The first settings with its destination. Tasks with earlier ones belong to a removed integration or to its former
-    /// destination.
-    first_settings: u64,
-    /// The number of the save with its destination.
-    saved_with: u64,
-    pub(super) gate: Gate,
+pub(super) struct Integrations {
+    all: BTreeMap<Name, IntegrationState>,
+    pipeline: Pipeline,
+    /// Only for reading.
+    stores: Stores,
+    links: Links,
+    /// The calls of sinks, and the reads of the bulk log.
+    tasks: JoinSet<Done>,
+    sink_runtime: Option<runtime::Handle>,
     lease: LeaseWatch,
-    pub(super) alerts: AlertLane,
-    pub(super) pipeline: RecipientState,
-    pub(super) batch: Option<BatchLane>,
-    pub(super) retention: Retention,
-    reading: Option<AbortHandle>,
-    /// The error of the last read.
-    pub(super) read_fault: Option<StoreFault>,
-    is_probing: bool,
-    /// The number of the last save of the batch lane, while it is not durable.
-    batch_saved_with: Option<u64>,
-    /// The most batches in the next series.
-    series_length: usize,
-    /// Whether its service has accepted or rejected an event with the present settings.
-    pub(super) has_answered: bool,
-    pub(super) results: Results,
-    last_health: Discriminant<Health>,
-    /// Its health at the last finding about it.
-    pub(super) reported: Option<Health>,
+    /// The node that stands for the shard in the keys of groups.
+    shard: Option<Name>,
+    random: Random,
+    /// The number of the last settings of an integration.
+    settings: u64,
+    removed: RemovedIntegrations,
+    /// The running calls of integrations that were removed, and of former destinations.
+    former_calls: BTreeMap<Name, usize>,
+    /// The open groups of the integrations that it lacks, during a takeover.
+    unclaimed_groups: SavedGroups,
+    is_stopping: bool,
 }
 
-impl IntegrationState {
-    pub(super) fn new(
-        integration: Integration,
-        (settings, saved_with): (u64, u64),
-        (gate, lease): (Gate, LeaseWatch),
-        alerts: AlertLane,
-        pipeline: RecipientState,
-        batch: Option<BatchLane>,
-        retention: Retention,
-    ) -> Self {
-        Self {
-            integration,
-            settings,
-            first_settings: settings,
-            saved_with,
-            gate,
-            lease,
-            alerts,
-            pipeline,
-            batch,
-            retention,
-            reading: None,
-            read_fault: None,
-            is_probing: false,
-            batch_saved_with: None,
-            series_length: 1,
-            has_answered: false,
-            results: Results::default(),
-            last_health: discriminant(&Health::Working),
-            reported: None,
-        }
-    }
-
-    /// Applies a changed configuration with the same destination. Running deliveries continue.
-    pub(super) fn configure(&mut self, integration: Integration, settings: u64, gate: Gate, now: DateTime<Utc>) {
-        self.settings = settings;
-        self.has_answered = false;
-        self.alerts.configure(&integration);
-        self.alerts.end_backoff(now);
-        self.batch.iter_mut().for_each(|batch| batch.configure(&integration));
-        self.gate = gate.replacing(&self.gate);
-        self.integration = integration;
-    }
-
-    pub(super) fn recipient(&mut self, now: DateTime<Utc>) -> Recipient<'_> {
-        Recipient::new(&self.integration, &mut self.alerts, &mut self.pipeline).with_gate(&self.gate, now)
-    }
-
-    pub(super) fn is_idle(&self) -> bool {
-        self.alerts.waiting() + self.batch.as_ref().map_or(0, BatchLane::waiting) == 0
-    }
-
-    /// Returns the position up to which the bulk log was read; `None` if the integration is unavailable.
-    pub(super) fn read_to(&self, now: DateTime<Utc>) -> Option<Position> {
-        let is_available = match self.gate.health() {
-            Health::Working => true,
-            Health::Failing { since, .. } => (now - since).abs() < MAX_WAIT,
-            Health::Paused { .. } | Health::Stopped { .. } => false,
+impl Integrations {
+    /// Restores the pipeline, without any integration yet. Also returns the deletions of the records of removed integrations.
+    pub(super) async fn restore(
+        parts: &mut RouterBuilder,
+        stores: Stores,
+        events: &Events,
+        ledger: &Ledger,
+        shard: Option<Name>,
+    ) -> Result<(Self, Vec<Change>), RouterError> {
+        let groups = SavedGroups::load(&*stores.state, events).await;
+        let mut groups = groups.map_err(|error| failed("cannot read the groups", error))?;
+        let mut deletions = Vec::new();
+        let removed = RemovedIntegrations::find(&*stores.state, &parts.integrations, events, &mut deletions).await;
+        let rules = std::mem::take(&mut parts.inhibit_rules);
+        let integrations = Self {
+            all: BTreeMap::new(),
+            pipeline: Pipeline::new(rules, ledger, parts.random.fork()).with_saved(&mut groups),
+            stores,
+            links: Links { guide: parts.guide.take(), external_url: parts.external_url.take() },
+            tasks: JoinSet::new(),
+            sink_runtime: parts.sink_runtime.clone(),
+            lease: parts.lease.clone(),
+            shard,
+            random: parts.random.fork(),
+            settings: 0,
+            removed: removed.map_err(|error| failed("cannot read old integrations", error))?,
+            former_calls: BTreeMap::new(),
+            unclaimed_groups: groups,
+            is_stopping: false,
         };
-        is_available.then(|| self.batch.as_ref().map_or(Position::START, BatchLane::position))
+        Ok((integrations, deletions))
     }
 
-    pub(super) fn stop_reading(&mut self) {
-        if let Some(reading) = self.reading.take() {
-            reading.abort();
-        }
+    /// Closes the groups that no integration has claimed.
+    pub(super) fn close_unclaimed_groups(&mut self) -> Effects {
+        let mut effects = Effects::default();
+        effects
+            .add_pipeline(std::mem::take(&mut self.unclaimed_groups).finish(&mut self.random, self.stores.clock.now()));
+        effects
     }
 
-    /// Returns whether it has delivered everything up to `end` of the bulk log, or leaves the rest to the next router.
-    pub(super) fn is_flushed(&self, end: Option<Position>, now: DateTime<Utc>) -> bool {
-        if self.gate.has_left() {
-            return true;
-        }
-        let is_read = |batch: &BatchLane| end.is_some_and(|end| batch.position() >= end) && batch.is_flushed();
-        self.alerts.is_flushed(now) && self.batch.as_ref().is_none_or(is_read)
+    /// Returns the changes that loading the groups has caused. The unclaimed ones stay open.
+    pub(super) fn keep_unclaimed_groups(&mut self) -> Effects {
+        Effects::of_changes(self.unclaimed_groups.take_changes())
     }
 
-    /// Starts a task.
-    pub(super) fn spawn(
-        &self,
-        tasks: &mut Tasks,
-        work: impl Future<Output = TaskResult> + Send + 'static,
-    ) -> AbortHandle {
-        let integration = self.integration.name().clone();
-        let settings = self.settings;
-        tasks.spawn(async move { Done { integration, settings, output: work.await } })
+    pub(super) fn all(&self) -> impl Iterator<Item = &Integration> {
+        self.all.values().map(|state| &state.integration)
     }
 
-    /// Starts a task that calls the sink. It runs only while the lease is valid.
-    fn spawn_call(&self, tasks: &mut Tasks, work: impl Future<Output = TaskResult> + Send + 'static) {
-        if self.lease.is_required() {
-            self.spawn(tasks, self.lease.clone().guard(work));
-        } else {
-            self.spawn(tasks, work);
-        }
+    pub(super) fn contains(&self, name: &Name) -> bool {
+        self.all.contains_key(name)
     }
 
-    fn deliver_alerts(&self, tasks: &mut Tasks, ticket: Ticket, batch: Vec<Delivery>) {
-        let sink = Arc::clone(self.integration.sink());
-        let timeout = self.integration.policy().delivery_timeout();
-        self.spawn_call(tasks, async move {
-            let began = Instant::now();
-            let result = call(sink.deliver(&batch), timeout).await;
-            TaskResult::Alerts(ticket, result, began.elapsed())
-        });
+    /// Adds an event of an issue for the next run of the pipeline.
+    pub(super) fn observe(&mut self, event: IssueEvent) {
+        self.pipeline.observe(event);
     }
 
-    /// Starts a series with this batch.
-    fn deliver_lines(&mut self, tasks: &mut Tasks, ticket: Ticket, batch: Vec<Delivery>, now: DateTime<Utc>) {
-        let mut batches = vec![(ticket, batch)];
-        while batches.len() < self.series_length
-            && let Some(next) = self.batch.as_mut().and_then(|lane| lane.extend_series(&self.gate, now))
-        {
-            batches.push(next);
-        }
-        let sink = Arc::clone(self.integration.sink());
-        let timeout = self.integration.policy().delivery_timeout();
-        self.spawn_call(tasks, async move { TaskResult::Lines(Series::send(&*sink, batches, timeout).await) });
+    /// Sets the mutes in effect, with the earliest end first.
+    pub(super) fn set_mutes(&mut self, active: Vec<Mute>, ledger: &Ledger) {
+        self.pipeline.set_mutes(active, ledger);
     }
 
-    /// Sends issues and notifications. Returns when more is due.
-    fn send_alerts(
+    /// Offers a notification. Returns the dead letters of the `forgotten` one, if that has still waited.
+    pub(super) fn offer(
         &mut self,
-        tasks: &mut Tasks,
-        links: &Links,
-        durable: u64,
-        unsaved: Unsaved,
+        notification: &Arc<Event>,
+        forgotten: Option<u128>,
         now: DateTime<Utc>,
-    ) -> Wake {
-        let unsaved = if self.saved_with > durable { Unsaved::Wait } else { unsaved };
-        self.alerts.send_pages_unsaved(unsaved != Unsaved::Wait && self.integration.is_in_shard());
-        loop {
-            match self.alerts.next(&mut self.gate, durable, unsaved, now) {
-                Next::Deliver(ticket, batch) => self.deliver_alerts(tasks, ticket, links.add_to(batch)),
-                Next::Wait(wake) => return wake,
-            }
+    ) -> Vec<Change> {
+        let mut letters = Vec::new();
+        for state in self.all.values_mut() {
+            letters.extend(forgotten.and_then(|hash| state.alerts.forget(hash, now)));
+            state.alerts.offer(notification, now);
         }
+        letters
     }
 
-    /// Sends logs and metrics. Returns when more is due.
-    fn send_lines(
-        &mut self,
-        tasks: &mut Tasks,
-        state: &mut Writer<Changes>,
-        unsaved: Unsaved,
-        now: DateTime<Utc>,
-    ) -> Wake {
-        // While the state fails, repeated lines are better than none.
-        self.batch.as_mut()?.limit_repeats(unsaved == Unsaved::Wait);
-        if self.batch_saved_with.take_if(|number| *number <= state.durable()).is_some() {
-            self.batch.as_mut()?.saved();
-        }
-        loop {
-            match self.batch.as_mut()?.next(&mut self.gate, now) {
-                Action::Save(mut changes) => {
-                    self.retention.follow(&mut changes, now);
-                    state.next().add_later(changes);
-                    if self.batch.as_ref()?.is_save_urgent() {
-                        state.next().request();
-                    }
-                    self.batch_saved_with = Some(state.number());
-                }
-                Action::Deliver(ticket, batch) => self.deliver_lines(tasks, ticket, batch, now),
-                Action::SleepUntil(at) => return Some(at),
-                Action::Idle => return None,
-            }
-        }
+    /// Returns the integrations that select a log record or sample.
+    pub(super) fn subscribers(&self, event: &Event) -> impl Iterator<Item = &Name> {
+        let batches = self.all.iter().filter_map(|(name, integration)| Some((name, integration.batch.as_ref()?)));
+        batches.filter(|(_, batch)| batch.takes(event)).map(|(name, _)| name)
     }
 
-    /// Reads logs and metrics if there is room.
-    fn read_lines(&mut self, tasks: &mut Tasks, bulk: &Arc<dyn EventLog>) {
-        let needs_lines = |batch: &&BatchLane| batch.room() > 0 && !batch.has_read_ahead();
-        let Some(batch) = self.batch.as_ref().filter(needs_lines).filter(|_| self.reading.is_none()) else {
-            return;
+    /// Returns the integrations that must read the intake before it is acknowledged: those that select its first line, if
+    /// the source can repeat it.
+    pub(super) fn pace_setters(&self, intake: &Intake) -> Vec<Name> {
+        if intake.cursor.is_none() || !intake.ack.is_awaited() {
+            return Vec::new();
+        }
+        let subscribers = |signal: &Signal| match signal {
+            Signal::Event(event @ (Event::Log(_) | Event::Metric(_))) => self.subscribers(event).cloned().collect(),
+            _ => Vec::new(),
         };
-        let bulk = Arc::clone(bulk);
-        let from = batch.position();
-        let max_bytes = batch.room().min(READ_BYTES);
-        self.reading = Some(self.spawn(tasks, async move {
-            let chunk = bulk.read(from, max_bytes).await;
-            if chunk.is_err() {
-                tokio::time::sleep(Duration::from_secs(1)).await;
-            }
-            TaskResult::Read(from, chunk)
-        }));
+        intake.signals.iter().map(subscribers).find(|subscribers| !subscribers.is_empty()).unwrap_or_default()
     }
 
-    /// Asks an integration that was unavailable and has nothing to send whether it works again. Returns when to do so.
-    fn probe(&mut self, tasks: &mut Tasks, now: DateTime<Utc>) -> Wake {
-        let at = self.gate.probe_at().filter(|_| !self.is_probing && self.is_idle())?;
-        if at > now {
-            return Some(at);
+    /// Decides what each integration sends. Also returns when to do so again.
+    pub(super) fn decide(&mut self, ledger: &Ledger, durable: u64, now: DateTime<Utc>) -> (Effects, Wake) {
+        let mut recipients: Vec<Recipient<'_>> = self.all.values_mut().map(|state| state.recipient(now)).collect();
+        let decided = self.pipeline.run(&mut recipients, ledger, durable, now);
+        let wake = decided.wake;
+        let mut effects = Effects::default();
+        effects.add_pipeline(decided);
+        for state in self.all.values_mut() {
+            effects.needs_save |= state.alerts.take_save_request();
         }
-        self.gate.probed(now);
-        self.is_probing = true;
-        let sink = Arc::clone(self.integration.sink());
-        let timeout = self.integration.policy().delivery_timeout();
-        self.spawn_call(tasks, async move { TaskResult::Probed(call(sink.probe(), timeout).await) });
-        None
+        (effects, wake)
     }
 
-    /// Records the result of a delivery or probe, which started with these settings.
-    fn finish(&mut self, output: TaskResult, settings: u64, now: DateTime<Utc>) -> Vec<Change> {
-        // A result with former settings says nothing about the new ones.
-        let is_former = settings != self.settings;
-        let mut former = is_former.then(|| self.gate.clone());
-        let gate = former.as_mut().unwrap_or(&mut self.gate);
-        let is_delivery = output.is_delivery();
-        let mut changes = Vec::new();
-        match output {
-            TaskResult::Alerts(ticket, result, duration) => {
-                self.has_answered |= self.results.add(&result, duration, now) && !is_former;
-                changes = self.alerts.settle(ticket, result, gate, now);
-                self.retention.follow(&mut changes, now);
-            }
-            TaskResult::Lines(series) => {
-                self.series_length = series.next_length();
-                for Sent { result, duration, .. } in &series.sent {
-                    self.has_answered |= self.results.add(result, *duration, now) && !is_former;
-                }
-                if let Some(batch) = &mut self.batch {
-                    let results = series.sent.into_iter().map(|sent| (sent.ticket, sent.result));
-                    batch.settle_series(results, &series.unsent, gate, now);
-                }
-            }
-            TaskResult::Probed(result) => {
-                self.is_probing = false;
-                match result {
-                    Ok(probe) => gate.probed_well(&probe),
-                    Err(error) => gate.failed(&error, now),
-                }
-            }
-            TaskResult::Read(from, chunk) => self.finish_read(from, chunk, now),
-            // The engine needs all integrations for it.
-            TaskResult::Replay(_) => {}
-        }
-        if is_former && is_delivery {
-            self.gate.ended();
-        }
-        changes
-    }
-
-    fn finish_read(&mut self, from: Position, chunk: Result<Chunk, StoreError>, now: DateTime<Utc>) {
-        self.reading = None;
-        let name = self.integration.name();
-        // A replay may have moved the lane meanwhile.
-        let Some(batch) = self.batch.as_mut().filter(|batch| batch.position() == from) else { return };
-        match chunk {
-            Ok(chunk) => {
-                chunk.events.iter().for_each(|(position, event)| batch.offer(*position, event, now));
-                batch.advance(chunk.next, chunk.lost);
-                if chunk.lost > 0 {
-                    tracing::error!(integration = %name, lost = chunk.lost,
-                        "log records or samples were lost before they were delivered");
-                }
-                self.read_fault = None;
-            }
-            Err(error) => {
-                let since = self.read_fault.as_ref().map_or(now, |fault| fault.since);
-                if self.read_fault.replace(StoreFault::new(Store::Bulk, &error, since)).is_none() {
-                    tracing::warn!(integration = %name, error = &error as &dyn std::error::Error,
-                        "cannot read the log of logs and metrics; trying again");
-                }
-            }
+    /// Adds the changed deliveries to the save `number`.
+    pub(super) fn take_changes(&mut self, number: u64, changes: &mut Vec<Change>) {
+        for state in self.all.values_mut() {
+            state.alerts.take_changes(number, changes);
         }
     }
 
-    fn log_health(&mut self) {
-        let health = self.gate.health();
-        let integration = self.integration.name();
-        if std::mem::replace(&mut self.last_health, discriminant(&health)) == discriminant(&health) {
-            return;
-        }
-        match &health {
-            // The same level as the message that it takes back.
-            Health::Working => tracing::warn!(%integration, "the integration works again"),
-            Health::Failing { why, .. } => tracing::warn!(%integration, why, "a delivery failed; trying again"),
-            Health::Paused { why, .. } => {
-                tracing::error!(%integration, why, "the integration is paused; trying again once a minute");
-            }
-            Health::Stopped { why, .. } => {
-                tracing::error!(%integration, why, "the receiver no longer accepts events; change the configuration");
-            }
-        }
-    }
-}
-
-impl Drop for IntegrationState {
-    fn drop(&mut self) {
-        self.stop_reading();
-    }
-}
-
-impl Engine {
-    /// Starts everything that the integrations can do now. Returns when something else is due.
-    pub(super) fn act_integrations(&mut self, now: DateTime<Utc>) -> Wake {
+    /// Starts all calls and reads that are possible now. Also returns when something else is due.
+    pub(super) fn send(&mut self, saves: Saves, now: DateTime<Utc>) -> (Effects, Wake) {
+        let mut effects = Effects::default();
         if !self.lease.is_valid() {
-            return None;
+            return (effects, None);
         }
         // New tasks start in the entered runtime.
-        let _entered = self.sink_runtime.as_ref().map(tokio::runtime::Handle::enter);
+        let _entered = self.sink_runtime.as_ref().map(runtime::Handle::enter);
         let tasks = &mut self.tasks;
-        let durable = self.state.durable();
         let mut wake = None;
-        for (name, integration) in &mut self.integrations {
+        for (name, state) in &mut self.all {
             // The calls before a removal or another destination must not overlap with new ones.
             if self.former_calls.contains_key(name) {
                 continue;
             }
-            wake = sooner(wake, integration.send_alerts(tasks, &self.links, durable, self.unsaved, now));
-            wake = sooner(wake, integration.send_lines(tasks, &mut self.state, self.unsaved, now));
-            integration.read_lines(tasks, &self.stores.bulk);
+            wake = sooner(wake, state.send_alerts(tasks, &self.links, saves, now));
+            wake = sooner(wake, state.send_lines(tasks, saves, now, &mut effects));
+            state.read_lines(tasks, &self.stores.bulk);
             if !self.is_stopping {
-                wake = sooner(wake, integration.probe(tasks, now));
+                wake = sooner(wake, state.probe(tasks, now));
             }
-            integration.log_health();
+            state.log_health();
         }
-        wake
+        (effects, wake)
+    }
+
+    /// Waits for the end of a task; `None` if there is none. Cancel-safe.
+    pub(super) async fn finished(&mut self) -> Option<Finished> {
+        self.tasks.join_next().await
+    }
+
+    pub(super) fn try_finished(&mut self) -> Option<Finished> {
+        self.tasks.try_join_next()
     }
 
     /// Records the end of a task.
-    pub(super) fn finish(&mut self, done: Result<Done, JoinError>) {
-        let Done { integration: name, settings, output } = match done {
+    pub(super) fn finish(&mut self, finished: Finished, latest: Latest<'_>) -> Effects {
+        let mut effects = Effects::default();
+        let Done { integration: name, settings, output } = match finished {
             Ok(done) => done,
             // The read of an integration that was removed.
-            Err(error) if error.is_cancelled() => return,
+            Err(error) if error.is_cancelled() => return effects,
             Err(error) => {
                 tracing::error!(error = &error as &dyn std::error::Error, "a task of the router failed");
-                return;
+                return effects;
             }
         };
-        let now = self.now();
-        let known = self.integrations.get_mut(&name).filter(|integration| settings >= integration.first_settings);
+        let known = self.all.get_mut(&name).filter(|state| settings >= state.first_settings);
         match (known, output) {
             (None, output) if output.is_delivery() => {
                 if let Some(calls) = self.former_calls.get_mut(&name) {
@@ -426,19 +239,114 @@ impl Engine {
                 self.former_calls.retain(|_, calls| *calls > 0);
             }
             (None, _) => {}
-            (Some(_), TaskResult::Replay(Ok(replayed))) => self.replay(&name, replayed),
+            (Some(_), TaskResult::Replay(Ok(replayed))) => self.replay(&name, replayed, latest, &mut effects),
             (Some(_), TaskResult::Replay(Err(error))) => {
                 tracing::error!(integration = %name, error = &error as &dyn std::error::Error,
                     "cannot read the events to send again; trying again at the next start");
             }
-            (Some(integration), output) => {
-                let is_read = matches!(output, TaskResult::Read(..));
-                let changes = integration.finish(output, settings, now);
-                self.state.next().add_later(changes);
-                if is_read {
-                    self.complete_paced();
-                }
+            (Some(state), output) => effects.later_changes = state.finish(output, settings, self.stores.clock.now()),
+        }
+        effects
+    }
+
+    /// Opens and closes the issues of unavailable integrations.
+    pub(super) fn check(&mut self, now: DateTime<Utc>) -> Effects {
+        Effects::of_reports(self.all.values_mut().filter_map(|state| sink_issue::check(state, now)))
+    }
+
+    /// Limits the memory of the lanes. Returns the changes of dead letters and history.
+    pub(super) fn clean_up(&mut self, now: DateTime<Utc>) -> Vec<Change> {
+        let mut changes = Vec::new();
+        for state in self.all.values_mut() {
+            let mut letters = state.alerts.clean_up(now);
+            state.retention.follow(&mut letters, now);
+            changes.extend(letters);
+        }
+        changes
+    }
+
+    /// Returns whether a present or a removed integration has yet to close an episode.
+    pub(super) fn needs(&self, issue: &IssueKey, episode: EpisodeId) -> bool {
+        self.all.values().any(|state| state.alerts.has_issue(issue, episode)) || self.removed.needs(episode)
+    }
+
+    /// Returns the position up to which an integration has read the bulk log; `None` if it is unavailable.
+    pub(super) fn read_to(&self, name: &Name, now: DateTime<Utc>) -> Option<Position> {
+        self.all.get(name)?.read_to(now)
+    }
+
+    /// Returns the position before which all have delivered the bulk log; `None` if none reads it.
+    pub(super) fn delivered_to(&self) -> Option<Position> {
+        let batches = self.all.values().filter_map(|state| state.batch.as_ref());
+        batches.map(|batch| batch.durable_position().unwrap_or(Position::START)).min()
+    }
+
+    /// Returns the errors of the last reads of the bulk log.
+    pub(super) fn read_faults(&self) -> impl Iterator<Item = StoreFault> {
+        self.all.values().filter_map(|state| state.read_fault.clone())
+    }
+
+    /// Returns the open groups with their present acknowledgement.
+    pub(super) fn groups(&self) -> impl Iterator<Item = IssueEvent> {
+        self.all.values().flat_map(|state| state.pipeline.present_groups())
+    }
+
+    pub(super) fn inhibitions(&self) -> &Inhibitions {
+        self.pipeline.holds().inhibitions()
+    }
+
+    pub(super) fn deliveries(&self) -> BTreeMap<Name, OpenDeliveries> {
+        self.all.iter().map(|(name, state)| (name.clone(), state.pipeline.deliveries(&state.alerts))).collect()
+    }
+
+    pub(super) fn status(&self) -> Vec<IntegrationStatus> {
+        self.all.values().map(IntegrationState::status).collect()
+    }
+
+    /// Starts no more deliveries. Returns whether the running ones have ended.
+    pub(super) fn pause(&mut self) -> bool {
+        self.all.values_mut().for_each(|state| state.gate.leave());
+        self.former_calls.is_empty() && self.all.values().all(|state| state.gate.in_flight() == 0)
+    }
+
+    /// Ends the probes, and lets no batch wait for more lines.
+    pub(super) fn begin_stop(&mut self) {
+        self.is_stopping = true;
+        self.all.values_mut().filter_map(|state| state.batch.as_mut()).for_each(BatchLane::flush);
+    }
+
+    /// Returns whether all have delivered everything up to `end` of the bulk log, or leave the rest to the next router.
+    pub(super) fn is_flushed(&self, end: Option<Position>, now: DateTime<Utc>) -> bool {
+        self.all.values().all(|state| state.is_flushed(end, now))
+    }
+
+    /// Returns what is left to deliver after a stop.
+    pub(super) fn leftover(&self, end: Option<Position>, now: DateTime<Utc>) -> Leftover {
+        let left = self.all.iter().filter(|(_, state)| !state.is_flushed(end, now) || !state.is_idle());
+        let count = |(name, state): (&Name, &IntegrationState)| {
+            (name.clone(), state.alerts.waiting(), state.batch.as_ref().map_or(0, BatchLane::waiting))
+        };
+        Leftover { integrations: left.map(count).collect() }
+    }
+
+    /// Logs the issues that were sent unsaved, because the next router cannot close them. Returns the end of an error message.
+    pub(super) fn report_unsaved(&self) -> String {
+        let mut unsaved = BTreeSet::new();
+        for (integration, state) in &self.all {
+            for issue in state.alerts.sent_unsaved().map(IssueKey::id) {
+                tracing::warn!(%integration, issue, "the router stops; this issue was sent unsaved and can stay open");
+                unsaved.insert(issue);
             }
         }
+        if unsaved.is_empty() {
+            return String::new();
+        }
+        let mut names: Vec<String> = unsaved.iter().take(MAX_NAMED).cloned().collect();
+        names.extend((unsaved.len() > MAX_NAMED).then(|| format!("and {} more in the log", unsaved.len() - MAX_NAMED)));
+        format!("; issues that were sent unsaved can stay open ({})", names.join(", "))
+    }
+
+    pub(super) async fn shut_down(&mut self) {
+        self.tasks.shutdown().await;
     }
 }

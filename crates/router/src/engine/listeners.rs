@@ -5,28 +5,36 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::time::Duration;
 
-use tidegate_detect::{Condition, IssueDetails};
+use tidegate_base::{Clock, Random};
+use tidegate_detect::{Condition, IssueDetails, Ledger};
 use tidegate_event::{EpisodeId, IssueKey, Name, Origin, Resource, Severity};
 use tidegate_sink::{Listener, Sink};
+use tokio::runtime;
 use tokio::sync::watch;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::Instant;
 
-use super::Engine;
-use super::shard::plain;
-use crate::LISTENER_UNAVAILABLE;
+use super::effects::Effects;
+use super::integrations::Integrations;
+use super::issues::plain;
+use crate::lease::LeaseWatch;
 use crate::listener_task::{Connection, ListenerTask, Target};
+use crate::{Handle, LISTENER_UNAVAILABLE};
 
 /// How long a connection fails until the issue opens.
 const REPORT_AFTER: Duration = Duration::from_mins(2);
 const REMEDY: &str = "Check the credentials of the integration and the network. Until then, acknowledge alerts on the \
     status page or on the command line.";
 
-#[derive(Default)]
 pub(super) struct Listeners {
     /// By the name of the connection.
     running: BTreeMap<Name, Running>,
-    pub(super) tasks: JoinSet<()>,
+    tasks: JoinSet<()>,
+    handle: Handle,
+    clock: Arc<dyn Clock>,
+    lease: LeaseWatch,
+    sink_runtime: Option<runtime::Handle>,
+    random: Random,
 }
 
 struct Running {
@@ -76,102 +84,114 @@ impl Running {
     }
 }
 
-impl Engine {
+impl Listeners {
+    pub(super) fn new(
+        handle: Handle,
+        clock: Arc<dyn Clock>,
+        lease: LeaseWatch,
+        sink_runtime: Option<runtime::Handle>,
+        random: Random,
+    ) -> Self {
+        Self { running: BTreeMap::new(), tasks: JoinSet::new(), handle, clock, lease, sink_runtime, random }
+    }
+
     /// Starts and stops listeners after a change of the integrations. The others keep their connection.
-    pub(super) fn update_listeners(&mut self) {
-        let mut before = std::mem::take(&mut self.listeners.running);
-        for (name, members) in self.connections() {
+    pub(super) fn update(&mut self, integrations: &Integrations) {
+        let mut before = std::mem::take(&mut self.running);
+        for (name, members) in connections(integrations) {
             let Some(first) = members.first() else { continue };
             let is_same = |running: &Running| {
                 let runs = running.members.first();
                 runs.is_some_and(|runs| runs.integration == first.integration && Arc::ptr_eq(&runs.sink, &first.sink))
             };
             let kept = if before.get(&name).is_some_and(is_same) { before.remove(&name) } else { None };
-            let running = kept.unwrap_or_else(|| self.start_listener(&name, &first.listener));
-            self.listeners.running.insert(name, Running { members, ..running });
+            let running = kept.unwrap_or_else(|| self.start(&name, &first.listener));
+            self.running.insert(name, Running { members, ..running });
         }
         for running in before.into_values() {
             running.task.abort();
         }
-        while self.listeners.tasks.try_join_next().is_some() {}
-        self.close_former_listener_issues();
+        while self.tasks.try_join_next().is_some() {}
     }
 
-    /// Returns the integrations that have a listener, by the name of their connection.
-    fn connections(&self) -> BTreeMap<Name, Vec<Member>> {
-        let mut connections: BTreeMap<Name, Vec<Member>> = BTreeMap::new();
-        for (integration, state) in &self.integrations {
-            let sink = Arc::clone(state.integration.sink());
-            let find = || sink.listener().map(|listener| (Name::from(listener.connection()), listener));
-            match catch_unwind(AssertUnwindSafe(find)) {
-                Ok(Some((name, listener))) => {
-                    connections.entry(name).or_default().push(Member {
-                        integration: integration.clone(),
-                        sink,
-                        listener,
-                    });
-                }
-                Ok(None) => {}
-                Err(_) => tracing::error!(%integration, "the sink panicked; the integration receives no responses"),
-            }
-        }
-        connections
-    }
-
-    fn start_listener(&mut self, name: &Name, listener: &Arc<dyn Listener>) -> Running {
+    fn start(&mut self, name: &Name, listener: &Arc<dyn Listener>) -> Running {
         let handle = self.handle.clone();
         let (sender, connection) = watch::channel(Connection::default());
-        let clock = Arc::clone(&self.stores.clock);
+        let clock = Arc::clone(&self.clock);
         let task =
             ListenerTask { name: name.clone(), listener: Arc::clone(listener), handle, clock, connection: sender };
-        let _entered = self.sink_runtime.as_ref().map(tokio::runtime::Handle::enter);
-        let task = self.listeners.tasks.spawn(task.run(self.lease.clone(), self.random.fork()));
+        let _entered = self.sink_runtime.as_ref().map(runtime::Handle::enter);
+        let task = self.tasks.spawn(task.run(self.lease.clone(), self.random.fork()));
         Running { members: Vec::new(), task, connection, worked_at: Instant::now(), reported: None }
     }
 
-    fn close_former_listener_issues(&mut self) {
-        let runners = self.listeners.running.values().filter_map(|running| running.members.first());
-        let present: Vec<IssueKey> = runners.map(|member| issue_key(&member.integration)).collect();
-        let is_configured = |name: &Name| self.integrations.contains_key(name);
-        let is_kept = |key: &IssueKey| self.is_takeover && !key.resource().part.as_ref().is_some_and(is_configured);
-        let open = self.ledger.open().map(|issue| &issue.key);
-        let former = open.filter(|key| **key.kind() == *LISTENER_UNAVAILABLE && key.origin() == Origin::Own);
-        let former: Vec<IssueKey> =
-            former.filter(|key| !present.contains(&plain(key)) && !is_kept(key)).cloned().collect();
-        for key in former {
-            let event = self.ledger.close(&key, "The configuration of the connection has changed.", self.now());
-            self.emit(event);
+    /// Returns the cause to close an issue with, if it is about a listener that no longer runs.
+    ///
+    /// A takeover keeps the issues of the integrations that it lacks.
+    pub(super) fn obsoletes(&self, issue: &IssueKey, integrations: &Integrations, is_takeover: bool) -> Option<String> {
+        if **issue.kind() != *LISTENER_UNAVAILABLE || issue.origin() != Origin::Own {
+            return None;
         }
+        let mut runners = self.running.values().filter_map(|running| running.members.first());
+        let is_running = runners.any(|member| issue_key(&member.integration) == plain(issue));
+        let is_configured = issue.resource().part.as_ref().is_some_and(|name| integrations.contains(name));
+        let is_kept = is_running || (is_takeover && !is_configured);
+        (!is_kept).then(|| "The configuration of the connection has changed.".to_owned())
     }
 
     /// Opens and closes the issues of failing connections.
-    pub(super) fn check_listeners(&mut self) {
+    pub(super) fn check(&mut self) -> Effects {
         if !self.lease.is_valid() {
             // They are disconnected on purpose.
-            self.listeners.running.values_mut().for_each(|running| running.worked_at = Instant::now());
-            return;
+            self.running.values_mut().for_each(|running| running.worked_at = Instant::now());
+            return Effects::default();
         }
-        let changed: Vec<_> = self.listeners.running.values_mut().filter_map(Running::check).collect();
-        for (key, condition) in changed {
-            self.report_own(key, condition);
-        }
+        Effects::of_reports(self.running.values_mut().filter_map(Running::check))
     }
 
     /// Returns the open alerts of the integrations with a connection; with `episode`, only those that were sent with it.
-    pub(super) fn targets(&self, connection: &Name, episode: Option<EpisodeId>) -> Vec<Target> {
+    pub(super) fn targets(
+        &self,
+        connection: &Name,
+        episode: Option<EpisodeId>,
+        integrations: &Integrations,
+        ledger: &Ledger,
+    ) -> Vec<Target> {
         let mut targets = Vec::new();
-        for member in self.listeners.running.get(connection).into_iter().flat_map(|running| &running.members) {
-            let Some(state) = self.integrations.get(&member.integration) else { continue };
-            let groups: BTreeMap<_, _> = state.pipeline.open_groups().map(|group| (&group.key, group)).collect();
-            for (mut alert, present) in state.alerts.open_alerts(episode) {
-                let issue = self.ledger.find(&alert.key).or_else(|| groups.get(&alert.key).copied());
-                let Some(issue) = issue.filter(|issue| issue.episode == present) else { continue };
-                alert.acknowledgement = issue.acknowledgement().cloned();
-                targets.push(Target { alert, episode: present, listener: Arc::clone(&member.listener) });
+        for member in self.running.get(connection).into_iter().flat_map(|running| &running.members) {
+            for (alert, episode) in integrations.open_alerts(&member.integration, episode, ledger) {
+                targets.push(Target { alert, episode, listener: Arc::clone(&member.listener) });
             }
         }
         targets
     }
+
+    pub(super) async fn shut_down(&mut self) {
+        self.tasks.shutdown().await;
+    }
+
+    /// Disconnects the listeners, without waiting for them.
+    pub(super) fn abort(&mut self) {
+        self.tasks.abort_all();
+    }
+}
+
+/// Returns the integrations that have a listener, by the name of their connection.
+fn connections(integrations: &Integrations) -> BTreeMap<Name, Vec<Member>> {
+    let mut connections: BTreeMap<Name, Vec<Member>> = BTreeMap::new();
+    for integration in integrations.all() {
+        let sink = Arc::clone(integration.sink());
+        let integration = integration.name();
+        let find = || sink.listener().map(|listener| (Name::from(listener.connection()), listener));
+        match catch_unwind(AssertUnwindSafe(find)) {
+            Ok(Some((name, listener))) => {
+                connections.entry(name).or_default().push(Member { integration: integration.clone(), sink, listener });
+            }
+            Ok(None) => {}
+            Err(_) => tracing::error!(%integration, "the sink panicked; the integration receives no responses"),
+        }
+    }
+    connections
 }
 
 fn issue_key(integration: &Name) -> IssueKey {

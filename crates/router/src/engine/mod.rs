@@ -1,147 +1,62 @@
 //! The engine: one task that turns signals into issues, and delivers issues and notifications.
 //!
 //! Everything that an intake changes is saved in one transaction: the issues, the deliveries of every integration and
-//! the position of the source. Only then the source gets its acknowledgement, and the integrations their events. So a
+//! the position of the source. Only then the source gets its confirmation, and the integrations their events. So a
 //! crash never separates what belongs together.
+//!
+//! Each part of the engine owns its state, and returns [`Effects`]. Only the engine passes them on.
 
-mod acknowledgements;
-mod alerts;
-mod catalog;
-mod changes;
-mod detectors;
+mod effects;
 mod error_text;
-mod intake;
+mod freezes;
 mod integrations;
-mod links;
+mod issues;
 mod listeners;
-mod mute_requests;
 mod mutes;
-mod orphans;
-mod pace;
-mod readers;
-mod refusal_issue;
-mod requests;
-mod results;
-mod series;
-mod shard;
-mod sink_issue;
 mod sources;
 mod start;
-mod steering;
-mod store_issue;
-mod stories;
-mod suspension;
-mod writer;
+mod storage;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use chrono::{DateTime, TimeDelta, Utc};
-use futures_util::FutureExt;
-use tidegate_base::Random;
-use tidegate_delivery::{
-    BatchLane, Effects, Notifications, Pipeline, Recipient, RemovedIntegrations, SavedGroups, Unsaved, end_of, later,
-    sooner,
-};
-use tidegate_detect::{Condition, Finding, Ledger, Ratios};
-use tidegate_event::{IssueKey, Name};
-use tidegate_store::{Append, Position};
+use chrono::{DateTime, Utc};
+use tidegate_base::Clock;
+use tidegate_delivery::{later, sooner};
+use tidegate_event::{Event, IssueEvent, Name, Signal};
+use tidegate_source::{Ack, Intake};
 use tokio::sync::{mpsc, watch};
-use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior};
 
-pub(crate) use self::acknowledgements::{AcknowledgementChange, Episodes, Scope};
-use self::alerts::Alerts;
-pub(crate) use self::alerts::{Refusal, size as alert_size};
-use self::catalog::Catalog;
-use self::changes::Changes;
-use self::intake::{Closed, Lines};
-use self::integrations::{Done, IntegrationState};
-use self::links::Links;
+use self::effects::Effects;
+use self::freezes::Freezes;
+use self::integrations::{Finished, Integrations, NextSave};
+pub(crate) use self::issues::{AcknowledgementChange, Episodes, Refusal, Scope, alert_size};
+use self::issues::{Configured, Issues};
 use self::listeners::Listeners;
 use self::mutes::Mutes;
-use self::pace::Pace;
-use self::requests::UnsavedRequest;
-use self::shard::Shard;
-pub(crate) use self::shard::is_about_unloaded_integrations;
 pub(crate) use self::sources::SourceState;
-use self::store_issue::StoreFault;
-use self::stories::Stories;
-use self::suspension::Suspension;
-use self::writer::{Batch, Writer, Written};
-use crate::handle::Request;
+use self::sources::Sources;
+use self::storage::{
+    ACKNOWLEDGEMENT_STAYS, Ended, LAST_SAVE, Lines, MUTES_STAY, Paced, Reply, Requested, Settled, Storage, store_issue,
+};
+use crate::handle::{Command, EpisodeMute, MuteChange, Request};
 use crate::intake_queue::{INPUTS, Input};
 use crate::lease::{LeaseWatch, STOPPED};
-use crate::source_task::SourceTask;
-use crate::stores::Stores;
-use crate::{Handle, Leftover, Readings, RouterError, RouterErrorKind};
-
-/// How long a router that stops waits for a failing store.
-const LAST_SAVE: Duration = Duration::from_secs(5);
-/// The time between two checks of a store without changes.
-const STORE_CHECK: TimeDelta = TimeDelta::seconds(10);
-/// The most issues that an error names.
-const MAX_NAMED: usize = 10;
+use crate::{Leftover, RouterError, RouterErrorKind, Snapshot};
 
 pub(crate) struct Engine {
-    stores: Stores,
-    random: Random,
-    detectors: detectors::Detectors,
-    ratios: Ratios,
-    readings: Readings,
-    findings: Vec<Finding>,
-    ledger: Ledger,
-    notifications: Notifications,
-    catalog: Catalog,
-    closed: Closed,
-    stories: Stories,
-    sources: Vec<SourceState>,
-    integrations: BTreeMap<Name, IntegrationState>,
-    links: Links,
-    listeners: Listeners,
-    /// For the sources and the listeners.
-    handle: Handle,
-    acknowledgement_timeout: Option<Duration>,
+    sources: Sources,
+    issues: Issues,
     mutes: Mutes,
-    /// The oldest first.
-    unsaved_requests: VecDeque<UnsavedRequest>,
-    alerts: Alerts,
-    /// When a new alert was last refused.
-    alerts_refused_at: Option<DateTime<Utc>>,
-    pipeline: Pipeline,
-    /// The number of the last settings of an integration.
-    settings: u64,
-    removed_integrations: RemovedIntegrations,
-    /// The running calls of integrations that were removed, and of former destinations.
-    former_calls: BTreeMap<Name, usize>,
-    /// The calls of sinks, and the reads of the bulk log.
-    tasks: JoinSet<Done>,
-    sink_runtime: Option<tokio::runtime::Handle>,
-    /// Deletes what is delivered from the bulk log.
-    releases: JoinSet<()>,
-    state: Writer<Changes>,
-    bulk: Writer<Lines>,
-    pace: Pace,
-    /// The most bytes in memory while a store fails.
-    reserve: usize,
-    drops_lines: bool,
-    unsaved: Unsaved,
-    stores_well_since: Option<DateTime<Utc>>,
-    /// The time of the last save without changes.
-    store_checked_at: DateTime<Utc>,
-    /// The events before it were deleted from the bulk log.
-    released: Position,
-    /// The number of invalid signals.
-    refused: u64,
-    is_stopping: bool,
+    integrations: Integrations,
+    listeners: Listeners,
+    storage: Storage,
+    clock: Arc<dyn Clock>,
     lease: LeaseWatch,
-    suspension: Suspension,
-    shard: Shard,
+    freezes: Freezes,
     /// Whether it keeps the issues that its configuration does not cover.
     is_takeover: bool,
-    /// The open groups of the integrations that it lacks, during a takeover.
-    unclaimed_groups: SavedGroups,
 }
 
 /// The receiving ends of the handle.
@@ -152,69 +67,37 @@ pub(crate) struct Channels {
     pub(crate) stopping: watch::Receiver<bool>,
 }
 
+/// The main loop.
 impl Engine {
-    fn now(&self) -> DateTime<Utc> {
-        self.stores.clock.now()
-    }
-
     /// Runs until the router is stopped or its lease is lost.
     pub(crate) async fn run(mut self, channels: Channels, grace: Duration) -> Result<Leftover, RouterError> {
-        let mut sources = JoinSet::new();
         let ended = tokio::select! {
             biased;
             () = self.lease.clone().lost() => None,
-            result = self.serve(&mut sources, channels, grace) => Some(result),
+            result = self.serve(channels, grace) => Some(result),
         };
         // The stores can be opened again once nobody uses them.
-        self.tasks.shutdown().await;
-        self.listeners.tasks.shutdown().await;
-        self.releases.shutdown().await;
-        sources.shutdown().await;
+        self.integrations.shut_down().await;
+        self.listeners.shut_down().await;
+        self.storage.shut_down().await;
+        self.sources.shut_down().await;
         match ended {
             Some(Ok(leftover)) => Ok(leftover),
             Some(Err(error)) if !self.lease.is_lost() => Err(error),
-            _ => Err(RouterError::new(RouterErrorKind::Fenced, format!("{STOPPED}{}", self.report_unsaved()))),
+            _ => Err(self.stop_error(RouterErrorKind::Fenced, STOPPED)),
         }
-    }
-
-    /// Logs the issues that were sent unsaved, because the next router cannot close them. Returns the end of an error message.
-    fn report_unsaved(&self) -> String {
-        let mut unsaved = BTreeSet::new();
-        for (integration, state) in &self.integrations {
-            for issue in state.alerts.sent_unsaved().map(IssueKey::id) {
-                tracing::warn!(%integration, issue, "the router stops; this issue was sent unsaved and can stay open");
-                unsaved.insert(issue);
-            }
-        }
-        if unsaved.is_empty() {
-            return String::new();
-        }
-        let mut names: Vec<String> = unsaved.iter().take(MAX_NAMED).cloned().collect();
-        names.extend((unsaved.len() > MAX_NAMED).then(|| format!("and {} more in the log", unsaved.len() - MAX_NAMED)));
-        format!("; issues that were sent unsaved can stay open ({})", names.join(", "))
     }
 
     /// Runs until the router is stopped. Then the sources end, and the integrations deliver for the grace period.
-    async fn serve(
-        &mut self,
-        sources: &mut JoinSet<()>,
-        mut channels: Channels,
-        grace: Duration,
-    ) -> Result<Leftover, RouterError> {
-        for (number, state) in self.sources.iter().enumerate() {
-            let source = Arc::clone(&state.source);
-            let resting = state.resting.subscribe();
-            let queue = self.handle.intake_queue.clone();
-            let task = SourceTask { number, source, queue, random: self.random.fork(), resting };
-            sources.spawn(task.run(state.cursor.clone()));
-        }
+    async fn serve(&mut self, mut channels: Channels, grace: Duration) -> Result<Leftover, RouterError> {
+        self.sources.start();
         self.update_listeners();
         let mut inputs = Vec::new();
         let mut seconds = tokio::time::interval(Duration::from_secs(1));
         seconds.set_missed_tick_behavior(MissedTickBehavior::Skip);
         loop {
             let wake = self.act();
-            let has_room = self.has_room();
+            let has_room = self.storage.has_room();
             tokio::select! {
                 biased;
                 // The router keeps a handle, so this is no error.
@@ -222,21 +105,20 @@ impl Engine {
                 _ = seconds.tick() => self.tick(),
                 () = self.lease.changed() => {}
                 Some(request) = channels.requests.recv() => self.answer(request).await,
-                result = self.state.ended() => self.saved(result),
-                result = self.bulk.ended() => self.appended(result),
+                ended = self.storage.ended() => self.written(ended),
                 _ = channels.inbox.recv_many(&mut inputs, INPUTS), if has_room => {
                     inputs.drain(..).for_each(|input| self.take(input));
                 }
-                Some(done) = self.tasks.join_next() => self.finish(done),
+                Some(finished) = self.integrations.finished() => self.finish(finished),
                 () = tokio::time::sleep_until(wake) => {}
             }
             // Inputs must not delay the tasks that have ended meanwhile.
-            while let Some(done) = self.tasks.try_join_next() {
-                self.finish(done);
+            while let Some(finished) = self.integrations.try_finished() {
+                self.finish(finished);
             }
         }
-        self.listeners.tasks.abort_all();
-        sources.shutdown().await;
+        self.listeners.abort();
+        self.sources.shut_down().await;
         channels.inbox.close();
         channels.requests.close();
         while channels.inbox.recv_many(&mut inputs, INPUTS).await > 0 {
@@ -247,240 +129,404 @@ impl Engine {
 
     /// Delivers until everything is sent or the grace period is over, and saves the rest.
     async fn stop(&mut self, grace: Duration) -> Result<Leftover, RouterError> {
-        self.pace.complete_all();
-        self.close_store_issue();
-        self.is_stopping = true;
-        let end = tokio::time::timeout(LAST_SAVE, end_of(&*self.stores.bulk)).await.ok().and_then(Result::ok);
-        let deadline = later(self.now(), grace);
-        self.integrations.values_mut().filter_map(|integration| integration.batch.as_mut()).for_each(BatchLane::flush);
+        if self.storage.begin_stop() {
+            // The issue may have been sent without being saved. Nobody would close it later.
+            let cause = "tidegate was stopped while the store failed, and no longer checks it.";
+            self.step(|engine| engine.issues.close_own(store_issue::key(), cause));
+        }
+        let end = self.storage.end_of_bulk().await;
+        let deadline = later(self.clock.now(), grace);
+        self.integrations.begin_stop();
         let mut delivered_at = None;
         loop {
             let wake = self.act();
-            let now = self.now();
-            if now >= deadline || self.integrations.values().all(|integration| integration.is_flushed(end, now)) {
-                let is_saved = self.state.is_done() && self.bulk.is_done();
-                if is_saved || now >= later(*delivered_at.get_or_insert(now), LAST_SAVE) {
+            let now = self.clock.now();
+            if now >= deadline || self.integrations.is_flushed(end, now) {
+                let is_written = self.storage.is_saved() && !self.storage.has_unwritten_lines();
+                if is_written || now >= later(*delivered_at.get_or_insert(now), LAST_SAVE) {
                     break;
                 }
-                if self.state.next().due().is_some() {
-                    // No more outcomes will come.
-                    self.state.next().request();
-                }
+                self.storage.flush();
             }
             tokio::select! {
                 biased;
-                result = self.state.ended() => self.saved(result),
-                result = self.bulk.ended() => self.appended(result),
-                Some(done) = self.tasks.join_next() => self.finish(done),
+                ended = self.storage.ended() => self.written(ended),
+                Some(finished) = self.integrations.finished() => self.finish(finished),
                 () = tokio::time::sleep_until(wake.min(Instant::now() + Duration::from_millis(100))) => {}
             }
         }
-        if !self.state.is_done() {
+        if !self.storage.is_saved() {
             let context = "the router was stopped while a store failed; unacknowledged events are not saved";
-            return Err(RouterError::new(RouterErrorKind::Store, format!("{context}{}", self.report_unsaved())));
+            return Err(self.stop_error(RouterErrorKind::Store, context));
         }
-        let now = self.now();
-        let is_left = |one: &IntegrationState| !one.is_flushed(end, now) || !one.is_idle();
-        let left =
-            self.integrations.iter().filter(|(_, integration)| is_left(integration)).map(|(name, integration)| {
-                let batch = integration.batch.as_ref().map_or(0, BatchLane::waiting);
-                (name.clone(), integration.alerts.waiting(), batch)
-            });
-        Ok(Leftover { integrations: left.collect() })
+        Ok(self.integrations.leftover(end, self.clock.now()))
     }
 
-    /// Closes the issue for a failing store if it may have been sent without being saved. Nobody would close it later.
-    fn close_store_issue(&mut self) {
-        let now = self.now();
-        if self.unsaved == Unsaved::Wait {
+    fn stop_error(&self, kind: RouterErrorKind, context: &str) -> RouterError {
+        RouterError::new(kind, format!("{context}{}", self.integrations.report_unsaved()))
+    }
+
+    /// Passes the results of a step on: events to the pipeline, and all changes to the next save.
+    fn apply(&mut self, mut effects: Effects) {
+        if effects.is_empty() {
             return;
         }
-        self.unsaved = Unsaved::SendLastWord;
-        let cause = "tidegate was stopped while the store failed, and no longer checks it.";
-        let event = self.ledger.close(&self.own_key(store_issue::key()), cause, now);
-        self.emit(event);
+        self.issues.take_reports(&mut effects);
+        for event in effects.events.iter().chain(&effects.group_events) {
+            self.storage.add(self.issues.record(event));
+            self.mutes.observe(event);
+        }
+        for event in effects.events {
+            self.integrations.observe(event);
+        }
+        self.storage.add(effects.changes);
+        self.storage.add_later(effects.later_changes);
+        if effects.needs_save {
+            self.storage.request_save();
+        }
+    }
+
+    /// Runs a step of a part, and applies its results.
+    fn step(&mut self, step: impl FnOnce(&mut Self) -> Effects) {
+        let effects = step(self);
+        self.apply(effects);
     }
 
     /// Starts all writes and deliveries that are possible now. Returns when something else is due.
     fn act(&mut self) -> Instant {
         // Before the write, so that its results are saved with the issues that have caused them.
-        let next_run = self.run_pipeline();
-        self.write();
-        let now = self.now();
-        let wake = sooner(next_run, self.act_integrations(now))
-            .map(|at| Instant::now() + (at - now).to_std().unwrap_or_default());
+        let (effects, next_run) =
+            self.integrations.decide(self.issues.ledger(), self.storage.saves().durable, self.clock.now());
+        self.apply(effects);
+        self.storage.write(|number, changes| {
+            self.integrations.take_changes(number, changes);
+            // The positions are last: a store that applies changes one by one then repeats events instead of losing them.
+            changes.extend(self.sources.take_positions());
+        });
+        let now = self.clock.now();
+        self.storage.complete_paced(now, |name| self.integrations.read_to(name, now));
+        let wake = sooner(next_run, self.send(now)).map(|at| Instant::now() + (at - now).to_std().unwrap_or_default());
         let hour = Instant::now() + Duration::from_hours(1);
-        [wake, self.state.ready_at(), self.bulk.ready_at()].into_iter().flatten().fold(hour, Instant::min)
+        [wake, self.storage.ready_at()].into_iter().flatten().fold(hour, Instant::min)
     }
 
-    /// Decides what each integration sends. Returns when to do so again.
-    fn run_pipeline(&mut self) -> Option<DateTime<Utc>> {
-        let now = self.now();
-        let mut recipients: Vec<Recipient<'_>> =
-            self.integrations.values_mut().map(|integration| integration.recipient(now)).collect();
-        let effects = self.pipeline.run(&mut recipients, &self.ledger, self.state.durable(), now);
-        for integration in self.integrations.values_mut() {
-            if integration.alerts.take_save_request() {
-                self.state.next().request();
-            }
-        }
-        let wake = effects.wake;
-        self.save_effects(effects);
+    /// Starts the calls of the sinks. Returns when more is due.
+    fn send(&mut self, now: DateTime<Utc>) -> Option<DateTime<Utc>> {
+        let (effects, wake) = self.integrations.send(self.storage.saves(), now);
+        self.apply(effects);
         wake
     }
 
-    fn save_effects(&mut self, effects: Effects) {
-        for event in &effects.events {
-            self.save_event(event);
-        }
-        self.state.next().add(effects.changes);
+    fn finish(&mut self, finished: Finished) {
+        self.step(|engine| engine.integrations.finish(finished, engine.issues.latest()));
     }
 
-    /// Starts the next write of each store.
-    fn write(&mut self) {
-        let now = self.now();
-        if self.state.is_ready() {
-            self.collect_changes();
-            let state = Arc::clone(&self.stores.state);
-            self.state.start(now, |changes| {
-                let changes = changes.share();
-                async move { state.save(&changes).await.map(|()| Position::START) }.boxed()
-            });
+    fn written(&mut self, ended: Ended) {
+        match self.storage.settle(ended) {
+            Settled::Saved => {
+                self.confirm_saved_requests();
+                // The saved events go out before the pipeline replaces them by later ones.
+                self.send(self.clock.now());
+            }
+            Settled::NotSaved => self.refuse_unsaved_requests(),
+            Settled::Appended(marks) => self.step(|engine| engine.sources.share_positions(marks)),
         }
-        if self.bulk.is_ready() {
-            let bulk = Arc::clone(&self.stores.bulk);
-            let mark = self.stores.bulk_mark();
-            self.bulk.start(now, |lines| {
-                let marks = lines.marks.iter().cloned().chain([mark]).collect();
-                let append = Append::new().with_events(lines.events.clone()).with_marks(marks);
-                async move { bulk.append(append).await }.boxed()
-            });
-        }
-    }
-
-    /// Adds the changed deliveries and source positions to the next save.
-    fn collect_changes(&mut self) {
-        let number = self.state.number();
-        let changes = self.state.next().list();
-        self.integrations.values_mut().for_each(|integration| integration.alerts.take_changes(number, changes));
-        // The positions are last: a store that applies changes one by one then repeats events instead of losing them.
-        changes.extend(self.sources.iter_mut().filter_map(|source| source.unsaved.take()));
-    }
-
-    fn saved(&mut self, result: Written) {
-        if let Some((changes, _)) = self.state.settle(result) {
-            self.unsaved = Unsaved::Wait;
-            self.write_lines(changes.lines);
-            self.confirm_saved_requests();
-            // The saved events go out before the pipeline replaces them by later ones.
-            self.act_integrations(self.now());
-        } else {
-            self.refuse_unsaved_requests();
-        }
-    }
-
-    fn appended(&mut self, result: Written) {
-        if let Some((lines, end)) = self.bulk.settle(result) {
-            self.share_positions(&lines.marks);
-            self.complete(lines, end);
-        }
-    }
-
-    /// Returns whether there is memory for more changes of issues. Otherwise all sources wait until some are saved.
-    fn has_room(&self) -> bool {
-        self.state.bytes() < self.reserve
     }
 
     fn tick(&mut self) {
-        let now = self.now();
+        let now = self.clock.now();
         // First, so that the pipeline has seen each close while its mute was in effect.
-        self.mutes.end_resolved(&self.ledger, now);
-        let is_catching_up = self.is_catching_up(now);
-        if self.state.fault().is_some_and(|fault| fault.is_failure(now)) {
-            self.state.next().merge();
+        self.mutes.end_resolved(self.issues.ledger(), now);
+        if self.lease.is_required()
+            && let Some(frozen_at) = self.freezes.tick(now)
+        {
+            self.storage.restart_timers(frozen_at, now);
         }
-        if self.has_room() {
-            if !is_catching_up {
-                self.call_detectors(None, |detector, findings| detector.tick(now, findings));
-            }
-            let events = self.ledger.tick(now);
-            self.emit(events);
-            self.check_sources(now);
-            self.check_integrations(now);
-            self.check_listeners();
-            let effects = self.alerts.check(&mut self.ledger, now);
-            self.apply_effects(effects);
-            self.check_refusal_issue(now);
+        self.storage.merge_unsaved(now);
+        if self.storage.has_room() {
+            self.step(|engine| engine.issues.tick(engine.freezes.is_catching_up(), now));
+            self.step(|engine| engine.sources.check(now));
+            self.step(|engine| engine.integrations.check(now));
+            self.step(|engine| engine.listeners.check());
+            self.step(|engine| engine.issues.check_alerts(now));
         } else {
-            self.alerts.postpone(now);
+            self.issues.postpone_alerts(now);
         }
         if self.lease.is_valid() {
-            self.check_stores(now);
+            let has_issue = self.issues.has_own(store_issue::key());
+            self.step(|engine| engine.storage.check(engine.integrations.read_faults(), has_issue, now));
         }
         self.refuse_unsaved_requests();
         self.check_mutes();
-        for integration in self.integrations.values_mut() {
-            let mut letters = integration.alerts.clean_up(now);
-            integration.retention.follow(&mut letters, now);
-            self.state.next().add_later(letters);
-        }
-        self.forget_closed(now);
-        self.state.next().add_later(self.stories.log.expire(now));
-        self.complete_paced();
-        self.release_bulk();
-        if self.state.is_done() && (now - self.store_checked_at).abs() >= STORE_CHECK {
-            // A save without changes only checks the store. Otherwise, a deleted state folder would go unnoticed.
-            self.store_checked_at = now;
-            self.state.next().request();
-        }
+        self.storage.add_later(self.integrations.clean_up(now));
+        self.storage.add_later(self.issues.expire(|issue, episode| self.integrations.needs(issue, episode), now));
+        self.storage.delete_lines(self.integrations.delivered_to());
+        self.storage.probe_state(now);
     }
 
-    /// Applies a finding about the router itself. `key` is without the shard.
-    fn report_own(&mut self, key: IssueKey, condition: Condition) {
-        self.report(self.own_key(key), condition);
-    }
-
-    /// Applies a finding that no detector has made.
-    fn report(&mut self, key: IssueKey, condition: Condition) {
-        let at = self.now();
-        self.findings.push(Finding { key, condition, at });
-        self.apply_findings();
-    }
-
-    /// Returns the errors of the stores, the oldest first.
-    fn store_faults(&self) -> Vec<StoreFault> {
-        let reads = self.integrations.values().filter_map(|integration| integration.read_fault.clone());
-        let mut store_faults: Vec<StoreFault> =
-            self.state.fault().into_iter().chain(self.bulk.fault()).chain(reads).collect();
-        store_faults.sort_by_key(|fault| fault.since);
-        store_faults
-    }
-
-    /// Opens and closes the issue for a failing store. If issues cannot be saved for long, they are sent without that.
-    fn check_stores(&mut self, now: DateTime<Utc>) {
-        if self.state.fault().is_some_and(|fault| fault.has_lasted(now)) {
-            self.unsaved = Unsaved::SendNewIssues;
-        }
-        let is_open = self.ledger.find(&self.own_key(store_issue::key())).is_some();
-        if let Some(condition) = store_issue::condition(self.store_faults(), is_open, &mut self.stores_well_since, now)
-        {
-            self.report_own(store_issue::key(), condition);
+    /// Removes the mutes that have ended. If others are active than before, updates the pipeline.
+    fn check_mutes(&mut self) {
+        let now = self.clock.now();
+        let is_changing = |id: &Name| self.storage.unsaved_mute_changes().any(|change| change.id() == id);
+        let checked = self.mutes.check(now, is_changing);
+        self.storage.add_later(checked.changes);
+        self.storage.add_later(self.issues.record_mute_ends(checked.ended, now));
+        if let Some(active) = checked.active {
+            self.integrations.set_mutes(active, self.issues.ledger());
         }
     }
 
-    /// Lets the bulk log delete what every integration has delivered.
-    fn release_bulk(&mut self) {
-        let batches = self.integrations.values().filter_map(|integration| integration.batch.as_ref());
-        let least = batches.map(|batch| batch.durable_position().unwrap_or(Position::START)).min();
-        if let Some(position) = least.filter(|position| *position > self.released) {
-            self.released = position;
-            let bulk = Arc::clone(&self.stores.bulk);
-            while self.releases.try_join_next().is_some() {}
-            self.releases.spawn(async move {
-                if let Err(error) = bulk.release(position).await {
-                    tracing::warn!(error = &error as &dyn std::error::Error, "cannot delete old logs and metrics");
+    /// Starts and stops listeners after a change of the integrations, and closes the issues of former ones.
+    fn update_listeners(&mut self) {
+        self.listeners.update(&self.integrations);
+        let former = self.issues.find_open(|key| self.listeners.obsoletes(key, &self.integrations, self.is_takeover));
+        self.step(|engine| engine.issues.close(former));
+    }
+
+    /// Closes the issues and groups that the configuration no longer covers, and ends a takeover.
+    fn close_orphans(&mut self) {
+        self.is_takeover = false;
+        self.step(|engine| engine.integrations.close_unclaimed_groups());
+        let of_integrations = self.integrations.all().map(|integration| integrations::issue_key(integration.name()));
+        let keys = of_integrations.chain(self.sources.issue_keys()).collect();
+        let configured = Configured { keys, resources: self.sources.resources() };
+        self.step(|engine| engine.issues.close_orphans(configured));
+    }
+}
+
+/// The inputs of the sources.
+impl Engine {
+    /// Processes an input. Its effects are saved together.
+    fn take(&mut self, input: Input) {
+        let mut lines = Lines::default();
+        match input {
+            Input::Intake { source, intake, room } => {
+                lines.permits.push(room);
+                self.take_intake(source, intake, &mut lines);
+            }
+            Input::Issue { key, condition, ack } => {
+                self.step(|engine| engine.issues.take_raised(key, condition));
+                lines.acks.push(ack);
+            }
+            Input::Alerts { alerts, refused, ack, room: _room } => {
+                let (effects, refusal) = self.issues.take_alerts(&alerts);
+                self.apply(effects);
+                // The caller may not wait any more.
+                let _ = refused.send(refusal);
+                lines.acks.push(ack);
+            }
+            Input::Closed { source, error, resume } => {
+                if let Some(error) = error {
+                    self.step(|engine| engine.sources.failed(source, &error, engine.clock.now()));
                 }
-            });
+                // The source task may have ended.
+                let _ = resume.send(self.sources.cursor(source));
+            }
+            Input::Up { source } => self.sources.opened(source, self.clock.now()),
+            Input::Ended { source } => self.step(|engine| engine.sources.ended(source)),
+        }
+        self.storage.add_lines(lines);
+    }
+
+    fn take_intake(&mut self, source: Option<usize>, intake: Intake, lines: &mut Lines) {
+        let subscribers = self.integrations.pace_setters(&intake);
+        for signal in intake.signals {
+            self.take_signal(signal, lines);
+        }
+        let is_tracked = intake.cursor.is_some() || intake.ack.is_awaited();
+        if !is_tracked && !lines.events.is_empty() && self.storage.must_drop_lines(self.integrations.read_faults()) {
+            lines.events.clear();
+        }
+        if let Some(source) = source {
+            self.sources.note_intake(source, lines, is_tracked, self.clock.now());
+        }
+        if let Some((source, cursor)) = source.zip(intake.cursor) {
+            self.step(|engine| engine.sources.advance(source, cursor, lines, engine.storage.has_unwritten_lines()));
+        }
+        match source.filter(|_| !subscribers.is_empty()) {
+            Some(source) => lines.paced.push(Paced { source, ack: intake.ack, subscribers }),
+            None => lines.acks.extend(Some(intake.ack).filter(Ack::is_awaited)),
+        }
+    }
+
+    fn take_signal(&mut self, signal: Signal, lines: &mut Lines) {
+        let mut ratios = Vec::new();
+        self.step(|engine| engine.issues.take(&signal, &mut ratios));
+        for ratio in ratios {
+            self.take_line(Event::Metric(ratio), lines);
+        }
+        match signal {
+            Signal::Event(event @ (Event::Log(_) | Event::Metric(_))) => self.take_line(event, lines),
+            Signal::Event(Event::Notification(notification)) => {
+                let Some((changes, forgotten)) = self.issues.take_notification(&notification) else { return };
+                self.storage.add(changes);
+                let notification = Arc::new(Event::Notification(notification));
+                self.storage.add_later(self.integrations.offer(&notification, forgotten, self.clock.now()));
+            }
+            Signal::Retired { .. } | Signal::Restored { .. } => {
+                self.step(|engine| engine.sources.update_resting(engine.issues.ledger()));
+            }
+            Signal::Event(Event::Issue(_)) | Signal::Views(_) | Signal::Gap { .. } => {}
+        }
+    }
+
+    fn take_line(&self, event: Event, lines: &mut Lines) {
+        if self.integrations.subscribers(&event).next().is_some() {
+            lines.events.push(Arc::new(event));
+        }
+    }
+}
+
+/// The requests of the handle.
+impl Engine {
+    /// Answers a request. The caller may not wait for the answer any more.
+    async fn answer(&mut self, request: Request) {
+        match request {
+            Request::Change(command, reply) => {
+                let result = self.execute(command).await;
+                self.update_listeners();
+                drop(reply.send(result));
+            }
+            Request::Mute(change, reply) => self.request(reply, |engine| engine.change_mute(change)),
+            Request::MuteEpisode(mute, reply) => self.request(reply, |engine| engine.mute_episode(&mute)),
+            Request::Acknowledgement(episodes, change, reply) => {
+                self.request(reply, |engine| engine.acknowledge(&episodes, &change));
+            }
+            Request::Targets { connection, episode, reply } => {
+                drop(reply.send(self.listeners.targets(
+                    &connection,
+                    episode,
+                    &self.integrations,
+                    self.issues.ledger(),
+                )));
+            }
+            Request::Deliveries(reply) => drop(reply.send(self.integrations.deliveries())),
+            Request::Snapshot(reply) => drop(reply.send(self.snapshot())),
+            Request::Alerts(reply) => drop(reply.send(self.issues.alerts())),
+            Request::Rules(reply) => drop(reply.send(self.issues.rules())),
+            Request::Pause(reply) => _ = reply.send(self.integrations.pause()),
+            Request::Integrations(reply) => drop(reply.send(self.integrations.all().cloned().collect())),
+        }
+    }
+
+    async fn execute(&mut self, command: Command) -> Result<(), RouterError> {
+        let effects = match command {
+            Command::Add(integration) => {
+                let save = self.next_save(integration.name());
+                self.integrations.add(*integration, save, self.issues.latest()).await?
+            }
+            Command::Replace(integration) => {
+                let save = self.next_save(integration.name());
+                self.integrations.replace(*integration, save, self.issues.latest()).await?
+            }
+            Command::Remove(name) => {
+                let effects = self.integrations.remove(&name).await?;
+                self.apply(effects);
+                self.issues.close_own(integrations::issue_key(&name), "The integration is not configured any more.")
+            }
+            Command::Retell(name) => self.integrations.retell(&name, self.issues.ledger())?,
+            Command::Redeliver(name) => self.integrations.redeliver(&name, self.issues.latest()).await?,
+            Command::Replay(name) => return self.integrations.start_replay(&name).await,
+            Command::EndTakeover => {
+                if self.is_takeover {
+                    self.close_orphans();
+                }
+                return Ok(());
+            }
+            Command::SetMuteWindows(windows) => {
+                self.mutes.set_windows(windows);
+                self.check_mutes();
+                return Ok(());
+            }
+        };
+        self.apply(effects);
+        Ok(())
+    }
+
+    fn next_save(&self, integration: &Name) -> NextSave {
+        NextSave { number: self.storage.saves().next, is_changing: self.storage.is_changing(integration) }
+    }
+
+    /// Makes a change, and replies once it is saved. A repeated request waits too, because the first one may not be saved yet.
+    fn request(&mut self, reply: Reply, change: impl FnOnce(&mut Self) -> Result<Requested, RouterError>) {
+        // The caller has stopped waiting, and may have reported an error.
+        if reply.is_closed() {
+            return;
+        }
+        match change(self) {
+            Ok(requested) => self.storage.await_save(requested, reply),
+            Err(error) => drop(reply.send(Err(error))),
+        }
+    }
+
+    fn change_mute(&mut self, change: MuteChange) -> Result<Requested, RouterError> {
+        self.mutes.validate(&change, self.storage.unsaved_mute_changes(), self.clock.now())?;
+        self.storage.check_state(MUTES_STAY)?;
+        self.storage.add([change.record()]);
+        Ok(Requested::Mute(change))
+    }
+
+    fn mute_episode(&mut self, request: &EpisodeMute) -> Result<Requested, RouterError> {
+        let ledger = self.issues.ledger();
+        let firing = self.integrations.issues_of(request.episode, request.scope, ledger);
+        let change = self.mutes.of_episode(request, firing, ledger, self.clock.now())?;
+        self.change_mute(change)
+    }
+
+    fn acknowledge(&mut self, episodes: &Episodes, change: &AcknowledgementChange) -> Result<Requested, RouterError> {
+        let mut issues = self.integrations.select(episodes, change.scope(), self.issues.ledger())?;
+        change.validate(self.clock.now())?;
+        self.storage.check_state(ACKNOWLEDGEMENT_STAYS)?;
+        self.step(|engine| engine.issues.acknowledge(&mut issues, change));
+        Ok(Requested::Acknowledgement(issues))
+    }
+
+    /// Applies and confirms the requests that are durable.
+    fn confirm_saved_requests(&mut self) {
+        let mut replies = Vec::new();
+        while let Some((requested, reply)) = self.storage.pop_saved_request() {
+            if let Requested::Mute(change) = requested {
+                self.storage.add(self.mutes.apply(change, self.clock.now()));
+            }
+            replies.push(reply);
+        }
+        if !replies.is_empty() {
+            self.check_mutes();
+        }
+        for reply in replies {
+            drop(reply.send(Ok(())));
+        }
+    }
+
+    /// Undoes the requests that the storage refuses. Their save is repeated or may still succeed, so that needs a later change.
+    fn refuse_unsaved_requests(&mut self) {
+        for requested in self.storage.refuse_requests() {
+            match requested {
+                Requested::Mute(change) => self.storage.add([self.mutes.record(change.id())]),
+                Requested::Acknowledgement(before) => {
+                    self.step(|engine| engine.issues.restore_acknowledgements(&before));
+                }
+            }
+        }
+    }
+
+    fn snapshot(&self) -> Snapshot {
+        let mut issues: Vec<IssueEvent> =
+            self.issues.ledger().open().cloned().chain(self.integrations.groups()).collect();
+        issues.sort_by(|a, b| a.key.cmp(&b.key));
+        Snapshot {
+            issues,
+            retired: self.issues.retired(),
+            sources: self.sources.status(),
+            integrations: self.integrations.status(),
+            mutes: self.mutes.list(self.clock.now()),
+            expired_silences: self.mutes.expired(),
+            inhibitions: self.integrations.inhibitions().clone(),
+            store_failing: self.storage.failure(self.integrations.read_faults()).map(|fault| fault.why),
+            bulk_bytes: self.storage.bulk_bytes(),
+            refused: self.issues.refused(),
+            times_to_acknowledge: self.issues.times_to_acknowledge().clone(),
+            times_to_resolve: self.issues.times_to_resolve().clone(),
         }
     }
 }

@@ -1,14 +1,15 @@
 //! The mutes, the maintenance windows and the expired silences.
 
-use std::collections::{BTreeMap, BTreeSet, HashSet, VecDeque};
+use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_delivery::{mute_ended, mute_started};
 use tidegate_detect::Ledger;
-use tidegate_event::{EpisodeId, Name};
+use tidegate_event::{EpisodeId, IssueEvent, Name};
 use tidegate_store::{Change, StateStore, StoreError};
 
+use crate::handle::{EpisodeMute, MuteChange};
 use crate::{Mute, MuteWindow, RouterError, RouterErrorKind, Silence};
 
 /// How long an expired silence is listed, as in Alertmanager.
@@ -27,6 +28,8 @@ pub(super) struct Mutes {
     /// The oldest first.
     expired: VecDeque<Arc<Silence>>,
     expired_bytes: usize,
+    /// The people who have ended mutes since the last check, by the ID of the mute.
+    enders: HashMap<Name, String>,
     /// Whether no issue has closed and no mute was added since the last `end_resolved`, which reads all open issues.
     is_checked: bool,
 }
@@ -37,8 +40,30 @@ pub(super) struct Checked {
     pub(super) changes: Vec<Change>,
     /// The active mutes, the earliest end first, if they have changed.
     pub(super) active: Option<Vec<Mute>>,
-    /// The mutes that are no longer active, also those that ended while the router was stopped.
-    pub(super) ended: Vec<Mute>,
+    /// The mutes that are no longer active, also those that ended while the router was stopped. Each has the person who has
+    /// ended it, if anyone has.
+    pub(super) ended: Vec<(Mute, String)>,
+}
+
+impl MuteChange {
+    pub(super) fn id(&self) -> &Name {
+        match self {
+            Self::Add(mute) => &mute.id,
+            Self::End(id, _) => id,
+        }
+    }
+
+    fn added(&self) -> Option<&Mute> {
+        match self {
+            Self::Add(mute) => Some(mute),
+            Self::End(..) => None,
+        }
+    }
+
+    /// Returns the change of its record.
+    pub(super) fn record(&self) -> Change {
+        self.added().map_or_else(|| Mute::deletion(self.id()), Mute::save)
+    }
 }
 
 impl Mutes {
@@ -66,25 +91,57 @@ impl Mutes {
         self.expired.iter().rev().cloned().collect()
     }
 
-    /// Checks that a mute is valid, and fits next to the saved and the `unsaved` ones.
-    pub(super) fn check_new<'a>(
+    /// Checks that a new mute is valid and fits next to the saved and the `unsaved` ones, or that there is a mute to end.
+    pub(super) fn validate<'a>(
         &'a self,
-        mute: &Mute,
-        unsaved: impl Iterator<Item = &'a Mute>,
+        change: &MuteChange,
+        unsaved: impl Iterator<Item = &'a MuteChange>,
         now: DateTime<Utc>,
     ) -> Result<(), RouterError> {
-        mute.validate(now)?;
-        self.check_id(&mute.id)?;
-        mute.check_room(self.saved.values().chain(unsaved))
+        match change {
+            MuteChange::Add(mute) => {
+                mute.validate(now)?;
+                self.check_id(&mute.id)?;
+                mute.check_room(self.saved.values().chain(unsaved.filter_map(MuteChange::added)))
+            }
+            MuteChange::End(id, _) => {
+                self.check_id(id)?;
+                let missing = || RouterError::new(RouterErrorKind::NotFound, format!("there is no mute `{id}`"));
+                self.saved.get(id).map(drop).ok_or_else(missing)
+            }
+        }
     }
 
-    /// Checks that there is a mute to end.
-    pub(super) fn check_end(&self, id: &Name) -> Result<(), RouterError> {
-        self.check_id(id)?;
-        if self.saved.contains_key(id) {
-            return Ok(());
+    /// Returns the change that mutes an issue or the members of a group. `firing`: that issue, or the members that fire.
+    pub(super) fn of_episode(
+        &self,
+        request: &EpisodeMute,
+        firing: Result<Vec<IssueEvent>, RouterError>,
+        ledger: &Ledger,
+        now: DateTime<Utc>,
+    ) -> Result<MuteChange, RouterError> {
+        // The members that an earlier mute of a group holds are no longer firing.
+        let earlier = self.saved.get(&Mute::id_of_episode(request.episode));
+        let is_muted = |issue: &&IssueEvent| earlier.is_some_and(|mute| mute.matcher.episodes.contains(&issue.episode));
+        let mut members: Vec<IssueEvent> = ledger.open().filter(is_muted).cloned().collect();
+        match firing {
+            Ok(firing) => members.extend(firing),
+            Err(error) if members.is_empty() => return Err(error),
+            Err(_) => {}
         }
-        Err(RouterError::new(RouterErrorKind::NotFound, format!("there is no mute `{id}`")))
+        let mute = Mute::of_episode(request.episode, &members, request.duration, now).with_author(&request.author);
+        Ok(MuteChange::Add(Box::new(mute)))
+    }
+
+    /// Applies a change that is durable. Returns the changes of the expired silences.
+    pub(super) fn apply(&mut self, change: MuteChange, now: DateTime<Utc>) -> Vec<Change> {
+        match change {
+            MuteChange::Add(mute) => self.add(*mute),
+            MuteChange::End(id, author) => {
+                self.enders.insert(id.clone(), author);
+                self.end(&id, now)
+            }
+        }
     }
 
     /// Returns the change that gives the record of an ID its present content.
@@ -93,7 +150,7 @@ impl Mutes {
     }
 
     /// Adds a mute that was saved, or replaces the one with its ID. Returns the changes of the expired silences.
-    pub(super) fn add(&mut self, mute: Mute) -> Vec<Change> {
+    fn add(&mut self, mute: Mute) -> Vec<Change> {
         let changes = self.forget_id(&mute.id).into_iter().collect();
         self.saved.insert(mute.id.clone(), mute);
         // Its episodes may have closed during the save.
@@ -102,7 +159,7 @@ impl Mutes {
     }
 
     /// Ends a mute whose record was deleted. Returns the changes of the expired silences.
-    pub(super) fn end(&mut self, id: &Name, now: DateTime<Utc>) -> Vec<Change> {
+    fn end(&mut self, id: &Name, now: DateTime<Utc>) -> Vec<Change> {
         let Some(mut mute) = self.saved.remove(id) else { return Vec::new() };
         mute.start = mute.start.min(now);
         mute.end = mute.end.min(now);
@@ -110,14 +167,9 @@ impl Mutes {
         self.expire(&mute)
     }
 
-    /// Returns the episodes of a mute.
-    pub(super) fn episodes(&self, id: &Name) -> Option<&BTreeSet<EpisodeId>> {
-        self.saved.get(id).map(|mute| &mute.matcher.episodes)
-    }
-
-    /// Records that an issue has closed.
-    pub(super) fn observe_close(&mut self) {
-        self.is_checked = false;
+    /// Records an event. A close may end the mute of its episode.
+    pub(super) fn observe(&mut self, event: &IssueEvent) {
+        self.is_checked &= !event.is_closed();
     }
 
     /// Ends the mutes whose episodes are all resolved. The next [`check`](Self::check) removes them.
@@ -150,11 +202,19 @@ impl Mutes {
         while self.expired.front().is_some_and(|oldest| self.is_full() || now - oldest.end >= RETENTION) {
             changes.extend(self.forget(0));
         }
-        let Some(before) = self.update_active(now) else { return Checked { changes, active: None, ended } };
-        let others: Vec<Mute> = difference(&before, &self.active).cloned().collect();
-        let others: Vec<Mute> = difference(&others, &ended).cloned().collect();
-        ended.extend(others);
-        Checked { changes, active: Some(self.active.clone()), ended }
+        let before = self.update_active(now);
+        if let Some(before) = &before {
+            let others: Vec<Mute> = difference(before, &self.active).cloned().collect();
+            let others: Vec<Mute> = difference(&others, &ended).cloned().collect();
+            ended.extend(others);
+        }
+        let mut authors = std::mem::take(&mut self.enders);
+        let with_author = |mute: Mute| {
+            let author = authors.remove(&mute.id).unwrap_or_default();
+            (mute, author)
+        };
+        let ended = ended.into_iter().map(with_author).collect();
+        Checked { changes, active: before.map(|_| self.active.clone()), ended }
     }
 
     /// Returns the mutes that were active before, if they have changed.

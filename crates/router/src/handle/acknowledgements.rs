@@ -28,7 +28,7 @@ impl Handle {
     /// passed ([`InvalidAcknowledgement`](crate::RouterErrorKind::InvalidAcknowledgement)). When the store fails or takes more
     /// than 8 s ([`Store`](crate::RouterErrorKind::Store)). Nothing has changed then.
     pub async fn acknowledge(&self, episode: EpisodeId, acknowledgement: Acknowledgement) -> Result<(), RouterError> {
-        self.give(Episodes::One(episode), acknowledgement).await
+        self.give(Episodes::One(episode, Severity::Critical), acknowledgement).await
     }
 
     /// Like [`acknowledge`](Self::acknowledge), for a person who has seen the issue or group with `severity`.
@@ -42,7 +42,7 @@ impl Handle {
         severity: Severity,
         acknowledgement: Acknowledgement,
     ) -> Result<(), RouterError> {
-        self.give(Episodes::UpTo(episode, severity), acknowledgement).await
+        self.give(Episodes::One(episode, severity), acknowledgement).await
     }
 
     /// Acknowledges several issues with one save. Skips groups, closed episodes, and those above the given severity.
@@ -65,7 +65,7 @@ impl Handle {
     /// # Errors
     /// When the episode is not open, or the store fails, as for [`acknowledge`](Self::acknowledge).
     pub async fn unacknowledge(&self, episode: EpisodeId, author: impl Into<String> + Send) -> Result<(), RouterError> {
-        self.take_back(Episodes::One(episode), &author.into()).await
+        self.take_back(Episodes::One(episode, Severity::Critical), &author.into()).await
     }
 
     /// Takes back the acknowledgements of the issues that [`acknowledge_all`](Self::acknowledge_all) would select.

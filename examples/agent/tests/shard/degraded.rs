@@ -66,10 +66,10 @@ async fn another_token_opens_an_issue_until_it_is_rotated() {
     a.stop().await;
     replace_token(&b, TOKEN, NEW_TOKEN);
     b.start_active().await;
-    shard.receiver.wait_for("sink-unavailable", OPENED).await;
+    shard.receiver.wait_for("api-integrations-failing", OPENED).await;
     b.site.succeed(&["reload"]);
     shard.flush(&b, "Reloaded").await;
-    assert_eq!(shard.receiver.types("sink-unavailable"), [OPENED]);
+    assert_eq!(shard.receiver.types("api-integrations-failing"), [OPENED]);
     b.stop().await;
 
     let folder = a.site.path("rotation").display().to_string();
@@ -77,7 +77,7 @@ async fn another_token_opens_an_issue_until_it_is_rotated() {
     replace_token(&a, TOKEN, NEW_TOKEN);
     a.site.succeed(&["state", "import", &folder]);
     b.start_active().await;
-    shard.receiver.wait_for("sink-unavailable", CLOSED).await;
+    shard.receiver.wait_for("api-integrations-failing", CLOSED).await;
     b.submit(&Alert::new("Rotated").firing()).await;
     wait_for_message(&pager, "Rotated").await;
 }

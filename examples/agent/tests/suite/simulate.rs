@@ -99,7 +99,10 @@ fn each_kind_of_issue_in_the_guide_has_a_scenario() {
         include_str!("../../../../docs/issues.md").lines().filter_map(|line| line.strip_prefix("## ")).collect();
     assert!(kinds.len() > 25, "{kinds:?}");
     // The simulated cluster has no targets of the source `prometheus`, and a simulation has only one agent.
-    let is_exempt = |kind: &str| kind.starts_with("target-") || ["monitoring-down", "standby-missing"].contains(&kind);
+    let is_exempt = |kind: &str| {
+        kind.starts_with("target-")
+            || ["api-integrations-failing", "monitoring-down", "standby-missing"].contains(&kind)
+    };
     assert!(kinds.iter().all(|kind| names.contains(kind) || is_exempt(kind)), "{kinds:?}: {stderr}");
 }
 

@@ -6,8 +6,9 @@ use std::sync::Arc;
 use tidegate::base::Secret;
 use tidegate::config::SharedState;
 use tidegate::detect::IssueDetails;
+use tidegate::event::internal::API_INTEGRATIONS_FAILING;
 use tidegate::event::{IssueKey, Resource, Severity};
-use tidegate::router::{Handle, RouterError, SINK_UNAVAILABLE};
+use tidegate::router::{Handle, RouterError};
 use tidegate::status::IntegrationError;
 use tidegate::store::StateStore;
 use tokio::runtime;
@@ -80,11 +81,10 @@ impl Integrations {
         self.copy(dir, &sealed::open(&value, token)?)
     }
 
-    /// Opens `sink-unavailable` if the takeover has found unusable integrations, and closes it otherwise.
+    /// Opens `api-integrations-failing` if the takeover has found unusable integrations, and closes it otherwise.
     pub(crate) async fn report(&self, handle: &Handle, settings: &SharedState) -> Result<(), RouterError> {
         let (shard, name) = (settings.shard(), settings.name());
-        // Without a part, the key differs from that of each integration.
-        let key = IssueKey::new(SINK_UNAVAILABLE, Resource::new().with_node(format!("shard:{shard}")));
+        let key = IssueKey::new(API_INTEGRATIONS_FAILING, Resource::new().with_part(shard));
         let origin = lock(&self.shared.origin).clone();
         let Origin::Unusable(reason) = origin else {
             return handle.clear(key, format!("The active agent {name} has loaded the integrations of the API.")).await;

@@ -10,22 +10,23 @@ use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_delivery::{Record, later};
 use tidegate_detect::{Condition, Finding, Ledger};
 use tidegate_event::{IssueEvent, IssueKey, Labels, Link, Name, Origin, figure, text, time};
-use tidegate_store::{Change, StateStore, StoreError};
+use tidegate_store::{StateStore, StoreError};
 
 pub(crate) use self::limits::{Limit, Refusal, size};
 use self::limits::{MAX_ALERTS, MAX_BYTES, MAX_GROWN_BYTES, shorten};
 use self::record::{ALERTS, AlertRecord};
 use self::senders::{SenderId, Senders};
 use crate::alert::cause;
+use crate::engine::effects::Effects;
 use crate::{Alert, AlertSettings, AlertStatus};
 
 /// How long an alert is recognised after its end. Prometheus repeats a resolved alert for 15 minutes.
 const REMEMBERED: TimeDelta = TimeDelta::hours(1);
 /// How far the clock of a sender may be ahead.
 const SKEW: TimeDelta = TimeDelta::seconds(5);
-/// The longest time without a call that is not a suspension of the process. The engine calls every second.
+/// The longest time without a call that is not a freeze of the process. The engine calls every second.
 const LONGEST_GAP: TimeDelta = TimeDelta::seconds(5);
-/// How long the requests that have waited during a suspension may take to arrive.
+/// How long the requests that have waited during a freeze may take to arrive.
 const BACKLOG: TimeDelta = TimeDelta::seconds(10);
 /// The cause of the close if an alert was not sent again. Such a close is also [stale](IssueEvent::stale).
 const EXPIRED: &str = "The alert is no longer reported. If its sender is down, the problem may persist.";
@@ -48,16 +49,9 @@ pub(super) struct Alerts {
     forgotten: DateTime<Utc>,
     /// The time of the last call.
     called_at: DateTime<Utc>,
-    suspension: Option<Suspension>,
+    freeze: Option<Freeze>,
     /// The unknown values of the label `severity` that were logged.
     unknown_severities: BTreeSet<Name>,
-}
-
-/// The issue events and the records that result from alerts. They must be saved together.
-#[derive(Default)]
-pub(super) struct Effects {
-    pub(super) events: Vec<IssueEvent>,
-    pub(super) changes: Vec<Change>,
 }
 
 struct OpenAlert {
@@ -74,7 +68,7 @@ struct OpenAlert {
 
 /// A time in which the process did not run.
 #[derive(Clone, Copy)]
-struct Suspension {
+struct Freeze {
     from: DateTime<Utc>,
     until: DateTime<Utc>,
 }
@@ -90,7 +84,7 @@ struct Report<'a> {
     now: DateTime<Utc>,
     /// The earliest end of an alert after an interruption that ends now.
     timeout: DateTime<Utc>,
-    /// The start of the suspension in which it may have been sent.
+    /// The start of the freeze in which it may have been sent.
     delayed_from: Option<DateTime<Utc>>,
 }
 
@@ -105,7 +99,7 @@ impl Alerts {
             ends: BTreeSet::new(),
             forgotten: DateTime::UNIX_EPOCH,
             called_at: DateTime::UNIX_EPOCH,
-            suspension: None,
+            freeze: None,
             unknown_severities: BTreeSet::new(),
         }
     }
@@ -170,9 +164,9 @@ impl Alerts {
         now: DateTime<Utc>,
     ) -> (Effects, Option<Refusal>) {
         let now = time::truncate(now);
-        self.detect_suspension(now);
+        self.detect_freeze(now);
         let timeout = later(now, self.settings.resolve_timeout);
-        let delayed_from = self.suspension.map(|suspension| suspension.from);
+        let delayed_from = self.freeze.map(|freeze| freeze.from);
         let mut effects = Effects::default();
         let mut refused: Option<Refusal> = None;
         for (key, alert) in alerts {
@@ -194,7 +188,7 @@ impl Alerts {
 
     /// Closes the alerts that were not sent again, and forgets old ones.
     pub(super) fn check(&mut self, ledger: &mut Ledger, now: DateTime<Utc>) -> Effects {
-        self.detect_suspension(now);
+        self.detect_freeze(now);
         let mut effects = Effects::default();
         while let Some((_, key)) = pop_until(&mut self.checks, now) {
             let Some(open) = self.open.get_mut(&key) else { continue };
@@ -220,12 +214,12 @@ impl Alerts {
         self.open.len() + self.ended.len()
     }
 
-    fn detect_suspension(&mut self, now: DateTime<Utc>) {
+    fn detect_freeze(&mut self, now: DateTime<Utc>) {
         if now - self.called_at > LONGEST_GAP {
-            self.suspension = Some(Suspension { from: self.called_at, until: now });
+            self.freeze = Some(Freeze { from: self.called_at, until: now });
             self.postpone(now);
         }
-        self.suspension.take_if(|suspension| (now - suspension.until).abs() > BACKLOG);
+        self.freeze.take_if(|freeze| (now - freeze.until).abs() > BACKLOG);
         self.called_at = now;
     }
 
@@ -358,7 +352,7 @@ impl Alerts {
 }
 
 impl Report<'_> {
-    /// Returns whether its end may have passed only because the request has waited during a suspension.
+    /// Returns whether its end may have passed only because the request has waited during a freeze.
     fn may_be_delayed(&self) -> bool {
         self.delayed_from.is_some_and(|from| from < self.ends_at)
     }
@@ -388,7 +382,7 @@ impl OpenAlert {
     /// Records a repetition. Returns whether the record must be saved.
     fn fire(&mut self, report: Report<'_>) -> bool {
         let record = &mut self.record;
-        // Delayed requests arrive in any order, so all are compared with the end from before the suspension.
+        // Delayed requests arrive in any order, so all are compared with the end from before the freeze.
         let before = record.senders.find(report.sender).filter(|_| report.may_be_delayed());
         let ends_at = before.map_or(report.ends_at, |sender| sender.ends_at);
         let has_new_sender = record.senders.fire(report.sender, ends_at, report.expires_at());

@@ -1,8 +1,8 @@
 //! Slows down sources that can repeat their events, such as log files.
 //!
-//! Such a source can be read much faster than a service accepts its lines. Lines that were acknowledged wait in the bulk
+//! Such a source can be read much faster than a service accepts its lines. Lines that were confirmed wait in the bulk
 //! log, which drops the oldest at its size limit. Lines that were not read yet wait in the file, where they are safe. So
-//! while the bulk log is filling up, the acknowledgement waits until the first of the integrations has read the lines.
+//! while the bulk log is filling up, the confirmation waits until the first of the integrations has read the lines.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -12,21 +12,21 @@ use tidegate_source::Ack;
 use tidegate_store::Position;
 
 /// How long an integration may fail until the sources no longer wait for it.
-pub(super) const MAX_WAIT: TimeDelta = TimeDelta::minutes(1);
-/// How long an acknowledgement waits. The detectors then get at least 4 MiB of a log file each minute.
+pub(crate) const MAX_WAIT: TimeDelta = TimeDelta::minutes(1);
+/// How long a confirmation waits. The detectors then get at least 4 MiB of a log file each minute.
 const MAX_HOLD: TimeDelta = TimeDelta::seconds(15);
 /// How long a source is slowed down without a break. Detectors must not see its events much later.
 const MAX_SLOWDOWN: TimeDelta = TimeDelta::minutes(10);
-/// The most waiting acknowledgements of a source.
+/// The most waiting confirmations of a source.
 const MAX_HELD_ACKS: usize = 1024;
 
-/// An acknowledgement that waits for the integrations.
+/// A confirmation that waits for the integrations.
 #[derive(Debug)]
-pub(super) struct Paced {
-    pub(super) source: usize,
-    pub(super) ack: Ack,
+pub(crate) struct Paced {
+    pub(crate) source: usize,
+    pub(crate) ack: Ack,
     /// The integrations that select the lines.
-    pub(super) subscribers: Vec<Name>,
+    pub(crate) subscribers: Vec<Name>,
 }
 
 /// The events of a source that no integration has read completely.
@@ -34,7 +34,7 @@ pub(super) struct Paced {
 struct Backlog {
     end: Position,
     subscribers: Vec<Name>,
-    /// The waiting acknowledgements, oldest first.
+    /// The waiting confirmations, oldest first.
     held: VecDeque<HeldAck>,
     since: DateTime<Utc>,
 }
@@ -47,14 +47,18 @@ struct HeldAck {
     since: DateTime<Utc>,
 }
 
-/// The waiting acknowledgements, by the number of the source.
+/// The waiting confirmations, by the number of the source.
 #[derive(Debug, Default)]
 pub(super) struct Pace {
     backlogs: BTreeMap<usize, Backlog>,
 }
 
 impl Pace {
-    /// Adds acknowledgements whose lines end at `end` of the bulk log.
+    pub(super) fn is_empty(&self) -> bool {
+        self.backlogs.is_empty()
+    }
+
+    /// Adds confirmations whose lines end at `end` of the bulk log.
     pub(super) fn hold(&mut self, paced: Vec<Paced>, end: Position, now: DateTime<Utc>) {
         for paced in paced {
             let new = || Backlog { end, subscribers: Vec::new(), held: VecDeque::new(), since: now };
@@ -65,7 +69,7 @@ impl Pace {
         }
     }
 
-    /// Completes the acknowledgements that need not wait any more. `read_to` returns the position of an integration, or
+    /// Completes the confirmations that need not wait any more. `read_to` returns the position of an integration, or
     /// `None` if it is unavailable.
     pub(super) fn complete(
         &mut self,
@@ -92,7 +96,7 @@ impl Pace {
         });
     }
 
-    /// Completes all acknowledgements. Their lines are durable.
+    /// Completes all confirmations. Their lines are durable.
     pub(super) fn complete_all(&mut self) {
         let backlogs = std::mem::take(&mut self.backlogs).into_values();
         for held in backlogs.flat_map(|backlog| backlog.held) {

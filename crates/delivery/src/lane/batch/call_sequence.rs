@@ -1,6 +1,6 @@
-//! A series: batches that the driver sends one after the other, without a step of the lane between them.
+//! A call sequence: batches that the driver sends one after the other, without a step of the lane between them.
 //!
-//! With a fast service and small batches, the way to the lane and back takes longer than a call. A series counts as one
+//! With a fast service and small batches, the way to the lane and back takes longer than a call. A sequence counts as one
 //! running call of the gate, and ends at the first batch that is not accepted completely.
 
 use chrono::{DateTime, Utc};
@@ -9,15 +9,15 @@ use tidegate_sink::{Delivery, Outcome, SinkError};
 use super::{BatchLane, MAX_REPEATS};
 use crate::lane::{Gate, Ticket};
 
-/// A series gets no more batches at this size.
-const SERIES_BYTES: usize = 512 * 1024;
+/// A sequence gets no more batches at this size.
+const SEQUENCE_BYTES: usize = 512 * 1024;
 
 impl BatchLane {
-    /// Returns another batch for the series that the last [`Action::Deliver`](crate::Action::Deliver) has started.
+    /// Returns another batch for the sequence that the last [`Action::Deliver`](crate::Action::Deliver) has started.
     #[doc(hidden)]
     pub fn extend_series(&mut self, gate: &Gate, now: DateTime<Utc>) -> Option<(Ticket, Vec<Delivery>)> {
         let is_allowed = self.profile.batch_concurrency() == 1 && gate.is_unrestricted();
-        let has_room = self.bytes - self.free_bytes < SERIES_BYTES && self.repeats() <= MAX_REPEATS;
+        let has_room = self.bytes - self.free_bytes < SEQUENCE_BYTES && self.repeats() <= MAX_REPEATS;
         let is_ready = self.has_full_batch() && self.items.front()?.retry_at.is_none();
         (is_allowed && has_room && is_ready).then(|| self.take_batch(now))
     }
@@ -27,10 +27,10 @@ impl BatchLane {
     pub fn has_read_ahead(&self) -> bool {
         let calls = self.profile.batch_bytes().saturating_mul(self.profile.batch_concurrency());
         // Items that wait for a retry must not keep later ones out.
-        self.free_bytes >= calls.max(SERIES_BYTES) && self.items.front().is_some_and(|item| item.retry_at.is_none())
+        self.free_bytes >= calls.max(SEQUENCE_BYTES) && self.items.front().is_some_and(|item| item.retry_at.is_none())
     }
 
-    /// Records the results of a series. The batches of `unsent` wait again, without a failed attempt.
+    /// Records the results of a sequence. The batches of `unsent` wait again, without a failed attempt.
     #[doc(hidden)]
     pub fn settle_series(
         &mut self,

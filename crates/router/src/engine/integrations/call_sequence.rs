@@ -8,8 +8,8 @@ use tokio::time::Instant;
 
 use crate::sink_calls::call;
 
-/// No call of a series starts after this time, because an alert or a changed configuration may wait for its end.
-const SERIES_TIME: Duration = Duration::from_millis(10);
+/// No call of a sequence starts after this time, because an alert or a changed configuration may wait for its end.
+const SEQUENCE_TIME: Duration = Duration::from_millis(10);
 
 /// A call that has ended.
 pub(super) struct Sent {
@@ -18,13 +18,13 @@ pub(super) struct Sent {
     pub(super) duration: Duration,
 }
 
-/// A series that has ended.
-pub(super) struct Series {
+/// A sequence that has ended.
+pub(super) struct CallSequence {
     pub(super) sent: Vec<Sent>,
     pub(super) unsent: Vec<Ticket>,
 }
 
-impl Series {
+impl CallSequence {
     /// Sends the batches in order, until one is not accepted completely or the time has passed.
     pub(super) async fn send(sink: &dyn Sink, batches: Vec<(Ticket, Vec<Delivery>)>, timeout: Duration) -> Self {
         let start = Instant::now();
@@ -36,17 +36,17 @@ impl Series {
             let accepted = result.iter().flatten().take_while(|outcome| matches!(outcome, Outcome::Accepted(_)));
             let is_accepted = accepted.count() >= batch.len();
             sent.push(Sent { ticket, result, duration: began.elapsed() });
-            if !is_accepted || start.elapsed() >= SERIES_TIME {
+            if !is_accepted || start.elapsed() >= SEQUENCE_TIME {
                 break;
             }
         }
         Self { sent, unsent: batches.map(|(ticket, _)| ticket).collect() }
     }
 
-    /// Returns how many calls fit into the next series, at the speed of this one.
+    /// Returns how many calls fit into the next sequence, at the speed of this one.
     pub(super) fn next_length(&self) -> usize {
         let took: Duration = self.sent.iter().map(|sent| sent.duration).sum();
-        let calls = SERIES_TIME.as_micros() * self.sent.len() as u128 / took.as_micros().max(1);
+        let calls = SEQUENCE_TIME.as_micros() * self.sent.len() as u128 / took.as_micros().max(1);
         usize::try_from(calls).unwrap_or(usize::MAX)
     }
 }

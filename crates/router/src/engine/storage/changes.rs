@@ -6,7 +6,7 @@ use tidegate_delivery::size;
 use tidegate_store::Change;
 use tokio::time::Instant;
 
-use super::intake::Lines;
+use super::Lines;
 use super::writer::Batch;
 
 /// How long outcomes wait to be saved together. A crash in this time repeats the deliveries.

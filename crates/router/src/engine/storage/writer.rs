@@ -23,7 +23,7 @@ pub(super) trait Batch: Default {
 
 /// A call returns the end of the log, or any position for the state.
 type Call = BoxFuture<'static, Written>;
-pub(super) type Written = Result<Position, StoreError>;
+pub(crate) type Written = Result<Position, StoreError>;
 
 /// Writes batches to a store, one call at a time. What is added during a call goes with the next one. A failed batch is
 /// written again, together with what was added since.

@@ -1,43 +1,35 @@
 //! The issue for an integration that is unavailable.
 
 use chrono::{DateTime, Utc};
-use tidegate_detect::{Condition, Finding, IssueDetails};
+use tidegate_detect::{Condition, IssueDetails};
 use tidegate_event::{IssueKey, Name, Resource, Severity};
 
-use super::Engine;
+use super::state::IntegrationState;
 use crate::{Health, SINK_UNAVAILABLE};
 
-impl Engine {
-    /// Opens and closes the issues of unavailable integrations.
-    pub(super) fn check_integrations(&mut self, now: DateTime<Utc>) {
-        let mut changed = Vec::new();
-        for (name, integration) in &mut self.integrations {
-            let health = integration.gate.health();
-            let is_unavailable = integration.gate.is_unavailable(now);
-            let has_worked = integration.has_answered || integration.is_idle();
-            let works_again = health == Health::Working && has_worked;
-            if integration.reported.as_ref() == Some(&health) || !(is_unavailable || works_again) {
-                continue;
-            }
-            let condition = if is_unavailable {
-                Condition::Met(unavailable(name, &health))
-            } else if integration.has_answered {
-                Condition::cleared(format!("Integration {name} works again."))
-            } else {
-                Condition::cleared(format!("Integration {name} has no current error and nothing to send."))
-            };
-            integration.reported = Some(health);
-            changed.push((issue_key(name), condition));
-        }
-        for (key, condition) in changed {
-            self.findings.push(Finding { key: self.own_key(key), condition, at: now });
-        }
-        self.apply_findings();
+/// Returns the condition of the issue of an integration, if its health has changed.
+pub(super) fn check(state: &mut IntegrationState, now: DateTime<Utc>) -> Option<(IssueKey, Condition)> {
+    let name = state.integration.name();
+    let health = state.gate.health();
+    let is_unavailable = state.gate.is_unavailable(now);
+    let has_worked = state.has_answered || state.is_idle();
+    let works_again = health == Health::Working && has_worked;
+    if state.reported.as_ref() == Some(&health) || !(is_unavailable || works_again) {
+        return None;
     }
+    let condition = if is_unavailable {
+        Condition::Met(unavailable(name, &health))
+    } else if state.has_answered {
+        Condition::cleared(format!("Integration {name} works again."))
+    } else {
+        Condition::cleared(format!("Integration {name} has no current error and nothing to send."))
+    };
+    state.reported = Some(health);
+    Some((issue_key(name), condition))
 }
 
 /// Returns the key of the issue of an unavailable integration.
-pub(super) fn issue_key(name: &Name) -> IssueKey {
+pub(crate) fn issue_key(name: &Name) -> IssueKey {
     IssueKey::new(SINK_UNAVAILABLE, Resource::new().with_part(name.clone()))
 }
 

@@ -8,8 +8,8 @@ use tidegate_detect::{Condition, IssueDetails};
 use tidegate_event::{IssueKey, Resource, Severity};
 use tidegate_store::{StoreError, StoreErrorKind};
 
-use super::error_text::store_error_text;
 use crate::STORE_FAILING;
+use crate::engine::error_text::store_error_text;
 
 /// How long a store must fail or not respond until the issue opens.
 pub(super) const LASTING: TimeDelta = TimeDelta::seconds(10);
@@ -19,7 +19,7 @@ const DATABASE_REMEDY: &str = "Check that the database runs, has free space, and
     agent. tidegate then continues by itself. Do not restart it: it has unsaved changes.";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Store {
+pub(crate) enum Store {
     Bulk,
     State,
     /// The state, in a database.
@@ -38,16 +38,16 @@ impl fmt::Display for Store {
 
 /// The error of a store.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct StoreFault {
+pub(crate) struct StoreFault {
     store: Store,
-    pub(super) since: DateTime<Utc>,
+    pub(crate) since: DateTime<Utc>,
     /// `None` if it does not respond.
     pub(super) kind: Option<StoreErrorKind>,
-    pub(super) why: String,
+    pub(crate) why: String,
 }
 
 impl StoreFault {
-    pub(super) fn new(store: Store, error: &StoreError, since: DateTime<Utc>) -> Self {
+    pub(crate) fn new(store: Store, error: &StoreError, since: DateTime<Utc>) -> Self {
         Self { store, since, kind: Some(error.kind()), why: store_error_text(error) }
     }
 
@@ -67,7 +67,7 @@ impl StoreFault {
 }
 
 /// Returns the key of the issue. There is one for all stores, because they usually fail together.
-pub(super) fn key() -> IssueKey {
+pub(crate) fn key() -> IssueKey {
     IssueKey::new(STORE_FAILING, Resource::new().with_part("stores"))
 }
 

@@ -4,16 +4,14 @@ use std::collections::{BTreeMap, HashMap};
 
 use chrono::{DateTime, Utc};
 use tidegate_delivery::{ClusterLog, Events, StoryLog, is_group};
-use tidegate_event::{Acknowledgement, EpisodeId, Event, IssueEvent, Name, Severity};
+use tidegate_event::{Acknowledgement, EpisodeId, Event, IssueEvent, Severity};
 use tidegate_store::{Change, StateStore, StoreError};
 
-use crate::{Mute, ResponseTimes};
+use crate::ResponseTimes;
 
 pub(super) struct Stories {
     pub(super) log: StoryLog,
     pub(super) clusters: ClusterLog,
-    /// The people who have ended mutes since the last check of the mutes, by the ID of the mute.
-    pub(super) mute_enders: HashMap<Name, String>,
     /// The acknowledgement and the severity in the last event of each acknowledged episode.
     acknowledged: HashMap<EpisodeId, (Acknowledgement, Severity)>,
     pub(super) times_to_acknowledge: BTreeMap<Severity, ResponseTimes>,
@@ -28,7 +26,6 @@ impl Stories {
         let mut stories = Self {
             log,
             clusters: ClusterLog::load(state).await?,
-            mute_enders: HashMap::new(),
             acknowledged: HashMap::new(),
             times_to_acknowledge: times.clone(),
             times_to_resolve: times,
@@ -68,16 +65,6 @@ impl Stories {
             self.times_to_acknowledge.entry(issue.severity).or_default().add(now - issue.opened_at);
         }
         Some(self.log.acknowledged(issue.episode, given, now))
-    }
-
-    /// Returns the records of the mutes that have ended.
-    pub(super) fn mutes_ended(&mut self, mutes: Vec<Mute>, now: DateTime<Utc>) -> Vec<Change> {
-        let mut authors = std::mem::take(&mut self.mute_enders);
-        let record = |mute: Mute| {
-            let author = authors.remove(&mute.id).unwrap_or_default();
-            self.log.mute_ended(mute, author, now)
-        };
-        mutes.into_iter().map(record).collect()
     }
 
     /// Records who has taken an acknowledgement back. Call it before the event is observed.

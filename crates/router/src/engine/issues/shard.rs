@@ -5,8 +5,7 @@ use std::collections::HashMap;
 use tidegate_detect::Ledger;
 use tidegate_event::{IssueKey, Name, Origin, Resource};
 
-use super::Engine;
-use crate::{OWN_KINDS, SINK_UNAVAILABLE};
+use crate::OWN_KINDS;
 
 pub(super) struct Shard {
     /// The node in the keys; `None` if the state is not shared.
@@ -28,26 +27,13 @@ impl Shard {
     pub(super) fn is_shared(&self) -> bool {
         self.node.is_some()
     }
-}
 
-/// Returns the key of an own issue without its shard.
-pub(super) fn plain(key: &IssueKey) -> IssueKey {
-    IssueKey::new(key.kind().clone(), Resource { node: None, ..key.resource().clone() })
-}
-
-/// Returns whether `key` is `sink-unavailable` for a whole shard. The program raises it if it cannot load integrations.
-pub(crate) fn is_about_unloaded_integrations(key: &IssueKey) -> bool {
-    let Resource { node, part, .. } = key.resource();
-    **key.kind() == *SINK_UNAVAILABLE && part.is_none() && node.as_ref().is_some_and(|node| node.starts_with("shard:"))
-}
-
-impl Engine {
     /// Adds the shard to a [`plain`] key. An issue that was open at an import or export keeps its key until it closes.
-    pub(super) fn own_key(&self, key: IssueKey) -> IssueKey {
-        if let Some(open) = self.shard.restored.get(&key).filter(|restored| self.ledger.find(restored).is_some()) {
+    pub(super) fn key(&self, key: IssueKey, ledger: &Ledger) -> IssueKey {
+        if let Some(open) = self.restored.get(&key).filter(|restored| ledger.find(restored).is_some()) {
             return open.clone();
         }
-        match &self.shard.node {
+        match &self.node {
             // A cluster belongs to one shard.
             Some(node) if key.resource().cluster.is_none() => {
                 IssueKey::new(key.kind().clone(), key.resource().clone().with_node(node.clone()))
@@ -55,4 +41,9 @@ impl Engine {
             _ => key,
         }
     }
+}
+
+/// Returns the key of an own issue without its shard.
+pub(crate) fn plain(key: &IssueKey) -> IssueKey {
+    IssueKey::new(key.kind().clone(), Resource { node: None, ..key.resource().clone() })
 }

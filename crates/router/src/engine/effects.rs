@@ -1,0 +1,50 @@
+//! The results of one step of a part of the engine. Only the engine passes them on to the other parts.
+
+use tidegate_detect::Condition;
+use tidegate_event::{IssueEvent, IssueKey};
+use tidegate_store::Change;
+
+/// The results of a step. They go into the same save.
+#[derive(Default)]
+#[must_use]
+pub(super) struct Effects {
+    /// The conditions of issues about the router itself. Their keys have no shard.
+    pub(super) reports: Vec<(IssueKey, Condition)>,
+    /// The new events of issues.
+    pub(super) events: Vec<IssueEvent>,
+    /// The new events of groups.
+    pub(super) group_events: Vec<IssueEvent>,
+    /// The changes that a source, a request or a delivery waits for.
+    pub(super) changes: Vec<Change>,
+    /// The changes that can wait for others, such as outcomes.
+    pub(super) later_changes: Vec<Change>,
+    /// Whether a save must start, for the deliveries and positions that are added to it then.
+    pub(super) needs_save: bool,
+}
+
+impl Effects {
+    pub(super) fn of_events(events: impl IntoIterator<Item = IssueEvent>) -> Self {
+        Self { events: events.into_iter().collect(), ..Self::default() }
+    }
+
+    pub(super) fn of_changes(changes: impl IntoIterator<Item = Change>) -> Self {
+        Self { changes: changes.into_iter().collect(), ..Self::default() }
+    }
+
+    pub(super) fn of_reports(reports: impl IntoIterator<Item = (IssueKey, Condition)>) -> Self {
+        Self { reports: reports.into_iter().collect(), ..Self::default() }
+    }
+
+    /// Adds the results of the pipeline.
+    pub(super) fn add_pipeline(&mut self, effects: tidegate_delivery::Effects) {
+        self.group_events.extend(effects.events);
+        self.changes.extend(effects.changes);
+    }
+
+    /// Returns whether there is nothing to pass on, as after most log lines and samples.
+    pub(super) fn is_empty(&self) -> bool {
+        let Self { reports, events, group_events, changes, later_changes, needs_save } = self;
+        let has_events = !reports.is_empty() || !events.is_empty() || !group_events.is_empty();
+        !has_events && changes.is_empty() && later_changes.is_empty() && !needs_save
+    }
+}

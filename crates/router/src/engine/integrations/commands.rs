@@ -1,0 +1,275 @@
+//! Adds, replaces and removes integrations, and lets them deliver events again.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tidegate_delivery::{
+    BatchLane, DeadLetter, Events, Gate, Integration, Record, Replay, Replayed, RouterError, RouterErrorKind,
+    SavedEvents, SavedLanes, deletions, is_group, store_error as failed,
+};
+use tidegate_detect::Ledger;
+use tidegate_event::{Event, IssueEvent, Name};
+use tidegate_store::{Change, Space, StoreError, StoreErrorKind};
+
+use super::Integrations;
+use super::state::{IntegrationState, TaskResult};
+use crate::engine::effects::Effects;
+use crate::engine::issues::Latest;
+
+/// How long a request waits for the stores. Nothing else happens meanwhile.
+const STORE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The save that gets the records of a new integration.
+#[derive(Clone, Copy)]
+pub(in crate::engine) struct NextSave {
+    pub(in crate::engine) number: u64,
+    /// Whether earlier changes of these records are not saved yet, such as the removal of an integration of this name.
+    pub(in crate::engine) is_changing: bool,
+}
+
+impl Integrations {
+    pub(in crate::engine) async fn add(
+        &mut self,
+        integration: Integration,
+        save: NextSave,
+        latest: Latest<'_>,
+    ) -> Result<Effects, RouterError> {
+        integration.validate()?;
+        let name = integration.name();
+        if self.all.contains_key(name) {
+            let context = format!("there is an integration `{name}` already; replace it");
+            return Err(RouterError::new(RouterErrorKind::InvalidName, context));
+        }
+        if self.former_calls.contains_key(name) {
+            let context = format!("the removed integration `{name}` still has running deliveries; add it later");
+            return Err(RouterError::new(RouterErrorKind::Busy, context));
+        }
+        self.add_new(integration, save, latest).await
+    }
+
+    async fn add_new(
+        &mut self,
+        integration: Integration,
+        save: NextSave,
+        latest: Latest<'_>,
+    ) -> Result<Effects, RouterError> {
+        let name = integration.name().clone();
+        // Only the deliveries of a former integration need them.
+        let saved = if self.removed.is_empty() {
+            Ok(SavedEvents::default())
+        } else {
+            in_time(SavedEvents::load(&*self.stores.state)).await
+        };
+        let saved = saved.map_err(|error| unchanged(&name, error))?;
+        let added = in_time(self.load(integration, &saved.events, save, latest)).await;
+        added.map_err(|error| unchanged(&name, error))
+    }
+
+    /// Adds an integration with its saved deliveries. It receives the open issues that it does not have yet.
+    pub(in crate::engine) async fn load(
+        &mut self,
+        integration: Integration,
+        events: &Events,
+        save: NextSave,
+        latest: Latest<'_>,
+    ) -> Result<Effects, StoreError> {
+        let now = self.stores.clock.now();
+        let integration = integration.in_shard(self.shard.clone());
+        let name = integration.name().clone();
+        let state = &*self.stores.state;
+        let mut effects = Effects::default();
+        let changes = &mut effects.changes;
+        let SavedLanes { alerts, retention, letters, is_known, is_moved } =
+            SavedLanes::load(state, &integration, events, &mut self.removed, save.is_changing, now, changes).await?;
+        let batch = BatchLane::load(state, self.stores.numbered_bulk(), &integration, now, changes).await?;
+        let pipeline = self.unclaimed_groups.claim(&integration, &alerts, is_known, latest.ledger);
+        self.settings += 1;
+        // Nothing is sent to another destination before that is saved. After a crash, it would be the old one again.
+        let saved_with = if is_moved { save.number } else { 0 };
+        let gate = Gate::new(integration.sink().profile(), integration.policy(), self.random.fork());
+        let version = (self.settings, saved_with);
+        let limits = (gate, self.lease.clone());
+        let integration = IntegrationState::new(integration, version, limits, alerts, pipeline, batch, retention);
+        if let Some(before) = self.all.insert(name.clone(), integration) {
+            self.retire(before, &mut effects);
+        }
+        self.reconcile(latest.ledger, &mut effects);
+        self.offer_letters(&name, letters, latest, &mut effects);
+        Ok(effects)
+    }
+
+    pub(in crate::engine) async fn replace(
+        &mut self,
+        integration: Integration,
+        save: NextSave,
+        latest: Latest<'_>,
+    ) -> Result<Effects, RouterError> {
+        integration.validate()?;
+        let integration = integration.in_shard(self.shard.clone());
+        let name = integration.name().clone();
+        let before = self.find(&name)?;
+        if before.alerts.destination() != integration.sink().profile().destination() {
+            return self.add_new(integration, save, latest).await;
+        }
+        let mut effects = Effects::default();
+        if before.batch.is_some() != integration.has_batch_lane() {
+            let (state, bulk) = (&*self.stores.state, self.stores.numbered_bulk());
+            let batch = BatchLane::load(state, bulk, &integration, self.stores.clock.now(), &mut effects.changes);
+            let batch = in_time(batch).await.map_err(|error| unchanged(&name, error))?;
+            self.find(&name)?.batch = batch;
+        }
+        let gate = Gate::new(integration.sink().profile(), integration.policy(), self.random.fork());
+        self.settings += 1;
+        if let Some(state) = self.all.get_mut(&name) {
+            state.pipeline.configure(&integration, latest.ledger);
+            state.configure(integration, self.settings, gate, self.stores.clock.now());
+        }
+        self.reconcile(latest.ledger, &mut effects);
+        Ok(effects)
+    }
+
+    /// Removes an integration and its state. Its destination stays as it is.
+    pub(in crate::engine) async fn remove(&mut self, name: &Name) -> Result<Effects, RouterError> {
+        self.find(name)?;
+        let changes = in_time(deletions(&*self.stores.state, name)).await.map_err(|error| unchanged(name, error))?;
+        let mut effects = Effects::default();
+        if let Some(removed) = self.all.remove(name) {
+            self.retire(removed, &mut effects);
+        }
+        effects.changes.extend(changes);
+        Ok(effects)
+    }
+
+    /// Sends all open issues to an integration as new deliveries.
+    pub(in crate::engine) fn retell(&mut self, name: &Name, ledger: &Ledger) -> Result<Effects, RouterError> {
+        self.find(name)?;
+        let open: Vec<Arc<Event>> =
+            self.open_issues(ledger).map(|issue| Arc::new(Event::from(issue.clone()))).collect();
+        let salt = self.random.below(u64::MAX) | 1;
+        let mut effects = Effects::default();
+        self.offer_again(name, &open, salt, ledger, &mut effects);
+        Ok(effects)
+    }
+
+    /// Delivers the dead letters again whose retry was requested.
+    pub(in crate::engine) async fn redeliver(
+        &mut self,
+        name: &Name,
+        latest: Latest<'_>,
+    ) -> Result<Effects, RouterError> {
+        self.find(name)?;
+        let records = in_time(self.stores.state.load(Space::DeadLetter, &format!("{name}/"))).await;
+        let records = records.map_err(|error| failed("cannot read the dead letters", error))?;
+        let mut effects = Effects::default();
+        self.offer_letters(name, DeadLetter::requested(&records), latest, &mut effects);
+        Ok(effects)
+    }
+
+    /// Starts the replay that was requested for an integration, if any.
+    pub(in crate::engine) async fn start_replay(&mut self, name: &Name) -> Result<(), RouterError> {
+        let state = Arc::clone(&self.stores.state);
+        let bulk = Arc::clone(&self.stores.bulk);
+        let cursor = self.find(name)?.batch.as_ref().map(BatchLane::cursor);
+        let key = Replay::key(name);
+        let request = in_time(Replay::find(&*state, &key)).await;
+        let request = request.map_err(|error| failed("cannot read the request to send events again", error))?;
+        if let (Some(request), Some(integration)) = (request, self.all.get(name)) {
+            let read = Replayed::read(request, name.clone(), state, bulk, cursor);
+            integration.spawn(&mut self.tasks, async move { TaskResult::Replay(read.await) });
+        }
+        Ok(())
+    }
+
+    /// Delivers the events of a replay again.
+    pub(super) fn replay(&mut self, name: &Name, replayed: Replayed, latest: Latest<'_>, effects: &mut Effects) {
+        let Replayed { request, mut events, lines, letters } = replayed;
+        // The issues may have changed since.
+        let is_final = |issue: &IssueEvent| {
+            let is_open_group =
+                is_group(&issue.key) && self.open_issues(latest.ledger).any(|open| open.key == issue.key);
+            issue.is_closed() && latest.ledger.find(&issue.key).is_none() && !is_open_group
+        };
+        events.retain(|event| !matches!(&**event, Event::Issue(issue) if !is_final(issue)));
+        let open = self.open_issues(latest.ledger).filter(|issue| issue.at >= request.since);
+        events.extend(open.map(|issue| Arc::new(Event::from(issue.clone()))));
+        tracing::info!(integration = %name, events = events.len(), "sending issues and notifications again");
+        let Some(integration) = self.all.get_mut(name) else { return };
+        effects.changes.push(Change::delete(Space::Lane, Replay::key(name)));
+        if let Some((first, end)) = lines {
+            // A read at the end of the log would wait for new events.
+            integration.stop_reading();
+            let batch = integration.batch.as_mut();
+            effects.changes.extend(batch.map(|batch| batch.rewind(first, end, request.salt)));
+        }
+        self.offer_again(name, &events, request.salt, latest.ledger, effects);
+        self.offer_letters(name, letters, latest, effects);
+    }
+
+    fn find(&mut self, name: &Name) -> Result<&mut IntegrationState, RouterError> {
+        let missing = || RouterError::new(RouterErrorKind::NotFound, format!("there is no integration `{name}`"));
+        self.all.get_mut(name).ok_or_else(missing)
+    }
+
+    /// Deletes the deliveries of an integration that is removed or gets another destination. Its calls end by themselves.
+    fn retire(&mut self, mut before: IntegrationState, effects: &mut Effects) {
+        effects.add_pipeline(before.pipeline.close_groups(&mut self.random, self.stores.clock.now()));
+        effects.changes.extend(before.alerts.deletions());
+        let calls = before.gate.in_flight();
+        if calls > 0 {
+            *self.former_calls.entry(before.integration.name().clone()).or_default() += calls;
+        }
+    }
+
+    /// Lets a new or changed integration receive the open issues that it does not have yet.
+    fn reconcile(&mut self, ledger: &Ledger, effects: &mut Effects) {
+        self.pipeline.mark_all(ledger);
+        effects.needs_save = true;
+    }
+
+    fn offer_again(&mut self, name: &Name, events: &[Arc<Event>], salt: u64, ledger: &Ledger, effects: &mut Effects) {
+        let now = self.stores.clock.now();
+        if let Some(integration) = self.all.get_mut(name) {
+            for event in events {
+                // The key of a group does not name its integration.
+                let is_foreign = matches!(&**event, Event::Issue(issue) if is_group(&issue.key)
+                    && !integration.alerts.has_issue(&issue.key, issue.episode)
+                    && (!issue.is_closed() || integration.integration.excludes(event).is_some()));
+                if !is_foreign {
+                    integration.alerts.offer_again(event, salt, now);
+                }
+            }
+        }
+        // The lane has not seen the holds of the issues that it did not have.
+        self.reconcile(ledger, effects);
+    }
+
+    /// Returns the last events of the open issues and groups.
+    fn open_issues<'a>(&'a self, ledger: &'a Ledger) -> impl Iterator<Item = &'a IssueEvent> {
+        ledger.open().chain(self.all.values().flat_map(|state| state.pipeline.open_groups()))
+    }
+
+    fn offer_letters(&mut self, name: &Name, letters: Vec<DeadLetter>, latest: Latest<'_>, effects: &mut Effects) {
+        let now = self.stores.clock.now();
+        let Some(integration) = self.all.get_mut(name) else { return };
+        let is_line = |letter: &DeadLetter| matches!(*letter.event, Event::Log(_) | Event::Metric(_));
+        let (lines, alerts): (Vec<_>, Vec<_>) = letters.into_iter().partition(is_line);
+        if let Some(batch) = &mut integration.batch {
+            batch.offer_again(lines, now);
+        }
+        for letter in alerts {
+            let has_newer = matches!(&*letter.event, Event::Notification(one) if latest.notifications.has_newer(one));
+            effects.changes.extend(integration.alerts.offer_letter(letter, has_newer, now));
+            effects.needs_save = true;
+        }
+    }
+}
+
+/// Waits for the stores, but not for long.
+async fn in_time<T>(work: impl Future<Output = Result<T, StoreError>>) -> Result<T, StoreError> {
+    let late = |_| Err(StoreError::new(StoreErrorKind::Io, "the store does not respond"));
+    tokio::time::timeout(STORE_TIMEOUT, work).await.unwrap_or_else(late)
+}
+
+fn unchanged(name: &str, error: StoreError) -> RouterError {
+    failed(format!("cannot read the state of the integration `{name}`; nothing was changed"), error)
+}

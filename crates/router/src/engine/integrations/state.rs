@@ -1,0 +1,391 @@
+//! One integration at work: its lanes, and the calls of its sink.
+
+use std::mem::{Discriminant, discriminant};
+use std::sync::Arc;
+use std::time::Duration;
+
+use chrono::{DateTime, Utc};
+use tidegate_delivery::{
+    Action, AlertLane, BatchLane, Gate, Health, Integration, Next, READ_BYTES, Recipient, RecipientState, Replayed,
+    Retention, Ticket, Unsaved,
+};
+use tidegate_event::Name;
+use tidegate_sink::{Delivery, Outcome, Probe, SinkError};
+use tidegate_store::{Change, Chunk, EventLog, Position, StoreError};
+use tokio::task::{AbortHandle, JoinSet};
+use tokio::time::Instant;
+
+use super::call_sequence::{CallSequence, Sent};
+use super::links::Links;
+use super::results::Results;
+use crate::engine::effects::Effects;
+use crate::engine::storage::{MAX_WAIT, Saves, Store, StoreFault};
+use crate::lease::LeaseWatch;
+use crate::sink_calls::call;
+use crate::status::IntegrationStatus;
+
+type Tasks = JoinSet<Done>;
+/// When something is due.
+pub(super) type Wake = Option<DateTime<Utc>>;
+
+/// The end of a task that the engine has started for an integration.
+pub(crate) struct Done {
+    pub(super) integration: Name,
+    /// The number of the settings at its start.
+    pub(super) settings: u64,
+    pub(super) output: TaskResult,
+}
+
+pub(super) enum TaskResult {
+    /// A call with issues and notifications, and its duration.
+    Alerts(Ticket, Result<Vec<Outcome>, SinkError>, Duration),
+    /// Calls with logs and metrics.
+    Lines(CallSequence),
+    /// With the position from which the chunk was read.
+    Read(Position, Result<Chunk, StoreError>),
+    Probed(Result<Probe, SinkError>),
+    Replay(Result<Replayed, StoreError>),
+}
+
+impl TaskResult {
+    pub(super) fn is_delivery(&self) -> bool {
+        matches!(self, Self::Alerts(..) | Self::Lines(_))
+    }
+}
+
+pub(super) struct IntegrationState {
+    pub(super) integration: Integration,
+    /// The number of its settings, which increases with each change.
+    settings: u64,
+    /// The first settings with its destination. Tasks with earlier ones belong to a removed integration or to its former
+    /// destination.
+    pub(super) first_settings: u64,
+    /// The number of the save with its destination.
+    saved_with: u64,
+    pub(super) gate: Gate,
+    lease: LeaseWatch,
+    pub(super) alerts: AlertLane,
+    pub(super) pipeline: RecipientState,
+    pub(super) batch: Option<BatchLane>,
+    pub(super) retention: Retention,
+    reading: Option<AbortHandle>,
+    /// The error of the last read.
+    pub(super) read_fault: Option<StoreFault>,
+    is_probing: bool,
+    /// The number of the last save of the batch lane, while it is not durable.
+    batch_saved_with: Option<u64>,
+    /// The most batches in the next call sequence.
+    sequence_length: usize,
+    /// Whether its service has accepted or rejected an event with the present settings.
+    pub(super) has_answered: bool,
+    pub(super) results: Results,
+    last_health: Discriminant<Health>,
+    /// Its health at the last finding about it.
+    pub(super) reported: Option<Health>,
+}
+
+impl IntegrationState {
+    pub(super) fn new(
+        integration: Integration,
+        (settings, saved_with): (u64, u64),
+        (gate, lease): (Gate, LeaseWatch),
+        alerts: AlertLane,
+        pipeline: RecipientState,
+        batch: Option<BatchLane>,
+        retention: Retention,
+    ) -> Self {
+        Self {
+            integration,
+            settings,
+            first_settings: settings,
+            saved_with,
+            gate,
+            lease,
+            alerts,
+            pipeline,
+            batch,
+            retention,
+            reading: None,
+            read_fault: None,
+            is_probing: false,
+            batch_saved_with: None,
+            sequence_length: 1,
+            has_answered: false,
+            results: Results::default(),
+            last_health: discriminant(&Health::Working),
+            reported: None,
+        }
+    }
+
+    /// Applies a changed configuration with the same destination. Running deliveries continue.
+    pub(super) fn configure(&mut self, integration: Integration, settings: u64, gate: Gate, now: DateTime<Utc>) {
+        self.settings = settings;
+        self.has_answered = false;
+        self.alerts.configure(&integration);
+        self.alerts.end_backoff(now);
+        self.batch.iter_mut().for_each(|batch| batch.configure(&integration));
+        self.gate = gate.replacing(&self.gate);
+        self.integration = integration;
+    }
+
+    pub(super) fn recipient(&mut self, now: DateTime<Utc>) -> Recipient<'_> {
+        Recipient::new(&self.integration, &mut self.alerts, &mut self.pipeline).with_gate(&self.gate, now)
+    }
+
+    pub(super) fn is_idle(&self) -> bool {
+        self.alerts.waiting() + self.batch.as_ref().map_or(0, BatchLane::waiting) == 0
+    }
+
+    /// Returns the position up to which the bulk log was read; `None` if the integration is unavailable.
+    pub(super) fn read_to(&self, now: DateTime<Utc>) -> Option<Position> {
+        let is_available = match self.gate.health() {
+            Health::Working => true,
+            Health::Failing { since, .. } => (now - since).abs() < MAX_WAIT,
+            Health::Paused { .. } | Health::Stopped { .. } => false,
+        };
+        is_available.then(|| self.batch.as_ref().map_or(Position::START, BatchLane::position))
+    }
+
+    pub(super) fn stop_reading(&mut self) {
+        if let Some(reading) = self.reading.take() {
+            reading.abort();
+        }
+    }
+
+    /// Returns whether it has delivered everything up to `end` of the bulk log, or leaves the rest to the next router.
+    pub(super) fn is_flushed(&self, end: Option<Position>, now: DateTime<Utc>) -> bool {
+        if self.gate.has_left() {
+            return true;
+        }
+        let is_read = |batch: &BatchLane| end.is_some_and(|end| batch.position() >= end) && batch.is_flushed();
+        self.alerts.is_flushed(now) && self.batch.as_ref().is_none_or(is_read)
+    }
+
+    /// Starts a task.
+    pub(super) fn spawn(
+        &self,
+        tasks: &mut Tasks,
+        work: impl Future<Output = TaskResult> + Send + 'static,
+    ) -> AbortHandle {
+        let integration = self.integration.name().clone();
+        let settings = self.settings;
+        tasks.spawn(async move { Done { integration, settings, output: work.await } })
+    }
+
+    /// Starts a task that calls the sink. It runs only while the lease is valid.
+    fn spawn_call(&self, tasks: &mut Tasks, work: impl Future<Output = TaskResult> + Send + 'static) {
+        if self.lease.is_required() {
+            self.spawn(tasks, self.lease.clone().guard(work));
+        } else {
+            self.spawn(tasks, work);
+        }
+    }
+
+    fn deliver_alerts(&self, tasks: &mut Tasks, ticket: Ticket, batch: Vec<Delivery>) {
+        let sink = Arc::clone(self.integration.sink());
+        let timeout = self.integration.policy().delivery_timeout();
+        self.spawn_call(tasks, async move {
+            let began = Instant::now();
+            let result = call(sink.deliver(&batch), timeout).await;
+            TaskResult::Alerts(ticket, result, began.elapsed())
+        });
+    }
+
+    /// Starts a call sequence with this batch.
+    fn deliver_lines(&mut self, tasks: &mut Tasks, ticket: Ticket, batch: Vec<Delivery>, now: DateTime<Utc>) {
+        let mut batches = vec![(ticket, batch)];
+        while batches.len() < self.sequence_length
+            && let Some(next) = self.batch.as_mut().and_then(|lane| lane.extend_series(&self.gate, now))
+        {
+            batches.push(next);
+        }
+        let sink = Arc::clone(self.integration.sink());
+        let timeout = self.integration.policy().delivery_timeout();
+        self.spawn_call(tasks, async move { TaskResult::Lines(CallSequence::send(&*sink, batches, timeout).await) });
+    }
+
+    /// Sends issues and notifications. Returns when more is due.
+    pub(super) fn send_alerts(&mut self, tasks: &mut Tasks, links: &Links, saves: Saves, now: DateTime<Utc>) -> Wake {
+        let unsaved = if self.saved_with > saves.durable { Unsaved::Wait } else { saves.unsaved };
+        self.alerts.send_pages_unsaved(unsaved != Unsaved::Wait && self.integration.is_in_shard());
+        loop {
+            match self.alerts.next(&mut self.gate, saves.durable, unsaved, now) {
+                Next::Deliver(ticket, batch) => self.deliver_alerts(tasks, ticket, links.add_to(batch)),
+                Next::Wait(wake) => return wake,
+            }
+        }
+    }
+
+    /// Sends logs and metrics. Returns when more is due.
+    pub(super) fn send_lines(
+        &mut self,
+        tasks: &mut Tasks,
+        saves: Saves,
+        now: DateTime<Utc>,
+        effects: &mut Effects,
+    ) -> Wake {
+        // While the state fails, repeated lines are better than none.
+        self.batch.as_mut()?.limit_repeats(saves.unsaved == Unsaved::Wait);
+        if self.batch_saved_with.take_if(|number| *number <= saves.durable).is_some() {
+            self.batch.as_mut()?.saved();
+        }
+        loop {
+            match self.batch.as_mut()?.next(&mut self.gate, now) {
+                Action::Save(mut changes) => {
+                    self.retention.follow(&mut changes, now);
+                    effects.later_changes.extend(changes);
+                    effects.needs_save |= self.batch.as_ref()?.is_save_urgent();
+                    self.batch_saved_with = Some(saves.next);
+                }
+                Action::Deliver(ticket, batch) => self.deliver_lines(tasks, ticket, batch, now),
+                Action::SleepUntil(at) => return Some(at),
+                Action::Idle => return None,
+            }
+        }
+    }
+
+    /// Reads logs and metrics if there is room.
+    pub(super) fn read_lines(&mut self, tasks: &mut Tasks, bulk: &Arc<dyn EventLog>) {
+        let needs_lines = |batch: &&BatchLane| batch.room() > 0 && !batch.has_read_ahead();
+        let Some(batch) = self.batch.as_ref().filter(needs_lines).filter(|_| self.reading.is_none()) else {
+            return;
+        };
+        let bulk = Arc::clone(bulk);
+        let from = batch.position();
+        let max_bytes = batch.room().min(READ_BYTES);
+        self.reading = Some(self.spawn(tasks, async move {
+            let chunk = bulk.read(from, max_bytes).await;
+            if chunk.is_err() {
+                tokio::time::sleep(Duration::from_secs(1)).await;
+            }
+            TaskResult::Read(from, chunk)
+        }));
+    }
+
+    /// Asks an integration that was unavailable and has nothing to send whether it works again. Returns when to do so.
+    pub(super) fn probe(&mut self, tasks: &mut Tasks, now: DateTime<Utc>) -> Wake {
+        let at = self.gate.probe_at().filter(|_| !self.is_probing && self.is_idle())?;
+        if at > now {
+            return Some(at);
+        }
+        self.gate.probed(now);
+        self.is_probing = true;
+        let sink = Arc::clone(self.integration.sink());
+        let timeout = self.integration.policy().delivery_timeout();
+        self.spawn_call(tasks, async move { TaskResult::Probed(call(sink.probe(), timeout).await) });
+        None
+    }
+
+    /// Records the result of a delivery or probe, which started with these settings.
+    pub(super) fn finish(&mut self, output: TaskResult, settings: u64, now: DateTime<Utc>) -> Vec<Change> {
+        // A result with former settings says nothing about the new ones.
+        let is_former = settings != self.settings;
+        let mut former = is_former.then(|| self.gate.clone());
+        let gate = former.as_mut().unwrap_or(&mut self.gate);
+        let is_delivery = output.is_delivery();
+        let mut changes = Vec::new();
+        match output {
+            TaskResult::Alerts(ticket, result, duration) => {
+                self.has_answered |= self.results.add(&result, duration, now) && !is_former;
+                changes = self.alerts.settle(ticket, result, gate, now);
+                self.retention.follow(&mut changes, now);
+            }
+            TaskResult::Lines(sequence) => {
+                self.sequence_length = sequence.next_length();
+                for Sent { result, duration, .. } in &sequence.sent {
+                    self.has_answered |= self.results.add(result, *duration, now) && !is_former;
+                }
+                if let Some(batch) = &mut self.batch {
+                    let results = sequence.sent.into_iter().map(|sent| (sent.ticket, sent.result));
+                    batch.settle_series(results, &sequence.unsent, gate, now);
+                }
+            }
+            TaskResult::Probed(result) => {
+                self.is_probing = false;
+                match result {
+                    Ok(probe) => gate.probed_well(&probe),
+                    Err(error) => gate.failed(&error, now),
+                }
+            }
+            TaskResult::Read(from, chunk) => self.finish_read(from, chunk, now),
+            // A replay needs the open issues.
+            TaskResult::Replay(_) => {}
+        }
+        if is_former && is_delivery {
+            self.gate.ended();
+        }
+        changes
+    }
+
+    fn finish_read(&mut self, from: Position, chunk: Result<Chunk, StoreError>, now: DateTime<Utc>) {
+        self.reading = None;
+        let name = self.integration.name();
+        // A replay may have moved the lane meanwhile.
+        let Some(batch) = self.batch.as_mut().filter(|batch| batch.position() == from) else { return };
+        match chunk {
+            Ok(chunk) => {
+                chunk.events.iter().for_each(|(position, event)| batch.offer(*position, event, now));
+                batch.advance(chunk.next, chunk.lost);
+                if chunk.lost > 0 {
+                    tracing::error!(integration = %name, lost = chunk.lost,
+                        "log records or samples were lost before they were delivered");
+                }
+                self.read_fault = None;
+            }
+            Err(error) => {
+                let since = self.read_fault.as_ref().map_or(now, |fault| fault.since);
+                if self.read_fault.replace(StoreFault::new(Store::Bulk, &error, since)).is_none() {
+                    tracing::warn!(integration = %name, error = &error as &dyn std::error::Error,
+                        "cannot read the log of logs and metrics; trying again");
+                }
+            }
+        }
+    }
+
+    pub(super) fn status(&self) -> IntegrationStatus {
+        let alerts = &self.alerts;
+        let batch = self.batch.as_ref();
+        let results = &self.results;
+        IntegrationStatus {
+            name: self.integration.name().clone(),
+            health: self.gate.health(),
+            issues_waiting: alerts.waiting(),
+            escalations: self.pipeline.escalations(),
+            batch_waiting: batch.map_or(0, BatchLane::waiting),
+            waiting_bytes: alerts.waiting_bytes() + batch.map_or(0, BatchLane::waiting_bytes),
+            delivered: results.delivered,
+            rejected: results.rejected,
+            lost: batch.map_or(0, BatchLane::lost),
+            given_up: alerts.given_up(),
+            dead_letters: self.retention.dead_letters(),
+            calls: results.calls.clone(),
+            last_success: results.last_success,
+            last_error: results.last_error.clone(),
+        }
+    }
+
+    pub(super) fn log_health(&mut self) {
+        let health = self.gate.health();
+        let integration = self.integration.name();
+        if std::mem::replace(&mut self.last_health, discriminant(&health)) == discriminant(&health) {
+            return;
+        }
+        match &health {
+            // The same level as the message that it takes back.
+            Health::Working => tracing::warn!(%integration, "the integration works again"),
+            Health::Failing { why, .. } => tracing::warn!(%integration, why, "a delivery failed; trying again"),
+            Health::Paused { why, .. } => {
+                tracing::error!(%integration, why, "the integration is paused; trying again once a minute");
+            }
+            Health::Stopped { why, .. } => {
+                tracing::error!(%integration, why, "the receiver no longer accepts events; change the configuration");
+            }
+        }
+    }
+}
+
+impl Drop for IntegrationState {
+    fn drop(&mut self) {
+        self.stop_reading();
+    }
+}

@@ -1,0 +1,414 @@
+//! The open issues, and everything that opens and closes them: detectors, alerts of other programs, and the router itself.
+
+mod acknowledgements;
+mod alerts;
+mod catalog;
+mod closed;
+mod detectors;
+mod orphans;
+mod readers;
+mod refusal_issue;
+mod shard;
+mod stories;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use chrono::{DateTime, Utc};
+use tidegate_base::Clock;
+use tidegate_delivery::{
+    Notifications, Record, RouterError, SavedEvents, is_group, issue_changed, save_issue, store_error as failed,
+};
+use tidegate_detect::{Condition, Detector, Finding, Ledger, Ratios, RuleStatus};
+use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Name, Notification, Resource, Sample, Severity, Signal};
+use tidegate_store::{Change, StateStore};
+
+pub(crate) use self::acknowledgements::{AcknowledgementChange, Episodes, Scope};
+use self::alerts::Alerts;
+pub(crate) use self::alerts::{Refusal, size as alert_size};
+use self::catalog::Catalog;
+use self::closed::Closed;
+use self::detectors::{Detectors, Panic};
+pub(super) use self::orphans::Configured;
+use self::refusal_issue::RefusalIssue;
+use self::shard::Shard;
+pub(super) use self::shard::plain;
+use self::stories::Stories;
+use super::effects::Effects;
+use crate::{Alert, AlertStatus, Mute, Readings, ResponseTimes, RouterBuilder};
+
+pub(super) struct Issues {
+    clock: Arc<dyn Clock>,
+    ledger: Ledger,
+    detectors: Detectors,
+    /// The kinds of issue of the detectors and of the router.
+    detected: Arc<BTreeSet<Name>>,
+    /// The findings that the ledger has not seen yet.
+    findings: Vec<Finding>,
+    ratios: Ratios,
+    readings: Readings,
+    alerts: Alerts,
+    refusal_issue: RefusalIssue,
+    notifications: Notifications,
+    catalog: Catalog,
+    closed: Closed,
+    stories: Stories,
+    shard: Shard,
+    acknowledgement_timeout: Option<Duration>,
+    /// The number of invalid signals.
+    refused: u64,
+}
+
+/// The latest state of issues and notifications. A replay must not send an older one.
+#[derive(Clone, Copy)]
+pub(super) struct Latest<'a> {
+    pub(super) ledger: &'a Ledger,
+    pub(super) notifications: &'a Notifications,
+}
+
+impl Issues {
+    /// Restores the issues. It takes the detectors from `parts`, and the notifications from `saved`.
+    pub(super) async fn load(
+        parts: &mut RouterBuilder,
+        detected: Arc<BTreeSet<Name>>,
+        saved: &mut SavedEvents,
+    ) -> Result<Self, RouterError> {
+        let state = Arc::clone(&parts.state);
+        let catalog = Catalog::find(&*state, Catalog::KEY).await;
+        let catalog = catalog.map_err(|error| failed("cannot read the catalog", error))?.unwrap_or_default();
+        let stories = Stories::load(&*state, &saved.events).await;
+        let stories = stories.map_err(|error| failed("cannot read the stories", error))?;
+        let mut ledger = Ledger::new(parts.random.fork());
+        ledger.set_steady_issues(parts.has_steady_issues);
+        // Before the issues, because each call reads all of them.
+        for (resource, why) in &catalog.retired {
+            ledger.retire(resource, why, parts.clock.now());
+        }
+        let issues = saved.events.values().filter_map(|event| match &**event {
+            Event::Issue(issue) => Some(&**issue),
+            _ => None,
+        });
+        ledger.restore(issues.clone().filter(|issue| !issue.is_closed() && !is_group(&issue.key)).cloned());
+        Ok(Self {
+            clock: Arc::clone(&parts.clock),
+            shard: Shard::new(parts.shard.as_deref(), &ledger),
+            ledger,
+            detectors: Detectors::new(std::mem::take(&mut parts.detectors)),
+            detected,
+            findings: Vec::new(),
+            ratios: Ratios::standard(),
+            readings: parts.readings.clone(),
+            alerts: Alerts::new(parts.alerts.clone()),
+            refusal_issue: RefusalIssue::default(),
+            closed: Closed::of(issues.filter(|issue| issue.is_closed())),
+            notifications: std::mem::take(&mut saved.notifications),
+            catalog,
+            stories,
+            acknowledgement_timeout: parts.acknowledgement_timeout,
+            refused: 0,
+        })
+    }
+
+    /// Closes the issues of retired resources, restores the alerts, and records whether the state is shared now.
+    pub(super) async fn resume(&mut self, state: &dyn StateStore) -> Result<Effects, RouterError> {
+        let now = self.clock.now();
+        let mut effects = Effects::default();
+        if self.was_shared() != self.shard.is_shared() {
+            self.catalog.is_shared = self.shard.is_shared();
+            effects.changes.push(self.save_catalog());
+        }
+        let has_retired_issue = self.ledger.open().any(|issue| self.ledger.is_retired(issue.key.resource()));
+        for (resource, why) in self.catalog.retired.iter().filter(|_| has_retired_issue) {
+            effects.events.extend(self.ledger.retire(resource, why, now));
+        }
+        let restored = self.alerts.restore(state, &self.ledger, now).await;
+        restored.map_err(|error| failed("cannot read the open issues", error))?;
+        Ok(effects)
+    }
+
+    /// Returns whether the state was shared at the last start, until [`resume`](Self::resume).
+    pub(super) fn was_shared(&self) -> bool {
+        self.catalog.is_shared
+    }
+
+    /// Returns the node that stands for the shard in keys; `None` if the state is not shared.
+    pub(super) fn shard(&self) -> Option<Name> {
+        self.shard.node.clone()
+    }
+
+    pub(super) fn ledger(&self) -> &Ledger {
+        &self.ledger
+    }
+
+    pub(super) fn latest(&self) -> Latest<'_> {
+        Latest { ledger: &self.ledger, notifications: &self.notifications }
+    }
+
+    /// Processes a signal. Adds the samples that it completes, such as the disk usage, to `ratios`.
+    pub(super) fn take(&mut self, signal: &Signal, ratios: &mut Vec<Sample>) -> Effects {
+        let mut effects = Effects::default();
+        match signal {
+            Signal::Event(Event::Issue(issue)) => {
+                self.refused += 1;
+                tracing::warn!(
+                    issue = issue.key.id(),
+                    "a source has submitted an issue; only detectors can open issues"
+                );
+            }
+            Signal::Restored { resource } => {
+                if self.reinstate(resource, &mut effects) {
+                    self.observe(signal, ratios, &mut effects);
+                    self.show_open_issues(|issue| resource.covers(issue.key.resource()));
+                }
+            }
+            Signal::Retired { resource, why } => {
+                self.observe(signal, ratios, &mut effects);
+                self.retire(resource, why, &mut effects);
+            }
+            Signal::Views(views) => {
+                self.observe(signal, ratios, &mut effects);
+                effects.changes.extend(self.stories.clusters.observe(views));
+            }
+            Signal::Event(_) | Signal::Gap { .. } => self.observe(signal, ratios, &mut effects),
+        }
+        effects
+    }
+
+    /// Remembers a notification, unless it is known. Returns the changes, and the hash of the oldest one if that is forgotten.
+    pub(super) fn take_notification(&mut self, notification: &Notification) -> Option<(Vec<Change>, Option<u128>)> {
+        self.notifications.is_new(notification).then(|| self.notifications.add(notification))
+    }
+
+    /// Opens, updates and closes the issues of alerts. Also returns whether new ones were refused.
+    pub(super) fn take_alerts(&mut self, alerts: &[(IssueKey, Alert)]) -> (Effects, Option<Refusal>) {
+        let now = self.clock.now();
+        let (mut effects, refusal) = self.alerts.take(alerts, &mut self.ledger, now);
+        if let Some(refusal) = refusal {
+            effects.reports.push((RefusalIssue::key(), self.refusal_issue.open(refusal.limit, now)));
+        }
+        (effects, refusal)
+    }
+
+    /// Opens, updates or closes an issue of the program that runs the router.
+    pub(super) fn take_raised(&mut self, key: IssueKey, condition: Condition) -> Effects {
+        let mut effects = Effects::default();
+        if self.ledger.is_retired(key.resource()) {
+            tracing::warn!(issue = key.id(), "the program has raised an issue on a retired resource, which opens none");
+        } else if matches!(condition, Condition::Met(_)) && self.catalog.raised.insert(key.kind().clone()) {
+            effects.changes.push(self.save_catalog());
+        }
+        self.findings.push(Finding::new(key, condition, self.clock.now()));
+        self.apply_findings(&mut effects);
+        effects
+    }
+
+    /// Turns the reports about the router itself into events.
+    pub(super) fn take_reports(&mut self, effects: &mut Effects) {
+        for (key, condition) in std::mem::take(&mut effects.reports) {
+            self.findings.push(Finding::new(self.own_key(key), condition, self.clock.now()));
+        }
+        self.apply_findings(effects);
+    }
+
+    /// Returns the changes that save an event of an issue or a group.
+    pub(super) fn record(&mut self, event: &IssueEvent) -> impl Iterator<Item = Change> + use<> {
+        issue_changed(event);
+        if event.is_closed() {
+            self.closed.add(event);
+        }
+        std::iter::once(save_issue(event)).chain(self.stories.observe(event, self.clock.now()))
+    }
+
+    /// Returns the records of the mutes that have ended, each by this person.
+    pub(super) fn record_mute_ends(&mut self, ended: Vec<(Mute, String)>, now: DateTime<Utc>) -> Vec<Change> {
+        ended.into_iter().map(|(mute, author)| self.stories.log.mute_ended(mute, author, now)).collect()
+    }
+
+    /// Passes the time to the ledger, and to the detectors unless the sources are catching up.
+    pub(super) fn tick(&mut self, is_catching_up: bool, now: DateTime<Utc>) -> Effects {
+        let mut effects = Effects::default();
+        if !is_catching_up {
+            self.call_detectors(None, |detector, findings| detector.tick(now, findings));
+        }
+        self.apply_findings(&mut effects);
+        effects.events.extend(self.ledger.tick(now));
+        effects
+    }
+
+    /// Closes the alerts that were not sent again, and the issue for refused ones.
+    pub(super) fn check_alerts(&mut self, now: DateTime<Utc>) -> Effects {
+        let mut effects = self.alerts.check(&mut self.ledger, now);
+        if self.has_own(RefusalIssue::key()) {
+            effects.reports.extend(self.refusal_issue.check(now).map(|condition| (RefusalIssue::key(), condition)));
+        }
+        effects
+    }
+
+    /// Gives the senders time to repeat their alerts, because the router cannot receive any.
+    pub(super) fn postpone_alerts(&mut self, now: DateTime<Utc>) {
+        self.alerts.postpone(now);
+    }
+
+    /// Returns the deletions of old stories, and of the old closed episodes that are not needed.
+    pub(super) fn expire(
+        &mut self,
+        is_needed: impl Fn(&IssueKey, EpisodeId) -> bool,
+        now: DateTime<Utc>,
+    ) -> Vec<Change> {
+        let mut deletions = self.closed.expire(is_needed, now);
+        deletions.extend(self.stories.log.expire(now));
+        deletions
+    }
+
+    /// Returns whether an issue about the router itself is open. `key` is without the shard.
+    pub(super) fn has_own(&self, key: IssueKey) -> bool {
+        self.ledger.find(&self.own_key(key)).is_some()
+    }
+
+    /// Closes an issue about the router itself at once. `key` is without the shard.
+    pub(super) fn close_own(&mut self, key: IssueKey, cause: &str) -> Effects {
+        Effects::of_events(self.ledger.close(&self.own_key(key), cause, self.clock.now()))
+    }
+
+    /// Returns the open issues for which `cause` returns one.
+    pub(super) fn find_open(&self, cause: impl Fn(&IssueKey) -> Option<String>) -> Vec<(IssueKey, String)> {
+        let with_cause = |issue: &IssueEvent| cause(&issue.key).map(|cause| (issue.key.clone(), cause));
+        self.ledger.open().filter_map(with_cause).collect()
+    }
+
+    /// Closes issues at once, each with its cause.
+    pub(super) fn close(&mut self, issues: Vec<(IssueKey, String)>) -> Effects {
+        let now = self.clock.now();
+        Effects::of_events(issues.into_iter().filter_map(|(key, cause)| self.ledger.close(&key, &cause, now)))
+    }
+
+    /// Shows open issues to their detectors. The ledger gets their findings with the next ones.
+    pub(super) fn show_open_issues(&mut self, which: impl Fn(&IssueEvent) -> bool) {
+        let mut by_kind: BTreeMap<&str, Vec<&IssueEvent>> = BTreeMap::new();
+        for issue in self.ledger.open().filter(|issue| which(issue) && !self.ledger.is_closing(&issue.key)) {
+            by_kind.entry(issue.key.kind()).or_default().push(issue);
+        }
+        let panics = self.detectors.call(None, &mut self.findings, |detector, findings| {
+            for issue in by_kind.remove(detector.kind()).unwrap_or_default() {
+                detector.observe(&Signal::Event(Event::from(issue.clone())), findings);
+            }
+        });
+        self.report_panics(panics);
+    }
+
+    /// Returns the status of each detector that has one.
+    pub(super) fn rules(&mut self) -> BTreeMap<Name, RuleStatus> {
+        let mut rules = BTreeMap::new();
+        self.call_detectors(None, |detector, _| {
+            rules.extend(detector.status().map(|status| (Name::from(detector.kind()), status)));
+        });
+        rules
+    }
+
+    pub(super) fn alerts(&self) -> Vec<AlertStatus> {
+        self.alerts.list(&self.ledger)
+    }
+
+    /// Returns the retired resources with the reasons.
+    pub(super) fn retired(&self) -> Vec<(Resource, String)> {
+        self.ledger.retired().map(|(resource, why)| (resource.clone(), why.to_owned())).collect()
+    }
+
+    pub(super) fn refused(&self) -> u64 {
+        self.refused
+    }
+
+    pub(super) fn times_to_acknowledge(&self) -> &BTreeMap<Severity, ResponseTimes> {
+        &self.stories.times_to_acknowledge
+    }
+
+    pub(super) fn times_to_resolve(&self) -> &BTreeMap<Severity, ResponseTimes> {
+        &self.stories.times_to_resolve
+    }
+
+    fn own_key(&self, key: IssueKey) -> IssueKey {
+        self.shard.key(key, &self.ledger)
+    }
+
+    /// Shows a signal and its ratios to the detectors.
+    fn observe(&mut self, signal: &Signal, ratios: &mut Vec<Sample>, effects: &mut Effects) {
+        self.readings.observe(signal);
+        self.call_detectors(Some(signal), |detector, findings| detector.observe(signal, findings));
+        self.apply_findings(effects);
+        self.ratios.observe(signal, ratios);
+        for ratio in ratios {
+            self.readings.add(ratio);
+            let signal = Signal::from(ratio.clone());
+            self.call_detectors(Some(&signal), |detector, findings| {
+                // Only for a detector that names the ratio: one that reads all samples expects those of the sources.
+                if detector.inputs().metrics().is_some() {
+                    detector.observe(&signal, findings);
+                }
+            });
+            self.apply_findings(effects);
+        }
+    }
+
+    /// Calls the detectors that read `signal`, or else all.
+    fn call_detectors(&mut self, signal: Option<&Signal>, call: impl FnMut(&mut dyn Detector, &mut Vec<Finding>)) {
+        let panics = self.detectors.call(signal, &mut self.findings, call);
+        self.report_panics(panics);
+    }
+
+    /// Opens an issue for each disabled detector, and marks its own issues as stale.
+    fn report_panics(&mut self, panics: Vec<Panic>) {
+        for panic in panics {
+            let now = self.clock.now();
+            let (key, condition) = panic.report();
+            self.findings.push(Finding::new(self.own_key(key), condition, now));
+            self.findings.extend(panic.stale_issues(&self.ledger, now));
+        }
+    }
+
+    /// Turns the findings into events.
+    fn apply_findings(&mut self, effects: &mut Effects) {
+        if self.findings.is_empty() {
+            return;
+        }
+        // A cause must be known before its symptoms.
+        self.findings.sort_by_key(|finding| Ledger::is_symptom(finding.key.kind()));
+        let findings = std::mem::take(&mut self.findings);
+        effects.events.extend(findings.into_iter().filter_map(|finding| self.ledger.apply(finding)));
+    }
+
+    fn retire(&mut self, resource: &Resource, why: &str, effects: &mut Effects) {
+        if !self.refuses_empty(resource) {
+            effects.events.extend(self.ledger.retire(resource, why, self.clock.now()));
+            effects.changes.push(self.save_catalog());
+        }
+    }
+
+    /// Returns whether the resource, or one that belongs to it, was retired.
+    fn reinstate(&mut self, resource: &Resource, effects: &mut Effects) -> bool {
+        if self.refuses_empty(resource) {
+            return false;
+        }
+        let before = self.ledger.retired().count();
+        self.ledger.reinstate(resource);
+        let was_retired = self.ledger.retired().count() < before;
+        if was_retired {
+            effects.changes.push(self.save_catalog());
+        }
+        was_retired
+    }
+
+    fn refuses_empty(&mut self, resource: &Resource) -> bool {
+        if resource.is_empty() {
+            self.refused += 1;
+            tracing::warn!("a resource without a cluster, node or part cannot be retired or restored");
+        }
+        resource.is_empty()
+    }
+
+    /// Returns the change that saves the configured and the retired resources.
+    fn save_catalog(&mut self) -> Change {
+        self.catalog.retired = self.retired();
+        self.catalog.put(Catalog::KEY)
+    }
+}

@@ -1,0 +1,114 @@
+//! Requests to acknowledge issues. An acknowledgement is part of the events of its issue, so the ledger keeps it.
+
+use std::collections::BTreeMap;
+
+use chrono::{DateTime, Utc};
+use tidegate_delivery::later;
+use tidegate_event::{Acknowledgement, EpisodeId, IssueEvent, Severity, time};
+
+use super::Issues;
+use crate::engine::effects::Effects;
+use crate::{RouterError, RouterErrorKind};
+
+/// A request to give an acknowledgement, or to take it back.
+#[derive(Debug)]
+pub(crate) enum AcknowledgementChange {
+    Give(Acknowledgement),
+    /// With the author.
+    TakeBack(String),
+}
+
+/// The episodes that a request applies to.
+#[derive(Debug)]
+pub(crate) enum Episodes {
+    /// An issue or a group. It must be open, and at most this severe.
+    One(EpisodeId, Severity),
+    /// Issues, each with its highest severity. Groups, closed episodes and more severe ones are skipped.
+    Many(BTreeMap<EpisodeId, Severity>),
+}
+
+/// The members of a group that a request applies to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Scope {
+    Firing,
+    /// Only those that the destination shows. The person who responds there has not seen the others.
+    Shown,
+}
+
+impl AcknowledgementChange {
+    pub(in crate::engine) fn scope(&self) -> Scope {
+        match self {
+            Self::Give(given) if given.origin.is_some() => Scope::Shown,
+            Self::Give(_) | Self::TakeBack(_) => Scope::Firing,
+        }
+    }
+
+    pub(in crate::engine) fn validate(&self, now: DateTime<Utc>) -> Result<(), RouterError> {
+        let Self::Give(acknowledgement) = self else { return Ok(()) };
+        let invalid = |context| Err(RouterError::new(RouterErrorKind::InvalidAcknowledgement, context));
+        if acknowledgement.author.trim().is_empty() {
+            return invalid("the author is empty; give the name of the person".to_owned());
+        }
+        match acknowledgement.until {
+            Some(until) if until <= now => invalid(format!("the end {} is not in the future", time::format(until))),
+            _ => Ok(()),
+        }
+    }
+}
+
+impl Issues {
+    /// Changes the acknowledgement of `issues`. Removes those from the list that stay as they are.
+    pub(in crate::engine) fn acknowledge(
+        &mut self,
+        issues: &mut Vec<IssueEvent>,
+        change: &AcknowledgementChange,
+    ) -> Effects {
+        let now = self.clock.now();
+        let mut effects = Effects::default();
+        let acknowledgement = match change {
+            AcknowledgementChange::Give(new) => {
+                issues.retain(|issue| issue.acknowledgement().is_none_or(|old| replaces(new, old)));
+                Some(self.with_default_end(new.clone(), now))
+            }
+            AcknowledgementChange::TakeBack(author) => {
+                issues.retain(|issue| issue.acknowledgement().is_some());
+                effects.changes.extend(issues.iter().map(|issue| self.stories.take_back(issue.episode, author, now)));
+                None
+            }
+        };
+        for issue in issues {
+            effects.events.extend(self.ledger.acknowledge(&issue.key, acknowledgement.clone(), now));
+        }
+        effects
+    }
+
+    /// Gives issues the acknowledgement of their event `before`, because the change could not be saved.
+    pub(in crate::engine) fn restore_acknowledgements(&mut self, before: &[IssueEvent]) -> Effects {
+        let now = self.clock.now();
+        let mut effects = Effects::default();
+        for before in before {
+            let Some(issue) = self.ledger.find(&before.key).filter(|issue| issue.episode == before.episode) else {
+                continue;
+            };
+            let acknowledgement = before.acknowledgement().filter(|_| issue.severity <= before.severity);
+            let event = self.ledger.acknowledge(&before.key, acknowledgement.cloned(), now);
+            effects.changes.extend(event.as_ref().and_then(|event| self.stories.undo(event)));
+            effects.events.extend(event);
+        }
+        effects
+    }
+
+    fn with_default_end(&self, acknowledgement: Acknowledgement, now: DateTime<Utc>) -> Acknowledgement {
+        match self.acknowledgement_timeout {
+            Some(timeout) if acknowledgement.until.is_none() => acknowledgement.with_until(later(now, timeout)),
+            _ => acknowledgement,
+        }
+    }
+}
+
+/// Returns whether an acknowledgement has a new note or end. Otherwise the first one stays: a pager reports ours as its own.
+fn replaces(new: &Acknowledgement, old: &Acknowledgement) -> bool {
+    let has_new_note = !new.note.is_empty() && new.note != old.note;
+    let has_new_end = new.until.is_some() && new.until != old.until;
+    new.origin.is_none() && (has_new_note || has_new_end)
+}

@@ -1,0 +1,88 @@
+//! Calls the detectors, and disables one that panics.
+
+use std::any::Any;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use chrono::{DateTime, Utc};
+use tidegate_detect::{Condition, Detector, Finding, IssueDetails, Ledger};
+use tidegate_event::{IssueKey, Name, Resource, Severity, Signal, text};
+
+use super::readers::Readers;
+use crate::DETECTOR_FAILING;
+
+/// The maximum length of the message of a panic in an alert.
+const MAX_MESSAGE: usize = 300;
+
+/// The detectors that have not panicked.
+pub(super) struct Detectors {
+    list: Vec<Box<dyn Detector>>,
+    readers: Readers,
+}
+
+/// The panic of a detector.
+pub(super) struct Panic {
+    kind: Name,
+    why: String,
+}
+
+impl Detectors {
+    pub(super) fn new(list: Vec<Box<dyn Detector>>) -> Self {
+        Self { readers: Readers::new(&list), list }
+    }
+
+    /// Calls the readers of `signal`, or else all detectors. Drops those that panic, so that the others go on, and returns
+    /// the panics.
+    pub(super) fn call(
+        &mut self,
+        signal: Option<&Signal>,
+        findings: &mut Vec<Finding>,
+        mut call: impl FnMut(&mut dyn Detector, &mut Vec<Finding>),
+    ) -> Vec<Panic> {
+        let mut panics = Vec::new();
+        for &position in signal.map_or(self.readers.all(), |signal| self.readers.of(signal)) {
+            let Some(detector) = self.list.get_mut(position) else { continue };
+            let known = findings.len();
+            if let Err(panic) = catch_unwind(AssertUnwindSafe(|| call(&mut **detector, findings))) {
+                findings.truncate(known);
+                panics.push(Panic { kind: detector.kind().into(), why: message(&*panic) });
+            }
+        }
+        if !panics.is_empty() {
+            self.list.retain(|detector| panics.iter().all(|panic| *panic.kind != *detector.kind()));
+            self.readers = Readers::new(&self.list);
+        }
+        panics
+    }
+}
+
+impl Panic {
+    /// Returns the issue for the disabled detector, without the shard.
+    pub(super) fn report(&self) -> (IssueKey, Condition) {
+        let Self { kind, why } = self;
+        tracing::error!(detector = %kind, why, "the detector has panicked and is disabled");
+        let details = IssueDetails {
+            severity: Severity::Error,
+            summary: format!("Detector {kind} is disabled"),
+            cause: format!(
+                "Detector {kind} has failed with a panic: {}. It detects no issues until the next start.",
+                text::line(why, MAX_MESSAGE).trim_end_matches('.')
+            ),
+            remedy: format!("Report the panic to the author of detector {kind}, then restart the program.").into(),
+            evidence: Vec::new(),
+        };
+        (IssueKey::new(DETECTOR_FAILING, Resource::new().with_part(kind.clone())), Condition::Met(details))
+    }
+
+    /// Returns the findings that mark the issues of the detector as stale.
+    pub(super) fn stale_issues(&self, ledger: &Ledger, now: DateTime<Utc>) -> impl Iterator<Item = Finding> {
+        let unknown = || Condition::Unknown { why: format!("Detector {} is disabled.", self.kind) };
+        let issues = ledger.open().filter(|issue| *issue.key.kind() == self.kind);
+        issues.map(move |issue| Finding::new(issue.key.clone(), unknown(), now))
+    }
+}
+
+/// Returns the message of a panic.
+fn message(panic: &(dyn Any + Send)) -> String {
+    let text = panic.downcast_ref::<&str>().map(|text| (*text).to_owned());
+    text.or_else(|| panic.downcast_ref::<String>().cloned()).unwrap_or_else(|| "no message".to_owned())
+}

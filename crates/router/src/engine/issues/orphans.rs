@@ -1,0 +1,93 @@
+//! Closes the issues that nothing else would close: their detector, source or integration was removed, or the
+//! configuration no longer names their resource.
+
+use std::collections::{BTreeSet, HashSet};
+
+use tidegate_event::internal::API_INTEGRATIONS_FAILING;
+use tidegate_event::{IssueKey, Resource};
+
+use super::{Issues, plain};
+use crate::engine::effects::Effects;
+use crate::{
+    ALERTS_REFUSED, DETECTOR_FAILING, LISTENER_UNAVAILABLE, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING,
+};
+
+/// The present sources and integrations.
+pub(in crate::engine) struct Configured {
+    /// The keys that their issues would have, without the shard.
+    pub(in crate::engine) keys: HashSet<IssueKey>,
+    pub(in crate::engine) resources: BTreeSet<Resource>,
+}
+
+impl Issues {
+    /// Closes the issues for detectors that had panicked before the start.
+    pub(in crate::engine) fn close_detector_issues(&mut self) -> Effects {
+        let is_running = |key: &IssueKey| key.resource().part.as_ref().is_some_and(|kind| self.detected.contains(kind));
+        let is_over =
+            |key: &IssueKey| **key.kind() == *DETECTOR_FAILING && !self.alerts.contains(key) && is_running(key);
+        let closing = self.find_open(|key| is_over(key).then(|| "The detector was started again.".to_owned()));
+        self.close(closing)
+    }
+
+    /// Closes the issues that the configuration no longer covers.
+    pub(in crate::engine) fn close_orphans(&mut self, configured: Configured) -> Effects {
+        let lost = self.lost_resources(&configured.resources);
+        let closing = self.find_open(|key| self.orphaned(key, &configured.keys, &lost));
+        let mut effects = self.close(closing);
+        let known = self.catalog.raised.len();
+        let open: HashSet<_> = self.ledger.open().map(|issue| issue.key.kind()).collect();
+        self.catalog.raised.retain(|kind| !self.detected.contains(kind) && open.contains(kind));
+        if self.catalog.raised.len() < known || self.catalog.watched != configured.resources {
+            self.catalog.watched = configured.resources;
+            effects.changes.push(self.save_catalog());
+        }
+        effects
+    }
+
+    /// Adds the configured resources to those of the router before, so that a later start can close the issues of both.
+    pub(in crate::engine) fn keep_orphans(&mut self, resources: BTreeSet<Resource>) -> Effects {
+        if resources.is_subset(&self.catalog.watched) {
+            return Effects::default();
+        }
+        self.catalog.watched.extend(resources);
+        Effects::of_changes([self.save_catalog()])
+    }
+
+    /// Returns the resources of open issues that are no longer among the `named` ones.
+    fn lost_resources(&self, named: &BTreeSet<Resource>) -> BTreeSet<Resource> {
+        let dropped: Vec<&Resource> = self.catalog.watched.difference(named).collect();
+        let resources = self.ledger.open().map(|issue| issue.key.resource());
+        let affected: BTreeSet<&Resource> =
+            resources.filter(|resource| dropped.iter().any(|name| name.covers(resource))).collect();
+        affected.into_iter().filter(|resource| self.catalog.has_lost(resource, named)).cloned().collect()
+    }
+
+    /// Returns the cause to close an issue with, if nothing else would close it.
+    fn orphaned(&self, key: &IssueKey, keys: &HashSet<IssueKey>, lost: &BTreeSet<Resource>) -> Option<String> {
+        let resource = key.resource();
+        let detected = &self.detected;
+        let (is_known, what) = match &**key.kind() {
+            _ if self.alerts.contains(key) => return None,
+            ALERTS_REFUSED | LISTENER_UNAVAILABLE | STORE_FAILING => return None,
+            API_INTEGRATIONS_FAILING if !self.shard.is_shared() => {
+                return Some("The state is not shared any more.".to_owned());
+            }
+            // Earlier versions used this kind for all integrations of the API.
+            SINK_UNAVAILABLE if resource.part.is_none() => {
+                return Some(format!("If the problem persists, it is now reported as {API_INTEGRATIONS_FAILING}."));
+            }
+            SINK_UNAVAILABLE => (keys.contains(&plain(key)), "integration"),
+            SOURCE_UNAVAILABLE => (keys.contains(&plain(key)), "source"),
+            DETECTOR_FAILING => (resource.part.as_ref().is_some_and(|kind| detected.contains(kind)), "detector"),
+            kind if !detected.contains(kind) => {
+                let is_raised = self.catalog.raised.contains(kind);
+                return (!is_raised).then(|| format!("The detector {kind} is not configured any more."));
+            }
+            _ => {
+                let is_lost = lost.contains(resource);
+                return is_lost.then(|| format!("The configuration does not name {resource} any more."));
+            }
+        };
+        (!is_known).then(|| format!("The {what} is not configured any more."))
+    }
+}
