@@ -15,8 +15,8 @@ use crate::{Events, Policy, Subscription};
 
 /// The start of the names of the records with events.
 const EVENTS: &str = "event/";
-/// Events are due as soon as they are offered.
-const AT_ONCE: DateTime<Utc> = DateTime::<Utc>::MIN_UTC;
+/// The time of the calls that have none. The lane decides again in `next`, with the real time.
+const NO_TIME: DateTime<Utc> = DateTime::<Utc>::MIN_UTC;
 
 /// The open issues at a position in a journal.
 #[deprecated(note = "a `Router` delivers issues and notifications without a journal")]
@@ -97,19 +97,18 @@ impl IssueLane {
         lane.end = end;
         lane.saved = Some(position);
         let prefix = format!("{}/{EVENTS}", lane.integration);
-        let mut unreadable = Vec::new();
         let (events, others): (Vec<_>, Vec<_>) = records.iter().partition(|(key, _)| key.starts_with(&prefix));
         let event =
             |(key, bytes): &(String, Bytes)| Some((key[prefix.len()..].into(), serde_json::from_slice(bytes).ok()?));
         lane.events = events.into_iter().filter_map(event).collect();
+        let mut episodes = Vec::new();
         for (key, bytes) in others {
-            if let Ok(record) = KeyRecord::read(key, bytes) {
-                lane.journal.restore(&record, AT_ONCE);
-            } else {
-                let records = [(key.clone(), bytes.clone())];
-                unreadable.extend(lane.journal.alerts.restore(&records, &lane.events, AT_ONCE));
+            match KeyRecord::read(key, bytes) {
+                Ok(record) => lane.journal.restore(&record, NO_TIME),
+                Err(_) => episodes.push((key.clone(), bytes.clone())),
             }
         }
+        let unreadable = lane.journal.alerts.restore(&episodes, &lane.events, NO_TIME);
         let waiting: Vec<Arc<Event>> = lane.journal.alerts.outbox.pending().cloned().collect();
         for event in &waiting {
             lane.keep(event);
@@ -118,7 +117,7 @@ impl IssueLane {
     }
 
     fn read(&mut self, position: Position, event: &Arc<Event>) {
-        self.journal.read(position, event, AT_ONCE);
+        self.journal.read(position, event, NO_TIME);
         self.keep(event);
     }
 
@@ -157,7 +156,7 @@ impl IssueLane {
     pub fn offer_again(&mut self, letters: Vec<DeadLetter>) {
         for letter in letters {
             let event = Arc::clone(&letter.event);
-            self.changes.extend(self.journal.alerts.offer_letter(letter, false, AT_ONCE));
+            self.changes.extend(self.journal.alerts.offer_letter(letter, false, NO_TIME));
             self.keep(&event);
         }
     }

@@ -78,10 +78,10 @@ pub(super) fn decide(
             }
             if has_new_member {
                 let interval = timing.group_interval.unwrap_or(limits.update_interval);
-                let at = later(received.notified_at.min(now), interval);
+                let at = after(received.notified_at, interval, now);
                 return due(Purpose::AnnounceMember, reminder.map_or(at, |reminder| reminder.min(at)));
             }
-            let edit = (has_changed && limits.can_edit).then(|| later(received.at.min(now), limits.update_interval));
+            let edit = (has_changed && limits.can_edit).then(|| after(received.at, limits.update_interval, now));
             // The end of an acknowledgement is not worth a new message.
             let edit = if is_urgent && (limits.can_edit || acknowledgement.is_some()) { Some(now) } else { edit };
             match (reminder, edit) {
@@ -101,8 +101,12 @@ pub(super) fn reminder_due(
     now: DateTime<Utc>,
 ) -> Option<DateTime<Utc>> {
     let Situation::Open { acknowledgement: None, is_recovering: false, .. } = situation else { return None };
-    // The clock may have been set back.
-    Some(later(received.notified_at.min(now), timing.repeat_interval?))
+    Some(after(received.notified_at, timing.repeat_interval?, now))
+}
+
+/// Returns the end of an interval. If the clock was set back by more than the interval, it has ended.
+fn after(start: DateTime<Utc>, interval: Duration, now: DateTime<Utc>) -> DateTime<Utc> {
+    if start > later(now, interval) { now } else { later(start, interval) }
 }
 
 /// Returns when tidegate received an issue. An alert can have begun long before.
@@ -112,12 +116,12 @@ pub(super) fn received_at(issue: &IssueEvent) -> DateTime<Utc> {
 
 /// Returns when the first message about an issue is due.
 pub(super) fn first_due(issue: &IssueEvent, timing: &Timing, now: DateTime<Utc>) -> DateTime<Utc> {
-    later(received_at(issue).min(now), timing.group_wait)
+    after(received_at(issue), timing.group_wait, now)
 }
 
 /// Returns when the close of an open alert is due. Until then, an issue that returns continues the alert.
 pub(super) fn close_due(ended_at: DateTime<Utc>, timing: &Timing, now: DateTime<Utc>) -> DateTime<Utc> {
-    timing.group_interval.map_or(now, |interval| later(ended_at.min(now), interval))
+    timing.group_interval.map_or(now, |interval| after(ended_at, interval, now))
 }
 
 /// Returns whether an issue that opens again at `returned_at` continues its alert without a notification.

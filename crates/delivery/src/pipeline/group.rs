@@ -151,6 +151,13 @@ impl Group {
         self.progress(outbox).and_then(Progress::pending).is_some()
     }
 
+    /// Returns whether the last event needs no further request. After a restart, one with a rejected acknowledgement does.
+    fn is_delivered(&self, outbox: &Outbox) -> bool {
+        let Some((last, progress)) = self.last.as_ref().zip(self.progress(outbox)) else { return true };
+        let acknowledgement = last.acknowledgement().map(Fingerprint::of);
+        progress.pending().is_none() && progress.received(last).is_none_or(|it| it.acknowledgement == acknowledgement)
+    }
+
     /// Returns the sequence of the last event that the destination has accepted or rejected; 0 if there is none.
     pub(super) fn received_sequence(&self, outbox: &Outbox) -> u32 {
         match self.last.as_ref().zip(self.progress(outbox)) {
@@ -234,8 +241,8 @@ impl Group {
     /// Lets the outbox send the last event, at once.
     fn queue(&self, purpose: Purpose, outbox: &mut Outbox, now: DateTime<Utc>) {
         let Some(last) = &self.last else { return };
-        let pending = self.progress(outbox).and_then(Progress::outgoing);
-        if pending.is_none_or(|pending| pending.sequence != last.sequence) {
+        let outgoing = self.progress(outbox).and_then(Progress::outgoing);
+        if outgoing.is_none_or(|outgoing| outgoing.sequence != last.sequence) {
             outbox.put(&Arc::new(last.clone().into()), now);
         }
         outbox.set_held(&self.key, false, now);
@@ -274,7 +281,7 @@ impl Group {
     }
 }
 
-/// A group with the means to create its events.
+/// A group with the random source and the effects that its events need.
 struct GroupThread<'a> {
     group: &'a mut Group,
     random: &'a mut Random,
@@ -300,9 +307,9 @@ impl Thread for GroupThread<'_> {
             group.close(outbox, random, now, effects);
             return Sending::Planned;
         }
-        let is_pending = group.is_pending(outbox);
+        let is_delivered = group.is_delivered(outbox);
         let is_new = group.write_event(random, group.received_sequence(outbox), now, effects);
-        if decision.purpose == Purpose::Edit && !is_new && !is_pending {
+        if decision.purpose == Purpose::Edit && !is_new && is_delivered {
             // The changes have cancelled each other out, but a reminder may follow.
             return Sending::DecideAgain;
         }

@@ -272,7 +272,7 @@ impl<'a> Recipient<'a> {
         let Some(issue) = as_issue(event) else { return };
         if !path.is_grouped {
             self.state.groups.remove(&issue.key);
-            return self.single(event, path.selection.timing, is_held, now);
+            return self.put_single(event, path.selection.timing, is_held, now);
         }
         self.state.groups.put(event, path.identity.clone(), path.selection.timing, is_held, now, effects);
         if issue.is_closed() && self.lane.digest().contains(&issue.episode) {
@@ -280,7 +280,8 @@ impl<'a> Recipient<'a> {
         }
     }
 
-    fn single(&mut self, event: &Arc<Event>, timing: Timing, is_held: bool, now: DateTime<Utc>) {
+    /// Passes a single issue to the outbox, and decides on it.
+    fn put_single(&mut self, event: &Arc<Event>, timing: Timing, is_held: bool, now: DateTime<Utc>) {
         let Some(issue) = as_issue(event) else { return };
         let is_held = is_held || self.lane.standalone.holds(&issue.key, self.integration.name());
         let outbox = &mut self.lane.outbox;

@@ -13,7 +13,7 @@ use super::{as_issue, closes};
 use crate::lane::{Fingerprint, Outbox, Plan, Progress, Purpose};
 use crate::{Timing, later};
 
-/// The time after which to look at a delivery again that is still running.
+/// The polling interval for a running delivery.
 const RUNNING_CHECK: Duration = Duration::from_secs(1);
 
 /// An issue that is sent on its own. Unlike a group, it puts each event into the outbox at once, so that the event is saved.
@@ -39,8 +39,8 @@ impl Single {
 
     /// Plans the next delivery. Returns when to decide again, unless something changes before.
     ///
-    /// The end of a delivery leads to a decision too. The times for that case are for programs that run the pipeline only when
-    /// it asks for it.
+    /// The end of a delivery leads to a decision too. The fallback timers serve callers that run the pipeline only at
+    /// `Effects::wake`.
     pub(super) fn decide(&mut self, outbox: &mut Outbox, now: DateTime<Utc>) -> Option<DateTime<Utc>> {
         let progress = self.progress(outbox)?;
         if progress.is_in_flight() {

@@ -28,7 +28,7 @@ impl Singles {
     pub(crate) fn put(event: &Arc<Event>, timing: &Timing, outbox: &mut Outbox, now: DateTime<Utc>) {
         let Some(issue) = as_issue(event) else { return };
         match continued(issue, timing, outbox, now).map(|progress| has_content_of(issue, progress)) {
-            Some(is_known) => outbox.continue_alert(event, is_known, now),
+            Some(has_same_content) => outbox.continue_alert(event, has_same_content, now),
             None => outbox.put(event, now),
         }
     }
@@ -49,7 +49,7 @@ impl Singles {
         single.has_hold = has_hold;
         // The close of an issue that was held must find it held, so that it is dropped.
         if !issue.is_closed() {
-            self.hold(&issue.key, outbox, now);
+            self.update_hold(&issue.key, outbox, now);
         }
         self.decide(&issue.key, outbox, now);
     }
@@ -85,7 +85,7 @@ impl Singles {
     pub(crate) fn set_hold(&mut self, issue: &IssueKey, has_hold: bool, outbox: &mut Outbox, now: DateTime<Utc>) {
         let Some(single) = self.all.get_mut(issue) else { return };
         single.has_hold = has_hold;
-        self.hold(issue, outbox, now);
+        self.update_hold(issue, outbox, now);
         self.decide(issue, outbox, now);
     }
 
@@ -119,7 +119,7 @@ impl Singles {
     }
 
     /// Holds or releases the events of an open issue.
-    fn hold(&mut self, issue: &IssueKey, outbox: &mut Outbox, now: DateTime<Utc>) {
+    fn update_hold(&mut self, issue: &IssueKey, outbox: &mut Outbox, now: DateTime<Utc>) {
         let progress = outbox.episodes(issue).last();
         let unsent = progress.and_then(Progress::unsent);
         let is_covered = unsent.is_some_and(|unsent| self.is_covered(unsent, outbox));
@@ -170,9 +170,9 @@ fn continued<'a>(issue: &IssueEvent, timing: &Timing, outbox: &'a Outbox, now: D
     let earlier = outbox.episodes(&issue.key).next().filter(|earlier| earlier.is_only() && !earlier.is_in_flight())?;
     let closed = earlier.pending_close()?;
     let delivered = earlier.delivered();
-    let is_open_there = delivered.accepted.is_some() && delivered.order < u64::from(closed.sequence);
+    let is_open_at_destination = delivered.accepted.is_some() && delivered.order < u64::from(closed.sequence);
     let has_returned = !issue.is_closed() && issue.episode != closed.episode;
-    (is_open_there && has_returned && returns_in_time(closed.at, now, timing)).then_some(earlier)
+    (is_open_at_destination && has_returned && returns_in_time(closed.at, now, timing)).then_some(earlier)
 }
 
 /// Returns whether an issue returns with the severity and texts that the destination had when the `earlier` episode closed.

@@ -129,7 +129,7 @@ impl Integrations {
         self.pipeline.set_mutes(active, ledger);
     }
 
-    /// Offers a notification. Returns the dead letters of the `forgotten` one, if that has still waited.
+    /// Offers a notification. Returns the dead letters of the `forgotten` one, if it was still queued.
     pub(super) fn offer(
         &mut self,
         notification: &Arc<Event>,

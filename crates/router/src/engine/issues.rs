@@ -220,7 +220,7 @@ impl Issues {
         std::iter::once(save_issue(event)).chain(self.stories.observe(event, self.clock.now()))
     }
 
-    /// Returns the records of the mutes that have ended, each by this person.
+    /// Returns the records of the mutes that have ended, each with its author.
     pub(super) fn record_mute_ends(&mut self, ended: Vec<(Mute, String)>, now: DateTime<Utc>) -> Vec<Change> {
         ended.into_iter().map(|(mute, author)| self.stories.log.mute_ended(mute, author, now)).collect()
     }
@@ -283,7 +283,7 @@ impl Issues {
         Effects::of_events(issues.into_iter().filter_map(|(key, cause)| self.ledger.close(&key, &cause, now)))
     }
 
-    /// Shows open issues to their detectors. The ledger gets their findings with the next ones.
+    /// Shows open issues to their detectors. Their findings wait for the next step that applies findings.
     pub(super) fn show_open_issues(&mut self, which: impl Fn(&IssueEvent) -> bool) {
         let mut by_kind: BTreeMap<&str, Vec<&IssueEvent>> = BTreeMap::new();
         for issue in self.ledger.open().filter(|issue| which(issue) && !self.ledger.is_closing(&issue.key)) {
@@ -295,6 +295,13 @@ impl Issues {
             }
         });
         self.report_panics(panics);
+    }
+
+    /// Applies the findings that wait, such as a panic in `Detector::status`.
+    pub(super) fn take_findings(&mut self) -> Effects {
+        let mut effects = Effects::default();
+        self.apply_findings(&mut effects);
+        effects
     }
 
     /// Returns the status of each detector that has one.

@@ -128,7 +128,12 @@ impl Listeners {
     /// Returns the cause to close an issue with, if it is about a listener that no longer runs.
     ///
     /// A takeover keeps the issues of the integrations that it lacks.
-    pub(super) fn obsoletes(&self, issue: &IssueKey, integrations: &Integrations, is_takeover: bool) -> Option<String> {
+    pub(super) fn closing_cause(
+        &self,
+        issue: &IssueKey,
+        integrations: &Integrations,
+        is_takeover: bool,
+    ) -> Option<String> {
         if **issue.kind() != *LISTENER_UNAVAILABLE || issue.origin() != Origin::Own {
             return None;
         }

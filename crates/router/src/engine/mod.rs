@@ -172,6 +172,7 @@ impl Engine {
             return;
         }
         self.issues.take_reports(&mut effects);
+        self.storage.add(effects.changes);
         for event in effects.events.iter().chain(&effects.group_events) {
             self.storage.add(self.issues.record(event));
             self.mutes.observe(event);
@@ -179,14 +180,13 @@ impl Engine {
         for event in effects.events {
             self.integrations.observe(event);
         }
-        self.storage.add(effects.changes);
         self.storage.add_later(effects.later_changes);
         if effects.needs_save {
             self.storage.request_save();
         }
     }
 
-    /// Runs a step of a part, and applies its results.
+    /// Runs a step of a component, and applies its results.
     fn step(&mut self, step: impl FnOnce(&mut Self) -> Effects) {
         let effects = step(self);
         self.apply(effects);
@@ -279,7 +279,8 @@ impl Engine {
     /// Starts and stops listeners after a change of the integrations, and closes the issues of former ones.
     fn update_listeners(&mut self) {
         self.listeners.update(&self.integrations);
-        let former = self.issues.find_open(|key| self.listeners.obsoletes(key, &self.integrations, self.is_takeover));
+        let former =
+            self.issues.find_open(|key| self.listeners.closing_cause(key, &self.integrations, self.is_takeover));
         self.step(|engine| engine.issues.close(former));
     }
 
@@ -403,7 +404,10 @@ impl Engine {
             Request::Deliveries(reply) => drop(reply.send(self.integrations.deliveries())),
             Request::Snapshot(reply) => drop(reply.send(self.snapshot())),
             Request::Alerts(reply) => drop(reply.send(self.issues.alerts())),
-            Request::Rules(reply) => drop(reply.send(self.issues.rules())),
+            Request::Rules(reply) => {
+                drop(reply.send(self.issues.rules()));
+                self.step(|engine| engine.issues.take_findings());
+            }
             Request::Pause(reply) => _ = reply.send(self.integrations.pause()),
             Request::Integrations(reply) => drop(reply.send(self.integrations.all().cloned().collect())),
         }

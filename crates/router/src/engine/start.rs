@@ -82,7 +82,7 @@ impl Engine {
 
     /// Closes the issues that nothing would close now, and passes the others to their sources and detectors.
     fn resume_issues(&mut self) {
-        self.step(|engine| engine.issues.close_detector_issues());
+        self.step(|engine| engine.issues.close_at_start());
         if self.is_takeover {
             self.step(|engine| engine.integrations.keep_unclaimed_groups());
             self.step(|engine| engine.issues.keep_orphans(engine.sources.resources()));

@@ -58,7 +58,7 @@ pub(super) struct Storage {
     deletions: JoinSet<()>,
 }
 
-/// How far the saves have come.
+/// The progress of the saves.
 #[derive(Clone, Copy)]
 pub(super) struct Saves {
     /// The number of the last save that is durable.

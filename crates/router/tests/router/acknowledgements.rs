@@ -273,3 +273,21 @@ async fn a_pager_pages_again_if_the_receipt_of_an_ended_acknowledgement_was_lost
         assert_eq!(timeline(&pager, start), ["0 open", "3 acknowledgement_ended"]);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn rejected_acknowledgement_is_sent_once_more_after_a_restart() {
+    for settings in [reminding(), reminding().with_group_by(["alertname"])] {
+        let (world, chat, start) = (World::new(), MockSink::new("chat"), Instant::now());
+        let builder = || world.router().with_integration(with_settings("chat", &chat, settings.clone()));
+        let router = run(builder()).await;
+        submit(&router, &[&lasting(&world, "a")]).await;
+        wait(60).await;
+        chat.next([Response::Reject]);
+        acknowledge(&world, &router, last(&chat).episode).await;
+        router.stop().await;
+
+        let _router = run(builder()).await;
+        wait(3_600).await;
+        assert_eq!(timeline(&chat, start), ["0 open", "1 open anna"]);
+    }
+}

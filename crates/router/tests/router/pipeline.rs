@@ -294,3 +294,21 @@ async fn new_issue_in_the_digest_notifies_and_a_muted_one_does_not() {
     wait(3).await;
     assert_eq!((&*last(&chat).summary, last(&chat).notice()), ("1 more issue is open", None));
 }
+
+#[tokio::test(start_paused = true)]
+async fn alert_does_not_wait_for_a_clock_that_was_set_back() {
+    for settings in [RouteSettings::new(), RouteSettings::new().with_group_by(["alertname"])] {
+        let (world, chat) = (World::new(), MockSink::new("chat"));
+        let route = Route::default().with_settings(settings.with_group_wait(Duration::from_secs(30)));
+        let start = |world: &World| run(world.router().with_integration(routed("chat", &chat, [route.clone()])));
+        wait(3_600).await;
+        let router = start(&world).await;
+        submit(&router, &[&alert(&world, "Down", "a", "")]).await;
+        router.crash().await;
+        assert_eq!(chat.calls().len(), 0);
+
+        let _router = start(&world.set_back()).await;
+        wait(31).await;
+        assert_eq!(chat.calls().len(), 1);
+    }
+}

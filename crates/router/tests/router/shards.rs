@@ -1,9 +1,9 @@
 //! A state that several machines share: takeovers, positions, and the keys of issues.
 
-use tidegate_event::{EventKind, IssueKey};
+use tidegate_event::{EpisodeId, EventKind, IssueEvent, IssueKey, Resource, Severity};
 use tidegate_router::{Integration, RouterBuilder, Subscription};
 use tidegate_sink::SinkErrorKind;
-use tidegate_store::{Append, EventLog, Mark, Space};
+use tidegate_store::{Append, EventLog, Mark, Space, StateStore};
 
 use crate::alert_groups::grouped;
 use crate::alerts::{alert, ending, last, submit};
@@ -206,4 +206,17 @@ async fn open_issues_continue_after_an_import_or_export() {
         let own: Vec<String> = ops.accepted().into_iter().filter(|event| event.starts_with("source")).collect();
         assert_eq!(own, ["source-unavailable feed open", "source-unavailable feed closed"]);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn takeover_closes_the_former_issue_about_the_integrations_of_the_api() {
+    let world = World::new();
+    let key = IssueKey::new("sink-unavailable", Resource::new().with_node("shard:eu"));
+    let episode = EpisodeId::new(world.now(), [1; 10]);
+    let former =
+        IssueEvent::new(key, episode, Severity::Critical, "Shard eu cannot load its integrations", world.now());
+    world.state.save(&[tidegate_delivery::save_issue(&former)]).await.expect("memory does not fail");
+
+    let router = run(world.router().with_shard("eu").with_takeover(true)).await;
+    assert_eq!(router.open().await, [""; 0]);
 }

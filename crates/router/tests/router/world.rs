@@ -56,6 +56,11 @@ impl World {
         Self { bulk: Log::default(), ..self.clone() }
     }
 
+    /// Returns the same machine, with its clock set back to the start of the test.
+    pub(crate) fn set_back(&self) -> Self {
+        Self { clock: TokioClock { start: Instant::now() }, ..self.clone() }
+    }
+
     pub(crate) fn now(&self) -> DateTime<Utc> {
         self.clock.now()
     }

@@ -6,7 +6,7 @@ use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey};
 use tidegate_sink::OpenAlert;
 
 use super::entry::{Entry, Episode};
-use super::{Delivered, Fingerprint, Outbox, Received, Waiting};
+use super::{Delivered, Outbox, Received, Waiting};
 use crate::lane::Subject;
 
 /// The state of the delivery of one episode.
@@ -157,14 +157,11 @@ impl<'a> Progress<'a> {
         if self.outgoing().is_some() {
             return accepted;
         }
-        Some(match (self.episode.rejected_at, accepted) {
-            (Some(at), _) => Received::of(last, at),
+        match self.episode.rejected_at {
+            Some(at) => Some(Received::of(last, at)),
             // A restart forgets the rejection.
-            (None, None) => Received::of(last, last.at),
-            (None, Some(accepted)) => {
-                Received { acknowledgement: last.acknowledgement().map(Fingerprint::of), ..accepted }
-            }
-        })
+            None => accepted.or_else(|| Some(Received::of(last, last.at))),
+        }
     }
 
     /// Returns the sequence of the last event that the destination has accepted; 0 if there is none.

@@ -20,7 +20,7 @@ impl Outbox {
         self.enqueue(id, Waiting::new(Arc::clone(event), 0), now);
     }
 
-    /// Lets the last event of an episode wait again, for a reminder. It needs no save: a restart leads to the same decision.
+    /// Queues the last event of an episode again, for a reminder. It needs no save: a restart leads to the same decision.
     pub(crate) fn repeat(&mut self, event: &Arc<Event>) {
         let Event::Issue(issue) = &**event else { return };
         if let Some(episode) = self.find(&issue.key).and_then(|id| self.entries[id].episode_mut(issue.episode)) {
@@ -69,8 +69,8 @@ impl Outbox {
 
     /// Drops the close that waits, and lets the episode of `returned` continue its alert.
     ///
-    /// `is_known`: the destination has the content of that event, so it is not sent.
-    pub(crate) fn continue_alert(&mut self, returned: &Arc<Event>, is_known: bool, now: DateTime<Utc>) {
+    /// `has_same_content`: the destination shows the content of that event, so it is not sent.
+    pub(crate) fn continue_alert(&mut self, returned: &Arc<Event>, has_same_content: bool, now: DateTime<Utc>) {
         let Event::Issue(issue) = &**returned else { return };
         let Some(id) = self.find(&issue.key) else { return };
         let entry = &mut self.entries[id];
@@ -80,9 +80,9 @@ impl Outbox {
         let continued = last.delivered.continues.get_or_insert_with(first);
         continued.sequence = continued.sequence.saturating_add(closed.sequence);
         let order = u64::from(issue.sequence);
-        last.pending = (!is_known).then(|| Waiting::new(Arc::clone(returned), 0));
+        last.pending = (!has_same_content).then(|| Waiting::new(Arc::clone(returned), 0));
         last.delivered.order = order;
-        last.delivered.accepted_order = if is_known { order } else { u64::MAX };
+        last.delivered.accepted_order = if has_same_content { order } else { u64::MAX };
         let earlier = std::mem::replace(&mut last.id, issue.episode);
         entry.saved_with = None;
         self.saving.deleted.push(entry.subject.record(earlier));
@@ -136,8 +136,8 @@ impl Outbox {
             // The retry began before a restart.
             return None;
         }
-        let is_here = letter.destination == *self.profile.destination();
-        if has_newer || !is_current(&letter.event, entry, is_here) {
+        let is_same_destination = letter.destination == *self.profile.destination();
+        if has_newer || !is_current(&letter.event, entry, is_same_destination) {
             self.again.settled(delivery);
             tracing::warn!(integration = %self.integration, letter = %letter.id,
                 "the dead letter is not delivered again, because there are newer events");
@@ -147,7 +147,7 @@ impl Outbox {
         let id = self.entry_of(subject);
         let delivered = &mut self.entries[id].episode_or_new(Stamp::of(&letter.event).episode).delivered;
         delivered.is_seen = true;
-        delivered.receipt = delivered.receipt.take().or(letter.prior.filter(|_| is_here));
+        delivered.receipt = delivered.receipt.take().or(letter.prior.filter(|_| is_same_destination));
         self.put_directly(&letter.event, salt, now);
         None
     }
@@ -164,13 +164,13 @@ impl Outbox {
     }
 }
 
-/// Returns whether the event of a dead letter is the last of its subject. `is_here`: it was for the present destination.
-fn is_current(event: &Event, entry: Option<&Entry>, is_here: bool) -> bool {
+/// Returns whether the event of a dead letter is the last of its subject. `is_same_destination`: it was for the present destination.
+fn is_current(event: &Event, entry: Option<&Entry>, is_same_destination: bool) -> bool {
     let stamp = Stamp::of(event);
     let is_last = |episode: &Episode| episode.delivered.order <= stamp.order;
     match entry {
         Some(entry) => entry.is_idle() && entry.episode(stamp.episode).is_some_and(is_last),
         // The episode is over, or the notification is old.
-        None => matches!(event, Event::Notification(_)) || (stamp.closes && is_here),
+        None => matches!(event, Event::Notification(_)) || (stamp.closes && is_same_destination),
     }
 }

@@ -8,7 +8,7 @@ use tidegate_event::{EpisodeId, Event, IssueEvent};
 use tidegate_sink::Keeps;
 use tidegate_store::StoreError;
 
-use super::{Delivered, Fingerprint, Outbox, Waiting, read_episode};
+use super::{Delivered, Fingerprint, Outbox, Plan, Purpose, Waiting, read_episode};
 use crate::Events;
 use crate::lane::{Stamp, Subject};
 
@@ -85,7 +85,7 @@ impl Outbox {
         if delivered.may_be_acknowledged {
             delivered.acknowledgement = Some(Fingerprint::UNKNOWN);
         }
-        // It was held or not due all the time.
+        // The event was never sent: it was held or not yet due.
         let is_unsent = waiting.is_some() && !delivered.is_seen;
         if stamp.closes && (delivered.in_digest || is_unsent) {
             return self.saving.deleted.push(subject.record(stamp.episode));
@@ -95,6 +95,10 @@ impl Outbox {
         } else if delivered.order < stamp.order && matches!(subject, Subject::Issue(_)) {
             // The issue may have changed while the integration was not configured.
             waiting.get_or_insert_with(|| Waiting::new(Arc::clone(event), 0));
+        }
+        // A group that has closed gets no further decision.
+        if let Some(close) = waiting.as_mut().filter(|_| stamp.closes) {
+            close.plan = Some(Plan::at_once(Purpose::Close));
         }
         let id = self.restore_episode(subject, stamp.episode, delivered, waiting, now);
         if is_unsent {

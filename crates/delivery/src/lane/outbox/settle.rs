@@ -18,7 +18,7 @@ use crate::lane::{DeadLetter, Gate, Ticket, later};
 struct Ended {
     /// Its entry.
     id: usize,
-    /// The event as it has waited. That of `delivery` can have a notice.
+    /// The queued event, without the notice that `delivery` may have.
     waiting: Waiting,
     delivery: Delivery,
     at: DateTime<Utc>,

@@ -20,13 +20,24 @@ pub(in crate::engine) struct Configured {
 }
 
 impl Issues {
-    /// Closes the issues for detectors that had panicked before the start.
-    pub(in crate::engine) fn close_detector_issues(&mut self) -> Effects {
-        let is_running = |key: &IssueKey| key.resource().part.as_ref().is_some_and(|kind| self.detected.contains(kind));
-        let is_over =
-            |key: &IssueKey| **key.kind() == *DETECTOR_FAILING && !self.alerts.contains(key) && is_running(key);
-        let closing = self.find_open(|key| is_over(key).then(|| "The detector was started again.".to_owned()));
+    /// Closes the issues that end with every start, also with a takeover.
+    pub(in crate::engine) fn close_at_start(&mut self) -> Effects {
+        let closing = self.find_open(|key| self.ended_at_start(key));
         self.close(closing)
+    }
+
+    fn ended_at_start(&self, key: &IssueKey) -> Option<String> {
+        match (&**key.kind(), &key.resource().part) {
+            _ if self.alerts.contains(key) => None,
+            (DETECTOR_FAILING, Some(kind)) if self.detected.contains(kind) => {
+                Some("The detector was started again.".to_owned())
+            }
+            // Earlier versions used this kind for all integrations of the API.
+            (SINK_UNAVAILABLE, None) => {
+                Some(format!("If the problem persists, it is now reported as {API_INTEGRATIONS_FAILING}."))
+            }
+            _ => None,
+        }
     }
 
     /// Closes the issues that the configuration no longer covers.
@@ -71,10 +82,6 @@ impl Issues {
             ALERTS_REFUSED | LISTENER_UNAVAILABLE | STORE_FAILING => return None,
             API_INTEGRATIONS_FAILING if !self.shard.is_shared() => {
                 return Some("The state is not shared any more.".to_owned());
-            }
-            // Earlier versions used this kind for all integrations of the API.
-            SINK_UNAVAILABLE if resource.part.is_none() => {
-                return Some(format!("If the problem persists, it is now reported as {API_INTEGRATIONS_FAILING}."));
             }
             SINK_UNAVAILABLE => (keys.contains(&plain(key)), "integration"),
             SOURCE_UNAVAILABLE => (keys.contains(&plain(key)), "source"),
