@@ -44,7 +44,7 @@ pub trait Subject: Sized {
         retired.covers(self.origin(key))
     }
 
-    /// Processes the return of its retired resource. Returns whether it stays; otherwise it starts anew.
+    /// Called when its retired resource is restored. Returns whether it stays; otherwise it starts anew.
     fn restore(&mut self) -> bool {
         false
     }
@@ -122,7 +122,7 @@ impl<S: Subject> Tracker<S> {
         self.subjects.len()
     }
 
-    /// Returns whether nothing is left of any subject.
+    /// Returns whether there are no subjects, also in the indexes.
     pub fn is_empty(&self) -> bool {
         self.subjects.is_empty() && self.by_node.is_empty() && self.by_cluster.is_empty()
     }
@@ -200,6 +200,11 @@ impl<S: Subject> Tracker<S> {
         }
     }
 
+    /// Closes the issues from before a start that the settings no longer cover. Each tick does this first.
+    pub fn close_uncovered(&mut self, at: DateTime<Utc>, findings: &mut Vec<Finding>) {
+        self.uncovered.close(at, findings);
+    }
+
     /// Sets the time, and checks all subjects if one is due or the clock is new.
     ///
     /// `check` reports a subject that is silent. It returns the time of its next check, or `None` to remove it.
@@ -211,7 +216,7 @@ impl<S: Subject> Tracker<S> {
     ) {
         let now = at.timestamp_millis();
         let is_new_clock = self.clock.set(now);
-        self.uncovered.close(at, findings);
+        self.close_uncovered(at, findings);
         if now < self.next_check && !is_new_clock {
             return;
         }

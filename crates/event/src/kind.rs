@@ -64,7 +64,7 @@ pub struct Kind {
     pub incident: Option<Incident>,
 }
 
-/// The part of a kind in an incident, which opens issues of several kinds on one resource.
+/// The incident that a kind belongs to. An incident opens issues of several kinds on one resource.
 #[derive(Debug, Clone, Copy)]
 pub struct Incident {
     /// The same for all its kinds.

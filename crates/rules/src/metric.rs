@@ -166,6 +166,8 @@ impl Detector for MetricRule {
 
     fn tick(&mut self, at: DateTime<Utc>, findings: &mut Vec<Finding>) {
         let now = at.timestamp_millis();
+        // A ratio may open the same issue again.
+        self.series.close_uncovered(at, findings);
         self.settle(now, findings);
         self.series.tick(at, findings, |_, series, _, findings| series.check(&self.settings, now, findings));
         findings.extend(self.missing.tick(&self.settings, !self.series.is_empty(), now));

@@ -290,6 +290,11 @@ impl Subject for Series {
     }
 
     fn gap(&mut self, _: &u64, gap: Gap<'_>, settings: &Settings, findings: &mut Vec<Finding>) {
+        // A source without a cluster and a node does not measure the series of others.
+        let has_owner = |resource: &Resource| resource.cluster.is_some() || resource.node.is_some();
+        if has_owner(&self.origin) && !has_owner(gap.resource) {
+            return;
+        }
         self.settle(settings, findings);
         // The source has explained the silence, so it counts from now.
         self.measured = gap.now.unwrap_or(NEXT_TICK);

@@ -134,6 +134,15 @@ fn a_gap_restarts_the_duration_and_closes_nothing() {
 }
 
 #[test]
+fn a_gap_without_a_node_does_not_affect_the_series_of_a_node() {
+    let mut run = Run::new(depth());
+    let sample = Sample::new("m", node().with_part("logs"), 200.0, "1", texts::date(0)).unwrap();
+    run.step([Signal::Event(sample.into())]);
+    run.step([Signal::Gap { resource: Resource::new().with_part("logs"), why: "no file".to_owned() }]);
+    assert_eq!(run.story(), "open 0");
+}
+
+#[test]
 fn a_vanished_series_is_stale_until_the_rule_excludes_it() {
     let mut run = Run::new(depth()).values(&[200.0]).silence(40);
     assert_eq!(run.story(), "open 0, stale 61");
