@@ -1,8 +1,8 @@
 // Lets an agent monitor two simulated clusters, and takes screenshots of its status page and of an e-mail that it sends.
 import { fileURLToPath } from "node:url";
 
-import { post, storm } from "../../examples/agent/tests/browser/alerts.mjs";
-import * as programs from "../../examples/agent/tests/browser/programs.mjs";
+import { post, storm } from "../../tests/agent/browser/alerts.mjs";
+import * as programs from "../../tests/agent/browser/programs.mjs";
 
 /**
  * Starts `tidegate simulate`, and returns the configuration of a source that monitors its nodes.

@@ -17,7 +17,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::{Agent, Site, TIME_LIMIT, folder, unpack};
 
-#[path = "../../examples/agent/tests/common/http.rs"]
+#[path = "../agent/common/http.rs"]
 #[expect(dead_code, reason = "shared with other tests")]
 mod client;
 mod commit_232e2cba;

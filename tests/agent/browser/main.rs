@@ -34,7 +34,8 @@ async fn the_status_page_works_in_a_browser() {
     let rejecting = Server::start(|_| server::text(413, "")).await;
 
     let mut tests = Command::new("node");
-    tests.args(["--test", "--test-timeout=180000"]).arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/browser/page.mjs"));
+    tests.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/agent/browser"));
+    tests.args(["--test", "--test-timeout=180000", "page.mjs"]);
     tests.env("TIDEGATE", env!("CARGO_BIN_EXE_tidegate"));
     tests.env("NODES", nodes.urls().join(","));
     tests.env("KILL_LAST_NODE", kill_switch.url());

@@ -10,7 +10,7 @@ use crate::setup::{Alert, SHORT, Shard, start_database};
 async fn continues_the_issues_in_a_database_of_format_1() {
     let (rule, alert) = ("01a2b20a-f117-7feb-9b81-ef00c3e9ddf1", "01a2b20b-079d-7cdc-bb91-c9fd9c0c1a65");
     let database = start_database();
-    let dump = include_str!("../../../../tests/compat/postgres/format-1.sql");
+    let dump = include_str!("../../compat/postgres/format-1.sql");
     database.query(&format!("SET ROLE tidegate; {dump}"));
     let shard = Shard::new(&database, SHORT).await;
     let mut a = shard.member("a", "").await;

@@ -164,7 +164,7 @@ async fn accepted_notifications_outlive_an_immediate_kill() {
     agent.stop().await;
 }
 
-const PAGE: &str = include_str!("../../../../docs/sources/notifications.md");
+const PAGE: &str = include_str!("../../../docs/sources/notifications.md");
 
 /// Returns the text between `before` and the next `after`.
 #[track_caller]

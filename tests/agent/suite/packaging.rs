@@ -41,10 +41,10 @@ fn check_manifest(manifest: &str) -> String {
 
 #[test]
 fn deployments_have_valid_configurations() {
-    check_manifest(include_str!("../../packaging/kubernetes.yaml"));
-    let kubernetes = check_manifest(include_str!("../../packaging/shard/kubernetes.yaml"));
-    let compose = include_str!("../../packaging/shard/compose.yaml");
-    let compose = check(include_str!("../../packaging/shard/tidegate.toml"), compose);
+    check_manifest(include_str!("../../../examples/agent/packaging/kubernetes.yaml"));
+    let kubernetes = check_manifest(include_str!("../../../examples/agent/packaging/shard/kubernetes.yaml"));
+    let compose = include_str!("../../../examples/agent/packaging/shard/compose.yaml");
+    let compose = check(include_str!("../../../examples/agent/packaging/shard/tidegate.toml"), compose);
     for output in [kubernetes, compose] {
         assert_contains(&output, &["agent1:2115"]);
     }

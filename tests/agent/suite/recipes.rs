@@ -5,7 +5,7 @@ use std::fs;
 use crate::common::site::Site;
 use crate::common::{Ended, assert_contains};
 
-const GUIDE: &str = include_str!("../../../../docs/recipes.md");
+const GUIDE: &str = include_str!("../../../docs/recipes.md");
 const SOURCES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../crates/sources");
 /// The time of the samples in the fixtures.
 const TIME: u64 = 1_785_058_212_345;

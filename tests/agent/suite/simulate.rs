@@ -96,7 +96,7 @@ fn each_kind_of_issue_in_the_guide_has_a_scenario() {
     let Ended { stderr, .. } = run(&["simulate", "unknown"]);
     let names: Vec<&str> = stderr.split([' ', ',', ']']).collect();
     let kinds: Vec<&str> =
-        include_str!("../../../../docs/issues.md").lines().filter_map(|line| line.strip_prefix("## ")).collect();
+        include_str!("../../../docs/issues.md").lines().filter_map(|line| line.strip_prefix("## ")).collect();
     assert!(kinds.len() > 25, "{kinds:?}");
     // The simulated cluster has no targets of the source `prometheus`, and a simulation has only one agent.
     let is_exempt = |kind: &str| {

@@ -1,4 +1,4 @@
-//! Fuzzers for the parsers of external data. `fuzz/README.md` describes how to run and add one.
+//! Fuzzers for the parsers of external data. `tests/fuzz/README.md` describes how to run and add one.
 
 mod exposition;
 mod matchers;
@@ -41,9 +41,9 @@ mod tests {
 
     #[test]
     fn each_fuzzer_accepts_its_seeds() {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
         for (name, check) in FUZZERS {
-            let patterns = fs::read_to_string(root.join("fuzz/seeds").join(name)).expect("a list of seeds");
+            let patterns = fs::read_to_string(root.join("tests/fuzz/seeds").join(name)).expect("a list of seeds");
             for line in patterns.lines() {
                 let pattern = root.join(line.trim_start_matches("split "));
                 let mut seeds = glob::glob(&pattern.to_string_lossy()).expect("a valid pattern").peekable();

@@ -1,4 +1,4 @@
-//! Runs the fuzzer named in `FUZZER`. `fuzz/run` starts it.
+//! Runs the fuzzer named in `FUZZER`. `tests/fuzz/run` starts it.
 #![no_main]
 
 use std::sync::LazyLock;
