@@ -1,4 +1,5 @@
-//! Each crate depends only on crates of lower layers. The table in `docs/design.md` assigns the layers.
+//! Each crate depends only on crates of lower layers. The table in `docs/design.md` assigns the layers, and
+//! `crates/README.md` lists each crate.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -7,6 +8,7 @@ use std::process::Command;
 use serde_json::{Value, json};
 
 const DESIGN: &str = include_str!("../../../docs/design.md");
+const MAP: &str = include_str!("../../README.md");
 
 /// The tests of every crate may use this one, and the harnesses in `tests`.
 const TESTKIT: &str = "tidegate-testkit";
@@ -34,14 +36,12 @@ fn layer(folder: &str) -> Option<u8> {
 /// Returns the crates without a layer and the dependencies on the same or a higher layer. `metadata` is the output of
 /// `cargo metadata`.
 fn errors(metadata: &Value) -> Vec<String> {
-    let root = text(metadata, "workspace_root");
     let packages = metadata["packages"].as_array().expect("a list of packages");
     let mut errors = Vec::new();
     let mut layers = BTreeMap::new();
     for package in packages {
         let name = text(package, "name");
-        let folder = Path::new(text(package, "manifest_path")).parent().expect("a folder");
-        let folder = folder.strip_prefix(root).expect("in the workspace").display().to_string().replace('\\', "/");
+        let folder = folder(metadata, package);
         match layer(&folder) {
             Some(layer) => drop(layers.insert(name, layer)),
             None => errors.push(format!("{name} has no layer; add {folder} to the table in docs/design.md")),
@@ -65,25 +65,47 @@ fn errors(metadata: &Value) -> Vec<String> {
     errors
 }
 
+/// Returns the folder of a package, relative to the workspace.
+fn folder(metadata: &Value, package: &Value) -> String {
+    let folder = Path::new(text(package, "manifest_path")).parent().expect("a folder");
+    let folder = folder.strip_prefix(text(metadata, "workspace_root")).expect("in the workspace");
+    folder.display().to_string().replace('\\', "/")
+}
+
 fn text<'a>(value: &'a Value, field: &str) -> &'a str {
     value[field].as_str().unwrap_or_else(|| panic!("`{field}` is not text"))
 }
 
-#[test]
-fn crates_depend_on_lower_layers_only() {
+fn cargo_metadata() -> Value {
     let output = Command::new(env!("CARGO"))
         .args(["metadata", "--format-version", "1", "--no-deps", "--offline", "--manifest-path"])
         .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/Cargo.toml"))
         .output()
         .expect("cargo runs");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let metadata: Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    serde_json::from_slice(&output.stdout).expect("JSON")
+}
+
+#[test]
+fn crates_depend_on_lower_layers_only() {
+    let metadata = cargo_metadata();
     let packages = metadata["packages"].as_array().expect("a list of packages");
     let names: Vec<&str> = packages.iter().map(|package| text(package, "name")).collect();
     assert!(packages.len() > 20, "all crates are checked: {names:?}");
     assert!(names.contains(&"tidegate-event") && names.contains(&"tidegate-agent"), "{names:?}");
     let errors = errors(&metadata);
     assert!(errors.is_empty(), "\n{}", errors.join("\n"));
+}
+
+#[test]
+fn the_map_lists_each_crate() {
+    let metadata = cargo_metadata();
+    let packages = metadata["packages"].as_array().expect("a list of packages");
+    let folders: Vec<String> = packages.iter().map(|package| folder(&metadata, package)).collect();
+    let mut crates: Vec<&str> = folders.iter().filter_map(|folder| folder.strip_prefix("crates/")).collect();
+    assert!(crates.contains(&"event"), "{crates:?}");
+    crates.retain(|name| !MAP.contains(&format!("\n| [`{name}`]({name}) |")));
+    assert!(crates.is_empty(), "add these crates to crates/README.md: {crates:?}");
 }
 
 /// Returns the metadata of a crate `tidegate-a` in `folder` with one dependency, and of its dependency.
