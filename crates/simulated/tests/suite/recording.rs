@@ -76,9 +76,11 @@ async fn a_replay_opens_the_same_issues_as_the_recorded_cluster() {
 async fn replaced_addresses_are_consistent() {
     let (text, _) = record(true).await;
     assert!(!text.contains("127.0.0.1"), "{text}");
-    let nodes = Recording::parse(&text).expect("valid");
-    let cluster = Cluster::builder().with_recording(nodes).build().expect("valid settings");
-    for node in cluster.resources().into_iter().filter_map(|resource| resource.node) {
+    let recording = Recording::parse(&text).expect("valid");
+    let cluster = Cluster::builder().with_recording(recording).build().expect("valid settings");
+    let nodes: Vec<_> = cluster.resources().into_iter().filter_map(|resource| resource.node).collect();
+    assert_eq!(nodes.len(), 3, "{text}");
+    for node in nodes {
         let (host, port) = node.rsplit_once(':').expect("host and port");
         assert_eq!(host, "10.0.0.1", "all nodes have the same host");
         assert!(text.contains(&format!("\"httpEndPointIp\":\"{host}\",\"httpEndPointPort\":{port}")), "{text}");

@@ -136,7 +136,9 @@ fn issue_of_a_node_that_is_no_longer_listed_closes_once_it_is_replaced() {
 fn ignores_the_order_of_the_responses() {
     let mut reversed = broken();
     reversed.reverse();
-    assert_eq!(evaluate(detector(), Some(3), &reversed), evaluate(detector(), Some(3), &broken()));
+    let findings = evaluate(detector(), Some(3), &reversed);
+    assert_eq!(verdicts(&findings), ["6 met"]);
+    assert_eq!(findings, evaluate(detector(), Some(3), &broken()));
 }
 
 #[test]
