@@ -121,13 +121,13 @@ impl<S: Sink> Sink for Altered<S> {
 assert_rules_needed! {
     crate::world;
     queued_changes_are_polled: Poll, seed 9, "accepted but not applied";
-    the_reason_of_a_failed_change_is_evaluated: Reason, seed 8, "accepted but not applied";
-    an_alert_closed_by_a_person_is_created_again: Closed, seed 8, "accepted but not applied";
+    the_reason_of_a_failed_change_is_evaluated: Reason, seed 10, "accepted but not applied";
+    an_alert_closed_by_a_person_is_created_again: Closed, seed 10, "accepted but not applied";
     an_alert_that_may_exist_is_looked_up: Lookup, seed 8, "accepted but not applied";
     an_alert_has_the_alias_by_which_it_is_changed: Alias, seed 7, "promise 2";
     an_update_sets_the_description: Description, seed 1, "accepted but not applied";
     a_request_without_a_response_may_be_applied: MaybeApplied, seed 7, "promise 2";
     the_requested_wait_is_kept: RetryAfter, seed 8, "before the Retry-After time";
     an_invalid_key_loses_no_delivery: KeyPauses, seed 60, "promise 2";
-    a_rate_limit_loses_no_delivery: Throttled, seed 205, "promise 2";
+    a_rate_limit_loses_no_delivery: Throttled, seed 8, "promise 2";
 }

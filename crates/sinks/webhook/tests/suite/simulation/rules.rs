@@ -98,7 +98,7 @@ fn after(outcome: Outcome) -> Outcome {
 assert_rules_needed! {
     crate::world;
     uses_the_same_id_for_every_attempt: SameId, seed 0, "promise 1: received in the order";
-    signs_each_attempt_at_its_own_time: NewSignature, seed 0, "signed at";
+    signs_each_attempt_at_its_own_time: NewSignature, seed 1, "signed at";
     sends_the_first_accepted_event_as_opened: Opened, seed 0, "an update of an episode that was never opened";
     waits_as_long_as_the_receiver_asks: RetryAfter, seed 1, "before the Retry-After time";
     pauses_after_a_refused_secret: Pause, seed 1, "promise 2: the last message is";
