@@ -32,5 +32,8 @@ fn board() -> Channel {
 
 #[tokio::test]
 async fn passes_the_tests_of_every_sink() {
+    if !tidegate_harness::process::is_child_without_authorities() {
+        return;
+    }
     SinkTests::http(board, sink).with_secrets(["s3cret-t0ken"]).run().await;
 }

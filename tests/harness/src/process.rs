@@ -18,3 +18,11 @@ pub fn is_child<K: AsRef<OsStr>, V: AsRef<OsStr>>(test: &str, environment: impl 
     assert!(output.status.success() && stdout.contains("1 passed"), "{stdout}");
     false
 }
+
+/// Like [`is_child`] for the calling test, in a process without the machine's certificate authorities.
+///
+/// Each new sink reads them, which doubles the time of a test that builds hundreds of sinks.
+pub fn is_child_without_authorities() -> bool {
+    let thread = std::thread::current();
+    is_child(thread.name().expect("the name of the test"), [("SSL_CERT_FILE", ""), ("SSL_CERT_DIR", "")])
+}

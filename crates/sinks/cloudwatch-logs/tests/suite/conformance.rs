@@ -7,6 +7,9 @@ use crate::common::{KEY, SECRET, logs, sink_for};
 
 #[tokio::test]
 async fn passes_the_tests_of_every_sink() {
+    if !tidegate_harness::process::is_child_without_authorities() {
+        return;
+    }
     let expected = [
         (Fault::status(302), Some(Misconfigured), None),
         (Fault::status(404), Some(Misconfigured), None),

@@ -7,6 +7,9 @@ use crate::common::{KEY, SECRET, cloudwatch, sink_for};
 
 #[tokio::test]
 async fn passes_the_tests_of_every_sink() {
+    if !tidegate_harness::process::is_child_without_authorities() {
+        return;
+    }
     let other_key = cloudwatch();
     other_key.set_key(KEY, "another");
     let errors = [CloudWatchService::throttled(Some(1)), CloudWatchService::failed(500)];

@@ -20,6 +20,9 @@ fn sink_with_query(url: &str, query: &str) -> ChatSink<Discord> {
 
 #[tokio::test]
 async fn passes_the_tests_of_every_sink() {
+    if !tidegate_harness::process::is_child_without_authorities() {
+        return;
+    }
     let tests = SinkTests::http(mock::discord, sink)
         .with_secrets([mock::TOKEN])
         .with_deletion(|channel, _| channel.delete_all())

@@ -42,6 +42,9 @@ async fn failure(sink: &EmailSink, delivery: &Delivery) -> SinkError {
 
 #[tokio::test]
 async fn passes_the_tests_of_every_sink() {
+    if !tidegate_harness::process::is_child_without_authorities() {
+        return;
+    }
     let sink = |url: &str| {
         let (_, port) = url.rsplit_once(':').expect("a port");
         config(port.parse().expect("a number")).build_sink().expect("a sink")

@@ -25,6 +25,9 @@ fn sink(url: &str) -> GcpLoggingSink {
 
 #[tokio::test]
 async fn passes_the_tests_of_every_sink() {
+    if !tidegate_harness::process::is_child_without_authorities() {
+        return;
+    }
     let tests = SinkTests::http(Google::default, sink)
         .with_secrets([TOKEN, ASSERTION_START, &private_key()[100..120]])
         .with_rejected(sample::log(INVALID))

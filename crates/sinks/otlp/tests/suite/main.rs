@@ -23,6 +23,9 @@ fn sink(url: &str) -> OtlpSink {
 
 #[tokio::test]
 async fn passes_the_tests_of_every_sink() {
+    if !tidegate_harness::process::is_child_without_authorities() {
+        return;
+    }
     let tests = SinkTests::http(Collector::default, sink)
         .with_secrets([KEY])
         .with_rejected(sample::log(&"x".repeat(LIMIT)))

@@ -77,6 +77,9 @@ async fn bot_without_search_passes() {
 
 #[tokio::test]
 async fn webhook_passes() {
+    if !tidegate_harness::process::is_child_without_authorities() {
+        return;
+    }
     let tests = SinkTests::http(service, webhook)
         .with_secrets(["s3cretHook"])
         .with_view(SlackService::shown_at_webhook)

@@ -20,6 +20,9 @@ fn sink_with(mut config: TeamsConfig, url: &str) -> ChatSink<Teams> {
 
 #[tokio::test]
 async fn passes_the_tests_of_every_sink() {
+    if !tidegate_harness::process::is_child_without_authorities() {
+        return;
+    }
     let tests = SinkTests::http(mock::channel, sink)
         .with_secrets([mock::TOKEN])
         .with_rotation(|channel| channel.set_revoked(true), |channel| channel.set_revoked(false));

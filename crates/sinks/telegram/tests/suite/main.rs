@@ -22,6 +22,9 @@ fn sink_with(mut config: TelegramConfig, url: &str) -> ChatSink<Telegram> {
 
 #[tokio::test]
 async fn passes_the_tests_of_every_sink() {
+    if !tidegate_harness::process::is_child_without_authorities() {
+        return;
+    }
     let tests = SinkTests::http(mock::channel, sink)
         .with_secrets([mock::TOKEN])
         .with_deletion(|channel, _| channel.delete_all())

@@ -42,6 +42,9 @@ fn assert_each_event_once_and_in_order(receiver: &WebhookReceiver) {
 /// The rule about revoked secrets does not apply: it requires a probe that checks the secret. See `network.rs`.
 #[tokio::test]
 async fn passes_the_tests_of_every_sink() {
+    if !tidegate_harness::process::is_child_without_authorities() {
+        return;
+    }
     let expected = [
         (Fault::throttled(RetryAfter::None), Some(Throttled), None),
         (Fault::status(302), Some(Unavailable), None),
