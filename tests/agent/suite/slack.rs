@@ -46,7 +46,7 @@ impl Drop for Filler {
     }
 }
 
-const OUTAGE: Duration = Duration::from_secs(12);
+const OUTAGE: Duration = Duration::from_secs(6);
 
 /// Rejects all updates with status 500, from the first one until the end of the outage.
 fn fail_updates() -> impl FnMut(&Request<Bytes>) -> Fault + Send {
