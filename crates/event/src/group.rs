@@ -52,6 +52,9 @@ pub enum Notice {
     Reminder,
     /// An acknowledgement has ended, and a pager may have it although the receipt does not: the receipt was lost in a crash.
     AcknowledgementEnded,
+    /// An alert of the group has become more severe. A pager also gets it when a critical alert joins the group. The pager must
+    /// page again, unless it knows that nobody has acknowledged its incident.
+    HigherSeverity,
 }
 
 impl Notice {
@@ -61,6 +64,7 @@ impl Notice {
             Self::NewAlert => "new_alert",
             Self::Reminder => "reminder",
             Self::AcknowledgementEnded => "acknowledgement_ended",
+            Self::HigherSeverity => "higher_severity",
         }
     }
 
@@ -70,6 +74,7 @@ impl Notice {
             Self::NewAlert => "New alert",
             Self::Reminder => "Reminder",
             Self::AcknowledgementEnded => "No longer acknowledged",
+            Self::HigherSeverity => "Higher severity",
         }
     }
 }
