@@ -37,6 +37,9 @@ struct AlertReceipt {
     unconfirmed: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     acknowledged: Option<Acknowledged>,
+    /// The sequence of the event whose failed attempt may have created the alert.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    creating: Option<u32>,
 }
 
 /// The state of an alert that the sink has acknowledged.
@@ -153,7 +156,11 @@ impl<'a> Conversation<'a> {
         let is_foreign = |given: &&Acknowledgement| given.origin.as_deref() != Some(context.destination);
         let acknowledgement = issue.acknowledgement().filter(|_| !issue.is_closed()).filter(is_foreign);
         let has_risen = prior.is_some() && delivery.raises_severity();
-        let pages_again = has_risen || (acknowledged.is_some() && issue.acknowledgement().is_none());
+        let has_risen_member = issue.notice() == Some(Notice::HigherSeverity)
+            && issue.acknowledgement().is_none()
+            && prior.as_ref().is_some_and(|prior| prior.creating != Some(issue.sequence));
+        let pages_again =
+            has_risen || has_risen_member || (acknowledged.is_some() && issue.acknowledgement().is_none());
         let (next, remaining): (_, &[Change]) = match (exists, delivery.maybe_applied) {
             _ if issue.is_closed() => (Next::Change(Change::Close), &[]),
             // An acknowledged alert notifies nobody again, so a new one replaces it. Jira Service Management has no
@@ -371,7 +378,13 @@ impl<'a> Conversation<'a> {
 
     fn receipt(&self) -> AlertReceipt {
         let severity = Some(self.issue.severity);
-        AlertReceipt { alias: self.alias.clone(), severity, unconfirmed: false, acknowledged: self.acknowledged }
+        AlertReceipt {
+            alias: self.alias.clone(),
+            severity,
+            unconfirmed: false,
+            acknowledged: self.acknowledged,
+            creating: None,
+        }
     }
 
     fn creation(&self) -> Value {
@@ -391,6 +404,9 @@ impl<'a> Conversation<'a> {
         if previous.is_some_and(|previous| previous < self.issue.severity) {
             return payload::replace(&format!("The severity has risen to {}.", self.issue.severity));
         }
+        if self.issue.notice() == Some(Notice::HigherSeverity) {
+            return payload::replace("The group has a new critical alert, or one that has become more severe.");
+        }
         payload::replace("The acknowledgement has ended.")
     }
 
@@ -398,7 +414,9 @@ impl<'a> Conversation<'a> {
     /// close it again.
     fn progress(&self) -> Option<Receipt> {
         let receipt = match self.next {
-            Next::Change(Change::Create) => AlertReceipt { unconfirmed: true, ..self.receipt() },
+            Next::Change(Change::Create) => {
+                AlertReceipt { unconfirmed: true, creating: Some(self.issue.sequence), ..self.receipt() }
+            }
             Next::Change(Change::Close) => AlertReceipt {
                 severity: self.prior.as_ref()?.severity,
                 unconfirmed: true,

@@ -24,6 +24,7 @@
 //! | issue updates | sets message, description and priority | adds a note: an integration key cannot change an alert |
 //! | issue is acknowledged | updates and acknowledges the alert | the same |
 //! | acknowledgement ends | closes the alert and creates a new one, which notifies people | the same |
+//! | issue or member of a group becomes more severe | closes the alert and creates a new one | the same |
 //! | issue closes | closes the alert, with a note | closes the alert, with a note |
 //! | 202 response | polls the queued request until it is applied | the same, for 8 s; then it counts as applied |
 //! | lost response | looks up the alert by its alias | creates the alert again, which only raises its count, and repeats the note |

@@ -81,6 +81,7 @@ impl<'a> Conversation<'a> {
             None => self.open()?,
             Some(_) if self.delivery.raises_severity() => self.replace()?,
             Some(prior) if self.issue.acknowledgement().is_some() => self.update(prior, None)?,
+            Some(prior) if prior.opening == Some(self.issue.sequence) => self.update(prior, None)?,
             Some(prior) => self.update_unacknowledged(prior)?,
         };
         match self.issue.acknowledgement() {
@@ -90,12 +91,13 @@ impl<'a> Conversation<'a> {
     }
 
     fn new_incident(&self) -> Incident {
-        Incident { severity: self.issue.severity, since: self.now.timestamp(), acknowledged: None }
+        Incident { severity: self.issue.severity, since: self.now.timestamp(), acknowledged: None, opening: None }
     }
 
     fn open(&mut self) -> Result<Incident, Stop> {
         // If the response is lost, the incident may exist. The retry must only trigger, unless the severity rises again.
-        self.send_issue(Some(self.new_incident()))?;
+        let progress = Incident { opening: Some(self.issue.sequence), ..self.new_incident() };
+        self.send_issue(Some(progress))?;
         self.after = PAUSE;
         Ok(self.new_incident())
     }
@@ -112,12 +114,14 @@ impl<'a> Conversation<'a> {
 
     fn update(&mut self, prior: Incident, progress: Option<Incident>) -> Result<Incident, Stop> {
         self.send_issue(progress)?;
-        Ok(Incident { severity: self.issue.severity, ..prior })
+        Ok(Incident { severity: self.issue.severity, opening: None, ..prior })
     }
 
     /// Updates the incident of an issue that is not acknowledged, and replaces it if it would notify nobody.
     fn update_unacknowledged(&mut self, prior: Incident) -> Result<Incident, Stop> {
         let rest = match (prior.acknowledged, &self.dialect.rest) {
+            // Without the REST API, an acknowledgement in PagerDuty is invisible.
+            (None, None) if self.issue.notice() == Some(Notice::HigherSeverity) => return self.replace(),
             (None, None) => return self.update(prior, None),
             (None | Some(Acknowledged::InPagerDuty), Some(rest)) => rest,
             (Some(_), _) => return self.replace(),
@@ -125,7 +129,7 @@ impl<'a> Conversation<'a> {
         // If the acknowledgement has ended in PagerDuty, people are paged already. And a user may have acknowledged the
         // incident since the last poll, without having seen a new alert of the group.
         let must_page = prior.acknowledged.is_some()
-            || self.issue.notice() == Some(Notice::NewAlert)
+            || matches!(self.issue.notice(), Some(Notice::NewAlert | Notice::HigherSeverity))
             || self.dialect.silenced.contains(self.issue.episode, prior.since);
         // The retry does without the REST API, whose failure must not hold back a page.
         let progress = must_page.then(|| prior.with_acknowledged(Acknowledged::Possibly));

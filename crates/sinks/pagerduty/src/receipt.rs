@@ -13,6 +13,9 @@ pub(crate) struct Incident {
     pub(crate) since: i64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) acknowledged: Option<Acknowledged>,
+    /// The sequence of the event whose failed attempt may have opened the incident.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) opening: Option<u32>,
 }
 
 /// How an incident was acknowledged.

@@ -38,7 +38,7 @@ async fn notifies_once_after_an_acknowledgement_ends_whichever_response_is_lost(
             lane.deliver(disk.open()).await;
             lane.deliver(acknowledged(disk.update())).await;
             assert_eq!(lane.states(), ["acknowledged"], "{flavor} {lost}");
-            lane.deliver(disk.update()).await;
+            lane.deliver(disk.update().with_notice(Notice::Reminder)).await;
             lane.deliver(disk.update().with_notice(Notice::Reminder)).await;
             assert_eq!(lane.states(), ["closed", "open"], "{flavor} {lost}");
             let notes = lane.network.mock.alerts().remove(0).notes;
@@ -120,4 +120,21 @@ async fn an_alert_whose_acknowledgement_is_rejected_counts_as_delivered() {
     let outcome = sink.deliver(&[sample::delivery(acknowledged(sample::issue()))]).await.expect("outcomes").remove(0);
     let Outcome::Accepted(Some(receipt)) = outcome else { panic!("{outcome:?}") };
     assert!(receipt.note().is_some_and(|note| note.starts_with("not acknowledged")), "{receipt:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_more_severe_member_notifies_once_whichever_response_is_lost() {
+    for flavor in FLAVORS {
+        for lost in 0..=4 {
+            let mut lane = new_lane(flavor);
+            let group = Episode::new("disk-usage");
+            lane.deliver(group.open()).await;
+            lane.lose(lost);
+            lane.deliver(group.update().with_notice(Notice::HigherSeverity)).await;
+            assert_eq!(lane.states(), ["closed", "open"], "{flavor} {lost}");
+            lane.deliver(group.update().with_notice(Notice::HigherSeverity)).await;
+            lane.deliver(acknowledged(group.update()).with_notice(Notice::HigherSeverity)).await;
+            assert_eq!(lane.states(), ["closed", "closed", "acknowledged"], "{flavor} {lost}");
+        }
+    }
 }

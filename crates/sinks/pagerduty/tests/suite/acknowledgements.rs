@@ -39,7 +39,7 @@ async fn pages_once_after_an_acknowledgement_ends_whichever_response_is_lost() {
         assert_eq!(lane.states(), ["acknowledged"], "{lost}");
         let details = lane.network.mock.alerts()[0].last()["payload"]["custom_details"].clone();
         assert_eq!(details["acknowledgement"], "Acknowledged by anna: on it");
-        lane.deliver(disk.update()).await;
+        lane.deliver(disk.update().with_notice(Notice::Reminder)).await;
         lane.deliver(disk.update().with_notice(Notice::Reminder)).await;
         assert_eq!(lane.states(), ["resolved", "triggered"], "{lost}");
     }
@@ -138,4 +138,30 @@ async fn an_earlier_acknowledgement_of_a_group_is_not_sent() {
     }
     let requests = lane.network.mock.requests();
     assert_eq!(requests.iter().filter(|request| request.body["event_action"] == "acknowledge").count(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_more_severe_member_pages_once_whichever_response_is_lost() {
+    for api_key in [None, Some(API_KEY), Some("wrong")] {
+        for lost in 0..=4 {
+            let mut lane = new_lane(api_key);
+            let group = Episode::new("disk-usage");
+            lane.deliver(group.open()).await;
+            lane.network.mock.acknowledge_by_hand(&group.key().id());
+            lane.lose(lost);
+            lane.deliver(group.update().with_notice(Notice::HigherSeverity)).await;
+            assert_eq!(lane.states(), ["resolved", "triggered"], "{api_key:?} {lost}");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_more_severe_member_replaces_an_unacknowledged_incident_only_without_an_api_key() {
+    for (api_key, expected) in [(None, &["resolved", "triggered"][..]), (Some(API_KEY), &["triggered"])] {
+        let mut lane = new_lane(api_key);
+        let group = Episode::new("disk-usage");
+        lane.deliver(group.open()).await;
+        lane.deliver(group.update().with_notice(Notice::HigherSeverity)).await;
+        assert_eq!(lane.states(), expected);
+    }
 }
