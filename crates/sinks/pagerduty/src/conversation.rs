@@ -11,7 +11,7 @@ use tidegate_event::{Acknowledgement, IssueEvent, Notice};
 use tidegate_http::{Dialect as _, Step, date};
 use tidegate_sink::{Delivery, FieldValues, Outcome, Reason, Receipt, SinkError};
 
-use crate::payload::{self, Detail, dedup_key};
+use crate::payload::{self, Detail, KEY_HASH, dedup_key, key_hash};
 use crate::receipt::{Acknowledged, Incident};
 use crate::response::{Reply, interpret};
 use crate::rest::{Incidents, RestApi};
@@ -148,8 +148,9 @@ impl<'a> Conversation<'a> {
     }
 
     fn acknowledge(&mut self, incident: Incident, given: &Acknowledgement) -> Result<Option<Receipt>, Stop> {
-        // All integrations of a region have the same destination, but only one that polls can be the origin.
-        if self.dialect.rest.is_some() && given.origin.as_ref() == Some(self.dialect.profile().destination()) {
+        // All integrations of a region have the same destination, but only the one that has reported it is the origin.
+        let may_be_origin = self.dialect.rest.is_some() && self.dialect.origins.may_contain(self.issue.episode);
+        if may_be_origin && given.origin.as_ref() == Some(self.dialect.profile().destination()) {
             let acknowledged = incident.acknowledged.unwrap_or(Acknowledged::InPagerDuty);
             return Ok(incident.with_acknowledged(acknowledged).receipt());
         }
@@ -185,6 +186,10 @@ impl<'a> Conversation<'a> {
     fn body(&self, detail: Detail) -> Map<String, Value> {
         let mut body = payload::body(self.issue, &self.dialect.links, detail);
         fields::apply(&mut body, self.fields, detail);
+        let details = body.get_mut("payload").and_then(|payload| payload.get_mut("custom_details"));
+        if let Some(Value::Object(details)) = details.filter(|_| self.dialect.rest.is_some()) {
+            details.insert(KEY_HASH.to_owned(), key_hash(&self.key).into());
+        }
         body
     }
 

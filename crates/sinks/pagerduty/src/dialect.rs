@@ -14,7 +14,7 @@ use tidegate_sink::{Delivery, FieldValues, Listener, Outcome, Probe, Profile, Re
 use crate::Link;
 use crate::conversation::Conversation;
 use crate::payload::probe_body;
-use crate::poller::Silenced;
+use crate::poller::{Origins, Silenced};
 use crate::response::{Reply, interpret};
 use crate::rest::RestApi;
 
@@ -30,6 +30,7 @@ pub struct PagerDuty {
     pub(crate) links: Vec<Link>,
     pub(crate) rest: Option<RestApi>,
     pub(crate) silenced: Silenced,
+    pub(crate) origins: Origins,
     pub(crate) listener: Option<Arc<dyn Listener>>,
 }
 
@@ -45,7 +46,16 @@ impl PagerDuty {
         links: Vec<Link>,
         rest: Option<RestApi>,
     ) -> Self {
-        Self { profile, endpoint, routing_key, links, rest, silenced: Silenced::default(), listener: None }
+        Self {
+            profile,
+            endpoint,
+            routing_key,
+            links,
+            rest,
+            silenced: Silenced::default(),
+            origins: Origins::default(),
+            listener: None,
+        }
     }
 
     pub(crate) fn key(&self) -> Result<Revealed, SinkError> {

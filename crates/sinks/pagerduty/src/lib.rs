@@ -24,7 +24,7 @@
 //! | updated | another `trigger`, which replaces the data of the open alert |
 //! | more severe | a `resolve` and a `trigger`, because an acknowledged incident notifies nobody again |
 //! | a member of a group is [more severe](tidegate_event::Notice::HigherSeverity) | the same; only the `trigger` if the REST API shows no acknowledgement |
-//! | acknowledged | a `trigger` and an `acknowledge`; only the `trigger` if the acknowledgement came from PagerDuty |
+//! | acknowledged | a `trigger` and an `acknowledge`; only the `trigger` if the acknowledgement came from this incident |
 //! | no longer acknowledged | a `resolve` and a `trigger`, because the Events API cannot take an acknowledgement back |
 //! | closed | a `resolve` of that `dedup_key`, which PagerDuty ignores if no such alert is open |
 //!

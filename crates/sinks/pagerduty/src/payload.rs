@@ -3,6 +3,7 @@
 use serde_json::{Map, Value, json};
 use tidegate_event::text::{cut, line, list};
 use tidegate_event::{IssueEvent, IssueKey, Name, Reading, Resource, Severity, figure, time};
+use uuid::Uuid;
 
 use crate::Link;
 use crate::link::MAX_LINKS;
@@ -20,6 +21,8 @@ const MAX_READINGS: usize = 20;
 
 /// A `dedup_key` that no issue has.
 pub(crate) const PROBE_KEY: &str = "tidegate:probe";
+/// The name of the detail with the [`key_hash`].
+pub(crate) const KEY_HASH: &str = "key_hash";
 
 const OMITTED: &str = "The details were omitted because the event was too large.";
 
@@ -76,6 +79,12 @@ fn resolve_key(dedup_key: String) -> Map<String, Value> {
 /// key.
 pub(crate) fn dedup_key(key: &IssueKey) -> String {
     first([key.id(), "tidegate:nameless".to_owned()])
+}
+
+/// Returns a hash that distinguishes the alerts of two routing keys. It must never change, and is too short to reveal the key.
+pub(crate) fn key_hash(routing_key: &str) -> String {
+    let hash = Uuid::new_v5(&Uuid::nil(), routing_key.as_bytes()).as_fields().0;
+    format!("{hash:08x}")
 }
 
 fn payload(issue: &IssueEvent, detail: Detail) -> Map<String, Value> {

@@ -1,6 +1,6 @@
 //! Polls the REST API for acknowledgements.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::convert::Infallible;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -18,8 +18,8 @@ use tidegate_http::{Dialect as _, Transport};
 use tidegate_sink::{Listener, OpenAlert, Probe, Reply, Responder, Response, ResponseAction, SinkError, SinkErrorKind};
 
 use crate::PagerDuty;
-use crate::payload::{PROBE_KEY, dedup_key};
-use crate::receipt::Incident;
+use crate::payload::{PROBE_KEY, dedup_key, key_hash};
+use crate::receipt::{Acknowledged, Incident};
 use crate::rest::{self, Incidents, ListedAcknowledgement, ListedAlert, ListedIncident, PAGE, Page, RestApi};
 
 /// The wait between two polls.
@@ -44,16 +44,43 @@ impl Silenced {
     }
 }
 
+/// The episodes whose acknowledgement came from this integration; `None` before the first poll. The acknowledgement names only
+/// the destination, which all integrations of a region share.
+#[derive(Clone, Default)]
+pub(crate) struct Origins(Arc<Mutex<Option<HashSet<EpisodeId>>>>);
+
+impl Origins {
+    /// Returns `true` before the first poll, which can only cause a page too many.
+    pub(crate) fn may_contain(&self, episode: EpisodeId) -> bool {
+        lock(&self.0).as_ref().is_none_or(|episodes| episodes.contains(&episode))
+    }
+
+    /// Reads the origins from the receipts at the first poll. The sink sends only acknowledgements from elsewhere.
+    fn restore(&self, alerts: &[OpenAlert]) {
+        let is_unsent = |incident: Incident| matches!(incident.acknowledged, None | Some(Acknowledged::InPagerDuty));
+        let acknowledged = alerts.iter().filter(|alert| alert.acknowledgement.is_some());
+        let unsent = acknowledged.filter(|alert| Incident::read(alert.receipt.as_ref()).is_some_and(is_unsent));
+        lock(&self.0).get_or_insert_with(|| unsent.map(|alert| alert.episode).collect());
+    }
+
+    fn update(&self, change: impl FnOnce(&mut HashSet<EpisodeId>)) {
+        change(lock(&self.0).get_or_insert_default());
+    }
+}
+
 /// The listener of a sink with an API key.
 pub(crate) struct Poller<T> {
     rest: RestApi,
     transport: T,
     destination: Name,
     connection: String,
+    routing_key: Secret,
     silenced: Silenced,
+    origins: Origins,
     /// The alerts of the acknowledged incidents, by the ID of the incident.
     contents: Mutex<HashMap<String, Content>>,
-    tracked: Mutex<HashMap<EpisodeId, Tracked>>,
+    /// The time of the last acknowledgement that was reported. Reporting it again would undo its end.
+    reported: Mutex<HashMap<EpisodeId, DateTime<Utc>>>,
 }
 
 /// The alerts of an incident, which the list of incidents omits.
@@ -62,15 +89,6 @@ struct Content {
     acknowledged_at: DateTime<Utc>,
     /// The key of each alert, and the episode in its details.
     alerts: Vec<(String, Option<String>)>,
-}
-
-/// The poller's state of an open alert.
-#[derive(Clone, Copy)]
-struct Tracked {
-    /// The time of the last acknowledgement that was reported. Reporting it again would undo its end.
-    reported: Option<DateTime<Utc>>,
-    /// Whether the acknowledgement of the issue came from this poller. All accounts of a region have the same destination.
-    is_origin: bool,
 }
 
 impl<T: Transport> Poller<T> {
@@ -85,9 +103,11 @@ impl<T: Transport> Poller<T> {
             transport,
             destination,
             connection,
+            routing_key: dialect.routing_key.clone(),
             silenced,
+            origins: dialect.origins.clone(),
             contents: Mutex::default(),
-            tracked: Mutex::default(),
+            reported: Mutex::default(),
         })
     }
 
@@ -104,6 +124,7 @@ impl<T: Transport> Poller<T> {
     }
 
     async fn poll(&self, responder: &dyn Responder) -> Result<(), SinkError> {
+        self.origins.restore(&responder.open_alerts().await);
         let incidents: Vec<ListedIncident> = self.list(&rest::acknowledged()).await?;
         self.look_up_alerts(&incidents, &responder.open_alerts().await).await?;
         // The requests take time, in which the alerts can change.
@@ -125,7 +146,8 @@ impl<T: Transport> Poller<T> {
             if incident.acknowledged.is_some() {
                 continue;
             }
-            let reported = self.update(alert, |tracked| tracked.is_origin = false).reported;
+            self.origins.update(|episodes| _ = episodes.remove(&alert.episode));
+            let reported = lock(&self.reported).get(&alert.episode).copied();
             if let Some(given) = by_user.filter(|given| reported < Some(given.at)) {
                 self.report(responder, alert, given).await;
             } else if !acknowledgements.is_empty() {
@@ -158,10 +180,14 @@ impl<T: Transport> Poller<T> {
             }
         }
         unknown.sort_unstable();
+        // Another integration can have the same episode in another service of the account.
+        let own_hash = self.routing_key.reveal().ok().map(|key| key_hash(&key));
+        let is_own =
+            |alert: &&ListedAlert| alert.key_hash().zip(own_hash.as_deref()).is_none_or(|(shown, own)| shown == own);
         for (acknowledged_at, id) in unknown.into_iter().rev().take(MAX_LOOKUPS) {
             let alerts: Vec<ListedAlert> = self.list(&rest::alerts(id)).await?;
             let names = |alert: &ListedAlert| Some((alert.alert_key.clone()?, alert.episode().map(str::to_owned)));
-            let alerts = alerts.iter().filter_map(names).collect();
+            let alerts = alerts.iter().filter(is_own).filter_map(names).collect();
             lock(&self.contents).insert(id.clone(), Content { acknowledged_at, alerts });
         }
         Ok(())
@@ -192,32 +218,23 @@ impl<T: Transport> Poller<T> {
 
     /// Drops the state of the alerts that are no longer open.
     fn track(&self, alerts: &[OpenAlert]) {
-        let mut tracked = lock(&self.tracked);
-        let open = alerts.iter().filter_map(|alert| tracked.get(&alert.episode).map(|state| (alert.episode, *state)));
-        *tracked = open.collect();
-    }
-
-    /// Changes the state of `alert` and returns it. After a restart the origin is unknown. The poller then assumes that it is
-    /// the origin, which can only cause a page too many.
-    fn update(&self, alert: &OpenAlert, change: impl FnOnce(&mut Tracked)) -> Tracked {
-        let mut tracked = lock(&self.tracked);
-        let state = tracked.entry(alert.episode).or_insert(Tracked { reported: None, is_origin: true });
-        change(state);
-        *state
+        let open: HashSet<EpisodeId> = alerts.iter().map(|alert| alert.episode).collect();
+        lock(&self.reported).retain(|episode, _| open.contains(episode));
+        self.origins.update(|episodes| episodes.retain(|episode| open.contains(episode)));
     }
 
     fn is_origin(&self, alert: &OpenAlert) -> bool {
         let origin = alert.acknowledgement.as_ref().and_then(|given| given.origin.as_ref());
-        origin == Some(&self.destination) && lock(&self.tracked).get(&alert.episode).is_none_or(|state| state.is_origin)
+        origin == Some(&self.destination) && self.origins.may_contain(alert.episode)
     }
 
     async fn report(&self, responder: &dyn Responder, alert: &OpenAlert, given: &ListedAcknowledgement) {
         let Some((user, name)) = given.user() else { return };
-        self.update(alert, |tracked| tracked.is_origin = true);
+        self.origins.update(|episodes| _ = episodes.insert(alert.episode));
         let response = Response::new(self.destination.clone(), alert.episode, ResponseAction::Acknowledge, user);
         // The next poll repeats a response that was not saved.
         if let Reply::Saved(_) = responder.respond(response.with_author(line(name, AUTHOR))).await {
-            self.update(alert, |tracked| tracked.reported = Some(given.at));
+            lock(&self.reported).insert(alert.episode, given.at);
         }
     }
 

@@ -14,6 +14,8 @@ use tidegate_event::time;
 use tidegate_http::{Call, Verdict, failure, reveal, url_encoded};
 use tidegate_sink::{SinkError, SinkErrorKind};
 
+use crate::payload::KEY_HASH;
+
 /// The path of incidents, below the endpoint.
 pub(crate) const INCIDENTS: &str = "/incidents";
 /// The number of items on a page, the most that PagerDuty allows.
@@ -83,6 +85,11 @@ impl ListedAlert {
     /// Returns the episode in the details.
     pub(crate) fn episode(&self) -> Option<&str> {
         self.body["details"]["episode"].as_str()
+    }
+
+    /// Returns the hash of the routing key in the details.
+    pub(crate) fn key_hash(&self) -> Option<&str> {
+        self.body["details"][KEY_HASH].as_str()
     }
 }
 

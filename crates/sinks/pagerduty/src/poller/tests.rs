@@ -37,7 +37,11 @@ impl Setup {
     }
 
     fn of(mock: PagerDutyService) -> Self {
-        let builder = PagerDutySink::builder().with_routing_key(Secret::literal(ROUTING_KEY));
+        Self::with_key(ROUTING_KEY, mock)
+    }
+
+    fn with_key(routing_key: &str, mock: PagerDutyService) -> Self {
+        let builder = PagerDutySink::builder().with_routing_key(Secret::literal(routing_key));
         let dialect = builder.with_api_key(Secret::literal(API_KEY)).build_dialect().expect("a dialect");
         let poller = Poller::new(&dialect, Direct(mock.clone())).expect("a poller");
         Self { sink: HttpSink::new(dialect, Direct(mock.clone())), mock, poller, alerts: Vec::new() }
@@ -193,6 +197,32 @@ async fn other_agents_and_accounts_are_left_alone() {
     assert_eq!(setup.poll().await, [""; 0], "the incident has another episode");
     setup.alerts[0].acknowledgement = acknowledged_in("pagerduty:us", ours.open()).acknowledgement().cloned();
     assert_eq!(setup.poll().await, [""; 0], "the poller of another account has reported it");
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_acknowledgement_reaches_another_integration_and_only_its_origin_ends_it() {
+    let disk = Episode::new("disk-usage");
+    let mut origin = Setup::acknowledged(&disk).await;
+    let mut other = Setup::new();
+    assert_eq!(other.poll().await, [""; 0]);
+    other.deliver(disk.update()).await;
+    for setup in [&mut origin, &mut other] {
+        setup.deliver(acknowledged_in("pagerduty:us", disk.update())).await;
+        assert_eq!(setup.paging(), [false]);
+    }
+
+    let [origin, other] = [origin, other].map(|setup| Setup { alerts: setup.alerts, ..Setup::of(setup.mock) });
+    assert_eq!(other.poll().await, [""; 0], "after a restart");
+    origin.mock.end_acknowledgement(&disk.key().id());
+    assert_eq!(origin.poll().await, ["Unacknowledge by PagerDuty"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_incident_of_another_service_in_the_account_is_not_reported() {
+    let disk = Episode::new("disk-usage");
+    let origin = Setup::acknowledged(&disk).await;
+    let other = Setup { alerts: origin.alerts, ..Setup::with_key(&"f".repeat(32), origin.mock) };
+    assert_eq!(other.poll().await, [""; 0]);
 }
 
 #[tokio::test(start_paused = true)]
