@@ -33,8 +33,8 @@ const MAX_ITEMS: usize = 10_000;
 /// The longest name of a user, in units of UTF-16.
 const AUTHOR: usize = 64;
 
-/// The episodes whose incident is acknowledged although the issue is not, with [`Incident::since`]. The next delivery
-/// replaces such an incident.
+/// The episodes whose incident is acknowledged although its receipt is not, with [`Incident::since`]. The next delivery
+/// without an acknowledgement replaces such an incident: the acknowledgement has ended before it was delivered.
 #[derive(Clone, Default)]
 pub(crate) struct Silenced(Arc<Mutex<HashMap<EpisodeId, i64>>>);
 
@@ -140,6 +140,9 @@ impl<T: Transport> Poller<T> {
                 if by_user.is_none() && self.is_origin(alert) {
                     missing.push((alert, incident));
                 }
+                if by_user.is_some() && incident.acknowledged.is_none() {
+                    silenced.insert(alert.episode, incident.since);
+                }
                 continue;
             }
             // The acknowledgement has just ended here, and the delivery that replaces the incident is still to come.
@@ -148,9 +151,11 @@ impl<T: Transport> Poller<T> {
             }
             self.origins.update(|episodes| _ = episodes.remove(&alert.episode));
             let reported = lock(&self.reported).get(&alert.episode).copied();
-            if let Some(given) = by_user.filter(|given| reported < Some(given.at)) {
-                self.report(responder, alert, given).await;
-            } else if !acknowledgements.is_empty() {
+            let is_silenced = match by_user.filter(|given| reported < Some(given.at)) {
+                Some(given) => self.report(responder, alert, given).await,
+                None => !acknowledgements.is_empty(),
+            };
+            if is_silenced {
                 silenced.insert(alert.episode, incident.since);
             }
         }
@@ -228,14 +233,15 @@ impl<T: Transport> Poller<T> {
         origin == Some(&self.destination) && self.origins.may_contain(alert.episode)
     }
 
-    async fn report(&self, responder: &dyn Responder, alert: &OpenAlert, given: &ListedAcknowledgement) {
-        let Some((user, name)) = given.user() else { return };
+    /// Reports an acknowledgement. Returns whether it was saved.
+    async fn report(&self, responder: &dyn Responder, alert: &OpenAlert, given: &ListedAcknowledgement) -> bool {
+        let Some((user, name)) = given.user() else { return false };
         self.origins.update(|episodes| _ = episodes.insert(alert.episode));
         let response = Response::new(self.destination.clone(), alert.episode, ResponseAction::Acknowledge, user);
         // The next poll repeats a response that was not saved.
-        if let Reply::Saved(_) = responder.respond(response.with_author(line(name, AUTHOR))).await {
-            lock(&self.reported).insert(alert.episode, given.at);
-        }
+        let Reply::Saved(_) = responder.respond(response.with_author(line(name, AUTHOR))).await else { return false };
+        lock(&self.reported).insert(alert.episode, given.at);
+        true
     }
 
     /// Ends the acknowledgement of `alert`, unless the list has only missed its incident: incidents move between the pages.

@@ -162,6 +162,21 @@ async fn an_acknowledgement_that_ends_before_its_delivery_pages_with_the_next_on
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_acknowledgement_that_is_taken_back_between_two_polls_pages() {
+    for polls in 0..2 {
+        let disk = Episode::new("disk-usage");
+        let mut setup = Setup::acknowledged(&disk).await;
+        setup.alerts[0].acknowledgement = acknowledged_in("pagerduty:us", disk.update()).acknowledgement().cloned();
+        for _ in 0..polls {
+            assert_eq!(setup.poll().await, [""; 0]);
+        }
+        setup.deliver(disk.update()).await;
+        assert_eq!(setup.paging(), [false, true], "{polls}");
+        assert_eq!(setup.poll().await, [""; 0]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn an_acknowledgement_from_before_a_rise_is_ignored_while_pagerduty_lags() {
     let disk = Episode::new("disk-usage");
     let mut setup = Setup::new();
