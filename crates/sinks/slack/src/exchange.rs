@@ -38,11 +38,14 @@ struct MessageId {
     /// The value of `channel`, if the message is not in the default channel.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     selected: Option<String>,
+    /// The message in the channel that the issue has left, until it has its last edit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    left: Option<Box<Self>>,
 }
 
 impl MessageId {
     fn new(channel: String, ts: String, severity: Option<Severity>) -> Self {
-        Self { channel, ts, severity, unconfirmed_reply: false, selected: None }
+        Self { channel, ts, severity, unconfirmed_reply: false, selected: None, left: None }
     }
 
     /// Reads the receipt of a delivery. After an unconfirmed first post, it only has the severity and the selected channel.
@@ -73,7 +76,7 @@ pub(crate) struct Bot<'a> {
 #[derive(Debug)]
 enum Action {
     Edit(MessageId),
-    /// Edit the message for the last time, before the issue is posted to another channel.
+    /// Edit the message for the last time, because the issue continues in another channel.
     Leave(MessageId),
     /// Search the channel's history, from a cursor; empty for the first page.
     Search(String),
@@ -104,6 +107,8 @@ pub(crate) struct Exchange<'a> {
     refused: Option<Channel>,
     /// Whether a higher severity has selected another channel.
     is_moving: bool,
+    /// The message in the old channel, if its last edit has failed.
+    left: Option<Box<MessageId>>,
     tag: Tag,
     now: DateTime<Utc>,
     action: Action,
@@ -143,6 +148,7 @@ impl<'a> Exchange<'a> {
             selected,
             refused: None,
             is_moving,
+            left: prior.left.clone(),
             tag,
             now,
             action: Action::Post,
@@ -159,7 +165,10 @@ impl<'a> Exchange<'a> {
             if !exchange.channel().has_id() {
                 exchange.channel().set_id(&prior.channel);
             }
-            exchange.action = Action::Edit(prior);
+            exchange.action = match prior.left {
+                Some(left) => Action::Leave(*left),
+                None => Action::Edit(prior),
+            };
         } else if delivery.maybe_applied {
             exchange.search()?;
         }
@@ -173,9 +182,11 @@ impl<'a> Exchange<'a> {
         let reply = interpret(method, response, self.bot.token, self.now);
         match (&mut self.action, reply) {
             (Action::Search(_), reply) => self.handle_search(reply, response).map(|()| None),
-            // The new channel is notified even if the old message cannot be edited.
-            (Action::Leave(_), _) => {
-                self.action = Action::Post;
+            // The new channel is notified even if the old message cannot be edited. The next delivery repeats the edit.
+            (Action::Leave(id), reply) => {
+                let old = MessageId::new(id.channel.clone(), id.ts.clone(), None);
+                self.left = may_succeed_later(&reply).then(|| Box::new(old));
+                self.action = if self.is_moving { Action::Post } else { Action::Edit(MessageId::prior(self.delivery)) };
                 Ok(None)
             }
             (Action::Edit(id), Reply::Ok(_)) if needs_reply(self.delivery, self.bot.updates) => {
@@ -222,17 +233,24 @@ impl<'a> Exchange<'a> {
         self.refused = self.selected.take();
         self.maybe_duplicate = None;
         self.pages = 0;
+        let prior = MessageId::prior(self.delivery);
+        // The old message names the channel that Slack has refused.
+        if self.is_moving && prior.selected.is_some() {
+            self.action = Action::Leave(prior);
+            return Ok(());
+        }
         self.action = Action::Post;
         if self.delivery.maybe_applied { self.search() } else { Ok(()) }
     }
 
-    fn with_selected(&self, id: MessageId) -> MessageId {
-        MessageId { selected: self.selected.as_ref().map(|channel| channel.configured().to_owned()), ..id }
+    fn with_channels(&self, id: MessageId) -> MessageId {
+        let selected = self.selected.as_ref().map(|channel| channel.configured().to_owned());
+        MessageId { selected, left: self.left.clone(), ..id }
     }
 
     fn receipt(&self, id: MessageId) -> Option<Receipt> {
         let refused = self.refused.as_ref().map(Channel::configured);
-        receipt(&self.with_selected(id), self.maybe_duplicate.as_deref(), refused)
+        receipt(&self.with_channels(id), self.maybe_duplicate.as_deref(), refused)
     }
 
     fn handle_post(&self, body: Body) -> Result<Outcome, SinkError> {
@@ -374,7 +392,7 @@ impl<'a> Exchange<'a> {
             Action::Reply(id) => MessageId { severity: prior.severity, unconfirmed_reply: true, ..id.clone() },
             _ => return None,
         };
-        Receipt::new(&self.with_selected(progress)).ok()
+        Receipt::new(&self.with_channels(progress)).ok()
     }
 
     fn reply(&self, id: &MessageId) -> Value {
@@ -429,6 +447,10 @@ fn needs_reply(delivery: &Delivery, updates: Updates) -> bool {
 
 fn is_temporary(error: &SinkError) -> bool {
     matches!(error.kind(), SinkErrorKind::Unavailable | SinkErrorKind::Unconfirmed | SinkErrorKind::Unreachable)
+}
+
+pub(crate) fn may_succeed_later(reply: &Reply) -> bool {
+    matches!(reply, Reply::Failed(error) if is_temporary(error) || error.kind() == SinkErrorKind::Throttled)
 }
 
 pub(crate) fn severity(event: &Event) -> Option<Severity> {

@@ -90,7 +90,7 @@ pub(crate) fn edited_message(event: &Event, layout: Layout) -> Option<Map<String
     Some(body(event, &layout.message(event)?, layout, false))
 }
 
-/// Returns the body of the last edit of a message whose issue continues in another channel.
+/// Returns the body of the last edit or message in a channel whose issue continues in another one.
 pub(crate) fn moved_message(event: &Event, channel: &str) -> Map<String, Value> {
     let title = Layout::Plain.message(event).map(|message| message.title).unwrap_or_default();
     let text = format!("Moved to {}: {title}", text::line_escaped(channel, PLAIN_TEXT, escape_html));

@@ -9,10 +9,11 @@ use tidegate_event::{Event, Severity};
 use tidegate_http::{Call, ProbeStep, Step};
 use tidegate_sink::{Delivery, FieldValues, Outcome, Probe, SinkError, SinkErrorKind};
 
+use crate::channel::as_channel_id;
 use crate::dialect::unsupported;
-use crate::exchange::{receipt, severity};
+use crate::exchange::{may_succeed_later, receipt, severity};
 use crate::pace::Counted;
-use crate::payload::{Layout, message};
+use crate::payload::{Layout, message, moved_message};
 use crate::response::{Method, Reply, describe, interpret_webhook};
 use crate::{channel, mention};
 
@@ -29,6 +30,9 @@ struct WebhookReceipt {
     /// Always true. With a receipt, the next message of the issue is not marked as a possible duplicate.
     #[serde(rename = "told")]
     is_posted: bool,
+    /// The channel that the issue has left, until it has its last message. Empty for the channel of the webhook.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    left: Option<String>,
 }
 
 pub(crate) fn step(
@@ -40,15 +44,23 @@ pub(crate) fn step(
 ) -> Result<Step, SinkError> {
     let maybe_duplicate = delivery.maybe_applied && delivery.prior.is_none();
     let prior: WebhookReceipt = delivery.prior.as_ref().and_then(|receipt| receipt.read().ok()).unwrap_or_default();
-    let mut selected = channel::selected(delivery, fields, prior.selected);
+    let mut selected = channel::selected(delivery, fields, prior.selected.clone());
     let mut refused = None;
     let mut layout = Layout::Blocks;
-    for response in responses {
+    for (index, response) in responses.iter().enumerate() {
         match interpret_webhook(response, url, now) {
             Reply::Ok(_) => {
+                let mut left = left_channel(delivery, prior, selected.as_deref());
+                if let Some(old) = &left {
+                    let Some(response) = responses.get(index + 1) else {
+                        return leave(url, delivery, old, selected.as_deref());
+                    };
+                    // The next delivery repeats the last message. A retry of this one would notify the new channel twice.
+                    left = left.filter(|_| may_succeed_later(&interpret_webhook(response, url, now)));
+                }
                 let reason = maybe_duplicate.then_some("a webhook cannot search for an earlier copy");
                 let receipt = receipt(
-                    &WebhookReceipt { selected, severity: severity(&delivery.event), is_posted: true },
+                    &WebhookReceipt { selected, severity: severity(&delivery.event), is_posted: true, left },
                     reason,
                     refused.as_deref(),
                 );
@@ -83,6 +95,24 @@ pub(crate) fn step(
         body.insert("channel".to_owned(), channel.into());
     }
     let counted = Counted { method: Method::Post, further: !responses.is_empty() };
+    Ok(Step::send(counted.on(Call::post(url, "").with_json(&body).harmless().build()?)))
+}
+
+/// Returns the channel that needs a last message, because the issue continues in `selected`.
+fn left_channel(delivery: &Delivery, prior: WebhookReceipt, selected: Option<&str>) -> Option<String> {
+    let has_moved = prior.selected.as_deref().and_then(as_channel_id) != selected.and_then(as_channel_id);
+    if has_moved && delivery.raises_severity() { Some(prior.selected.unwrap_or_default()) } else { prior.left }
+}
+
+/// Posts the last message to the channel `old`.
+fn leave(url: &str, delivery: &Delivery, old: &str, selected: Option<&str>) -> Result<Step, SinkError> {
+    let mut body = moved_message(&delivery.event, selected.unwrap_or("the default channel"));
+    body.remove("blocks");
+    body.remove("attachments");
+    if !old.is_empty() {
+        body.insert("channel".to_owned(), old.into());
+    }
+    let counted = Counted { method: Method::Post, further: true };
     Ok(Step::send(counted.on(Call::post(url, "").with_json(&body).harmless().build()?)))
 }
 

@@ -133,3 +133,56 @@ fn a_higher_severity_moves_the_issue_to_its_channel() {
     let rise = critical.with_prior(receipt(&webhook(), &warning, &channel("#db"), &[plain(200, "ok")]));
     assert_eq!(body(&webhook(), &rise, &pager, &[])["channel"], "#pager");
 }
+
+/// Returns the rise of an issue whose first message was posted with `fields`.
+fn rise_from(slack: &Slack, episode: &Episode, fields: &FieldValues, posted: Response<Bytes>) -> Delivery {
+    let prior = receipt(slack, &sample::delivery(episode.open()), fields, &[posted]);
+    sample::delivery(episode.update_at(Severity::Critical)).with_prior(prior)
+}
+
+#[track_caller]
+fn assert_moved(body: &Value, from: Option<&str>, to: &str) {
+    assert_eq!(body["channel"].as_str(), from);
+    assert!(body["text"].as_str().is_some_and(|text| text.starts_with(&format!("Moved to {to}: "))), "{body}");
+}
+
+#[test]
+fn a_webhook_posts_a_last_message_to_the_old_channel() {
+    let episode = Episode::new("disk-usage");
+    let posted = || plain(200, "ok");
+    let pager = channel("#pager").with_list("mention", ["<!channel>"]);
+    let rise = rise_from(&webhook(), &episode, &FieldValues::new(), posted());
+    assert_moved(&body(&webhook(), &rise, &pager, &[posted()]), None, "#pager");
+
+    let rise = rise_from(&webhook(), &episode, &channel("#db"), posted());
+    assert_moved(&body(&webhook(), &rise, &pager, &[posted()]), Some("#db"), "#pager");
+    let refused = [plain(404, "channel_not_found"), posted()];
+    assert_moved(&body(&webhook(), &rise, &pager, &refused), Some("#db"), "the default channel");
+    // The same channel needs no second request.
+    receipt(&webhook(), &rise, &channel("db"), &[posted()]);
+}
+
+#[test]
+fn the_old_message_names_the_default_channel_if_slack_refuses_the_new_one() {
+    let rise = rise_from(&bot(), &Episode::new("disk-usage"), &channel("#db"), posted_in_db());
+    let responses = [ok("1.1"), error("channel_not_found"), ok("1.1")];
+    assert_moved(&body(&bot(), &rise, &channel("#typo"), &responses[..2]), Some("C0DB"), CHANNEL);
+    assert_eq!(body(&bot(), &rise, &channel("#typo"), &responses)["channel"], CHANNEL);
+}
+
+#[test]
+fn the_next_delivery_repeats_a_failed_request_to_the_old_channel() {
+    let (posted, failed) = (plain(200, "ok"), plain(503, ""));
+    let pager = channel("#pager");
+    for (slack, accepted, responses, before, old) in [
+        (bot(), posted_in_db(), [failed.clone(), ok("2.2")], 0, "C0DB"),
+        (webhook(), posted.clone(), [posted, failed], 1, "#db"),
+    ] {
+        let episode = Episode::new("disk-usage");
+        let rise = rise_from(&slack, &episode, &channel("#db"), accepted.clone());
+        let close = sample::delivery(episode.close()).with_prior(receipt(&slack, &rise, &pager, &responses));
+        let responses = [accepted.clone(), accepted];
+        assert_moved(&body(&slack, &close, &pager, &responses[..before]), Some(old), "#pager");
+        assert!(!receipt(&slack, &close, &pager, &responses).as_str().contains("left"));
+    }
+}
