@@ -104,7 +104,7 @@ impl<C: Chat> ChatBuilder<C> {
             .with_kinds([EventKind::Issue, EventKind::Notification].into())
             .with_rate(self.chat.rate())
             .with_update_interval(UPDATE_INTERVAL);
-        let profile = if C::EDITS { profile } else { profile.without_edits() };
+        let profile = if C::EDITS { profile.with_mute_notes() } else { profile.without_edits() };
         let url = Setting { key, secret: url };
         Ok(HttpSink::new(
             ChatDialect {

@@ -1,11 +1,13 @@
 use std::fmt;
 use std::sync::{Arc, OnceLock};
 
-use tidegate_event::{Event, EventKind, Name, Origin};
+use tidegate_event::{Event, EventKind, IssueEvent, Name, Origin};
 use tidegate_sink::{EventKinds, Sink};
 
 use crate::pipeline::route_ids;
 use crate::{Policy, RouterError, RouterErrorKind, Subscription, integration_of_group};
+
+type Audiences = dyn Fn(&IssueEvent) -> String + Send + Sync;
 
 /// A sink with its name, subscription and policy.
 #[derive(Clone)]
@@ -16,11 +18,17 @@ pub struct Integration {
     policy: Policy,
     /// The node that stands for its shard in the keys of issues.
     pub(crate) shard: Option<Name>,
+    /// Returns the audience of an issue, if that differs between issues.
+    pub(crate) audiences: Option<Arc<Audiences>>,
     /// The part of the keys of groups for each route, computed on first use.
     route_ids: OnceLock<Arc<[Name]>>,
 }
 
 impl Integration {
+    /// The annotation of a digest with its [audience](Self::with_audiences).
+    #[doc(hidden)]
+    pub const AUDIENCE: &str = "__audience__";
+
     /// Creates an integration with the default policy. Its delivery state is stored under `name`, so keep the name when
     /// you change other settings.
     pub fn new(name: impl Into<Name>, sink: impl Sink + 'static, subscription: Subscription) -> Self {
@@ -30,6 +38,7 @@ impl Integration {
             subscription,
             policy: Policy::new(),
             shard: None,
+            audiences: None,
             route_ids: OnceLock::new(),
         }
     }
@@ -44,6 +53,13 @@ impl Integration {
     pub fn with_subscription(mut self, subscription: Subscription) -> Self {
         self.subscription = subscription;
         self.route_ids = OnceLock::new();
+        self
+    }
+
+    /// Sets a function that describes who is notified of an issue. Only issues with the same audience share a digest.
+    #[doc(hidden)]
+    pub fn with_audiences(mut self, audience: impl Fn(&IssueEvent) -> String + Send + Sync + 'static) -> Self {
+        self.audiences = Some(Arc::new(audience));
         self
     }
 

@@ -3,13 +3,13 @@
 //! Each step is a function of the present state. An event only marks the issues and groups to look at again, so a restart,
 //! a reload or a failed request leads to the same result.
 
+mod chains;
 mod closes;
 mod decide;
 mod deliveries;
 mod duplicates;
 mod ends;
 mod escalations;
-mod flapping;
 mod group;
 mod group_text;
 mod groups;
@@ -38,19 +38,21 @@ use tidegate_detect::Ledger;
 use tidegate_event::{Event, IssueEvent, IssueKey, Origin};
 use tidegate_store::Change;
 
+pub(crate) use chains::Chain;
 pub(crate) use closes::{drop_unsent, find_unsent};
 pub use deliveries::{OpenDeliveries, OpenDelivery};
-pub(crate) use flapping::Continuation;
 pub use hold::{Hold, Holds};
 pub use recipient::{Recipient, RecipientState};
 pub use saved::SavedGroups;
 pub use select::Selection;
 pub(crate) use select::route_ids;
 pub(crate) use singles::Singles;
+pub(crate) use thread::Placement;
 
 use crate::{InhibitRule, Inhibitions, Mute, sooner};
-use escalations::Escalation;
-use flapping::Flapping;
+use chains::{Before, Chains};
+use escalations::{Escalation, Step};
+use recipient::Path;
 use targets::Targets;
 
 /// The part of the decision that all integrations share: the holds, and the issues to look at again.
@@ -58,7 +60,7 @@ use targets::Targets;
 pub struct Pipeline {
     holds: Holds,
     targets: Targets,
-    flapping: Flapping,
+    chains: Chains,
     /// The events of issues since the last run, in order.
     events: Vec<Arc<Event>>,
     /// The open issues whose route or hold may have changed.
@@ -85,21 +87,22 @@ impl Pipeline {
         let mut pipeline = Self {
             targets: Targets::new(&inhibitions),
             holds: Holds::new(Vec::new(), inhibitions),
-            flapping: Flapping::default(),
+            chains: Chains::default(),
             events: Vec::new(),
             marked: BTreeSet::new(),
             random,
         };
         for issue in ledger.open() {
             pipeline.index(issue);
+            pipeline.chains.observe(issue);
         }
         pipeline
     }
 
-    /// Continues the escalations of the issues that were flapping before a restart.
+    /// Continues the escalations from before a restart.
     #[must_use]
     pub fn with_saved(mut self, saved: &mut SavedGroups) -> Self {
-        self.flapping = take(&mut saved.flapping);
+        self.chains.resume(take(&mut saved.chains));
         self
     }
 
@@ -114,15 +117,22 @@ impl Pipeline {
         now: DateTime<Utc>,
     ) -> Effects {
         let mut effects = Effects::default();
-        let events = self.take_changed(recipients, ledger, now);
-        let escalate = |event: &Arc<Event>| self.escalate(recipients, as_issue(event)?, now, &mut effects.changes);
-        let escalations: Vec<Option<Escalation>> = events.iter().map(escalate).collect();
-        effects.changes.extend(self.flapping.expire(ledger, now));
-        effects.wake = self.flapping.wake();
-        for recipient in recipients {
-            for (event, escalation) in events.iter().zip(&escalations) {
-                recipient.process(&self.holds, event, *escalation, now, &mut effects);
+        // One for each recipient.
+        let mut paths = Vec::new();
+        for event in self.take_changed(recipients, ledger, now) {
+            let Some(issue) = as_issue(&event) else { continue };
+            paths.extend(recipients.iter_mut().map(|recipient| recipient.route(&self.holds, issue, now, &mut effects)));
+            let steps = steps(recipients, &paths, issue, now);
+            let rise = self.chains.observe(issue);
+            let restarts = || rise.is_some_and(|before| begins_chain(recipients, issue, before, now));
+            let escalation = self.escalate(issue, &steps, restarts, now, &mut effects.changes);
+            for (recipient, path) in recipients.iter_mut().zip(paths.drain(..)) {
+                recipient.process(&self.holds, &event, path, escalation, now, &mut effects);
             }
+        }
+        effects.changes.extend(self.chains.expire(ledger, now));
+        effects.wake = self.chains.wake();
+        for recipient in recipients {
             recipient.decide(&self.holds, &mut self.random, durable, now, &mut effects);
             effects.wake = sooner(effects.wake, recipient.wake());
         }
@@ -170,26 +180,24 @@ impl Pipeline {
         }
     }
 
-    /// Returns the escalation of an open issue. For a closed one, records whether the next episode can continue it.
-    fn escalate(
+    /// Returns the escalation of an open issue with `steps`. For a closed one, keeps its time for the next episode.
+    fn escalate<'a>(
         &mut self,
-        recipients: &[Recipient<'_>],
         issue: &IssueEvent,
+        steps: &'a [Step],
+        restarts: impl FnOnce() -> bool,
         now: DateTime<Utc>,
         changes: &mut Vec<Change>,
-    ) -> Option<Escalation> {
-        let since = self.flapping.start(issue, now);
+    ) -> Option<Escalation<'a>> {
         if issue.is_closed() {
-            changes.extend(match continues_until(recipients, issue, since, now) {
-                Some(until) => Some(self.flapping.keep(&issue.key, since, until)),
-                None => self.flapping.forget(&issue.key),
-            });
+            changes.extend(self.chains.close(issue, steps.last().map(|step| step.escalate_after).unwrap_or_default()));
             return None;
         }
-        // The steps matter only while one fails.
-        let has_failure = recipients.iter().any(Recipient::is_failing);
-        let steps = recipients.iter().filter(|_| has_failure).filter_map(|recipient| recipient.escalation_step(issue));
-        Some(Escalation::new(since, steps.collect(), now))
+        if steps.is_empty() {
+            return None;
+        }
+        let since = self.chains.start(issue, steps, restarts(), now, changes);
+        Some(Escalation::new(since, steps, now))
     }
 
     /// Returns the new events, then the last event of each marked issue.
@@ -200,6 +208,7 @@ impl Pipeline {
         now: DateTime<Utc>,
     ) -> Vec<Arc<Event>> {
         let has_new_failure = recipients.iter().any(Recipient::has_new_failure);
+        self.marked.extend(awaited_deliveries(recipients).cloned());
         for recipient in recipients {
             self.marked.extend(recipient.take_marked(has_new_failure, now));
         }
@@ -215,18 +224,30 @@ pub fn is_group(issue: &IssueKey) -> bool {
     issue.origin() == Origin::Group || **issue.kind() == *crate::ISSUE_DIGEST
 }
 
-/// Returns the time before which a closed issue must return to continue its escalation; `None` if that has ended.
-fn continues_until(
-    recipients: &[Recipient<'_>],
-    closed: &IssueEvent,
-    since: DateTime<Utc>,
-    now: DateTime<Utc>,
-) -> Option<DateTime<Utc>> {
-    let mut steps = recipients.iter().filter_map(|recipient| recipient.escalation_step(closed));
-    if closed.acknowledgement().is_some() || steps.all(|step| step.escalate_after.is_zero()) {
-        return None;
+/// Returns the steps of an issue in their order; none if no integration has an `escalate_after` for it.
+fn steps(recipients: &[Recipient<'_>], paths: &[Option<Path>], issue: &IssueEvent, now: DateTime<Utc>) -> Vec<Step> {
+    if paths.iter().flatten().all(|path| path.escalate_after().is_zero()) {
+        return Vec::new();
     }
-    recipients.iter().filter_map(|recipient| recipient.continues_until(closed, since, now)).max()
+    let step = |(recipient, path): (&Recipient<'_>, &Option<Path>)| recipient.step(issue, path.as_ref(), now);
+    let mut steps: Vec<Step> = recipients.iter().zip(paths).filter_map(step).collect();
+    steps.sort_by_key(|step| step.escalate_after);
+    steps
+}
+
+/// Returns whether a rise ends an acknowledgement, or brings in an integration without `escalate_after`.
+fn begins_chain(recipients: &[Recipient<'_>], issue: &IssueEvent, before: Before, now: DateTime<Utc>) -> bool {
+    let lower = IssueEvent { severity: before.severity, ..issue.clone() };
+    before.was_acknowledged || recipients.iter().any(|recipient| recipient.is_brought_in(issue, &lower, now))
+}
+
+/// Returns the issues whose delivery has ended in a way that matters to a later step.
+fn awaited_deliveries<'a>(recipients: &'a [Recipient<'_>]) -> impl Iterator<Item = &'a IssueKey> {
+    let has_waiting = recipients.iter().any(Recipient::has_escalations);
+    let ended = recipients.iter().filter(move |_| has_waiting).flat_map(Recipient::ended_deliveries);
+    let matters =
+        |(issue, is_rejected): &(&IssueKey, bool)| recipients.iter().any(|one| one.awaits(issue, *is_rejected));
+    ended.filter(matters).map(|(issue, _)| issue)
 }
 
 fn as_issue(event: &Event) -> Option<&IssueEvent> {
@@ -236,8 +257,8 @@ fn as_issue(event: &Event) -> Option<&IssueEvent> {
     }
 }
 
-/// Returns the `mutes` that are not in `others` with the same criteria.
+/// Returns the `mutes` that are not in `others`, or differ there.
 fn difference<'a>(mutes: &'a [Mute], others: &'a [Mute]) -> impl Iterator<Item = &'a Mute> {
-    let others: HashMap<_, _> = others.iter().map(|mute| (&mute.id, &mute.matcher)).collect();
-    mutes.iter().filter(move |mute| others.get(&mute.id) != Some(&&mute.matcher))
+    let others: HashMap<_, _> = others.iter().map(|mute| (&mute.id, mute)).collect();
+    mutes.iter().filter(move |mute| others.get(&mute.id) != Some(mute))
 }

@@ -1,6 +1,8 @@
 //! Routes, which select the issues of an integration by their labels.
 
-use tidegate_event::{IssueKey, Labels, Name, Origin, Resource};
+use std::fmt;
+
+use tidegate_event::{IssueKey, Labels, Name, Origin, Resource, Severity};
 
 use crate::{ALERT_GROUP, RouteSettings, Selector};
 
@@ -12,13 +14,31 @@ pub(crate) const INTEGRATION: &str = "__integration__";
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Route {
     selector: Selector,
+    min_severity: Option<Severity>,
     settings: RouteSettings,
 }
 
 impl Route {
     /// Creates a route with the settings of its integration.
     pub fn new(selector: Selector) -> Self {
-        Self { selector, settings: RouteSettings::new() }
+        Self { selector, min_severity: None, settings: RouteSettings::new() }
+    }
+
+    /// Selects only events of at least this severity. Unlike a matcher on the label `severity`, it also selects the alerts
+    /// whose label has another word for it, such as `P1`.
+    pub fn with_min_severity(mut self, severity: Severity) -> Self {
+        self.min_severity = Some(severity);
+        self
+    }
+
+    /// Returns the lowest severity that it selects, if it has one.
+    pub fn min_severity(&self) -> Option<Severity> {
+        self.min_severity
+    }
+
+    /// Returns whether it selects an event with these labels and this severity.
+    pub fn matches(&self, labels: &Labels, severity: Severity) -> bool {
+        self.min_severity <= Some(severity) && self.selector.matches(labels)
     }
 
     /// Sends alerts with the same values of these labels as one issue. Without labels, all alerts are one group.
@@ -41,6 +61,14 @@ impl Route {
     /// Returns the settings.
     pub fn settings(&self) -> &RouteSettings {
         &self.settings
+    }
+}
+
+/// Writes its conditions: `{team="db"} with min_severity critical`.
+impl fmt::Display for Route {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", self.selector)?;
+        self.min_severity.map_or(Ok(()), |severity| write!(f, " with min_severity {severity}"))
     }
 }
 

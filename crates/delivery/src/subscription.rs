@@ -154,7 +154,7 @@ impl Subscription {
             Event::Notification(notification) => self
                 .refuse_alert(notification.severity)
                 .or_else(|| self.refuse_cluster(&notification.resource))
-                .or_else(|| self.refuse_route(&notification.label_view())),
+                .or_else(|| self.refuse_route(&notification.label_view(), notification.severity)),
             Event::Log(record) => self.refuse_level(record).or_else(|| self.refuse_cluster(&record.resource)),
             Event::Metric(sample) => self.refuse_cluster(&sample.resource),
         }
@@ -187,9 +187,15 @@ impl Subscription {
         self.muted.then_some("the integration is muted").or(below)
     }
 
-    fn refuse_route(&self, labels: &Labels) -> Option<&'static str> {
-        let has_route = self.routes.is_empty() || self.routes.iter().any(|route| route.selector().matches(labels));
-        (!has_route).then_some("no route matches its labels")
+    fn refuse_route(&self, labels: &Labels, severity: Severity) -> Option<&'static str> {
+        let has_route = self.routes.is_empty() || self.routes.iter().any(|route| route.matches(labels, severity));
+        (!has_route).then(|| self.no_route())
+    }
+
+    /// Returns the reason for an event that no route selects.
+    pub(crate) fn no_route(&self) -> &'static str {
+        let has_severity = self.routes.iter().any(|route| route.min_severity().is_some());
+        if has_severity { "no route matches its labels and severity" } else { "no route matches its labels" }
     }
 
     fn refuse_level(&self, record: &LogRecord) -> Option<&'static str> {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tidegate_delivery::{LONGEST_AUTHOR, OpenDeliveries, load_notification, validate_name};
 use tidegate_detect::{Condition, IssueDetails, RuleStatus};
-use tidegate_event::{EpisodeId, Event, Guide, IssueKey, Name, Notification, Resource, Signal, text};
+use tidegate_event::{EpisodeId, Event, Guide, IssueEvent, IssueKey, Name, Notification, Resource, Signal, text};
 use tidegate_source::{Ack, Intake};
 use tidegate_store::{EventLog, StateStore};
 use tokio::sync::{mpsc, oneshot, watch};
@@ -33,6 +33,7 @@ pub(crate) enum Request {
     Change(Command, oneshot::Sender<Result<(), RouterError>>),
     Mute(MuteChange, oneshot::Sender<Result<(), RouterError>>),
     Acknowledgement(Episodes, AcknowledgementChange, oneshot::Sender<Result<(), RouterError>>),
+    Members(EpisodeId, oneshot::Sender<Vec<IssueEvent>>),
     Deliveries(oneshot::Sender<BTreeMap<Name, OpenDeliveries>>),
     MuteEpisode(EpisodeMute, oneshot::Sender<Result<(), RouterError>>),
     /// The open alerts of the integrations with a connection, or only those with this episode.

@@ -21,6 +21,7 @@ use tidegate_event::{EventKind, Name};
 /// | [`has_separate_updates`](Profile::has_separate_updates) | no |
 /// | [`has_whole_groups`](Profile::has_whole_groups) | no |
 #[derive(Debug, Clone, PartialEq)]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub struct Profile {
     destination: Name,
     kinds: EventKinds,
@@ -36,6 +37,7 @@ pub struct Profile {
     keeps: Keeps,
     updates: Updates,
     has_whole_groups: bool,
+    has_mute_notes: bool,
 }
 
 /// What an update does at the service.
@@ -68,6 +70,7 @@ impl Profile {
             keeps: Keeps::Messages,
             updates: Updates::Edit,
             has_whole_groups: false,
+            has_mute_notes: false,
         }
     }
 
@@ -167,6 +170,18 @@ impl Profile {
     /// Returns whether the service tracks each alert of a group.
     pub fn has_whole_groups(&self) -> bool {
         self.has_whole_groups
+    }
+
+    /// Declares that people read the messages, and that an edit is silent. When an open issue is muted, the sink then gets an
+    /// edit whose cause says by whom and until when. It has no effect on a sink [without edits](Self::without_edits).
+    pub fn with_mute_notes(mut self) -> Self {
+        self.has_mute_notes = true;
+        self
+    }
+
+    /// Returns whether the sink gets an edit when an issue is muted. See [`with_mute_notes`](Self::with_mute_notes).
+    pub fn has_mute_notes(&self) -> bool {
+        self.has_mute_notes && self.updates == Updates::Edit
     }
 
     /// Returns whether an update leaves the earlier message unchanged.

@@ -6,7 +6,7 @@ use chrono::{DateTime, Utc};
 use tidegate_event::{Event, IssueEvent, IssueKey};
 
 use crate::lane::{Progress, Subject};
-use crate::pipeline::{Singles, drop_unsent, find_unsent};
+use crate::pipeline::{Placement, Singles, drop_unsent, find_unsent};
 use crate::route::group_key;
 use crate::{AlertLane, Events, Inhibitions, MuteMatcher};
 
@@ -73,7 +73,7 @@ impl AlertLane {
         let Some(singles) = &mut self.standalone.singles else { return false };
         let timing = self.subscription.timing(self.outbox.policy(), issue);
         Singles::put(event, &timing, &mut self.outbox, now);
-        singles.update(event, timing, has_hold, &mut self.outbox, now);
+        singles.update(event, Placement { timing, is_held: has_hold, ..Placement::default() }, &mut self.outbox, now);
         true
     }
 

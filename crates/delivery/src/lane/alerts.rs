@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
-use tidegate_event::{EpisodeId, Event, IssueKey, Name};
+use tidegate_event::{EpisodeId, Event, IssueKey, Name, Severity};
 use tidegate_sink::{OpenAlert, Outcome, Profile, SinkError};
 use tidegate_store::{Change, Position, StoreError};
 
 use super::record::{LaneRecord, alerts_key};
-use super::{DeadLetter, Gate, Next, Outbox, Stamp, Subject, Ticket, Unsaved, sooner};
+use super::{DeadLetter, Gate, Next, Outbox, Progress, Stamp, Subject, Ticket, Unsaved, sooner};
 use crate::deprecated::Standalone;
 use crate::saved::record::Record;
 use crate::{Events, Integration, Policy, Subscription};
@@ -85,6 +85,18 @@ impl AlertLane {
         let outdated = self.outbox.put_letter(letter, has_newer, now);
         self.run_standalone(now);
         outdated
+    }
+
+    /// Returns when the service has last rejected an event of an issue that is still open.
+    #[doc(hidden)]
+    pub fn last_rejection(&self) -> Option<DateTime<Utc>> {
+        self.outbox.last_episodes().filter_map(Progress::rejected_at).max()
+    }
+
+    /// Returns the severity with which the destination shows an issue or a group.
+    #[doc(hidden)]
+    pub fn shown_severity(&self, issue: &IssueKey) -> Option<Severity> {
+        self.outbox.episodes(issue).last()?.delivered().accepted.map(|(severity, _)| severity)
     }
 
     /// Returns whether an episode of an issue has passed the filter.

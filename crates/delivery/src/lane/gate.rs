@@ -54,7 +54,8 @@ struct Shut {
 pub enum Health {
     /// Deliveries succeed, or there are none.
     Working,
-    /// The last deliveries failed. They are retried.
+    /// The last deliveries failed, and are retried. In the status of an integration, also: the service has rejected an alert that
+    /// is still open, and accepted nothing since.
     Failing {
         /// The start of the failure.
         since: DateTime<Utc>,

@@ -108,6 +108,11 @@ impl Outbox {
     }
 
     /// Returns the issues and groups that need a new decision, some of them twice.
+    pub(crate) fn progressed(&self) -> &[IssueKey] {
+        &self.progressed
+    }
+
+    /// Returns and forgets [`progressed`](Self::progressed).
     pub(crate) fn take_progressed(&mut self) -> Vec<IssueKey> {
         std::mem::take(&mut self.progressed)
     }

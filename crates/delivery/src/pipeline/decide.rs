@@ -8,6 +8,9 @@ use tidegate_event::{IssueEvent, Severity};
 use crate::lane::{Fingerprint, Outbox, Purpose, Received};
 use crate::{Timing, later};
 
+/// The shortest time between two pages of a group for the rises of its members.
+const RISE_INTERVAL: Duration = Duration::from_mins(1);
+
 /// The present state of an issue or a group.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Situation {
@@ -16,7 +19,7 @@ pub(super) enum Situation {
         severity: Severity,
         /// When its first message is due.
         first_due: DateTime<Utc>,
-        has_new_member: bool,
+        news: Option<News>,
         /// Whether its texts or values may differ from those of the destination.
         has_changed: bool,
         acknowledgement: Option<Fingerprint>,
@@ -24,9 +27,23 @@ pub(super) enum Situation {
         is_recovering: bool,
     },
     /// All its members are held.
-    Held,
-    /// Its last member that was not held has ended at this time, or all have.
+    Held { acknowledgement: Option<Fingerprint>, mute: Option<Fingerprint> },
+    /// It has no members that are not held, and one has ended at this time.
     Ended(DateTime<Utc>),
+}
+
+/// A change of the members of a group that must notify people.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum News {
+    /// A member has joined.
+    Member {
+        /// Whether a pager must page again, because it may have an acknowledgement that tidegate cannot see.
+        must_page: bool,
+        /// The latest time for its message, so that it comes before the next step.
+        deadline: Option<DateTime<Utc>>,
+    },
+    /// A member is more severe than the destination shows.
+    Rise,
 }
 
 /// The properties of the destination that matter for a decision.
@@ -61,7 +78,13 @@ pub(super) fn decide(
 ) -> Option<Decision> {
     let due = |purpose, at| Some(Decision { purpose, at });
     match (received, situation) {
-        (_, Situation::Held) => None,
+        (None, Situation::Held { .. }) => None,
+        (Some(received), Situation::Held { acknowledgement, mute }) => {
+            let is_acknowledged = acknowledgement.is_some() && acknowledgement != received.acknowledgement;
+            // A pager whose alert may be closed would page.
+            let is_due = (is_acknowledged || mute != received.mute) && received.severity.is_some();
+            due(Purpose::ShowResponse, is_due.then_some(now)?)
+        }
         (None, Situation::Open { first_due, .. }) if timing.escalate_after.is_zero() => due(Purpose::Open, first_due),
         (None, Situation::Open { first_due, .. }) => due(Purpose::Escalate, first_due),
         (None, Situation::Ended(_)) => due(Purpose::Close, now),
@@ -69,22 +92,17 @@ pub(super) fn decide(
         (Some(received), Situation::Open { severity, .. }) if Some(severity) > received.severity => {
             due(Purpose::RaiseSeverity, now)
         }
-        (Some(received), Situation::Open { has_new_member, has_changed, acknowledgement, .. }) => {
-            let reminder = reminder_due(received, situation, timing, now);
-            let is_urgent = acknowledgement != received.acknowledgement;
-            if has_new_member && is_urgent {
-                // An edit would list the member, and then it would not be new any more.
-                return due(Purpose::AnnounceMember, now);
-            }
-            if has_new_member {
-                let interval = timing.group_interval.unwrap_or(limits.update_interval);
-                let at = after(received.notified_at, interval, now);
-                return due(Purpose::AnnounceMember, reminder.map_or(at, |reminder| reminder.min(at)));
-            }
+        (Some(received), Situation::Open { news: Some(news), acknowledgement, .. }) => {
+            let Decision { purpose, at } = announce(news, received, timing, limits, now);
+            // An edit would list the member, and then it would not be new any more.
+            let at = if acknowledgement == received.acknowledgement { at } else { now };
+            due(purpose, reminder_due(received, situation, timing, now).map_or(at, |reminder| reminder.min(at)))
+        }
+        (Some(received), Situation::Open { news: None, has_changed, acknowledgement, .. }) => {
             let edit = (has_changed && limits.can_edit).then(|| after(received.at, limits.update_interval, now));
-            // The end of an acknowledgement is not worth a new message.
+            let is_urgent = acknowledgement != received.acknowledgement || received.mute.is_some();
             let edit = if is_urgent && (limits.can_edit || acknowledgement.is_some()) { Some(now) } else { edit };
-            match (reminder, edit) {
+            match (reminder_due(received, situation, timing, now), edit) {
                 (Some(reminder), Some(edit)) if edit.max(now) < reminder => due(Purpose::Edit, edit),
                 (Some(reminder), _) => due(Purpose::Remind, reminder),
                 (None, edit) => due(Purpose::Edit, edit?),
@@ -93,7 +111,19 @@ pub(super) fn decide(
     }
 }
 
-/// Returns when the next reminder is due; `None` if there is none.
+/// Returns the message about a change of the members.
+fn announce(news: News, received: Received, timing: &Timing, limits: Limits, now: DateTime<Utc>) -> Decision {
+    let next_rise = received.raised_at.map_or(now, |at| after(at, RISE_INTERVAL, now));
+    let News::Member { must_page, deadline } = news else {
+        return Decision { purpose: Purpose::RaiseMember, at: next_rise };
+    };
+    let at = after(received.notified_at, timing.group_interval.unwrap_or(limits.update_interval), now);
+    let (purpose, at) =
+        if must_page { (Purpose::RaiseMember, at.max(next_rise)) } else { (Purpose::AnnounceMember, at) };
+    Decision { purpose, at: by_deadline(at, deadline) }
+}
+
+/// Returns when the next reminder is due; `None` if there is none. The end of an acknowledgement causes one at once.
 pub(super) fn reminder_due(
     received: Received,
     situation: Situation,
@@ -101,7 +131,15 @@ pub(super) fn reminder_due(
     now: DateTime<Utc>,
 ) -> Option<DateTime<Utc>> {
     let Situation::Open { acknowledgement: None, is_recovering: false, .. } = situation else { return None };
+    if received.acknowledgement.is_some() {
+        return Some(now);
+    }
     Some(after(received.notified_at, timing.repeat_interval?, now))
+}
+
+/// Returns the time of a message, or its deadline if that is earlier.
+pub(super) fn by_deadline(at: DateTime<Utc>, deadline: Option<DateTime<Utc>>) -> DateTime<Utc> {
+    deadline.map_or(at, |deadline| deadline.min(at))
 }
 
 /// Returns the end of an interval. If the clock was set back by more than the interval, it has ended.

@@ -17,7 +17,7 @@ pub(super) const ENDS: &str = "ends/";
 pub(super) struct Ends {
     /// The members that have closed, the latest first.
     pub(super) alerts: VecDeque<GroupedAlert>,
-    /// When the last firing member has ended, or the last of all. A member that fires resets it.
+    /// The time of the end that closes the group. A member that fires resets it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     last_at: Option<DateTime<Utc>>,
     #[serde(skip)]
@@ -39,10 +39,10 @@ impl Ends {
         self.last_at
     }
 
-    /// Returns that time, and sets it to `now` if the last member has left without an end.
-    pub(super) fn last_at_or(&mut self, now: DateTime<Utc>) -> DateTime<Utc> {
+    /// Returns that time, and sets it to `at` if there is none.
+    pub(super) fn last_at_or(&mut self, at: DateTime<Utc>) -> DateTime<Utc> {
         self.has_changed |= self.last_at.is_none();
-        *self.last_at.get_or_insert(now)
+        *self.last_at.get_or_insert(at)
     }
 
     /// Records the end of a member. `last_at`: the new value of that time. `shown`: the most ends that messages list, if they

@@ -1,4 +1,4 @@
-//! Holds an issue until nobody has acknowledged it for `escalate_after`.
+//! Holds an issue until nobody has acknowledged it for `escalate_after`, and the earlier steps have it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,53 +9,97 @@ use tidegate_event::{EpisodeId, IssueEvent, IssueKey};
 use super::timers::Timers;
 use crate::later;
 
+/// How long an integration must fail, or leave an issue unsent, until the next step does not wait for it. A single retry must
+/// not wake anyone.
+pub(super) const FAILING_FOR: Duration = Duration::from_secs(30);
+/// The time for which issues that return after their deadline can still share a message. It is below [`FAILING_FOR`].
+const SHORTEST_WAIT: Duration = Duration::from_secs(20);
+
 /// The open issues that one integration does not receive yet.
 #[derive(Debug, Default)]
 pub(super) struct Escalations {
-    /// With the episode, and the time of its escalation.
-    waiting: BTreeMap<IssueKey, (EpisodeId, DateTime<Utc>)>,
+    waiting: BTreeMap<IssueKey, (EpisodeId, Wait)>,
     timers: Timers<IssueKey>,
 }
 
+/// Why a step does not receive an issue yet.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Wait {
+    /// It escalates at this time.
+    Due(DateTime<Utc>),
+    /// It would escalate at this time, but is acknowledged or recovering. It needs no timer, because the end of that is an event.
+    Suspended(DateTime<Utc>),
+    /// Its time has come, but an earlier step does not have it yet. It waits for that until this time at most.
+    EarlierStep(DateTime<Utc>),
+}
+
 /// An integration that selects an issue.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy)]
 pub(super) struct Step {
     pub(super) escalate_after: Duration,
-    /// Whether it is failing, and has not accepted the issue.
-    pub(super) has_failed: bool,
+    pub(super) hold: Option<StepHold>,
+    pub(super) delivery: StepDelivery,
+}
+
+/// Why a step cannot send an issue.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum StepHold {
+    Mute,
+    Inhibition,
+    /// The delay after one of these, with its end.
+    Delay(DateTime<Utc>),
+}
+
+/// Whether a step has an issue at its present severity.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum StepDelivery {
+    Accepted,
+    Pending,
+    /// The integration is failing, or its service has rejected the issue.
+    Failed,
 }
 
 /// The progress of an issue through its steps.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Escalation {
+pub(super) struct Escalation<'a> {
     /// The time from which `escalate_after` counts.
     since: DateTime<Utc>,
+    /// In the order of `escalate_after`.
+    steps: &'a [Step],
     /// The longest `escalate_after` that does not apply, because the step before it has failed.
     skipped: Duration,
 }
 
 impl Escalations {
-    /// Holds an issue. A suspended one needs no timer, because the end of that state is an event.
-    pub(super) fn hold(&mut self, issue: &IssueEvent, due: DateTime<Utc>, is_suspended: bool) {
-        self.waiting.insert(issue.key.clone(), (issue.episode, due));
-        if !is_suspended {
-            self.timers.insert(due, issue.key.clone());
+    pub(super) fn hold(&mut self, issue: &IssueEvent, wait: Wait) {
+        self.waiting.insert(issue.key.clone(), (issue.episode, wait));
+        if !matches!(wait, Wait::Suspended(_)) {
+            self.timers.insert(wait.end(), issue.key.clone());
         }
     }
 
-    pub(super) fn forget(&mut self, issue: &IssueKey) {
-        if let Some((_, due)) = self.waiting.remove(issue) {
-            self.timers.remove(due, issue.clone());
-        }
+    /// Ends the hold of an issue, and returns its reason.
+    pub(super) fn forget(&mut self, issue: &IssueKey) -> Option<Wait> {
+        let (_, wait) = self.waiting.remove(issue)?;
+        self.timers.remove(wait.end(), issue.clone());
+        Some(wait)
     }
 
-    /// Returns the issues that wait only for their time.
+    pub(super) fn is_empty(&self) -> bool {
+        self.waiting.is_empty()
+    }
+
+    pub(super) fn get(&self, issue: &IssueKey) -> Option<Wait> {
+        self.waiting.get(issue).map(|(_, wait)| *wait)
+    }
+
+    /// Returns the issues that are not suspended.
     pub(super) fn scheduled(&self) -> impl Iterator<Item = &IssueKey> {
         self.timers.keys()
     }
 
     pub(super) fn times(&self) -> BTreeMap<EpisodeId, DateTime<Utc>> {
-        self.waiting.values().copied().collect()
+        self.waiting.values().map(|(episode, wait)| (*episode, wait.end())).collect()
     }
 
     /// Returns the issues whose time has come.
@@ -68,16 +112,20 @@ impl Escalations {
     }
 }
 
-impl Escalation {
-    /// Creates the escalation of an issue through `steps`. A step does not wait if the one before it has failed.
-    pub(super) fn new(since: DateTime<Utc>, mut steps: Vec<Step>, now: DateTime<Utc>) -> Self {
-        steps.sort();
-        let mut escalation = Self { since, skipped: Duration::ZERO };
-        for failed in steps.iter().filter(|step| step.has_failed) {
-            let delay = failed.escalate_after;
-            if escalation.has_reached(delay, now) {
-                let next = steps.iter().map(|step| step.escalate_after).find(|next| *next > delay);
-                escalation.skipped = next.unwrap_or(escalation.skipped);
+impl Wait {
+    fn end(self) -> DateTime<Utc> {
+        let (Self::Due(at) | Self::Suspended(at) | Self::EarlierStep(at)) = self;
+        at
+    }
+}
+
+impl<'a> Escalation<'a> {
+    /// Creates the escalation of an issue through sorted `steps`. A step does not wait if the one before it has failed.
+    pub(super) fn new(since: DateTime<Utc>, steps: &'a [Step], now: DateTime<Utc>) -> Self {
+        let mut escalation = Self { since, steps, skipped: Duration::ZERO };
+        for failed in steps.iter().filter(|step| step.delivery == StepDelivery::Failed) {
+            if escalation.has_reached(failed.escalate_after, now) {
+                escalation.skipped = escalation.next(failed.escalate_after).unwrap_or(escalation.skipped);
             }
         }
         escalation
@@ -91,5 +139,21 @@ impl Escalation {
     /// Returns whether the time of a step has passed or does not apply.
     pub(super) fn has_reached(self, escalate_after: Duration, now: DateTime<Utc>) -> bool {
         escalate_after <= self.skipped || self.due(escalate_after) <= now
+    }
+
+    /// Returns the latest time for the first message of a step: halfway to the next one. `None` for the last step.
+    pub(super) fn deadline(self, escalate_after: Duration, received_at: DateTime<Utc>) -> Option<DateTime<Utc>> {
+        let halfway = escalate_after.saturating_add(self.next(escalate_after)?) / 2;
+        Some(self.due(halfway).max(later(received_at, halfway.min(SHORTEST_WAIT))))
+    }
+
+    /// Returns whether an earlier step works and is not held, but does not have the issue yet.
+    pub(super) fn has_pending_before(self, escalate_after: Duration) -> bool {
+        let mut earlier = self.steps.iter().take_while(|step| step.escalate_after < escalate_after);
+        earlier.any(|step| step.delivery == StepDelivery::Pending && step.hold.is_none())
+    }
+
+    fn next(self, escalate_after: Duration) -> Option<Duration> {
+        self.steps.iter().map(|step| step.escalate_after).find(|next| *next > escalate_after)
     }
 }

@@ -5,17 +5,18 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_base::Random;
-use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, IssueState, time};
+use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, IssueState, Severity, time};
+use tidegate_sink::Keeps;
 
-use super::decide::{Decision, Situation, first_due, received_at, returns_in_time, was_due};
+use super::decide::{Decision, News, Situation, by_deadline, first_due, received_at, returns_in_time, was_due};
 use super::ends::Ends;
 use super::group_text::Capacity;
 use super::listings::Listings;
-use super::members::Members;
-use super::thread::{Sending, Thread, advance};
+use super::members::{Members, Response};
+use super::thread::{Placement, Sending, Thread, advance};
 use super::{Effects, as_issue, closes, group_text};
 use crate::Timing;
-use crate::lane::{Fingerprint, Outbox, Plan, Progress, Purpose};
+use crate::lane::{Fingerprint, Outbox, Plan, Progress, Purpose, Received};
 
 #[derive(Debug)]
 pub(super) struct Group {
@@ -34,6 +35,8 @@ pub(super) struct Group {
     first_due: Option<DateTime<Utc>>,
     /// Whether the last event may be outdated.
     has_changed: bool,
+    /// When a firing member has ended in this run.
+    ended_at: Option<DateTime<Utc>>,
 }
 
 impl Group {
@@ -49,6 +52,7 @@ impl Group {
             is_whole: false,
             first_due: None,
             has_changed: false,
+            ended_at: None,
         }
     }
 
@@ -63,15 +67,16 @@ impl Group {
     }
 
     /// Adds or updates an open member.
-    pub(super) fn put(&mut self, event: &Arc<Event>, is_held: bool, now: DateTime<Utc>, effects: &mut Effects) {
+    pub(super) fn put(&mut self, event: &Arc<Event>, placement: &Placement, now: DateTime<Utc>, effects: &mut Effects) {
         let Some(issue) = as_issue(event) else { return };
+        let is_held = placement.is_held;
         let ended_at = self.listings.get_mut(&issue.key).and_then(|listing| listing.ended_at.take());
         if ended_at.is_some_and(|ended_at| !self.returns_in_time(issue, ended_at, now)) {
             effects.changes.extend(self.listings.expire(&issue.key));
         }
         self.listings.follow(issue, &mut effects.changes);
         let before = self.members.remove(&issue.key);
-        self.members.insert(event, is_held);
+        self.members.insert(event, placement);
         if before.is_some() == is_held {
             self.listings.mark(&issue.key, !is_held);
         }
@@ -80,6 +85,7 @@ impl Group {
             let due = first_due(issue, &self.timing, now);
             self.first_due = Some(self.first_due.map_or(due, |earliest| earliest.min(due)));
             self.ends.revoke(issue);
+            self.listings.mark_severity(issue);
         }
     }
 
@@ -106,6 +112,9 @@ impl Group {
             return;
         }
         let mut last_at = self.ends.last_at();
+        if !is_held {
+            self.ended_at = self.ended_at.max(Some(issue.at));
+        }
         if self.members.firing_count() == 0 && !is_held {
             last_at = last_at.max(Some(issue.at));
         } else if self.members.is_empty() {
@@ -114,6 +123,17 @@ impl Group {
         let is_due = is_listed || (!is_held && was_due(issue, &self.timing));
         let is_shown = is_due && (self.timing.send_resolved || !self.is_whole);
         self.ends.add(issue, is_shown.then_some(Capacity::new(self.is_whole).ended), last_at);
+    }
+
+    /// Lets a group whose other members are held close, if one has ended in this run or since the last accepted event.
+    pub(super) fn check_ends(&mut self, outbox: &Outbox) {
+        let in_run = self.ended_at.take();
+        if self.is_held() {
+            let listed = self.listings.in_event(self.received_sequence(outbox));
+            if let Some(at) = listed.filter_map(|(_, listing)| listing.ended_at).chain(in_run).max() {
+                self.ends.last_at_or(at);
+            }
+        }
     }
 
     /// Removes a member without a trace.
@@ -136,7 +156,7 @@ impl Group {
         now: DateTime<Utc>,
         effects: &mut Effects,
     ) -> Option<DateTime<Utc>> {
-        if !self.is_pending(outbox) {
+        if !self.is_pending(outbox) && !self.is_rejected(outbox) {
             self.listings.confirm(&mut effects.changes);
         }
         advance(&mut GroupThread { group: self, random, effects }, outbox, now)
@@ -151,11 +171,16 @@ impl Group {
         self.progress(outbox).and_then(Progress::pending).is_some()
     }
 
+    pub(super) fn is_rejected(&self, outbox: &Outbox) -> bool {
+        self.progress(outbox).is_some_and(Progress::is_rejected)
+    }
+
     /// Returns whether the last event needs no further request. After a restart, one with a rejected acknowledgement does.
     fn is_delivered(&self, outbox: &Outbox) -> bool {
         let Some((last, progress)) = self.last.as_ref().zip(self.progress(outbox)) else { return true };
         let acknowledgement = last.acknowledgement().map(Fingerprint::of);
-        progress.pending().is_none() && progress.received(last).is_none_or(|it| it.acknowledgement == acknowledgement)
+        let is_shown = |it: Received| it.acknowledgement == acknowledgement && it.mute.is_none();
+        progress.pending().is_none() && progress.received(last).is_none_or(is_shown)
     }
 
     /// Returns the sequence of the last event that the destination has accepted or rejected; 0 if there is none.
@@ -175,19 +200,60 @@ impl Group {
     fn situation(&mut self, outbox: &Outbox, now: DateTime<Utc>) -> Situation {
         let Some(severity) = self.members.firing().next().map(|member| member.severity) else {
             self.first_due = None;
-            return if self.is_held() { Situation::Held } else { Situation::Ended(self.ends.last_at_or(now)) };
+            if !self.is_held() {
+                return Situation::Ended(self.ends.last_at_or(now));
+            }
+            // After a rejected first message, there is nothing to edit.
+            let is_open = self.progress(outbox).is_some_and(|progress| progress.delivered().accepted.is_some());
+            let Response { acknowledgement, mute } = if is_open { self.response() } else { Response::default() };
+            let acknowledgement = acknowledgement.as_ref().map(Fingerprint::of);
+            return Situation::Held { acknowledgement, mute: mute.as_deref().map(Fingerprint::of_text) };
         };
         if self.last.is_none() && self.first_due.is_none_or(|due| due <= now) {
             self.first_due = self.members.firing().map(|member| first_due(member, &self.timing, now)).min();
         }
+        let received = self.received_sequence(outbox);
+        let deadline = self.members.deadline(|member| self.listings.lists(member, received));
         Situation::Open {
             severity,
-            first_due: self.first_due.filter(|_| self.last.is_none()).unwrap_or(now),
-            has_new_member: self.listings.has_new(&self.members, self.received_sequence(outbox)),
+            first_due: by_deadline(self.first_due.filter(|_| self.last.is_none()).unwrap_or(now), deadline),
+            news: self.news(received, deadline, outbox),
             has_changed: self.has_changed || self.is_pending(outbox),
             acknowledgement: self.members.acknowledgement().map(Fingerprint::of),
             is_recovering: false,
         }
+    }
+
+    /// Returns how the firing members differ from the event `received`.
+    fn news(&self, received: u32, deadline: Option<DateTime<Utc>>, outbox: &Outbox) -> Option<News> {
+        if self.listings.has_rise(&self.members, received) {
+            return Some(News::Rise);
+        }
+        let mut new = self.listings.new_members(&self.members, received).peekable();
+        new.peek()?;
+        let is_pager = outbox.profile().keeps() == Keeps::Alerts;
+        let must_page = is_pager && new.any(|member| member.severity == Severity::Critical);
+        Some(News::Member { must_page, deadline })
+    }
+
+    /// Returns the response to the members of the last event, which are all held.
+    fn response(&self) -> Response {
+        let listed = self.listings.in_event(self.last.as_ref().map_or(0, |last| last.sequence));
+        self.members.response(listed.map(|(member, _)| member).filter(|member| self.members.is_held(member)))
+    }
+
+    /// Lets the outbox send the last event again, with the response to its held members.
+    fn show_response(&mut self, outbox: &mut Outbox, now: DateTime<Utc>, effects: &mut Effects) {
+        let Response { acknowledgement, mute } = self.response();
+        if let Some(last) = self.last.take_if(|last| last.acknowledgement() != acknowledgement.as_ref()) {
+            let mut next = last.with_acknowledgement(acknowledgement);
+            next.sequence = next.sequence.saturating_add(1);
+            next.at = next.at.max(time::truncate(now));
+            effects.events.push(next.clone());
+            self.last = Some(next);
+        }
+        outbox.set_mute(&self.key, mute);
+        self.queue(Purpose::ShowResponse, outbox, now);
     }
 
     /// Recomputes the times, because the settings may have changed.
@@ -206,9 +272,11 @@ impl Group {
                 && last.acknowledgement() == event.acknowledgement()
                 && last.key.group().is_none_or(|content| Some(content) == event.key.group())
         };
-        // A new member can replace one that has left, beyond the end of the list.
+        // A member can join or rise beyond the end of the list.
         let latest = self.last.as_ref().map_or(0, |last| last.sequence);
-        if self.last.as_ref().is_some_and(is_same) && !self.listings.has_new(&self.members, latest) {
+        let has_news = self.listings.new_members(&self.members, latest).next().is_some()
+            || self.listings.has_rise(&self.members, latest);
+        if self.last.as_ref().is_some_and(is_same) && !has_news {
             return false;
         }
         self.listings.list(&self.members, event.episode, event.sequence, accepted, &mut effects.changes);
@@ -245,7 +313,7 @@ impl Group {
         if outgoing.is_none_or(|outgoing| outgoing.sequence != last.sequence) {
             outbox.put(&Arc::new(last.clone().into()), now);
         }
-        outbox.set_held(&self.key, false, now);
+        outbox.set_held(&self.key, purpose == Purpose::ShowResponse, now);
         outbox.plan(last, Some(Plan::at_once(purpose)), now);
     }
 
@@ -307,18 +375,28 @@ impl Thread for GroupThread<'_> {
             group.close(outbox, random, now, effects);
             return Sending::Planned;
         }
+        if decision.purpose == Purpose::ShowResponse {
+            group.show_response(outbox, now, effects);
+            return Sending::Planned;
+        }
         let is_delivered = group.is_delivered(outbox);
-        let is_new = group.write_event(random, group.received_sequence(outbox), now, effects);
+        let follows_rejection = group.is_rejected(outbox) && !group.is_pending(outbox);
+        let is_new =
+            group.write_event(random, group.progress(outbox).map_or(0, Progress::accepted_sequence), now, effects);
         if decision.purpose == Purpose::Edit && !is_new && is_delivered {
             // The changes have cancelled each other out, but a reminder may follow.
             return Sending::DecideAgain;
         }
         group.queue(decision.purpose, outbox, now);
-        Sending::Planned
+        // The destination lacks the news of the rejected event, so this one must notify people of them.
+        if follows_rejection { Sending::DecideAgain } else { Sending::Planned }
     }
 
     /// Holds an event that waits for a retry. The group creates its next event only when that is due.
     fn wait(&mut self, _next: Option<Decision>, outbox: &mut Outbox, now: DateTime<Utc>) {
         outbox.set_held(&self.group.key, self.group.is_pending(outbox), now);
+        if let Some(last) = &self.group.last {
+            outbox.plan(last, None, now);
+        }
     }
 }

@@ -8,10 +8,11 @@ use foldhash::fast::FixedState;
 use slab::Slab;
 use tidegate_base::Random;
 use tidegate_detect::Ledger;
-use tidegate_event::{Event, IssueEvent, IssueKey};
+use tidegate_event::{Event, IssueEvent, IssueKey, Severity};
 
 use super::group::Group;
 use super::members::Members;
+use super::thread::Placement;
 use super::timers::Timers;
 use super::{Effects, OpenDeliveries, OpenDelivery, as_issue, group_text};
 use crate::lane::{Outbox, Progress};
@@ -50,7 +51,7 @@ impl Groups {
             group.reset_times();
             self.marked.insert(id);
             group.identity = if group_text::is_digest(&group.key) {
-                Some(integration.digest_key())
+                Some(integration.digest_key(group.key.annotations().value(Integration::AUDIENCE).map(|text| &**text)))
             } else {
                 integration.has_route_of(&group.key).then(|| group.key.clone())
             };
@@ -76,23 +77,51 @@ impl Groups {
 
     /// Returns whether the alert of a group covers an issue. `identity`: the group of its route, if it has one.
     pub(super) fn has_alert(&self, issue: &IssueEvent, identity: Option<&IssueKey>, now: DateTime<Utc>) -> bool {
-        let id = self.of_member.get(&issue.key).or_else(|| self.by_identity.get(identity?));
-        id.is_some_and(|id| self.all[*id].covers(issue, now))
+        self.find(&issue.key, identity).is_some_and(|group| group.covers(issue, now))
     }
 
-    /// Returns whether the destination has accepted an event that lists an issue, with at least its severity.
-    pub(super) fn has_accepted(&self, issue: &IssueEvent, outbox: &Outbox) -> bool {
-        let Some(group) = self.of_member.get(&issue.key).map(|id| &self.all[*id]) else { return false };
-        let received = group.last.as_ref().and_then(|last| outbox.progress(last)?.received(last));
-        received.is_some_and(|received| received.severity >= Some(issue.severity))
-            && group.listings.get(&issue.key).is_some_and(|listing| listing.is_in(group.received_sequence(outbox)))
+    pub(super) fn contains(&self, member: &IssueKey) -> bool {
+        self.of_member.contains_key(member)
     }
 
-    /// Returns whether the alert that the destination shows for a group lists a member.
-    pub(super) fn shows(&self, member: &IssueKey, outbox: &Outbox) -> bool {
-        let Some(group) = self.of_member.get(member).map(|id| &self.all[*id]) else { return false };
-        let sequence = shown_sequence(group.progress(outbox));
-        group.last.is_some() && group.listings.get(member).is_some_and(|listing| listing.is_in(sequence))
+    /// Returns whether the destination has accepted an event that lists an issue, with at least its severity. `identity`: the
+    /// group of its route, if it has one.
+    pub(super) fn has_accepted(
+        &self,
+        issue: &IssueEvent,
+        identity: Option<&IssueKey>,
+        outbox: &Outbox,
+        now: DateTime<Utc>,
+    ) -> bool {
+        let Some(group) = self.find(&issue.key, identity).filter(|group| group.covers(issue, now)) else {
+            return false;
+        };
+        let progress = group.progress(outbox).filter(|progress| progress.delivered().severity().is_some());
+        let accepted = progress.and_then(|it| group.listings.get(&issue.key)?.severity_in(it.accepted_sequence()));
+        accepted >= Some(issue.severity)
+    }
+
+    /// Returns whether the service has rejected the last event of a group, and that lists a member.
+    pub(super) fn is_rejected(&self, member: &IssueKey, outbox: &Outbox) -> bool {
+        let Some(group) = self.find(member, None) else { return false };
+        group.listings.contains(member) && group.is_rejected(outbox)
+    }
+
+    /// Returns the members that the events of a group list.
+    pub(super) fn listed(&self, group: &IssueKey) -> impl Iterator<Item = &IssueKey> + use<'_> {
+        self.by_key.get(group).into_iter().flat_map(|id| self.all[*id].listings.keys())
+    }
+
+    /// Returns the severity with which the alert of a group shows a member; `None` if it does not list the member.
+    pub(super) fn shown_severity(&self, member: &IssueKey, outbox: &Outbox) -> Option<Severity> {
+        let group = self.find(member, None).filter(|group| group.last.is_some())?;
+        group.listings.get(member)?.severity_in(shown_sequence(group.progress(outbox)))
+    }
+
+    /// Returns the group of a member, or else the one with the `identity`.
+    fn find(&self, member: &IssueKey, identity: Option<&IssueKey>) -> Option<&Group> {
+        let id = self.of_member.get(member).or_else(|| self.by_identity.get(identity?))?;
+        Some(&self.all[*id])
     }
 
     /// Returns the delivery states of the listed members. It looks up no member, because there may be very many.
@@ -104,7 +133,7 @@ impl Groups {
             let sequence = shown_sequence(Some(progress));
             for listing in group.listings.values() {
                 let delivery = deliveries.entry(listing.member);
-                delivery.accepted = of_group.accepted.filter(|_| listing.is_in(sequence));
+                delivery.accepted = of_group.accepted.and(listing.severity_in(sequence));
                 delivery.has_failed = of_group.has_failed;
             }
         }
@@ -116,18 +145,20 @@ impl Groups {
         &mut self,
         event: &Arc<Event>,
         identity: Option<IssueKey>,
-        timing: Timing,
-        is_held: bool,
+        placement: &Placement,
         now: DateTime<Utc>,
         effects: &mut Effects,
     ) {
         let Some(issue) = as_issue(event) else { return };
         let routed = identity.as_ref().and_then(|identity| self.by_identity.get(identity)).copied();
         let current = self.of_member.get(&issue.key).copied();
-        let id = match (current.filter(|_| issue.is_closed() || self.lists(&issue.key)), routed, identity) {
+        // A member of a digest follows its audience.
+        let has_other_digest = identity.as_ref().is_some_and(group_text::is_digest) && routed != current;
+        let stays = issue.is_closed() || (self.lists(&issue.key) && !has_other_digest);
+        let id = match (current.filter(|_| stays), routed, identity) {
             (None, ..) if issue.is_closed() => return,
             (Some(id), ..) | (None, Some(id), _) => id,
-            (None, None, Some(identity)) => self.add(identity, timing),
+            (None, None, Some(identity)) => self.add(identity, placement.timing),
             (None, None, None) => return self.remove(&issue.key),
         };
         if current != Some(id) {
@@ -139,14 +170,14 @@ impl Groups {
         let group = &mut self.all[id];
         group.is_whole = self.is_whole;
         if is_routed || group.identity.is_none() {
-            group.timing = timing;
+            group.timing = placement.timing;
         }
         if issue.is_closed() {
             self.of_member.remove(&issue.key);
-            group.end(issue, is_held);
+            group.end(issue, placement.is_held);
         } else {
             self.of_member.insert(issue.key.clone(), id);
-            group.put(event, is_held, now, effects);
+            group.put(event, placement, now, effects);
         }
     }
 
@@ -184,6 +215,7 @@ impl Groups {
         for id in std::mem::take(&mut self.marked) {
             let Some(group) = self.all.get_mut(id) else { continue };
             group.is_whole = self.is_whole;
+            group.check_ends(outbox);
             let progress = group.progress(outbox);
             let is_in_flight = progress.is_some_and(Progress::is_in_flight);
             // While the state fails, an edit that waits for its save must not hold back a new member.

@@ -83,9 +83,9 @@ impl Holds {
         }
     }
 
-    /// Returns whether a mute of the kind `alert-group` holds the members of a group.
-    pub(super) fn mutes_group(&self, group: &IssueKey, integration: &str) -> bool {
-        self.mutes.iter().any(|mute| is_for_groups(mute) && mute.matcher.matches(group, integration))
+    /// Returns the mute of the kind `alert-group` that holds the members of a group.
+    pub(super) fn group_mute(&self, group: &IssueKey, integration: &str) -> Option<&Mute> {
+        self.mutes.iter().rfind(|mute| is_for_groups(mute) && mute.matcher.matches(group, integration))
     }
 
     /// Returns the active mutes.

@@ -5,7 +5,7 @@ use std::mem::take;
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_event::{EpisodeId, IssueEvent, IssueKey};
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Severity};
 use tidegate_store::{Change, Space};
 
 use super::members::Members;
@@ -24,6 +24,12 @@ pub(super) struct Listing {
     pub(super) since: u32,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) until: Option<u32>,
+    /// The severity of the member in the last of these events. Earlier versions did not save it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) severity: Option<Severity>,
+    /// The first event with that severity, and the severity that the destination showed before it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    previous: Option<(u32, Severity)>,
     /// When the member has ended. Its own record has that.
     #[serde(skip)]
     pub(super) ended_at: Option<DateTime<Utc>>,
@@ -35,7 +41,24 @@ impl Record for Listing {
 
 impl Listing {
     pub(super) fn new(group: EpisodeId, member: EpisodeId, since: u32) -> Self {
-        Self { group, member, since, until: None, ended_at: None }
+        Self { group, member, since, until: None, severity: None, previous: None, ended_at: None }
+    }
+
+    /// Returns the severity of the member in an event, which is the last accepted one or later; `None` if it is not listed.
+    pub(super) fn severity_in(&self, sequence: u32) -> Option<Severity> {
+        let previous = self.previous.filter(|(changed, _)| sequence < *changed).map(|(_, severity)| severity);
+        previous.or(self.severity).filter(|_| self.is_in(sequence))
+    }
+
+    /// Returns the listing of a member that stays in the event `sequence`.
+    fn continued(self, member: &IssueEvent, sequence: u32, accepted: u32) -> Self {
+        let severity = Some(member.severity);
+        let previous = if severity == self.severity {
+            self.previous
+        } else {
+            self.severity_in(accepted).map(|shown| (sequence, shown))
+        };
+        Self { severity, previous, ..Self::new(self.group, member.episode, self.since) }
     }
 
     pub(super) fn is_in(&self, sequence: u32) -> bool {
@@ -66,6 +89,8 @@ pub(super) struct Listings {
     changed: BTreeSet<IssueKey>,
     /// Those of the events that the destination has not accepted yet.
     unconfirmed: BTreeSet<IssueKey>,
+    /// The members whose severity has changed since they were first listed.
+    regraded: BTreeSet<IssueKey>,
 }
 
 impl Listings {
@@ -104,6 +129,15 @@ impl Listings {
         }
     }
 
+    /// Notes the present severity of a firing member.
+    pub(super) fn mark_severity(&mut self, member: &IssueEvent) {
+        let Some(listing) = self.all.get(&member.key) else { return };
+        if listing.severity != Some(member.severity) || listing.previous.is_some() {
+            self.changed.insert(member.key.clone());
+            self.regraded.insert(member.key.clone());
+        }
+    }
+
     /// Moves the listing of a member that has returned to its new episode, whose end a restart must find.
     pub(super) fn follow(&mut self, member: &IssueEvent, changes: &mut Vec<Change>) {
         if let Some(listing) = self.all.get_mut(&member.key).filter(|listing| listing.member != member.episode) {
@@ -122,14 +156,35 @@ impl Listings {
 
     /// Forgets a member.
     pub(super) fn forget(&mut self, member: &IssueKey) -> Option<Change> {
+        self.regraded.remove(member);
         self.all.remove(member).map(|listing| listing.deletion())
     }
 
-    /// Returns whether a firing member is missing in the event `accepted`.
-    pub(super) fn has_new(&self, members: &Members, accepted: u32) -> bool {
-        let is_known = |member: &IssueKey| self.all.get(member).is_some_and(|listing| listing.is_in(accepted));
-        let mut candidates = self.changed.iter().chain(&self.unconfirmed);
-        candidates.any(|member| !is_known(member) && members.find_firing(member).is_some())
+    /// Returns whether the event `sequence` lists a member.
+    pub(super) fn lists(&self, member: &IssueKey, sequence: u32) -> bool {
+        self.all.get(member).is_some_and(|listing| listing.is_in(sequence))
+    }
+
+    /// Returns the members that the event `sequence` lists.
+    pub(super) fn in_event(&self, sequence: u32) -> impl Iterator<Item = (&IssueKey, &Listing)> {
+        self.all.iter().filter(move |(_, listing)| listing.is_in(sequence))
+    }
+
+    /// Returns the firing members that are missing in the event `accepted`, some of them twice.
+    pub(super) fn new_members<'a>(
+        &'a self,
+        members: &'a Members,
+        accepted: u32,
+    ) -> impl Iterator<Item = &'a IssueEvent> {
+        let candidates = self.changed.iter().chain(&self.unconfirmed);
+        candidates.filter(move |member| !self.lists(member, accepted)).filter_map(|member| members.find_firing(member))
+    }
+
+    /// Returns whether a firing member is more severe than in the event `accepted`.
+    pub(super) fn has_rise(&self, members: &Members, accepted: u32) -> bool {
+        let has_risen =
+            |member| Some(members.find_firing(member)?.severity > self.all.get(member)?.severity_in(accepted)?);
+        self.regraded.iter().any(|member| has_risen(member) == Some(true))
     }
 
     /// Records the members of the new event `sequence`.
@@ -145,9 +200,11 @@ impl Listings {
             let before = self.all.get(&member).copied();
             let listing = match (members.find_firing(&member), before) {
                 (Some(issue), Some(before)) if before.is_in(sequence) || before.is_in(accepted) => {
-                    Listing::new(group, issue.episode, before.since)
+                    before.continued(issue, sequence, accepted)
                 }
-                (Some(issue), _) => Listing::new(group, issue.episode, sequence),
+                (Some(issue), _) => {
+                    Listing { severity: Some(issue.severity), ..Listing::new(group, issue.episode, sequence) }
+                }
                 (None, Some(before)) => Listing { until: before.until.or(Some(sequence)), ..before },
                 (None, None) => continue,
             };

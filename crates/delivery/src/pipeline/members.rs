@@ -9,6 +9,8 @@ use foldhash::fast::FixedState;
 use tidegate_event::{Acknowledgement, Event, IssueEvent, IssueKey, Labels, Name, Severity};
 
 use super::as_issue;
+use super::thread::Placement;
+use super::timers::Timers;
 
 #[derive(Debug, Default)]
 pub(super) struct Members {
@@ -18,8 +20,21 @@ pub(super) struct Members {
     firing: BTreeMap<(Reverse<Severity>, IssueKey), Arc<Event>>,
     /// The firing members with an acknowledgement, by its time.
     acknowledged: BTreeSet<(DateTime<Utc>, IssueKey)>,
+    /// The responses to the held members that have one.
+    responses: HashMap<IssueKey, Response, FixedState>,
+    /// The firing members that a later step waits for, each with the latest time for its first message.
+    deadlines: HashMap<IssueKey, DateTime<Utc>, FixedState>,
+    by_deadline: Timers<IssueKey>,
     labels: Counts,
     annotations: Counts,
+}
+
+/// The response of people to a held issue or group.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Response {
+    pub(super) acknowledgement: Option<Acknowledgement>,
+    /// The note about its mute.
+    pub(super) mute: Option<Name>,
 }
 
 /// How many firing members have each name with each value.
@@ -28,20 +43,32 @@ struct Counts(HashMap<(Name, Name), usize, FixedState>);
 
 impl Members {
     /// Adds a member that is not known yet.
-    pub(super) fn insert(&mut self, event: &Arc<Event>, is_held: bool) {
+    pub(super) fn insert(&mut self, event: &Arc<Event>, placement: &Placement) {
         let Some(issue) = as_issue(event) else { return };
-        self.all.insert(issue.key.clone(), (!is_held).then_some(issue.severity));
-        if !is_held {
-            self.firing.insert((Reverse(issue.severity), issue.key.clone()), Arc::clone(event));
-            self.acknowledged.extend(issue.acknowledgement().map(|given| (given.at, issue.key.clone())));
-            self.labels.add(&issue.label_view());
-            self.annotations.add(issue.key.annotations());
+        self.all.insert(issue.key.clone(), (!placement.is_held).then_some(issue.severity));
+        if placement.is_held {
+            let response = Response { acknowledgement: issue.acknowledgement().cloned(), mute: placement.mute.clone() };
+            if response.acknowledgement.is_some() || response.mute.is_some() {
+                self.responses.insert(issue.key.clone(), response);
+            }
+            return;
+        }
+        self.firing.insert((Reverse(issue.severity), issue.key.clone()), Arc::clone(event));
+        self.acknowledged.extend(issue.acknowledgement().map(|given| (given.at, issue.key.clone())));
+        self.labels.add(&issue.label_view());
+        self.annotations.add(issue.key.annotations());
+        if let Some(deadline) = placement.deadline {
+            self.deadlines.insert(issue.key.clone(), deadline);
+            self.by_deadline.insert(deadline, issue.key.clone());
         }
     }
 
     /// Removes a member. Returns its last event if it was firing.
     pub(super) fn remove(&mut self, key: &IssueKey) -> Option<Arc<Event>> {
-        let severity = self.all.remove(key)??;
+        let severity = self.all.remove(key)?;
+        self.responses.remove(key);
+        self.forget_deadline(key);
+        let severity = severity?;
         let event = self.firing.remove(&(Reverse(severity), key.clone()))?;
         let issue = as_issue(&event)?;
         if let Some(given) = issue.acknowledgement() {
@@ -50,6 +77,32 @@ impl Members {
         self.labels.remove(&issue.label_view());
         self.annotations.remove(issue.key.annotations());
         Some(event)
+    }
+
+    /// Returns the earliest deadline of a member that the destination does not know.
+    pub(super) fn deadline(&mut self, is_known: impl Fn(&IssueKey) -> bool) -> Option<DateTime<Utc>> {
+        while let Some(known) = self.by_deadline.first().filter(|member| is_known(member)).cloned() {
+            self.forget_deadline(&known);
+        }
+        self.by_deadline.wake()
+    }
+
+    fn forget_deadline(&mut self, key: &IssueKey) {
+        if let Some(deadline) = self.deadlines.remove(key) {
+            self.by_deadline.remove(deadline, key.clone());
+        }
+    }
+
+    /// Returns the response to these held members: the latest acknowledgement and the first mute, each if all have one.
+    pub(super) fn response<'a>(&self, held: impl Iterator<Item = &'a IssueKey>) -> Response {
+        let responses: Option<Vec<&Response>> = held.map(|member| self.responses.get(member)).collect();
+        let responses = responses.unwrap_or_default();
+        let acknowledgements: Option<Vec<_>> = responses.iter().map(|one| one.acknowledgement.as_ref()).collect();
+        let is_muted = responses.iter().all(|one| one.mute.is_some());
+        Response {
+            acknowledgement: acknowledgements.into_iter().flatten().max_by_key(|given| given.at).cloned(),
+            mute: responses.first().filter(|_| is_muted).and_then(|first| first.mute.clone()),
+        }
     }
 
     pub(super) fn is_held(&self, key: &IssueKey) -> bool {

@@ -6,6 +6,7 @@ use tidegate_event::{IssueEvent, IssueState};
 
 use super::group_text::{self, Capacity};
 use super::members::Members;
+use super::thread::Placement;
 use crate::Integration;
 
 impl Integration {
@@ -24,7 +25,7 @@ impl Integration {
             if issue.is_closed() {
                 ended.push(group_text::ended(issue));
             } else {
-                members.insert(&Arc::new(issue.clone().into()), false);
+                members.insert(&Arc::new(issue.clone().into()), &Placement::default());
             }
         }
         let content = group_text::describe(&key, &members, &ended, Capacity::new(false));

@@ -1,24 +1,27 @@
 //! The steps of the pipeline for one integration.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_base::Random;
 use tidegate_detect::Ledger;
-use tidegate_event::{EpisodeId, Event, EventKind, IssueEvent, IssueKey};
+use tidegate_event::{EpisodeId, Event, EventKind, IssueEvent, IssueKey, Name, Severity, text};
 
-use super::decide::close_due;
-use super::escalations::{Escalation, Escalations, Step};
+use super::decide::received_at;
+use super::escalations::{Escalation, Escalations, FAILING_FOR, Step, StepDelivery, StepHold, Wait};
 use super::groups::Groups;
 use super::releases::Releases;
 use super::saved::close_abandoned;
-use super::{Effects, Holds, OpenDeliveries, OpenDelivery, Selection, Singles, as_issue, closes, is_group};
-use crate::{AlertLane, Gate, Integration, SINK_UNAVAILABLE, Timing, later};
+use super::{
+    Effects, Hold, Holds, OpenDeliveries, OpenDelivery, Placement, Selection, Singles, as_issue, closes, is_group,
+};
+use crate::lane::Progress;
+use crate::{AlertLane, Gate, Integration, SINK_UNAVAILABLE, later};
 
-/// How long deliveries must fail until the next step of an escalation does not wait. A single retry must not wake anyone.
-const FAILING_FOR: Duration = Duration::from_secs(30);
+/// The most values of the label `severity` that are logged for missing a route.
+const MAX_LOGGED_SEVERITIES: usize = 100;
 
 /// The state of the pipeline for one integration: its single issues, its groups, and the issues that it holds back.
 #[derive(Debug)]
@@ -33,6 +36,8 @@ pub struct RecipientState {
     pub(super) ended: Vec<Arc<Event>>,
     /// Whether the destination may have open issues that the lane lacks, from a router that could not save.
     pub(super) may_know: bool,
+    /// The values of the label `severity` that have missed a route, and were logged.
+    pub(super) logged_severities: BTreeSet<Name>,
 }
 
 /// An integration with its lane and its state, for [`Pipeline::run`](super::Pipeline::run).
@@ -45,11 +50,24 @@ pub struct Recipient<'a> {
 }
 
 /// The way of an issue to one integration.
-struct Path {
+pub(super) struct Path {
     selection: Selection,
     /// The key that its route gives its group.
     identity: Option<IssueKey>,
     is_grouped: bool,
+    hold: Option<StepHold>,
+    /// The note about its mute, if the sink shows such notes.
+    mute: Option<Name>,
+}
+
+impl Path {
+    fn new(selection: Selection, identity: Option<IssueKey>, is_grouped: bool) -> Self {
+        Self { selection, identity, is_grouped, hold: None, mute: None }
+    }
+
+    pub(super) fn escalate_after(&self) -> Duration {
+        self.selection.timing.escalate_after
+    }
 }
 
 impl RecipientState {
@@ -75,7 +93,15 @@ impl RecipientState {
 
     /// Returns whether the last event of a group that the destination has accepted lists a member.
     pub fn shows(&self, member: &IssueKey, lane: &AlertLane) -> bool {
-        self.groups.shows(member, &lane.outbox)
+        self.groups.shown_severity(member, &lane.outbox).is_some()
+    }
+
+    /// Returns the members that the destination shows for a group, each with the severity shown. They can be held or closed.
+    #[doc(hidden)]
+    pub fn shown_members(&self, group: EpisodeId, lane: &AlertLane) -> Vec<(&IssueKey, Severity)> {
+        let Some(group) = self.open_groups().find(|last| last.episode == group) else { return Vec::new() };
+        let with_severity = |member| Some((member, self.groups.shown_severity(member, &lane.outbox)?));
+        self.groups.listed(&group.key).filter_map(with_severity).collect()
     }
 
     /// Returns the delivery states of the open issues.
@@ -126,10 +152,6 @@ impl<'a> Recipient<'a> {
         self
     }
 
-    pub(super) fn is_failing(&self) -> bool {
-        self.is_failing
-    }
-
     pub(super) fn has_new_failure(&self) -> bool {
         self.is_failing && !self.state.was_failing
     }
@@ -147,35 +169,63 @@ impl<'a> Recipient<'a> {
         marked
     }
 
+    pub(super) fn has_escalations(&self) -> bool {
+        !self.state.escalations.is_empty()
+    }
+
+    /// Returns the issues whose delivery has ended since the last run, each with whether it was rejected.
+    pub(super) fn ended_deliveries(&self) -> impl Iterator<Item = (&IssueKey, bool)> {
+        let outbox = &self.lane.outbox;
+        outbox.progressed().iter().flat_map(|thread| {
+            let is_rejected = outbox.episodes(thread).any(Progress::is_rejected);
+            let members = self.state.groups.listed(thread);
+            members.chain([thread]).map(move |issue| (issue, is_rejected))
+        })
+    }
+
+    /// Returns whether the end of a delivery to an earlier step can end the wait of an issue.
+    pub(super) fn awaits(&self, issue: &IssueKey, is_rejected: bool) -> bool {
+        match self.state.escalations.get(issue) {
+            Some(Wait::EarlierStep(_)) => true,
+            Some(Wait::Due(_)) => is_rejected,
+            Some(Wait::Suspended(_)) | None => false,
+        }
+    }
+
     /// Returns the position of the integration in the escalation of an issue; `None` if it is not a part of that.
-    pub(super) fn escalation_step(&self, issue: &IssueEvent) -> Option<Step> {
-        if self.is_subject_of(issue) {
+    pub(super) fn step(&self, issue: &IssueEvent, path: Option<&Path>, now: DateTime<Utc>) -> Option<Step> {
+        if self.is_subject_of(issue) && self.is_failing {
             // It never selects this issue, but would be its step if it worked.
             let route = self.integration.subscription().route(self.integration.policy(), issue);
-            return Some(Step { escalate_after: route.timing.escalate_after, has_failed: self.is_failing });
+            return Some(Step {
+                escalate_after: route.timing.escalate_after,
+                hold: None,
+                delivery: StepDelivery::Failed,
+            });
         }
-        let escalate_after = self.integration.select(issue).ok()?.timing.escalate_after;
-        Some(Step { escalate_after, has_failed: self.is_failing && !self.has_accepted(issue) })
+        let path = path?;
+        Some(Step { escalate_after: path.escalate_after(), hold: path.hold, delivery: self.delivery(issue, path, now) })
     }
 
-    /// Returns the end of the `group_interval` after a close, if the issue has reached this integration. `since`: the start
-    /// of its escalation.
-    pub(super) fn continues_until(
-        &self,
-        closed: &IssueEvent,
-        since: DateTime<Utc>,
-        now: DateTime<Utc>,
-    ) -> Option<DateTime<Utc>> {
-        let timing = self.integration.select(closed).ok()?.timing;
-        let was_due = later(since, timing.escalate_after.max(timing.group_wait)) <= closed.at.max(since);
-        let until = close_due(closed.at, &timing, now);
-        (now < until && (was_due || self.has_accepted(closed))).then_some(until)
+    fn delivery(&self, issue: &IssueEvent, path: &Path, now: DateTime<Utc>) -> StepDelivery {
+        let (RecipientState { singles, groups, .. }, outbox) = (&*self.state, &self.lane.outbox);
+        if singles.has_accepted(issue, outbox, now) || groups.has_accepted(issue, path.identity.as_ref(), outbox, now) {
+            return StepDelivery::Accepted;
+        }
+        let is_rejected =
+            outbox.progress(issue).is_some_and(Progress::is_rejected) || groups.is_rejected(&issue.key, outbox);
+        if self.is_failing || is_rejected { StepDelivery::Failed } else { StepDelivery::Pending }
     }
 
-    fn has_accepted(&self, issue: &IssueEvent) -> bool {
-        let outbox = &self.lane.outbox;
-        outbox.progress(issue).is_some_and(|progress| progress.delivered().severity() >= Some(issue.severity))
-            || self.state.groups.has_accepted(issue, outbox)
+    /// Returns whether a rise makes this integration a first step. `lower`: the issue with its severity before.
+    pub(super) fn is_brought_in(&self, issue: &IssueEvent, lower: &IssueEvent, now: DateTime<Utc>) -> bool {
+        let is_first = |issue| self.integration.select(issue).is_ok_and(|it| it.timing.escalate_after.is_zero());
+        is_first(issue) && !is_first(lower) && !self.has_alert(issue, None, now)
+    }
+
+    /// Returns whether the destination may have an alert for an open issue. `identity`: the group of its route.
+    fn has_alert(&self, issue: &IssueEvent, identity: Option<&IssueKey>, now: DateTime<Utc>) -> bool {
+        self.state.singles.has_alert(issue, &self.lane.outbox, now) || self.state.groups.has_alert(issue, identity, now)
     }
 
     /// Returns whether an issue reports that this integration is unavailable, and the integration receives issues.
@@ -185,42 +235,84 @@ impl<'a> Recipient<'a> {
             && self.integration.subscription().kinds().contains(EventKind::Issue)
     }
 
-    /// Selects, holds and groups an event. `escalation` is `None` for a close, which never waits.
+    /// Selects and holds an issue. Returns `None` if the integration does not receive it.
+    pub(super) fn route(
+        &mut self,
+        holds: &Holds,
+        issue: &IssueEvent,
+        now: DateTime<Utc>,
+        effects: &mut Effects,
+    ) -> Option<Path> {
+        self.log_missed_route(issue);
+        let mut path = self.select(issue, now)?;
+        self.hold(holds, issue, &mut path, now, effects);
+        Some(path)
+    }
+
+    /// Warns once for each word in the label `severity` that makes alerts miss a route.
+    fn log_missed_route(&mut self, issue: &IssueEvent) {
+        let logged = &mut self.state.logged_severities;
+        let is_new = |word: &&Name| logged.len() < MAX_LOGGED_SEVERITIES && !logged.contains(*word);
+        let Some(word) = issue.key.labels().value("severity").filter(is_new) else { return };
+        let Some(route) = self.integration.subscription().missed_route(issue) else { return };
+        logged.insert(word.clone());
+        tracing::warn!(
+            integration = %self.integration.name(),
+            severity = text::line(word, 60),
+            alert = text::line(issue.key.kind(), 60),
+            "this severity counts as {0}, but misses the route {route}; use min_severity = \"{0}\" instead of the matcher",
+            issue.severity
+        );
+    }
+
+    /// Passes an event on, unless it must escalate first. `escalation` is `None` for a close, which never waits.
     pub(super) fn process(
         &mut self,
         holds: &Holds,
         event: &Arc<Event>,
-        escalation: Option<Escalation>,
+        path: Option<Path>,
+        escalation: Option<Escalation<'_>>,
         now: DateTime<Utc>,
         effects: &mut Effects,
     ) {
         let Some(issue) = as_issue(event) else { return };
-        self.state.escalations.forget(&issue.key);
-        let Some(path) = self.select(issue, now) else { return };
-        let is_held = self.hold(holds, issue, &path, now, effects);
-        let awaited = escalation.filter(|escalation| self.awaits_escalation(holds, issue, &path, *escalation, now));
-        let Some(escalation) = awaited else { return self.group(event, &path, is_held, now, effects) };
+        let before = self.state.escalations.forget(&issue.key);
+        let Some(path) = path else { return };
+        let Some(wait) = escalation.and_then(|escalation| self.wait(holds, issue, &path, escalation, before, now))
+        else {
+            let deadline =
+                escalation.and_then(|escalation| escalation.deadline(path.escalate_after(), received_at(issue)));
+            return self.group(event, path, deadline, now, effects);
+        };
         // Outside of the lane and the groups, it hides no duplicate, and its close is not sent.
         closes::drop_unsent(&issue.key, &mut self.lane.outbox, now);
         self.state.groups.remove(&issue.key);
-        let due = escalation.due(path.selection.timing.escalate_after);
-        self.state.escalations.hold(issue, due, holds.suspension(issue).is_some());
+        self.state.escalations.hold(issue, wait);
     }
 
-    /// Returns whether `escalate_after` holds an issue. It holds none that the destination has.
-    fn awaits_escalation(
+    /// Returns why `escalate_after` holds an issue. It holds none that the destination has. `before`: the reason so far.
+    fn wait(
         &self,
         holds: &Holds,
         issue: &IssueEvent,
         path: &Path,
-        escalation: Escalation,
+        escalation: Escalation<'_>,
+        before: Option<Wait>,
         now: DateTime<Utc>,
-    ) -> bool {
-        let delay = path.selection.timing.escalate_after;
-        !delay.is_zero()
-            && (!escalation.has_reached(delay, now) || holds.suspension(issue).is_some())
-            && !self.state.singles.has_alert(issue, &self.lane.outbox, now)
-            && !self.state.groups.has_alert(issue, path.identity.as_ref(), now)
+    ) -> Option<Wait> {
+        let delay = path.escalate_after();
+        if delay.is_zero() || self.has_alert(issue, path.identity.as_ref(), now) {
+            return None;
+        }
+        if holds.suspension(issue).is_some() {
+            return Some(Wait::Suspended(escalation.due(delay)));
+        }
+        if !escalation.has_reached(delay, now) {
+            return Some(Wait::Due(escalation.due(delay)));
+        }
+        let is_queued = self.lane.has_issue(&issue.key, issue.episode) || self.state.groups.contains(&issue.key);
+        let end = if let Some(Wait::EarlierStep(end)) = before { end } else { later(now, FAILING_FOR) };
+        (escalation.has_pending_before(delay) && !is_queued && now < end).then_some(Wait::EarlierStep(end))
     }
 
     /// Returns the way of an issue; `None` if the integration does not receive it. An issue stays on the way of its first
@@ -229,7 +321,7 @@ impl<'a> Recipient<'a> {
         let integration = self.integration;
         let kept = || integration.subscription().route(integration.policy(), issue);
         if self.lane.digest().contains(&issue.episode) {
-            return Some(Path { selection: kept(), identity: Some(integration.digest_key()), is_grouped: true });
+            return Some(Path::new(kept(), Some(integration.digest_of(issue)), true));
         }
         let has_left = || !integration.select(issue).is_ok_and(|selection| selection.group.is_none());
         let has_hold = self.state.singles.has_hold(&issue.key) == Some(true);
@@ -237,53 +329,66 @@ impl<'a> Recipient<'a> {
             closes::drop_unsent(&issue.key, &mut self.lane.outbox, now);
         }
         if self.lane.has_issue(&issue.key, issue.episode) {
-            return Some(Path { selection: kept(), identity: None, is_grouped: false });
+            return Some(Path::new(kept(), None, false));
         }
         let is_listed = self.state.groups.lists(&issue.key);
         let Ok(selection) = integration.select(issue) else {
             if !is_listed {
                 self.state.groups.remove(&issue.key);
             }
-            return is_listed.then(|| Path { selection: kept(), identity: None, is_grouped: true });
+            return is_listed.then(|| Path::new(kept(), None, true));
         };
         let identity = integration.group_key(&selection);
-        Some(Path { selection, is_grouped: is_listed || identity.is_some(), identity })
+        let is_grouped = is_listed || identity.is_some();
+        Some(Path::new(selection, identity, is_grouped))
     }
 
-    /// Returns whether an issue is held back.
-    fn hold(
-        &mut self,
-        holds: &Holds,
-        issue: &IssueEvent,
-        path: &Path,
-        now: DateTime<Utc>,
-        effects: &mut Effects,
-    ) -> bool {
+    /// Adds the hold of an issue to its path.
+    fn hold(&mut self, holds: &Holds, issue: &IssueEvent, path: &mut Path, now: DateTime<Utc>, effects: &mut Effects) {
         let name = self.integration.name();
-        let has_hold = holds.reason(issue, name).is_some()
-            || path.identity.as_ref().is_some_and(|group| holds.mutes_group(group, name));
+        let group_mute = path.identity.as_ref().and_then(|group| holds.group_mute(group, name));
+        let reason = group_mute.map(Hold::Mute).or_else(|| holds.reason(issue, name));
         let timing = &path.selection.timing;
         let delay = timing.group_interval.unwrap_or(timing.group_wait);
-        self.state.releases.is_held(issue, has_hold, delay, now, &mut effects.changes)
+        let releases = &mut self.state.releases;
+        let is_held = releases.is_held(issue, reason.is_some(), delay, now, &mut effects.changes);
+        path.hold = match reason {
+            Some(Hold::Mute(mute)) => {
+                path.mute =
+                    self.lane.outbox.profile().has_mute_notes().then(|| format!("Muted {}", mute.describe()).into());
+                Some(StepHold::Mute)
+            }
+            Some(_) => Some(StepHold::Inhibition),
+            None => is_held.then(|| StepHold::Delay(later(releases.released_at(issue.episode).unwrap_or(now), delay))),
+        };
     }
 
     /// Passes an issue to its group, or treats it as a single one.
-    fn group(&mut self, event: &Arc<Event>, path: &Path, is_held: bool, now: DateTime<Utc>, effects: &mut Effects) {
+    fn group(
+        &mut self,
+        event: &Arc<Event>,
+        path: Path,
+        deadline: Option<DateTime<Utc>>,
+        now: DateTime<Utc>,
+        effects: &mut Effects,
+    ) {
         let Some(issue) = as_issue(event) else { return };
+        let placement =
+            Placement { timing: path.selection.timing, is_held: path.hold.is_some(), mute: path.mute, deadline };
         if !path.is_grouped {
             self.state.groups.remove(&issue.key);
-            return self.put_single(event, path.selection.timing, is_held, now);
+            return self.put_single(event, placement, now);
         }
-        self.state.groups.put(event, path.identity.clone(), path.selection.timing, is_held, now, effects);
+        self.state.groups.put(event, path.identity, &placement, now, effects);
         if issue.is_closed() && self.lane.digest().contains(&issue.episode) {
             self.lane.outbox.drop_episode(&issue.key, issue.episode, now);
         }
     }
 
     /// Passes a single issue to the outbox, and decides on it.
-    fn put_single(&mut self, event: &Arc<Event>, timing: Timing, is_held: bool, now: DateTime<Utc>) {
+    fn put_single(&mut self, event: &Arc<Event>, mut placement: Placement, now: DateTime<Utc>) {
         let Some(issue) = as_issue(event) else { return };
-        let is_held = is_held || self.lane.standalone.holds(&issue.key, self.integration.name());
+        placement.is_held |= self.lane.standalone.holds(&issue.key, self.integration.name());
         let outbox = &mut self.lane.outbox;
         match outbox.progress(issue) {
             // Only its route or its hold may have changed.
@@ -293,9 +398,9 @@ impl<'a> Recipient<'a> {
                 outbox.assume_seen(issue);
                 outbox.put(event, now);
             }
-            _ => Singles::put(event, &timing, outbox, now),
+            _ => Singles::put(event, &placement.timing, outbox, now),
         }
-        self.state.singles.update(event, timing, is_held, outbox, now);
+        self.state.singles.update(event, placement, outbox, now);
     }
 
     /// Decides on the single issues and the groups that have changed, whose delivery has progressed, or whose time has come.
@@ -309,7 +414,8 @@ impl<'a> Recipient<'a> {
     ) {
         self.state.may_know = false;
         for event in std::mem::take(&mut self.state.ended) {
-            self.process(holds, &event, None, now, effects);
+            let path = as_issue(&event).and_then(|member| self.route(holds, member, now, effects));
+            self.process(holds, &event, path, None, now, effects);
         }
         let outbox = &mut self.lane.outbox;
         let mut progressed = outbox.take_progressed();

@@ -92,6 +92,11 @@ impl Releases {
         is_held
     }
 
+    /// Returns the start of the delay of an issue, while it lasts.
+    pub(super) fn released_at(&self, episode: EpisodeId) -> Option<DateTime<Utc>> {
+        self.held.get(&episode)?.released_at
+    }
+
     /// Returns the episodes that are muted or inhibited now.
     pub(super) fn with_hold(&self) -> impl Iterator<Item = EpisodeId> {
         self.held.iter().filter(|(_, held)| held.has_hold).map(|(episode, _)| *episode)

@@ -1,6 +1,6 @@
 //! Restores the open groups after a restart.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
@@ -10,9 +10,9 @@ use tidegate_detect::Ledger;
 use tidegate_event::{EpisodeId, Event, IssueKey};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
+use super::chains::Chains;
 use super::ends::{ENDS, Ends};
 use super::escalations::Escalations;
-use super::flapping::Flapping;
 use super::group::Group;
 use super::groups::Groups;
 use super::listings::{LISTED, Listing};
@@ -42,7 +42,7 @@ pub struct SavedGroups {
     groups: BTreeMap<EpisodeId, SavedGroup>,
     /// With the name of the record, and whether an integration has claimed it.
     releases: Vec<(String, ReleaseRecord, bool)>,
-    pub(super) flapping: Flapping,
+    pub(super) chains: Chains,
     changes: Vec<Change>,
 }
 
@@ -71,7 +71,7 @@ impl SavedGroups {
         }
         saved.convert_members(state, events).await?;
         saved.load_ends(state).await?;
-        saved.flapping = Flapping::load(state, &mut saved.changes).await?;
+        saved.chains = Chains::load(state, &mut saved.changes).await?;
         for (name, bytes) in state.load(ReleaseRecord::SPACE, RELEASED).await? {
             match ReleaseRecord::read(&name, &bytes) {
                 Ok(record) => saved.releases.push((name, record, false)),
@@ -103,25 +103,27 @@ impl SavedGroups {
             if let Ok(old) = OldMember::read(&name, &bytes)
                 && let Some(group) = episodes.get(&old.group)
             {
-                let listing = Listing::new(*group, old.episode, 0);
-                if self.add_listing(listing, events) {
-                    self.changes.push(listing.save());
-                }
+                self.add_listing(Listing::new(*group, old.episode, 0), events);
             }
             self.changes.push(Change::delete(OldMember::SPACE, name));
         }
         Ok(())
     }
 
-    /// Returns whether the group and the member are known.
-    fn add_listing(&mut self, listing: Listing, events: &Events) -> bool {
+    /// Returns whether the group and the member are known. It saves a listing of an earlier version with its severity.
+    fn add_listing(&mut self, mut listing: Listing, events: &Events) -> bool {
         let event = events.get(&format!("{ISSUES}{}", listing.member));
         let (Some(saved), Some(event)) = (self.groups.get_mut(&listing.group), event) else { return false };
         let Some(member) = as_issue(event) else { return false };
         // Earlier versions kept several episodes of a member. The records are in the order of their episodes.
         self.changes.extend(saved.group.listings.forget(&member.key));
         let ended_at = member.is_closed().then_some(member.at);
-        saved.group.listings.restore(member.key.clone(), Listing { ended_at, ..listing });
+        listing.ended_at = ended_at;
+        if listing.severity.is_none() {
+            listing.severity = Some(member.severity);
+            self.changes.push(listing.save());
+        }
+        saved.group.listings.restore(member.key.clone(), listing);
         saved.ended.extend(member.is_closed().then(|| Arc::clone(event)));
         true
     }
@@ -143,6 +145,7 @@ impl SavedGroups {
             was_failing: false,
             ended: Vec::new(),
             may_know,
+            logged_severities: BTreeSet::new(),
         };
         for (_, mut saved) in self.groups.extract_if(.., |episode, saved| lane.has_issue(&saved.group.key, *episode)) {
             if group_text::is_digest(&saved.group.key) && saved.group.listings.keys().next().is_none() {
@@ -181,7 +184,8 @@ impl SavedGroups {
 fn list_digest(digest: &mut Group, lane: &AlertLane, ledger: &Ledger, changes: &mut Vec<Change>) {
     let Some(episode) = digest.last.as_ref().map(|last| last.episode) else { return };
     for member in ledger.open().filter(|issue| lane.digest().contains(&issue.episode)) {
-        let listing = Listing::new(episode, member.episode, 0);
+        let mut listing = Listing::new(episode, member.episode, 0);
+        listing.severity = Some(member.severity);
         changes.push(listing.save());
         digest.listings.restore(member.key.clone(), listing);
     }

@@ -61,12 +61,18 @@ impl Integration {
         Some(group_key(selection.group.as_ref()?, &self.route_id(selection.route)))
     }
 
-    /// Returns the key of the digest: the group of the issues beyond `new_issues_per_minute`.
-    pub(super) fn digest_key(&self) -> IssueKey {
-        IssueKey::new(
-            ISSUE_DIGEST,
-            Resource { cluster: None, node: self.shard.clone(), part: Some(self.name().clone()) },
-        )
+    /// Returns the key of the digest for an issue beyond `new_issues_per_minute`. Each audience has its own.
+    pub(super) fn digest_of(&self, issue: &IssueEvent) -> IssueKey {
+        self.digest_key(self.audiences.as_ref().map(|audience| audience(issue)).as_deref())
+    }
+
+    /// Returns the key of the digest for an audience.
+    pub(super) fn digest_key(&self, audience: Option<&str>) -> IssueKey {
+        let name = self.name();
+        let part = audience.map_or(name.clone(), |audience| format!("{name}-{:08x}", hash(audience) >> 96).into());
+        let key = IssueKey::new(ISSUE_DIGEST, Resource { cluster: None, node: self.shard.clone(), part: Some(part) });
+        let Some(audience) = audience else { return key };
+        key.with_annotations([(Self::AUDIENCE, audience)].into_iter().collect())
     }
 
     /// Returns whether a group belongs to one of the routes.
@@ -89,7 +95,7 @@ pub(crate) fn route_ids(destination: &str, subscription: &Subscription) -> Vec<N
     let id = |route: &Route| {
         let mut names = route.settings().group_by(subscription.route_defaults()).unwrap_or_default().to_vec();
         names.sort();
-        let text = format!("{destination}\n{filters}\n{}\n{}", route.selector(), names.join("\n"));
+        let text = format!("{destination}\n{filters}\n{route}\n{}", names.join("\n"));
         Name::from(format!("{:016x}", hash(&text) >> 64))
     };
     subscription.routes().iter().chain([&Route::default()]).map(id).collect()
@@ -108,7 +114,24 @@ impl Subscription {
         }
         let selection = self.route(policy, issue);
         let has_route = selection.route.is_some() || self.routes().is_empty();
-        has_route.then_some(selection).ok_or("no route matches its labels")
+        has_route.then_some(selection).ok_or_else(|| self.no_route())
+    }
+
+    /// Returns the route that an alert misses only because its label `severity` has another word than tidegate for its severity.
+    pub(super) fn missed_route(&self, alert: &IssueEvent) -> Option<&Route> {
+        let labels = alert.key.labels();
+        let reads_severity =
+            |route: &Route| route.selector().matchers.as_slice().iter().any(|one| one.name() == "severity");
+        if **labels.value("severity")? == *alert.severity.as_str() || !self.routes().iter().any(reads_severity) {
+            return None;
+        }
+        let others = labels.iter().filter(|(name, _)| &***name != "severity").map(|(name, value)| (&**name, &**value));
+        let renamed: Labels = others.chain([("severity", alert.severity.as_str())]).collect();
+        let find = |labels| self.routes().iter().position(|route| route.matches(labels, alert.severity));
+        let missed = find(&renamed)?;
+        // A route for the word itself is intended.
+        let is_missed = find(labels).is_none_or(|taken| missed < taken && !reads_severity(&self.routes()[taken]));
+        self.routes().get(missed).filter(|_| is_missed)
     }
 
     /// Returns the times of an issue that is sent on its own. The events of a group have waited already.
@@ -135,7 +158,7 @@ impl Subscription {
     /// Returns the settings of the first route that matches, or else the defaults.
     pub(crate) fn route(&self, policy: &Policy, issue: &IssueEvent) -> Selection {
         let labels = issue.label_view();
-        let route = self.routes().iter().position(|route| route.selector().matches(&labels));
+        let route = self.routes().iter().position(|route| route.matches(&labels, issue.severity));
         let defaults = self.route_defaults();
         let settings = route.and_then(|route| self.routes().get(route)).map_or(defaults, Route::settings);
         let mut timing = settings.timing(defaults, policy.group_wait);

@@ -6,9 +6,9 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tidegate_event::{Event, IssueEvent, Stability};
 
-use super::decide::{Decision, Situation, first_due};
+use super::decide::{Decision, Situation, by_deadline, first_due};
 use super::duplicates::Duplicate;
-use super::thread::{Sending, Thread, advance};
+use super::thread::{Placement, Sending, Thread, advance};
 use super::{as_issue, closes};
 use crate::lane::{Fingerprint, Outbox, Plan, Progress, Purpose};
 use crate::{Timing, later};
@@ -20,9 +20,7 @@ const RUNNING_CHECK: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub(super) struct Single {
     pub(super) latest: Arc<Event>,
-    pub(super) timing: Timing,
-    /// Whether a mute or an inhibition holds it, or the delay after one.
-    pub(super) has_hold: bool,
+    pub(super) placement: Placement,
     pub(super) duplicate: Duplicate,
     /// Its time in the timers.
     pub(super) wake: Option<DateTime<Utc>>,
@@ -30,7 +28,8 @@ pub(super) struct Single {
 
 impl Single {
     pub(super) fn new(latest: &Arc<Event>, timing: Timing) -> Self {
-        Self { latest: Arc::clone(latest), timing, has_hold: false, duplicate: Duplicate::No, wake: None }
+        let placement = Placement { timing, ..Placement::default() };
+        Self { latest: Arc::clone(latest), placement, duplicate: Duplicate::No, wake: None }
     }
 
     pub(super) fn is_recovering(&self) -> bool {
@@ -46,11 +45,17 @@ impl Single {
         if progress.is_in_flight() {
             return Some(later(now, RUNNING_CHECK));
         }
-        let is_done = progress.pending().is_none() && self.timing.repeat_interval.is_none();
+        let repeat_interval = self.timing().repeat_interval;
+        let shows_mute = progress.delivered().mute == self.mute();
+        let is_done = progress.pending().is_none() && repeat_interval.is_none() && shows_mute;
         if is_done || progress.delivered().in_digest {
             return None;
         }
-        advance(self, outbox, now).or_else(|| Some(later(now, self.timing.repeat_interval?.max(RUNNING_CHECK))))
+        advance(self, outbox, now).or_else(|| Some(later(now, repeat_interval?.max(RUNNING_CHECK))))
+    }
+
+    fn mute(&self) -> Option<Fingerprint> {
+        self.placement.mute.as_deref().map(Fingerprint::of_text)
     }
 
     fn progress<'a>(&self, outbox: &'a Outbox) -> Option<Progress<'a>> {
@@ -70,21 +75,22 @@ impl Thread for Single {
     }
 
     fn timing(&self) -> Timing {
-        self.timing
+        self.placement.timing
     }
 
     fn situation(&mut self, outbox: &Outbox, now: DateTime<Utc>) -> Situation {
+        let acknowledgement = self.last().and_then(IssueEvent::acknowledgement).map(Fingerprint::of);
         match self.last().zip(self.progress(outbox)) {
             Some((issue, _)) if issue.is_closed() => Situation::Ended(issue.at),
             Some((issue, progress)) if !progress.is_held() => Situation::Open {
                 severity: issue.severity,
-                first_due: first_due(issue, &self.timing, now),
-                has_new_member: false,
+                first_due: by_deadline(first_due(issue, &self.timing(), now), self.placement.deadline),
+                news: None,
                 has_changed: progress.pending().is_some(),
-                acknowledgement: issue.acknowledgement().map(Fingerprint::of),
+                acknowledgement,
                 is_recovering: self.is_recovering(),
             },
-            _ => Situation::Held,
+            _ => Situation::Held { acknowledgement, mute: self.mute() },
         }
     }
 
@@ -102,7 +108,7 @@ impl Thread for Single {
 
     /// Plans ahead, so that the event counts as waiting, and a router that stops can still send it.
     fn wait(&mut self, next: Option<Decision>, outbox: &mut Outbox, now: DateTime<Utc>) {
-        let may_close = |progress| closes::is_allowed(progress, &self.timing, outbox.profile());
+        let may_close = |progress| closes::is_allowed(progress, &self.timing(), outbox.profile());
         let next = next.filter(|next| next.purpose != Purpose::Close || self.progress(outbox).is_some_and(may_close));
         self.plan(next.map(|Decision { purpose, at }| Plan { purpose, at: Some(at) }), outbox, now);
     }

@@ -11,6 +11,7 @@ use super::decide::returns_in_time;
 use super::duplicates::{Duplicate, open_alert};
 use super::incidents::find_cover;
 use super::single::Single;
+use super::thread::{Placement, Thread as _};
 use super::timers::Timers;
 use super::{as_issue, closes, is_group};
 use crate::lane::{Outbox, Progress};
@@ -33,20 +34,13 @@ impl Singles {
         }
     }
 
-    /// Sets the latest event, the times and the hold of an issue that the outbox has, and decides on it.
-    pub(crate) fn update(
-        &mut self,
-        event: &Arc<Event>,
-        timing: Timing,
-        has_hold: bool,
-        outbox: &mut Outbox,
-        now: DateTime<Utc>,
-    ) {
+    /// Sets the latest event and the placement of an issue that the outbox has, and decides on it.
+    pub(crate) fn update(&mut self, event: &Arc<Event>, placement: Placement, outbox: &mut Outbox, now: DateTime<Utc>) {
         let Some(issue) = as_issue(event) else { return };
-        let single = self.all.entry(issue.key.clone()).or_insert_with(|| Single::new(event, timing));
+        outbox.set_mute(&issue.key, placement.mute.clone());
+        let single = self.all.entry(issue.key.clone()).or_insert_with(|| Single::new(event, placement.timing));
         single.latest = Arc::clone(event);
-        single.timing = timing;
-        single.has_hold = has_hold;
+        single.placement = placement;
         // The close of an issue that was held must find it held, so that it is dropped.
         if !issue.is_closed() {
             self.update_hold(&issue.key, outbox, now);
@@ -84,7 +78,7 @@ impl Singles {
     /// Sets whether a mute or an inhibition holds an issue.
     pub(crate) fn set_hold(&mut self, issue: &IssueKey, has_hold: bool, outbox: &mut Outbox, now: DateTime<Utc>) {
         let Some(single) = self.all.get_mut(issue) else { return };
-        single.has_hold = has_hold;
+        single.placement.is_held = has_hold;
         self.update_hold(issue, outbox, now);
         self.decide(issue, outbox, now);
     }
@@ -92,20 +86,26 @@ impl Singles {
     /// Ends the hold of a duplicate if no other alert covers it any more.
     pub(crate) fn check_duplicate(&mut self, issue: &IssueKey, outbox: &mut Outbox, now: DateTime<Utc>) {
         if let Some(single) = self.all.get(issue).filter(|single| single.duplicate != Duplicate::No) {
-            self.set_hold(issue, single.has_hold, outbox, now);
+            self.set_hold(issue, single.placement.is_held, outbox, now);
         }
     }
 
     /// Returns whether a mute or an inhibition holds an issue; `None` if it is no single issue.
     pub(super) fn has_hold(&self, issue: &IssueKey) -> Option<bool> {
-        self.all.get(issue).map(|single| single.has_hold)
+        self.all.get(issue).map(|single| single.placement.is_held)
     }
 
-    /// Returns whether the destination may have an alert for an open issue: its own, one that it continues, or the digest.
+    /// Returns whether the destination may have an alert for an open issue: its own, or one that it continues.
     pub(super) fn has_alert(&self, issue: &IssueEvent, outbox: &Outbox, now: DateTime<Utc>) -> bool {
-        let continues = |single: &Single| continued(issue, &single.timing, outbox, now).is_some();
-        outbox.progress(issue).is_some_and(|progress| progress.unsent().is_none())
+        let continues = |single: &Single| continued(issue, &single.timing(), outbox, now).is_some();
+        outbox.progress(issue).is_some_and(|progress| progress.unsent().is_none() && !progress.delivered().in_digest)
             || self.all.get(&issue.key).is_some_and(continues)
+    }
+
+    /// Returns whether the destination has accepted an issue with at least its severity, also in an alert that it continues.
+    pub(super) fn has_accepted(&self, issue: &IssueEvent, outbox: &Outbox, now: DateTime<Utc>) -> bool {
+        let continued = || continued(issue, &self.all.get(&issue.key)?.timing(), outbox, now);
+        outbox.progress(issue).or_else(continued).is_some_and(|it| it.delivered().severity() >= Some(issue.severity))
     }
 
     /// Forgets the groups, which count as single issues in a lane without a pipeline.
@@ -127,7 +127,7 @@ impl Singles {
         single.duplicate = single.duplicate.next(issue, is_covered, now);
         // Nobody needs a page for a problem that has ended while it was held.
         let stays_held = unsent.is_some() && single.is_recovering() && progress.is_some_and(Progress::was_held);
-        outbox.set_held(issue, single.has_hold || single.duplicate != Duplicate::No || stays_held, now);
+        outbox.set_held(issue, single.placement.is_held || single.duplicate != Duplicate::No || stays_held, now);
     }
 
     /// Returns whether the destination has or gets another alert about the incident, of at least the same severity.
@@ -145,7 +145,7 @@ impl Singles {
         if let Some(at) = single.wake.take() {
             self.timers.remove(at, issue.clone());
         }
-        closes::drop_needless(issue, &single.timing, outbox, now);
+        closes::drop_needless(issue, &single.timing(), outbox, now);
         let Some(progress) = current(issue, outbox) else {
             self.all.remove(issue);
             return;

@@ -1,11 +1,23 @@
 //! The decision that single issues and groups share.
 
 use chrono::{DateTime, Utc};
-use tidegate_event::IssueEvent;
+use tidegate_event::{IssueEvent, Name};
 
 use super::decide::{Decision, Limits, Situation, decide, reminder_due};
 use crate::Timing;
 use crate::lane::{Outbox, Purpose};
+
+/// The results of the earlier stages for one issue in one integration.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Placement {
+    pub(crate) timing: Timing,
+    /// Whether a mute or an inhibition holds it, or the delay after one.
+    pub(crate) is_held: bool,
+    /// The note about its mute, if the sink shows such notes.
+    pub(crate) mute: Option<Name>,
+    /// The latest time for the first message about it, so that this comes before the next step.
+    pub(crate) deadline: Option<DateTime<Utc>>,
+}
 
 /// One alert in a destination: that of a single issue, or that of a group.
 pub(super) trait Thread {

@@ -27,6 +27,11 @@ impl<K: Ord> Timers<K> {
         self.0.iter().map(|(_, key)| key)
     }
 
+    /// Returns the key with the earliest time.
+    pub(super) fn first(&self) -> Option<&K> {
+        self.keys().next()
+    }
+
     /// Removes and returns the keys whose time has come.
     pub(super) fn take_due(&mut self, now: DateTime<Utc>) -> Vec<K> {
         let mut due = Vec::new();

@@ -401,6 +401,9 @@ impl Engine {
                     self.issues.ledger(),
                 )));
             }
+            Request::Members(group, reply) => {
+                drop(reply.send(self.integrations.firing_members(group, self.issues.ledger()).cloned().collect()));
+            }
             Request::Deliveries(reply) => drop(reply.send(self.integrations.deliveries())),
             Request::Snapshot(reply) => drop(reply.send(self.snapshot())),
             Request::Alerts(reply) => drop(reply.send(self.issues.alerts())),
@@ -478,7 +481,7 @@ impl Engine {
     }
 
     fn acknowledge(&mut self, episodes: &Episodes, change: &AcknowledgementChange) -> Result<Requested, RouterError> {
-        let mut issues = self.integrations.select(episodes, change.scope(), self.issues.ledger())?;
+        let mut issues = self.integrations.select(episodes, change.origin(), self.issues.ledger())?;
         change.validate(self.clock.now())?;
         self.storage.check_state(ACKNOWLEDGEMENT_STAYS)?;
         self.step(|engine| engine.issues.acknowledge(&mut issues, change));

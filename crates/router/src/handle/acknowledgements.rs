@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use tidegate_delivery::LONGEST_AUTHOR;
-use tidegate_event::{Acknowledgement, EpisodeId, Severity, text};
+use tidegate_event::{Acknowledgement, EpisodeId, IssueEvent, Severity, text};
 
 use super::{Handle, Request};
 use crate::RouterError;
@@ -21,7 +21,8 @@ impl Handle {
     ///
     /// Reminders and escalation stop until the severity rises or the acknowledgement ends. The author is cut to 100
     /// characters, the note to 500. An earlier acknowledgement stays, unless this one has no origin and a new note or end.
-    /// With an origin, it covers only the members in the last event of the group that the destination has accepted.
+    /// With an origin, it covers the members in the last event of the group that the destination has accepted, also held ones,
+    /// unless they have become more severe. A single issue that is more severe than there is refused.
     ///
     /// # Errors
     /// When the episode is not open ([`NotFound`](crate::RouterErrorKind::NotFound)). When the author is empty or the end has
@@ -45,6 +46,15 @@ impl Handle {
         self.give(Episodes::One(episode, severity), acknowledgement).await
     }
 
+    /// Returns the firing members of a group, the most severe first; none for another episode.
+    ///
+    /// # Errors
+    /// When the router has stopped.
+    #[doc(hidden)]
+    pub async fn members(&self, group: EpisodeId) -> Result<Vec<IssueEvent>, RouterError> {
+        self.ask(|reply| Request::Members(group, reply)).await
+    }
+
     /// Acknowledges several issues with one save. Skips groups, closed episodes, and those above the given severity.
     ///
     /// # Errors
@@ -60,7 +70,7 @@ impl Handle {
 
     /// Takes back the acknowledgement of an issue or a group, if it has one. Returns once that is durable.
     ///
-    /// Reminders and escalations that are overdue are sent at once.
+    /// The alert notifies people again, and escalations that are overdue are sent at once.
     ///
     /// # Errors
     /// When the episode is not open, or the store fails, as for [`acknowledge`](Self::acknowledge).

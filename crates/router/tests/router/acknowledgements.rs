@@ -80,12 +80,11 @@ async fn acknowledgement_stops_reminders_through_a_crash_until_it_is_taken_back(
         wait(360).await;
         acknowledge(&world, &router, episode).await;
         wait(3_600).await;
-        let mut expected = vec!["0 open", "10 reminder", "11 open anna", "15 open", "20 reminder", "21 open anna"];
+        let expected = ["0 open", "10 reminder", "11 open anna", "15 reminder", "21 open anna"];
         assert_eq!(timeline(&chat, start), expected);
-        expected.remove(3);
         assert_eq!(timeline(&mail, start), expected);
         let ids: HashSet<_> = chat.calls().iter().map(|call| call.batch[0].id).collect();
-        assert_eq!(ids.len(), 6);
+        assert_eq!(ids.len(), 5);
     }
 }
 
@@ -203,7 +202,7 @@ async fn issue_that_returns_loses_its_acknowledgement_and_keeps_its_button() {
     wait(60).await;
     submit(&router, &[&lasting(&world, "a")]).await;
     acknowledge(&world, &router, episode).await;
-    assert_eq!(timeline(&chat, start), ["0 open", "0 open anna", "1 open", "1 open anna"]);
+    assert_eq!(timeline(&chat, start), ["0 open", "0 open anna", "1 reminder", "1 open anna"]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -111,7 +111,7 @@ async fn end_of_an_acknowledgement_escalates_at_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn snapshot_explains_the_hold_and_a_rise_ends_it() {
+async fn snapshot_explains_the_hold_and_a_rise_restarts_the_time() {
     let chain = Chain::new(RouteSettings::new());
     let router = run(chain.router()).await;
     let due = chain.world.now() + TimeDelta::minutes(15);
@@ -127,9 +127,10 @@ async fn snapshot_explains_the_hold_and_a_rise_ends_it() {
     assert_hold(Some(Hold::Acknowledged)).await;
     wait(1_200).await;
     router.publish(chain.world.level("a", 0.99)).await;
-    wait(1).await;
+    assert_hold(Some(Hold::Escalation(chain.world.now() + TimeDelta::minutes(15)))).await;
+    wait(901).await;
     assert_hold(None).await;
-    assert_eq!(chain.timeline(&chain.pager), ["20 open"]);
+    assert_eq!(chain.timeline(&chain.pager), ["35 open"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -313,8 +314,8 @@ async fn flapping_alert_escalates_across_restarts_and_reloads() {
                 router
             };
             let mut router = run(chain.router()).await;
-            let due = chain.world.now() + TimeDelta::minutes(15);
-            for episode in 0..6 {
+            for episode in 0..7 {
+                let due = chain.world.now() + TimeDelta::minutes(10);
                 let alert = lasting(&chain.world, "a");
                 submit(&router, &[&alert]).await;
                 router = interrupt(router).await;
@@ -326,9 +327,9 @@ async fn flapping_alert_escalates_across_restarts_and_reloads() {
                 router = interrupt(router).await;
                 wait(60).await;
             }
-            assert_eq!(chain.timeline(&chain.pager)[0], "15 open", "{interruption}");
-            assert_eq!(chain.timeline(&chain.phone)[0], "30 open", "{interruption}");
-            wait(300).await;
+            assert_eq!(chain.timeline(&chain.pager)[0], "17 open", "{interruption}");
+            assert_eq!(chain.timeline(&chain.phone)[0], "35 open", "{interruption}");
+            wait(3_600).await;
             assert!(!chain.world.records(Space::Catalog).iter().any(|name| name.starts_with("flapping/")));
         }
     }
@@ -338,38 +339,32 @@ async fn flapping_alert_escalates_across_restarts_and_reloads() {
 async fn assert_escalates_at(chain: &Chain, router: &Running, due: DateTime<Utc>) {
     let snapshot = router.handle.snapshot().await.expect("the router runs");
     let issue = snapshot.issues.iter().find(|issue| issue.key.group().is_none()).expect("an alert");
-    assert_eq!(snapshot.holds(chain.world.now()).reason(issue, "pager"), Some(Hold::Escalation(due)));
     let since = Records::new(chain.world.state.clone()).escalation_start(issue).await.expect("readable");
-    assert_eq!(since + TimeDelta::minutes(15), due);
+    let saved = since + TimeDelta::minutes(15);
+    assert_eq!(snapshot.holds(chain.world.now()).reason(issue, "pager"), Some(Hold::Escalation(saved)));
+    assert!((saved - due).abs() < TimeDelta::seconds(2), "{saved} instead of {due}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn only_an_unacknowledged_alert_that_a_step_continues_keeps_its_time() {
-    let interval = |settings: &RouteSettings| settings.clone().with_group_interval(Duration::from_mins(5));
-    for plain in single_and_grouped() {
-        let slow = interval(&plain).with_group_wait(Duration::from_mins(11));
-        for (case, chat, pager, gap, expected) in [
-            ("continued", interval(&plain), plain.clone(), 4, "15 open"),
-            ("acknowledged", interval(&plain), plain.clone(), 4, "29 open"),
-            ("closed", interval(&plain), plain.clone(), 6, "31 open"),
-            ("pager not reached", plain.clone(), interval(&plain), 4, "29 open"),
-            ("chat not reached", slow, plain.clone(), 4, "29 open"),
-        ] {
-            let chain = Chain::new(RouteSettings::new());
-            let pager = with_settings("pager", &chain.pager, pager.with_escalate_after(Duration::from_mins(15)));
-            let builder = chain.world.router().with_integration(with_settings("chat", &chain.chat, chat));
-            let router = run(builder.with_integration(pager)).await;
+async fn unacknowledged_time_adds_up_over_the_episodes_of_an_hour() {
+    for settings in single_and_grouped() {
+        for (acknowledged_after, gap, expected) in
+            [(None, 4, "19 open"), (Some(2), 4, "27 open"), (None, 61, "86 open")]
+        {
+            let chain = Chain::new(settings.clone());
+            let router = run(chain.router()).await;
             let first = lasting(&chain.world, "a");
             submit(&router, &[&first]).await;
-            wait(600).await;
-            if case == "acknowledged" {
+            if let Some(minutes) = acknowledged_after {
+                wait(minutes * 60).await;
                 acknowledge(&chain.world, &router, last(&chain.chat).episode).await;
             }
+            wait(600 - acknowledged_after.unwrap_or(0) * 60).await;
             submit(&router, &[&ending(&chain.world, &first, 0)]).await;
             wait(gap * 60).await;
             submit(&router, &[&lasting(&chain.world, "a")]).await;
             wait(960).await;
-            assert_eq!(chain.timeline(&chain.pager), [expected], "{case}");
+            assert_eq!(chain.timeline(&chain.pager), [expected]);
         }
     }
 }

@@ -25,6 +25,7 @@ mod model;
 mod mutes;
 mod outages;
 mod pace;
+mod paging;
 mod pipeline;
 mod raised;
 mod records;

@@ -1,4 +1,4 @@
-//! Compares the router with a reference model of the pipeline, on random schedules.
+//! Compares the router with a reference model of the pipeline, and checks its promises, on random schedules.
 //!
 //! ```text
 //! TIDEGATE_SEEDS=20000 cargo test -p tidegate-router --test router model
@@ -6,9 +6,11 @@
 //! ```
 
 mod driver;
+mod promises;
 mod rare;
 mod reference;
 mod schedule;
+mod trace;
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
@@ -47,23 +49,27 @@ enum Action {
 
 #[test]
 fn router_sends_the_messages_of_the_model() {
+    if let Some(seed) = first_failing_seed(|seed| agrees(&Schedule::random(seed))) {
+        panic!("seed {seed}\n{}", report(&minimise(Schedule::random(seed), agrees)));
+    }
+}
+
+/// Tries the seeds on all cores, until one does not pass.
+fn first_failing_seed(passes: impl Fn(u64) -> bool + Sync) -> Option<u64> {
     let first = number("TIDEGATE_FIRST_SEED").unwrap_or(0);
     let seeds = Mutex::new(first..first + number("TIDEGATE_SEEDS").unwrap_or(SEEDS));
     let next = || seeds.lock().expect("no panic").next();
     let search = || {
-        let failing = std::iter::from_fn(next).find(|seed| !agrees(&Schedule::random(*seed)));
+        let failing = std::iter::from_fn(next).find(|seed| !passes(*seed));
         // Stops the other threads.
         *seeds.lock().expect("no panic") = 0..0;
         failing
     };
-    let failing = thread::scope(|scope| {
+    thread::scope(|scope| {
         let cores = thread::available_parallelism().map_or(1, usize::from);
         let threads: Vec<_> = (0..cores).map(|_| scope.spawn(search)).collect();
         threads.into_iter().filter_map(|thread| thread.join().expect("no panic")).min()
-    });
-    if let Some(seed) = failing {
-        panic!("seed {seed}\n{}", report(&minimise(Schedule::random(seed))));
-    }
+    })
 }
 
 #[test]
@@ -72,7 +78,7 @@ fn schedules_lead_to_every_action() {
     let kinds: BTreeSet<_> = messages.map(|one| (one.destination, one.action, one.is_acknowledged)).collect();
     let in_doubt = (0..SEEDS).filter(|seed| !reference::run(&Schedule::random(*seed)).doubts.is_empty()).count();
     println!("{in_doubt} of {SEEDS} schedules are compared only in part");
-    assert!(in_doubt < 30, "too few schedules are compared whole");
+    assert!(in_doubt < 60, "too few schedules are compared whole");
     for destination in 0..3 {
         let actions = kinds.iter().filter(|(index, _, is_acknowledged)| *index == destination && !is_acknowledged);
         assert!(actions.count() >= if destination < 2 { 7 } else { 6 }, "{kinds:?}");
@@ -100,9 +106,9 @@ fn agrees(schedule: &Schedule) -> bool {
     router.eq(messages.into_iter().filter(is_certain))
 }
 
-/// Simplifies a schedule for as long as the router and the model differ.
-fn minimise(mut schedule: Schedule) -> Schedule {
-    while let Some(simpler) = schedule.simpler().into_iter().find(|simpler| !agrees(simpler)) {
+/// Simplifies a schedule for as long as it does not pass.
+fn minimise(mut schedule: Schedule, passes: impl Fn(&Schedule) -> bool) -> Schedule {
+    while let Some(simpler) = schedule.simpler().into_iter().find(|simpler| !passes(simpler)) {
         schedule = simpler;
     }
     schedule

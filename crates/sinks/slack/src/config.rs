@@ -124,7 +124,7 @@ impl SlackConfig {
             .with_concurrency(CONCURRENCY)
             .with_rate(Rate::new(CALLS.0, CALLS.1))
             .with_update_interval(self.update_interval.unwrap_or(UPDATE_INTERVAL));
-        let profile = if self.webhook_url.is_some() { profile.without_edits() } else { profile };
+        let profile = if self.webhook_url.is_some() { profile.without_edits() } else { profile.with_mute_notes() };
         let endpoint = self.endpoint().to_owned();
         let target = match (channel, self.token, self.webhook_url) {
             (_, _, Some(_)) if updates == Updates::Thread => {

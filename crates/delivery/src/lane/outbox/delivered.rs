@@ -24,6 +24,12 @@ pub(crate) struct Delivered {
     /// The time of the last accepted event that was more than an edit, if edits have followed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) notified_at: Option<DateTime<Utc>>,
+    /// The time of the last accepted event that notified people of a higher severity.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) raised_at: Option<DateTime<Utc>>,
+    /// The note about a mute in the last accepted event.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) mute: Option<Fingerprint>,
     /// The acknowledgement in the last accepted event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) acknowledgement: Option<Fingerprint>,
@@ -63,10 +69,13 @@ pub(crate) struct Received {
     pub(crate) at: DateTime<Utc>,
     /// When it accepted the last event that was more than an edit.
     pub(crate) notified_at: DateTime<Utc>,
+    /// When it accepted the last higher severity.
+    pub(crate) raised_at: Option<DateTime<Utc>>,
     pub(crate) acknowledgement: Option<Fingerprint>,
+    pub(crate) mute: Option<Fingerprint>,
 }
 
-/// The hash of an acknowledgement, to detect a change.
+/// The hash of an acknowledgement or a mute, to detect a change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Fingerprint(u64);
 
@@ -79,7 +88,8 @@ impl Delivered {
     pub(super) fn received(&self) -> Option<Received> {
         let (_, at) = self.accepted?;
         let notified_at = self.notified_at.unwrap_or(at);
-        Some(Received { severity: self.severity(), at, notified_at, acknowledgement: self.acknowledgement })
+        let Self { raised_at, acknowledgement, mute, .. } = *self;
+        Some(Received { severity: self.severity(), at, notified_at, raised_at, acknowledgement, mute })
     }
 }
 
@@ -87,7 +97,7 @@ impl Received {
     /// Returns the state after a notification with this event.
     pub(super) fn of(issue: &IssueEvent, at: DateTime<Utc>) -> Self {
         let acknowledgement = issue.acknowledgement().map(Fingerprint::of);
-        Self { severity: Some(issue.severity), at, notified_at: at, acknowledgement }
+        Self { severity: Some(issue.severity), at, notified_at: at, raised_at: None, acknowledgement, mute: None }
     }
 }
 
@@ -98,7 +108,15 @@ impl Fingerprint {
     pub(crate) fn of(acknowledgement: &Acknowledgement) -> Self {
         let start = acknowledgement.at.timestamp_millis();
         let end = acknowledgement.until.map_or(0, |until| until.timestamp_millis());
-        let text = format!("{start} {end} {}\n{}", acknowledgement.author, acknowledgement.note);
-        Self(u64::try_from(hash(&text) >> 64).unwrap_or_default())
+        Self::of_text(&format!("{start} {end} {}\n{}", acknowledgement.author, acknowledgement.note))
+    }
+
+    pub(crate) fn of_text(text: &str) -> Self {
+        Self(u64::try_from(hash(text) >> 64).unwrap_or_default())
+    }
+
+    /// Returns a text for the ID of a delivery.
+    pub(super) fn name(fingerprint: Option<Self>) -> String {
+        fingerprint.map_or_else(String::new, |Self(hash)| format!("{hash:x}"))
     }
 }

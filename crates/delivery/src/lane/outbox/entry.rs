@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_event::{Acknowledgement, EpisodeId, Event, IssueEvent, IssueKey};
+use tidegate_event::{Acknowledgement, EpisodeId, Event, IssueEvent, IssueKey, Name};
 use tidegate_store::{Change, Space, StoreError};
 
 use super::queue::{Turn, rank};
@@ -21,6 +21,8 @@ pub(crate) struct Waiting {
     salt: u64,
     /// `None` while the event need not be sent. It is not saved: the pipeline decides again after a restart.
     pub(super) plan: Option<Plan>,
+    /// The note about a mute with which the event is in flight.
+    pub(super) mute: Option<Fingerprint>,
 }
 
 /// An episode that the integration receives. A notification has one episode.
@@ -61,8 +63,10 @@ pub(super) struct Entry {
     /// Oldest first. An episode is removed when its close was delivered.
     pub(super) episodes: Vec<Episode>,
     pub(super) in_flight: Option<Waiting>,
-    /// Whether only closes are sent.
+    /// Whether only closes and responses are sent.
     pub(super) is_held: bool,
+    /// The note about its mute, which the events show before their cause.
+    pub(super) mute: Option<Name>,
     /// Whether the record may still show a held event. It must be saved before that event is sent.
     pub(super) was_held: bool,
     /// The number of the save with the latest event; `None` before that has started.
@@ -79,7 +83,7 @@ impl Waiting {
     /// Creates an event without a plan, unless it is a notification.
     pub(crate) fn new(event: Arc<Event>, salt: u64) -> Self {
         let plan = matches!(*event, Event::Notification(_)).then(|| Plan::at_once(Purpose::Open));
-        Self { event, salt, plan }
+        Self { event, salt, plan, mute: None }
     }
 
     pub(crate) fn stamp(&self) -> Stamp {
@@ -133,6 +137,7 @@ impl Entry {
             episodes: Vec::new(),
             in_flight: None,
             is_held: false,
+            mute: None,
             was_held: false,
             saved_with: None,
             first_saved_with: None,
@@ -223,7 +228,9 @@ impl Entry {
             Some(issue) if issue.is_closed() && (waiting.is_replay() || self.episodes.len() > 1) => {
                 Some(Plan::at_once(Purpose::Close))
             }
-            Some(issue) if self.is_held && !issue.is_closed() => None,
+            Some(issue) if self.is_held && !issue.is_closed() => {
+                waiting.plan.filter(|plan| plan.purpose == Purpose::ShowResponse)
+            }
             Some(_) if waiting.is_replay() => Some(Plan::at_once(Purpose::Edit)),
             _ => waiting.plan,
         }
@@ -258,6 +265,6 @@ pub(crate) fn read_episode(
 ) -> Result<(Delivered, Option<Waiting>), StoreError> {
     let EpisodeRecord { waits, muted, acknowledges, mut delivered } = EpisodeRecord::<Delivered>::read(key, bytes)?;
     delivered.is_seen |= waits.is_some() && !muted;
-    delivered.may_be_acknowledged |= acknowledges && !muted;
+    delivered.may_be_acknowledged |= acknowledges;
     Ok((delivered, waits.map(|salt| Waiting::new(Arc::clone(event), salt))))
 }

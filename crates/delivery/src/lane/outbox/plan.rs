@@ -18,9 +18,13 @@ pub(crate) enum Purpose {
     /// The first message to an integration with `escalate_after`.
     Escalate,
     RaiseSeverity,
+    /// A member has become more severe, or a critical one has joined the group of a pager.
+    RaiseMember,
     AnnounceMember,
     Remind,
     Edit,
+    /// An edit of a held alert. It shows an acknowledgement or a mute, and the event stays for the end of the hold.
+    ShowResponse,
     Close,
 }
 
@@ -34,18 +38,19 @@ impl Purpose {
     /// Returns how the story of an issue shows the delivery, if it notifies people.
     pub(super) fn story_kind(self) -> Option<StoryKind> {
         match self {
-            Self::Open | Self::RaiseSeverity | Self::AnnounceMember => Some(StoryKind::Notified),
+            Self::Open | Self::RaiseSeverity | Self::RaiseMember | Self::AnnounceMember => Some(StoryKind::Notified),
             Self::Escalate => Some(StoryKind::Escalated),
             Self::Remind => Some(StoryKind::Reminded),
-            Self::Edit | Self::Close => None,
+            Self::Edit | Self::ShowResponse | Self::Close => None,
         }
     }
 
     pub(super) fn notice(self) -> Option<Notice> {
         match self {
+            Self::RaiseMember => Some(Notice::HigherSeverity),
             Self::AnnounceMember => Some(Notice::NewAlert),
             Self::Remind => Some(Notice::Reminder),
-            Self::Open | Self::Escalate | Self::RaiseSeverity | Self::Edit | Self::Close => None,
+            Self::Open | Self::Escalate | Self::RaiseSeverity | Self::Edit | Self::ShowResponse | Self::Close => None,
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use chrono::{DateTime, Utc};
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey};
 use tidegate_sink::OpenAlert;
 
@@ -143,10 +144,22 @@ impl<'a> Progress<'a> {
 
     /// Returns whether the last attempt has failed or was rejected.
     pub(crate) fn has_failed(self) -> bool {
+        self.entry.failures > 0 || self.is_rejected()
+    }
+
+    /// Returns the time of the rejection, if the episode [has one](Self::is_rejected). After a restart, that is its start.
+    pub(crate) fn rejected_at(self) -> Option<DateTime<Utc>> {
+        self.is_rejected().then(|| self.episode.rejected_at.or(self.episode.id.opened_at()))?
+    }
+
+    /// Returns whether the service has rejected an event, and accepted none since.
+    pub(crate) fn is_rejected(self) -> bool {
         // A restart forgets `rejected_at`. Only a rejection leaves an event neither accepted nor waiting.
         let is_settled = self.pending().is_none() && self.entry.in_flight.is_none();
-        let was_rejected = is_settled && self.delivered().accepted_order < self.delivered().order;
-        self.entry.failures > 0 || self.episode.rejected_at.is_some() || was_rejected
+        let Delivered { accepted, accepted_order, order, .. } = self.delivered();
+        // Earlier versions did not save the order of the accepted event.
+        let is_behind = accepted_order < order && (accepted.is_none() || *accepted_order > 0);
+        self.episode.rejected_at.is_some() || (is_settled && is_behind)
     }
 
     /// Returns the alert to compare the present state with. `last`: the last event that was put into the outbox.

@@ -3,12 +3,13 @@
 use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey};
+use tidegate_event::{Acknowledgement, EpisodeId, Event, IssueEvent, IssueKey, Name};
+use tidegate_sink::Keeps;
 use tidegate_store::Change;
 
 use super::delivered::Continued;
 use super::entry::{Entry, Episode};
-use super::{Outbox, Plan, Purpose, Waiting};
+use super::{Fingerprint, Outbox, Plan, Purpose, Waiting};
 use crate::lane::{DeadLetter, Stamp, Subject};
 
 impl Outbox {
@@ -38,7 +39,7 @@ impl Outbox {
         }
     }
 
-    /// Sets whether only the closes of an issue or a group are sent. An event that was held is sent after the next save.
+    /// Sets whether only the closes and responses of an issue or a group are sent. An event that was held is sent after the next save.
     pub(crate) fn set_held(&mut self, issue: &IssueKey, is_held: bool, now: DateTime<Utc>) {
         let Some(id) = self.find(issue).filter(|id| self.entries[*id].is_held != is_held) else { return };
         let entry = &mut self.entries[id];
@@ -48,6 +49,13 @@ impl Outbox {
             entry.was_held = !is_held;
             self.saving.is_requested = true;
             self.changed(id, now);
+        }
+    }
+
+    /// Sets the note about the mute of an issue or a group.
+    pub(crate) fn set_mute(&mut self, issue: &IssueKey, note: Option<Name>) {
+        if let Some(id) = self.find(issue) {
+            self.entries[id].mute = note;
         }
     }
 
@@ -155,7 +163,14 @@ impl Outbox {
     fn enqueue(&mut self, id: usize, waiting: Waiting, now: DateTime<Utc>) {
         let entry = &mut self.entries[id];
         entry.saved_with = None;
-        let pending = &mut entry.episode_or_new(waiting.stamp().episode).pending;
+        let Episode { pending, delivered, .. } = entry.episode_or_new(waiting.stamp().episode);
+        // A pager is silent from the moment of its own acknowledgement, so it needs the end even if it never gets this event.
+        let is_own = |given: &&Acknowledgement| given.origin.as_ref() == Some(self.profile.destination());
+        let own = waiting.acknowledgement().filter(is_own).filter(|_| self.profile.keeps() == Keeps::Alerts);
+        if own.is_some_and(|own| delivered.acknowledgement != Some(Fingerprint::of(own))) {
+            delivered.acknowledgement = Some(Fingerprint::UNKNOWN);
+            delivered.may_be_acknowledged = true;
+        }
         *pending = Some(match pending.take() {
             Some(earlier) => waiting.replacing(&earlier),
             None => waiting,

@@ -121,9 +121,13 @@ impl Entry {
     fn has_page(&self) -> bool {
         let (Some((episode, waiting)), Some(plan)) = (self.head(), self.plan()) else { return false };
         let is_page = match plan.purpose {
-            Purpose::Open | Purpose::Escalate | Purpose::RaiseSeverity | Purpose::AnnounceMember | Purpose::Remind => {
-                true
-            }
+            Purpose::Open
+            | Purpose::Escalate
+            | Purpose::RaiseSeverity
+            | Purpose::RaiseMember
+            | Purpose::AnnounceMember
+            | Purpose::Remind => true,
+            Purpose::ShowResponse => false,
             // A pager is silent until it receives the end of the acknowledgement.
             Purpose::Edit => episode.delivered.acknowledgement.is_some() && waiting.acknowledgement().is_none(),
             Purpose::Close => {

@@ -8,7 +8,7 @@ use tidegate_event::{Event, IssueEvent, Notice};
 use tidegate_sink::Delivery;
 
 use super::entry::Entry;
-use super::{Outbox, Plan, Purpose, Unsaved};
+use super::{Delivered, Fingerprint, Outbox, Plan, Purpose, Unsaved, Waiting};
 use crate::lane::{Admission, Gate, Ticket};
 
 /// How long a call with several requests should take at most. A more severe event waits for its end.
@@ -92,34 +92,53 @@ impl Outbox {
         self.count_new(id, now);
         let entry = &mut self.entries[id];
         let purpose = entry.plan()?.purpose;
+        let note = entry.mute.clone();
         let episode = entry.head_mut()?;
         let mut waiting = episode.pending.take()?;
         waiting.plan = Some(Plan::at_once(purpose));
+        waiting.mute = note.as_deref().map(Fingerprint::of_text);
         let delivered = &mut episode.delivered;
         delivered.order = delivered.order.max(waiting.stamp().order);
         delivered.attempts = delivered.attempts.wrapping_add(1);
-        let mut event = Arc::clone(&waiting.event);
-        if let Some(issue) = waiting.issue() {
-            let has_ended = delivered.may_be_acknowledged && issue.acknowledgement().is_none() && !issue.is_closed();
-            let notice = if has_ended { Some(Notice::AcknowledgementEnded) } else { purpose.notice() };
-            if let Some(notice) = notice {
-                event = Arc::new(issue.clone().with_notice(notice).into());
-            }
-        }
-        let mut identity = waiting.identity();
-        // A reminder repeats an event. The time of the last notification is the same after a crash.
-        if let Some(received) = delivered.received().filter(|_| purpose == Purpose::Remind) {
-            identity = format!("{identity}/reminder/{}", received.notified_at.timestamp_millis());
-        }
+        let changed = waiting.issue().and_then(|issue| for_purpose(issue, purpose, note.as_deref(), delivered));
         let delivery = Delivery {
-            id: self.ids.of(identity),
-            event,
+            id: self.ids.of(identity(&waiting, purpose, delivered)),
+            event: changed.map_or_else(|| Arc::clone(&waiting.event), |issue| Arc::new(issue.into())),
             prior: delivered.receipt.clone(),
             maybe_applied: delivered.is_seen,
         };
         entry.in_flight = Some(waiting);
         entry.was_held = false;
         Some(delivery)
+    }
+}
+
+/// Returns an event as it is sent for a purpose; `None` if it is sent as it is. `mute`: the note about its mute.
+fn for_purpose(issue: &IssueEvent, purpose: Purpose, mute: Option<&str>, delivered: &Delivered) -> Option<IssueEvent> {
+    if purpose == Purpose::ShowResponse {
+        let mut shown = issue.clone();
+        // A higher severity would notify people during the hold.
+        shown.severity = delivered.accepted.map_or(issue.severity, |(severity, _)| severity);
+        if let Some(note) = mute {
+            shown.cause = format!("{note}\n{}", issue.cause);
+        }
+        return Some(shown);
+    }
+    let has_ended = delivered.may_be_acknowledged && issue.acknowledgement().is_none() && !issue.is_closed();
+    let notice = if has_ended { Notice::AcknowledgementEnded } else { purpose.notice()? };
+    Some(issue.clone().with_notice(notice))
+}
+
+/// Returns the text from which the ID of a delivery is derived. An event that is sent several times has several IDs.
+fn identity(waiting: &Waiting, purpose: Purpose, delivered: &Delivered) -> String {
+    let event = waiting.identity();
+    let (shown, next) = (Fingerprint::name(delivered.mute), Fingerprint::name(waiting.mute));
+    match (purpose, delivered.received()) {
+        // The time of the last page is the same after a crash.
+        (Purpose::Remind, Some(received)) => format!("{event}/reminder/{}", received.notified_at.timestamp_millis()),
+        (Purpose::ShowResponse, _) => format!("{event}/held/{shown}/{next}"),
+        (Purpose::Edit, _) if delivered.mute.is_some() => format!("{event}/released/{shown}"),
+        _ => event,
     }
 }
 

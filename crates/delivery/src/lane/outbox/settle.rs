@@ -5,7 +5,7 @@ use tidegate_event::{Event, Notice, time};
 use tidegate_sink::{Delivery, Keeps, Outcome, Reason, Receipt, SinkError};
 use tidegate_store::Change;
 
-use super::entry::Entry;
+use super::entry::{Entry, Episode};
 use super::send::Call;
 use super::{Fingerprint, Outbox, Purpose, Waiting};
 use crate::history::Attempt;
@@ -49,7 +49,13 @@ impl Outbox {
             let Some(waiting) = self.entries.get_mut(id).and_then(|entry| entry.in_flight.take()) else { continue };
             let ended = Ended { id, waiting, delivery, at: now };
             changes.extend(self.attempt_record(&ended, &outcome, postponement.as_deref()));
+            let is_response = ended.purpose() == Some(Purpose::ShowResponse);
             match outcome {
+                Outcome::Accepted(receipt) if is_response => self.responded(ended, receipt),
+                Outcome::Rejected(reason) if is_response => {
+                    changes.push(self.dead_letter(&ended, reason));
+                    self.responded(ended, None);
+                }
                 Outcome::Accepted(receipt) => changes.extend(self.accepted(&ended, receipt)),
                 Outcome::Rejected(reason) => changes.push(self.rejected(&ended, reason)),
                 Outcome::Failed(error) => self.failed(ended, &error, gate),
@@ -100,6 +106,10 @@ impl Outbox {
         }
         let is_edit = ended.purpose() == Some(Purpose::Edit);
         delivered.notified_at = delivered.received().filter(|_| is_edit).map(|received| received.notified_at);
+        if matches!(ended.purpose(), Some(Purpose::RaiseSeverity | Purpose::RaiseMember)) {
+            delivered.raised_at = Some(time::truncate(ended.at));
+        }
+        delivered.mute = None;
         delivered.is_seen = true;
         delivered.accepted = Some((stamp.severity, time::truncate(ended.at)));
         delivered.accepted_order = stamp.order;
@@ -111,10 +121,25 @@ impl Outbox {
         self.again.settled(ended.delivery.id).map(|letter| DeadLetter::deletion(&self.integration, letter))
     }
 
+    /// Records that a held alert shows a response. Its event waits for the end of the hold, with all other changes.
+    fn responded(&mut self, ended: Ended, receipt: Option<Receipt>) {
+        self.finish(&ended);
+        let Episode { delivered, pending, .. } = self.entries[ended.id].episode_or_new(ended.waiting.stamp().episode);
+        // The end of an acknowledgement must still notify people after the hold.
+        delivered.acknowledgement = ended.waiting.acknowledgement().map(Fingerprint::of).or(delivered.acknowledgement);
+        delivered.mute = ended.waiting.mute;
+        delivered.receipt = receipt.or(delivered.receipt.take());
+        pending.get_or_insert(ended.waiting).plan = None;
+    }
+
     /// Returns the dead letter.
     fn rejected(&mut self, ended: &Ended, reason: Reason) -> Change {
         self.entries[ended.id].episode_or_new(ended.waiting.stamp().episode).rejected_at = Some(ended.at);
         self.finish(ended);
+        self.dead_letter(ended, reason)
+    }
+
+    fn dead_letter(&mut self, ended: &Ended, reason: Reason) -> Change {
         let before = self.again.settled(ended.delivery.id);
         DeadLetter::new(&ended.delivery, before, self.profile.destination(), reason, ended.at).change(&self.integration)
     }

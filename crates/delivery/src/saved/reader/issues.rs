@@ -11,7 +11,7 @@ use tidegate_store::{Change, EventLog, Position, Space};
 
 use crate::error::store_error;
 use crate::lane::{Delivered, ISSUES, NOTIFICATIONS, Stamp, Subject, Waiting, batch_key, read_episode};
-use crate::pipeline::Continuation;
+use crate::pipeline::Chain;
 use crate::saved::events::{SavedEvents, find_issue};
 use crate::saved::logs::{end_of, look_through};
 use crate::saved::migrate::{BOOK, Converted, NOTE};
@@ -73,9 +73,9 @@ impl Records {
     /// When the store cannot be read.
     #[doc(hidden)]
     pub async fn escalation_start(&self, issue: &IssueEvent) -> Result<DateTime<Utc>, RouterError> {
-        let last = Continuation::find(&**self.state(), &Continuation::name(&issue.key)).await;
+        let last = Chain::find(&**self.state(), &Chain::name(&issue.key)).await;
         let last = last.map_err(|error| store_error("cannot read the start of an escalation", error))?;
-        Ok(Continuation::start(last.as_ref(), issue))
+        Ok(Chain::start(last.as_ref(), issue))
     }
 
     /// Returns the deliveries that close the open alerts of each integration, also of integrations that were removed from the

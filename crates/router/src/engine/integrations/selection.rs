@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use tidegate_detect::Ledger;
-use tidegate_event::{EpisodeId, IssueEvent, Name};
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Severity};
 use tidegate_sink::OpenAlert;
 
 use super::Integrations;
@@ -11,18 +11,21 @@ use crate::engine::issues::{Episodes, Scope};
 use crate::{RouterError, RouterErrorKind};
 
 impl Integrations {
-    /// Returns the open issues that an acknowledgement applies to.
+    /// Returns the open issues that an acknowledgement applies to. `origin`: the destination in which it was given.
     pub(in crate::engine) fn select(
         &self,
         episodes: &Episodes,
-        scope: Scope,
+        origin: Option<&Name>,
         ledger: &Ledger,
     ) -> Result<Vec<IssueEvent>, RouterError> {
         match episodes {
             Episodes::One(episode, seen) => {
-                let issues = self.issues_of(*episode, scope, ledger)?;
+                let issues = self.issues_of(*episode, origin.map_or(Scope::Firing, |_| Scope::Shown), ledger)?;
+                let single = issues.first().filter(|_| origin.is_some() && !self.is_open_group(*episode));
+                let shown = origin.zip(single).and_then(|(origin, issue)| self.shown_severity(origin, &issue.key));
+                let seen = shown.map_or(*seen, |shown| shown.min(*seen));
                 let highest = issues.iter().map(|issue| issue.severity).max();
-                let Some(risen) = highest.filter(|highest| highest > seen) else { return Ok(issues) };
+                let Some(risen) = highest.filter(|highest| *highest > seen) else { return Ok(issues) };
                 let context = format!(
                     "nothing was acknowledged: the severity has risen from {seen} to {risen}; check the issue again"
                 );
@@ -48,16 +51,12 @@ impl Integrations {
         if let Some(issue) = find(episode).or_else(|| find(continued()?)) {
             return Ok(vec![issue.clone()]);
         }
-        let members = self.all.values().flat_map(|state| {
-            let applies =
-                move |member: &&IssueEvent| scope == Scope::Firing || state.pipeline.shows(&member.key, &state.alerts);
-            state.pipeline.members(episode).filter(applies)
-        });
-        let open = |member: &IssueEvent| ledger.find(&member.key).filter(|issue| issue.episode == member.episode);
-        let members: Vec<IssueEvent> = members.filter_map(open).cloned().collect();
+        let members: Vec<IssueEvent> = match scope {
+            Scope::Firing => self.firing_members(episode, ledger).cloned().collect(),
+            Scope::Shown => self.shown_members(episode, ledger).cloned().collect(),
+        };
         if members.is_empty() {
-            let mut groups = self.all.values().flat_map(|state| state.pipeline.open_groups());
-            let context = if groups.any(|group| group.episode == episode) {
+            let context = if self.is_open_group(episode) {
                 format!("all alerts of the group {episode} are muted, inhibited or resolved")
             } else {
                 format!("there is no open issue with the episode {episode}")
@@ -65,6 +64,32 @@ impl Integrations {
             return Err(RouterError::new(RouterErrorKind::NotFound, context));
         }
         Ok(members)
+    }
+
+    fn is_open_group(&self, episode: EpisodeId) -> bool {
+        self.all.values().flat_map(|state| state.pipeline.open_groups()).any(|group| group.episode == episode)
+    }
+
+    /// Returns the members of a group that are not held.
+    pub(in crate::engine) fn firing_members<'a>(
+        &'a self,
+        group: EpisodeId,
+        ledger: &'a Ledger,
+    ) -> impl Iterator<Item = &'a IssueEvent> {
+        let members = self.all.values().flat_map(move |state| state.pipeline.members(group));
+        members.filter_map(|member| ledger.find(&member.key).filter(|issue| issue.episode == member.episode))
+    }
+
+    /// Returns the open members that the destination shows for a group, unless they are more severe than shown.
+    fn shown_members<'a>(&'a self, group: EpisodeId, ledger: &'a Ledger) -> impl Iterator<Item = &'a IssueEvent> {
+        let shown = self.all.values().flat_map(move |state| state.pipeline.shown_members(group, &state.alerts));
+        shown.filter_map(|(member, severity)| ledger.find(member).filter(|issue| issue.severity <= severity))
+    }
+
+    /// Returns the highest severity with which a destination shows an issue on its own.
+    fn shown_severity(&self, destination: &Name, issue: &IssueKey) -> Option<Severity> {
+        let lanes = self.all.values().map(|state| &state.alerts).filter(|lane| lane.destination() == destination);
+        lanes.filter_map(|lane| lane.shown_severity(issue)).max()
     }
 
     /// Returns the open alerts of an integration, each with its present episode. With `only`, it returns just those that were

@@ -342,13 +342,27 @@ impl IntegrationState {
         }
     }
 
+    /// Returns its health for people. A rejection does not close the gate, but the alert is lost all the same.
+    fn health(&self) -> Health {
+        let health = self.gate.health();
+        let Results { rejected, last_success, last_error, .. } = &self.results;
+        if health != Health::Working || (*rejected == 0 && self.retention.dead_letters() == 0) {
+            return health;
+        }
+        let Some(since) = self.alerts.last_rejection().filter(|since| Some(*since) > *last_success) else {
+            return health;
+        };
+        let why = last_error.as_ref().map_or("rejected an open alert, which is a dead letter now", |(_, why)| why);
+        Health::Failing { since, why: why.to_owned() }
+    }
+
     pub(super) fn status(&self) -> IntegrationStatus {
         let alerts = &self.alerts;
         let batch = self.batch.as_ref();
         let results = &self.results;
         IntegrationStatus {
             name: self.integration.name().clone(),
-            health: self.gate.health(),
+            health: self.health(),
             issues_waiting: alerts.waiting(),
             escalations: self.pipeline.escalations(),
             batch_waiting: batch.map_or(0, BatchLane::waiting),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
 use tidegate_delivery::later;
-use tidegate_event::{Acknowledgement, EpisodeId, IssueEvent, Severity, time};
+use tidegate_event::{Acknowledgement, EpisodeId, IssueEvent, Name, Severity, time};
 
 use super::Issues;
 use crate::engine::effects::Effects;
@@ -36,10 +36,11 @@ pub(crate) enum Scope {
 }
 
 impl AcknowledgementChange {
-    pub(in crate::engine) fn scope(&self) -> Scope {
+    /// Returns the destination in which an acknowledgement was given.
+    pub(in crate::engine) fn origin(&self) -> Option<&Name> {
         match self {
-            Self::Give(given) if given.origin.is_some() => Scope::Shown,
-            Self::Give(_) | Self::TakeBack(_) => Scope::Firing,
+            Self::Give(given) => given.origin.as_ref(),
+            Self::TakeBack(_) => None,
         }
     }
 

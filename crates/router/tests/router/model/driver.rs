@@ -2,6 +2,7 @@
 //!
 //! The clock stands still during a round, so all times are exact, and a failed request is retried in the next round.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
@@ -11,13 +12,14 @@ use tidegate_base::{Clock, Random};
 use tidegate_detect::IssueDetails;
 use tidegate_event::{Acknowledgement, EpisodeId, Event, IssueEvent, IssueKey, IssueState, Labels, Notice, Severity};
 use tidegate_router::{
-    Alert, AlertSettings, Handle, InhibitRule, Integration, Mute, MuteMatcher, Policy, Route, RouteSettings,
-    RouterBuilder, RouterError, RouterErrorKind, Selector, Subscription,
+    Alert, AlertSettings, Handle, ISSUE_DIGEST, InhibitRule, Integration, Mute, MuteMatcher, Policy, Route,
+    RouteSettings, RouterBuilder, RouterError, RouterErrorKind, Selector, Subscription, is_group,
 };
 use tidegate_sink::{Keeps, Profile};
 use tokio::time::sleep;
 
-use super::schedule::{self, GroupBy, Issue, Round, Schedule, Service, Step, issue};
+use super::schedule::{self, Extra, GroupBy, Issue, Round, Schedule, Service, Step, issue};
+use super::trace::{OpenIssue, Request, Trace};
 use super::{Action, Message};
 use crate::alerts::matchers;
 use crate::mock_sink::{Call, MockSink, Response};
@@ -79,7 +81,8 @@ impl Driver<'_> {
         let route = |(text, route)| {
             // The model has no issue for an outage.
             let selector = Selector::new(matchers(&format!("{text},alertname!=sink-unavailable")));
-            Route::new(selector).with_settings(settings(route).with_escalate_after(escalate_after))
+            let settings = settings(route).with_own_issues(self.schedule.groups_own_issues);
+            Route::new(selector).with_settings(settings.with_escalate_after(escalate_after))
         };
         let mut routes: Vec<Route> = selectors.into_iter().zip(&self.schedule.routes).map(route).collect();
         if self.is_reversed {
@@ -89,6 +92,7 @@ impl Driver<'_> {
         let policy = Policy::new()
             .with_update_interval(ROUND * self.schedule.update_interval)
             .with_backoff(ROUND / 2, ROUND / 2);
+        let policy = if self.schedule.has_digest { policy.with_new_issues_per_minute(1) } else { policy };
         let name = format!("ops-{index}-{}", self.renames);
         Integration::new(name, self.sinks[index].clone(), subscription).with_policy(policy)
     }
@@ -113,10 +117,7 @@ impl Driver<'_> {
         let handle = &router.handle;
         match step {
             Step::Wait => {}
-            Step::Fire(id, severity) if issue(id).severity.is_none() => {
-                let details = IssueDetails::new(severity, format!("text {round}"));
-                handle.raise(own_key(issue(id)), details).await.expect("a valid issue");
-            }
+            Step::Fire(id, severity) if issue(id).severity.is_none() => raise(handle, id, severity, round).await,
             Step::Resolve(id) if issue(id).severity.is_none() => {
                 handle.clear(own_key(issue(id)), "Resolved.").await.expect("a valid issue");
             }
@@ -174,10 +175,46 @@ impl Driver<'_> {
                 router.crash().await;
                 router = self.start().await;
             }
+            Step::Extra(extra) => self.apply_extra(handle, extra, round).await,
         }
         sleep(SAVES).await;
         router
     }
+
+    async fn apply_extra(&mut self, handle: &Handle, extra: Extra, round: Round) {
+        let now = self.clock.now();
+        match extra {
+            Extra::Storm => {
+                for id in ["own-b", "own-c", "own-d"] {
+                    raise(handle, id, Severity::Warning, round).await;
+                }
+            }
+            Extra::Reject(index, rounds) => {
+                self.outages_until[index] = round + rounds;
+                self.sinks[index].always(Response::Reject);
+            }
+            Extra::Button(id) => {
+                if let Some(episode) = delivered_episode(&self.sinks[0], id) {
+                    let acknowledgement = Acknowledgement::new("anna", now).with_origin("destination-0");
+                    // The router may refuse it. The checks look at what is acknowledged afterwards.
+                    _ = handle.acknowledge(episode, acknowledgement).await;
+                }
+            }
+            Extra::Together(id) => {
+                let mut alerts = vec![Alert::new(labels(issue(id))), Alert::new(labels(issue("down-a")))];
+                alerts[0].ends_at = Some(now);
+                if self.schedule.has_inhibitor_first {
+                    alerts.reverse();
+                }
+                handle.submit_alerts(alerts).await.expect("valid alerts");
+            }
+        }
+    }
+}
+
+async fn raise(handle: &Handle, id: &str, severity: Severity, round: Round) {
+    let details = IssueDetails::new(severity, format!("{id} in round {round}"));
+    handle.raise(own_key(issue(id)), details).await.expect("a valid issue");
 }
 
 fn allow_not_found<T>(result: Result<T, RouterError>) {
@@ -186,7 +223,7 @@ fn allow_not_found<T>(result: Result<T, RouterError>) {
 
 async fn open_episode(handle: &Handle, id: &str) -> Option<EpisodeId> {
     let snapshot = handle.snapshot().await.expect("the router runs");
-    let is_named = |issue: &&IssueEvent| issue.key.group().is_none() && name(&issue.label_view()) == id;
+    let is_named = |issue: &&IssueEvent| !is_group(&issue.key) && name(&issue.label_view()) == id;
     snapshot.issues.iter().find(is_named).map(|issue| issue.episode)
 }
 
@@ -194,16 +231,24 @@ async fn open_episode(handle: &Handle, id: &str) -> Option<EpisodeId> {
 fn delivered_episode(sink: &MockSink, id: &'static str) -> Option<EpisodeId> {
     let calls = sink.calls();
     let mut events = calls.iter().filter(|call| call.accepted).map(event_of);
-    events.rfind(|event| !event.is_closed() && firing(event).contains(&id)).map(|event| event.episode)
+    events.rfind(|event| !event.is_closed() && firing(event).contains_key(id)).map(|event| event.episode)
 }
 
 /// Returns the messages that the destinations have accepted, sorted.
 pub(super) fn run(schedule: &Schedule) -> Vec<Message> {
+    let requests = trace(schedule).requests;
+    let mut messages: Vec<Message> = requests.iter().filter_map(|request| request.message.clone()).collect();
+    messages.sort();
+    messages
+}
+
+/// Returns the open issues and the requests of each round.
+pub(super) fn trace(schedule: &Schedule) -> Trace {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
     runtime.expect("a runtime").block_on(drive(schedule))
 }
 
-async fn drive(schedule: &Schedule) -> Vec<Message> {
+async fn drive(schedule: &Schedule) -> Trace {
     let sink = |(index, destination): (usize, &schedule::Destination)| {
         let profile = Profile::new(format!("destination-{index}"));
         MockSink::with(match destination.service {
@@ -223,24 +268,49 @@ async fn drive(schedule: &Schedule) -> Vec<Message> {
         outages_until: vec![0; schedule.destinations.len()],
     };
     let mut router = driver.start().await;
+    let mut trace = Trace::default();
     let mut ends = Vec::new();
     for (round, step) in schedule.rounds() {
         driver.begin(round).await;
+        trace.moments.push(observe(&router.handle).await);
+        ends.push(tokio::time::Instant::now());
+        // The requests of the step have a later time.
+        sleep(Duration::from_millis(1)).await;
         router = driver.apply(router, step, round).await;
-        ends.push((round, step, tokio::time::Instant::now()));
+        trace.moments.push(observe(&router.handle).await);
+        ends.push(tokio::time::Instant::now());
     }
-    let mut messages = Vec::new();
     for (destination, calls) in driver.sinks.iter().map(MockSink::calls).enumerate() {
-        for (index, call) in calls.iter().enumerate().filter(|(_, call)| call.accepted) {
-            let (round, step, _) = *ends.iter().find(|(.., end)| call.at < *end).expect("a round");
+        for (index, call) in calls.iter().enumerate() {
+            let moment = ends.iter().position(|end| call.at <= *end).expect("a round");
+            let (round, step) = schedule.rounds().nth(moment / 2).expect("a round");
             let is_same = |earlier: &Call| earlier.accepted && earlier.batch[0].id == call.batch[0].id;
-            if step != Step::Crash || !calls[..index].iter().any(is_same) {
-                messages.push(message(call, &calls, round, destination));
-            }
+            let is_repeated = step == Step::Crash && calls[..index].iter().any(is_same);
+            let event = event_of(call);
+            trace.requests.push(Request {
+                moment,
+                destination,
+                alert: event.episode,
+                is_accepted: call.accepted,
+                listed: if event.is_closed() { BTreeMap::new() } else { firing(event) },
+                message: (call.accepted && !is_repeated).then(|| message(call, &calls, round, destination)),
+            });
         }
     }
-    messages.sort();
-    messages
+    trace
+}
+
+async fn observe(handle: &Handle) -> BTreeMap<&'static str, OpenIssue> {
+    let snapshot = handle.snapshot().await.expect("the router runs");
+    let is_scheduled = |event: &&IssueEvent| !is_group(&event.key) && **event.key.kind() != *"sink-unavailable";
+    let open = |event: &IssueEvent| {
+        let is_acknowledged = event.acknowledgement().is_some();
+        (
+            issue(name(&event.label_view())).id,
+            OpenIssue { episode: event.episode, severity: event.severity, is_acknowledged },
+        )
+    };
+    snapshot.issues.iter().filter(is_scheduled).map(open).collect()
 }
 
 /// Classifies a call as a sink does: by the event, and by the message that its receipt names.
@@ -257,10 +327,15 @@ fn message(call: &Call, calls: &[Call], round: Round, destination: usize) -> Mes
         (Some(_), None) => Action::Edit,
     };
     // A pager finds its incident by the key.
-    assert!(prior.is_none_or(|prior| prior.key.id() == event.key.id()), "{prior:?} continues as {event:?}");
+    let is_digest = **event.key.kind() == *ISSUE_DIGEST;
+    assert!(
+        is_digest || prior.is_none_or(|prior| prior.key.id() == event.key.id()),
+        "{prior:?} continues as {event:?}"
+    );
     let listing = if event.is_closed() { prior } else { Some(event) };
     let is_acknowledged = !event.is_closed() && event.acknowledgement().is_some();
-    Message { round, destination, action, issues: listing.map(firing).unwrap_or_default(), is_acknowledged }
+    let issues = listing.map(firing).unwrap_or_default().into_keys().collect();
+    Message { round, destination, action, issues, is_acknowledged }
 }
 
 fn event_of(call: &Call) -> &IssueEvent {
@@ -274,13 +349,19 @@ fn name(labels: &Labels) -> &str {
     labels.value("id").or(labels.value("alertname")).expect("a name")
 }
 
-fn firing(event: &IssueEvent) -> Vec<&'static str> {
+/// Returns the issues that an event lists as firing.
+fn firing(event: &IssueEvent) -> BTreeMap<&'static str, Severity> {
+    if **event.key.kind() == *ISSUE_DIGEST {
+        let member = |line: &str| {
+            let (severity, summary) = line.strip_prefix("- ")?.split_once(": ")?;
+            Some((issue(summary.split(' ').next()?).id, severity.parse().ok()?))
+        };
+        return event.cause.lines().filter_map(member).collect();
+    }
     let id = |labels: &Labels| issue(name(labels)).id;
-    let Some(group) = event.key.group() else { return vec![id(&event.label_view())] };
+    let Some(group) = event.key.group() else { return [(id(&event.label_view()), event.severity)].into() };
     let open = group.alerts.iter().filter(|alert| alert.state != IssueState::Closed);
-    let mut ids: Vec<_> = open.map(|alert| id(&alert.labels)).collect();
-    ids.sort_unstable();
-    ids
+    open.map(|alert| (id(&alert.labels), alert.severity)).collect()
 }
 
 fn settings(route: &schedule::Route) -> RouteSettings {

@@ -17,12 +17,19 @@ fn group(group_interval: Option<u32>) -> Route {
 fn check(service: Service, route: Route, steps: &[Step]) {
     let failure = SinkErrorKind::Unreachable;
     let destinations = vec![Destination { service, escalate_after: 0 }];
-    let schedule = Schedule { destinations, failure, update_interval: 0, routes: vec![route], steps: steps.to_vec() };
+    let schedule = Schedule {
+        destinations,
+        failure,
+        update_interval: 0,
+        routes: vec![route],
+        steps: steps.to_vec(),
+        ..Schedule::random(0)
+    };
     assert!(agrees(&schedule), "{}", report(&schedule));
 }
 
 #[test]
-fn restart_keeps_a_group_open_whose_last_member_is_held() {
+fn group_whose_last_member_is_held_closes_once_through_a_restart() {
     check(Service::ChatWithoutEdits, group(None), &[A, B, Resolve("slow-b"), Mute("a", 4), Crash]);
 }
 

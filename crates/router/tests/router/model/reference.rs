@@ -12,6 +12,9 @@ use self::group::{Group, Standing};
 use super::schedule::{GroupBy, Issue, Round, Route, Schedule, Service, Step, issue};
 use super::{Action, Message};
 
+/// How long a closed episode counts.
+const HOUR: Round = 12;
+
 /// The result of a schedule.
 #[derive(Default)]
 pub(super) struct Expected {
@@ -28,8 +31,20 @@ struct Episode {
     start: Round,
     /// The round from which `escalate_after` counts.
     since: Round,
+    /// The round in which a hold or a rise has restarted that time.
+    restarted_at: Option<Round>,
+    /// Whether the time starts again at the end of its hold.
+    is_held: bool,
+    was_inhibited: bool,
     /// The rounds in which its last acknowledgement applies.
     acknowledged: Range<Round>,
+}
+
+impl Episode {
+    fn restart(&mut self, now: Round) {
+        self.since = now;
+        self.restarted_at = Some(now);
+    }
 }
 
 #[derive(Default)]
@@ -63,10 +78,12 @@ impl Destination {
 struct Model<'a> {
     schedule: &'a Schedule,
     open: BTreeMap<&'static str, Episode>,
-    /// The closed issues that keep their `since` if they return in these rounds, which begin with it.
-    continued: BTreeMap<&'static str, Range<Round>>,
+    /// The closed episodes that count for the next ones: the round of the close, and the rounds without an acknowledgement.
+    earlier: BTreeMap<&'static str, Vec<(Round, Round)>>,
     /// The end of the mute of each node.
     mutes: BTreeMap<&'static str, Round>,
+    /// The issues whose last closed episode has had its one restart by an inhibition.
+    inhibited: BTreeMap<&'static str, bool>,
     destinations: Vec<Destination>,
     expected: Expected,
 }
@@ -95,6 +112,7 @@ impl Model<'_> {
                 self.destinations.iter_mut().flat_map(|one| one.groups.values_mut()).for_each(Group::restart);
             }
             Step::Wait | Step::Reload => {}
+            Step::Extra(extra) => panic!("the model has no rule for {extra:?}"),
         }
         if matches!(step, Step::Rename | Step::Crash | Step::Reload) {
             self.destinations.iter_mut().for_each(|destination| destination.failing_since = None);
@@ -103,10 +121,22 @@ impl Model<'_> {
 
     fn fire(&mut self, issue: Issue, severity: Severity, now: Round) {
         let severity = issue.severity.unwrap_or(severity);
-        let since =
-            self.continued.remove(issue.id).filter(|rounds| rounds.contains(&now)).map_or(now, |rounds| rounds.start);
-        let episode = self.open.entry(issue.id).or_insert(Episode { severity, start: now, since, acknowledged: 0..0 });
+        let earlier = self.earlier.get(issue.id).into_iter().flatten().filter(|(closed, _)| now < closed + HOUR);
+        let since = now - earlier.map(|(_, rounds)| rounds).sum::<Round>();
+        let was_inhibited = since < now && self.inhibited[issue.id];
+        let episode = self.open.entry(issue.id).or_insert(Episode {
+            severity,
+            start: now,
+            since,
+            restarted_at: None,
+            is_held: false,
+            was_inhibited,
+            acknowledged: 0..0,
+        });
         if severity > episode.severity {
+            if episode.acknowledged.contains(&now) {
+                episode.restart(now.max(episode.restarted_at.unwrap_or(0)));
+            }
             episode.acknowledged = 0..0;
         }
         episode.severity = severity;
@@ -115,20 +145,52 @@ impl Model<'_> {
         }
     }
 
-    /// Closes an issue. Unless it is acknowledged, it keeps its time for the `group_interval` of a step that it has reached.
+    /// Closes an issue. The time in which it was unacknowledged counts for its next episodes.
     fn resolve(&mut self, id: &'static str, now: Round) {
         let Some(episode) = self.open.remove(id) else { return };
-        let mut until = now;
-        for (settings, destination) in self.schedule.destinations.iter().zip(&mut self.destinations) {
+        for (index, destination) in self.destinations.iter_mut().enumerate() {
             let group = destination.group_of(issue(id), &self.schedule.routes);
-            let delay = settings.escalate_after.max(group.route.group_wait.unwrap_or(0));
-            if now >= episode.since + delay || group.has_accepted(id, now) {
-                until = until.max(now + group.route.group_interval.unwrap_or(0));
+            // It has joined early because of a failure. That may have ended in this round, and then it has left again.
+            if now < episode.since + self.schedule.destinations[index].escalate_after && group.is_unannounced(id) {
+                self.expected.doubts.push((index, now));
             }
             group.resolve(id, now);
         }
-        if !episode.acknowledged.contains(&now) {
-            self.continued.insert(id, episode.since..until);
+        self.inhibited.insert(id, episode.was_inhibited);
+        let earlier = self.earlier.entry(id).or_default();
+        if episode.is_held || episode.restarted_at.is_some() {
+            earlier.clear();
+        }
+        let end = if episode.acknowledged.contains(&now) { episode.acknowledged.start } else { now };
+        if !episode.is_held {
+            earlier.push((now, end.saturating_sub(episode.restarted_at.unwrap_or(episode.start))));
+        }
+    }
+
+    fn is_muted(&self, issue: Issue, now: Round) -> bool {
+        self.mutes.get(issue.node).is_some_and(|end| now < *end)
+    }
+
+    fn is_inhibited(&self, issue: Issue) -> bool {
+        self.open.contains_key("down-a") && issue.name == "Slow" && issue.node == "a"
+    }
+
+    /// Updates the holds of an issue. The end of a mute, or of its first inhibition, restarts its escalation.
+    fn hold(&mut self, id: &'static str, now: Round) {
+        let (is_muted, is_inhibited) = (self.is_muted(issue(id), now), self.is_inhibited(issue(id)));
+        let mut released_until = 0;
+        for destination in &mut self.destinations {
+            released_until =
+                destination.group_of(issue(id), &self.schedule.routes).hold(id, is_muted || is_inhibited, now);
+        }
+        let episode = self.open.get_mut(id).expect("an open issue");
+        if episode.is_held && !is_muted && !is_inhibited {
+            episode.restart(now.max(released_until));
+        }
+        episode.is_held = is_muted || (is_inhibited && (episode.is_held || !episode.was_inhibited));
+        episode.was_inhibited |= is_inhibited && !is_muted;
+        if episode.is_held {
+            episode.since = now;
         }
     }
 
@@ -144,14 +206,12 @@ impl Model<'_> {
     /// Returns the longest `escalate_after` that has passed for an issue, or that does not apply because the step before
     /// it has failed.
     fn reach(&mut self, id: &'static str, now: Round) -> Round {
-        let mut reach = now - self.open[id].since;
+        let mut reach = now.saturating_sub(self.open[id].since);
         let delays = || self.schedule.destinations.iter().map(|destination| destination.escalate_after);
         for (delay, destination) in delays().zip(&mut self.destinations) {
             // A failure counts after 30 s, which is in the next round.
             let is_failing = destination.failing_since.is_some_and(|since| since < now);
-            if delay <= reach
-                && is_failing
-                && !destination.group_of(issue(id), &self.schedule.routes).has_accepted(id, now)
+            if delay <= reach && is_failing && !destination.group_of(issue(id), &self.schedule.routes).has_accepted(id)
             {
                 let next = delays().find(|next| *next > delay).unwrap_or(0);
                 // The second step recovers in the round in which the third is notified early. Either can come first.
@@ -171,23 +231,48 @@ impl Model<'_> {
     /// Sends what is due.
     fn notify_all(&mut self, now: Round) {
         let ids: Vec<_> = self.open.keys().copied().collect();
+        for id in &ids {
+            self.hold(id, now);
+        }
         let reaches = ids.into_iter().map(|id| (id, self.reach(id, now))).collect();
-        for index in 0..self.destinations.len() {
-            self.notify(index, &reaches, now);
+        let pending: Vec<_> = (0..self.destinations.len()).map(|index| self.pending_before(index, now)).collect();
+        for (index, was_pending) in pending.iter().enumerate() {
+            self.notify(index, &reaches, was_pending, now);
         }
     }
 
-    fn notify(&mut self, index: usize, reaches: &BTreeMap<&str, Round>, now: Round) {
+    /// Returns the issues for which a destination waits for an earlier step.
+    fn pending_before(&mut self, index: usize, now: Round) -> Vec<&'static str> {
+        let ids: Vec<_> = self.open.keys().copied().collect();
+        let delay = self.schedule.destinations[index].escalate_after;
+        ids.into_iter().filter(|id| self.has_pending_before(delay, id, now)).collect()
+    }
+
+    /// Returns whether a step before `escalate_after` works and is not held, but does not have an issue.
+    fn has_pending_before(&mut self, escalate_after: Round, id: &'static str, now: Round) -> bool {
+        let steps = self.schedule.destinations.iter().zip(&mut self.destinations);
+        steps.filter(|(settings, _)| settings.escalate_after < escalate_after).any(|(_, destination)| {
+            let is_failing = destination.failing_since.is_some_and(|since| since < now);
+            let group = destination.group_of(issue(id), &self.schedule.routes);
+            !is_failing && !group.is_member_held(id, now) && !group.has_accepted(id)
+        })
+    }
+
+    fn notify(&mut self, index: usize, reaches: &BTreeMap<&str, Round>, was_pending: &[&str], now: Round) {
         let settings = self.schedule.destinations[index];
+        let delay = settings.escalate_after;
+        let next = self.schedule.destinations.iter().map(|step| step.escalate_after).find(|next| *next > delay);
+        let pending = self.pending_before(index, now);
         let standing = |issue: Issue| {
             let episode = &self.open[issue.id];
-            let is_inhibited = self.open.contains_key("down-a") && issue.name == "Slow" && issue.node == "a";
-            let is_muted = self.mutes.get(issue.node).is_some_and(|end| now < *end);
             let is_acknowledged = episode.acknowledged.contains(&now);
-            let acknowledged_at = is_acknowledged.then_some(episode.acknowledged.start);
-            let is_due = settings.escalate_after <= reaches[issue.id];
-            let must_wait = settings.escalate_after > 0 && (is_acknowledged || !is_due);
-            Standing { has_hold: is_inhibited || is_muted, acknowledged_at, must_wait }
+            Standing {
+                acknowledged_at: is_acknowledged.then_some(episode.acknowledged.start),
+                must_wait: delay > 0 && (is_acknowledged || reaches[issue.id] < delay),
+                has_pending_before: pending.contains(&issue.id),
+                had_pending_before: was_pending.contains(&issue.id),
+                is_halfway: now > episode.start && next.is_some_and(|next| 2 * now >= 2 * episode.since + delay + next),
+            }
         };
         let message = |action, issues, is_acknowledged| Message {
             round: now,
@@ -199,11 +284,13 @@ impl Model<'_> {
         let Destination { groups, outage_until, failing_since, queue } = &mut self.destinations[index];
         let is_available = now >= *outage_until;
         for group in groups.values_mut() {
-            if group.hold(standing, now) {
+            if group.update(standing, now) {
                 self.expected.doubts.push((index, now));
             }
             // The pager pages again, unless a hold or a later event has replaced the acknowledgement before the restart.
-            if settings.service == Service::Pager && group.has_lost_acknowledgement() {
+            if settings.service == Service::Pager
+                && group.has_lost_acknowledgement(self.schedule.failure.may_have_applied())
+            {
                 self.expected.doubts.push((index, now));
             }
             self.expected.may_omit_resolved |=
@@ -221,7 +308,15 @@ impl Model<'_> {
                 Action::Close | Action::Resolved => {
                     queue.extend(group.close(settings.service).map(|issues| message(action, issues, false)));
                 }
-                _ if is_available => queue.push(message(action, group.send(action, now), group.is_acknowledged())),
+                Action::Edit if group.is_held() && is_available => {
+                    // It lists the members of the last event, which may have failed.
+                    self.expected.doubts.extend(group.has_missed_members().then_some((index, now)));
+                    queue.push(message(action, group.respond(), true));
+                }
+                _ if is_available => {
+                    let issues = group.send(action, settings.service, now);
+                    queue.push(message(action, issues, group.is_acknowledged()));
+                }
                 _ => {
                     group.miss(action);
                     failing_since.get_or_insert(now);
@@ -241,8 +336,9 @@ pub(super) fn run(schedule: &Schedule) -> Expected {
     let mut model = Model {
         schedule,
         open: BTreeMap::new(),
-        continued: BTreeMap::new(),
+        earlier: BTreeMap::new(),
         mutes: BTreeMap::new(),
+        inhibited: BTreeMap::new(),
         destinations: schedule.destinations.iter().map(|_| Destination::default()).collect(),
         expected: Expected::default(),
     };

@@ -36,8 +36,14 @@ pub(super) const ISSUES: [Issue; 6] = [
     Issue { id: "web-a", name: "Slow", node: "a", route: 1, severity: Some(Severity::Error) },
 ];
 
+/// Further own issues, for rises within a group and for the digest.
+pub(super) const MORE_ISSUES: [Issue; 2] = [
+    Issue { id: "own-c", name: "own-c", node: "b", route: 1, severity: None },
+    Issue { id: "own-d", name: "own-d", node: "c", route: 1, severity: None },
+];
+
 pub(super) fn issue(id: &str) -> Issue {
-    *ISSUES.iter().find(|issue| issue.id == id).expect(id)
+    *ISSUES.iter().chain(&MORE_ISSUES).find(|issue| issue.id == id).expect(id)
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -94,6 +100,20 @@ pub(super) enum Step {
     Rename,
     /// Crashes before the receipts of the last messages are saved, and restarts.
     Crash,
+    Extra(Extra),
+}
+
+/// A step that only the checks of the promises use. The reference model has no rules for it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Extra {
+    /// Opens all own issues as warnings.
+    Storm,
+    /// The destination with this index rejects all requests for some rounds.
+    Reject(usize, Round),
+    /// Clicks the button of the last alert of the first destination that has listed the issue. It may be out of date.
+    Button(&'static str),
+    /// One request resolves this alert, and fires the inhibitor `down-a`.
+    Together(&'static str),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -106,6 +126,12 @@ pub(super) struct Schedule {
     /// One or two.
     pub(super) routes: Vec<Route>,
     pub(super) steps: Vec<Step>,
+    /// Whether `group_by` applies to own issues.
+    pub(super) groups_own_issues: bool,
+    /// Whether the second new issue of a round goes to the digest.
+    pub(super) has_digest: bool,
+    /// Whether the inhibitor is the first alert in the request of [`Extra::Together`].
+    pub(super) has_inhibitor_first: bool,
 }
 
 impl Schedule {
@@ -122,7 +148,44 @@ impl Schedule {
             update_interval: pick(random, &[0, 2, 3]),
             routes: (0..=random.below(2)).map(|_| Route::random(random)).collect(),
             steps: (0..30).map(|_| Step::random(random, &issues, chain.len())).collect(),
+            groups_own_issues: false,
+            has_digest: false,
+            has_inhibitor_first: false,
         }
+    }
+
+    /// Returns a random schedule in which other steps replace a third of those of the model. Half begin with an [`opening`].
+    pub(super) fn extended(seed: u64) -> Self {
+        let mut schedule = Self::random(seed);
+        let random = &mut Random::seeded(!seed);
+        schedule.groups_own_issues = random.one_in(2);
+        schedule.has_digest = random.one_in(2);
+        let has_own_issues = random.one_in(2);
+        for step in &mut schedule.steps {
+            let own = pick(random, &["own-b", "own-c", "own-d"]);
+            let alert = pick(random, &["slow-a", "slow-b", "slow-c"]);
+            *step = match (random.below(30), has_own_issues) {
+                (0, _) => Step::Extra(Extra::Reject(0, pick(random, &[1, 3, 6]))),
+                (1..3, true) => Step::Extra(Extra::Storm),
+                (3..8, true) => Step::Fire(own, pick(random, &[Severity::Error, Severity::Critical])),
+                (8..10, true) => Step::Extra(Extra::Button(own)),
+                (1..3, false) => Step::Extra(Extra::Together(alert)),
+                (3..5, false) => Step::Fire(alert, Severity::Warning),
+                (5, false) => Step::Extra(Extra::Button(alert)),
+                (6..10, false) => Step::Wait,
+                _ => *step,
+            };
+        }
+        if random.one_in(2) {
+            let opening = opening(random);
+            schedule.steps.splice(..opening.len(), opening);
+        }
+        schedule
+    }
+
+    /// Returns the route of an issue.
+    pub(super) fn route(&self, issue: Issue) -> Route {
+        self.routes[issue.route % self.routes.len()]
     }
 
     /// Returns all rounds with their steps.
@@ -149,6 +212,8 @@ impl Schedule {
             add(&|schedule| schedule.destinations[index].service = Service::Chat);
         }
         add(&|schedule| schedule.update_interval = 0);
+        add(&|schedule| schedule.groups_own_issues = false);
+        add(&|schedule| schedule.has_digest = false);
         for index in 0..self.routes.len() {
             add(&|schedule| schedule.routes = vec![self.routes[index]]);
             add(&|schedule| schedule.routes[index].group_by = GroupBy::NoGroups);
@@ -197,11 +262,35 @@ impl Step {
 impl fmt::Display for Schedule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{:?} in outages, update interval {}", self.failure, self.update_interval)?;
+        writeln!(f, "groups of own issues: {}, digest: {}", self.groups_own_issues, self.has_digest)?;
         self.destinations.iter().try_for_each(|destination| writeln!(f, "{destination:?}"))?;
         self.routes.iter().try_for_each(|route| writeln!(f, "{route:?}"))?;
         let mut steps = self.rounds().filter(|(_, step)| *step != Step::Wait);
         steps.try_for_each(|(round, step)| writeln!(f, "  round {round}: {step:?}"))
     }
+}
+
+/// Returns steps that lead to a situation that random steps seldom reach, each followed by a random pause.
+fn opening(random: &mut Random) -> Vec<Step> {
+    let [a, b] = ["slow-a", "slow-b"].map(|id| Step::Fire(id, Severity::Warning));
+    let [own_c, own_d] = ["own-c", "own-d"].map(|id| Step::Fire(id, Severity::Critical));
+    let openings: [&[Step]; 8] = [
+        &[Step::Extra(Extra::Storm), own_c, own_d],
+        &[Step::Extra(Extra::Storm), own_c, Step::Outage(0, 6), own_d, Step::Extra(Extra::Button("own-d"))],
+        &[Step::Extra(Extra::Reject(0, 12)), a],
+        &[Step::Mute("a", 6), a],
+        &[a, Step::Mute("a", 6), Step::Acknowledge("slow-a", None)],
+        &[a, Step::Acknowledge("slow-a", Some(2))],
+        &[a, b, Step::Extra(Extra::Together("slow-b"))],
+        &[a, Step::Resolve("slow-a"), a, Step::Resolve("slow-a"), a],
+    ];
+    let mut steps = Vec::new();
+    for step in pick(random, &openings) {
+        steps.push(*step);
+        steps.extend(std::iter::repeat_n(Step::Wait, pick(random, &[0, 1, 3, 4])));
+    }
+    steps.extend([Step::Wait; 4]);
+    steps
 }
 
 fn pick<T: Copy>(random: &mut Random, values: &[T]) -> T {

@@ -17,6 +17,7 @@ struct Content {
     acknowledged_at: Option<Round>,
 }
 
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 struct Member {
     severity: Severity,
     text: Round,
@@ -28,6 +29,10 @@ struct Member {
     is_sent: bool,
     /// Whether it waits for its escalation. It then does not count as a member.
     is_waiting: bool,
+    /// The round in which it began to wait for an earlier step.
+    awaits_earlier_since: Option<Round>,
+    /// Whether half of the time to the next step has passed. Its first message then waits no longer.
+    is_halfway: bool,
     acknowledged_at: Option<Round>,
 }
 
@@ -37,6 +42,8 @@ struct Sent {
     content: Content,
     at: Round,
     notified_at: Round,
+    /// The round of the last page for a higher severity or a critical member.
+    raised_at: Option<Round>,
     /// The members that are no news.
     known: BTreeSet<&'static str>,
 }
@@ -98,24 +105,73 @@ impl Group {
     }
 
     /// Returns whether the destination has accepted an open issue with its present severity.
-    pub(super) fn has_accepted(&self, id: &str, now: Round) -> bool {
+    pub(super) fn has_accepted(&self, id: &str) -> bool {
         let member = &self.members[id];
         let sent = self.sent.as_ref().and_then(|sent| sent.content.firing.get(id));
-        member.is_sent && member.received < now && sent.is_some_and(|(severity, _)| *severity >= member.severity)
+        member.is_sent && sent.is_some_and(|(severity, _)| *severity >= member.severity)
+    }
+
+    /// Returns whether a member fires in an open alert that does not list it yet.
+    pub(super) fn is_unannounced(&self, id: &str) -> bool {
+        self.sent.is_some() && self.content.firing.contains_key(id) && !self.members[id].is_sent
+    }
+
+    pub(super) fn is_member_held(&self, id: &str, now: Round) -> bool {
+        self.members[id].has_hold || now < self.members[id].released_until
+    }
+
+    /// Sets whether a member is muted or inhibited. Returns the end of its last delay after that.
+    pub(super) fn hold(&mut self, id: &str, has_hold: bool, now: Round) -> Round {
+        let member = self.members.get_mut(id).expect("a member");
+        let was_held = std::mem::replace(&mut member.has_hold, has_hold);
+        if was_held && !has_hold && now >= member.released_until {
+            member.released_until = now + self.route.group_interval.or(self.route.group_wait).unwrap_or(0);
+        }
+        member.released_until
+    }
+
+    /// Returns the latest acknowledgement of the held members in the last message, if all have one.
+    fn held_acknowledgement(&self) -> Option<Round> {
+        let listed = self.sent.as_ref()?.content.firing.keys().filter_map(|id| self.members.get(id));
+        let rounds: Option<Vec<_>> = listed.map(|member| member.acknowledged_at).collect();
+        rounds?.into_iter().max()
+    }
+
+    /// Returns whether a message about several members was due during an outage.
+    pub(super) fn has_missed_members(&self) -> bool {
+        self.is_missed && self.listed.len() > 1
+    }
+
+    /// Records that the alert shows the acknowledgement of its held members. Returns the issues that it lists.
+    pub(super) fn respond(&mut self) -> Vec<&'static str> {
+        let acknowledged_at = self.held_acknowledgement();
+        let sent = self.sent.as_mut().expect("an open alert");
+        sent.content.acknowledged_at = acknowledged_at;
+        self.needs_edit = true;
+        sent.content.firing.keys().copied().collect()
+    }
+
+    /// Returns whether a pager must page again for a new member.
+    fn has_critical_news(&self, service: Service) -> bool {
+        let is_new = |id| self.sent.as_ref().is_some_and(|sent| !sent.known.contains(id));
+        let mut critical = self.content.firing.iter().filter(|(_, (severity, _))| *severity == Severity::Critical);
+        service == Service::Pager && critical.any(|(id, _)| is_new(id))
     }
 
     /// Records that a message was due during an outage.
     pub(super) fn miss(&mut self, action: Action) {
         self.is_missed = true;
         self.missed.insert(action);
-        if self.is_acknowledged() {
+        if self.is_acknowledged() || self.is_held() {
             self.missed_acknowledgement.get_or_insert(Missed::SinceRestart);
         }
     }
 
-    /// Returns whether an acknowledgement has ended that may have arrived just before a restart.
-    pub(super) fn has_lost_acknowledgement(&self) -> bool {
-        self.missed_acknowledgement == Some(Missed::BeforeRestart) && !self.is_acknowledged()
+    /// Returns whether an acknowledgement has ended that may have arrived: just before a restart, or in a request that
+    /// `may_have_applied`.
+    pub(super) fn has_lost_acknowledgement(&self, may_have_applied: bool) -> bool {
+        let may_have_arrived = |missed| may_have_applied || missed == Missed::BeforeRestart;
+        self.missed_acknowledgement.is_some_and(may_have_arrived) && !self.is_acknowledged()
     }
 
     /// Returns whether `action` replaces a rise that has failed.
@@ -136,27 +192,37 @@ impl Group {
         match (&self.sent, self.ended_at) {
             (None, Some(_)) => Some(Action::Resolved),
             (Some(_), Some(end)) => has_passed(end, route.group_interval).then_some(Action::Close),
-            (_, None) if firing.is_empty() => None,
+            (None, None) if firing.is_empty() => None,
+            (Some(sent), None) if firing.is_empty() => {
+                let is_new = |round| Some(round) != sent.content.acknowledged_at;
+                self.held_acknowledgement().is_some_and(is_new).then_some(Action::Edit)
+            }
             (None, None) => {
                 let has_waited = firing.keys().any(|id| has_passed(self.members[id].received, route.group_wait));
-                (has_waited || self.is_missed).then_some(Action::Open)
+                let is_halfway = firing.keys().any(|id| self.members[id].is_halfway);
+                (has_waited || is_halfway || self.is_missed).then_some(Action::Open)
             }
             (Some(sent), None) => {
                 let severity = |content: &Content| content.firing.values().map(|(severity, _)| *severity).max();
                 let is_acknowledged = self.is_acknowledged();
                 let is_urgent = self.content.acknowledged_at != sent.content.acknowledged_at;
                 let repeats = route.repeat_interval.is_some() && !is_acknowledged;
-                let must_remind = repeats && has_passed(sent.notified_at, route.repeat_interval);
+                let has_expired = is_urgent && !is_acknowledged;
+                let must_remind = has_expired || (repeats && has_passed(sent.notified_at, route.repeat_interval));
+                let mut new = firing.keys().filter(|id| !sent.known.contains(*id)).peekable();
                 let interval = route.group_interval.or(Some(update_interval));
                 let can_edit = service != Service::ChatWithoutEdits;
                 if severity(&self.content) > severity(&sent.content) {
                     Some(Action::HigherSeverity)
-                } else if firing.keys().any(|id| !sent.known.contains(id)) {
-                    (must_remind || is_urgent || has_passed(sent.notified_at, interval)).then_some(Action::NewMember)
+                } else if new.peek().is_some() {
+                    let is_paused = self.has_critical_news(service) && sent.raised_at == Some(now);
+                    let is_due = has_passed(sent.notified_at, interval) && !is_paused;
+                    let is_halfway = new.any(|id| self.members[id].is_halfway);
+                    (must_remind || is_urgent || is_due || is_halfway).then_some(Action::NewMember)
                 } else if must_remind {
                     Some(Action::Reminder)
                 } else if is_urgent {
-                    (can_edit || is_acknowledged).then_some(Action::Edit)
+                    Some(Action::Edit)
                 } else {
                     let is_due = has_passed(sent.at, Some(update_interval));
                     let has_changed = self.content != sent.content || self.is_missed || self.needs_edit;
@@ -167,7 +233,9 @@ impl Group {
     }
 
     /// Records an accepted message about the open alert. Returns the issues that it lists.
-    pub(super) fn send(&mut self, action: Action, now: Round) -> Vec<&'static str> {
+    pub(super) fn send(&mut self, action: Action, service: Service, now: Round) -> Vec<&'static str> {
+        let is_rise = action == Action::HigherSeverity || self.has_critical_news(service);
+        let raised_at = if is_rise { Some(now) } else { self.sent.as_ref().and_then(|sent| sent.raised_at) };
         let notified_at = self.sent.as_ref().filter(|_| action == Action::Edit).map_or(now, |sent| sent.notified_at);
         self.is_missed = false;
         self.missed.clear();
@@ -178,7 +246,7 @@ impl Group {
         }
         self.listed.extend(self.content.firing.keys());
         let known = self.content.firing.keys().copied().collect();
-        self.sent = Some(Sent { content: self.content.clone(), at: now, notified_at, known });
+        self.sent = Some(Sent { content: self.content.clone(), at: now, notified_at, raised_at, known });
         self.content.firing.keys().copied().collect()
     }
 
@@ -209,6 +277,8 @@ impl Group {
             released_until: 0,
             is_sent,
             is_waiting: true,
+            awaits_earlier_since: None,
+            is_halfway: false,
             acknowledged_at: None,
         };
         let member = self.members.entry(issue.id).or_insert(new);
@@ -244,23 +314,29 @@ impl Group {
 
     /// Updates the content with the members that are not held. Returns whether an escalation is in doubt: its reason has
     /// ended while it waited for a delay or a retry.
-    pub(super) fn hold(&mut self, standing: impl Fn(Issue) -> Standing, now: Round) -> bool {
+    pub(super) fn update(&mut self, standing: impl Fn(Issue) -> Standing, now: Round) -> bool {
         let mut is_in_doubt = false;
+        let mut joined = Vec::new();
         self.content.firing.clear();
         for (id, member) in &mut self.members {
             let standing = standing(issue(id));
-            let was_held = std::mem::replace(&mut member.has_hold, standing.has_hold);
-            if was_held && !member.has_hold && now >= member.released_until {
-                member.released_until = now + self.route.group_interval.or(self.route.group_wait).unwrap_or(0);
-            }
             // An issue on its own gets an edit after its hold, also if two changes have cancelled each other out.
-            if self.route.group_by == GroupBy::NoGroups && member.acknowledged_at != standing.acknowledged_at {
-                member.acknowledged_at = standing.acknowledged_at;
-                self.needs_edit = true;
-            }
-            let was_waiting = std::mem::replace(&mut member.is_waiting, standing.must_wait && !member.is_sent);
-            is_in_doubt |= member.is_waiting && !was_waiting && (self.is_missed || standing.acknowledged_at.is_none());
-            if !member.has_hold && now >= member.released_until && !member.is_waiting {
+            let has_changed = member.acknowledged_at != standing.acknowledged_at;
+            self.needs_edit |= self.route.group_by == GroupBy::NoGroups && has_changed;
+            member.acknowledged_at = standing.acknowledged_at;
+            member.is_halfway = standing.is_halfway;
+            // The wait for an earlier step ends after 30 s, which is in the next round.
+            let awaits_earlier = member.is_waiting && !standing.must_wait && standing.has_pending_before;
+            // The earlier step recovers in this round.
+            is_in_doubt |= awaits_earlier && !standing.had_pending_before;
+            member.awaits_earlier_since = awaits_earlier.then(|| member.awaits_earlier_since.unwrap_or(now));
+            let must_wait = standing.must_wait || member.awaits_earlier_since == Some(now);
+            let was_waiting = std::mem::replace(&mut member.is_waiting, must_wait && !member.is_sent);
+            let is_held = member.has_hold || now < member.released_until;
+            let has_left = member.is_waiting && !was_waiting;
+            is_in_doubt |= has_left && (self.is_missed || (standing.acknowledged_at.is_none() && !is_held));
+            joined.extend((was_waiting && !member.is_waiting && standing.had_pending_before).then_some(*id));
+            if !is_held && !member.is_waiting {
                 self.content.firing.insert(id, (member.severity, member.text));
                 self.content.ended.remove(id);
                 self.ended_at = None;
@@ -269,18 +345,31 @@ impl Group {
         if self.sent.is_some() && self.members.values().all(|member| member.is_waiting) {
             self.ended_at.get_or_insert(now);
         }
+        // These join a moment after the earlier step has them, so another message of the group can come first.
+        let has_unsent = |joined| self.content.firing.keys().any(|id| *id != joined && !self.members[id].is_sent);
+        let has_message = self.sent.is_some() && self.route.group_by != GroupBy::NoGroups;
+        is_in_doubt |= joined.into_iter().any(|joined| has_message || has_unsent(joined));
+        // The other members are held, and one has ended since the last message.
+        if let Some(sent) = self.sent.as_ref().filter(|_| self.content.firing.is_empty() && self.ended_at.is_none()) {
+            self.ended_at = sent.content.firing.keys().filter_map(|id| self.last_ends.get(id)).max().copied();
+        }
         let rounds: Option<Vec<_>> = self.content.firing.keys().map(|id| standing(issue(id)).acknowledged_at).collect();
         self.content.acknowledged_at = rounds.into_iter().flatten().max();
         is_in_doubt
     }
 }
 
-/// The state of an open issue that is the same for all groups of a destination.
+/// The state of an open issue in a destination, apart from its group.
 #[derive(Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub(super) struct Standing {
-    /// Whether it is muted or inhibited.
-    pub(super) has_hold: bool,
     pub(super) acknowledged_at: Option<Round>,
     /// Whether the destination must not get it yet, because it is a later step of the escalation.
     pub(super) must_wait: bool,
+    /// Whether an earlier step works, and does not have it.
+    pub(super) has_pending_before: bool,
+    /// Whether that was so before the earlier steps have sent what is due.
+    pub(super) had_pending_before: bool,
+    /// Whether half of the time to the next step has passed.
+    pub(super) is_halfway: bool,
 }

@@ -1,0 +1,302 @@
+//! The time from which `escalate_after` counts for each issue.
+//!
+//! It starts with the episode, and again when a hold ends or a rise begins a new chain. The time in which earlier episodes were
+//! open and unacknowledged counts too.
+
+use std::collections::{BTreeMap, HashMap};
+use std::mem::replace;
+use std::time::Duration;
+
+use chrono::{DateTime, TimeDelta, Utc};
+use foldhash::fast::FixedState;
+use serde::{Deserialize, Serialize};
+use tidegate_detect::Ledger;
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Labels, Origin, Severity, time};
+use tidegate_store::{Change, Space, StateStore, StoreError};
+
+use super::decide::received_at;
+use super::escalations::{Step, StepHold};
+use super::timers::Timers;
+use crate::later;
+use crate::saved::record::Record;
+
+/// The start of the record names.
+const CHAINS: &str = "flapping/";
+/// How long a closed episode counts. A long chain extends this, so that a flapping issue can reach its last step.
+const WINDOW: Duration = Duration::from_hours(1);
+/// How far a start can be in the future because the clock of a source is ahead. Beyond that, the clock was set back.
+const CLOCK_TOLERANCE: Duration = Duration::from_mins(1);
+
+/// The escalation of one issue, if it does not count from the start of the episode.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Chain {
+    issue: IssueKey,
+    /// The earlier episodes that count, the oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    periods: Vec<Period>,
+    /// The only period in a record of an earlier version.
+    #[serde(flatten)]
+    legacy: Option<LegacyPeriod>,
+    /// Whether an inhibition has restarted the time of these episodes.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    was_inhibited: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    open: Option<OpenChain>,
+}
+
+/// A time in which an issue was open and unacknowledged.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+struct Period {
+    milliseconds: i64,
+    /// An episode that opens at this time or later does not count it.
+    #[serde(with = "time")]
+    expires_at: DateTime<Utc>,
+}
+
+/// An episode that opens before `until` counts from `since`.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+struct LegacyPeriod {
+    #[serde(with = "time")]
+    since: DateTime<Utc>,
+    #[serde(with = "time")]
+    until: DateTime<Utc>,
+}
+
+/// The chain of the open episode.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+struct OpenChain {
+    episode: EpisodeId,
+    /// It is in the future during the delay after a hold.
+    restarted_at: Option<DateTime<Utc>>,
+    /// Whether it starts again when its hold ends.
+    is_held: bool,
+    /// Only one inhibition restarts it. Otherwise an inhibitor that comes and goes would stop the escalation for ever.
+    was_inhibited: bool,
+}
+
+impl Record for Chain {
+    const SPACE: Space = Space::Catalog;
+}
+
+impl Chain {
+    pub(crate) fn name(issue: &IssueKey) -> String {
+        format!("{CHAINS}{}", issue.id())
+    }
+
+    fn new(issue: &IssueKey) -> Self {
+        Self {
+            issue: issue.clone().with_annotations(Labels::new()),
+            periods: Vec::new(),
+            legacy: None,
+            was_inhibited: false,
+            open: None,
+        }
+    }
+
+    /// Returns the time from which `escalate_after` counts for the latest episode of an issue, unless it is held.
+    pub(crate) fn start(chain: Option<&Self>, issue: &IssueEvent) -> DateTime<Utc> {
+        let received_at = received_at(issue);
+        let Some(chain) = chain else { return received_at };
+        if let Some(at) = chain.open_of(issue).restarted_at {
+            return at;
+        }
+        let start =
+            chain.legacy.filter(|it| received_at < it.until).map_or(received_at, |it| it.since.min(received_at));
+        let periods = chain.periods.iter().filter(|period| received_at < period.expires_at);
+        let earlier =
+            TimeDelta::try_milliseconds(periods.map(|period| period.milliseconds).fold(0, i64::saturating_add));
+        earlier.and_then(|earlier| start.checked_sub_signed(earlier)).unwrap_or(start)
+    }
+
+    fn open_of(&self, issue: &IssueEvent) -> OpenChain {
+        self.open.filter(|open| open.episode == issue.episode).unwrap_or_else(|| {
+            let is_continued = self.periods.iter().any(|period| received_at(issue) < period.expires_at);
+            OpenChain { was_inhibited: self.was_inhibited && is_continued, ..OpenChain::new(issue) }
+        })
+    }
+
+    /// Adds the time of a closed episode.
+    fn add(&mut self, closed: &IssueEvent, window: Duration) {
+        let open = self.open_of(closed);
+        let received_at = received_at(closed);
+        let is_continued = open.restarted_at.is_none() && !open.is_held;
+        self.periods.retain(|period| is_continued && closed.at < period.expires_at);
+        let legacy = self.legacy.take().filter(|legacy| is_continued && received_at < legacy.until);
+        let start = open.restarted_at.or(legacy.map(|legacy| legacy.since)).unwrap_or(received_at);
+        let end = closed.acknowledgement().map_or(closed.at, |given| given.at.min(closed.at));
+        self.open = None;
+        self.was_inhibited = open.was_inhibited;
+        if open.is_held || end <= start {
+            return;
+        }
+        let period = Period { milliseconds: (end - start).num_milliseconds(), expires_at: later(closed.at, window) };
+        match self.periods.last_mut() {
+            // This limits the size of the record.
+            Some(last) if period.expires_at - last.expires_at < TimeDelta::minutes(1) => {
+                last.milliseconds = last.milliseconds.saturating_add(period.milliseconds);
+            }
+            _ => self.periods.push(period),
+        }
+    }
+
+    /// Returns when no earlier episode counts any more.
+    fn expires_at(&self) -> DateTime<Utc> {
+        let ends = self.periods.iter().map(|period| period.expires_at).chain(self.legacy.map(|legacy| legacy.until));
+        ends.max().unwrap_or(DateTime::UNIX_EPOCH)
+    }
+}
+
+impl OpenChain {
+    fn new(issue: &IssueEvent) -> Self {
+        Self { episode: issue.episode, restarted_at: None, is_held: false, was_inhibited: false }
+    }
+
+    /// Returns the chain after a run in which all steps have this hold.
+    fn next(mut self, hold: Option<StepHold>, restarts: bool, now: DateTime<Utc>) -> Self {
+        if restarts {
+            self.restarted_at = self.restarted_at.max(Some(time::truncate(now)));
+        }
+        match hold {
+            Some(StepHold::Mute) => self.is_held = true,
+            Some(StepHold::Inhibition) => self.is_held |= !replace(&mut self.was_inhibited, true),
+            _ if !replace(&mut self.is_held, false) => {}
+            Some(StepHold::Delay(end)) => self.restarted_at = Some(time::truncate(end)),
+            None => self.restarted_at = Some(time::truncate(now)),
+        }
+        self
+    }
+}
+
+/// The state of an issue before its severity has risen.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Before {
+    pub(super) severity: Severity,
+    pub(super) was_acknowledged: bool,
+}
+
+/// The chains of all issues.
+#[derive(Debug, Default)]
+pub(super) struct Chains {
+    all: BTreeMap<IssueKey, Chain>,
+    timers: Timers<IssueKey>,
+    /// The last state of the open issues that can rise. The severity of an alert is a part of its key.
+    last: HashMap<IssueKey, Before, FixedState>,
+}
+
+impl Chains {
+    /// Reads the records, and deletes unreadable ones.
+    pub(super) async fn load(state: &dyn StateStore, changes: &mut Vec<Change>) -> Result<Self, StoreError> {
+        let mut chains = Self::default();
+        for (name, bytes) in state.load(Chain::SPACE, CHAINS).await? {
+            match Chain::read(&name, &bytes) {
+                Ok(chain) => chains.insert(chain),
+                Err(_) => changes.push(Change::delete(Chain::SPACE, name)),
+            }
+        }
+        Ok(chains)
+    }
+
+    /// Continues the `saved` chains.
+    pub(super) fn resume(&mut self, saved: Self) {
+        self.all = saved.all;
+        self.timers = saved.timers;
+    }
+
+    /// Records the state of an issue. Returns the one before if its severity has risen.
+    pub(super) fn observe(&mut self, issue: &IssueEvent) -> Option<Before> {
+        if issue.key.origin() != Origin::Own {
+            return None;
+        }
+        if issue.is_closed() {
+            self.last.remove(&issue.key);
+            return None;
+        }
+        let state = Before { severity: issue.severity, was_acknowledged: issue.acknowledgement().is_some() };
+        self.last.insert(issue.key.clone(), state).filter(|before| before.severity < issue.severity)
+    }
+
+    /// Returns the time from which `escalate_after` counts for an open issue. `restarts`: a rise begins a new chain.
+    pub(super) fn start(
+        &mut self,
+        issue: &IssueEvent,
+        steps: &[Step],
+        restarts: bool,
+        now: DateTime<Utc>,
+        changes: &mut Vec<Change>,
+    ) -> DateTime<Utc> {
+        let hold = shared_hold(steps);
+        let before = self.all.get(&issue.key).map_or(OpenChain::new(issue), |chain| chain.open_of(issue));
+        let mut open = before.next(hold, restarts, now);
+        if hold.is_none() && open.restarted_at.unwrap_or(received_at(issue)) > later(now, CLOCK_TOLERANCE) {
+            open.restarted_at = Some(time::truncate(now));
+        }
+        if open != before {
+            let mut chain = self.remove(&issue.key).unwrap_or_else(|| Chain::new(&issue.key));
+            chain.open = Some(open);
+            changes.push(self.save(chain));
+        }
+        if open.is_held { now } else { Chain::start(self.all.get(&issue.key), issue) }
+    }
+
+    /// Keeps the time of a closed episode for the next ones. `longest`: the `escalate_after` of its last step, if it
+    /// has one at its last severity.
+    pub(super) fn close(&mut self, closed: &IssueEvent, longest: Duration) -> Option<Change> {
+        let before = self.remove(&closed.key);
+        let deletion = before.as_ref().map(|_| deletion(&closed.key));
+        if before.is_none() && longest.is_zero() {
+            return None;
+        }
+        let mut chain = before.unwrap_or_else(|| Chain::new(&closed.key));
+        chain.add(closed, WINDOW.max(longest.saturating_mul(2)));
+        if chain.periods.is_empty() { deletion } else { Some(self.save(chain)) }
+    }
+
+    /// Forgets the issues that have not returned in time.
+    pub(super) fn expire(&mut self, ledger: &Ledger, now: DateTime<Utc>) -> Vec<Change> {
+        let ended = self.timers.take_due(now).into_iter().filter(|issue| ledger.find(issue).is_none());
+        ended.filter_map(|issue| self.remove(&issue).map(|_| deletion(&issue))).collect()
+    }
+
+    pub(super) fn wake(&self) -> Option<DateTime<Utc>> {
+        self.timers.wake()
+    }
+
+    fn save(&mut self, chain: Chain) -> Change {
+        let change = chain.put(Chain::name(&chain.issue));
+        self.insert(chain);
+        change
+    }
+
+    fn insert(&mut self, chain: Chain) {
+        self.timers.insert(chain.expires_at(), chain.issue.clone());
+        self.all.insert(chain.issue.clone(), chain);
+    }
+
+    fn remove(&mut self, issue: &IssueKey) -> Option<Chain> {
+        let chain = self.all.remove(issue)?;
+        self.timers.remove(chain.expires_at(), issue.clone());
+        Some(chain)
+    }
+}
+
+fn deletion(issue: &IssueKey) -> Change {
+    Change::delete(Chain::SPACE, Chain::name(issue))
+}
+
+/// Returns the hold that stops the sorted `steps` together. A mute for one integration does not stop the others.
+fn shared_hold(steps: &[Step]) -> Option<StepHold> {
+    if steps.iter().all(|step| step.hold == Some(StepHold::Mute)) {
+        return Some(StepHold::Mute);
+    }
+    if steps.iter().all(|step| matches!(step.hold, Some(StepHold::Mute | StepHold::Inhibition))) {
+        return Some(StepHold::Inhibition);
+    }
+    let delay = steps.first()?.escalate_after;
+    let mut ends = Vec::new();
+    for first in steps.iter().take_while(|step| step.escalate_after == delay) {
+        if let StepHold::Delay(end) = first.hold? {
+            ends.push(end);
+        }
+    }
+    ends.into_iter().min().map(StepHold::Delay)
+}

@@ -1,0 +1,272 @@
+//! Situations of the promises in `docs/paging.md` that the random schedules do not have.
+
+use std::time::Duration;
+
+use chrono::TimeDelta;
+use tidegate_detect::IssueDetails;
+use tidegate_event::{Acknowledgement, Event, IssueKey, Notice, Severity, time};
+use tidegate_router::{Health, InhibitRule, Integration, Mute, MuteMatcher, Policy, RouteSettings};
+use tidegate_sink::{Keeps, Profile, SinkErrorKind};
+use tidegate_store::{Change, Space, StateStore};
+use tokio::time::Instant;
+
+use crate::acknowledgements::{acknowledge, lasting, timeline, with_settings};
+use crate::alerts::{alert, ending, last, matchers, submit};
+use crate::mock_sink::{MockSink, Response};
+use crate::world::{Running, World, integration, issues_and_notifications, resource, run, wait};
+
+fn after(minutes: u64) -> RouteSettings {
+    RouteSettings::new().with_escalate_after(Duration::from_mins(minutes))
+}
+
+fn grouped() -> RouteSettings {
+    RouteSettings::new().with_group_by(["cluster"]).with_own_issues(true)
+}
+
+fn pager() -> MockSink {
+    MockSink::with(Profile::new("pager").with_keeps(Keeps::Alerts))
+}
+
+async fn raise(router: &Running, node: &str, severity: Severity) {
+    router.handle.raise(IssueKey::new("full", resource(node)), IssueDetails::new(severity, node)).await.expect("valid");
+    wait(1).await;
+}
+
+async fn mute(world: &World, router: &Running, matcher: MuteMatcher, minutes: i64) {
+    let mute = Mute::new("m", matcher, world.now(), world.now() + TimeDelta::minutes(minutes)).with_author("anna");
+    router.handle.mute(mute).await.expect("saved");
+    wait(1).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn rises_of_members_share_one_message_a_minute_also_after_a_restart() {
+    let (world, chat, start) = (World::new(), MockSink::new("chat"), Instant::now());
+    let settings = grouped().with_group_wait(Duration::from_secs(10));
+    let builder = || world.router().with_integration(with_settings("chat", &chat, settings.clone()));
+    let router = run(builder()).await;
+    for node in ["a", "b", "c"] {
+        raise(&router, node, Severity::Warning).await;
+    }
+    wait(10).await;
+    for node in ["a", "b", "c"] {
+        raise(&router, node, Severity::Critical).await;
+    }
+    router.crash().await;
+    let _router = run(builder()).await;
+    wait(600).await;
+    assert_eq!(timeline(&chat, start), ["0 open", "0 open", "1 higher_severity"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn storm_of_critical_members_pages_once_a_minute() {
+    let (world, pager, start) = (World::new(), pager(), Instant::now());
+    let router = run(world.router().with_integration(with_settings("pager", &pager, grouped()))).await;
+    for node in 0..100 {
+        submit(&router, &[&alert(&world, "Down", &node.to_string(), "severity=critical")]).await;
+    }
+    wait(60).await;
+    assert_eq!(timeline(&pager, start), ["0 open", "0 higher_severity", "1 higher_severity", "2 higher_severity"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn muted_alert_shows_its_mute_and_acknowledgement_and_rings_for_a_rise_afterwards() {
+    for settings in [RouteSettings::new(), grouped()] {
+        let (world, chat) = (World::new(), MockSink::with(Profile::new("chat").with_mute_notes()));
+        let builder = || world.router().with_integration(with_settings("chat", &chat, settings.clone()));
+        let router = run(builder()).await;
+        raise(&router, "a", Severity::Warning).await;
+        mute(&world, &router, MuteMatcher::new().with_kind("full"), 10).await;
+        assert!(last(&chat).cause.starts_with("Muted until 2026-11-24 03:10:01 UTC, by anna\n"), "{:?}", last(&chat));
+        raise(&router, "a", Severity::Critical).await;
+        let issues = router.handle.snapshot().await.expect("the router runs").issues;
+        let issue = issues.iter().find(|issue| **issue.key.kind() == *"full").expect("the issue");
+        acknowledge(&world, &router, issue.episode).await;
+        let shown = last(&chat);
+        assert_eq!((shown.severity, shown.acknowledgement().is_some()), (Severity::Warning, true));
+
+        router.stop().await;
+        let _router = run(builder()).await;
+        wait(500).await;
+        assert_eq!(chat.calls().len(), 3);
+        wait(200).await;
+        let shown = last(&chat);
+        assert_eq!((chat.calls().len(), shown.severity, shown.cause.contains("Muted")), (4, Severity::Critical, false));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn rejected_note_about_a_mute_loses_no_rise() {
+    let (world, chat) = (World::new(), MockSink::with(Profile::new("chat").with_mute_notes()));
+    let router = run(world.router().with_integration(integration("chat", &chat))).await;
+    raise(&router, "a", Severity::Warning).await;
+    chat.next([Response::Reject]);
+    mute(&world, &router, MuteMatcher::new().with_kind("full"), 10).await;
+    raise(&router, "a", Severity::Critical).await;
+    wait(700).await;
+    assert_eq!((chat.calls().len(), last(&chat).severity), (3, Severity::Critical));
+}
+
+#[tokio::test(start_paused = true)]
+async fn pager_pages_again_if_its_own_acknowledgement_ends_before_the_update() {
+    let (world, pager) = (World::new(), pager());
+    let policy = Policy::new().with_update_interval(Duration::from_mins(15));
+    let router = run(world.router().with_integration(integration("pager", &pager).with_policy(policy))).await;
+    submit(&router, &[&lasting(&world, "a")]).await;
+    let episode = last(&pager).episode;
+    pager.always(Response::Fail(SinkErrorKind::Unreachable));
+    router
+        .handle
+        .acknowledge(episode, Acknowledgement::new("anna", world.now()).with_origin("pager"))
+        .await
+        .expect("saved");
+    router.handle.unacknowledge(episode, "ben").await.expect("saved");
+    pager.always(Response::Accept);
+    wait(30).await;
+    assert_eq!((pager.accepted().len(), last(&pager).notice()), (2, Some(Notice::AcknowledgementEnded)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn integration_is_failing_while_it_has_rejected_an_open_alert() {
+    let (world, pager) = (World::new(), pager());
+    let builder = || world.router().with_integration(integration("pager", &pager));
+    let router = run(builder()).await;
+    let health = async |router: &Running| {
+        router.handle.snapshot().await.expect("the router runs").integrations[0].health.clone()
+    };
+    let down = lasting(&world, "a");
+    pager.next([Response::Reject]);
+    submit(&router, &[&down]).await;
+    assert!(matches!(health(&router).await, Health::Failing { why, .. } if why.starts_with("rejected:")));
+    router.stop().await;
+    let router = run(builder()).await;
+    assert!(matches!(health(&router).await, Health::Failing { .. }));
+    submit(&router, &[&ending(&world, &down, 0)]).await;
+    assert_eq!(health(&router).await, Health::Working);
+}
+
+#[tokio::test(start_paused = true)]
+async fn rise_that_brings_in_the_pager_restarts_the_chain() {
+    let (world, pager, manager, start) = (World::new(), pager(), MockSink::new("manager"), Instant::now());
+    let critical =
+        Integration::new("pager", pager.clone(), issues_and_notifications().with_min_severity(Severity::Critical));
+    let later = with_settings("manager", &manager, after(15));
+    let subscription = later.subscription().clone().with_min_severity(Severity::Critical);
+    let router =
+        run(world.router().with_integration(critical).with_integration(later.with_subscription(subscription))).await;
+    raise(&router, "a", Severity::Warning).await;
+    wait(3_600).await;
+    raise(&router, "a", Severity::Critical).await;
+    wait(1_000).await;
+    assert_eq!((timeline(&pager, start), timeline(&manager, start)), (vec!["60 open".into()], vec!["75 open".into()]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn neither_a_mute_of_the_first_step_nor_a_flapping_inhibitor_stops_the_chain() {
+    for is_muted in [true, false] {
+        let (world, chat, pager, start) = (World::new(), MockSink::new("chat"), pager(), Instant::now());
+        let rule = InhibitRule::new(matchers("alertname=Flap"), matchers("alertname=Down"));
+        let builder = world.router().with_inhibit_rules([rule]).with_integration(integration("chat", &chat));
+        let router = run(builder.with_integration(with_settings("pager", &pager, after(15)))).await;
+        if is_muted {
+            mute(&world, &router, MuteMatcher::new().with_integration("chat"), 60).await;
+        }
+        submit(&router, &[&lasting(&world, "a")]).await;
+        for _ in 0..4 {
+            let flap = alert(&world, "Flap", "b", "");
+            if !is_muted {
+                submit(&router, &[&flap]).await;
+                wait(60).await;
+                submit(&router, &[&ending(&world, &flap, 0)]).await;
+            }
+            wait(240).await;
+        }
+        assert_eq!(timeline(&pager, start), [if is_muted { "15 open" } else { "16 open" }]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn record_of_a_flapping_issue_from_an_earlier_version_continues_its_escalation() {
+    let (world, pager, start) = (World::new(), pager(), Instant::now());
+    let key = IssueKey::new("full", resource("a"));
+    let [since, until] = [-10, 5].map(|minutes| time::format(world.now() + TimeDelta::minutes(minutes)));
+    let issue = serde_json::to_string(&key).expect("JSON");
+    let record = format!(r#"{{"version":1,"issue":{issue},"since":"{since}","until":"{until}"}}"#);
+    world.state.save(&[Change::put(Space::Catalog, format!("flapping/{}", key.id()), record)]).await.expect("saved");
+    let router = run(world.router().with_integration(with_settings("pager", &pager, after(15)))).await;
+    raise(&router, "a", Severity::Critical).await;
+    wait(1_000).await;
+    assert_eq!(timeline(&pager, start), ["5 open"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_audience_has_a_digest_and_a_member_follows_its_audience() {
+    let (world, chat) = (World::new(), MockSink::new("chat"));
+    let limited = integration("chat", &chat).with_policy(Policy::new().with_new_issues_per_minute(1));
+    let limited = limited.with_audiences(|issue| issue.severity.to_string());
+    let router = run(world.router().with_integration(limited)).await;
+    for (node, severity) in [("a", Severity::Warning), ("b", Severity::Warning), ("c", Severity::Critical)] {
+        raise(&router, node, severity).await;
+    }
+    raise(&router, "b", Severity::Critical).await;
+    let digests = chat.calls().into_iter().skip(1).filter_map(|call| {
+        let Event::Issue(digest) = &*call.batch[0].event else { return None };
+        Some(format!("{}: {}", digest.key.annotations().value(Integration::AUDIENCE)?, digest.summary))
+    });
+    let expected = [
+        "warning: 1 more issue is open",
+        "critical: 1 more issue is open",
+        "critical: 2 more issues are open",
+        "warning: List of further issues",
+    ];
+    assert_eq!(digests.collect::<Vec<_>>(), expected);
+}
+
+#[tokio::test(start_paused = true)]
+async fn inhibitor_that_keeps_the_first_step_held_does_not_stop_the_chain() {
+    let (world, chat, pager, start) = (World::new(), MockSink::new("chat"), pager(), Instant::now());
+    let rule = InhibitRule::new(matchers("alertname=Flap"), matchers("alertname=Down"));
+    let slow = with_settings("chat", &chat, RouteSettings::new().with_group_interval(Duration::from_mins(5)));
+    let builder = world.router().with_inhibit_rules([rule]).with_integration(slow);
+    let router = run(builder.with_integration(with_settings("pager", &pager, after(15)))).await;
+    for _ in 0..4 {
+        let flap = alert(&world, "Flap", "b", "");
+        submit(&router, &[&flap, &lasting(&world, "a")]).await;
+        wait(239).await;
+        submit(&router, &[&ending(&world, &flap, 0)]).await;
+        wait(239).await;
+    }
+    assert!(pager.accepted().contains(&"Down a open".to_owned()), "{:?}", timeline(&pager, start));
+}
+
+#[tokio::test(start_paused = true)]
+async fn next_event_of_a_group_rings_for_a_rejected_member() {
+    let (world, chat, start) = (World::new(), MockSink::new("chat"), Instant::now());
+    let router = run(world.router().with_integration(with_settings("chat", &chat, grouped()))).await;
+    let [a, b, c] = ["a", "b", "c"].map(|node| lasting(&world, node));
+    submit(&router, &[&a, &b]).await;
+    chat.next([Response::Reject]);
+    submit(&router, &[&c]).await;
+    submit(&router, &[&ending(&world, &b, 0)]).await;
+    assert_eq!(timeline(&chat, start), ["0 open", "0 new_alert"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn rejected_group_sends_nothing_while_it_is_muted() {
+    let (world, chat) = (World::new(), MockSink::with(Profile::new("chat").with_mute_notes()));
+    let router = run(world.router().with_integration(with_settings("chat", &chat, grouped()))).await;
+    chat.next([Response::Reject]);
+    raise(&router, "a", Severity::Warning).await;
+    mute(&world, &router, MuteMatcher::new().with_kind("full"), 10).await;
+    assert_eq!(chat.calls().len(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn note_follows_an_extended_mute() {
+    let (world, chat) = (World::new(), MockSink::with(Profile::new("chat").with_mute_notes()));
+    let router = run(world.router().with_integration(integration("chat", &chat))).await;
+    raise(&router, "a", Severity::Warning).await;
+    for minutes in [10, 30] {
+        mute(&world, &router, MuteMatcher::new().with_kind("full"), minutes).await;
+        assert!(last(&chat).cause.starts_with(&format!("Muted until 2026-11-24 03:{minutes}:")), "{:?}", last(&chat));
+    }
+}
