@@ -5,10 +5,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, IssueState, Name, Notification, Severity};
-use tidegate_router::{Route, Selector};
+use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, IssueState, Name, Notification, Origin, Severity};
+use tidegate_router::{ISSUE_DIGEST, Integration, Route};
 use tidegate_sink::{Delivery, Field, FieldValues, Listener, Outcome, Probe, Profile, Rate, Shape, Sink, SinkError};
 use tidegate_template::{FieldTemplate, MentionTemplate};
+
+use crate::audience;
 
 /// The fields that an integration or a route sets, by key.
 pub(crate) type FieldTemplates = BTreeMap<&'static str, Value>;
@@ -33,23 +35,20 @@ pub(crate) enum Value {
 pub(crate) struct ConfiguredSink {
     sink: Box<dyn Sink>,
     profile: Profile,
+    fields: Arc<Fields>,
+}
+
+/// The fields of a sink, with their templates.
+pub(crate) struct Fields {
     declared: Vec<Field>,
     defaults: FieldTemplates,
-    routes: Vec<(Selector, FieldTemplates)>,
+    routes: Vec<(Route, FieldTemplates)>,
     text_mentions: Vec<MentionTemplate>,
 }
 
 impl ConfiguredSink {
-    pub(crate) fn new(
-        sink: Box<dyn Sink>,
-        declared: &[Field],
-        defaults: FieldTemplates,
-        routes: &[(Route, FieldTemplates)],
-        text_mentions: Vec<MentionTemplate>,
-    ) -> Self {
-        let routes = routes.iter().map(|(route, templates)| (route.selector().clone(), templates.clone())).collect();
-        let profile = sink.profile().clone();
-        Self { sink, profile, declared: declared.to_vec(), defaults, routes, text_mentions }
+    pub(crate) fn new(sink: Box<dyn Sink>, fields: Arc<Fields>) -> Self {
+        Self { profile: sink.profile().clone(), sink, fields }
     }
 
     /// Replaces the limits in the profile. The router enforces them.
@@ -57,6 +56,30 @@ impl ConfiguredSink {
         self.profile = rate.into_iter().fold(self.profile, Profile::with_rate);
         self.profile = concurrency.into_iter().fold(self.profile, Profile::with_concurrency);
         self
+    }
+}
+
+impl Fields {
+    pub(crate) fn new(
+        declared: &[Field],
+        defaults: FieldTemplates,
+        routes: &[(Route, FieldTemplates)],
+        text_mentions: Vec<MentionTemplate>,
+    ) -> Self {
+        Self { declared: declared.to_vec(), defaults, routes: routes.to_vec(), text_mentions }
+    }
+
+    /// Returns whether issues can have different recipients.
+    pub(crate) fn has_audiences(&self) -> bool {
+        self.declared.iter().filter(|field| field.selects_recipients).any(|field| {
+            let is_in_route = self.routes.iter().any(|(_, templates)| templates.contains_key(field.key));
+            is_in_route || self.defaults.get(field.key).is_some_and(Value::has_tags)
+        })
+    }
+
+    /// Returns the values that select the recipients of an issue, as text.
+    pub(crate) fn audience(&self, issue: &IssueEvent) -> String {
+        audience::encode(&self.declared, &self.render(&issue.clone().into()))
     }
 
     fn render(&self, event: &Event) -> FieldValues {
@@ -66,8 +89,16 @@ impl ConfiguredSink {
             Event::Log(_) | Event::Metric(_) => return FieldValues::new(),
         };
         let route = self.route(&issue);
-        let mut fields = FieldValues::new();
-        for Field { key, shape, .. } in &self.declared {
+        // A digest has the recipients of its members.
+        let audience = issue
+            .key
+            .annotations()
+            .value(Integration::AUDIENCE)
+            .filter(|_| issue.key.origin() == Origin::Own && **issue.key.kind() == *ISSUE_DIGEST);
+        let mut fields = audience.map(|text| audience::decode(&self.declared, text)).unwrap_or_default();
+        for Field { key, shape, .. } in
+            self.declared.iter().filter(|field| audience.is_none() || !field.selects_recipients)
+        {
             let mut values = route.into_iter().chain([&self.defaults]).filter_map(|templates| templates.get(key));
             fields = values.find_map(|value| value.render(key, &issue, fields.clone())).unwrap_or(fields);
             if matches!((shape, event), (Shape::Mentions { .. }, Event::Issue(_))) {
@@ -84,20 +115,9 @@ impl ConfiguredSink {
         // A group may lack the labels that its route matches, but each of its alerts has them.
         let member = issue.key.group().and_then(|group| group.alerts.first());
         let labels = member.map_or_else(|| issue.label_view(), |member| member.labels.clone());
-        self.routes.iter().find(|(selector, _)| selector.matches(&labels)).map(|(_, templates)| templates)
+        let severity = member.map_or(issue.severity, |member| member.severity);
+        self.routes.iter().find(|(route, _)| route.matches(&labels, severity)).map(|(_, templates)| templates)
     }
-}
-
-/// Returns whether the issues of an integration can have different recipients.
-pub(crate) fn recipients_differ(
-    declared: &[Field],
-    defaults: &FieldTemplates,
-    routes: &[(Route, FieldTemplates)],
-) -> bool {
-    declared.iter().filter(|field| field.selects_recipients).any(|field| {
-        let is_in_route = routes.iter().any(|(_, templates)| templates.contains_key(field.key));
-        is_in_route || defaults.get(field.key).is_some_and(Value::has_tags)
-    })
 }
 
 impl Value {
@@ -167,15 +187,15 @@ impl Sink for ConfiguredSink {
     }
 
     async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
-        if self.declared.is_empty() {
+        if self.fields.declared.is_empty() {
             return self.sink.deliver(batch).await;
         }
-        let fields: Vec<FieldValues> = batch.iter().map(|delivery| self.render(&delivery.event)).collect();
+        let fields: Vec<FieldValues> = batch.iter().map(|delivery| self.fields.render(&delivery.event)).collect();
         self.sink.deliver_with_fields(batch, &fields).await
     }
 
     async fn deliver_with_fields(&self, batch: &[Delivery], fields: &[FieldValues]) -> Result<Vec<Outcome>, SinkError> {
-        if self.declared.is_empty() {
+        if self.fields.declared.is_empty() {
             return self.sink.deliver_with_fields(batch, fields).await;
         }
         // The configured values replace those of the caller.
@@ -191,14 +211,14 @@ impl Sink for ConfiguredSink {
     }
 
     fn preview(&self, delivery: &Delivery) -> Result<String, SinkError> {
-        if self.declared.is_empty() {
+        if self.fields.declared.is_empty() {
             return self.sink.preview(delivery);
         }
-        self.sink.preview_with_fields(delivery, &self.render(&delivery.event))
+        self.sink.preview_with_fields(delivery, &self.fields.render(&delivery.event))
     }
 
     fn preview_with_fields(&self, delivery: &Delivery, fields: &FieldValues) -> Result<String, SinkError> {
-        if self.declared.is_empty() {
+        if self.fields.declared.is_empty() {
             return self.sink.preview_with_fields(delivery, fields);
         }
         self.preview(delivery)

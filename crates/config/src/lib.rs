@@ -162,6 +162,7 @@
 //! - Secrets in environment variables and files are read once while the plan is built, so that errors show at the start.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
+mod audience;
 mod build;
 mod config;
 mod config_types;

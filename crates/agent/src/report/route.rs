@@ -62,7 +62,7 @@ pub(crate) fn describe(issue: &IssueEvent, integrations: &[Integration], holds: 
 fn route_of(integration: &Integration, selection: &Selection) -> String {
     let route = selection.route.and_then(|index| Some((index, integration.subscription().routes().get(index)?)));
     match route {
-        Some((index, route)) => format!("{}: {}", index + 1, route.selector()),
+        Some((index, route)) => format!("{}: {route}", index + 1),
         None => "none: the integration has no routes".to_owned(),
     }
 }

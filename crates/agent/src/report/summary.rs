@@ -64,7 +64,7 @@ pub(crate) fn detectors_and_integrations(text: &mut String, plan: &Plan, verbose
         row(text, "integration", &integration(planned));
         if verbose {
             for route in planned.integration().subscription().routes() {
-                row(text, "  route", &format!("{}{}", route.selector(), settings(route.settings())));
+                row(text, "  route", &format!("{route}{}", settings(route.settings())));
             }
         }
     }

@@ -1,5 +1,6 @@
 //! `[[integration]]`: a sink with a name, a filter and a policy.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde::Deserialize;
@@ -10,7 +11,7 @@ use tidegate_sink::{EventKinds, Sink};
 use tidegate_template::{TemplateError, Templates};
 
 use super::{Builder, Names, fields, routes};
-use crate::configured_sink::{ConfiguredSink, recipients_differ};
+use crate::configured_sink::{ConfiguredSink, Fields};
 use crate::credential;
 use crate::keys::INTEGRATION;
 use crate::read::text_of;
@@ -88,9 +89,7 @@ impl Builder<'_> {
             return None;
         };
         kind.clone_into(&mut section.kind);
-        // One digest cannot notify the recipients of all its issues.
-        let has_one_audience = !recipients_differ(declared, &field_templates, &routes);
-        let storm_limit = new_issues.unwrap_or(if has_one_audience { entry.metadata.storm_limit } else { 0 });
+        let storm_limit = new_issues.unwrap_or(entry.metadata.storm_limit);
         if storm_limit > 0 {
             policy = policy.with_new_issues_per_minute(storm_limit.into());
         }
@@ -105,11 +104,15 @@ impl Builder<'_> {
             sink = Box::new(templates.apply(sink));
         }
         let text_mentions = fields::text_mentions(&section, declared);
-        let sink = ConfiguredSink::new(sink, declared, field_templates, &routes, text_mentions)
+        let fields = Arc::new(Fields::new(declared, field_templates, &routes, text_mentions));
+        let sink = ConfiguredSink::new(sink, Arc::clone(&fields))
             .with_limits(rate.map(RateConfig::get), concurrency.map(usize::from));
         let subscription = subscription(kinds).with_route_defaults(route_defaults);
         let subscription = routes.into_iter().map(|(route, _)| route).fold(subscription, Subscription::with_route);
-        let integration = Integration::new(section.name.as_str(), sink, subscription).with_policy(policy);
+        let mut integration = Integration::new(section.name.as_str(), sink, subscription).with_policy(policy);
+        if fields.has_audiences() {
+            integration = integration.with_audiences(move |issue| fields.audience(issue));
+        }
         let settings = section.public_texts();
         Some(PlannedIntegration { integration, kind: section.kind, description, test_every, settings, secrets })
     }

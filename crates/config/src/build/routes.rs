@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use serde::Deserialize;
+use tidegate_event::Severity;
 use tidegate_router::{Route, RouteSettings};
 use tidegate_sink::Field;
 
@@ -19,6 +20,7 @@ const ALL_LABELS: &str = "...";
 struct RouteKeys {
     r#match: Option<String>,
     except: Option<Vec<String>>,
+    min_severity: Option<Severity>,
     group_by: Option<Vec<String>>,
     group_wait: Option<DurationConfig>,
     group_interval: Option<DurationConfig>,
@@ -38,6 +40,7 @@ impl Builder<'_> {
             let templates = fields::read(&section, declared, &self.external_url());
             let keys: RouteKeys = section.parse().ok()?;
             let route = Route::new(selector(&section, keys.r#match.as_deref(), keys.except.as_deref()));
+            let route = keys.min_severity.into_iter().fold(route, Route::with_min_severity);
             Some((route.with_settings(settings(&section, keys)), templates))
         };
         let nodes = self.tables_in(integration.find("route"), "integration.route");
@@ -50,6 +53,7 @@ pub(super) fn defaults(integration: &Section<'_>) -> RouteSettings {
     let keys = RouteKeys {
         r#match: None,
         except: None,
+        min_severity: None,
         group_by: integration.common("group_by"),
         group_wait: integration.common("group_wait"),
         group_interval: integration.common("group_interval"),

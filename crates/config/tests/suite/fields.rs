@@ -199,7 +199,7 @@ details = { page = "{{ external_url }}/issues" }
 }
 
 #[test]
-fn an_integration_with_several_audiences_has_no_storm_limit_by_default() {
+fn an_integration_with_several_audiences_has_a_storm_limit_too() {
     let policy = |keys: &str| {
         let text = format!(
             "[[integration]]\nname = 'ops'\nsink = 'slack'\nwebhook_url = 'https://hooks.slack.com/services/x'\n{keys}"
@@ -209,10 +209,18 @@ fn an_integration_with_several_audiences_has_no_storm_limit_by_default() {
     };
     for (keys, limit) in [
         ("channel = '#ops'\nmention = { critical = '<!here>' }", "Some(10)"),
-        ("channel = '#{{ labels.team }}'", "None"),
-        ("[[integration.route]]\nmatch = 'team=db'\nmention = '<!here>'", "None"),
+        ("channel = '#{{ labels.team }}'", "Some(10)"),
+        ("[[integration.route]]\nmatch = 'team=db'\nmention = '<!here>'", "Some(10)"),
         ("channel = '#{{ labels.team }}'\nnew_issues_per_minute = 5", "Some(5)"),
     ] {
         assert!(policy(keys).contains(&format!("new_issues_per_minute: {limit}")), "{keys}: {}", policy(keys));
+    }
+}
+
+#[test]
+fn route_with_min_severity_has_its_values_for_any_word_of_that_severity() {
+    let keys = "priority = 'P4'\nroute = [{ min_severity = 'critical', priority = 'P1' }, {}]";
+    for (severity, priority) in [(Severity::Critical, "P1"), (Severity::Error, "P4")] {
+        assert_eq!(fields(keys, alert(severity, &[("severity", "page")])).text("priority"), Some(priority));
     }
 }

@@ -35,14 +35,22 @@ fn routes(integration: &Integration) -> Option<Vec<Value>> {
         return None;
     }
     let all = [Route::default()];
-    let routes = if subscription.routes().is_empty() { &all[..] } else { subscription.routes() };
+    // Routes with `min_severity` have no equivalent, but do not matter next to one that selects everything.
+    let has = |test: fn(&Route) -> bool| subscription.routes().iter().any(test);
+    let selects_all = has(|route| route.min_severity().is_some())
+        && has(|route| route.min_severity().is_none() && route.selector().is_empty());
+    let routes = if subscription.routes().is_empty() || selects_all { &all[..] } else { subscription.routes() };
     let convert =
         |route| Some(json!({ "receiver": integration.name(), "matchers": matchers(route)?, "continue": true }));
     routes.iter().map(convert).collect()
 }
 
-/// Returns the conditions of a route; `None` for an exception with several matchers, which has no inverse.
+/// Returns the conditions of a route; `None` for `min_severity`, and for an exception with several matchers, which has no
+/// inverse.
 fn matchers(route: &Route) -> Option<Vec<String>> {
+    if route.min_severity().is_some() {
+        return None;
+    }
     let selector = route.selector();
     let required = selector.matchers.as_slice().iter().map(|matcher| text(matcher, false));
     let excepted = selector.except.iter().map(|except| match except.as_slice() {

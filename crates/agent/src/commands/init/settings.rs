@@ -20,8 +20,8 @@ const DETECTORS: &str = "# [detector.disk-usage]               # other limits; `
 
 /// The routes are inline, so that a key that the user appends still belongs to the integration.
 const REMINDERS: &str = "route = [\n  \
-     { match = \"severity=critical\", repeat_interval = \"1h\" }, # repeats until it is acknowledged\n  \
-     {},                                                      # all others are sent once\n\
+     { min_severity = \"critical\", repeat_interval = \"1h\" }, # repeats until it is acknowledged\n  \
+     {},                                                    # all others are sent once\n\
      ]\n";
 
 #[derive(Clone, Default)]
