@@ -9,7 +9,7 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode};
 use chrono::{DateTime, Utc};
 use tidegate_base::Clock;
-use tidegate_event::Name;
+use tidegate_event::{EpisodeId, IssueEvent, Name};
 use tidegate_router::{
     AlertStatus, Handle, Integration, Mute, OpenDeliveries, Records, RouterError, RouterErrorKind, RuleStatus, Snapshot,
 };
@@ -125,6 +125,11 @@ impl Monitor {
     /// Returns the state of the router, at most a second old.
     pub(crate) async fn snapshot(&self) -> Result<Arc<Snapshot>, Refusal> {
         Ok(Arc::clone(&self.cached().await?.snapshot))
+    }
+
+    /// Returns the firing members of a group.
+    pub(crate) async fn members(&self, group: EpisodeId) -> Result<Vec<IssueEvent>, Refusal> {
+        in_time(self.handle.members(group)).await
     }
 
     /// Returns a snapshot, and the delivery states of its issues, which are never older.

@@ -60,6 +60,18 @@ struct IssuePage {
     logs: Option<logs::Logs>,
     chart: Option<Chart>,
     mutes: Vec<Mute>,
+    /// For an open group.
+    members: Option<selection::Members>,
+}
+
+impl IssuePage {
+    fn has_no_members(&self) -> bool {
+        self.members.as_ref().is_some_and(|members| members.preview.count == 0)
+    }
+
+    fn is_acknowledged(&self) -> bool {
+        self.members.as_ref().map_or(self.issue.event.acknowledgement().is_some(), |members| members.is_acknowledged)
+    }
 }
 
 #[derive(Template)]
@@ -200,6 +212,7 @@ async fn issue(State(monitor): Shared, Id(episode): Id) -> Html {
     let groups = groups.into_iter().map(history::Group::new).collect();
     let logs = logs::Logs::of(&monitor, &issue.event).await?;
     let mutes = issues::active_mutes(&monitor).await?;
+    let members = selection::Members::of(&monitor, &issue.event).await?;
     Ok(html(&IssuePage {
         layout: Layout::new(&monitor, "Issue"),
         has_rule: monitor.handle.rule_names().contains(issue.event.key.kind()),
@@ -210,6 +223,7 @@ async fn issue(State(monitor): Shared, Id(episode): Id) -> Html {
         logs,
         chart,
         mutes,
+        members,
     }))
 }
 

@@ -4,7 +4,7 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::response::{IntoResponse, Redirect, Response};
 
-use super::{Html, Shared};
+use super::{Html, Shared, selection};
 use crate::api::acknowledgements::{self, Request};
 use crate::intake::read_body;
 use crate::response::Id;
@@ -16,6 +16,8 @@ pub(super) async fn submit(State(monitor): Shared, Id(episode): Id, body: Body) 
     let request = Request { author: field("author").unwrap_or_default(), note: field("note"), duration: None };
     if field("undo").is_some() {
         acknowledgements::take_back(&monitor, &episode, &request.author).await?;
+    } else if let Some(members) = field("episodes") {
+        acknowledgements::add_all(&monitor, &selection::episodes(&members)?, request).await?;
     } else if let Some(seen) = field("severity") {
         let invalid = |_| acknowledgements::invalid("`severity` must be info, warning, error or critical");
         acknowledgements::add_up_to(&monitor, &episode, seen.parse().map_err(invalid)?, request).await?;

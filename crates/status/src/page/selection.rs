@@ -11,7 +11,7 @@ use axum::extract::State;
 use axum::http::Uri;
 use tidegate_base::Random;
 use tidegate_event::{EpisodeId, IssueEvent, Name, Severity};
-use tidegate_router::{IssueFilter, Mute, MuteMatcher};
+use tidegate_router::{IssueFilter, Mute, MuteMatcher, is_group};
 
 use super::list::{self, Found, Query};
 use super::{Html, Layout, Shared, html, mutes, see};
@@ -47,6 +47,30 @@ impl Preview {
     }
 }
 
+/// The firing members of a group, for its page. Its last message may not list all of them yet.
+pub(super) struct Members {
+    pub(super) preview: Preview,
+    /// The value of the field `episodes`.
+    pub(super) episodes: String,
+    pub(super) is_acknowledged: bool,
+}
+
+impl Members {
+    /// Returns `None` unless the issue is an open group.
+    pub(super) async fn of(monitor: &Monitor, issue: &IssueEvent) -> Result<Option<Self>, Refusal> {
+        if !is_group(&issue.key) || issue.is_closed() {
+            return Ok(None);
+        }
+        let members = monitor.members(issue.episode).await?;
+        let members: Vec<&IssueEvent> = members.iter().take(MAX_ISSUES).collect();
+        Ok(Some(Self {
+            preview: Preview::new(&members),
+            episodes: episodes_field(&members),
+            is_acknowledged: members.iter().all(|member| member.acknowledgement().is_some()),
+        }))
+    }
+}
+
 #[derive(Template)]
 #[template(path = "selection.html")]
 struct SelectionPage {
@@ -55,7 +79,7 @@ struct SelectionPage {
     preview: Preview,
     /// Whether the previous form has skipped these issues, because their severity has risen.
     has_risen: bool,
-    /// Each severity, followed by its episodes. Separated by spaces.
+    /// The value of the field `episodes`.
     episodes: String,
     /// The query of the list.
     back: String,
@@ -65,19 +89,13 @@ struct SelectionPage {
 
 impl SelectionPage {
     fn new(layout: Layout, is_mute: bool, issues: &[&IssueEvent], query: &Query) -> Self {
-        let mut words = Vec::new();
-        for severity in Severity::ALL {
-            words.push(severity.to_string());
-            let issues = issues.iter().filter(|issue| issue.severity == severity);
-            words.extend(issues.map(|issue| issue.episode.to_string()));
-        }
         let criteria = Some(shared_criteria(issues)).filter(|criteria| !criteria.is_empty());
         Self {
             layout,
             is_mute,
             preview: Preview::new(issues),
             has_risen: false,
-            episodes: words.join(" "),
+            episodes: episodes_field(issues),
             back: query.link(),
             criteria: criteria.as_ref().map(mutes::query),
         }
@@ -199,7 +217,19 @@ fn field(form: &[u8], name: &str) -> Option<String> {
     form_urlencoded::parse(form).find(|(key, _)| key == name).map(|(_, value)| value.into_owned())
 }
 
-fn episodes(text: &str) -> Result<Vec<(EpisodeId, Severity)>, Refusal> {
+/// Returns each severity, followed by the episodes that have it. Spaces separate them.
+fn episodes_field(issues: &[&IssueEvent]) -> String {
+    let mut words = Vec::new();
+    for severity in Severity::ALL {
+        words.push(severity.to_string());
+        let issues = issues.iter().filter(|issue| issue.severity == severity);
+        words.extend(issues.map(|issue| issue.episode.to_string()));
+    }
+    words.join(" ")
+}
+
+/// Reads the field `episodes`.
+pub(super) fn episodes(text: &str) -> Result<Vec<(EpisodeId, Severity)>, Refusal> {
     let mut episodes = Vec::new();
     let mut severity = Severity::Info;
     for word in text.split_whitespace() {
