@@ -2,18 +2,21 @@
 
 use std::str::FromStr;
 
-use tidegate_event::IssueEvent;
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey};
 
 use super::parse::{split_unescaped, unescape};
 use super::{MatcherError, Matchers};
 
 /// The most bytes of a filter. Each term is compared with every open issue.
 const LONGEST: usize = 2_000;
+/// The fewest characters that name an episode. With fewer, other words would match by chance.
+const SHORTEST_EPISODE: usize = 6;
 
 /// A search for issues: words and [matchers](Matchers), separated by spaces or commas. All of them must match.
 ///
-/// A word matches a part of the summary, the kind or a label value, in any letter case. Double quotes join several words
-/// into one. Matchers apply to the [view as labels](IssueEvent::label_view). An empty filter matches every issue.
+/// A word matches a part of the summary, the kind or a label value, in any letter case. It also matches the
+/// [ID](tidegate_event::IssueKey::id), a part of that before its hash, the episode, or at least the last six characters of that.
+/// Double quotes join several words into one. Matchers apply to the [view as labels](IssueEvent::label_view). An empty filter matches every issue.
 ///
 /// ```
 /// # use tidegate_matcher::IssueFilter;
@@ -46,9 +49,29 @@ impl IssueFilter {
             contains(&issue.summary, word)
                 || contains(issue.key.kind(), word)
                 || public.any(|(_, value)| contains(value, word))
+                || is_in_id(&issue.key, word)
+                || ends_episode(issue.episode, word)
         };
         self.matchers.matches(&labels) && self.words.iter().all(has_word)
     }
+}
+
+/// Returns whether a word is the ID of an issue, or a part of the names in it.
+fn is_in_id(issue: &IssueKey, word: &str) -> bool {
+    // Other words are parts of one name, and the labels have those.
+    if !word.contains(['_', '.']) {
+        return false;
+    }
+    let id = issue.id().to_lowercase();
+    let end = ["_l.", "_h."].iter().filter_map(|mark| id.find(mark)).min().unwrap_or(id.len());
+    id == word || id[..end].contains(word)
+}
+
+/// Returns whether a word is an episode, or its end as the terminal shows it.
+fn ends_episode(episode: EpisodeId, word: &str) -> bool {
+    let may_be_episode =
+        word.len() >= SHORTEST_EPISODE && word.bytes().all(|byte| byte.is_ascii_hexdigit() || byte == b'-');
+    may_be_episode && episode.to_string().ends_with(word)
 }
 
 impl FromStr for IssueFilter {
@@ -117,7 +140,7 @@ fn contains(text: &str, word: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use chrono::DateTime;
-    use tidegate_event::{EpisodeId, IssueKey, Resource, Severity};
+    use tidegate_event::{Resource, Severity};
 
     use super::*;
 
@@ -142,6 +165,23 @@ mod tests {
             ("env= ", true),
         ] {
             assert_eq!(text.parse::<IssueFilter>().expect(text).matches(&issue), expected, "{text}");
+        }
+    }
+
+    #[test]
+    fn word_matches_an_id_or_episode_but_no_part_of_a_hash() {
+        let resource = Resource::new().with_node("10.0.0.3:2113");
+        let key = IssueKey::new("DiskFull", resource).with_labels([("job", "node")].into_iter().collect());
+        let at = DateTime::UNIX_EPOCH;
+        let issue = IssueEvent::new(key, EpisodeId::new(at, [0xab; 10]), Severity::Error, "", at);
+        let (id, episode) = (issue.key.id(), issue.episode.to_string());
+        let (names, hash) = id.split_once("_l.").expect("labels");
+        let matches = |word: &str| word.parse::<IssueFilter>().expect(word).matches(&issue);
+        for word in [&id, names, &names[4..], &episode, &episode[30..]] {
+            assert!(matches(word), "{word}");
+        }
+        for word in [hash, &hash[..3], &id[..id.len() - 1], &episode[31..], &episode[..30]] {
+            assert!(!matches(word), "{word}");
         }
     }
 

@@ -58,7 +58,10 @@ async fn mute_delays_an_alert_until_it_is_ended() {
 #[test]
 fn invalid_mutes_are_explained() {
     for (args, expected) in [
-        (&["mute", "--for", "1h"][..], "<KIND|--cluster <NAME>|--node <NAME>|--match <MATCHERS>|--integration <NAME>>"),
+        (
+            &["mute", "--for", "1h"][..],
+            "<ISSUE|--cluster <NAME>|--node <NAME>|--match <MATCHERS>|--integration <NAME>>",
+        ),
         (&["mute", "--for", "1h", "list"], "cannot be combined with the arguments of a new mute"),
         (&["mute", "disk-usage"], "<--for <DURATION>|--until <TIME>>"),
         (&["mute", "disk-usge", "--for", "1h"], "unknown kind of issue \"disk-usge\"; did you mean disk-usage?"),

@@ -11,9 +11,9 @@ use super::StateArgs;
 pub(crate) struct AckArgs {
     #[command(flatten)]
     pub(crate) state: StateArgs,
-    /// The ID of the issue or a part of it, such as disk-usage or a node; or an episode as printed on the terminal
-    #[arg(value_name = "ISSUE", value_parser = NonEmptyStringValueParser::new())]
-    pub(crate) issue: String,
+    /// Words and matchers as for `{program} status`, such as disk-usage or a node; or an ID or episode
+    #[arg(value_name = "ISSUE", required = true, value_parser = NonEmptyStringValueParser::new())]
+    pub(crate) issue: Vec<String>,
     /// A note for your colleagues
     #[arg(long, value_name = "TEXT")]
     pub(crate) note: Option<String>,

@@ -8,9 +8,9 @@ use super::StateArgs;
 pub(crate) struct ExplainArgs {
     #[command(flatten)]
     pub(crate) state: StateArgs,
-    /// The ID of the issue or a part of it, such as disk-usage or a node; or an episode as printed on the terminal
+    /// Words and matchers as for `{program} status`, such as disk-usage or a node; or an ID or episode
     #[arg(value_name = "ISSUE", required_unless_present = "event")]
-    pub(crate) issue: Option<String>,
+    pub(crate) issue: Vec<String>,
     /// Explain the event in this JSON file; - reads standard input
     #[arg(long, value_name = "FILE", conflicts_with = "issue")]
     pub(crate) event: Option<PathBuf>,

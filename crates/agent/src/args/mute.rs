@@ -25,9 +25,12 @@ pub(crate) struct MuteArgs {
 #[command(group(ArgGroup::new("criteria").required(true).multiple(true)))]
 #[command(group(ArgGroup::new("times").required(true)))]
 pub(crate) struct NewMuteArgs {
-    /// The kind of issue, such as disk-usage [default: all]
-    #[arg(value_name = "KIND", group = "criteria")]
-    pub(crate) kind: Option<String>,
+    /// A kind of issue, such as disk-usage; or open issues, as for `{program} ack` [default: all]
+    #[arg(value_name = "ISSUE", group = "criteria")]
+    pub(crate) issue: Vec<String>,
+    /// Mute all open issues that match, if there are several
+    #[arg(long, requires = "issue")]
+    pub(crate) all: bool,
     /// Only issues of this cluster
     #[arg(long, value_name = "NAME", group = "criteria")]
     pub(crate) cluster: Option<String>,

@@ -23,6 +23,6 @@ pub(crate) async fn run(args: AckArgs, context: &Context) -> Result<String, Fail
         let invalid = || Failure::Usage("--for is zero or too long; leave it out for no end".to_owned());
         acknowledgement = acknowledgement.with_until(until.filter(|until| *until > now).ok_or_else(invalid)?);
     }
-    let request = Request { issue: args.issue, acknowledgement, all: args.all, undo: args.undo };
+    let request = Request { issue: args.issue.join(" "), acknowledgement, all: args.all, undo: args.undo };
     query::run(&args.state, requests::Request::Ack(request), context).await
 }

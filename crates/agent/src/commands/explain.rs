@@ -17,8 +17,8 @@ pub(crate) async fn run(args: ExplainArgs, context: &Context) -> Result<String, 
             let unreadable = |error| Failure::Failed(format!("cannot read {}: {error}", path.display()));
             Request::Event(read.map_err(unreadable)?)
         }
-        (issue, None) if args.all => Request::EachEpisode(issue.unwrap_or_default()),
-        (issue, None) => Request::Issue(issue.unwrap_or_default()),
+        (issue, None) if args.all => Request::EachEpisode(issue.join(" ")),
+        (issue, None) => Request::Issue(issue.join(" ")),
     };
     query::run(&args.state, requests::Request::Explain(request), context).await
 }

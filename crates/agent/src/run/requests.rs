@@ -7,6 +7,7 @@ pub(crate) mod explain;
 pub(crate) mod mute;
 pub(crate) mod replay;
 pub(crate) mod route;
+pub(crate) mod selection;
 pub(crate) mod status;
 
 use std::sync::Arc;
@@ -14,7 +15,6 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use tidegate::base::{Clock, SystemClock};
 use tidegate::config::Registry;
-use tidegate::event::{EpisodeId, IssueKey, Resource};
 use tidegate::router::{AlertSettings, Handle, Holds, Integration, MuteWindow, StateDir};
 
 use crate::failure::chain;
@@ -95,15 +95,4 @@ impl Tools {
         let snapshot = handle.snapshot().await.map_err(|error| chain(&error))?;
         Ok(snapshot.holds(SystemClock::new().now()))
     }
-}
-
-/// Returns whether `query` is a part of the ID of an issue, its episode, or the end of that.
-fn matches(query: &str, id: &str, episode: EpisodeId) -> bool {
-    let episode = episode.to_string();
-    // An ID escapes characters such as the colon of a node's address.
-    let escaped = || IssueKey::new(query, Resource::new()).id();
-    id.contains(query)
-        || (id.contains('_') && id.contains(&escaped()))
-        || episode == query
-        || (query.len() >= 6 && episode.ends_with(query))
 }

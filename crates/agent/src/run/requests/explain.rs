@@ -7,16 +7,17 @@ mod summary;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
-use chrono::TimeDelta;
+use chrono::{DateTime, TimeDelta};
 use serde::{Deserialize, Serialize};
-use tidegate::event::{EpisodeId, Event, IssueEvent, Origin, figure};
+use tidegate::event::{EpisodeId, Event, IssueEvent, Origin, Severity, figure};
 use tidegate::router::{About, Attempt, History, Holds, Integration, RouterError, StoryEntry};
 use tidegate::sinks::console::escape;
 
 use self::groups::Groups;
 use crate::failure::chain;
+use crate::program::PROGRAM;
 use crate::report::{describe_event, holds, route, status};
-use crate::run::requests::{Tools, matches};
+use crate::run::requests::{Tools, selection};
 
 /// The most episodes whose deliveries are read one by one.
 const FEW: usize = 100;
@@ -47,10 +48,15 @@ pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, St
 /// Describes the episodes that match, as a summary if there are more than `in_full`.
 async fn issue(tools: &Tools, query: &str, in_full: usize) -> Result<String, String> {
     let records = tools.state.records();
-    let events = records.issues(&tools.state.journal(), |issue| matches(query, &issue.key.id(), issue.episode)).await;
+    let filter = selection::filter(query)?;
+    let events = records.issues(&tools.state.journal(), |issue| filter.matches(issue)).await;
     let events = events.map_err(|error| chain(&error))?;
     let is_about = |about: &About| match about {
-        About::Issue { key, episode, .. } => matches(query, &key.id(), *episode),
+        About::Issue { episode, .. } if events.contains_key(episode) => true,
+        // Only its key is known, so it must match at any severity.
+        About::Issue { key, episode, .. } => Severity::ALL.into_iter().all(|severity| {
+            filter.matches(&IssueEvent::new(key.clone(), *episode, severity, "", DateTime::UNIX_EPOCH))
+        }),
         _ => false,
     };
     // Reading the whole history takes seconds. It may also have episodes whose last event was deleted.
@@ -64,9 +70,7 @@ async fn issue(tools: &Tools, query: &str, in_full: usize) -> Result<String, Str
     let groups = Groups::read(tools, &last_events).await.map_err(|error| chain(&error))?;
     let mut episodes = episodes(events, &history);
     if episodes.is_empty() {
-        return Err(format!(
-            "no issue matches {query:?}; use its ID or a part of it, such as disk-usage or a node, or an episode"
-        ));
+        return Err(format!("no issue matches {query:?}; use the words of `{PROGRAM} status`, an ID or an episode"));
     }
     for episode in episodes.values_mut() {
         episode.add_indirect_deliveries(tools, &groups).await.map_err(|error| chain(&error))?;

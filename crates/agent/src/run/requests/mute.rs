@@ -3,16 +3,25 @@
 use serde::{Deserialize, Serialize};
 use tidegate::base::{Clock, SystemClock};
 use tidegate::event::figure;
-use tidegate::router::Mute;
+use tidegate::router::{Mute, is_group};
 use tidegate::sinks::console::escape;
 
 use crate::failure::chain;
 use crate::program::PROGRAM;
-use crate::run::requests::Tools;
+use crate::run::requests::{Tools, ack, selection};
+
+/// The error of [`Request::AddOpen`] without such issues.
+pub(crate) const NO_MATCH: &str = "no open issue matches";
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Request {
     Add(Box<Mute>),
+    /// A mute for the open issues that words name. These replace its kind.
+    AddOpen {
+        mute: Box<Mute>,
+        words: String,
+        all: bool,
+    },
     List,
     /// The ID, or its first characters.
     End(String),
@@ -21,6 +30,7 @@ pub(crate) enum Request {
 pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, String> {
     match request {
         Request::Add(mute) => add(tools, *mute).await,
+        Request::AddOpen { mute, words, all } => add_open(tools, *mute, &words, all).await,
         Request::List => {
             let mutes = current(tools).await?;
             let line = |mute: &Mute| {
@@ -34,6 +44,26 @@ pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, St
     }
 }
 
+async fn add_open(tools: &Tools, mut mute: Mute, words: &str, all: bool) -> Result<String, String> {
+    let handle = tools.handle.as_ref().ok_or(NO_MATCH)?;
+    let open = ack::open_issues(handle).await?;
+    let mut found = selection::find(&open, words)?;
+    // The name of an alert is a kind, so the mute covers later alerts too.
+    if found.iter().any(|issue| !is_group(&issue.key) && **issue.key.kind() == *words) {
+        return add(tools, mute).await;
+    }
+    mute.matcher.kind = None;
+    mute.matcher.episodes = found.iter().map(|issue| issue.episode).collect();
+    found.retain(|issue| is_group(&issue.key) || mute.matcher.holds_episode(issue, &issue.label_view(), None));
+    if found.is_empty() {
+        return Err(NO_MATCH.to_owned());
+    }
+    let issues = selection::to_change(handle, found, words, all).await?;
+    mute.matcher.episodes = issues.iter().map(|issue| issue.episode).collect();
+    let titles = selection::list(&issues, |issue| format!("  {}", selection::title(issue)));
+    Ok(format!("{titles}Later issues are not muted; for that, use --match.\n{}", add(tools, mute).await?))
+}
+
 async fn add(tools: &Tools, mute: Mute) -> Result<String, String> {
     if let Some(name) = mute.matcher.integration.as_ref().filter(|_| !tools.integrations.is_empty()) {
         tools.integration(name)?;
@@ -45,7 +75,7 @@ async fn add(tools: &Tools, mute: Mute) -> Result<String, String> {
     };
     saved.map_err(|error| chain(&error))?;
     let journal = tools.state.journal();
-    let issues = records.issues(&journal, |issue| mute.matcher.holds(&issue.key, &issue.label_view(), None)).await;
+    let issues = records.issues(&journal, |issue| mute.matcher.holds_episode(issue, &issue.label_view(), None)).await;
     let issues = issues.map_err(|error| chain(&error))?;
     let open = issues.values().filter(|events| events.last().is_some_and(|last| !last.is_closed())).count();
     let (matcher, end) = (mute.matcher.to_string(), figure::time(mute.end));

@@ -2,12 +2,12 @@
 
 use serde::{Deserialize, Serialize};
 use tidegate::base::{Clock, SystemClock};
-use tidegate::event::{IssueEvent, Origin};
-use tidegate::router::{ISSUE_DIGEST, IssueFilter};
+use tidegate::event::IssueEvent;
+use tidegate::router::{IssueFilter, is_group};
 
 use crate::failure::chain;
 use crate::report::status::{components, issues, json, urgency};
-use crate::run::requests::Tools;
+use crate::run::requests::{Tools, selection};
 use crate::run::shard;
 
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -19,18 +19,17 @@ pub(crate) struct Request {
 
 impl Request {
     pub(crate) fn filter(&self) -> Result<IssueFilter, String> {
-        self.filter.parse().map_err(|error| format!("invalid filter: {}", chain(&error)))
+        selection::filter(&self.filter)
     }
 }
 
 pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, String> {
     let Some(handle) = &tools.handle else { return Err("the agent is not running".to_owned()) };
-    let filter = request.filter()?;
     let snapshot = handle.snapshot().await.map_err(|error| chain(&error))?;
     let holds = snapshot.holds(SystemClock::new().now());
-    let mut issues: Vec<&IssueEvent> = snapshot.issues.iter().filter(|issue| !is_group(issue)).collect();
-    let open = issues.len();
-    issues.retain(|issue| filter.matches(issue));
+    let open = snapshot.issues.iter().filter(|issue| !is_group(&issue.key)).count();
+    let found = selection::with_members(handle, &selection::find(&snapshot.issues, &request.filter)?).await?;
+    let mut issues: Vec<&IssueEvent> = found.iter().collect();
     issues.sort_by_key(|issue| urgency(issue));
     if request.json {
         let shard = tools.member.as_deref().map(shard::agents_json);
@@ -39,9 +38,4 @@ pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, St
     let store = if tools.member.is_some() { "The state" } else { "The state folder" };
     let agents = tools.member.as_deref().map(shard::describe_agents).unwrap_or_default();
     Ok(issues::describe(&issues, open, &holds, request.all) + &components(&snapshot, store) + &agents)
-}
-
-/// Returns whether an issue only combines others for an integration.
-fn is_group(issue: &IssueEvent) -> bool {
-    issue.key.origin() == Origin::Group || **issue.key.kind() == *ISSUE_DIGEST
 }
