@@ -19,6 +19,7 @@ mod log_rules;
 mod mutes;
 mod node_agents;
 mod packaging;
+mod paging;
 mod preview;
 mod proxy;
 mod recipes;

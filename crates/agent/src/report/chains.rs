@@ -1,25 +1,61 @@
-//! The warning about an escalation chain without a first step.
+//! The warnings about escalation chains.
 
 use std::fmt::Write as _;
 
 use chrono::TimeDelta;
 use tidegate::base::{Clock, SystemClock};
 use tidegate::config::{ConfiguredSource, Plan, PlannedIntegration};
-use tidegate::event::{IssueEvent, Labels, Name, Severity, figure};
+use tidegate::event::{EventKind, IssueEvent, Labels, Name, Severity, figure};
 use tidegate::router::{Integration, Operator, Route};
+use tidegate::sink::Keeps;
 use tidegate::sinks::console::escape;
 
+use crate::program::PROGRAM;
 use crate::report::route::{list, own_issue};
 use crate::report::unrouted::fixed_kinds;
 
-/// Returns a warning for each integration that is the first to receive some issue, but only after `escalate_after`.
 pub(crate) fn warnings(plan: &Plan) -> String {
     let integrations: Vec<&Integration> = plan.integrations().iter().map(PlannedIntegration::integration).collect();
+    let samples = samples(plan, &integrations);
+    late_first_steps(&integrations, &samples) + &unseen_acknowledgements(plan, &samples)
+}
+
+/// Returns a warning for each pager whose acknowledgements tidegate cannot see, if a later step follows it.
+fn unseen_acknowledgements(plan: &Plan, samples: &[IssueEvent]) -> String {
+    let integrations = || plan.integrations().iter().map(PlannedIntegration::integration);
+    let delay = |integration: &Integration, issue| Some(integration.select(issue).ok()?.timing.escalate_after);
+    let is_blind = |one: &&Integration| {
+        let profile = one.sink().profile();
+        profile.keeps() == Keeps::Alerts
+            && !profile.kinds().contains(EventKind::Metric)
+            && one.sink().listener().is_none()
+    };
+    let mut text = String::new();
+    for pager in integrations().filter(is_blind) {
+        let later_step = |issue| {
+            let own = delay(pager, issue)?;
+            integrations().filter(|other| delay(other, issue) > Some(own)).min_by_key(|other| delay(other, issue))
+        };
+        let Some(later) = samples.iter().find_map(later_step) else { continue };
+        // Writing to a String cannot fail.
+        let _ = writeln!(
+            text,
+            "warning: tidegate cannot see an acknowledgement in {}, so it does not stop the escalation to {}. Acknowledge in a \
+             chat, on the status page or with `{PROGRAM} ack`; for PagerDuty, set `api_key`",
+            pager.name(),
+            later.name()
+        );
+    }
+    text
+}
+
+/// Returns a warning for each integration that is the first to receive some issue, but only after `escalate_after`.
+fn late_first_steps(integrations: &[&Integration], samples: &[IssueEvent]) -> String {
     let mut named: Vec<&Name> = Vec::new();
     let mut text = String::new();
-    for issue in samples(plan, &integrations) {
+    for issue in samples {
         let steps =
-            integrations.iter().filter_map(|one| Some((one.select(&issue).ok()?.timing.escalate_after, one.name())));
+            integrations.iter().filter_map(|one| Some((one.select(issue).ok()?.timing.escalate_after, one.name())));
         let Some((delay, name)) = steps.min() else { continue };
         if delay.is_zero() || named.contains(&name) {
             continue;
