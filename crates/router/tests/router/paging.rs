@@ -270,3 +270,15 @@ async fn note_follows_an_extended_mute() {
         assert!(last(&chat).cause.starts_with(&format!("Muted until 2026-11-24 03:{minutes}:")), "{:?}", last(&chat));
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn next_step_does_not_wait_after_a_rejection() {
+    for settings in [RouteSettings::new(), grouped()] {
+        let (world, pager, lead, start) = (World::new(), pager(), MockSink::new("lead"), Instant::now());
+        let builder = world.router().with_integration(with_settings("pager", &pager, settings));
+        let router = run(builder.with_integration(with_settings("lead", &lead, after(15)))).await;
+        pager.always(Response::Reject);
+        submit(&router, &[&lasting(&world, "a")]).await;
+        assert_eq!(timeline(&lead, start), ["0 open"]);
+    }
+}
