@@ -47,3 +47,13 @@ fn the_testkit_keeps_its_clock_and_its_cluster() {
     let _: Option<(Nodes, Recorded, Reply, Version)> = None;
     let _ = (basic("admin", "changeit"), get("/gossip"));
 }
+
+#[test]
+fn matchers_keep_their_names_in_the_crate_for_delivery() {
+    let matchers: tidegate_delivery::Matchers = "team=db".parse().expect("valid");
+    let first: &tidegate_delivery::Matcher = &matchers.as_slice()[0];
+    assert_eq!(first.operator(), tidegate_delivery::Operator::Equal);
+    assert!(!tidegate_delivery::Selector::new(matchers).is_empty());
+    let filter: Result<tidegate_delivery::IssueFilter, tidegate_delivery::MatcherError> = "=db".parse();
+    assert!(filter.is_err());
+}
