@@ -111,7 +111,7 @@ async fn an_alert_repeats_and_escalates_until_someone_clicks() {
         "{}{}\n[[integration]]\nname = \"pager\"\nsink = \"pagerduty\"\nendpoint = \"{}\"\n\
          routing_key = \"{ROUTING_KEY}\"\nescalate_after = \"15s\"\n\
          [[integration]]\nname = \"lead\"\nsink = \"webhook\"\nurl = \"{}\"\nsecret = \"{SIGNING_SECRET}\"\n\
-         escalate_after = \"25s\"\n",
+         escalate_after = \"22s\"\n",
         source(&nodes.urls()),
         slack.integration("ops", &format!("app_token = \"{APP_TOKEN}\"\nrepeat_interval = \"10s\"")),
         pager.url(),
@@ -129,12 +129,12 @@ async fn an_alert_repeats_and_escalates_until_someone_clicks() {
     };
     at(17, "anna clicks Acknowledge in Slack").await;
     socket.click(&slack.message().expect("a message"), "Acknowledge", "U0ANNA", "anna").expect("a button");
-    at(25, "the webhook would be due").await;
+    at(22, "the webhook would be due").await;
     at(30, "a reminder would be due").await;
     // The agent measures every five minutes of the story.
     at(32, "the disk is 95 % full").await;
     fill(95);
-    at(42, "anna frees the disk").await;
+    at(57, "anna frees the disk").await;
     fill(50);
     wait_until("the end", || slack.is_closed() && webhook.messages().len() >= 2).await;
     agent.stop().await;
@@ -153,7 +153,11 @@ async fn an_alert_repeats_and_escalates_until_someone_clicks() {
         (17, "edit: Acknowledged by anna"),
         (35, "edit: Critical"),
         (35, "reply that rings: Critical"),
-        (45, "edit: Resolved"),
+        (45, "edit: Critical"),
+        (45, "reply that rings: Reminder · Critical"),
+        (55, "edit: Critical"),
+        (55, "reply that rings: Reminder · Critical"),
+        (60, "edit: Resolved"),
     ];
     assert_column(start, &columns[1], &in_slack);
     // The second trigger updates the incident. The third opens a new one, three real seconds after the first is resolved.
@@ -163,10 +167,11 @@ async fn an_alert_repeats_and_escalates_until_someone_clicks() {
         (17, "acknowledge"),
         (35, "resolve"),
         (38, "trigger: critical"),
-        (45, "resolve"),
+        (60, "resolve"),
     ];
     assert_column(start, &columns[2], &in_pagerduty);
-    assert_column(start, &columns[3], &[(35, "issue.opened: critical"), (45, "issue.closed: critical")]);
+    // The rise has ended the acknowledgement, so the time of the last step starts again.
+    assert_column(start, &columns[3], &[(57, "issue.opened: critical"), (60, "issue.closed: critical")]);
     assert!(pagerduty.alerts().iter().all(|alert| !alert.is_open()), "{:?}", pagerduty.alerts());
     assert_eq!([slack.service.complaints(), pagerduty.complaints(), webhook.complaints()].concat(), [""; 0]);
 }
