@@ -1,4 +1,4 @@
-//! Healthy KurrentDB clusters with fixed responses. Each node has a port of its own.
+//! KurrentDB clusters of a leader and two followers, with fixed responses. Each node has a port of its own.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, LazyLock, OnceLock};
@@ -10,10 +10,24 @@ use crate::http::{Message, Response, Server, empty_response, response};
 pub(super) const PER_CLUSTER: usize = 3;
 const JSON: &str = "application/json; charset=utf-8";
 
-static METRICS: LazyLock<Response> = LazyLock::new(|| {
-    let text = include_str!("../../../../crates/sources/kurrentdb/tests/fixtures/metrics/v26.1-leader.prom");
-    response(200, "text/plain; charset=utf-8; version=0.0.4", text)
+const TEXT: &str = "text/plain; charset=utf-8; version=0.0.4";
+
+static LEADER: LazyLock<Response> = LazyLock::new(|| {
+    response(200, TEXT, include_str!("../../../../crates/sources/kurrentdb/tests/fixtures/metrics/v26.1-leader.prom"))
 });
+static FOLLOWER: LazyLock<Response> = LazyLock::new(|| {
+    response(200, TEXT, include_str!("../../../../crates/sources/kurrentdb/tests/fixtures/metrics/v26.1-follower.prom"))
+});
+
+/// The projections and subscriptions in the leader's metrics. The agent would drop the samples of those that a list lacks.
+static PROJECTIONS: LazyLock<Response> = LazyLock::new(|| {
+    let running = ["$by_category", "$by_event_type", "$stream_by_category", "$streams", "orders-by-customer"];
+    let mut projections = Vec::from(running.map(|name| projection(name, "Running")));
+    projections.push(projection("$by_correlation_id", "Stopped"));
+    response(200, JSON, &json!({ "projections": projections }).to_string())
+});
+const SUBSCRIPTIONS: &str =
+    r#"[{"eventStreamId":"orders","groupName":"billing"},{"eventStreamId":"$all","groupName":"audit \"eu\""}]"#;
 
 pub(super) struct Cluster([Server; PER_CLUSTER]);
 
@@ -21,7 +35,10 @@ impl Cluster {
     pub(super) fn start(number: usize) -> Self {
         // The gossip has the ports, which the servers get when they start.
         let responses: [Arc<OnceLock<Response>>; PER_CLUSTER] = Default::default();
-        let cluster = Self(responses.clone().map(|gossip| Server::start(move |request| respond(request, &gossip))));
+        let cluster = Self(std::array::from_fn(|node| {
+            let gossip = Arc::clone(&responses[node]);
+            Server::start(move |request| respond(request, node, &gossip))
+        }));
         let members: Value = cluster.addresses().enumerate().map(|(node, at)| member(number, node, at)).collect();
         for (address, gossip) in cluster.addresses().zip(responses) {
             let body = json!({ "members": members, "serverIp": address.ip(), "serverPort": address.port() });
@@ -35,14 +52,27 @@ impl Cluster {
     }
 }
 
-fn respond(request: &Message, gossip: &OnceLock<Response>) -> Option<Response> {
+fn respond(request: &Message, node: usize, gossip: &OnceLock<Response>) -> Option<Response> {
     match request.head.split([' ', '?']).nth(1)? {
         "/gossip" => gossip.get().cloned(),
-        "/metrics" => Some(METRICS.clone()),
-        "/projections/any" => Some(response(200, JSON, r#"{"projections":[]}"#)),
-        "/subscriptions" => Some(response(200, JSON, "[]")),
+        "/metrics" if node == 0 => Some(LEADER.clone()),
+        "/metrics" => Some(FOLLOWER.clone()),
+        "/projections/any" => Some(PROJECTIONS.clone()),
+        "/subscriptions" => Some(response(200, JSON, SUBSCRIPTIONS)),
         _ => Some(empty_response(404)),
     }
+}
+
+fn projection(name: &str, status: &str) -> Value {
+    json!({
+        "name": name,
+        "status": status,
+        "stateReason": "",
+        "position": "C:118951455/P:118951455",
+        "bufferedEvents": 0,
+        "writePendingEventsBeforeCheckpoint": 0,
+        "writePendingEventsAfterCheckpoint": 0,
+    })
 }
 
 fn member(cluster: usize, node: usize, address: SocketAddr) -> Value {
