@@ -4,8 +4,7 @@ use std::borrow::Cow;
 
 use chrono::format::{Parsed, StrftimeItems};
 use chrono::{
-    DateTime, Datelike, FixedOffset, MappedLocalTime, NaiveDate, NaiveDateTime, NaiveTime, SecondsFormat, SubsecRound,
-    Timelike, Utc,
+    DateTime, Datelike, FixedOffset, MappedLocalTime, NaiveDate, NaiveDateTime, NaiveTime, SecondsFormat, Timelike, Utc,
 };
 use serde::{Deserialize, Deserializer, Serializer, de};
 
@@ -18,7 +17,8 @@ pub fn truncate(at: DateTime<Utc>) -> DateTime<Utc> {
     const LATEST: i64 = 253_402_300_799; // 9999-12-31T23:59:59Z
     let seconds = at.timestamp();
     if (EARLIEST..=LATEST).contains(&seconds) {
-        return at.trunc_subsecs(3);
+        // Faster than `trunc_subsecs`, which subtracts a duration. Each sample passes here.
+        return at.with_nanosecond(at.nanosecond() / 1_000_000 * 1_000_000).unwrap_or(at);
     }
     DateTime::from_timestamp(seconds.clamp(EARLIEST, LATEST), 0).unwrap_or(DateTime::UNIX_EPOCH)
 }

@@ -1,6 +1,6 @@
 use std::str;
 
-use memchr::memchr;
+use memchr::{memchr, memrchr};
 
 use crate::bytes::{is_in_metric_name, metric_name_end, skip_blanks, token_end};
 use crate::comment::{Comment, Topic};
@@ -89,6 +89,43 @@ impl<'a> Samples<'a> {
         }
     }
 
+    /// Like [`next`](Iterator::next), but faster for labels that an earlier sample had.
+    ///
+    /// `find` looks up the [text](Labels::as_str) of such labels. If it has a result, the parser does not check the labels again,
+    /// and returns the result with the sample.
+    pub fn next_with<T>(
+        &mut self,
+        mut find: impl FnMut(&str) -> Option<T>,
+    ) -> Option<Result<(Sample<'a>, Option<T>), LineError>> {
+        while !self.rest.is_empty() {
+            let length = memchr(b'\n', self.rest);
+            let (line, rest) = self.rest.split_at(length.unwrap_or(self.rest.len()));
+            self.rest = rest.get(1..).unwrap_or_default();
+            self.line += 1;
+            let line = line.strip_suffix(b"\r").unwrap_or(line);
+            let start = skip_blanks(line, 0);
+            let fault = match line.get(start) {
+                None => {
+                    self.skipped += 1;
+                    continue;
+                }
+                Some(b'#') => {
+                    let comment = line.get(start..).filter(|line| line.len() <= self.limits.line_bytes);
+                    self.comment(comment.unwrap_or(b"#"));
+                    continue;
+                }
+                Some(_) if line.len() > self.limits.line_bytes => (LineErrorKind::LineTooLong, 0),
+                Some(_) if length.is_none() && !self.is_complete => (LineErrorKind::CutOff, line.len()),
+                Some(_) => match self.sample(line, start, &mut find) {
+                    Ok(sample) => return Some(Ok(sample)),
+                    Err(fault) => fault,
+                },
+            };
+            return Some(Err(LineError::new(fault.0, self.line, line, fault.1)));
+        }
+        None
+    }
+
     fn comment(&mut self, line: &'a [u8]) {
         match str::from_utf8(line).ok().and_then(Comment::parse) {
             Some(Comment::Metric(topic, name, text)) => {
@@ -107,14 +144,26 @@ impl<'a> Samples<'a> {
         }
     }
 
-    fn sample(&mut self, line: &'a [u8], start: usize) -> Result<Sample<'a>, Fault> {
+    fn sample<T>(
+        &mut self,
+        line: &'a [u8],
+        start: usize,
+        find: impl FnOnce(&str) -> Option<T>,
+    ) -> Result<(Sample<'a>, Option<T>), Fault> {
         let text = str::from_utf8(line).map_err(|error| (LineErrorKind::NotUtf8, error.valid_up_to()))?;
         let name_end = self.name_end(line, start);
         let mut name = text.get(start..name_end).filter(|name| !name.is_empty());
         let mut at = skip_blanks(line, name_end);
         let mut labels = Labels::default();
+        let mut found = None;
         if line.get(at) == Some(&b'{') {
-            let end = labels::scan(text, at + 1, &self.limits, &mut name);
+            // The last brace ends the labels, unless the line has an exemplar. Then `find` has no result.
+            let last_brace = memrchr(b'}', line).filter(|_| name.is_some());
+            found = last_brace.and_then(|end| text.get(at + 1..end)).and_then(find);
+            let end = match last_brace {
+                Some(end) if found.is_some() => Ok(end),
+                _ => labels::scan(text, at + 1, &self.limits, &mut name),
+            };
             // Without a name, the line is probably JSON, and an error about its labels would mislead.
             let end = end.map_err(|fault| if name.is_some() { fault } else { (LineErrorKind::Name, start) })?;
             labels = Labels::new(text.get(at + 1..end).unwrap_or_default());
@@ -127,7 +176,7 @@ impl<'a> Samples<'a> {
         let value = text.get(at..end).and_then(number::value).ok_or((LineErrorKind::Value, at))?;
         let timestamp = self.timestamp(text, skip_blanks(line, end))?;
         let (family, part) = self.named;
-        Ok(Sample { name: self.name, part, labels, value, timestamp, family })
+        Ok((Sample { name: self.name, part, labels, value, timestamp, family }, found))
     }
 
     /// Returns the end of the name without quotes at `start`, or `start` if there is none.
@@ -181,32 +230,6 @@ impl<'a> Iterator for Samples<'a> {
     type Item = Result<Sample<'a>, LineError>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        while !self.rest.is_empty() {
-            let length = memchr(b'\n', self.rest);
-            let (line, rest) = self.rest.split_at(length.unwrap_or(self.rest.len()));
-            self.rest = rest.get(1..).unwrap_or_default();
-            self.line += 1;
-            let line = line.strip_suffix(b"\r").unwrap_or(line);
-            let start = skip_blanks(line, 0);
-            let fault = match line.get(start) {
-                None => {
-                    self.skipped += 1;
-                    continue;
-                }
-                Some(b'#') => {
-                    let comment = line.get(start..).filter(|line| line.len() <= self.limits.line_bytes);
-                    self.comment(comment.unwrap_or(b"#"));
-                    continue;
-                }
-                Some(_) if line.len() > self.limits.line_bytes => (LineErrorKind::LineTooLong, 0),
-                Some(_) if length.is_none() && !self.is_complete => (LineErrorKind::CutOff, line.len()),
-                Some(_) => match self.sample(line, start) {
-                    Ok(sample) => return Some(Ok(sample)),
-                    Err(fault) => fault,
-                },
-            };
-            return Some(Err(LineError::new(fault.0, self.line, line, fault.1)));
-        }
-        None
+        self.next_with(|_| None::<()>).map(|item| item.map(|(sample, _)| sample))
     }
 }

@@ -96,8 +96,8 @@ struct Node {
     /// `None` if the last round of its cluster did not include it.
     gossip: Option<Gossip>,
     pauses: Pauses,
-    /// By the [`index`] of the metric, and the part of the node.
-    series: BTreeMap<(usize, Option<Name>), Series>,
+    /// By the [`index`] of the metric, and the part of the node. Boxed, because the map reserves room for eleven.
+    series: BTreeMap<(usize, Option<Name>), Box<Series>>,
 }
 
 impl Readings {
@@ -203,7 +203,7 @@ impl State {
         if let Some(series) = node.series.get_mut(&key) {
             series.add(sample);
         } else if node.series.len() < MAX_SERIES {
-            node.series.insert(key, Series::new(sample));
+            node.series.insert(key, Box::new(Series::new(sample)));
         }
     }
 
@@ -256,7 +256,7 @@ impl State {
     }
 
     fn series(&self, resource: &Resource, metric: &str) -> Option<&Series> {
-        self.nodes.get(&node_of(resource))?.series.get(&(index(metric)?, resource.part.clone()))
+        self.nodes.get(&node_of(resource))?.series.get(&(index(metric)?, resource.part.clone())).map(Box::as_ref)
     }
 
     fn entry(&mut self, resource: Resource, at: DateTime<Utc>) -> Option<&mut Node> {

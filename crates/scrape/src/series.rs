@@ -1,3 +1,4 @@
+use std::cell::RefCell;
 use std::sync::Arc;
 use std::{mem, ptr};
 
@@ -20,10 +21,21 @@ pub struct SeriesTracker {
 
 #[derive(Debug, PartialEq, Eq, Hash)]
 struct Series {
+    /// Shared between targets.
+    metric: Arc<Metric>,
+    /// Shared between neighbours.
+    resource: Arc<Resource>,
+}
+
+#[derive(Debug, PartialEq, Eq, Hash)]
+struct Metric {
     name: Name,
     labels: Labels,
-    /// Shared between neighbours, which halves the size of the list.
-    resource: Arc<Resource>,
+}
+
+thread_local! {
+    /// The metrics of all trackers. Targets that run the same program have nearly the same.
+    static METRICS: RefCell<HashSet<Arc<Metric>>> = RefCell::default();
 }
 
 impl SeriesTracker {
@@ -33,7 +45,7 @@ impl SeriesTracker {
             let neighbour = self.series.get(self.position.saturating_sub(1)).map(|series| &series.resource);
             let shared = neighbour.filter(|resource| ***resource == sample.resource).cloned();
             let resource = shared.unwrap_or_else(|| Arc::new(sample.resource.clone()));
-            let new = Series { name: sample.name.clone(), labels: sample.labels.clone(), resource };
+            let new = Series { metric: Metric::shared(sample), resource };
             match self.series.get_mut(self.position) {
                 Some(old) => self.replaced.push(mem::replace(old, new)),
                 None => self.series.push(new),
@@ -57,18 +69,38 @@ impl SeriesTracker {
     }
 }
 
+impl Metric {
+    fn shared(sample: &Sample) -> Arc<Self> {
+        let metric = Self { name: sample.name.clone(), labels: sample.labels.clone() };
+        METRICS.with_borrow_mut(|metrics| {
+            if let Some(known) = metrics.get(&metric) {
+                return Arc::clone(known);
+            }
+            if metrics.len() == metrics.capacity() {
+                metrics.retain(|metric| Arc::strong_count(metric) > 1);
+                // With this much room, the searches for unused metrics take constant time for each new one.
+                metrics.reserve(metrics.len());
+            }
+            let metric = Arc::new(metric);
+            metrics.insert(Arc::clone(&metric));
+            metric
+        })
+    }
+}
+
 impl Series {
     fn has(&self, sample: &Sample) -> bool {
+        let Metric { name, labels } = &*self.metric;
         // The address of the first label identifies a shared copy.
         let address = |labels: &Labels| labels.iter().next().map(|(name, _)| ptr::from_ref(name));
-        (Arc::ptr_eq(&self.name, &sample.name) || self.name == sample.name)
-            && (address(&self.labels) == address(&sample.labels) || self.labels == sample.labels)
+        (Arc::ptr_eq(name, &sample.name) || *name == sample.name)
+            && (address(labels) == address(&sample.labels) || *labels == sample.labels)
             && *self.resource == sample.resource
     }
 
     fn marker(&self, at: DateTime<Utc>) -> Option<Sample> {
-        let labels = self.labels.iter().map(|(name, value)| (name.clone(), value.clone()));
-        let labels = labels.chain([(METRIC_LABEL.into(), self.name.clone())]).collect();
+        let labels = self.metric.labels.iter().map(|(name, value)| (name.clone(), value.clone()));
+        let labels = labels.chain([(METRIC_LABEL.into(), self.metric.name.clone())]).collect();
         let marker = Sample::new(SERIES_ENDED, Resource::clone(&self.resource), 1.0, "1", at).ok()?;
         Some(marker.with_labels(labels))
     }
@@ -101,5 +133,20 @@ mod tests {
             };
             assert_eq!(tracker.finish(at).iter().map(letters).collect::<Vec<_>>().join(" "), expected, "{response}");
         }
+    }
+
+    #[test]
+    fn targets_share_their_metrics_and_ended_ones_are_freed() {
+        let mut trackers = [SeriesTracker::default(), SeriesTracker::default()];
+        for number in 0..1_000 {
+            for (tracker, node) in trackers.iter_mut().zip(["a", "b"]) {
+                let resource = Resource::new().with_node(node);
+                tracker
+                    .add(&Sample::new(format!("m{number}"), resource, 1.0, "1", DateTime::UNIX_EPOCH).expect("finite"));
+                tracker.finish(DateTime::UNIX_EPOCH);
+            }
+        }
+        assert!(Arc::ptr_eq(&trackers[0].series[0].metric, &trackers[1].series[0].metric));
+        assert!(METRICS.with_borrow(HashSet::len) < 20);
     }
 }

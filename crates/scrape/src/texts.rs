@@ -58,12 +58,19 @@ impl Texts {
         name
     }
 
+    /// Returns the shared copy of the labels with this text in a response, if there is one. Use it with
+    /// [`Samples::next_with`](tidegate_exposition::Samples::next_with).
+    pub fn find_labels(&mut self, text: &str) -> Option<Labels> {
+        let (known, is_used) = self.labels.get_mut(text)?;
+        *is_used = true;
+        Some(known.clone())
+    }
+
     /// Returns the shared copy of `labels`.
     pub fn labels(&mut self, labels: ServerLabels<'_>) -> Labels {
         let (text, keeps) = (labels.as_str(), self.keeps);
-        if let Some((known, is_used)) = self.labels.get_mut(text) {
-            *is_used = true;
-            return known.clone();
+        if let Some(known) = self.find_labels(text) {
+            return known;
         }
         let pairs = labels.iter().filter(|(name, value)| keeps(name, value));
         let mut pairs: Vec<_> =

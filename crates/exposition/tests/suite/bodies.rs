@@ -31,6 +31,15 @@ fn is_recording_day(timestamp: i64) -> bool {
 }
 
 #[test]
+fn finds_known_labels_and_checks_all_others() {
+    let body = b"a{k=\"}\"} 1\nb{k=\"}\"} 2 # {id=\"7\"} 1\nc{k=\"}\"} x\nd{k=} 4\ne 5\n";
+    let mut samples = Samples::new(body, Format::OpenMetrics);
+    let items = std::iter::from_fn(|| samples.next_with(|text| (text == r#"k="}""#).then_some("known")));
+    let found: Vec<_> = items.map(|item| item.ok().map(|(sample, found)| (sample.name, found))).collect();
+    assert_eq!(found, [Some(("a", Some("known"))), Some(("b", None)), None, None, Some(("e", None))]);
+}
+
+#[test]
 fn parses_every_line_of_kurrentdb() {
     let bodies = fixtures();
     assert_eq!(bodies.len(), 12);
@@ -89,6 +98,22 @@ proptest! {
         let formatted: String = parsed.iter().map(|sample| sample.to_string() + "\n").collect();
         let again: Vec<_> = Samples::new(formatted.as_bytes(), Format::Text).map(|item| values(&item.unwrap())).collect();
         prop_assert_eq!(again, parsed.iter().map(values).collect::<Vec<_>>());
+    }
+
+    #[test]
+    fn known_labels_do_not_change_the_result(body in body(60)) {
+        for format in [Format::Text, Format::OpenMetrics] {
+            let expected: Vec<_> = Samples::new(body.as_bytes(), format).collect();
+            let known: Vec<&str> = expected.iter().flatten().map(|sample| sample.labels.as_str()).collect();
+            let mut samples = Samples::new(body.as_bytes(), format);
+            for expected in &expected {
+                let item = samples.next_with(|text| known.contains(&text).then(|| text.to_owned())).unwrap();
+                if let Ok((sample, Some(text))) = &item {
+                    prop_assert_eq!(sample.labels.as_str(), text);
+                }
+                prop_assert_eq!(item.map(|(sample, _)| values(&sample)), expected.as_ref().map(values).map_err(Clone::clone));
+            }
+        }
     }
 
     #[test]

@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 use chrono::{DateTime, Utc};
 use tidegate_event::{Name, Resource, Sample, SampleKind};
 
+use crate::texts;
+
 /// The identity of a subject: the values of its one or two labels, or its part if it has no labels.
 pub(crate) type Key = (Name, Option<Name>);
 
@@ -48,8 +50,9 @@ impl Origin<'_> {
     /// Returns a gauge, without a unit unless its name ends with `_seconds`; `None` if the value is not finite.
     pub(crate) fn gauge(self, name: &str, labels: &[(&str, &str)], value: f64) -> Option<Sample> {
         let unit = if name.ends_with("_seconds") { "s" } else { "1" };
-        let sample = Sample::new(name, self.resource.clone(), value, unit, self.at).ok()?;
-        Some(sample.with_labels(labels.iter().copied().collect()).with_kind(SampleKind::Gauge))
+        let sample = Sample::new(texts::name(name), self.resource.clone(), value, texts::name(unit), self.at).ok()?;
+        let labels = labels.iter().map(|(name, value)| (texts::name(name), texts::name(value)));
+        Some(sample.with_labels(labels.collect()).with_kind(SampleKind::Gauge))
     }
 }
 

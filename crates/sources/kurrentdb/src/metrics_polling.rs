@@ -20,6 +20,7 @@ use crate::node::Node;
 use crate::node_client::{Endpoint, NodeClient};
 use crate::projections::{Leader, Projections, REASON_LIMIT};
 use crate::subscriptions::Subscriptions;
+use crate::texts;
 use crate::watchdog::Watchdog;
 
 /// The longest time limit of a request. A shorter interval reduces it.
@@ -262,7 +263,9 @@ impl MetricsPoller {
 
     /// Returns the samples for the issue `not-measured`. `reason`: why the metrics cannot be read.
     fn missing(&self, reason: Option<String>, at: DateTime<Utc>) -> impl Iterator<Item = Signal> {
-        let sample = |name: &str, value: f64| Sample::new(name, self.resource.clone(), value, "1", at).ok();
+        let sample = |name: &str, value: f64| {
+            Sample::new(texts::name(name), self.resource.clone(), value, texts::name("1"), at).ok()
+        };
         let value = f64::from(u8::from(reason.is_some()));
         let reason = reason.and_then(|reason| {
             let labels = [("reason", text::line(&reason, REASON_LIMIT))].into_iter().collect();

@@ -2,7 +2,7 @@
 
 use chrono::{DateTime, Utc};
 use tidegate_event::internal::saturate;
-use tidegate_event::{Name, Resource, Sample, SampleKind, Signal, text};
+use tidegate_event::{Labels, Name, Resource, Sample, SampleKind, Signal, text};
 use tidegate_exposition::{Format, LineError, Part, Sample as TargetSample, Samples};
 use tidegate_scrape::{Filter, SeriesTracker, Texts};
 
@@ -85,9 +85,9 @@ impl<'a> Reader<'a> {
         }
         let mut signals = Vec::with_capacity(BATCH);
         for _ in 0..BATCH {
-            match self.lines.next() {
-                Some(Ok(line)) => {
-                    let Some(sample) = self.convert(&line, texts) else { continue };
+            match self.lines.next_with(|text| texts.find_labels(text)) {
+                Some(Ok((line, labels))) => {
+                    let Some(sample) = self.convert(&line, labels, texts) else { continue };
                     tracker.add(&sample);
                     signals.push(sample.into());
                 }
@@ -101,7 +101,8 @@ impl<'a> Reader<'a> {
         Some(signals)
     }
 
-    fn convert(&mut self, line: &TargetSample<'a>, texts: &mut Texts) -> Option<Sample> {
+    /// `labels`: those of the line, if they are converted already.
+    fn convert(&mut self, line: &TargetSample<'a>, labels: Option<Labels>, texts: &mut Texts) -> Option<Sample> {
         self.valid += 1;
         if self.last.0 != line.name {
             self.last = (line.name, self.metric(line, texts));
@@ -115,7 +116,7 @@ impl<'a> Reader<'a> {
         let value = saturate(line.value);
         let mut sample =
             Sample::new(metric.name.clone(), self.resource.clone(), value, metric.unit.clone(), self.at).ok()?;
-        sample.labels = texts.labels(line.labels);
+        sample.labels = labels.unwrap_or_else(|| texts.labels(line.labels));
         sample.kind = metric.kind;
         Some(sample)
     }

@@ -6,6 +6,7 @@ use tidegate_event::{Detail, Member, Name};
 
 use super::response::{Epoch, Gossip, GossipMember};
 use crate::address::Address;
+use crate::texts;
 
 /// The number of characters shown of an ID, enough to distinguish a few.
 const ID_LENGTH: usize = 8;
@@ -118,7 +119,8 @@ impl Comparison {
             ("priority", properties.priority.map(|priority| priority.to_string())),
             ("address", Some(properties.client.to_string())),
         ];
-        let detail = |(name, value): (&str, Option<String>)| Some(Detail { name: name.into(), value: value?.into() });
+        let detail =
+            |(name, value): (&str, Option<String>)| Some(Detail { name: texts::name(name), value: value?.into() });
         pairs.into_iter().filter_map(detail).collect()
     }
 }

@@ -1,27 +1,19 @@
-use std::cell::RefCell;
-
 use chrono::{DateTime, Utc};
 use tidegate_event::internal::saturate;
-use tidegate_event::{Name, Sample, SampleKind};
+use tidegate_event::{Labels, Name, Sample, SampleKind};
 use tidegate_exposition::{Format, Limits, Part, Sample as ServerSample, Samples};
-use tidegate_scrape::{Filter, Texts};
+use tidegate_scrape::Filter;
 
 use super::inputs;
 use super::names::{self, Metric};
 use super::standard_samples::{History, MachineValues, missing_cores};
 use super::statuses::Statuses;
 use super::{MetricsError, MetricsErrorKind, MissingFigure, ReaderOptions, Scrape};
+use crate::texts;
 use crate::version::Version;
 
 /// Four times the most labels of any metric of the server. A sample with more is invalid.
 const LABEL_LIMIT: usize = 32;
-/// The size at which the cache of names and labels starts again, in bytes. A usual node needs about 30 kB.
-const CACHE_BYTES: usize = 2 << 20;
-
-thread_local! {
-    // The scope of OpenTelemetry is the same for all samples of a name.
-    static TEXTS: RefCell<Texts> = RefCell::new(Texts::new(CACHE_BYTES, |name, _| !name.starts_with("otel_scope_")));
-}
 
 /// Converts successive responses of one node's `/metrics` endpoint.
 #[derive(Debug, Clone)]
@@ -88,23 +80,17 @@ impl Reader {
             let message = format!("{} bytes exceed the limit of {}", body.len(), Self::MOST_BYTES);
             return Err(MetricsError::new(MetricsErrorKind::TooLarge, message));
         }
-        TEXTS.with_borrow_mut(|texts| self.convert(body, format, at, texts))
+        self.convert(body, format, at)
     }
 
-    fn convert(
-        &mut self,
-        body: &[u8],
-        format: Format,
-        at: DateTime<Utc>,
-        texts: &mut Texts,
-    ) -> Result<Scrape, MetricsError> {
-        let mut converter = Converter::new(&self.options, &self.filter, at, texts);
+    fn convert(&mut self, body: &[u8], format: Format, at: DateTime<Utc>) -> Result<Scrape, MetricsError> {
+        let mut converter = Converter::new(&self.options, &self.filter, at);
         converter.scrape.samples.reserve(self.last_count);
         let mut samples = Samples::new(body, format).with_limits(Limits::default().with_labels(LABEL_LIMIT));
-        while let Some(item) = samples.next() {
+        while let Some(item) = samples.next_with(texts::find_labels) {
             match item {
-                Ok(sample) => {
-                    converter.add(&sample);
+                Ok((sample, labels)) => {
+                    converter.add(&sample, labels);
                     // Half of a response is buckets.
                     if sample.part == Part::Bucket && converter.is_skipping() {
                         samples.skip_same_name();
@@ -174,7 +160,6 @@ struct Converter<'a, 'b> {
     last: Option<Conversion<'a>>,
     /// The buffer for a converted name.
     name: String,
-    texts: &'b mut Texts,
 }
 
 /// The conversion of one metric name.
@@ -192,7 +177,7 @@ struct Output {
 }
 
 impl<'a, 'b> Converter<'a, 'b> {
-    fn new(options: &'b ReaderOptions, filter: &'b Filter, at: DateTime<Utc>, texts: &'b mut Texts) -> Self {
+    fn new(options: &'b ReaderOptions, filter: &'b Filter, at: DateTime<Utc>) -> Self {
         Self {
             options,
             filter,
@@ -203,11 +188,11 @@ impl<'a, 'b> Converter<'a, 'b> {
             count: 0,
             last: None,
             name: String::new(),
-            texts,
         }
     }
 
-    fn add(&mut self, sample: &ServerSample<'a>) {
+    /// `labels`: those of the sample, if they are converted already.
+    fn add(&mut self, sample: &ServerSample<'a>, labels: Option<Labels>) {
         self.count += 1;
         if names::is_metadata(sample) {
             return;
@@ -230,7 +215,7 @@ impl<'a, 'b> Converter<'a, 'b> {
         } else if let Ok(mut converted) =
             Sample::new(name.clone(), self.options.node.clone(), saturate(sample.value), unit.clone(), self.at)
         {
-            converted.labels = self.texts.labels(sample.labels);
+            converted.labels = labels.unwrap_or_else(|| texts::labels(sample.labels));
             converted.kind = *kind;
             self.scrape.samples.push(converted);
         }
@@ -246,8 +231,8 @@ impl<'a, 'b> Converter<'a, 'b> {
         self.name.clear();
         self.name.extend(["kurrentdb.", metric.name]);
         let output = self.filter.includes(&self.name, sample.part).then(|| Output {
-            name: self.texts.name(&self.name),
-            unit: self.texts.name(names::unit(&metric, sample)),
+            name: texts::name(&self.name),
+            unit: texts::name(names::unit(&metric, sample)),
             kind: names::kind(&metric, sample),
         });
         Conversion { server_name: sample.name, metric, output }

@@ -8,6 +8,7 @@ use super::live_volumes::{LiveVolumes, Space};
 use super::memory::{ContainerDetector, MemoryValues};
 use super::names::Metric;
 use super::{Figure, MissingFigure, ReaderOptions};
+use crate::texts;
 use crate::version::Version;
 
 /// The periods of the load averages, with the names of their standard samples.
@@ -171,9 +172,9 @@ impl MachineValues {
 impl StandardSamples<'_> {
     pub(crate) fn add(&mut self, name: &str, mount_point: Option<&str>, value: f64, unit: &str) {
         let mut resource = self.options.node.clone();
-        resource.part = mount_point.map(Into::into);
+        resource.part = mount_point.map(texts::name);
         // `Sample::new` fails for values that are not finite; these were checked when read.
-        self.samples.extend(Sample::new(name, resource, value, unit, self.at).ok());
+        self.samples.extend(Sample::new(texts::name(name), resource, value, texts::name(unit), self.at).ok());
     }
 
     pub(crate) fn add_missing(&mut self, figure: Figure, reason: impl Into<String>) {
