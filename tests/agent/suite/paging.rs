@@ -116,3 +116,18 @@ fn check_warns_about_a_step_after_a_pager_whose_acknowledgements_are_unseen() {
     assert!(!check("", "").contains(warning));
     assert!(!check("api_key = \"u+0123456789abcdefgh\"\n", later).contains(warning));
 }
+
+#[test]
+fn check_warns_about_two_integrations_with_one_alias_in_opsgenie() {
+    let key = "01234567-89ab-4def-8123-456789abcdef";
+    let genie = |name: &str| format!("[[integration]]\nname = \"{name}\"\nsink = \"opsgenie\"\napi_key = \"{key}\"\n");
+    let check = |second: &str, first: &str| {
+        Site::new(&format!("{SOURCE}{}{second}{}{first}", genie("second"), genie("first"))).run(&["check"]).stdout
+    };
+    assert_contains(&check("escalate_after = \"15m\"\n", ""), &["warning: first and second use the same alias"]);
+    let team = |name: &str| format!("route = [{{ match = \"team={name}\" }}]\n");
+    for (second, first) in [(&*team("db"), &*team("web")), ("region = \"eu\"\n", ""), ("group_by = []\n", "")] {
+        let text = check(second, first);
+        assert!(text.contains(" is valid") && !text.contains("the same alias"), "{text}");
+    }
+}

@@ -1,5 +1,6 @@
-//! The warnings about escalation chains.
+//! The warnings about escalation chains and pagers.
 
+use std::collections::{BTreeSet, HashMap};
 use std::fmt::Write as _;
 
 use chrono::{DateTime, TimeDelta, Utc};
@@ -16,7 +17,20 @@ use crate::report::unrouted::fixed_kinds;
 
 pub(crate) fn warnings(plan: &Plan) -> String {
     let integrations: Vec<&Integration> = plan.integrations().iter().map(PlannedIntegration::integration).collect();
-    late_first_steps(plan, &integrations) + &unseen_acknowledgements(plan)
+    late_first_steps(plan, &integrations)
+        + &unseen_acknowledgements(plan)
+       
+        + &shared_aliases(plan)
+}
+
+/// Returns the pagers whose acknowledgements tidegate cannot see.
+fn blind_pagers(plan: &Plan) -> impl Iterator<Item = &Integration> {
+    plan.integrations().iter().map(PlannedIntegration::integration).filter(|one| {
+        let profile = one.sink().profile();
+        profile.keeps() == Keeps::Alerts
+            && !profile.kinds().contains(EventKind::Metric)
+            && one.sink().listener().is_none()
+    })
 }
 
 /// Returns a warning for each pager whose acknowledgements tidegate cannot see, if a later step follows it.
@@ -24,14 +38,8 @@ fn unseen_acknowledgements(plan: &Plan) -> String {
     let integrations = || plan.integrations().iter().map(PlannedIntegration::integration);
     let delay =
         |integration: &Integration, issue: &IssueEvent| Some(integration.select(issue).ok()?.timing.escalate_after);
-    let is_blind = |one: &&Integration| {
-        let profile = one.sink().profile();
-        profile.keeps() == Keeps::Alerts
-            && !profile.kinds().contains(EventKind::Metric)
-            && one.sink().listener().is_none()
-    };
     let mut text = String::new();
-    for pager in integrations().filter(is_blind) {
+    for pager in blind_pagers(plan) {
         let later_step = |issue: IssueEvent| {
             let own = delay(pager, &issue)?;
             integrations().filter(|other| delay(other, &issue) > Some(own)).min_by_key(|other| delay(other, &issue))
@@ -71,6 +79,35 @@ fn late_first_steps(plan: &Plan, integrations: &[&Integration]) -> String {
         );
     }
     text
+}
+
+/// Returns a warning for each pair of Opsgenie integrations that send some issue with the same alias.
+fn shared_aliases(plan: &Plan) -> String {
+    let planned = plan.integrations().iter().filter(|one| one.kind() == "opsgenie");
+    let integrations: Vec<&Integration> = planned.map(PlannedIntegration::integration).collect();
+    if integrations.len() < 2 {
+        return String::new();
+    }
+    let mut pairs = BTreeSet::new();
+    for issue in samples(plan) {
+        let mut steps: Vec<_> = integrations.iter().filter_map(|one| Some((one, one.select(&issue).ok()?))).collect();
+        steps.sort_by_key(|(_, selection)| selection.timing.escalate_after);
+        let mut creators = HashMap::new();
+        for (one, selection) in steps {
+            let alert = (one.sink().profile().destination(), one.group_key(&selection));
+            let creator = *creators.entry(alert).or_insert(one.name());
+            if creator != one.name() {
+                pairs.insert((creator, one.name()));
+            }
+        }
+    }
+    let warning = |(first, second)| {
+        format!(
+            "warning: {first} and {second} use the same alias for an issue. In one account, the later alert is merged into the \
+             earlier one and notifies nobody. List all `responders` in one integration, and escalate in the service\n"
+        )
+    };
+    pairs.into_iter().map(warning).collect()
 }
 
 /// Returns the issues of the detectors, and an alert for each route; the most severe first. They are created one by one,
