@@ -75,6 +75,21 @@ async fn page_of_a_group_acknowledges_only_the_members_that_it_has_shown() {
     agent.stop().await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn replay_lists_a_muted_alert_or_group_as_held() {
+    for keys in ["", "group_by = []\n"] {
+        let site = Site::new(&format!("{SOURCE}{SCREEN}{keys}"));
+        let agent = start(&site).await;
+        post(&agent, [json!({ "alertname": "Down" })]).await;
+        wait_until("a message", || agent.output().contains("alert sent")).await;
+        let replay = || site.succeed(&["replay", "--integration", "screen", "--from", "1h"]);
+        assert_contains(&replay(), &["They are being sent now.\n"]);
+        site.succeed(&["mute", "Down", "--for", "1h"]);
+        assert_contains(&replay(), &["      held: ", "except those that are held"]);
+        agent.stop().await;
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn slack_shows_a_mute_until_it_ends() {
     let slack = Slack::start().await;

@@ -175,6 +175,12 @@ impl Group {
         self.progress(outbox).is_some_and(Progress::is_rejected)
     }
 
+    /// Returns whether a replay of the event that the destination has accepted waits. The members may have changed since.
+    pub(super) fn repeats_last(&self, outbox: &Outbox) -> bool {
+        let Some((last, progress)) = self.last.as_ref().zip(self.progress(outbox)) else { return false };
+        progress.is_replay() && progress.accepted_sequence() == last.sequence
+    }
+
     /// Returns whether the last event needs no further request. After a restart, one with a rejected acknowledgement does.
     fn is_delivered(&self, outbox: &Outbox) -> bool {
         let Some((last, progress)) = self.last.as_ref().zip(self.progress(outbox)) else { return true };
@@ -393,7 +399,13 @@ impl Thread for GroupThread<'_> {
     }
 
     /// Holds an event that waits for a retry. The group creates its next event only when that is due.
-    fn wait(&mut self, _next: Option<Decision>, outbox: &mut Outbox, now: DateTime<Utc>) {
+    fn wait(&mut self, next: Option<Decision>, outbox: &mut Outbox, now: DateTime<Utc>) {
+        // A replay is due as soon as a member fires.
+        if self.group.progress(outbox).is_some_and(Progress::is_replay) && self.group.members.firing_count() > 0 {
+            let purpose = next.map_or(Purpose::Edit, |next| next.purpose);
+            self.send(Decision { purpose, at: now }, outbox, now);
+            return;
+        }
         outbox.set_held(&self.group.key, self.group.is_pending(outbox), now);
         if let Some(last) = &self.group.last {
             outbox.plan(last, None, now);

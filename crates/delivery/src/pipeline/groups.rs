@@ -229,7 +229,7 @@ impl Groups {
             let is_in_flight = progress.is_some_and(Progress::is_in_flight);
             // While the state fails, an edit that waits for its save must not hold back a new member.
             let awaits_save = progress.is_some_and(|it| it.awaits_save(durable)) && !outbox.sends_pages_unsaved();
-            if is_in_flight || awaits_save {
+            if is_in_flight || (awaits_save && !group.repeats_last(outbox)) {
                 // An event gets its chance to be sent. Otherwise a group that changes all the time would never be.
                 if group.is_held() {
                     outbox.set_held(&group.key, true, now);

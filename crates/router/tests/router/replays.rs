@@ -1,13 +1,14 @@
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
-use tidegate_event::EventKind;
-use tidegate_router::{Integration, Policy, Records, RouterErrorKind, Subscription};
+use tidegate_event::{EventKind, Notice};
+use tidegate_router::{Integration, Mute, MuteMatcher, Policy, Records, Route, RouterErrorKind, Subscription};
 use tidegate_sink::{DeliveryId, Keeps, Profile};
 use tidegate_store::{MemoryLog, Space};
 
+use crate::alerts::{alert, ending, last, submit};
 use crate::mock_sink::{MockSink, Response};
 use crate::stores::summary;
-use crate::world::{World, integration, run, wait};
+use crate::world::{Running, World, integration, issues_and_notifications, run, wait};
 
 fn sorted(mut events: Vec<String>) -> Vec<String> {
     events.sort();
@@ -215,4 +216,58 @@ async fn an_issue_that_opens_again_during_a_replay_stays_open() {
     router.publish(world.level("a", 0.9)).await;
     wait(60).await;
     assert_eq!(sink.accepted().last().map(String::as_str), Some("level a open"));
+}
+
+/// Starts a router whose chat has the group of the alerts on the nodes `a` and `b`, and gets no edits for an hour.
+async fn with_group(world: &World, chat: &MockSink) -> Running {
+    let policy = Policy::new().with_update_interval(std::time::Duration::from_hours(1));
+    let subscription = issues_and_notifications().with_route(Route::default().with_group_by(["alertname"]));
+    let router =
+        run(world.router().with_integration(Integration::new("ops", chat.clone(), subscription).with_policy(policy)))
+            .await;
+    submit(&router, &[&alert(world, "Down", "a", ""), &alert(world, "Down", "b", "")]).await;
+    wait(10).await;
+    assert_eq!((chat.calls().len(), &*last(chat).summary), (1, "2 alerts firing: alertname=Down"));
+    router
+}
+
+async fn replay_all(world: &World, router: &Running) {
+    request_replay(world, DateTime::UNIX_EPOCH, 1).await;
+    router.handle.replay("ops").await.expect("it exists");
+    wait(10).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_replay_sends_a_group_with_its_present_members() {
+    let (world, chat) = (World::new(), MockSink::new("ops"));
+    let router = with_group(&world, &chat).await;
+    submit(&router, &[&ending(&world, &alert(&world, "Down", "a", ""), 0)]).await;
+    replay_all(&world, &router).await;
+    let firing = last(&chat).key.group().expect("a group").firing;
+    assert_eq!((chat.calls().len(), firing), (2, 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_replay_notifies_of_a_new_member() {
+    let (world, chat) = (World::new(), MockSink::new("ops"));
+    let router = with_group(&world, &chat).await;
+    submit(&router, &[&alert(&world, "Down", "c", "")]).await;
+    replay_all(&world, &router).await;
+    assert_eq!((chat.calls().len(), last(&chat).notice()), (2, Some(Notice::NewAlert)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_replay_sends_a_muted_group_after_its_mute() {
+    let (world, chat) = (World::new(), MockSink::with(Profile::new("ops").without_edits()));
+    let router = with_group(&world, &chat).await;
+    let matcher = MuteMatcher::new().with_kind("Down");
+    router
+        .handle
+        .mute(Mute::new("m", matcher, world.now(), world.now() + TimeDelta::seconds(60)))
+        .await
+        .expect("valid");
+    replay_all(&world, &router).await;
+    assert_eq!(chat.calls().len(), 1);
+    wait(60).await;
+    assert_eq!((chat.calls().len(), &*last(&chat).summary), (2, "2 alerts firing: alertname=Down"));
 }

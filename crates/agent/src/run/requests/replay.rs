@@ -72,7 +72,14 @@ async fn unsent(tools: &Tools, plan: &ReplayPlan, integration: &str) -> Result<B
         };
         Some((issue.episode, reason?))
     };
-    Ok(open.iter().filter_map(reason).collect())
+    let mut unsent: BTreeMap<_, _> = open.iter().filter_map(reason).collect();
+    let Some(handle) = &tools.handle else { return Ok(unsent) };
+    for group in open.iter().filter(|issue| is_group(&issue.key)) {
+        if handle.members(group.episode).await.map_err(|error| chain(&error))?.is_empty() {
+            unsent.insert(group.episode, "all alerts of the group are muted, inhibited or resolved".to_owned());
+        }
+    }
+    Ok(unsent)
 }
 
 fn describe(plan: &ReplayPlan, request: &Request, unsent: &BTreeMap<EpisodeId, String>) -> String {

@@ -231,7 +231,11 @@ impl Entry {
             Some(issue) if self.is_held && !issue.is_closed() => {
                 waiting.plan.filter(|plan| plan.purpose == Purpose::ShowResponse)
             }
-            Some(_) if waiting.is_replay() => Some(Plan::at_once(Purpose::Edit)),
+            Some(_) if waiting.is_replay() => {
+                // As an edit, the news of a group would notify nobody.
+                let is_news = |plan: &Plan| matches!(plan.purpose, Purpose::RaiseMember | Purpose::AnnounceMember);
+                waiting.plan.filter(is_news).or(Some(Plan::at_once(Purpose::Edit)))
+            }
             _ => waiting.plan,
         }
     }

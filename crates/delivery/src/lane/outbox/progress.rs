@@ -100,6 +100,11 @@ impl<'a> Progress<'a> {
         self.episode.pending.as_ref().map(|waiting| &waiting.event)
     }
 
+    /// Returns whether the event that waits is a replay.
+    pub(crate) fn is_replay(self) -> bool {
+        self.episode.pending.as_ref().is_some_and(Waiting::is_replay)
+    }
+
     /// Returns the close that waits, unless it is a replay.
     pub(crate) fn pending_close(self) -> Option<&'a IssueEvent> {
         let waiting = self.episode.pending.as_ref().filter(|waiting| !waiting.is_replay())?;
