@@ -1,7 +1,10 @@
 use std::fmt;
 use std::time::Duration;
 
+use tidegate_base::Secret;
 use tidegate_event::{EventKind, Name};
+
+use crate::DeliveryId;
 
 /// The capabilities and limits of a sink. The router reads them to batch and pace deliveries.
 ///
@@ -24,6 +27,7 @@ use tidegate_event::{EventKind, Name};
 #[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub struct Profile {
     destination: Name,
+    address_hash: Option<u32>,
     kinds: EventKinds,
     batch: usize,
     batch_bytes: usize,
@@ -58,6 +62,7 @@ impl Profile {
     pub fn new(destination: impl Into<Name>) -> Self {
         Self {
             destination: destination.into(),
+            address_hash: None,
             kinds: EventKinds::ALL,
             batch: 1,
             batch_bytes: 1024 * 1024,
@@ -74,6 +79,20 @@ impl Profile {
             has_mute_notes: false,
             has_exact_rejections: false,
         }
+    }
+
+    /// Declares a secret that selects the recipient within the destination, such as a routing key, and reads it.
+    ///
+    /// A router that starts with another value sends the open issues again. It keeps their receipts, because the new value
+    /// may lead to the same recipient. The state has 32 bits of its hash, so do not pass a password that can be guessed.
+    pub fn with_secret_address(mut self, secret: &Secret) -> Self {
+        self.address_hash = secret.reveal().ok().map(|text| DeliveryId::new("address", &text).as_uuid().as_fields().0);
+        self
+    }
+
+    /// Returns the hash of the [secret address](Self::with_secret_address); `None` if there is none, or it was unreadable.
+    pub fn address_hash(&self) -> Option<u32> {
+        self.address_hash
     }
 
     /// Sets the accepted kinds of events.

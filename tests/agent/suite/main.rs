@@ -18,6 +18,7 @@ mod log_format;
 mod log_rules;
 mod manual;
 mod mutes;
+mod new_keys;
 mod node_agents;
 mod packaging;
 mod paging;

@@ -1,5 +1,6 @@
 //! A valid configuration, and the program built from it.
 
+use std::collections::BTreeMap;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::net::SocketAddr;
@@ -8,6 +9,7 @@ use std::sync::Arc;
 
 use tidegate::config::{ChangedSection, Config, ConfiguredSource, Plan, PlannedIntegration, Registry};
 use tidegate::event::Guide;
+use tidegate::event::Name;
 use tidegate::forward::SubmitError;
 use tidegate::http::{TransportError, check_proxy};
 use tidegate::router::Integration;
@@ -52,6 +54,19 @@ impl ConfigFile {
         let mut changes = self.config.changes_since(&before.config);
         changes.extend(self.created.config.changes_since(&before.created.config));
         changes
+    }
+
+    /// Returns the integrations whose secret address, such as a routing key, differs from that `before`.
+    pub(crate) fn new_addresses_since(&self, before: &Self) -> Vec<&Name> {
+        let before = before.address_hashes();
+        let is_new =
+            |(name, hash): &(&Name, Option<u32>)| hash.is_some() && before.get(name).is_some_and(|old| old != hash);
+        self.address_hashes().into_iter().filter(is_new).map(|(name, _)| name).collect()
+    }
+
+    fn address_hashes(&self) -> BTreeMap<&Name, Option<u32>> {
+        let all = self.integrations.iter().chain(&self.created.integrations).map(PlannedIntegration::integration);
+        all.map(|one| (one.name(), one.sink().profile().address_hash())).collect()
     }
 
     /// Returns the integrations that were in the state folder `before`, and are no longer there.

@@ -3,6 +3,7 @@
 
 mod roles;
 
+use std::fmt::Write as _;
 use std::future::pending;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -247,7 +248,10 @@ impl Reloader {
         if let Some(term) = self.term.as_mut().filter(|_| ends_takeover) {
             term.is_takeover = false;
         }
-        let session = if is_live(&changed) && !is_renewed && self.apply(handle, &plan, &changed, &mut applied).await {
+        // Only a new router sends the open issues to a new address.
+        let new_addresses = file.new_addresses_since(self.file.as_ref().unwrap_or(&file));
+        let stays = is_live(&changed) && !is_renewed && new_addresses.is_empty();
+        let session = if stays && self.apply(handle, &plan, &changed, &mut applied).await {
             if ends_takeover {
                 handle.end_takeover().await.map_err(|error| Failure::failed(&error))?;
             }
@@ -268,6 +272,10 @@ impl Reloader {
             Cause::Request | Cause::File => format!("Reloaded {}", escape(&file.path.display().to_string())),
         };
         let mut text = changes::describe(title, &changed, self.stores.dir(), &components);
+        for name in new_addresses {
+            // Writing to a String cannot fail.
+            let _ = writeln!(text, "  integration {name} has another key or URL, so it receives the open issues again");
+        }
         summary::certificate(&mut text, self.tls.as_ref().filter(|_| is_renewed));
         text.push_str(&warnings);
         self.integrations.configure(&file);

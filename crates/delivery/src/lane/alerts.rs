@@ -189,6 +189,18 @@ impl AlertLane {
         }
     }
 
+    /// Sends the open alerts that the destination may have again, like a replay. `events`: the saved events.
+    pub(crate) fn repeat_open(&mut self, events: &Events, now: DateTime<Utc>) {
+        let salt = now.timestamp_millis().unsigned_abs() | 1;
+        let is_sent = |progress: Progress<'_>| !progress.is_unseen() && !progress.delivered().in_digest;
+        for event in events.values() {
+            if matches!(&**event, Event::Issue(issue) if !issue.is_closed() && self.outbox.progress(issue).is_some_and(is_sent))
+            {
+                self.outbox.put_again(event, salt, now);
+            }
+        }
+    }
+
     /// Returns the issues that were sent and are not saved yet.
     #[doc(hidden)]
     pub fn sent_unsaved(&self) -> impl Iterator<Item = &IssueKey> {

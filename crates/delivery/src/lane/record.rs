@@ -12,6 +12,9 @@ pub(crate) struct LaneRecord {
     pub(crate) position: Position,
     /// With another destination, the lane starts anew.
     pub(crate) destination: Name,
+    /// With another one, the lane sends the open issues again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) address_hash: Option<u32>,
     /// When the lane started with this destination, or with this bulk log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) started_at: Option<DateTime<Utc>>,
@@ -36,7 +39,7 @@ impl Record for LaneRecord {
 
 impl LaneRecord {
     pub(crate) fn new(position: Position, destination: Name) -> Self {
-        Self { position, destination, started_at: None, rewound: None, log: None }
+        Self { position, destination, address_hash: None, started_at: None, rewound: None, log: None }
     }
 }
 

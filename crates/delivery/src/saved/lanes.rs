@@ -47,7 +47,8 @@ impl SavedLanes {
         let name = integration.name();
         let profile = integration.sink().profile();
         let prefix = format!("{name}/");
-        let new = || LaneRecord::new(Position::START, profile.destination().clone());
+        let address_hash = profile.address_hash();
+        let new = || LaneRecord { address_hash, ..LaneRecord::new(Position::START, profile.destination().clone()) };
         let mut saved = LaneRecord::find(state, &alerts_key(name)).await?;
         let mut records = state.load(Space::Key, &prefix).await?;
         let letters = state.load(Space::DeadLetter, &prefix).await?;
@@ -56,8 +57,8 @@ impl SavedLanes {
         retention.restore(Space::History, &state.load(Space::History, &prefix).await?);
         if saved.is_some() {
             removed.remove(name);
-        } else if let Some(renamed) = removed.take_over(state, name, profile.destination(), changes).await? {
-            saved = Some(new());
+        } else if let Some((lane, renamed)) = removed.take_over(state, name, profile.destination(), changes).await? {
+            saved = Some(LaneRecord { address_hash: lane.address_hash, ..new() });
             records = renamed;
             is_changing = true;
         }
@@ -71,8 +72,15 @@ impl SavedLanes {
                 tracing::error!(integration = %name, error = &error as &dyn std::error::Error,
                     "a delivery record is unreadable; its issue may be sent again");
             }
-            if is_changing {
-                changes.push(saved.put(alerts_key(name)));
+            let has_new_address = address_hash.is_some() && address_hash != saved.address_hash;
+            // The records of earlier versions have no hash.
+            if has_new_address && saved.address_hash.is_some() {
+                tracing::info!(integration = %name, "the key or URL has changed; sending the open issues again");
+                alerts.repeat_open(events, now);
+            }
+            if is_changing || has_new_address {
+                let address_hash = address_hash.or(saved.address_hash);
+                changes.push(LaneRecord { address_hash, ..saved }.put(alerts_key(name)));
                 alerts.outbox.save_all();
             }
         } else {

@@ -13,8 +13,8 @@ use crate::{Events, Integration};
 /// until an integration with the same name or destination closes them.
 #[derive(Debug, Default)]
 pub struct RemovedIntegrations {
-    /// The destinations and the known episodes, by integration.
-    integrations: BTreeMap<Name, (Name, BTreeSet<EpisodeId>)>,
+    /// The records of the lanes and the known episodes, by integration.
+    integrations: BTreeMap<Name, (LaneRecord, BTreeSet<EpisodeId>)>,
 }
 
 impl RemovedIntegrations {
@@ -41,10 +41,10 @@ impl RemovedIntegrations {
         }
         let mut removed = Self::default();
         for (integration, episodes) in open {
-            if let Some(LaneRecord { destination, .. }) = LaneRecord::find(state, &alerts_key(&integration)).await? {
-                tracing::warn!(%integration, %destination, alerts = episodes.len(),
+            if let Some(lane) = LaneRecord::find(state, &alerts_key(&integration)).await? {
+                tracing::warn!(%integration, destination = %lane.destination, alerts = episodes.len(),
                     "a removed integration may have open alerts; add it again to close them");
-                removed.integrations.insert(integration, (destination, episodes));
+                removed.integrations.insert(integration, (lane, episodes));
             }
         }
         let kept: BTreeSet<String> = removed.integrations.keys().map(|name| alerts_key(name)).collect();
@@ -70,23 +70,25 @@ impl RemovedIntegrations {
         self.integrations.remove(integration);
     }
 
-    /// Moves the deliveries of a removed integration with the same `destination` to a new one. Returns them with their new
-    /// keys.
+    /// Moves the deliveries of a removed integration with the same `destination` to a new one. Returns the record of its lane,
+    /// and the deliveries with their new keys.
     pub(crate) async fn take_over(
         &mut self,
         state: &dyn StateStore,
         name: &Name,
         destination: &Name,
         changes: &mut Vec<Change>,
-    ) -> Result<Option<Vec<(String, Bytes)>>, StoreError> {
-        let mut same = self.integrations.iter().filter(|(_, (known, _))| known == destination);
-        let Some(before) = same.next().map(|(before, _)| Name::clone(before)) else { return Ok(None) };
+    ) -> Result<Option<(LaneRecord, Vec<(String, Bytes)>)>, StoreError> {
+        let mut same = self.integrations.iter().filter(|(_, (lane, _))| lane.destination == *destination);
+        let Some((before, lane)) = same.next().map(|(before, (lane, _))| (before.clone(), lane.clone())) else {
+            return Ok(None);
+        };
         let records = state.load(Space::Key, &format!("{before}/")).await?;
         changes.push(Change::delete(Space::Lane, alerts_key(&before)));
         changes.extend(records.iter().map(|(key, _)| Change::delete(Space::Key, key.clone())));
         tracing::info!(integration = %name, %before, "the integration continues the alerts of a removed one");
         self.remove(&before);
         let renamed = |(key, value): (String, Bytes)| (format!("{name}{}", &key[before.len()..]), value);
-        Ok(Some(records.into_iter().map(renamed).collect()))
+        Ok(Some((lane, records.into_iter().map(renamed).collect())))
     }
 }

@@ -2,6 +2,7 @@
 //! crashes.
 
 mod acknowledgements;
+mod addresses;
 mod alert_groups;
 mod alert_limits;
 mod alert_senders;

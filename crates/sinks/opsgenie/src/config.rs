@@ -81,13 +81,15 @@ impl OpsgenieConfig {
         }
         self.endpoint.as_deref().map_or(Ok(()), check_endpoint)?;
         let endpoint = self.endpoint.clone().unwrap_or_else(|| flavor.endpoint(region).to_owned());
+        let key = self.api_key()?;
         let profile = Profile::new(flavor.destination(region))
+            .with_secret_address(&key)
             .with_kinds([EventKind::Issue].into())
             .with_concurrency(CONCURRENCY)
             .with_update_interval(self.update_interval.unwrap_or(UPDATE_INTERVAL))
             .with_deduplication()
             .with_keeps(Keeps::Alerts);
-        let dialect = Opsgenie { profile, flavor, key: self.api_key()?, endpoint, polls };
+        let dialect = Opsgenie { profile, flavor, key, endpoint, polls };
         if flavor == Flavor::Opsgenie {
             warn_of_api_end();
         }

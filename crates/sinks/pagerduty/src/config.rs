@@ -86,7 +86,9 @@ impl PagerDutyConfig {
             return Err(SettingError::new(SettingErrorKind::Invalid, "links", message));
         }
         let region = self.region.unwrap_or_default();
+        let routing_key = self.routing_key.ok_or_else(missing_routing_key)?;
         let profile = Profile::new(format!("pagerduty:{region}"))
+            .with_secret_address(&routing_key)
             .with_kinds([EventKind::Issue].into())
             .with_concurrency(CONCURRENCY)
             .with_rate(Rate::new(CALLS.0, CALLS.1))
@@ -94,7 +96,6 @@ impl PagerDutyConfig {
             .with_deduplication()
             .with_keeps(Keeps::Alerts);
         let endpoint = self.endpoint.unwrap_or_else(|| region.endpoint().to_owned());
-        let routing_key = self.routing_key.ok_or_else(missing_routing_key)?;
         Ok(PagerDuty::new(profile, endpoint, routing_key, self.links, rest.build(region)?))
     }
 

@@ -124,7 +124,10 @@ impl SlackConfig {
             .with_concurrency(CONCURRENCY)
             .with_rate(Rate::new(CALLS.0, CALLS.1))
             .with_update_interval(self.update_interval.unwrap_or(UPDATE_INTERVAL));
-        let profile = if self.webhook_url.is_some() { profile.without_edits() } else { profile.with_mute_notes() };
+        let profile = match &self.webhook_url {
+            Some(url) => profile.with_secret_address(&webhook_path(url)).without_edits(),
+            None => profile.with_mute_notes(),
+        };
         let endpoint = self.endpoint().to_owned();
         let target = match (channel, self.token, self.webhook_url) {
             (_, _, Some(_)) if updates == Updates::Thread => {
@@ -161,6 +164,12 @@ impl SlackConfig {
         };
         checked.map_err(|source| source.for_address(key))
     }
+}
+
+/// Returns the part of its URL that identifies a webhook. It is empty if the URL is unreadable.
+fn webhook_path(url: &Secret) -> Secret {
+    let url = url.reveal().ok().and_then(|url| url.parse::<http::Uri>().ok());
+    Secret::literal(url.as_ref().and_then(http::Uri::path_and_query).map_or("", |path| path.as_str()))
 }
 
 #[cfg(test)]
