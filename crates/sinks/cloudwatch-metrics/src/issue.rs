@@ -1,9 +1,12 @@
 //! Issues as metrics for alarms: 1 while an issue is open, 0 once it is closed.
 
+use std::collections::HashMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
 use aws_sdk_cloudwatch::types::StandardUnit;
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_event::IssueEvent;
+use tidegate_event::{IssueEvent, IssueKey};
 use tidegate_sink::{Delivery, Receipt};
 
 use crate::name::{MAX_NAME, valid};
@@ -11,6 +14,23 @@ use crate::namespace::Origin;
 use crate::piece::{Metric, Piece, dimensions, minute};
 
 const MINUTE: i64 = 60;
+/// How far a close can be ahead. Each return of an issue within a minute moves its close a minute further.
+const MAX_AHEAD: i64 = 10 * MINUTE;
+
+/// The closes that were written to a minute that has not passed yet. A new episode has no receipt that could show them.
+#[derive(Debug, Default)]
+pub(crate) struct RecentCloses(Mutex<HashMap<IssueKey, i64>>);
+
+impl RecentCloses {
+    /// Forgets the closes before `minute`.
+    pub(crate) fn forget_before(&self, minute: i64) {
+        self.lock().retain(|_, closed| *closed >= minute);
+    }
+
+    fn lock(&self) -> MutexGuard<'_, HashMap<IssueKey, i64>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
 
 /// The last minute with a datum that shows the episode as open, in seconds since the epoch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,24 +42,30 @@ struct LastOpen {
 ///
 /// CloudWatch aggregates by the minute: if a minute has a 1 and a 0, the `Maximum` of an alarm is 1, and stays 1 if no
 /// data follows. Therefore a close is written to a minute after all those that show the episode as open, and an opening
-/// is also written to the next minute, which may hold the close of the previous episode.
+/// is also written to the next minute, and to a later one that holds the close of the previous episode.
 ///
 /// Times are those of the delivery, since alarms ignore late data for past minutes.
 pub(crate) fn piece(
     issue: &IssueEvent,
     delivery: &Delivery,
     place: usize,
+    closes: &RecentCloses,
     now: DateTime<Utc>,
 ) -> (Piece, Option<Receipt>) {
     let now = minute(now);
     let prior = delivery.prior.as_ref().and_then(|prior| prior.read::<LastOpen>().ok());
-    let (minutes, value) = match (issue.is_closed(), prior) {
-        (true, Some(LastOpen { until })) => (vec![(until + MINUTE).clamp(now + MINUTE, now + 2 * MINUTE)], 0.0),
+    let (mut minutes, value) = match (issue.is_closed(), prior) {
+        (true, Some(LastOpen { until })) => (vec![(until + MINUTE).clamp(now + MINUTE, now + MAX_AHEAD)], 0.0),
         (true, None) if delivery.maybe_applied => (vec![now + 2 * MINUTE], 0.0),
         (true, None) => (vec![now + MINUTE], 0.0),
         (false, Some(_)) => (vec![now], 1.0),
         (false, None) => (vec![now, now + MINUTE], 1.0),
     };
+    if issue.is_closed() {
+        closes.lock().extend(minutes.iter().map(|minute| (issue.key.clone(), *minute)));
+    } else if prior.is_none() {
+        minutes.extend(closes.lock().get(&issue.key).filter(|closed| **closed > now + MINUTE));
+    }
     let until = minutes.iter().copied().chain(prior.map(|prior| prior.until)).max().unwrap_or(now);
     let receipt = if issue.is_closed() { None } else { Receipt::new(&LastOpen { until }).ok() };
     // Alerts with the same resource would otherwise close each other.
@@ -65,7 +91,8 @@ mod tests {
     /// Returns the minutes of the datums after the start of the samples, their value and the receipt.
     fn put(delivery: &Delivery, seconds: i64) -> (Vec<i64>, f64, Option<Receipt>) {
         let tidegate_event::Event::Issue(issue) = &*delivery.event else { panic!("no issue") };
-        let (piece, receipt) = piece(issue, delivery, 0, sample::at() + TimeDelta::seconds(seconds));
+        let (piece, receipt) =
+            piece(issue, delivery, 0, &RecentCloses::default(), sample::at() + TimeDelta::seconds(seconds));
         let minutes = piece
             .datums
             .iter()

@@ -36,9 +36,8 @@
 //!
 //! # Alarms for issues
 //! Create an alarm on the `Maximum` of `issue.<kind>` over one minute, above 0, and set missing data to *ignore*: an
-//! issue sends no data while it does not change. A close is written to a minute of its own, up to two minutes ahead, as
-//! CloudWatch has no order within a minute. Metrics have the time of their delivery, since alarms ignore late data. An
-//! issue that opens, closes and opens again within one minute looks closed until its next change.
+//! issue sends no data while it does not change. A close is written to a minute of its own, usually up to two minutes ahead, as
+//! CloudWatch has no order within a minute. Metrics have the time of their delivery, since alarms ignore late data.
 //!
 //! # Duplicates
 //! CloudWatch does not detect duplicates. If a response is lost or reports an internal error, gauges are sent again:

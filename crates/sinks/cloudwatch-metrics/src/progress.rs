@@ -5,7 +5,7 @@ use tidegate_aws::{AwsFailure, Outcomes, Part, Refusals};
 use tidegate_event::Event;
 use tidegate_sink::{Delivery, Outcome, Reason, Receipt, SinkError};
 
-use crate::issue;
+use crate::issue::{self, RecentCloses};
 use crate::piece::Grouping;
 use crate::request::{Request, pack};
 
@@ -27,6 +27,7 @@ impl<'a> Progress<'a> {
         skipped: impl Fn(&Delivery) -> bool,
         namespace: &str,
         labels: Option<&[String]>,
+        closes: &RecentCloses,
         now: DateTime<Utc>,
         refusals: Refusals<'a>,
     ) -> Self {
@@ -36,7 +37,7 @@ impl<'a> Progress<'a> {
         for (place, delivery) in batch.iter().enumerate().filter(|(_, delivery)| !skipped(delivery)) {
             let planned = match &*delivery.event {
                 Event::Issue(issue) => {
-                    let (piece, receipt) = issue::piece(issue, delivery, place, now);
+                    let (piece, receipt) = issue::piece(issue, delivery, place, closes, now);
                     pieces.push(piece);
                     receipts[place] = receipt;
                     Ok(())

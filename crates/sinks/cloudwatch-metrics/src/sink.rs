@@ -8,6 +8,8 @@ use tidegate_event::Event;
 use tidegate_sink::{Delivery, DeliveryId, Outcome, Probe, Profile, Reason, Sink, SinkError};
 use tokio::sync::OnceCell;
 
+use crate::issue::RecentCloses;
+use crate::piece::minute;
 use crate::progress::Progress;
 use crate::request::Request;
 use crate::unconfirmed::UnconfirmedSamples;
@@ -34,6 +36,7 @@ pub struct CloudWatchMetrics {
     client: OnceCell<Client>,
     unconfirmed: UnconfirmedSamples,
     streak: RefusalStreak,
+    closes: RecentCloses,
 }
 
 impl CloudWatchMetrics {
@@ -44,7 +47,7 @@ impl CloudWatchMetrics {
 
     pub(crate) fn new(profile: Profile, namespace: String, settings: CloudWatchMetricsBuilder) -> Self {
         let (client, unconfirmed, streak) = (OnceCell::new(), UnconfirmedSamples::default(), RefusalStreak::default());
-        Self { profile, namespace, settings, client, unconfirmed, streak }
+        Self { profile, namespace, settings, client, unconfirmed, streak, closes: RecentCloses::default() }
     }
 
     fn aws(&self) -> &AwsConnection {
@@ -130,8 +133,9 @@ impl Sink for CloudWatchMetrics {
         let unconfirmed = |delivery: &Delivery| self.unconfirmed.contains(delivery.id);
         // Alarms only evaluate recent minutes, by the clock of AWS.
         let now = self.aws().now();
+        self.closes.forget_before(minute(now));
         let (labels, refusals) = (self.settings.config.labels.as_deref(), self.streak.delivery());
-        let mut progress = Progress::new(batch, unconfirmed, &self.namespace, labels, now, refusals);
+        let mut progress = Progress::new(batch, unconfirmed, &self.namespace, labels, &self.closes, now, refusals);
         if progress.is_finished()
             && batch.iter().any(unconfirmed)
             && let Err(error) = self.send_nothing(client).await

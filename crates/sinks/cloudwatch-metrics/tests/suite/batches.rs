@@ -215,3 +215,19 @@ async fn issues_are_one_while_open_and_zero_once_closed() {
     assert_eq!((&*series.namespace, &*series.name), ("tidegate", "issue.disk-usage"));
     assert_eq!(series.maximum().into_values().collect::<Vec<_>>(), [1.0, 1.0, 0.0], "minute by minute");
 }
+
+#[tokio::test]
+async fn the_last_minute_has_the_state_of_an_issue_that_returns_within_a_minute() {
+    let mock = cloudwatch();
+    let sink = sink(&client(&mock));
+    let last_minute = || mock.series()[0].maximum().into_values().next_back();
+    for round in 0..3 {
+        let disk = Episode::new("disk-usage");
+        let Outcome::Accepted(Some(receipt)) = deliver(&sink, &sample::delivery(disk.open())).await else {
+            panic!("no receipt")
+        };
+        assert_eq!(last_minute(), Some(1.0), "{round}");
+        assert!(is_accepted(&deliver(&sink, &sample::delivery(disk.close()).with_prior(receipt)).await));
+        assert_eq!(last_minute(), Some(0.0), "{round}");
+    }
+}
