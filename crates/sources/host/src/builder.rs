@@ -129,6 +129,7 @@ impl HostBuilder {
             files: self.files,
             queries: FilesystemQueries::new(self.filesystems, self.interval),
             warned_of_logical_cores: AtomicBool::new(false),
+            warned_of_shared_limit: AtomicBool::new(false),
         }))
     }
 

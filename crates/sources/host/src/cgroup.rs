@@ -34,6 +34,8 @@ pub(crate) struct Group {
     folder: PathBuf,
     version: Version,
     pub(crate) limit: u64,
+    /// Whether the limit is that of a hidden ancestor, whose other groups count towards it too.
+    pub(crate) is_limit_shared: bool,
 }
 
 impl Group {
@@ -61,7 +63,7 @@ pub(crate) fn smallest_limit(files: &KernelFiles, total: u64) -> Measured<Option
     for folder in group_and_ancestors(&root, path) {
         let Some(limit) = read_limit(&folder.join(version.limit))? else { continue };
         if limit < smallest.as_ref().map_or(total, |group| group.limit) {
-            smallest = Some(Group { folder, version, limit });
+            smallest = Some(Group { folder, version, limit, is_limit_shared: false });
         }
     }
     // The limit of a pod or task is on an ancestor that a container cannot see. Its usage is hidden too, so that of the
@@ -69,7 +71,7 @@ pub(crate) fn smallest_limit(files: &KernelFiles, total: u64) -> Measured<Option
     if let Some(limit) = read_inherited_limit(&root, version)?
         && limit < smallest.as_ref().map_or(total, |group| group.limit)
     {
-        smallest = Some(Group { folder: root, version, limit });
+        smallest = Some(Group { folder: root, version, limit, is_limit_shared: true });
     }
     Ok(smallest)
 }
@@ -133,6 +135,24 @@ fn read_limit(path: &Path) -> Measured<Option<u64>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_the_limit_of_a_hidden_ancestor_is_shared() {
+        let root = tempfile::tempdir().expect("a folder");
+        let files = KernelFiles { proc: root.path().to_owned(), sys: root.path().to_owned() };
+        let write = |name: &str, text: &str| {
+            let path = root.path().join(name);
+            std::fs::create_dir_all(path.parent().expect("a folder")).expect("created");
+            std::fs::write(path, text).expect("written");
+        };
+        write("self/cgroup", "11:memory:/pod/container\n");
+        write("fs/cgroup/memory/memory.stat", "hierarchical_memory_limit 40\n");
+        for (own, is_shared) in [("40", false), ("80", true)] {
+            write("fs/cgroup/memory/memory.limit_in_bytes", own);
+            let group = smallest_limit(&files, 100).expect("readable").expect("a limit");
+            assert_eq!((group.limit, group.is_limit_shared), (40, is_shared), "{own}");
+        }
+    }
 
     #[test]
     fn lists_groups_from_inner_to_outer() {

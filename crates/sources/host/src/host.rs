@@ -37,6 +37,7 @@ pub(crate) struct Inner {
     pub(crate) files: KernelFiles,
     pub(crate) queries: FilesystemQueries,
     pub(crate) warned_of_logical_cores: AtomicBool,
+    pub(crate) warned_of_shared_limit: AtomicBool,
 }
 
 impl Host {
@@ -133,6 +134,15 @@ impl Inner {
     pub(crate) fn warn_of_logical_cores(&self) {
         if !self.warned_of_logical_cores.swap(true, Ordering::Relaxed) {
             tracing::warn!(source = %self.name, "this machine does not expose its physical cores; counting logical cores");
+        }
+    }
+
+    /// Logs one warning that the used memory lacks that of the other containers with the same limit.
+    pub(crate) fn warn_of_shared_limit(&self) {
+        if !self.warned_of_shared_limit.swap(true, Ordering::Relaxed) {
+            tracing::warn!(source = %self.name,
+                "the memory limit is that of a pod or task, but only this container's usage is visible, so `memory-usage` can \
+                 miss a full pod; set a limit on the container, or `cgroup = false` to measure the machine");
         }
     }
 }

@@ -43,6 +43,9 @@ impl Meter {
         if matches!(values.cores, Ok(Cores::Logical(_))) {
             self.host.warn_of_logical_cores();
         }
+        if values.memory.as_ref().is_ok_and(|memory| memory.is_shared) {
+            self.host.warn_of_shared_limit();
+        }
         let mut signals = Signals { node: &self.host.node, at, list: Vec::new() };
         signals.add_cores(values.cores);
         signals.add_load(values.load);

@@ -8,6 +8,8 @@ pub(crate) struct Memory {
     pub(crate) used: u64,
     /// `None` if the machine has no swap space or a control group limits the memory.
     pub(crate) swap: Option<Swap>,
+    /// Whether `total` is shared with other containers, whose usage is missing in `used`.
+    pub(crate) is_shared: bool,
 }
 
 /// Swap space in bytes.
@@ -22,7 +24,7 @@ pub(crate) struct Swap {
 pub(crate) fn memory(files: &KernelFiles, use_cgroup: bool) -> Measured<Memory> {
     let machine = machine_memory(files)?;
     if use_cgroup && let Some(group) = cgroup::smallest_limit(files, machine.total)? {
-        return Ok(Memory { total: group.limit, used: group.used()?, swap: None });
+        return Ok(Memory { total: group.limit, used: group.used()?, swap: None, is_shared: group.is_limit_shared });
     }
     Ok(machine)
 }
@@ -43,7 +45,7 @@ fn machine_memory(files: &KernelFiles) -> Measured<Memory> {
     let swap = |total: u64| Some(Swap { total, used: total.saturating_sub(bytes("SwapFree")?) });
     let swap = bytes("SwapTotal").filter(|total| *total > 0).and_then(swap);
     let used = total.saturating_sub(available).saturating_sub(zfs_cache(files)?);
-    Ok(Memory { total, used, swap })
+    Ok(Memory { total, used, swap, is_shared: false })
 }
 
 /// Returns the size in bytes of the ZFS cache above its minimum. ZFS frees it for programs that need memory, but the
