@@ -121,6 +121,17 @@ async fn alert_that_misses_a_route_by_its_word_for_the_severity_is_logged_once()
 }
 
 #[test]
+fn check_warns_about_groups_in_a_pager_whose_acknowledgements_are_unseen() {
+    let key = "0123456789abcdef0123456789abcdef";
+    let pager = format!("{SOURCE}[[integration]]\nname = \"pager\"\nsink = \"pagerduty\"\nrouting_key = \"{key}\"\n");
+    let warns = |keys: &str| Site::new(&format!("{pager}{keys}")).succeed(&["check"]).contains("pages nobody");
+    assert!(warns("group_by = []\n"));
+    assert!(!warns(""));
+    assert!(!warns("group_by = []\nmin_severity = \"critical\"\n"));
+    assert!(!warns("group_by = []\napi_key = \"u+0123456789abcdefgh\"\n"));
+}
+
+#[test]
 fn check_warns_about_a_step_after_a_pager_whose_acknowledgements_are_unseen() {
     let key = "0123456789abcdef0123456789abcdef";
     let pager = format!("{SOURCE}[[integration]]\nname = \"pager\"\nsink = \"pagerduty\"\nrouting_key = \"{key}\"\n");

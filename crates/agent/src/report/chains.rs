@@ -19,7 +19,7 @@ pub(crate) fn warnings(plan: &Plan) -> String {
     let integrations: Vec<&Integration> = plan.integrations().iter().map(PlannedIntegration::integration).collect();
     late_first_steps(plan, &integrations)
         + &unseen_acknowledgements(plan)
-       
+        + &silent_members(plan)
         + &shared_aliases(plan)
 }
 
@@ -31,6 +31,22 @@ fn blind_pagers(plan: &Plan) -> impl Iterator<Item = &Integration> {
             && !profile.kinds().contains(EventKind::Metric)
             && one.sink().listener().is_none()
     })
+}
+
+/// Returns a warning for each pager whose acknowledgements tidegate cannot see, if it groups issues below `critical`.
+fn silent_members(plan: &Plan) -> String {
+    let has_groups = |pager: &&Integration| {
+        let mut issues = samples(plan).filter(|issue| issue.severity < Severity::Critical);
+        issues.any(|issue| pager.select(&issue).is_ok_and(|selection| selection.group.is_some()))
+    };
+    let warning = |pager: &Integration| {
+        format!(
+            "warning: after an acknowledgement in {}, a new alert of that group pages nobody unless it is critical. Remove \
+             `group_by`; for PagerDuty, set `api_key` instead\n",
+            pager.name()
+        )
+    };
+    blind_pagers(plan).filter(has_groups).map(warning).collect()
 }
 
 /// Returns a warning for each pager whose acknowledgements tidegate cannot see, if a later step follows it.
