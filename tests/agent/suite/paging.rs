@@ -49,6 +49,21 @@ async fn commands_select_the_issues_that_status_lists() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn mute_accepts_the_node_of_an_open_alert_without_a_note() {
+    let site = Site::new(&format!("{SOURCE}{SCREEN}"));
+    let agent = start(&site).await;
+    post(&agent, [json!({ "alertname": "Down", "instance": "db1" })]).await;
+    let note = "no monitored node matches";
+    for (node, has_note) in [("db1", false), ("db2", true)] {
+        let body = json!({ "node": node, "duration": "1h" }).to_string();
+        let added = send(&agent.address(), "POST /api/v1/mutes", &body).await.expect("a response").body;
+        let muted = site.succeed(&["mute", "--node", node, "--for", "1h"]);
+        assert_eq!((muted.contains(note), added.contains(note)), (has_note, has_note), "{muted}{added}");
+    }
+    agent.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn page_of_a_group_acknowledges_only_the_members_that_it_has_shown() {
     let site = Site::new(&format!("{SOURCE}{SCREEN}group_by = []\ngroup_interval = \"1h\"\n"));
     let agent = start(&site).await;

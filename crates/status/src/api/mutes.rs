@@ -40,7 +40,7 @@ pub(crate) struct Mute {
 /// Returns the mutes that are active or begin later, with the next period of each window; the earliest end first.
 pub(crate) async fn list(monitor: &Monitor, paging: Paging) -> Result<Page<Mute>, Refusal> {
     let mutes = monitor.snapshot().await?.planned_mutes(monitor.now());
-    let nodes = monitor.handle.readings().nodes(monitor.now());
+    let nodes = known_nodes(monitor).await;
     let page = paging.select(mutes, |mute| format!("{}.{}", time::format(mute.end), mute.id));
     Ok(page.map(|mute| Mute::new(mute, &nodes)))
 }
@@ -59,8 +59,19 @@ pub(crate) async fn build(monitor: &Monitor, mut request: NewMute) -> Result<Sav
 /// Adds a mute.
 pub(crate) async fn add(monitor: &Monitor, request: NewMute) -> Result<Mute, Refusal> {
     let mute = build(monitor, request).await?;
+    let nodes = known_nodes(monitor).await;
     monitor.mute(mute.clone()).await?;
-    Ok(Mute::new(mute, &monitor.handle.readings().nodes(monitor.now())))
+    Ok(Mute::new(mute, &nodes))
+}
+
+/// Returns the monitored nodes, and the resources of the open issues. The alerts of other programs have no readings.
+pub(crate) async fn known_nodes(monitor: &Monitor) -> Vec<Resource> {
+    let mut nodes = monitor.handle.readings().nodes(monitor.now());
+    // A mute must not fail because of its note.
+    if let Ok(snapshot) = monitor.snapshot().await {
+        nodes.extend(snapshot.issues.iter().map(|issue| issue.key.resource().clone()));
+    }
+    nodes
 }
 
 /// Refuses a request that is not a [`NewMute`].

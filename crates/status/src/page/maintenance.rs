@@ -97,7 +97,7 @@ pub(super) async fn end(State(monitor): Shared, Id(id): Id, body: Body) -> Html 
 async fn preview(monitor: &Monitor, form: &Form) -> Result<Planned, Refusal> {
     let mute = api::mutes::build(monitor, form.request()?).await?;
     mute.validate(monitor.now()).map_err(|error| invalid(error.to_string()))?;
-    let note = mute.matcher.note(&monitor.handle.readings().nodes(monitor.now()));
+    let note = mute.matcher.note(&api::mutes::known_nodes(monitor).await);
     let current = monitor.current().await?;
     monitor.read(async move |_| Ok(Planned { covered: mutes::preview(&mute.matcher, &current), mute, note })).await
 }

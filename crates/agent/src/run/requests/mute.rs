@@ -90,7 +90,8 @@ async fn add(tools: &Tools, mute: Mute) -> Result<String, String> {
     let open = issues.values().filter(|events| events.last().is_some_and(|last| !last.is_closed())).count();
     let (matcher, end) = (mute.matcher.to_string(), figure::time(mute.end));
     let nodes = tools.handle.as_ref().map(|handle| handle.readings().nodes(SystemClock::new().now()));
-    let note = nodes.and_then(|nodes| mute.matcher.note(&nodes)).map(|note| format!("note: {note}\n"));
+    let note =
+        nodes.filter(|_| open == 0).and_then(|nodes| mute.matcher.note(&nodes)).map(|note| format!("note: {note}\n"));
     Ok(format!(
         "Muted until {end}: {}\nMatching issues that are open now: {open}\n{}To end the mute: {PROGRAM} mute end {}\n",
         escape(&matcher),
