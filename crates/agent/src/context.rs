@@ -23,5 +23,13 @@ impl Context {
 /// Returns the login name of the user, also of one who uses `sudo`.
 pub(crate) fn login_name() -> String {
     let names = ["SUDO_USER", "LOGNAME", "USER", "USERNAME"].into_iter().filter_map(|name| std::env::var(name).ok());
-    names.into_iter().find(|name| !name.is_empty()).unwrap_or_default()
+    names.into_iter().find(|name| !name.is_empty()).unwrap_or_else(user_id)
+}
+
+/// Returns a name such as `user 1000`. A container often sets none of the variables.
+fn user_id() -> String {
+    #[cfg(unix)]
+    return format!("user {}", rustix::process::getuid().as_raw());
+    #[cfg(not(unix))]
+    String::new()
 }

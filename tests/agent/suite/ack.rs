@@ -1,7 +1,7 @@
 //! `tidegate ack`, and how `explain` and `status` show its effect.
 
 use crate::common::site::Site;
-use crate::common::{assert_contains, wait_until};
+use crate::common::{Ended, assert_contains, wait_until};
 
 const CONFIG: &str = "state_dir = \"state\"\n\n[[source]]\ntype = \"host\"\ninterval = \"100ms\"\n\n\
      [detector.memory-usage]\nopen = { above = 0.000001 }\ncritical = 1.0\n\n\
@@ -46,5 +46,19 @@ async fn several_issues_are_acknowledged_and_taken_back_at_once() {
     assert!(done.matches("  Acknowledged by anna").count() >= 2 && !done.contains("Not acknowledged"), "{done}");
     let undone = site.succeed(&["ack", "usage", "--all", "--by", "ben", "--undo"]);
     assert!(undone.matches("  Not acknowledged").count() >= 2 && !undone.contains("by anna"), "{undone}");
+    agent.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn status_shows_the_kind_and_ack_needs_no_login_name() {
+    let site = Site::new("");
+    site.write("tidegate.toml", CONFIG);
+    let agent = site.start();
+    agent.wait_until_started().await;
+    wait_until("an issue", || site.run(&["explain", "memory-usage"]).stdout.contains("for pager: escalates at 2"))
+        .await;
+    let done = Ended::of(site.command(&["ack", "memory-usage"]).env_clear());
+    let status = site.succeed(&["status"]);
+    assert_contains(&(done.stderr + &status), &["  memory-usage: Memory on node ", "  Acknowledged by user "]);
     agent.stop().await;
 }

@@ -42,3 +42,15 @@ async fn stored_state_needs_neither_secrets_nor_a_valid_file() {
     let other = run(&["dead", "list", "--state-dir", "/"]);
     assert_eq!((other.code, &*other.stderr), (Some(1), "tidegate: / is not a state folder of tidegate\n"));
 }
+
+#[test]
+fn error_of_an_export_ends_with_its_cause() {
+    let site = Site::new(&format!(
+        "[shared_state]\npostgres = \"postgres://tidegate@127.0.0.1/a?sslmode=maybe\"\ntoken = \"{}\"\n\
+         advertise = \"http://127.0.0.1:2115\"\n[status]\nlisten = \"127.0.0.1:2115\"\n\
+         [[integration]]\nname = \"screen\"\nsink = \"console\"\n",
+        "t".repeat(32)
+    ));
+    let error = site.run(&["state", "export"]).stderr;
+    assert!(error.contains("the PostgreSQL URL") && !error.ends_with(": invalid\n"), "{error}");
+}

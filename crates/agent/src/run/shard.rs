@@ -24,7 +24,7 @@ pub(crate) use self::roster::{forget_folder, is_shard_folder};
 use self::term::HeldLease;
 pub(crate) use self::term::Term;
 use crate::context::Context;
-use crate::failure::{Failure, chain};
+use crate::failure::{Failure, chain, store_chain};
 use crate::run::configuration::Configuration;
 use crate::run::monitor;
 use crate::run::reload::Reloader;
@@ -36,9 +36,9 @@ const RELEASE: Duration = Duration::from_secs(3);
 
 /// Returns the database of a configuration. It connects at the first use.
 pub(crate) fn database(settings: &SharedState) -> Result<Database, Failure> {
-    let invalid = |error: &dyn std::error::Error| Failure::Failed(format!("`shared_state.postgres`: {}", chain(error)));
-    let url = settings.postgres().reveal().map_err(|error| invalid(&error))?;
-    Database::new(&url).map_err(|error| invalid(&error))
+    let invalid = |reason: String| Failure::Failed(format!("`shared_state.postgres`: {reason}"));
+    let url = settings.postgres().reveal().map_err(|error| invalid(chain(&error)))?;
+    Database::new(&url).map_err(|error| invalid(store_chain(&error)))
 }
 
 /// Returns the shard of a configuration.

@@ -72,13 +72,19 @@ fn write_issue(text: &mut String, issue: &IssueEvent, holds: &Holds) {
     let severity = issue.severity.as_str();
     let since = issue.opened_at.format(TIME);
     // Writing to a String cannot fail.
-    let _ = writeln!(text, "  {severity:<8}  {}  {}, since {since}", short_episode(issue), title(issue));
+    let _ = writeln!(text, "  {severity:<8}  {}  {}, since {since}", short_episode(issue), kind_and_title(issue));
     let acknowledgement = issue.acknowledgement().map(super::acknowledgement);
     let hold = holds::for_all(holds, issue).map(|hold| escape(&holds::describe(hold)).into_owned());
     let stale = issue.stale.then(|| "stale: no recent measurements".to_owned());
     for note in [extra_labels(issue), acknowledgement, hold, stale].into_iter().flatten() {
         let _ = writeln!(text, "{:26}{note}", "");
     }
+}
+
+/// Returns the kind, which `mute` and `ack` accept, and the title. The title of an alert often starts with its kind already.
+fn kind_and_title(issue: &IssueEvent) -> String {
+    let (kind, title) = (escape(issue.key.kind()), title(issue));
+    if title.split([' ', ':']).next() == Some(&kind) { title } else { format!("{kind}: {title}") }
 }
 
 /// Lists the labels of a rule and its series, as routes and filters see them.
