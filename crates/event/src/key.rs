@@ -243,9 +243,12 @@ impl fmt::Debug for IssueKey {
     }
 }
 
-/// `disk-usage at /var on node 10.0.0.1:2113 of cluster orders`.
+/// `disk-usage at /var on node 10.0.0.1:2113 of cluster orders`, or only the kind if the resource is empty.
 impl fmt::Display for IssueKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.inner.resource.is_empty() {
+            return write!(f, "{}", self.inner.kind);
+        }
         write!(f, "{} at {}", self.inner.kind, self.inner.resource)
     }
 }

@@ -108,7 +108,7 @@ fn plain_labels(labels: &Labels) -> Labels {
 
 fn summary(key: &IssueKey) -> String {
     let Some(group) = key.group() else {
-        return if key.resource().is_empty() { key.kind().to_string() } else { key.to_string() };
+        return key.to_string();
     };
     let mut names: Vec<&str> = group.alerts.iter().map(|alert| alert.summary.as_str()).collect();
     names.dedup();

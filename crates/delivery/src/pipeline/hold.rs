@@ -109,7 +109,6 @@ impl fmt::Display for Hold<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Mute(mute) => f.write_str(&mute.describe()),
-            Self::Inhibited(source) if source.resource().is_empty() => write!(f, "inhibited by {}", source.kind()),
             Self::Inhibited(source) => write!(f, "inhibited by {source}"),
             Self::Escalation(at) => write!(f, "escalates at {}", figure::time(*at)),
             Self::Acknowledged => f.write_str("does not escalate while it is acknowledged"),

@@ -100,6 +100,7 @@ fn resource_is_formatted_for_people() {
         assert_eq!(resource(names).to_string(), text);
     }
     assert_eq!(IssueKey::new("disk-usage", resource(["a", "-", "-"])).to_string(), "disk-usage at cluster a");
+    assert_eq!(IssueKey::new("Down", Resource::new()).to_string(), "Down");
     assert!(Resource::new().is_empty());
     assert!(!Resource::new().with_part("").is_empty());
 }
