@@ -4,11 +4,16 @@ pub use crate::kind::{API_INTEGRATIONS_FAILING, Incident, Kind};
 pub use crate::level_names::{parse_level, parse_level_number};
 pub use crate::plain::{full, to_plain};
 pub use crate::signal::{LOGS_PART, LOGS_READABLE, METRICS_PART};
-use crate::{IssueKey, Name, Sample};
+use crate::{IssueEvent, IssueKey, Name, Sample};
 
 /// Returns an address as it is safe in a link; `None` unless it is one of HTTP or HTTPS.
 pub fn web_address(text: &str) -> Option<String> {
     crate::Link::new("", text).filter(|_| !text.trim().contains(char::is_whitespace)).map(|link| link.url)
+}
+
+/// Returns the approximate memory of an issue in bytes.
+pub fn issue_bytes(issue: &IssueEvent) -> usize {
+    size_of::<IssueEvent>() + issue.text_bytes()
 }
 
 /// Returns the key of an issue of a whole cluster, with the nodes that it is about. They are not part of the identity.

@@ -1,11 +1,14 @@
 //! Alerts of Prometheus, from the configuration file to Slack.
 
+use std::time::Duration;
+
 use serde_json::{Value, json};
+use tokio::time::{Instant, sleep};
 
 use crate::common::http::{get, send};
 use crate::common::site::Site;
 use crate::common::slack::Slack;
-use crate::common::{assert_contains, wait_until};
+use crate::common::{TIME_LIMIT, assert_contains, wait_until};
 
 const CONFIG: &str = r#"
 [status]
@@ -35,6 +38,17 @@ except = ["alertname=Test"]
 group_by = ["team"]
 "#;
 
+/// Returns the list of the issues, and the page of each.
+async fn issue_pages(address: &str) -> String {
+    let mut pages = get(address, "/").await.body;
+    let issues: Value = serde_json::from_str(&get(address, "/api/v1/issues").await.body).expect("JSON");
+    for issue in issues["items"].as_array().expect("a list") {
+        let episode = issue["episode"].as_str().expect("an episode");
+        pages += &get(address, &format!("/issues/{episode}")).await.body;
+    }
+    pages
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn selected_alerts_reach_slack_as_text() {
     let slack = Slack::start().await;
@@ -57,15 +71,14 @@ async fn selected_alerts_reach_slack_as_text() {
     assert!(message.mentions("<https://wiki.example/a%7Cb%3E%3C!here|Runbook>") && !message.mentions("javascript"));
 
     // The page shows the state of up to a second ago.
-    wait_until("sent", || agent.output().contains("alert sent integration=\"ops\"")).await;
-    tokio::time::sleep(std::time::Duration::from_secs(1)).await;
-    let mut page = get(&agent.address(), "/").await.body;
-    let issues: Value = serde_json::from_str(&get(&agent.address(), "/api/v1/issues").await.body).expect("JSON");
-    for issue in issues["items"].as_array().expect("a list") {
-        let episode = issue["episode"].as_str().expect("an episode");
-        page += &get(&agent.address(), &format!("/issues/{episode}")).await.body;
+    let parts = [">a group</a>", "inhibited by Down", "no route matches", ">Runbook</a>"];
+    let began = Instant::now();
+    let mut page = issue_pages(&agent.address()).await;
+    while !parts.iter().all(|part| page.contains(part)) && began.elapsed() < TIME_LIMIT {
+        sleep(Duration::from_millis(50)).await;
+        page = issue_pages(&agent.address()).await;
     }
-    assert_contains(&page, &[">a group</a>", "inhibited by Down", "no route matches", ">Runbook</a>"]);
+    assert_contains(&page, &parts);
     assert!(!page.contains("<!channel") && !page.contains("javascript:"), "{page}");
     assert_contains(&site.succeed(&["explain", "Slow"]), &["inhibited by Down"]);
     assert!(!get(&agent.address(), "/metrics").await.body.contains("Down"));

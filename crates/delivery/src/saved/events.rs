@@ -56,17 +56,8 @@ impl SavedEvents {
     /// # Errors
     /// When the store fails.
     pub async fn load(state: &dyn StateStore) -> Result<Self, StoreError> {
-        Self::load_prefix(state, "").await
-    }
-
-    /// Reads only the issues. The notifications can take gigabytes.
-    pub(crate) async fn load_issues(state: &dyn StateStore) -> Result<Events, StoreError> {
-        Ok(Self::load_prefix(state, ISSUES).await?.events)
-    }
-
-    async fn load_prefix(state: &dyn StateStore, prefix: &str) -> Result<Self, StoreError> {
         let mut saved = Self::default();
-        for (key, value) in state.load(Space::Snapshot, prefix).await? {
+        for (key, value) in state.load(Space::Snapshot, "").await? {
             let event = if key.starts_with(ISSUES) {
                 read_issue(&key, &value).map(|issue| {
                     let is_needed = !issue.is_closed() || issue.key.origin() != Origin::Alert;
@@ -85,13 +76,19 @@ impl SavedEvents {
             };
             match event {
                 Ok(event) => saved.events.extend(event.map(|event| (key, Arc::new(event)))),
-                Err(error) => tracing::error!(
-                    error = &error as &dyn std::error::Error,
-                    "a saved event is unreadable; its alert may stay open in the services"
-                ),
+                Err(error) => log_unreadable(&error),
             }
         }
         Ok(saved)
+    }
+
+    /// Reads only the issues. The notifications can take gigabytes.
+    pub(crate) async fn load_issues(state: &dyn StateStore) -> Result<Events, StoreError> {
+        let read = |(key, value): (String, Bytes)| {
+            let issue = read_issue(&key, &value).inspect_err(log_unreadable).ok()?;
+            Some((key, Arc::new(issue.into())))
+        };
+        Ok(state.load(Space::Snapshot, ISSUES).await?.into_iter().filter_map(read).collect())
     }
 
     /// Returns the positions of the sources, by name.
@@ -102,6 +99,11 @@ impl SavedEvents {
         let positions = self.others.iter().filter_map(|(key, value)| Some((key.strip_prefix(POSITIONS)?, key, value)));
         positions.map(|(name, key, value)| Ok((name, SourcePosition::read(key, value)?))).collect()
     }
+}
+
+fn log_unreadable(error: &StoreError) {
+    let error = error as &dyn std::error::Error;
+    tracing::error!(error, "a saved event is unreadable; its alert may stay open in the services");
 }
 
 fn read_issue(key: &str, value: &[u8]) -> Result<IssueEvent, StoreError> {

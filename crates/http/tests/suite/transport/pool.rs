@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tidegate_http::Transport as _;
+use tidegate_http::{HttpTransport, Transport as _};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::time::{sleep, timeout};
@@ -22,6 +22,18 @@ fn listen() -> (TcpListener, String) {
 
 async fn accept(listener: &TcpListener) -> BufReader<TcpStream> {
     BufReader::new(listener.accept().await.expect("a connection").0)
+}
+
+/// Sends a request over a new connection, and returns the server's end of it.
+async fn connect(transport: &HttpTransport, listener: &TcpListener, url: &str) -> BufReader<TcpStream> {
+    let server = async {
+        let mut stream = accept(listener).await;
+        answer(&mut stream, OK, Duration::ZERO).await;
+        stream
+    };
+    let (sent, stream) = tokio::join!(send(transport, url), server);
+    assert_eq!(sent.expect("a response").status(), 204);
+    stream
 }
 
 /// Reads the head of a request, sends `response`, and then reads the body.
@@ -51,12 +63,7 @@ async fn sends_the_whole_body_after_an_early_response() {
 async fn takes_an_idle_connection_while_the_server_accepts_no_new_one() {
     let (listener, url) = listen();
     let transport = transport();
-    let (first, mut stream) = tokio::join!(send(&transport, &url), async {
-        let mut stream = accept(&listener).await;
-        answer(&mut stream, OK, Duration::ZERO).await;
-        stream
-    });
-    first.expect("a response");
+    let mut stream = connect(&transport, &listener, &url).await;
     let address = listener.local_addr().expect("bound");
     let mut backlog = Vec::new();
     while let Ok(waiting) = timeout(Duration::from_millis(200), TcpStream::connect(address)).await {
@@ -78,12 +85,7 @@ async fn replaces_a_connection_that_was_closed_or_has_unexpected_bytes() {
         let (listener, url) = listen();
         let transport = transport();
         for _ in 0..2 {
-            let (sent, mut stream) = tokio::join!(send(&transport, &url), async {
-                let mut stream = accept(&listener).await;
-                answer(&mut stream, OK, Duration::ZERO).await;
-                stream
-            });
-            assert_eq!(sent.expect("a response").status(), 204);
+            let mut stream = connect(&transport, &listener, &url).await;
             stream.write_all(rest.as_bytes()).await.expect("written");
             drop(stream);
             sleep(Duration::from_millis(100)).await;
@@ -95,11 +97,7 @@ async fn replaces_a_connection_that_was_closed_or_has_unexpected_bytes() {
 async fn closes_a_connection_after_its_idle_time() {
     let (listener, url) = listen();
     let transport = builder().with_idle_timeout(Duration::from_millis(50)).build().expect("a transport");
-    let server = async {
-        let mut stream = accept(&listener).await;
-        answer(&mut stream, OK, Duration::ZERO).await;
-        timeout(Duration::from_secs(10), stream.read(&mut [0])).await
-    };
-    let (sent, end) = tokio::join!(send(&transport, &url), server);
-    assert!(sent.is_ok() && matches!(end, Ok(Ok(0))), "{end:?}");
+    let mut stream = connect(&transport, &listener, &url).await;
+    let end = timeout(Duration::from_secs(10), stream.read(&mut [0])).await;
+    assert!(matches!(end, Ok(Ok(0))), "{end:?}");
 }

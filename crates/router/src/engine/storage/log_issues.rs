@@ -5,7 +5,8 @@
 use std::collections::VecDeque;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_event::{Cursor, Event, IssueEvent, IssueKey};
+use tidegate_event::internal::issue_bytes;
+use tidegate_event::{Cursor, IssueEvent, IssueKey};
 use tidegate_store::Mark;
 
 use crate::stores::ISSUES_MARK;
@@ -53,7 +54,7 @@ impl LogIssues {
             return;
         }
         self.forget(&issue.key);
-        self.issues.push_back(Kept { save, bytes: Event::from(issue.clone()).size_bytes(), issue: issue.clone() });
+        self.issues.push_back(Kept { save, bytes: issue_bytes(issue), issue: issue.clone() });
         self.is_changed = true;
         let mut bytes: usize = self.issues.iter().map(|kept| kept.bytes).sum();
         while let Some(oldest) = self.issues.pop_front_if(|_| bytes > MAX_BYTES) {
