@@ -49,6 +49,21 @@ async fn commands_select_the_issues_that_status_lists() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn mute_accepts_the_node_of_an_open_alert_without_a_note() {
+    let site = Site::new(&format!("{SOURCE}{SCREEN}"));
+    let agent = start(&site).await;
+    post(&agent, [json!({ "alertname": "Down", "instance": "db1" })]).await;
+    let note = "no monitored node matches";
+    for (node, has_note) in [("db1", false), ("db2", true)] {
+        let body = json!({ "node": node, "duration": "1h" }).to_string();
+        let added = send(&agent.address(), "POST /api/v1/mutes", &body).await.expect("a response").body;
+        let muted = site.succeed(&["mute", "--node", node, "--for", "1h"]);
+        assert_eq!((muted.contains(note), added.contains(note)), (has_note, has_note), "{muted}{added}");
+    }
+    agent.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn page_of_a_group_acknowledges_only_the_members_that_it_has_shown() {
     let site = Site::new(&format!("{SOURCE}{SCREEN}group_by = []\ngroup_interval = \"1h\"\n"));
     let agent = start(&site).await;
@@ -73,6 +88,21 @@ async fn page_of_a_group_acknowledges_only_the_members_that_it_has_shown() {
     acknowledged.sort();
     assert_eq!(acknowledged, ["first", "second"]);
     agent.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn replay_lists_a_muted_alert_or_group_as_held() {
+    for keys in ["", "group_by = []\n"] {
+        let site = Site::new(&format!("{SOURCE}{SCREEN}{keys}"));
+        let agent = start(&site).await;
+        post(&agent, [json!({ "alertname": "Down" })]).await;
+        wait_until("a message", || agent.output().contains("alert sent")).await;
+        let replay = || site.succeed(&["replay", "--integration", "screen", "--from", "1h"]);
+        assert_contains(&replay(), &["They are being sent now.\n"]);
+        site.succeed(&["mute", "Down", "--for", "1h"]);
+        assert_contains(&replay(), &["      held: ", "except those that are held"]);
+        agent.stop().await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -106,6 +136,17 @@ async fn alert_that_misses_a_route_by_its_word_for_the_severity_is_logged_once()
 }
 
 #[test]
+fn check_warns_about_groups_in_a_pager_whose_acknowledgements_are_unseen() {
+    let key = "0123456789abcdef0123456789abcdef";
+    let pager = format!("{SOURCE}[[integration]]\nname = \"pager\"\nsink = \"pagerduty\"\nrouting_key = \"{key}\"\n");
+    let warns = |keys: &str| Site::new(&format!("{pager}{keys}")).succeed(&["check"]).contains("pages nobody");
+    assert!(warns("group_by = []\n"));
+    assert!(!warns(""));
+    assert!(!warns("group_by = []\nmin_severity = \"critical\"\n"));
+    assert!(!warns("group_by = []\napi_key = \"u+0123456789abcdefgh\"\n"));
+}
+
+#[test]
 fn check_warns_about_a_step_after_a_pager_whose_acknowledgements_are_unseen() {
     let key = "0123456789abcdef0123456789abcdef";
     let pager = format!("{SOURCE}[[integration]]\nname = \"pager\"\nsink = \"pagerduty\"\nrouting_key = \"{key}\"\n");
@@ -115,4 +156,19 @@ fn check_warns_about_a_step_after_a_pager_whose_acknowledgements_are_unseen() {
     assert_contains(&check("", later), &[warning]);
     assert!(!check("", "").contains(warning));
     assert!(!check("api_key = \"u+0123456789abcdefgh\"\n", later).contains(warning));
+}
+
+#[test]
+fn check_warns_about_two_integrations_with_one_alias_in_opsgenie() {
+    let key = "01234567-89ab-4def-8123-456789abcdef";
+    let genie = |name: &str| format!("[[integration]]\nname = \"{name}\"\nsink = \"opsgenie\"\napi_key = \"{key}\"\n");
+    let check = |second: &str, first: &str| {
+        Site::new(&format!("{SOURCE}{}{second}{}{first}", genie("second"), genie("first"))).run(&["check"]).stdout
+    };
+    assert_contains(&check("escalate_after = \"15m\"\n", ""), &["warning: first and second use the same alias"]);
+    let team = |name: &str| format!("route = [{{ match = \"team={name}\" }}]\n");
+    for (second, first) in [(&*team("db"), &*team("web")), ("region = \"eu\"\n", ""), ("group_by = []\n", "")] {
+        let text = check(second, first);
+        assert!(text.contains(" is valid") && !text.contains("the same alias"), "{text}");
+    }
 }
