@@ -13,6 +13,7 @@ mod heartbeat;
 mod import;
 mod init;
 mod integrations;
+mod limits;
 mod log_files;
 mod log_format;
 mod log_rules;
