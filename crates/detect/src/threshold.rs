@@ -14,7 +14,7 @@ use crate::resources::{Resources, Tracked};
 use crate::sequence::Rules;
 use crate::{Condition, Detector, Finding, Inputs, IssueDetails};
 use measure::Part;
-use series::{Series, Verdict};
+use series::{Details, Series, Verdict};
 
 mod builder;
 mod measure;
@@ -154,8 +154,8 @@ impl Threshold {
         sample: &Sample,
         findings: &mut Vec<Finding>,
     ) {
-        let state = self.series.get(resource).map(|series| &series.state);
-        let figures = self.figures(resource, quotient, state);
+        let details = self.series.get(resource).map(|series| series.state.details());
+        let figures = self.figures(resource, quotient, details);
         let limit = self.wording.limit(figures.close);
         let note = match verdict {
             Verdict::Cleared => self.close.closed(&limit, "samples"),
@@ -163,11 +163,11 @@ impl Threshold {
             _ => self.close.closes(&limit, "samples"),
         };
         let mut cause = self.wording.cause(&figures);
-        if let Some(former) = state.and_then(|state| state.former_limit.as_deref())
-            && (*former..figures.open).contains(&figures.value)
+        if let Some(former) = details.and_then(|details| details.former_limit)
+            && (former..figures.open).contains(&figures.value)
         {
             // One sentence with the figures, so that the cause has two.
-            let [from, to] = [*former, figures.open].map(|limit| self.wording.limit(limit));
+            let [from, to] = [former, figures.open].map(|limit| self.wording.limit(limit));
             cause = format!("The limit was raised from {from} to {to}: {cause}");
         }
         cause.push_str(&note);
@@ -191,7 +191,7 @@ impl Threshold {
         began.map(|began| format!(" It began at {} or earlier.", time(began))).unwrap_or_default()
     }
 
-    fn figures<'a>(&self, resource: &'a Resource, quotient: Quotient, state: Option<&'a Series>) -> Figures<'a> {
+    fn figures<'a>(&self, resource: &'a Resource, quotient: Quotient, details: Option<&'a Details>) -> Figures<'a> {
         let Quotient { value, numerator, denominator } = quotient;
         let is_critical = self.critical.is_some_and(|critical| value >= critical);
         Figures {
@@ -203,8 +203,8 @@ impl Threshold {
             close: self.rules.close.limit,
             critical: self.critical,
             severity: if is_critical { Severity::Critical } else { self.severity },
-            reason: state.and_then(|state| state.reason.as_deref()),
-            reporter: state.and_then(|state| state.reporter.as_deref()),
+            reason: details.and_then(|details| details.reason.as_deref()),
+            reporter: details.and_then(|details| details.reporter.as_deref()),
         }
     }
 }

@@ -15,12 +15,12 @@ use crate::text;
 pub fn truncate(at: DateTime<Utc>) -> DateTime<Utc> {
     const EARLIEST: i64 = -62_167_219_200; // 0000-01-01T00:00:00Z
     const LATEST: i64 = 253_402_300_799; // 9999-12-31T23:59:59Z
-    let seconds = at.timestamp();
-    if (EARLIEST..=LATEST).contains(&seconds) {
-        // Faster than `trunc_subsecs`, which subtracts a duration. Each sample passes here.
-        return at.with_nanosecond(at.nanosecond() / 1_000_000 * 1_000_000).unwrap_or(at);
+    // Each sample passes here. The methods of the naive time are the fastest.
+    let naive = at.naive_utc();
+    if (0..=9999).contains(&naive.year()) {
+        return naive.with_nanosecond(naive.nanosecond() / 1_000_000 * 1_000_000).unwrap_or(naive).and_utc();
     }
-    DateTime::from_timestamp(seconds.clamp(EARLIEST, LATEST), 0).unwrap_or(DateTime::UNIX_EPOCH)
+    DateTime::from_timestamp(at.timestamp().clamp(EARLIEST, LATEST), 0).unwrap_or(DateTime::UNIX_EPOCH)
 }
 
 /// Formats a time: `2026-11-24T03:00:00.000Z`.

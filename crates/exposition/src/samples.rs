@@ -182,7 +182,8 @@ impl<'a> Samples<'a> {
     /// Returns the end of the name without quotes at `start`, or `start` if there is none.
     fn name_end(&self, line: &[u8], start: usize) -> usize {
         let end = start + self.name.len();
-        let repeats = self.is_plain && line.get(start..end) == Some(self.name.as_bytes());
+        // Comparing an empty text is slow in glibc: its address is not mapped, so the processor must suppress a fault.
+        let repeats = self.is_plain && !self.name.is_empty() && line.get(start..end) == Some(self.name.as_bytes());
         if repeats && line.get(end).is_none_or(|byte| !is_in_metric_name(*byte)) {
             return end;
         }

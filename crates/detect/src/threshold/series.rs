@@ -12,34 +12,48 @@ pub(super) struct Series {
     pub(super) pair: Pair,
     /// The consecutive values that would change the state.
     sequence: Sequence,
-    /// The last reported value of an open issue. Boxed, because there are many series and few issues.
+    /// Boxed, because there are many series and few issues.
     #[serde(skip)]
-    reported: Option<Box<Quotient>>,
-    /// The reported reason for the value.
-    #[serde(skip)]
-    pub(super) reason: Option<Name>,
-    /// The node that has reported the last value, for an issue of the cluster.
-    #[serde(skip)]
-    pub(super) reporter: Option<Name>,
-    /// The limit before the restart, for an issue that was open then. Boxed like `reported`.
-    #[serde(skip)]
-    pub(super) former_limit: Option<Box<f64>>,
+    details: Option<Box<Details>>,
 }
 
+/// The facts for the texts of an issue.
+#[derive(Debug, Default)]
+pub(super) struct Details {
+    /// The last reported value of an open issue.
+    reported: Option<Quotient>,
+    /// The reported reason for the value.
+    pub(super) reason: Option<Name>,
+    /// The node that has reported the last value, for an issue of the cluster.
+    pub(super) reporter: Option<Name>,
+    /// The limit before the restart, for an issue that was open then.
+    pub(super) former_limit: Option<f64>,
+}
+
+static NO_DETAILS: Details = Details { reported: None, reason: None, reporter: None, former_limit: None };
+
 impl Series {
+    pub(super) fn details(&self) -> &Details {
+        self.details.as_deref().unwrap_or(&NO_DETAILS)
+    }
+
+    fn details_mut(&mut self) -> &mut Details {
+        self.details.get_or_insert_default()
+    }
+
     /// Sets the reason for the value. A new one updates an open issue.
     pub(super) fn explain(&mut self, reason: Option<Name>) {
-        if self.reason != reason {
-            self.reason = reason;
-            self.reported = None;
+        if self.details().reason != reason {
+            self.details_mut().reason = reason;
+            self.details_mut().reported = None;
         }
     }
 
     /// Sets the node that reports the value. A new one updates an open issue, because the remedy names it.
     pub(super) fn set_reporter(&mut self, node: Option<&Name>) {
-        if self.reporter.as_ref() != node {
-            self.reporter = node.cloned();
-            self.reported = None;
+        if self.details().reporter.as_ref() != node {
+            self.details_mut().reporter = node.cloned();
+            self.details_mut().reported = None;
         }
     }
 }
@@ -60,7 +74,7 @@ impl State for Series {
     }
 
     fn resume(&mut self, issue: &IssueEvent) {
-        self.former_limit = issue.evidence.first().and_then(|reading| reading.limit).map(Box::new);
+        self.details_mut().former_limit = issue.evidence.first().and_then(|reading| reading.limit);
     }
 
     fn skip(&mut self, pause: i64) {
@@ -86,15 +100,15 @@ impl Tracked<Series> {
         }
         if quotient.value <= rules.open.limit {
             self.state.sequence.end();
-            self.state.reason = None;
+            self.state.explain(None);
             return Verdict::Same;
         }
         if !self.state.sequence.extend(at, rules.open.span) {
             return Verdict::Same;
         }
         self.state.sequence.end();
-        self.state.reported = Some(Box::new(quotient));
-        self.state.former_limit = None;
+        self.state.details_mut().reported = Some(quotient);
+        self.state.details_mut().former_limit = None;
         self.open(at);
         Verdict::Met
     }
@@ -109,10 +123,10 @@ impl Tracked<Series> {
             self.close();
             return Verdict::Cleared;
         }
-        if self.state.reported.as_deref() == Some(&quotient) && !was_unknown {
+        if self.state.details().reported == Some(quotient) && !was_unknown {
             return Verdict::Same;
         }
-        self.state.reported = Some(Box::new(quotient));
+        self.state.details_mut().reported = Some(quotient);
         Verdict::Met
     }
 }

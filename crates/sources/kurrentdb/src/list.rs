@@ -43,7 +43,8 @@ pub(crate) struct Origin<'a> {
 /// A list that is sent at first, and then after each change.
 pub(crate) struct List {
     pub(crate) names: &'static Names,
-    sent: Option<BTreeSet<Key>>,
+    /// The sorted keys. A set would take twice the memory.
+    sent: Option<Vec<Key>>,
 }
 
 impl Origin<'_> {
@@ -92,12 +93,12 @@ impl List {
 
     /// Returns the samples of the list, unless it was sent already. `labels` are those of the count.
     pub(crate) fn update(&mut self, keys: BTreeSet<Key>, labels: &[(&str, &str)], origin: Origin<'_>) -> Vec<Sample> {
-        if self.sent.as_ref() == Some(&keys) {
+        if self.sent.as_ref().is_some_and(|sent| sent.iter().eq(&keys)) {
             return Vec::new();
         }
         let entries = keys.iter().filter_map(|key| self.names.entry(key, origin));
         let samples = entries.chain(origin.gauge(self.names.count, labels, keys.len() as f64)).collect();
-        self.sent = Some(keys);
+        self.sent = Some(keys.into_iter().collect());
         samples
     }
 

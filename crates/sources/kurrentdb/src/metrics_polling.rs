@@ -85,7 +85,7 @@ pub(crate) struct MetricsPoller {
     last_gossip: Arc<LastGossip>,
     license: LicensePoller,
     /// The consumers, while the node is the leader.
-    leader: Option<(Projections, Subscriptions)>,
+    leader: Option<Box<(Projections, Subscriptions)>>,
     volumes: List,
     queues: List,
     blocked_queues: BlockedQueues,
@@ -172,7 +172,7 @@ impl MetricsPoller {
         let scrape = self.scrape(at).await?;
         self.warn_of_skipped(&scrape);
         if self.is_leader(&scrape) {
-            self.leader.get_or_insert_with(|| (Projections::new(), Subscriptions::new()));
+            self.leader.get_or_insert_with(|| Box::new((Projections::new(), Subscriptions::new())));
         } else {
             self.leader = None;
         }
@@ -184,7 +184,7 @@ impl MetricsPoller {
             self.volumes.add_measured(&mut samples, origin);
             self.queues.add_measured(&mut samples, origin);
         }
-        if let Some((projections, subscriptions)) = &mut self.leader {
+        if let Some((projections, subscriptions)) = self.leader.as_deref_mut() {
             let written = self.last_gossip.of(&self.node.name).written;
             let leader = Leader { client: &self.client, node: &self.node, nodes: &self.nodes, written };
             projections.complete(&mut samples, &self.reader, &leader, origin).await;

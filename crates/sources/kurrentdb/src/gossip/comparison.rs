@@ -119,8 +119,9 @@ impl Comparison {
             ("priority", properties.priority.map(|priority| priority.to_string())),
             ("address", Some(properties.client.to_string())),
         ];
-        let detail =
-            |(name, value): (&str, Option<String>)| Some(Detail { name: texts::name(name), value: value?.into() });
+        let detail = |(name, value): (&str, Option<String>)| {
+            Some(Detail { name: texts::name(name), value: texts::name(&value?) })
+        };
         pairs.into_iter().filter_map(detail).collect()
     }
 }

@@ -17,38 +17,36 @@ pub(crate) struct Space {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct LiveVolumes {
     round: u64,
-    known: BTreeMap<String, Known>,
+    known: Vec<Known>,
 }
 
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 struct Known {
+    mount_point: String,
     space: Space,
     /// The round in which the values changed or the volume appeared next to others; 0 for never.
     changed: u64,
-    seen: u64,
 }
 
 impl LiveVolumes {
     /// Returns the live volumes among the reported ones.
-    pub(crate) fn update(&mut self, reported: BTreeMap<String, Space>) -> Vec<(String, Space)> {
-        let is_first = self.known.is_empty();
+    pub(crate) fn update(&mut self, mut reported: BTreeMap<String, Space>) -> Vec<(String, Space)> {
         self.round += 1;
-        for (mount_point, space) in reported {
-            if self.known.len() >= LIMIT && !self.known.contains_key(&mount_point) {
-                continue;
-            }
-            let changed = if is_first { 0 } else { self.round };
-            let known = self.known.entry(mount_point).or_insert(Known { space, changed, seen: 0 });
+        let changed = if self.known.is_empty() { 0 } else { self.round };
+        self.known.retain_mut(|known| {
+            let Some(space) = reported.remove(&known.mount_point) else { return false };
             if known.space != space {
                 known.changed = self.round;
             }
             known.space = space;
-            known.seen = self.round;
-        }
-        self.known.retain(|_, known| known.seen == self.round);
-        let latest = self.known.values().map(|known| known.changed).max();
-        let live = self.known.iter().filter(|(_, known)| Some(known.changed) == latest);
-        live.map(|(mount_point, known)| (mount_point.clone(), known.space)).collect()
+            true
+        });
+        let new = reported.into_iter().take(LIMIT.saturating_sub(self.known.len()));
+        self.known.extend(new.map(|(mount_point, space)| Known { mount_point, space, changed }));
+        self.known.sort_by(|one, other| one.mount_point.cmp(&other.mount_point));
+        let latest = self.known.iter().map(|known| known.changed).max();
+        let live = self.known.iter().filter(|known| Some(known.changed) == latest);
+        live.map(|known| (known.mount_point.clone(), known.space)).collect()
     }
 }
 
