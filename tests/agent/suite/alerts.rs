@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
-use crate::common::http::{get, send};
+use crate::common::http::{get, post_notification, send};
 use crate::common::site::Site;
 use crate::common::slack::Slack;
 use crate::common::{TIME_LIMIT, assert_contains, wait_until};
@@ -84,4 +84,26 @@ async fn selected_alerts_reach_slack_as_text() {
     assert!(!get(&agent.address(), "/metrics").await.body.contains("Down"));
     assert_contains(&get(&agent.address(), "/api/v2/alerts/groups").await.body, &["(none)"]);
     assert_contains(&agent.stop().await, &["cause     Labels: team=db\n              Down\n    runbook   https://"]);
+}
+
+#[tokio::test]
+async fn refused_posts_are_logged_once_and_without_their_token() {
+    let check = "[[check]]\nname = \"backup\"\nheartbeat = \"1h\"\n";
+    let site = Site::new(&format!("{CONFIG}{check}[intake]\ntoken = \"secret-right\"\n"));
+    let agent = site.start();
+    agent.wait_until_started().await;
+    let address = agent.address();
+    for _ in 0..3 {
+        let alerts = send(&address, "POST /api/v2/alerts", "[]").await;
+        let heartbeat = send(&address, "POST /v1/heartbeats/backup", "").await;
+        let notification = post_notification(&address, "authorization: Bearer secret-wrong", "{}").await;
+        assert_eq!([alerts, heartbeat, notification].map(|response| response.expect("a response").status), [401; 3]);
+    }
+    let output = agent.stop().await;
+    let lines: Vec<&str> = output.lines().filter(|line| line.contains("refused a request")).collect();
+    assert_eq!(lines.len(), 3, "{output}");
+    assert_contains(lines[0], &["WARN", "peer=127.0.0.1", "/api/v2/alerts", "token is missing"]);
+    assert_contains(lines[1], &["/v1/heartbeats/backup"]);
+    assert_contains(lines[2], &["/v1/notifications", "token is wrong"]);
+    assert!(!output.contains("secret-"), "{output}");
 }

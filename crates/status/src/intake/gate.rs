@@ -1,17 +1,19 @@
 //! Authorizes the requests that post data, and limits how many are in progress.
 
-use std::sync::Arc;
+use std::net::SocketAddr;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use axum::body::{Body, HttpBody as _};
-use axum::extract::Request;
+use axum::extract::{ConnectInfo, Request};
 use axum::http::StatusCode;
 use axum::http::header::RETRY_AFTER;
+use axum::http::request::Parts;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
-use super::{body, check_content_type};
-use crate::access::{self, Token};
+use super::{body, check_content_type, quoted};
+use crate::access::{self, Forwarded, Token};
 use crate::connections;
 use crate::response::Refusal;
 
@@ -21,9 +23,12 @@ const MAX_REQUESTS: usize = 64;
 const MAX_LARGE_REQUESTS: usize = 2;
 /// How long a further large request waits. Prometheus waits for 10 s.
 const LARGE_TIMEOUT: Duration = Duration::from_secs(8);
+/// The shortest time between two warnings about refused requests.
+const WARNING_INTERVAL: Duration = Duration::from_mins(1);
 
 pub(crate) struct Gate {
-    pub(crate) token: Token,
+    token: Token,
+    warned_at: Mutex<Option<Instant>>,
     permits: Arc<Semaphore>,
     large_permits: Arc<Semaphore>,
 }
@@ -38,13 +43,35 @@ impl Gate {
     pub(crate) fn new(token: Token) -> Self {
         let permits = Arc::new(Semaphore::new(MAX_REQUESTS));
         let large_permits = Arc::new(Semaphore::new(MAX_LARGE_REQUESTS));
-        Self { token, permits, large_permits }
+        Self { token, warned_at: Mutex::default(), permits, large_permits }
+    }
+
+    /// Checks the credentials of a request. A refusal is logged, because the sender may lose alerts unnoticed.
+    pub(crate) async fn authorize(&self, head: &Parts) -> Result<(), Refusal> {
+        let token = self.token.reveal().await?;
+        access::authorize(self.token.area, token.as_deref(), head).inspect_err(|refusal| self.warn(head, refusal))
+    }
+
+    fn warn(&self, head: &Parts, refusal: &Refusal) {
+        let mut warned_at = self.warned_at.lock().unwrap_or_else(PoisonError::into_inner);
+        if warned_at.is_some_and(|at| at.elapsed() < WARNING_INTERVAL) {
+            return;
+        }
+        *warned_at = Some(Instant::now());
+        let peer = head.extensions.get::<ConnectInfo<SocketAddr>>();
+        tracing::warn!(
+            peer = peer.map(|peer| tracing::field::display(peer.ip().to_canonical())),
+            peer_is_standby = head.extensions.get::<Forwarded>().map(|_| true),
+            path = %quoted(head.uri.path()),
+            reason = refusal.reasons.join("; "),
+            "refused a request for its credentials; this is logged at most once a minute"
+        );
     }
 
     /// Authorizes a request and reads its JSON body. The request counts as in progress until the permit is dropped.
     pub(crate) async fn read(&self, request: Request, max_mib: usize) -> Result<(Vec<u8>, Permit), Refusal> {
         let (head, body) = request.into_parts();
-        access::authorize(self.token.area, self.token.reveal().await?.as_deref(), &head)?;
+        self.authorize(&head).await?;
         connections::keep(&head);
         check_content_type(&head.headers)?;
         self.read_body(body, max_mib).await

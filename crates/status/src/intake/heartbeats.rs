@@ -10,9 +10,8 @@ use axum::routing::post;
 use tidegate_router::Handle;
 
 use super::{Intake, body, quoted, wrong_method};
-use crate::access::{self, Area};
-use crate::connections;
 use crate::response::{Id, Refusal, ResponseBody};
+use crate::{access, connections};
 
 pub(crate) const PATH: &str = "/v1/heartbeats/{name}";
 /// The part of a body that is kept, in bytes. An alert quotes less.
@@ -28,7 +27,7 @@ pub(crate) fn service(intake: Intake) -> Router<Handle> {
 
 async fn accept(intake: Arc<Intake>, request: Request, has_failed: bool) -> Result<Response, Refusal> {
     let (mut head, body) = request.into_parts();
-    access::authorize(Area::Notifications, intake.gate.token.reveal().await?.as_deref(), &head)?;
+    intake.gate.authorize(&head).await?;
     // Any content type is accepted, so a page of another website could post a form.
     access::check_origin(&head.headers, None)?;
     connections::keep(&head);
