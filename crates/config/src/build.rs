@@ -84,6 +84,9 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
     let heartbeat = builder.heartbeat();
     let mut alerts = None;
     let (mut sources, intervals) = builder.sources(&mut alerts);
+    if status.tls.is_some() && alerts.is_some() && intake_token.is_none() {
+        builder.warn_of_tls_without_token();
+    }
     let (mut detectors, mut rules) = builder.detectors(&sources, intervals);
     let mut named = named::NamedDetectors::default();
     builder.rules(&sources, intervals, &mut named);

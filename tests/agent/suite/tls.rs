@@ -9,7 +9,7 @@ use rustls::pki_types::CertificateDer;
 use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 
 use crate::common::site::Site;
-use crate::common::{ClosedPort, TIME_LIMIT, assert_contains};
+use crate::common::{ClosedPort, TIME_LIMIT, assert_contains, wait_until};
 
 const CONFIG: &str = "[status]\nlisten = \"127.0.0.1:0\"\n\
     token = \"secret-operator\"\nread_token = \"secret-reader\"\ntls_certificate = \"tls.crt\"\ntls_key = \"tls.key\"\n\
@@ -65,6 +65,24 @@ fn check_names_the_file_and_its_problem() {
     ] {
         site.write(file, content);
         assert_contains(&site.fail(&["check"]), &[file, problem]);
+    }
+}
+
+#[tokio::test]
+async fn tls_without_a_token_for_alerts_is_a_warning() {
+    let warning = "set `token` in `[intake]`";
+    let site = Site::new(CONFIG);
+    issue(&site, 2100);
+    assert_contains(&site.succeed(&["check"]), &[warning]);
+    let agent = site.start();
+    agent.wait_until_started().await;
+    wait_until("the warning", || agent.output().contains(warning)).await;
+    assert_contains(&site.succeed(&["reload"]), &[warning]);
+    agent.stop().await;
+
+    for config in [format!("{CONFIG}[intake]\ntoken = \"secret-intake\"\n"), CONFIG.replace("alertmanager", "host")] {
+        site.write("tidegate.toml", config);
+        assert!(!site.succeed(&["check"]).contains(warning));
     }
 }
 

@@ -105,6 +105,14 @@ impl Builder<'_> {
         status.refuse_token_of_user(&section, Some(&token));
         Some(token)
     }
+
+    /// Warns that alerts are refused if their sender uses the host name of the certificate, as it usually must.
+    pub(super) fn warn_of_tls_without_token(&self) {
+        let Some(node) = self.root.find("status.tls_certificate") else { return };
+        let message = "without a token, alerts that are sent to the certificate's host name are refused, also from this \
+            machine; set `token` in `[intake]` and in Prometheus, or send them to localhost or a loopback address";
+        self.report.warn(Problem::new(ConfigErrorKind::Missing, &node.span, message));
+    }
 }
 
 impl Status {
