@@ -59,7 +59,7 @@ pub(crate) struct SearchResult {
     pub(crate) folders: Vec<PathBuf>,
     /// Some files are links or have several names.
     pub(crate) has_links: bool,
-    /// There are more than [`FILE_LIMIT`] files.
+    /// There are more than [`FILE_LIMIT`] files, or matching entries of one folder.
     pub(crate) too_many: bool,
     /// A compressed file that matches. Such files are skipped.
     pub(crate) compressed: Option<PathBuf>,
@@ -101,10 +101,8 @@ impl SearchPath {
             [] => self.add_match(path, result),
             [Part::Literal(name), rest @ ..] => self.match_parts(&path.join(name), rest, depth, result),
             [Part::Pattern(pattern), rest @ ..] => {
-                for Child { name, path, .. } in children(path, result) {
-                    if glob::matches(pattern, &name) {
-                        self.match_parts(&path, rest, depth, result);
-                    }
+                for Child { path, .. } in children(path, result, |child| glob::matches(pattern, &child.name)) {
+                    self.match_parts(&path, rest, depth, result);
                 }
             }
             [Part::Folders, rest @ ..] => {
@@ -112,10 +110,8 @@ impl SearchPath {
                 if depth == 0 {
                     return;
                 }
-                for Child { name, path, is_folder, .. } in children(path, result) {
-                    if !name.starts_with('.') && is_folder {
-                        self.match_parts(&path, parts, depth - 1, result);
-                    }
+                for Child { path, .. } in children(path, result, |child| child.is_folder && !child.is_hidden()) {
+                    self.match_parts(&path, parts, depth - 1, result);
                 }
             }
         }
@@ -143,10 +139,9 @@ impl SearchPath {
     }
 
     fn search_folder(&self, folder: &Path, depth: usize, result: &mut SearchResult) {
-        for Child { name, path, is_folder, is_link } in children(folder, result) {
-            if name.starts_with('.') {
-                continue;
-            }
+        let matches =
+            |child: &Child| !child.is_hidden() && (child.is_folder || self.file(&child.path, false).is_some());
+        for Child { path, is_folder, is_link, .. } in children(folder, result, matches) {
             if is_folder {
                 if depth > 0 {
                     self.search_folder(&path, depth - 1, result);
@@ -212,7 +207,14 @@ struct Child {
     is_link: bool,
 }
 
-fn children(folder: &Path, result: &mut SearchResult) -> Vec<Child> {
+impl Child {
+    fn is_hidden(&self) -> bool {
+        self.name.starts_with('.')
+    }
+}
+
+/// Returns the entries of a folder that match. Only those count towards the limit.
+fn children(folder: &Path, result: &mut SearchResult, matches: impl Fn(&Child) -> bool) -> Vec<Child> {
     let folder = if folder.as_os_str().is_empty() { Path::new(".") } else { folder };
     match folder.read_dir() {
         Ok(entries) => {
@@ -226,8 +228,10 @@ fn children(folder: &Path, result: &mut SearchResult) -> Vec<Child> {
                     is_link: kind.is_none_or(|kind| kind.is_symlink()),
                 }
             };
-            // One more than the limit, so that too many files are reported.
-            entries.filter_map(Result::ok).map(child).take(FILE_LIMIT + 1).collect()
+            let mut matching = entries.filter_map(Result::ok).map(child).filter(matches);
+            let found = matching.by_ref().take(FILE_LIMIT).collect();
+            result.too_many |= matching.next().is_some();
+            found
         }
         Err(error) => {
             result.add_error(folder, error);
@@ -305,6 +309,19 @@ mod tests {
         assert_eq!(search(folder.path(), "", None), ["a/app.log", "a/b/app.log"], "by extension");
         assert!(search(folder.path(), "nowhere", None).is_empty());
         assert!(search(folder.path(), "app.gz/below", None).is_empty());
+    }
+
+    #[test]
+    fn other_files_do_not_count_towards_the_limit() {
+        let folder = folder(&[]);
+        // The order of a folder is arbitrary, so there are enough logs that some come last.
+        for number in 0..FILE_LIMIT + 1_000 {
+            let extension = if number % 11 == 0 { "log" } else { "tmp" };
+            fs::File::create(folder.path().join(format!("{number}.{extension}"))).expect("a file");
+        }
+        for below in ["", "*.log", "**/*.log"] {
+            assert_eq!(search(folder.path(), below, None).len(), 1_000, "{below}");
+        }
     }
 
     #[test]
