@@ -41,6 +41,7 @@ use tidegate_store::Change;
 
 pub(crate) use chains::Chain;
 pub(crate) use closes::{drop_unsent, find_unsent};
+pub(crate) use deliveries::Due;
 pub use deliveries::{OpenDeliveries, OpenDelivery};
 pub use hold::{Hold, Holds};
 pub use recipient::{Recipient, RecipientState};

@@ -109,3 +109,42 @@ async fn explain_shows_who_has_received_a_member_of_a_group() {
     );
     agent.kill();
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn explain_names_the_wait_of_an_alert_that_was_not_sent() {
+    let server = Server::start(|request| {
+        let is_bad = String::from_utf8_lossy(request.body()).contains("Bad");
+        server::json(if is_bad { 400 } else { 200 }, &json!({}))
+    })
+    .await;
+    let routes = "route = [{ match = \"alertname=Late\", group_wait = \"1h\" }, { group_by = [\"alertname\"] }]\n";
+    let site = Site::new(&(CONFIG.replace("URL", &server.url()) + routes));
+    let agent = site.start();
+    agent.wait_until_started().await;
+    let post = async |name: &str, instance: &str| {
+        let alerts = json!([{ "labels": { "alertname": name, "instance": instance } }]);
+        let response = send(&agent.address(), "POST /api/v2/alerts", &alerts.to_string()).await;
+        assert_eq!(response.map(|response| response.status), Some(200));
+    };
+    let explain = |instance: &str| site.succeed(&["explain", instance]);
+    post("Slow", "db1").await;
+    wait_until("the first message", || explain("db1").contains("Notified: hook.")).await;
+    post("Slow", "db2").await;
+    post("Late", "db3").await;
+    let waits = [
+        ("db2", "Nobody has been notified. Waiting for hook: the next message of its group is due at 20"),
+        ("db3", "Nobody has been notified. Waiting for hook: `group_wait` ends at 20"),
+    ];
+    for (instance, wait) in waits {
+        assert_contains(&explain(instance), &[wait]);
+    }
+
+    post("Bad", "db4").await;
+    wait_until("the rejection", || explain("db4").contains("Failed for hook: ")).await;
+    for (instance, wait) in waits {
+        let text = explain(instance);
+        assert_contains(&text, &[wait, "; the integration has another failure: ", "400"]);
+        assert!(!text.contains("Failed for"), "{text}");
+    }
+    agent.stop().await;
+}

@@ -26,6 +26,17 @@ pub struct OpenDelivery {
     pub group: Option<EpisodeId>,
     /// The end of its `escalate_after`, while that holds it.
     pub escalates_at: Option<DateTime<Utc>>,
+    /// The time of its next message, while the pipeline waits for that.
+    pub(crate) due: Option<Due>,
+}
+
+/// The time of a message that is not due yet.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Due {
+    /// The first message of a single issue or a group, after `group_wait`.
+    First(DateTime<Utc>),
+    /// The next message of an open group.
+    Next(DateTime<Utc>),
 }
 
 /// The delivery states of the open issues in one integration.

@@ -14,7 +14,7 @@ use super::group_text::Capacity;
 use super::listings::Listings;
 use super::members::{Members, Response};
 use super::thread::{Placement, Sending, Thread, advance};
-use super::{Effects, as_issue, closes, group_text};
+use super::{Due, Effects, as_issue, closes, group_text};
 use crate::Timing;
 use crate::lane::{Fingerprint, Outbox, Plan, Progress, Purpose, Received};
 
@@ -31,6 +31,8 @@ pub(super) struct Group {
     pub(super) ends: Ends,
     /// Whether the destination tracks each member.
     pub(super) is_whole: bool,
+    /// The time of the next message, unless that is due already.
+    pub(super) due: Option<Due>,
     /// The earliest time for the first message. It is too early if that member has left.
     first_due: Option<DateTime<Utc>>,
     /// Whether the last event may be outdated.
@@ -50,6 +52,7 @@ impl Group {
             last: None,
             ends: Ends::default(),
             is_whole: false,
+            due: None,
             first_due: None,
             has_changed: false,
             ended_at: None,
@@ -377,6 +380,7 @@ impl Thread for GroupThread<'_> {
 
     fn send(&mut self, decision: Decision, outbox: &mut Outbox, now: DateTime<Utc>) -> Sending {
         let Self { group, random, effects } = self;
+        group.due = None;
         if decision.purpose == Purpose::Close {
             group.close(outbox, random, now, effects);
             return Sending::Planned;
@@ -400,6 +404,8 @@ impl Thread for GroupThread<'_> {
 
     /// Holds an event that waits for a retry. The group creates its next event only when that is due.
     fn wait(&mut self, next: Option<Decision>, outbox: &mut Outbox, now: DateTime<Utc>) {
+        let due = if self.group.last.is_some() { Due::Next } else { Due::First };
+        self.group.due = next.map(|next| due(next.at));
         // A replay is due as soon as a member fires.
         if self.group.progress(outbox).is_some_and(Progress::is_replay) && self.group.members.firing_count() > 0 {
             let purpose = next.map_or(Purpose::Edit, |next| next.purpose);

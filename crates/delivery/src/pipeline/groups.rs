@@ -125,28 +125,36 @@ impl Groups {
         Some(&self.all[*id])
     }
 
-    /// Returns the delivery states of the listed members. It looks up no member, because there may be very many.
+    /// Returns the delivery states of the members. It looks up no member, because there may be very many.
     pub(super) fn deliveries(&self, outbox: &Outbox) -> OpenDeliveries {
         let mut deliveries = OpenDeliveries::with_capacity(self.of_member.len());
         for (_, group) in &self.all {
             deliveries
                 .members
                 .extend(group.last.as_ref().map(|last| (last.episode, group.members.episodes().collect())));
-            let Some(progress) = group.progress(outbox) else { continue };
-            for listing in group.listings.values() {
-                *deliveries.entry(listing.member) = listed_delivery(listing, progress);
+            if let Some(progress) = group.progress(outbox) {
+                for listing in group.listings.values() {
+                    *deliveries.entry(listing.member) = listed_delivery(listing, progress);
+                }
+            }
+            if group.due.is_some() {
+                for member in group.members.firing() {
+                    deliveries.entry(member.episode).due = group.due;
+                }
             }
         }
         deliveries
     }
 
-    /// Returns the delivery state of a member; the default unless it is listed.
+    /// Returns the delivery state of a member.
     pub(super) fn delivery(&self, member: &IssueEvent, outbox: &Outbox) -> OpenDelivery {
-        let listed = self.find(&member.key, None).and_then(|group| {
+        let group = self.find(&member.key, None);
+        let due = group.filter(|group| group.members.find_firing(&member.key).is_some()).and_then(|group| group.due);
+        let listed = group.and_then(|group| {
             let listing = group.listings.get(&member.key).filter(|listing| listing.member == member.episode)?;
             Some(listed_delivery(listing, group.progress(outbox)?))
         });
-        listed.unwrap_or_default()
+        OpenDelivery { due, ..listed.unwrap_or_default() }
     }
 
     /// Adds, updates or ends a member. `identity`: the group of its route, if it has one.

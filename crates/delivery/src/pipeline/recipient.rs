@@ -15,7 +15,7 @@ use super::groups::Groups;
 use super::releases::Releases;
 use super::saved::close_abandoned;
 use super::{
-    Effects, Hold, Holds, OpenDeliveries, OpenDelivery, Placement, Selection, Singles, as_issue, closes, is_group,
+    Due, Effects, Hold, Holds, OpenDeliveries, OpenDelivery, Placement, Selection, Singles, as_issue, closes, is_group,
 };
 use crate::lane::Progress;
 use crate::{AlertLane, Gate, Integration, SINK_UNAVAILABLE, later};
@@ -135,7 +135,9 @@ impl RecipientState {
         } else {
             // The delay after a hold does not count.
             let has_no_hold = || progress.key().and_then(|key| self.singles.has_hold(key)) == Some(false);
-            *delivery = OpenDelivery { is_held: progress.is_held() && has_no_hold(), ..OpenDelivery::of(progress) };
+            let due = progress.first_due().map(Due::First);
+            *delivery =
+                OpenDelivery { is_held: progress.is_held() && has_no_hold(), due, ..OpenDelivery::of(progress) };
         }
     }
 

@@ -2,8 +2,9 @@
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_event::{EpisodeId, IssueEvent, IssueState, Name, text};
+use tidegate_event::{EpisodeId, IssueEvent, IssueState, Name, figure, text};
 
+use crate::pipeline::Due;
 use crate::{About, Attempt, Hold, Holds, Integration, OpenDelivery};
 
 /// The most characters of a saved reason.
@@ -15,7 +16,7 @@ const LONGEST_REASON: usize = 300;
 pub enum Stage {
     /// The destination has accepted it, on its own or in a message that lists it.
     Delivered,
-    /// It is not delivered, and the last attempt or the integration has failed.
+    /// It is not delivered, and the last attempt has failed, or it is due and the integration fails.
     Failing,
     /// It is sent with the next message.
     Waiting,
@@ -39,7 +40,7 @@ pub struct Standing {
     pub integration: Name,
     /// The stage.
     pub stage: Stage,
-    /// The error, the hold, or the rule that excludes the issue.
+    /// The error, the hold, the wait, or the rule that excludes the issue.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
     /// The ID of the mute that holds it.
@@ -48,7 +49,7 @@ pub struct Standing {
     /// The episode of the group or digest whose messages list it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<EpisodeId>,
-    /// The time of the earliest escalation, or of the first delivery.
+    /// The time of the earliest escalation, of the message that it waits for, or of the first delivery.
     #[serde(skip)]
     pub at: Option<DateTime<Utc>>,
     /// The number of further issues.
@@ -77,7 +78,7 @@ impl Stage {
             if issue.is_closed() || holds.suspension(issue).is_some() { Self::Skipped } else { Self::Escalating }
         } else if delivery.accepted.is_none() && integration.select(issue).is_err() {
             Self::Excluded
-        } else if is_failing {
+        } else if is_failing && delivery.due.is_none() {
             Self::Failing
         } else if issue.is_closed() {
             Self::Skipped
@@ -109,8 +110,12 @@ impl Standing {
         standing.reason = match stage {
             Stage::Delivered | Stage::Waiting | Stage::Failing if delivery.accepted < Some(issue.severity) => {
                 let earlier = delivery.accepted.map(|severity| format!("last notified at severity {severity}"));
-                let error = error.filter(|_| stage == Stage::Failing).map(|error| text::line(error, LONGEST_REASON));
-                earlier.into_iter().chain(error).reduce(|earlier, error| format!("{earlier}; {error}"))
+                let error = error.map(|error| text::line(error, LONGEST_REASON));
+                let cause = match (stage, delivery.due) {
+                    (Stage::Waiting, Some(due)) => Some(standing.wait_for(due, error)),
+                    _ => error.filter(|_| stage == Stage::Failing),
+                };
+                earlier.into_iter().chain(cause).reduce(|earlier, cause| format!("{earlier}; {cause}"))
             }
             Stage::Escalating => {
                 standing.at = delivery.escalates_at;
@@ -127,6 +132,17 @@ impl Standing {
             _ => None,
         };
         standing
+    }
+
+    /// Returns the reason for a wait, and sets its time. `error`: why the integration does not work.
+    fn wait_for(&mut self, due: Due, error: Option<String>) -> String {
+        let (reason, at) = match due {
+            Due::First(at) => ("`group_wait` ends", at),
+            Due::Next(at) => ("the next message of its group is due", at),
+        };
+        self.at = Some(at);
+        let failure = error.map(|error| format!("; the integration has another failure: {error}"));
+        format!("{reason} at {}{}", figure::time(at), failure.unwrap_or_default())
     }
 
     /// Returns the reason for a hold, and sets its mute.

@@ -36,8 +36,8 @@ impl Reach {
         self.share(standing).map_or_else(|| name.to_string(), |share| format!("{name} ({share})"))
     }
 
-    fn names(&self, stage: Stage) -> Option<String> {
-        self.with_stage(stage).map(|standing| self.name(standing)).reduce(|names, name| format!("{names}, {name}"))
+    fn names<'a>(&self, standings: impl Iterator<Item = &'a Standing>) -> Option<String> {
+        standings.map(|standing| self.name(standing)).reduce(|names, name| format!("{names}, {name}"))
     }
 
     /// Returns a sentence such as `Not sent to pager: muted until 2026-11-24 05:00:00 UTC.`
@@ -50,7 +50,7 @@ impl Reach {
 
 impl fmt::Display for Reach {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let notified = self.names(Stage::Delivered);
+        let notified = self.names(self.with_stage(Stage::Delivered));
         let mut sentences = vec![match &notified {
             Some(names) => format!("Notified: {names}."),
             None if self.with_stage(Stage::Unknown).next().is_some() => "No delivery is recorded.".to_owned(),
@@ -58,7 +58,9 @@ impl fmt::Display for Reach {
             None => "Nobody has been notified.".to_owned(),
         }];
         sentences.extend(self.with_stage(Stage::Failing).map(|one| self.sentence("Failed for", one)));
-        sentences.extend(self.names(Stage::Waiting).map(|names| format!("Next: {names}.")));
+        let (due, later): (Vec<_>, Vec<_>) = self.with_stage(Stage::Waiting).partition(|one| one.at.is_none());
+        sentences.extend(self.names(due.into_iter()).map(|names| format!("Next: {names}.")));
+        sentences.extend(later.into_iter().map(|one| self.sentence("Waiting for", one)));
         let next = self.with_stage(Stage::Escalating).filter_map(|one| Some((one.at?, one))).min_by_key(|(at, _)| *at);
         sentences.extend(next.map(|(at, one)| format!("Escalates to {} at {}.", self.name(one), figure::time(at))));
         if notified.is_none() {

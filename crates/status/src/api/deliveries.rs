@@ -89,7 +89,9 @@ impl ReachSummary {
     pub(crate) fn new(reach: &Reach) -> Self {
         let is_next = |one: &&Standing| matches!(one.stage, Stage::Waiting | Stage::Escalating);
         let next = reach.standings.iter().filter(is_next);
-        let mut next: Vec<_> = next.map(|one| Next { integration: one.integration.clone(), at: one.at }).collect();
+        let escalation = |one: &Standing| one.at.filter(|_| one.stage == Stage::Escalating);
+        let mut next: Vec<_> =
+            next.map(|one| Next { integration: one.integration.clone(), at: escalation(one) }).collect();
         next.sort_by_key(|next| next.at);
         let notified = reach.with_stage(Stage::Delivered).map(|one| one.integration.clone()).collect();
         Self { state: reach.verdict.label(), summary: reach.to_string(), notified, next }

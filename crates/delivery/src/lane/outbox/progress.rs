@@ -8,7 +8,7 @@ use tidegate_sink::OpenAlert;
 
 use super::entry::{Entry, Episode};
 use super::{Delivered, Outbox, Received, Waiting};
-use crate::lane::Subject;
+use crate::lane::{Purpose, Subject};
 
 /// The state of the delivery of one episode.
 #[derive(Debug, Clone, Copy)]
@@ -98,6 +98,12 @@ impl<'a> Progress<'a> {
     /// Returns the event that waits.
     pub(crate) fn pending(self) -> Option<&'a Arc<Event>> {
         self.episode.pending.as_ref().map(|waiting| &waiting.event)
+    }
+
+    /// Returns the planned time of the first message, unless that is due already.
+    pub(crate) fn first_due(self) -> Option<DateTime<Utc>> {
+        let plan = self.episode.pending.as_ref()?.plan?;
+        plan.at.filter(|_| matches!(plan.purpose, Purpose::Open | Purpose::Escalate))
     }
 
     /// Returns whether the event that waits is a replay.

@@ -153,7 +153,10 @@ async fn a_member_has_the_mark_of_its_group() {
     site.wait_for("/api/v1/issues?q=alert-group", |page| page["items"][0]["deliveries"][0]["state"] == "delivered")
         .await;
     let page = site.get("/").await.body;
-    assert!(page.contains("title=\"Notified: chat, ") && page.contains("Next: later."), "{page}");
+    assert!(
+        page.contains("title=\"Notified: chat, ") && page.contains("Waiting for later: `group_wait` ends at "),
+        "{page}"
+    );
 }
 
 #[tokio::test]
