@@ -26,6 +26,9 @@ pub(super) struct LogIssues {
     /// Whether the last mark has issues.
     is_stored: bool,
     is_changed: bool,
+    /// The save with the last issue that has made room, until that save is durable.
+    dropped: Option<u64>,
+    has_warned: bool,
 }
 
 struct Kept {
@@ -59,6 +62,7 @@ impl LogIssues {
         let mut bytes: usize = self.issues.iter().map(|kept| kept.bytes).sum();
         while let Some(oldest) = self.issues.pop_front_if(|_| bytes > MAX_BYTES) {
             bytes -= oldest.bytes;
+            self.dropped = Some(oldest.save);
         }
     }
 
@@ -76,11 +80,22 @@ impl LogIssues {
         while self.issues.pop_front_if(|kept| kept.save <= durable).is_some() {
             self.is_changed = true;
         }
+        if self.dropped.take_if(|save| *save <= durable).is_some() {
+            self.has_warned = false;
+        }
         if self.is_stored { self.take_mark() } else { None }
     }
 
     /// Returns the mark with the issues, if they differ from those in the bulk log.
     pub(super) fn take_mark(&mut self) -> Option<Mark> {
+        // The warning is here and not in `add`, because a state that works saves the dropped issues too.
+        if self.dropped.is_some() && !std::mem::replace(&mut self.has_warned, true) {
+            tracing::warn!(
+                "the unsaved issues of log lines exceed {} KiB; the oldest are lost if the agent restarts before the \
+                 database is available again",
+                MAX_BYTES >> 10
+            );
+        }
         let is_changed = std::mem::take(&mut self.is_changed);
         if !is_changed || (self.issues.is_empty() && !self.is_stored) {
             return None;
@@ -90,5 +105,40 @@ impl LogIssues {
         self.number += 1;
         self.is_stored = !issues.is_empty();
         Some(Mark { name: ISSUES_MARK.into(), number: self.number, cursor })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tidegate_testkit::acceptance::Log;
+    use tidegate_testkit::sample;
+
+    use super::*;
+
+    /// Adds more issues than there is room for.
+    fn overfill(issues: &mut LogIssues, save: u64) {
+        for kind in ["a", "b", "c"] {
+            issues
+                .add(save, &IssueEvent { key: sample::key(kind), cause: "x".repeat(MAX_BYTES / 2), ..sample::issue() });
+        }
+    }
+
+    #[test]
+    fn dropped_issues_are_logged_once_in_each_outage() {
+        let (log, _guard) = Log::capture();
+        let warnings = || log.text().matches("WARN").count();
+        let mut issues = LogIssues::default();
+        overfill(&mut issues, 1);
+        issues.forget_saved(1);
+        issues.take_mark();
+        assert_eq!(warnings(), 0, "the state has saved them");
+        for (save, expected) in [(2, 1), (3, 2)] {
+            for _ in 0..2 {
+                overfill(&mut issues, save);
+                issues.take_mark();
+            }
+            assert_eq!(warnings(), expected);
+            issues.forget_saved(save);
+        }
     }
 }
