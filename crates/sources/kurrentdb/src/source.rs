@@ -33,7 +33,7 @@ const OPTIONAL_INPUTS: [(&str, &[&str]); 2] = [
 /// next one.
 #[derive(Clone)]
 pub struct KurrentDb {
-    inner: Arc<Inner>,
+    pub(crate) inner: Arc<Inner>,
 }
 
 #[derive(Clone)]

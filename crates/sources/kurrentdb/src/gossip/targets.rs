@@ -32,6 +32,8 @@ pub(crate) struct Targets {
     named: BTreeSet<Name>,
     /// Whether an earlier run has discovered nodes. It has then closed the issues of its entry addresses.
     has_discovered: bool,
+    /// Whether the last discovered node was left out because of [`NODE_LIMIT`].
+    is_full: bool,
     /// The names whose issues must close, with the reason.
     ended: Vec<(Name, String)>,
 }
@@ -54,6 +56,7 @@ impl Targets {
             entries: Vec::new(),
             tried: None,
             former,
+            is_full: false,
             ended: Vec::new(),
         }
     }
@@ -198,7 +201,12 @@ impl Targets {
     }
 
     fn add(&mut self, address: Address, client: &NodeClient) {
-        if self.nodes.len() >= NODE_LIMIT {
+        let was_full = std::mem::replace(&mut self.is_full, self.nodes.len() >= NODE_LIMIT);
+        if self.is_full {
+            if !was_full {
+                tracing::warn!(cluster = %self.cluster, node = %address,
+                    "the cluster has more than {NODE_LIMIT} nodes; this node and further ones are not polled");
+            }
             return;
         }
         let is_plain = self.configured.first().is_some_and(|first| first.is_plain);
@@ -222,4 +230,25 @@ fn lacks_voters(views: &ClusterViews) -> bool {
     let responded = views.nodes.iter().filter_map(|node| node.view.as_ref().ok());
     let voters = responded.map(super::assembly::count_voters).max();
     voters.zip(views.expected).is_some_and(|(voters, expected)| voters < expected)
+}
+
+#[cfg(test)]
+mod tests {
+    use tidegate_testkit::acceptance::Log;
+
+    use super::*;
+    use crate::KurrentDb;
+
+    #[test]
+    fn nodes_beyond_the_limit_are_logged_once() {
+        let (log, _guard) = Log::capture();
+        let source = KurrentDb::builder("orders").with_nodes(["https://node.invalid:1"]).build().expect("a source");
+        let mut targets = Targets::new(Resource::new(), Vec::new(), true, BTreeSet::new(), BTreeSet::new());
+        for port in 1..=35 {
+            targets.add(Address::new("node.invalid", port), &source.inner.client);
+        }
+        let text = log.text();
+        let warnings: Vec<&str> = text.lines().filter(|line| line.contains("WARN")).collect();
+        assert!(matches!(warnings[..], [warning] if warning.contains("node.invalid:33")), "{text}");
+    }
 }
