@@ -31,6 +31,8 @@ async fn lists_what_was_checked_and_sent() {
     assert!(code == Some(0) && output.ends_with("All tests passed.\n"), "{output}");
     for integration in ["og", "pd", "hook", "numbers", "lines"] {
         assert_contains(part(&output, integration), &["  ok           ", "  not checked  ", "  sent         "]);
+        let phases = [":\n  Before the test messages:\n  ok ", "\n  Test messages:\n  sent "];
+        assert_contains(part(&output, integration), &phases);
     }
     assert_contains(part(&output, "numbers"), &["cloudwatch-metrics:eu-west-1:Databases", "cloudwatch:PutMetricData"]);
     assert_contains(part(&output, "lines"), &["cloudwatch-logs:eu-west-1:kurrentdb", "logs:PutLogEvents"]);

@@ -60,7 +60,7 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
         warnings.push_str(&rules::probe(rules, &plan, screen).await);
         let mut failed_integrations = 0_usize;
         for integration in &integrations {
-            failed_integrations += usize::from(!probe(integration, screen).await);
+            failed_integrations += usize::from(!probe(integration, "", screen).await);
         }
         if failed_integrations > 0 {
             failures.push(format!("{failed_integrations} of {} integrations", integrations.len()));

@@ -28,7 +28,8 @@ pub(crate) async fn run(args: TestArgs, context: &Context) -> Result<String, Fai
     let testing = async {
         let (mut tested, mut failed) = (0_usize, 0_usize);
         for integration in all.into_iter().filter(is_selected) {
-            let passed = probe(integration, screen).await && send(integration, severity, screen).await;
+            let is_valid = probe(integration, "  Before the test messages:\n", screen).await;
+            let passed = is_valid && send(integration, severity, screen).await;
             tested += 1;
             failed += usize::from(!passed);
         }
@@ -55,5 +56,6 @@ async fn send(integration: &Integration, severity: Option<Severity>, screen: &Sc
             }
         }
     };
+    screen.say("  Test messages:\n");
     send_test(integration, severity, print).await
 }

@@ -10,10 +10,10 @@ use tokio::time::timeout;
 /// The timeout of a request, the same as in the router. Sinks that use the network have shorter ones.
 const TIMEOUT: Duration = Duration::from_mins(2);
 
-/// Checks the credentials of an integration and prints the result. Returns whether they are valid.
-pub(crate) async fn probe(integration: &Integration, screen: &Screen) -> bool {
+/// Checks the credentials of an integration and prints the result below `heading`. Returns whether they are valid.
+pub(crate) async fn probe(integration: &Integration, heading: &str, screen: &Screen) -> bool {
     let sink = integration.sink();
-    screen.say(format!("{} ({}):\n", integration.name(), escape(sink.profile().destination())));
+    screen.say(format!("{} ({}):\n{heading}", integration.name(), escape(sink.profile().destination())));
     if !print_probe(with_timeout(sink.probe()).await, screen) {
         return false;
     }
