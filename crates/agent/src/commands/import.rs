@@ -30,8 +30,10 @@ pub(crate) fn run(args: &ImportArgs) -> Result<String, Failure> {
         "review the notes, which are also at the top of the file"
     };
     Ok(format!(
-        "{}\nWrote {output}. Next:\n  1. {first_step}\n  2. {PROGRAM} check {output}\n  3. {PROGRAM} run {output}\n  \
-         4. add the address in [status] to `alerting.alertmanagers` in prometheus.yml\n",
+        "{}\nWrote {output}. Next:\n  1. {first_step}\n  2. {PROGRAM} check {output}\n  \
+         3. switch to test destinations, so that nobody is paged twice; see docs/tasks/move-from-alertmanager.md\n  \
+         4. {PROGRAM} run {output}\n  \
+         5. add the address in [status] to `alerting.alertmanagers` in prometheus.yml\n",
         import.report()
     ))
 }
