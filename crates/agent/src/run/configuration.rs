@@ -1,15 +1,13 @@
 //! A valid configuration, and the program built from it.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use tidegate::config::{ChangedSection, Config, ConfiguredSource, Plan, PlannedIntegration, Registry};
-use tidegate::event::Guide;
-use tidegate::event::Name;
+use tidegate::event::{Guide, Name};
 use tidegate::forward::SubmitError;
 use tidegate::http::{TransportError, check_proxy};
 use tidegate::router::Integration;

@@ -194,8 +194,8 @@ impl AlertLane {
         let salt = now.timestamp_millis().unsigned_abs() | 1;
         let is_sent = |progress: Progress<'_>| !progress.is_unseen() && !progress.delivered().in_digest;
         for event in events.values() {
-            if matches!(&**event, Event::Issue(issue) if !issue.is_closed() && self.outbox.progress(issue).is_some_and(is_sent))
-            {
+            let Event::Issue(issue) = &**event else { continue };
+            if !issue.is_closed() && self.outbox.progress(issue).is_some_and(is_sent) {
                 self.outbox.put_again(event, salt, now);
             }
         }
