@@ -3,7 +3,7 @@
 use std::future::poll_fn;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Poll;
 
 use bytes::{Bytes, BytesMut};
@@ -72,9 +72,10 @@ impl HttpTransport {
         let is_flushed = Arc::clone(&stream.is_flushed);
         let (mut sender, connection) = self.settings.protocol.handshake(stream).await?;
         let response = sender.try_send_request(request);
+        let needs_data = AtomicBool::new(false);
         let attempt = async {
             match response.await {
-                Ok(response) => self.read(response).await.map(Attempt::Answered),
+                Ok(response) => self.read(response, &needs_data).await.map(Attempt::Answered),
                 Err(mut error) => match error.take_message() {
                     Some(unsent) => Ok(Attempt::Unsent(unsent, error.into_error())),
                     None => Err(error.into_error()),
@@ -85,7 +86,7 @@ impl HttpTransport {
             tokio::spawn(connection.with_upgrades());
             return attempt.await;
         }
-        let (attempt, connection) = drive(connection, attempt).await;
+        let (attempt, connection) = drive(connection, attempt, &needs_data).await;
         match connection {
             Some(connection) if sender.is_ready() && is_flushed.load(Ordering::Relaxed) => {
                 self.pool.put(address, connection.into_parts().io);
@@ -97,13 +98,14 @@ impl HttpTransport {
         attempt
     }
 
-    async fn read(&self, response: Response<Incoming>) -> hyper::Result<Response<Bytes>> {
+    /// Reads the body. Sets `needs_data` each time that it begins to wait for the next part.
+    async fn read(&self, response: Response<Incoming>, needs_data: &AtomicBool) -> hyper::Result<Response<Bytes>> {
         let (head, mut incoming) = response.into_parts();
         let announced = usize::try_from(incoming.size_hint().lower()).unwrap_or(usize::MAX);
         let mut body = BytesMut::with_capacity(announced.min(self.answer_limit));
-        while body.len() <= self.answer_limit
-            && let Some(frame) = incoming.frame().await
-        {
+        while body.len() <= self.answer_limit {
+            needs_data.store(true, Ordering::Relaxed);
+            let Some(frame) = incoming.frame().await else { break };
             body.extend_from_slice(&frame?.into_data().unwrap_or_default());
         }
         Ok(Response::from_parts(head, body.freeze()))
@@ -111,9 +113,12 @@ impl HttpTransport {
 }
 
 /// Runs the input and output of `connection` until `work` is done. Returns the connection too, if it is still open.
+///
+/// It reads all parts of a body that have arrived. If it yielded after each, the bodies of all requests would be in memory at once.
 async fn drive<T>(
     connection: Connection<Stream, Full<Bytes>>,
     work: impl Future<Output = T>,
+    needs_data: &AtomicBool,
 ) -> (T, Option<Connection<Stream, Full<Bytes>>>) {
     let mut connection = Some(connection);
     let mut work = pin!(work);
@@ -125,8 +130,12 @@ async fn drive<T>(
             if let Some(result) = result.take() {
                 return Poll::Ready((result, connection.take()));
             }
-            // The connection runs once more, to get ready for the next request.
-            result = Some(std::task::ready!(work.as_mut().poll(context)));
+            match work.as_mut().poll(context) {
+                // The connection runs once more, to get ready for the next request.
+                Poll::Ready(done) => result = Some(done),
+                Poll::Pending if needs_data.swap(false, Ordering::Relaxed) => {}
+                Poll::Pending => return Poll::Pending,
+            }
         }
     })
     .await

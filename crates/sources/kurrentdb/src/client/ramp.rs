@@ -11,8 +11,8 @@ const STEP: Duration = Duration::from_millis(2);
 /// The number of requests that start without a delay.
 const BURST: u32 = 50;
 
-/// The number of times in an interval at which regular requests start. The responses of a slot are in memory together.
-const SLOTS: u32 = 200;
+/// The number of times in an interval at which regular requests start. With 200, many nodes take 15 % more CPU time.
+const SLOTS: u32 = 60;
 
 #[derive(Debug, Default)]
 pub(crate) struct Ramp {
@@ -62,6 +62,6 @@ mod tests {
     async fn requests_move_to_the_start_of_their_slot() {
         let (ramp, now) = (Ramp::default(), Instant::now());
         let aligned = |millis| ramp.align(now + Duration::from_millis(millis), Duration::from_secs(15)) - now;
-        assert_eq!([0, 74, 75, 15_100].map(|millis| aligned(millis).as_millis()), [0, 0, 75, 15_075]);
+        assert_eq!([0, 249, 250, 15_600].map(|millis| aligned(millis).as_millis()), [0, 0, 250, 15_500]);
     }
 }
