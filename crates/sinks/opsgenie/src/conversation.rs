@@ -40,6 +40,9 @@ struct AlertReceipt {
     /// The sequence of the event whose failed attempt may have created the alert.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     creating: Option<u32>,
+    /// The hash of the API key. Another key may belong to an account that lacks the alert.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    key_hash: Option<u32>,
 }
 
 /// The state of an alert that the sink has acknowledged.
@@ -56,6 +59,7 @@ enum Acknowledged {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Context<'a> {
     pub(crate) destination: &'a str,
+    pub(crate) key_hash: Option<u32>,
     pub(crate) endpoint: &'a str,
     pub(crate) classifier: Classifier<'a>,
     /// The wait before each round of status requests.
@@ -149,7 +153,9 @@ impl<'a> Conversation<'a> {
         let alias = issue.key.id();
         let receipt = delivery.prior.as_ref().and_then(|receipt| receipt.read::<AlertReceipt>().ok());
         let prior = receipt.filter(|receipt| receipt.alias == alias);
-        let exists = prior.as_ref().is_some_and(|prior| !prior.unconfirmed);
+        let has_other_key =
+            prior.as_ref().and_then(|prior| prior.key_hash).is_some_and(|hash| Some(hash) != context.key_hash);
+        let exists = prior.as_ref().is_some_and(|prior| !prior.unconfirmed) && !has_other_key;
         let is_jsm = context.classifier.flavor == Flavor::Jsm;
         let acknowledged = match issue.notice() {
             Some(Notice::AcknowledgementEnded) => Some(Acknowledged::Possibly),
@@ -163,7 +169,7 @@ impl<'a> Conversation<'a> {
             && prior.as_ref().is_some_and(|prior| prior.creating != Some(issue.sequence));
         let pages_again =
             has_risen || has_risen_member || (acknowledged.is_some() && issue.acknowledgement().is_none());
-        let (next, remaining): (_, &[Change]) = match (exists, delivery.maybe_applied) {
+        let (next, remaining): (_, &[Change]) = match (exists, delivery.maybe_applied || has_other_key) {
             _ if issue.is_closed() => (Next::Change(Change::Close), &[]),
             // An acknowledged alert notifies nobody again, so a new one replaces it. Jira Service Management has no
             // request that takes an acknowledgement back.
@@ -408,6 +414,7 @@ impl<'a> Conversation<'a> {
             unconfirmed: false,
             acknowledged: self.acknowledged,
             creating: None,
+            key_hash: self.context.key_hash,
         }
     }
 

@@ -35,7 +35,13 @@ impl Opsgenie {
             Flavor::Opsgenie => &self.polls[..],
             Flavor::Jsm => &self.polls[..self.polls.len().min(QUICK_POLLS)],
         };
-        Context { destination: self.profile.destination(), endpoint: &self.endpoint, classifier, polls }
+        Context {
+            destination: self.profile.destination(),
+            key_hash: self.profile.address_hash(),
+            endpoint: &self.endpoint,
+            classifier,
+            polls,
+        }
     }
 }
 

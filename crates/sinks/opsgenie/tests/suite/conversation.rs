@@ -10,7 +10,7 @@ use tidegate_event::{Event, Severity};
 use tidegate_http::Step;
 use tidegate_sink::SinkErrorKind::{Throttled, Unauthorized, Unavailable, Unconfirmed};
 use tidegate_sink::{Delivery, Outcome};
-use tidegate_sink_opsgenie::{Opsgenie, OpsgenieSink};
+use tidegate_sink_opsgenie::{Flavor, Opsgenie, OpsgenieSink};
 use tidegate_testkit::sample::{self, Episode};
 
 use crate::common::{
@@ -53,7 +53,8 @@ fn a_new_alert_is_created_and_polled_until_it_is_applied() {
     assert_eq!(paths(&opsgenie(), &open, &responses), ["POST ", poll, poll, poll]);
     assert_eq!(waits(&open, &responses), [0, 1, 2, 5]);
     let Outcome::Accepted(Some(receipt)) = outcome(&opsgenie(), &open, &responses) else { panic!("not accepted") };
-    assert_eq!(receipt.as_str(), format!(r#"{{"alias":"{}","severity":"warning"}}"#, sample::issue().key.id()));
+    let alias = sample::issue().key.id();
+    assert_eq!(receipt.as_str(), format!(r#"{{"alias":"{alias}","severity":"warning","key_hash":1326279396}}"#));
 }
 
 #[test]
@@ -221,6 +222,19 @@ fn jira_service_management_gets_updates_as_notes() {
     for status in [applied(), not_open()] {
         assert!(is_accepted(&outcome(&jsm(), &closed, &[queued(), status])));
     }
+}
+
+#[test]
+fn jira_service_management_creates_the_alert_again_with_another_key() {
+    let episode = Episode::new("disk-usage");
+    let Outcome::Accepted(Some(receipt)) = outcome(&jsm(), &sample::delivery(episode.open()), &[queued(), applied()])
+    else {
+        panic!("no receipt")
+    };
+    let again = sample::delivery(episode.open()).with_prior(receipt);
+    let other = OpsgenieSink::builder().with_api_key(Secret::literal("another-key")).with_flavor(Flavor::Jsm);
+    assert_eq!(path(&jsm(), &again, &[]), "POST /alias/notes");
+    assert_eq!(path(&other.build_dialect().expect("a dialect"), &again, &[]), "POST ");
 }
 
 #[test]
