@@ -54,9 +54,12 @@ pub(crate) fn piece(
 ) -> (Piece, Option<Receipt>) {
     let now = minute(now);
     let prior = delivery.prior.as_ref().and_then(|prior| prior.read::<LastOpen>().ok());
+    let last_close = closes.lock().get(&issue.key).copied();
+    let after = |minute: i64| (minute + MINUTE).clamp(now + MINUTE, now + MAX_AHEAD);
     let (mut minutes, value) = match (issue.is_closed(), prior) {
-        (true, Some(LastOpen { until })) => (vec![(until + MINUTE).clamp(now + MINUTE, now + MAX_AHEAD)], 0.0),
-        (true, None) if delivery.maybe_applied => (vec![now + 2 * MINUTE], 0.0),
+        (true, Some(LastOpen { until })) => (vec![after(until)], 0.0),
+        // The opening may have been written to the next minute, and to that of the last close.
+        (true, None) if delivery.maybe_applied => (vec![after(last_close.unwrap_or(now).max(now + MINUTE))], 0.0),
         (true, None) => (vec![now + MINUTE], 0.0),
         (false, Some(_)) => (vec![now], 1.0),
         (false, None) => (vec![now, now + MINUTE], 1.0),
@@ -64,7 +67,7 @@ pub(crate) fn piece(
     if issue.is_closed() {
         closes.lock().extend(minutes.iter().map(|minute| (issue.key.clone(), *minute)));
     } else if prior.is_none() {
-        minutes.extend(closes.lock().get(&issue.key).filter(|closed| **closed > now + MINUTE));
+        minutes.extend(last_close.filter(|closed| *closed > now + MINUTE));
     }
     let until = minutes.iter().copied().chain(prior.map(|prior| prior.until)).max().unwrap_or(now);
     let receipt = if issue.is_closed() { None } else { Receipt::new(&LastOpen { until }).ok() };

@@ -231,3 +231,15 @@ async fn the_last_minute_has_the_state_of_an_issue_that_returns_within_a_minute(
         assert_eq!(last_minute(), Some(0.0), "{round}");
     }
 }
+
+#[tokio::test]
+async fn a_close_without_a_receipt_follows_an_issue_that_has_returned() {
+    let mock = cloudwatch();
+    let sink = sink(&client(&mock));
+    for round in 0..2 {
+        let disk = Episode::new("disk-usage");
+        assert!(is_accepted(&deliver(&sink, &sample::delivery(disk.open())).await));
+        assert!(is_accepted(&deliver(&sink, &sample::delivery(disk.close()).with_maybe_applied()).await));
+        assert_eq!(mock.series()[0].maximum().into_values().next_back(), Some(0.0), "{round}");
+    }
+}
