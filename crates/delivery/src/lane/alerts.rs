@@ -192,7 +192,10 @@ impl AlertLane {
     /// Sends the open alerts that the destination may have again, like a replay. `events`: the saved events.
     pub(crate) fn repeat_open(&mut self, events: &Events, now: DateTime<Utc>) {
         let salt = now.timestamp_millis().unsigned_abs() | 1;
-        let is_sent = |progress: Progress<'_>| !progress.is_unseen() && !progress.delivered().in_digest;
+        // A first message that still waits goes to the new address as it is.
+        let is_first = |progress: Progress<'_>| progress.pending().is_some() && progress.delivered().accepted.is_none();
+        let is_sent =
+            |progress: Progress<'_>| !progress.is_unseen() && !progress.delivered().in_digest && !is_first(progress);
         for event in events.values() {
             let Event::Issue(issue) = &**event else { continue };
             if !issue.is_closed() && self.outbox.progress(issue).is_some_and(is_sent) {

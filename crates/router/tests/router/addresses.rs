@@ -3,12 +3,13 @@
 use chrono::TimeDelta;
 use tidegate_base::Secret;
 use tidegate_event::Resource;
-use tidegate_router::{Mute, MuteMatcher};
-use tidegate_sink::Profile;
+use tidegate_router::{Mute, MuteMatcher, Route, RouteSettings};
+use tidegate_sink::{Profile, SinkErrorKind};
 
 use crate::alert_groups::grouped;
-use crate::alerts::{alert, last, submit};
-use crate::mock_sink::MockSink;
+use crate::alerts::{alert, ending, last, submit};
+use crate::mock_sink::{MockSink, Response};
+use crate::pipeline::routed;
 use crate::world::{World, integration, resource, run, wait};
 
 /// Returns a sink that cannot edit. Without a key, it has no address, as in earlier versions.
@@ -80,4 +81,36 @@ async fn an_issue_that_ends_during_its_mute_is_closed_with_its_receipt() {
     router.publish(world.level("a", 0.1)).await;
     wait(10).await;
     assert_eq!((new.accepted(), new.calls()[0].prior()), (vec!["level a closed".to_owned()], Some(1)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_close_after_a_repeat_that_waits_follows_its_route() {
+    let (world, old, new) = (World::new(), sink("a"), sink("b"));
+    let route = Route::default().with_settings(RouteSettings::new().with_send_resolved(false));
+    let start = |sink| run(world.router().with_integration(routed("chat", sink, [route.clone()])));
+    let down = alert(&world, "Down", "a", "");
+    let router = start(&old).await;
+    submit(&router, &[&down]).await;
+    let mute = Mute::new("m", MuteMatcher::new().with_kind("Down"), world.now(), world.now() + TimeDelta::hours(1));
+    router.handle.mute(mute).await.expect("valid");
+    router.stop().await;
+
+    let router = start(&new).await;
+    submit(&router, &[&ending(&world, &down, 0)]).await;
+    wait(10).await;
+    assert_eq!((old.calls().len(), new.calls().len()), (1, 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_first_message_that_waits_is_no_repeat() {
+    let (world, old, new) = (World::new(), sink("a"), sink("b"));
+    old.always(Response::Fail(SinkErrorKind::Unavailable));
+    let router = run(world.router().with_integration(integration("ops", &old))).await;
+    router.publish(world.level("a", 0.9)).await;
+    wait(1).await;
+    router.crash().await;
+
+    let _router = run(world.router().with_integration(integration("ops", &new))).await;
+    wait(10).await;
+    assert_eq!((new.calls().len(), new.calls()[0].batch[0].id), (1, old.calls()[0].batch[0].id));
 }

@@ -11,7 +11,7 @@ use crate::alerts::{alert, ending, last, matchers, submit};
 use crate::mock_sink::{MockSink, Response};
 use crate::world::{World, integration, issues_and_notifications, run, wait};
 
-fn routed(name: &str, sink: &MockSink, routes: impl IntoIterator<Item = Route>) -> Integration {
+pub(crate) fn routed(name: &str, sink: &MockSink, routes: impl IntoIterator<Item = Route>) -> Integration {
     let subscription = routes.into_iter().fold(issues_and_notifications(), tidegate_router::Subscription::with_route);
     Integration::new(name, sink.clone(), subscription)
 }

@@ -108,7 +108,10 @@ impl Waiting {
 
     /// Takes the place of an earlier event. The plan stays until the next decision, and with it the place in the queue.
     pub(super) fn replacing(self, earlier: &Self) -> Self {
-        Self { salt: self.salt.max(earlier.salt), plan: self.plan.or(earlier.plan), ..self }
+        // The close of an issue whose replay waits is an ordinary close.
+        let is_new_close = self.stamp().closes && !earlier.stamp().closes;
+        let salt = if is_new_close { self.salt } else { self.salt.max(earlier.salt) };
+        Self { salt, plan: self.plan.or(earlier.plan), ..self }
     }
 
     /// Returns the text from which the id of the delivery is derived.
@@ -232,8 +235,10 @@ impl Entry {
                 waiting.plan.filter(|plan| plan.purpose == Purpose::ShowResponse)
             }
             Some(_) if waiting.is_replay() => {
-                // As an edit, the news of a group would notify nobody.
-                let is_news = |plan: &Plan| matches!(plan.purpose, Purpose::RaiseMember | Purpose::AnnounceMember);
+                // As an edit, a rise or a new member would not count as a page.
+                let is_news = |plan: &Plan| {
+                    matches!(plan.purpose, Purpose::RaiseSeverity | Purpose::RaiseMember | Purpose::AnnounceMember)
+                };
                 waiting.plan.filter(is_news).or(Some(Plan::at_once(Purpose::Edit)))
             }
             _ => waiting.plan,
