@@ -1,5 +1,7 @@
 //! The reuse of connections.
 
+use std::future::poll_fn;
+use std::pin::pin;
 use std::time::Duration;
 
 use tidegate_http::{HttpTransport, Transport as _};
@@ -100,4 +102,23 @@ async fn closes_a_connection_after_its_idle_time() {
     let mut stream = connect(&transport, &listener, &url).await;
     let end = timeout(Duration::from_secs(10), stream.read(&mut [0])).await;
     assert!(matches!(end, Ok(Ok(0))), "{end:?}");
+}
+
+#[tokio::test]
+async fn reads_the_parts_that_have_arrived_without_yielding() {
+    let (listener, url) = listen();
+    let response =
+        format!("HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n{}0\r\n\r\n", "1\r\nx\r\n".repeat(100));
+    let server =
+        tokio::spawn(async move { answer(&mut accept(&listener).await, response.as_bytes(), Duration::ZERO).await });
+    let transport = transport();
+    let mut sending = pin!(send(&transport, &url));
+    let mut polls = 0;
+    let sent = poll_fn(|context| {
+        polls += 1;
+        sending.as_mut().poll(context)
+    });
+    assert_eq!(sent.await.expect("a response").body().len(), 100);
+    assert!(polls < 50, "{polls} polls");
+    server.await.expect("no panic");
 }
