@@ -44,10 +44,10 @@ fn with_secrets(block: &str) -> String {
         text.push_str(before);
         let key = |(key, _): &&(&str, &str)| text.rfind(&format!("{key} = "));
         let (_, secret) = SECRETS.iter().max_by_key(key).expect("there are secrets");
-        // The tokens of the status page must differ.
+        // The tokens of the status page and of node agents must differ from the others.
         let (name, after) = reference.split_once('}').expect("a closing brace");
-        let is_personal = text.ends_with("read_token = ") || text.contains("[status.users]");
-        let secret = if is_personal { name.split('"').nth(1).expect("a name") } else { secret };
+        let is_own = text.ends_with("read_token = ") || text.contains("[status.users]") || name.contains("node-token");
+        let secret = if is_own { name.split('"').nth(1).expect("a name") } else { secret };
         text.extend(["\"", secret, "\""]);
         rest = after;
     }
