@@ -3,6 +3,7 @@ use std::fmt;
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
+use crate::internal::issue_bytes;
 use crate::{IssueEvent, LogRecord, Notification, Resource, Sample};
 
 /// An event that tidegate delivers to sinks.
@@ -84,7 +85,7 @@ impl Event {
     pub fn size_bytes(&self) -> usize {
         size_of::<Self>()
             + match self {
-                Self::Issue(issue) => size_of::<IssueEvent>() + issue.text_bytes(),
+                Self::Issue(issue) => issue_bytes(issue),
                 Self::Notification(notification) => size_of::<Notification>() + notification.text_bytes(),
                 Self::Log(record) => size_of::<LogRecord>() + record.text_bytes(),
                 Self::Metric(sample) => sample.text_bytes(),

@@ -56,18 +56,19 @@ pub(crate) fn piece(
     let prior = delivery.prior.as_ref().and_then(|prior| prior.read::<LastOpen>().ok());
     let last_close = closes.lock().get(&issue.key).copied();
     let after = |minute: i64| (minute + MINUTE).clamp(now + MINUTE, now + MAX_AHEAD);
-    let (mut minutes, value) = match (issue.is_closed(), prior) {
+    let (minutes, value) = match (issue.is_closed(), prior) {
         (true, Some(LastOpen { until })) => (vec![after(until)], 0.0),
         // The opening may have been written to the next minute, and to that of the last close.
         (true, None) if delivery.maybe_applied => (vec![after(last_close.unwrap_or(now).max(now + MINUTE))], 0.0),
         (true, None) => (vec![now + MINUTE], 0.0),
         (false, Some(_)) => (vec![now], 1.0),
-        (false, None) => (vec![now, now + MINUTE], 1.0),
+        (false, None) => {
+            let later_close = last_close.filter(|closed| *closed > now + MINUTE);
+            ([now, now + MINUTE].into_iter().chain(later_close).collect(), 1.0)
+        }
     };
     if issue.is_closed() {
         closes.lock().extend(minutes.iter().map(|minute| (issue.key.clone(), *minute)));
-    } else if prior.is_none() {
-        minutes.extend(last_close.filter(|closed| *closed > now + MINUTE));
     }
     let until = minutes.iter().copied().chain(prior.map(|prior| prior.until)).max().unwrap_or(now);
     let receipt = if issue.is_closed() { None } else { Receipt::new(&LastOpen { until }).ok() };
