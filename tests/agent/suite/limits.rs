@@ -2,7 +2,8 @@
 
 use std::fs;
 
-const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
+use crate::manual::ROOT;
+
 const LIST: &str = include_str!("limits.txt");
 const WORDS: [&str; 5] = ["MAX", "MOST", "LIMIT", "LONGEST", "LARGEST"];
 /// The page of a sink has the limits of its service. The other crates only simulate services.

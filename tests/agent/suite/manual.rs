@@ -14,7 +14,7 @@ use crate::common::services::ROUTING_KEY;
 use crate::common::slack::{CHANNEL, Slack, TOKEN};
 use crate::common::{Ended, Process, assert_contains, run, tidegate};
 
-const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
+pub(crate) const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
 const START: &str = include_str!("../../../docs/start.md");
 const COMMANDS: &str = include_str!("../../../docs/reference/commands.md");
 const CONFIGURATION: &str = include_str!("../../../docs/reference/configuration.md");

@@ -3,11 +3,9 @@
 use serde_json::json;
 use tidegate_testkit::server::{self, Server};
 
-use crate::common::http::send;
 use crate::common::site::Site;
 use crate::common::{assert_contains, wait_until};
-
-const SOURCE: &str = "[status]\nlisten = \"127.0.0.1:0\"\n[[source]]\ntype = \"alertmanager\"\n";
+use crate::paging::{SOURCE, post, start};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn another_routing_key_or_webhook_receives_the_open_alerts() {
@@ -28,9 +26,8 @@ async fn another_routing_key_or_webhook_receives_the_open_alerts() {
             && slack.received().iter().any(|one| one.request.uri().path().contains(secret))
     };
     set(&first);
-    let agent = site.start();
-    agent.wait_until_started().await;
-    send(&agent.address(), "POST /api/v2/alerts", &json!([{ "labels": { "alertname": "Down" } }]).to_string()).await;
+    let agent = start(&site).await;
+    post(&agent, [json!({ "alertname": "Down" })]).await;
     wait_until("the alert", || agent.output().matches("alert sent").count() == 2).await;
     assert!(!site.succeed(&["reload"]).contains("another key"));
 

@@ -7,16 +7,16 @@ use crate::common::site::{Agent, Site};
 use crate::common::slack::Slack;
 use crate::common::{assert_contains, wait_until};
 
-const SOURCE: &str = "[status]\nlisten = \"127.0.0.1:0\"\n[[source]]\ntype = \"alertmanager\"\n";
+pub(crate) const SOURCE: &str = "[status]\nlisten = \"127.0.0.1:0\"\n[[source]]\ntype = \"alertmanager\"\n";
 const SCREEN: &str = "[[integration]]\nname = \"screen\"\nsink = \"console\"\n";
 
-async fn start(site: &Site) -> Agent {
+pub(crate) async fn start(site: &Site) -> Agent {
     let agent = site.start();
     agent.wait_until_started().await;
     agent
 }
 
-async fn post(agent: &Agent, labels: impl IntoIterator<Item = Value>) {
+pub(crate) async fn post(agent: &Agent, labels: impl IntoIterator<Item = Value>) {
     let alerts: Vec<Value> = labels.into_iter().map(|labels| json!({ "labels": labels })).collect();
     let response = send(&agent.address(), "POST /api/v2/alerts", &json!(alerts).to_string()).await;
     assert_eq!(response.map(|response| response.status), Some(200));

@@ -6,6 +6,7 @@ use tidegate_testkit::server::{self, Server};
 use crate::common::http::send;
 use crate::common::site::{Agent, Site};
 use crate::common::{assert_contains, wait_until};
+use crate::paging;
 
 const CONFIG: &str = r#"
 [status]
@@ -122,9 +123,7 @@ async fn explain_names_the_wait_of_an_alert_that_was_not_sent() {
     let agent = site.start();
     agent.wait_until_started().await;
     let post = async |name: &str, instance: &str| {
-        let alerts = json!([{ "labels": { "alertname": name, "instance": instance } }]);
-        let response = send(&agent.address(), "POST /api/v2/alerts", &alerts.to_string()).await;
-        assert_eq!(response.map(|response| response.status), Some(200));
+        paging::post(&agent, [json!({ "alertname": name, "instance": instance })]).await;
     };
     let explain = |instance: &str| site.succeed(&["explain", instance]);
     post("Slow", "db1").await;

@@ -1,14 +1,14 @@
 //! A secret address, such as a routing key, that changes while alerts are open.
 
-use chrono::TimeDelta;
 use tidegate_base::Secret;
 use tidegate_event::Resource;
-use tidegate_router::{Mute, MuteMatcher, Route, RouteSettings};
+use tidegate_router::{MuteMatcher, Route, RouteSettings};
 use tidegate_sink::{Profile, SinkErrorKind};
 
 use crate::alert_groups::grouped;
 use crate::alerts::{alert, ending, last, submit};
 use crate::mock_sink::{MockSink, Response};
+use crate::paging::mute;
 use crate::pipeline::routed;
 use crate::world::{World, integration, resource, run, wait};
 
@@ -49,11 +49,7 @@ async fn a_muted_alert_reaches_the_new_address_after_its_mute() {
         let router = start(&old).await;
         submit(&router, &[&alert(&world, "Down", "a", ""), &alert(&world, "Down", "b", "")]).await;
         let matcher = MuteMatcher::new().with_resource(Resource::new().with_node("a"));
-        router
-            .handle
-            .mute(Mute::new("m", matcher, world.now(), world.now() + TimeDelta::seconds(60)))
-            .await
-            .expect("valid");
+        mute(&world, &router, matcher, 1).await;
         router.stop().await;
 
         let router = start(&new).await;
@@ -74,7 +70,7 @@ async fn an_issue_that_ends_during_its_mute_is_closed_with_its_receipt() {
     router.publish(world.level("a", 0.9)).await;
     wait(1).await;
     let matcher = MuteMatcher::new().with_resource(resource("a"));
-    router.handle.mute(Mute::new("m", matcher, world.now(), world.now() + TimeDelta::hours(1))).await.expect("valid");
+    mute(&world, &router, matcher, 60).await;
     router.stop().await;
 
     let router = run(world.router().with_integration(integration("ops", &new))).await;
@@ -91,8 +87,7 @@ async fn a_close_after_a_repeat_that_waits_follows_its_route() {
     let down = alert(&world, "Down", "a", "");
     let router = start(&old).await;
     submit(&router, &[&down]).await;
-    let mute = Mute::new("m", MuteMatcher::new().with_kind("Down"), world.now(), world.now() + TimeDelta::hours(1));
-    router.handle.mute(mute).await.expect("valid");
+    mute(&world, &router, MuteMatcher::new().with_kind("Down"), 60).await;
     router.stop().await;
 
     let router = start(&new).await;

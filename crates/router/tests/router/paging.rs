@@ -37,7 +37,7 @@ async fn clear(router: &Running, node: &str) {
     wait(1).await;
 }
 
-async fn mute(world: &World, router: &Running, matcher: MuteMatcher, minutes: i64) {
+pub(crate) async fn mute(world: &World, router: &Running, matcher: MuteMatcher, minutes: i64) {
     let mute = Mute::new("m", matcher, world.now(), world.now() + TimeDelta::minutes(minutes)).with_author("anna");
     router.handle.mute(mute).await.expect("saved");
     wait(1).await;

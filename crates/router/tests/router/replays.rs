@@ -1,12 +1,13 @@
-use chrono::{DateTime, TimeDelta, Utc};
+use chrono::{DateTime, Utc};
 use tidegate_base::Random;
 use tidegate_event::{EventKind, Notice};
-use tidegate_router::{Integration, Mute, MuteMatcher, Policy, Records, Route, RouterErrorKind, Subscription};
+use tidegate_router::{Integration, MuteMatcher, Policy, Records, Route, RouterErrorKind, Subscription};
 use tidegate_sink::{DeliveryId, Keeps, Profile};
 use tidegate_store::{MemoryLog, Space};
 
 use crate::alerts::{alert, ending, last, submit};
 use crate::mock_sink::{MockSink, Response};
+use crate::paging::mute;
 use crate::stores::summary;
 use crate::world::{Running, World, integration, issues_and_notifications, run, wait};
 
@@ -261,11 +262,7 @@ async fn a_replay_sends_a_muted_group_after_its_mute() {
     let (world, chat) = (World::new(), MockSink::with(Profile::new("ops").without_edits()));
     let router = with_group(&world, &chat).await;
     let matcher = MuteMatcher::new().with_kind("Down");
-    router
-        .handle
-        .mute(Mute::new("m", matcher, world.now(), world.now() + TimeDelta::seconds(60)))
-        .await
-        .expect("valid");
+    mute(&world, &router, matcher, 1).await;
     replay_all(&world, &router).await;
     assert_eq!(chat.calls().len(), 1);
     wait(60).await;
