@@ -5,10 +5,9 @@ use std::fmt;
 use std::process::ExitCode;
 
 use clap::error::ErrorKind;
-use tidegate::base::error::{describe, describe_as};
+use tidegate::base::error::describe;
 use tidegate::config::ConfigErrors;
 use tidegate::sinks::console::escape;
-use tidegate::store::{StoreError, StoreErrorKind};
 
 use crate::args::Args;
 use crate::program::PROGRAM;
@@ -42,10 +41,6 @@ impl fmt::Display for Failure {
 impl Failure {
     pub(crate) fn failed(error: &dyn Error) -> Self {
         Self::Failed(chain(error))
-    }
-
-    pub(crate) fn of_store(error: &StoreError) -> Self {
-        Self::Failed(store_chain(error))
     }
 
     /// Returns 2 for invalid arguments and configurations, otherwise 1.
@@ -88,12 +83,4 @@ fn usage(subcommand: &str, message: &str) -> String {
 /// Formats an error with all its causes on one line.
 pub(crate) fn chain(error: &dyn Error) -> String {
     escape(&describe(error)).into_owned()
-}
-
-/// Formats an error of a store like [`chain`], but without the word `invalid` after its advice.
-pub(crate) fn store_chain(error: &StoreError) -> String {
-    match error.kind() {
-        StoreErrorKind::Invalid => escape(&describe_as(error.context(), error)).into_owned(),
-        _ => chain(error),
-    }
 }

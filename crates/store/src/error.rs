@@ -1,9 +1,9 @@
 use std::error::Error;
+use std::fmt;
 use std::sync::Arc;
 
 /// An error of a store.
 #[derive(Debug, Clone, thiserror::Error)]
-#[error("{context}: {kind}")]
 pub struct StoreError {
     kind: StoreErrorKind,
     context: String,
@@ -43,7 +43,8 @@ pub enum StoreErrorKind {
 }
 
 impl StoreError {
-    /// Creates an error. `context` names the operation that failed, such as "appending to the journal".
+    /// Creates an error. `context` names the operation that failed, such as "appending to the journal". For
+    /// [`Invalid`](StoreErrorKind::Invalid), it describes the problem.
     pub fn new(kind: StoreErrorKind, context: impl Into<String>) -> Self {
         Self { kind, context: context.into(), may_have_applied: false, source: None }
     }
@@ -72,5 +73,15 @@ impl StoreError {
     /// Returns the kind of error.
     pub fn kind(&self) -> StoreErrorKind {
         self.kind
+    }
+}
+
+/// Omits the kind `Invalid`, whose context already describes the problem.
+impl fmt::Display for StoreError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.kind {
+            StoreErrorKind::Invalid => f.write_str(&self.context),
+            kind => write!(f, "{}: {kind}", self.context),
+        }
     }
 }

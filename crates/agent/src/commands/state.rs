@@ -65,7 +65,7 @@ async fn import(shard: &Shard, settings: &SharedState, dir: &Path, storage: &Sto
     let mut extra = folder.positions_in_bulk().await.map_err(|error| state::failure(dir, &error))?;
     let text = integrations::read_file(dir).map_err(Failure::Failed)?;
     extra.push(sealed::seal(&text, settings.token()).map_err(Failure::Failed)?);
-    shard.import(folder.state(), &extra).await.map_err(|error| Failure::of_store(&error))
+    shard.import(folder.state(), &extra).await.map_err(|error| Failure::failed(&error))
 }
 
 async fn export(
@@ -81,7 +81,7 @@ async fn export(
     }
     let folder = open(dir, storage).await?;
     let transfer = if is_backup { shard.backup(folder.state()).await } else { shard.export(folder.state()).await };
-    let transfer = transfer.map_err(|error| Failure::of_store(&error))?;
+    let transfer = transfer.map_err(|error| Failure::failed(&error))?;
     let incomplete = |reason| Failure::Failed(format!("{reason}; the folder is incomplete, so repeat the command"));
     if let Some(text) = sealed::load(folder.state(), settings.token()).await.map_err(incomplete)? {
         integrations::write_file(dir, &text).map_err(incomplete)?;

@@ -24,7 +24,7 @@ pub(crate) use self::roster::{forget_folder, is_shard_folder};
 use self::term::HeldLease;
 pub(crate) use self::term::Term;
 use crate::context::Context;
-use crate::failure::{Failure, chain, store_chain};
+use crate::failure::{Failure, chain};
 use crate::run::configuration::Configuration;
 use crate::run::monitor;
 use crate::run::reload::Reloader;
@@ -38,7 +38,7 @@ const RELEASE: Duration = Duration::from_secs(3);
 pub(crate) fn database(settings: &SharedState) -> Result<Database, Failure> {
     let invalid = |reason: String| Failure::Failed(format!("`shared_state.postgres`: {reason}"));
     let url = settings.postgres().reveal().map_err(|error| invalid(chain(&error)))?;
-    Database::new(&url).map_err(|error| invalid(store_chain(&error)))
+    Database::new(&url).map_err(|error| invalid(chain(&error)))
 }
 
 /// Returns the shard of a configuration.

@@ -6,7 +6,7 @@ use tidegate::config::Storage;
 use tidegate::router::StateDir;
 use tidegate::store::{StoreError, StoreErrorKind};
 
-use crate::failure::{Failure, store_chain};
+use crate::failure::{Failure, chain};
 use crate::program::PROGRAM;
 
 /// The folders of all logs.
@@ -67,7 +67,7 @@ pub(crate) fn failure(dir: &Path, error: &StoreError) -> Failure {
         StoreErrorKind::Denied => "; allow this user to write there, or use another `state_dir`",
         _ => "",
     };
-    Failure::Failed(format!("cannot use the state in {}: {}{advice}", dir.display(), store_chain(error)))
+    Failure::Failed(format!("cannot use the state in {}: {}{advice}", dir.display(), chain(error)))
 }
 
 #[cfg(all(test, unix))]

@@ -207,8 +207,7 @@ mod tests {
         let checksum = crc32c(&bytes[..SEGMENT_HEADER - 4]);
         bytes[SEGMENT_HEADER - 4..].copy_from_slice(&checksum.to_le_bytes());
         let error = SegmentHeader::from_bytes(&bytes, 7).unwrap_err().error("journal/0000000007.log");
-        let expected =
-            "journal/0000000007.log at byte 0: unsupported log format 2; this version reads format 1: invalid";
+        let expected = "journal/0000000007.log at byte 0: unsupported log format 2; this version reads format 1";
         assert_eq!(error.to_string(), expected);
     }
 }

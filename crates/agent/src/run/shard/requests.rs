@@ -139,9 +139,9 @@ pub(crate) async fn probe(settings: &SharedState, dir: Option<&Path>, screen: &S
 
 async fn probe_database(settings: &SharedState, screen: &Screen) -> Result<(ShardStatus, Peers), Failure> {
     let (database, peers) = (super::database(settings)?, roster::peers(settings)?);
-    database.check().await.map_err(|error| Failure::of_store(&error))?;
+    database.check().await.map_err(|error| Failure::failed(&error))?;
     screen.say(format!("  ok           PostgreSQL at {} accepts this user\n", escape(&database.to_string())));
-    let status = database.shard(settings.shard()).status().await.map_err(|error| Failure::of_store(&error))?;
-    roster::check_phase(&status).map_err(|error| Failure::of_store(&error))?;
+    let status = database.shard(settings.shard()).status().await.map_err(|error| Failure::failed(&error))?;
+    roster::check_phase(&status).map_err(|error| Failure::failed(&error))?;
     Ok((status, peers))
 }

@@ -95,10 +95,8 @@ fn other_and_damaged_files_are_refused_and_unchanged() {
 
     let dir = tempfile::tempdir().unwrap();
     drop(redb::Database::create(file(dir.path())).unwrap());
-    let expected = format!(
-        "{} is not a tidegate state file (move it away, or choose another folder): invalid",
-        file(dir.path()).display()
-    );
+    let expected =
+        format!("{} is not a tidegate state file (move it away, or choose another folder)", file(dir.path()).display());
     assert_eq!(error(dir.path()), expected);
 
     let dir = tempfile::tempdir().unwrap();

@@ -95,7 +95,7 @@ fn newer_files_are_refused_and_unchanged() {
     let path = dir.path().join("state.redb").display().to_string();
     assert_eq!(
         error.to_string(),
-        format!("{path} has version 4, written by a newer tidegate; this one supports up to version 2: invalid")
+        format!("{path} has version 4, written by a newer tidegate; this one supports up to version 2")
     );
     let (state, mut driver) = open(dir.path(), NEXT_BUT_ONE).unwrap();
     assert_eq!(lane(&state, &mut driver), "here");
