@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_detect::ClusterConsensus;
 use tidegate_detect::kinds::{ConsumerStatus, Consumers, NODE_METRICS, REPLICATION_LAG};
-use tidegate_event::{ClusterViews, Event, Member, Name, Resource, Sample, Signal, time};
+use tidegate_event::{ClusterViews, Event, IssueEvent, Member, Name, Resource, Sample, Signal, time};
 
 use gossip::{Gossip, Pauses};
 use series::Series;
@@ -107,6 +107,13 @@ impl Readings {
         let mut state = self.lock();
         state.expire(now);
         state.nodes.keys().cloned().collect()
+    }
+
+    /// Returns the [`nodes`](Self::nodes), and the resources of the `open` issues. The alerts of other programs have no readings.
+    pub fn known_nodes(&self, open: &[IssueEvent], now: DateTime<Utc>) -> Vec<Resource> {
+        let mut nodes = self.nodes(now);
+        nodes.extend(open.iter().map(|issue| issue.key.resource().clone()));
+        nodes
     }
 
     /// Returns the state of a node; `None` if there is no recent data.

@@ -64,14 +64,12 @@ pub(crate) async fn add(monitor: &Monitor, request: NewMute) -> Result<Mute, Ref
     Ok(Mute::new(mute, &nodes))
 }
 
-/// Returns the monitored nodes, and the resources of the open issues. The alerts of other programs have no readings.
+/// Returns the nodes for the note of a mute.
 pub(crate) async fn known_nodes(monitor: &Monitor) -> Vec<Resource> {
-    let mut nodes = monitor.handle.readings().nodes(monitor.now());
     // A mute must not fail because of its note.
-    if let Ok(snapshot) = monitor.snapshot().await {
-        nodes.extend(snapshot.issues.iter().map(|issue| issue.key.resource().clone()));
-    }
-    nodes
+    let snapshot = monitor.snapshot().await;
+    let open = snapshot.as_ref().map(|snapshot| &snapshot.issues[..]).unwrap_or_default();
+    monitor.handle.readings().known_nodes(open, monitor.now())
 }
 
 /// Refuses a request that is not a [`NewMute`].

@@ -89,15 +89,20 @@ async fn add(tools: &Tools, mute: Mute) -> Result<String, String> {
     let issues = issues.map_err(|error| chain(&error))?;
     let open = issues.values().filter(|events| events.last().is_some_and(|last| !last.is_closed())).count();
     let (matcher, end) = (mute.matcher.to_string(), figure::time(mute.end));
-    let nodes = tools.handle.as_ref().map(|handle| handle.readings().nodes(SystemClock::new().now()));
-    let note =
-        nodes.filter(|_| open == 0).and_then(|nodes| mute.matcher.note(&nodes)).map(|note| format!("note: {note}\n"));
+    let note = note(tools, &mute).await.map(|note| format!("note: {note}\n"));
     Ok(format!(
         "Muted until {end}: {}\nMatching issues that are open now: {open}\n{}To end the mute: {PROGRAM} mute end {}\n",
         escape(&matcher),
         note.unwrap_or_default(),
         mute.id
     ))
+}
+
+/// Returns the note about a probable typo. Without a running agent, the nodes are unknown.
+async fn note(tools: &Tools, mute: &Mute) -> Option<&'static str> {
+    let handle = tools.handle.as_ref()?;
+    let snapshot = handle.snapshot().await.ok()?;
+    mute.matcher.note(&handle.readings().known_nodes(&snapshot.issues, SystemClock::new().now()))
 }
 
 async fn end(tools: &Tools, id: &str, author: &str) -> Result<String, String> {
