@@ -127,6 +127,10 @@ impl RouteSettings {
         }
     }
 
+    pub(crate) fn has_escalation(&self) -> bool {
+        self.escalate_after.is_some_and(|delay| !delay.is_zero())
+    }
+
     pub(crate) fn covers_own_issues(&self, defaults: &Self) -> bool {
         self.own_issues.or(defaults.own_issues).unwrap_or(false)
     }

@@ -87,6 +87,20 @@ impl Subscription {
         &self.route_defaults
     }
 
+    /// Returns whether it can put any issue into a group.
+    pub fn has_groups(&self) -> bool {
+        self.all_settings().any(|settings| settings.group_by(&self.route_defaults).is_some())
+    }
+
+    /// Returns whether any issue can wait for `escalate_after`.
+    pub fn has_escalation(&self) -> bool {
+        self.all_settings().any(RouteSettings::has_escalation)
+    }
+
+    fn all_settings(&self) -> impl Iterator<Item = &RouteSettings> {
+        self.routes.iter().map(Route::settings).chain([&self.route_defaults])
+    }
+
     /// Returns the labels of the group in which `event` is sent; `None` if it is sent on its own or filtered out.
     pub fn group_labels(&self, event: &Event) -> Option<Labels> {
         let Event::Issue(issue) = event else { return None };

@@ -55,9 +55,10 @@ async fn mute_accepts_the_node_of_an_open_alert_without_a_note() {
     post(&agent, [json!({ "alertname": "Down", "instance": "db1" })]).await;
     let note = "no monitored node matches";
     for (node, has_note) in [("db1", false), ("db2", true)] {
-        let body = json!({ "node": node, "duration": "1h" }).to_string();
+        // No open issue has this kind.
+        let body = json!({ "kind": "memory-usage", "node": node, "duration": "1h" }).to_string();
         let added = send(&agent.address(), "POST /api/v1/mutes", &body).await.expect("a response").body;
-        let muted = site.succeed(&["mute", "--node", node, "--for", "1h"]);
+        let muted = site.succeed(&["mute", "memory-usage", "--node", node, "--for", "1h"]);
         assert_eq!((muted.contains(note), added.contains(note)), (has_note, has_note), "{muted}{added}");
     }
     agent.stop().await;
@@ -141,6 +142,7 @@ fn check_warns_about_groups_in_a_pager_whose_acknowledgements_are_unseen() {
     let pager = format!("{SOURCE}[[integration]]\nname = \"pager\"\nsink = \"pagerduty\"\nrouting_key = \"{key}\"\n");
     let warns = |keys: &str| Site::new(&format!("{pager}{keys}")).succeed(&["check"]).contains("pages nobody");
     assert!(warns("group_by = []\n"));
+    assert!(warns("route = [{ match = \"team=db\", group_by = [] }]\n"));
     assert!(!warns(""));
     assert!(!warns("group_by = []\nmin_severity = \"critical\"\n"));
     assert!(!warns("group_by = []\napi_key = \"u+0123456789abcdefgh\"\n"));
@@ -154,6 +156,7 @@ fn check_warns_about_a_step_after_a_pager_whose_acknowledgements_are_unseen() {
     let warning = "cannot see an acknowledgement in pager, so it does not stop the escalation to screen";
     let later = "escalate_after = \"15m\"\n";
     assert_contains(&check("", later), &[warning]);
+    assert_contains(&check("", "route = [{ match = \"team=db\", escalate_after = \"15m\" }]\n"), &[warning]);
     assert!(!check("", "").contains(warning));
     assert!(!check("api_key = \"u+0123456789abcdefgh\"\n", later).contains(warning));
 }

@@ -17,10 +17,13 @@ use crate::report::unrouted::fixed_kinds;
 
 pub(crate) fn warnings(plan: &Plan) -> String {
     let integrations: Vec<&Integration> = plan.integrations().iter().map(PlannedIntegration::integration).collect();
-    late_first_steps(plan, &integrations)
-        + &unseen_acknowledgements(plan)
-        + &silent_members(plan)
-        + &shared_aliases(plan)
+    let mut text = String::new();
+    // With 1,000 clusters, each search of the samples takes half a second.
+    if integrations.iter().any(|one| one.subscription().has_escalation()) {
+        text += &late_first_steps(plan, &integrations);
+        text += &unseen_acknowledgements(plan);
+    }
+    text + &silent_members(plan) + &shared_aliases(plan)
 }
 
 /// Returns the pagers whose acknowledgements tidegate cannot see.
@@ -35,7 +38,7 @@ fn blind_pagers(plan: &Plan) -> impl Iterator<Item = &Integration> {
 
 /// Returns a warning for each pager whose acknowledgements tidegate cannot see, if it groups issues below `critical`.
 fn silent_members(plan: &Plan) -> String {
-    let has_groups = |pager: &&Integration| {
+    let groups_below_critical = |pager: &&Integration| {
         let mut issues = samples(plan).filter(|issue| issue.severity < Severity::Critical);
         issues.any(|issue| pager.select(&issue).is_ok_and(|selection| selection.group.is_some()))
     };
@@ -46,7 +49,8 @@ fn silent_members(plan: &Plan) -> String {
             pager.name()
         )
     };
-    blind_pagers(plan).filter(has_groups).map(warning).collect()
+    let pagers = blind_pagers(plan).filter(|pager| pager.subscription().has_groups());
+    pagers.filter(groups_below_critical).map(warning).collect()
 }
 
 /// Returns a warning for each pager whose acknowledgements tidegate cannot see, if a later step follows it.
