@@ -39,6 +39,23 @@ impl Gaps {
 #[derive(Debug, Default)]
 pub(crate) struct GapWatch {
     gaps: Gaps,
+    last: LastMeasured,
+}
+
+/// The resource and part of the last measurement; a gap clears it. Hundreds of samples or lines in a row share them, and only
+/// the first can close a gap.
+#[derive(Debug, Default)]
+struct LastMeasured(Option<(Resource, Option<&'static str>)>);
+
+impl LastMeasured {
+    /// Records a measurement. Returns whether it differs from the last one.
+    fn update(&mut self, resource: &Resource, part: Option<&'static str>) -> bool {
+        let is_new = self.0.as_ref().is_none_or(|last| (&last.0, last.1) != (resource, part));
+        if is_new {
+            self.0 = Some((resource.clone(), part));
+        }
+        is_new
+    }
 }
 
 impl GapWatch {
@@ -53,22 +70,21 @@ impl Detector for GapWatch {
     }
 
     fn observe(&mut self, signal: &Signal, _findings: &mut Vec<Finding>) {
+        if matches!(signal, Signal::Gap { .. }) {
+            self.last = LastMeasured::default();
+        }
         match signal {
             Signal::Event(Event::Metric(sample)) if *sample.name == *LOGS_READABLE => {
                 self.gaps.remove(|| vec![sample.resource.clone()]);
             }
             Signal::Event(Event::Metric(sample)) => {
-                for resource in self.gaps.remove(|| measured(sample)) {
+                for resource in self.gaps.remove(|| measured(sample, &mut self.last)) {
                     tracing::warn!(%resource, "measurements are available again");
                 }
             }
             // The source of log files logs its own errors, with the name of the file.
             Signal::Event(Event::Log(record)) => {
-                self.gaps.remove(|| {
-                    let files = record.resource.clone().with_part(LOGS_PART);
-                    // Without a configured node, each line has its own.
-                    vec![Resource { node: None, ..files.clone() }, files]
-                });
+                self.gaps.remove(|| logged(&record.resource, &mut self.last));
             }
             Signal::Gap { resource, why } if resource.part.as_deref() == Some(LOGS_PART) => {
                 self.gaps.add(resource, why);
@@ -83,14 +99,23 @@ impl Detector for GapWatch {
     fn tick(&mut self, _now: DateTime<Utc>, _findings: &mut Vec<Finding>) {}
 }
 
+/// Returns the resources of the gaps that a log line of `resource` closes; none if it repeats `last`.
+fn logged(resource: &Resource, last: &mut LastMeasured) -> Vec<Resource> {
+    if !last.update(resource, Some(LOGS_PART)) {
+        return Vec::new();
+    }
+    let files = resource.clone().with_part(LOGS_PART);
+    // Without a configured node, each line has its own.
+    vec![Resource { node: None, ..files.clone() }, files]
+}
+
 /// Returns the resources of the gaps that `sample` closes, including its node. The host source uses parts such as `memory`
-/// for missing measurements of the node itself.
-fn measured(sample: &Sample) -> Vec<Resource> {
+/// for missing measurements of the node itself. Returns none if the sample repeats `last`.
+fn measured(sample: &Sample, last: &mut LastMeasured) -> Vec<Resource> {
     // These are also reported for a volume or a target that cannot be measured.
     if sample.name.starts_with("system.filesystem.missing") || sample.name.starts_with("tidegate.target_failing") {
         return Vec::new();
     }
-    let node = Resource { part: None, ..sample.resource.clone() };
     let part = match sample.name.strip_prefix("system.") {
         Some(name) if name.starts_with("load.") => Some("load"),
         Some(name) if name.starts_with("cpu.") => Some("cpu"),
@@ -99,6 +124,10 @@ fn measured(sample: &Sample) -> Vec<Resource> {
         Some(name) if name.starts_with("filesystem.") => Some("filesystems"),
         _ => sample.name.starts_with("kurrentdb.").then_some("metrics"),
     };
+    if !last.update(&sample.resource, part) {
+        return Vec::new();
+    }
+    let node = Resource { part: None, ..sample.resource.clone() };
     let mut measured = vec![sample.resource.clone()];
     measured.extend(part.map(|part| node.clone().with_part(part)));
     if sample.resource.part.is_some() {
@@ -123,6 +152,28 @@ mod tests {
             watch.observe(&signal, &mut Vec::new());
         }
         assert_eq!(watch.gaps().now().len(), 1);
+    }
+
+    #[test]
+    fn similar_samples_in_a_row_close_their_gaps() {
+        let node = |name: &str| Resource::new().with_node(name);
+        let gap = |of: &str, part: &str| Signal::Gap { resource: node(of).with_part(part), why: "gone".to_owned() };
+        let sample =
+            |of: &str, name: &str| Sample::new(name, node(of), 1.0, "1", DateTime::UNIX_EPOCH).expect("finite").into();
+        let mut watch = GapWatch::default();
+        for (signal, gaps) in [
+            (gap("b", "cpu"), 1),
+            (gap("b", "load"), 2),
+            (gap("a", "load"), 3),
+            (sample("a", "system.load.1m"), 2),
+            (gap("a", "load"), 3),
+            (sample("a", "system.load.1m"), 2),
+            (sample("b", "system.load.1m"), 1),
+            (sample("b", "system.cpu.physical.count"), 0),
+        ] {
+            watch.observe(&signal, &mut Vec::new());
+            assert_eq!(watch.gaps().now().len(), gaps, "{signal:?}");
+        }
     }
 
     #[test]
