@@ -57,13 +57,17 @@ struct Series<'a> {
 }
 
 /// Groups samples by series, in the order of their first samples.
-#[derive(Default)]
 pub(crate) struct Grouping<'a> {
     groups: HashMap<Series<'a>, usize, RandomState>,
     values: Vec<(Series<'a>, Vec<(f64, usize)>)>,
 }
 
 impl<'a> Grouping<'a> {
+    pub(crate) fn with_capacity(series: usize) -> Self {
+        let groups = HashMap::with_capacity_and_hasher(series, RandomState::default());
+        Self { groups, values: Vec::with_capacity(series) }
+    }
+
     /// Adds the sample at `place` of the batch.
     ///
     /// # Errors

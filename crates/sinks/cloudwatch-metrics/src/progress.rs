@@ -33,7 +33,7 @@ impl<'a> Progress<'a> {
     ) -> Self {
         let mut outcomes = Outcomes::new(batch.len());
         let mut receipts = vec![None; batch.len()];
-        let (mut pieces, mut grouping) = (Vec::new(), Grouping::default());
+        let (mut pieces, mut grouping) = (Vec::new(), Grouping::with_capacity(batch.len()));
         for (place, delivery) in batch.iter().enumerate().filter(|(_, delivery)| !skipped(delivery)) {
             let planned = match &*delivery.event {
                 Event::Issue(issue) => {

@@ -76,8 +76,8 @@ impl CloudWatchMetrics {
         let once: Vec<DeliveryId> = once.map(|delivery| delivery.id).collect();
         self.unconfirmed.add(&once);
         let namespace = format!("{}{}", self.namespace, request.origin().suffix());
-        let put = client.put_metric_data().namespace(namespace).set_metric_data(Some(request.datums()));
-        let result = self.aws().write(&PUT, || put.clone().send()).await;
+        let put = || client.put_metric_data().namespace(&namespace).set_metric_data(Some(request.datums())).send();
+        let result = self.aws().write(&PUT, put).await;
         match &result {
             Ok(_) => accepted.extend(once),
             Err(failure) if failure.error().kind().may_have_applied() => {}
