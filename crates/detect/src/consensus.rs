@@ -9,7 +9,7 @@ use tidegate_event::{ClusterViews, Event, IssueEvent, IssueKey, Name, Resource, 
 use crate::figure::duration;
 use crate::resources::{Resources, State, Tracked};
 use crate::sequence::Span;
-use crate::{Condition, Detector, Finding, Inputs, IssueDetails};
+use crate::{BlindSpot, Condition, Detector, Finding, Inputs, IssueDetails};
 use alert::Alerts;
 use availability::Availability;
 pub use builder::ClusterConsensusBuilder;
@@ -370,6 +370,10 @@ impl Detector for ClusterConsensus {
         self.subjects.tick(now, why, findings);
         // The tick only removes old clusters. Their issues are among the subjects.
         self.clusters.tick(now, String::new, &mut Vec::new());
+    }
+
+    fn blind_spot(&self) -> Option<BlindSpot> {
+        self.clusters.blind_spot().or_else(|| self.subjects.blind_spot())
     }
 
     fn save_progress(&self) -> Option<String> {

@@ -36,7 +36,7 @@ pub trait Detector: Send {
         None
     }
 
-    /// Returns why the detector has no matching data, such as a metric without series. The router calls it every few
+    /// Returns why the detector has no matching data, or ignores some at a limit. The router calls it every few
     /// seconds, and reports it in its log and in the [status](RuleStatus::blind_spot). Default: `None`.
     fn blind_spot(&self) -> Option<BlindSpot> {
         None

@@ -5,7 +5,7 @@ use tidegate_event::{Event, IssueEvent, Sample, Signal};
 
 use crate::figure::duration;
 use crate::resources::Resources;
-use crate::{Detector, Finding, Inputs};
+use crate::{BlindSpot, Detector, Finding, Inputs};
 use volume::{Rules, Verdict, Volume};
 
 mod alert;
@@ -115,6 +115,10 @@ impl Detector for DiskFullSoon {
     fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>) {
         let why = || format!("The disk usage has not been measured for {}.", duration(self.settings.stale_after()));
         self.volumes.tick(now, why, findings);
+    }
+
+    fn blind_spot(&self) -> Option<BlindSpot> {
+        self.volumes.blind_spot()
     }
 
     fn save_progress(&self) -> Option<String> {

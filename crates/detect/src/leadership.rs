@@ -9,7 +9,7 @@ use tidegate_event::{ClusterViews, IssueEvent, MemberRole, Name, Reading, Severi
 use crate::clock::to_ms;
 use crate::figure::duration;
 use crate::resources::{Resources, State, Tracked};
-use crate::{Condition, DetectError, DetectErrorKind, Detector, Finding, Inputs, IssueDetails};
+use crate::{BlindSpot, Condition, DetectError, DetectErrorKind, Detector, Finding, Inputs, IssueDetails};
 
 #[cfg(test)]
 mod tests;
@@ -281,6 +281,10 @@ impl Detector for UnstableLeadership {
         let why =
             || format!("No round of gossip has shown exactly one leader for {}.", duration(self.settings.stale_after));
         self.clusters.tick(now, why, findings);
+    }
+
+    fn blind_spot(&self) -> Option<BlindSpot> {
+        self.clusters.blind_spot()
     }
 
     fn save_progress(&self) -> Option<String> {

@@ -7,7 +7,7 @@ use tidegate_event::{Event, IssueEvent, Name, Reading, Resource, Sample, Severit
 use crate::clock::to_ms;
 use crate::figure::{duration, on};
 use crate::resources::Resources;
-use crate::{Condition, DetectError, DetectErrorKind, Detector, Finding, Inputs, IssueDetails};
+use crate::{BlindSpot, Condition, DetectError, DetectErrorKind, Detector, Finding, Inputs, IssueDetails};
 use growth::{Clients, Leak, START, Verdict};
 
 mod growth;
@@ -170,6 +170,10 @@ impl Detector for ClientLeak {
         let why =
             || format!("The calls and connections have not been measured for {}.", duration(self.settings.stale_after));
         self.nodes.tick(now, why, findings);
+    }
+
+    fn blind_spot(&self) -> Option<BlindSpot> {
+        self.nodes.blind_spot()
     }
 
     fn save_progress(&self) -> Option<String> {

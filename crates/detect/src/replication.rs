@@ -9,7 +9,7 @@ use crate::figure::duration;
 use crate::kinds::REPLICATION_LAG;
 use crate::resources::{Resources, Times, Tracked};
 use crate::sequence::Rules;
-use crate::{Condition, Detector, Finding, Inputs};
+use crate::{BlindSpot, Condition, Detector, Finding, Inputs};
 use alert::Nodes;
 use follower::{Follower, Lag, Verdict};
 
@@ -139,6 +139,10 @@ impl Detector for ReplicationLag {
             )
         };
         self.nodes.tick(now, why, findings);
+    }
+
+    fn blind_spot(&self) -> Option<BlindSpot> {
+        self.nodes.blind_spot()
     }
 
     fn save_progress(&self) -> Option<String> {

@@ -9,7 +9,7 @@ use tidegate_event::{IssueEvent, IssueKey, Name, Resource, Signal};
 use crate::clock::{NEXT_TICK, Order, Pause, to_ms};
 use crate::list::Entries;
 use crate::tracker::{Gap, Subject, Tracker};
-use crate::{Condition, Finding};
+use crate::{BlindSpot, Condition, Finding};
 
 mod progress;
 mod unlisted;
@@ -50,6 +50,8 @@ pub(crate) struct Resources<T: State> {
     tracker: Tracker<Tracked<T>>,
     /// Whether the last search for room failed. Avoids a search for each measurement.
     is_full: bool,
+    /// When a resource was last left out.
+    left_out_at: Option<i64>,
     stale_after: i64,
     /// The entries of the list that is being received.
     entries: Entries,
@@ -86,7 +88,8 @@ impl<T: State> Resources<T> {
     pub(crate) fn new(kind: impl Into<Name>, stale_after: Duration, max: usize) -> Self {
         let kind = kind.into();
         let tracker = Tracker::new(kind.clone(), max);
-        Self { kind, tracker, is_full: false, stale_after: to_ms(stale_after), entries: Entries::default() }
+        let stale_after = to_ms(stale_after);
+        Self { kind, tracker, is_full: false, left_out_at: None, stale_after, entries: Entries::default() }
     }
 
     pub(crate) fn kind(&self) -> &str {
@@ -124,6 +127,7 @@ impl<T: State> Resources<T> {
             Err(update) => update,
         };
         if !self.tracker.has_room() && !self.make_room() {
+            self.left_out_at = Some(self.tracker.now().unwrap_or(at));
             return None;
         }
         self.tracker.insert(resource.clone(), Tracked { received_at: times.received_at, ..Tracked::default() });
@@ -147,6 +151,14 @@ impl<T: State> Resources<T> {
         let received_at = self.tracker.clock().received_at(at, self.stale_after);
         self.tracker.check_at(received_at + self.stale_after + 1);
         Times { at, stale_after: self.stale_after, received_at, is_ticking: self.tracker.now().is_some() }
+    }
+
+    /// Returns a blind spot for an hour after a resource was left out.
+    pub(crate) fn blind_spot(&self) -> Option<BlindSpot> {
+        let is_recent = self.tracker.now()? - self.left_out_at? <= FORGET_AFTER;
+        let why =
+            "It ignores further resources, so their problems open no issue. Divide the clusters among more agents.";
+        is_recent.then(|| BlindSpot { is_at_limit: true, ..BlindSpot::new(why) })
     }
 
     /// Removes the longest silent resources without an issue, up to 1/16 of all. Returns whether there is room.

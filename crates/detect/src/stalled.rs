@@ -10,7 +10,7 @@ use crate::list::{self, List};
 use crate::remedy::{Remedy, Target};
 use crate::resources::Resources;
 use crate::scope::Scope;
-use crate::{Condition, DetectError, DetectErrorKind, Detector, Finding, Inputs, IssueDetails, Threshold};
+use crate::{BlindSpot, Condition, DetectError, DetectErrorKind, Detector, Finding, Inputs, IssueDetails, Threshold};
 use consumer::{Consumer, Kind, Stall, Verdict};
 pub use subscription::MIN_CHECKPOINT;
 pub use subsystem::PART as SUBSYSTEM_PART;
@@ -266,6 +266,10 @@ impl Detector for Stalled {
         if let Some(subsystem) = &mut self.subsystem {
             subsystem.tick(now, findings);
         }
+    }
+
+    fn blind_spot(&self) -> Option<BlindSpot> {
+        self.consumers.blind_spot()
     }
 
     /// Returns a line for the consumers, and one for the subsystem.

@@ -19,7 +19,7 @@ pub struct RuleStatus {
     pub blind_spot: Option<String>,
 }
 
-/// The reason why a detector has no matching data.
+/// The reason why a detector has no matching data, or ignores some.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct BlindSpot {
@@ -27,12 +27,14 @@ pub struct BlindSpot {
     pub why: String,
     /// A metric without any sample. The router adds the nearest name that it has received.
     pub unknown_metric: Option<Name>,
+    /// Whether the detector ignores data because it has reached a limit.
+    pub is_at_limit: bool,
 }
 
 impl BlindSpot {
     /// Creates a blind spot with its reason in sentences.
     pub fn new(why: impl Into<String>) -> Self {
-        Self { why: why.into(), unknown_metric: None }
+        Self { why: why.into(), unknown_metric: None, is_at_limit: false }
     }
 
     /// Sets the metric that has had no sample.

@@ -12,7 +12,7 @@ use crate::pair::Quotient;
 use crate::remedy::Remedy;
 use crate::resources::{Resources, Tracked};
 use crate::sequence::Rules;
-use crate::{Condition, Detector, Finding, Inputs, IssueDetails};
+use crate::{BlindSpot, Condition, Detector, Finding, Inputs, IssueDetails};
 use measure::Part;
 use series::{Details, Series, Verdict};
 
@@ -234,6 +234,10 @@ impl Detector for Threshold {
     fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>) {
         let why = || format!("The {} has not been measured for {}.", self.subject, duration(self.stale_after));
         self.series.tick(now, why, findings);
+    }
+
+    fn blind_spot(&self) -> Option<BlindSpot> {
+        self.series.blind_spot()
     }
 
     fn save_progress(&self) -> Option<String> {

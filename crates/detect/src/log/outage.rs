@@ -71,6 +71,10 @@ macro_rules! outage_detector {
                 self.outages.tick(now, findings);
             }
 
+            fn blind_spot(&self) -> Option<$crate::BlindSpot> {
+                self.outages.nodes.blind_spot()
+            }
+
             fn forget_issue(&mut self, issue: &tidegate_event::IssueEvent) {
                 self.outages.nodes.remove(issue.key.resource());
             }

@@ -7,7 +7,7 @@ use super::{LoggedIssue, MAX_NODES, is_interrupted, quote};
 use crate::figure::on;
 use crate::remedy::{Remedy, Target};
 use crate::resources::Resources;
-use crate::{Detector, Finding, Inputs, IssueDetails};
+use crate::{BlindSpot, Detector, Finding, Inputs, IssueDetails};
 
 /// The log messages of a failed scavenge: of current versions, and of those before 23.10.
 const FAILED: [&str; 3] = [
@@ -131,6 +131,10 @@ impl Detector for ScavengeFailed {
 
     fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>) {
         self.nodes.tick(now, String::new, findings);
+    }
+
+    fn blind_spot(&self) -> Option<BlindSpot> {
+        self.nodes.blind_spot()
     }
 
     fn forget_issue(&mut self, issue: &IssueEvent) {

@@ -10,7 +10,7 @@ use tidegate_event::{Event, IssueEvent, IssueKey, LogRecord, Reading, Resource, 
 use super::{LINES, MAX_NODES};
 use crate::figure::decimal;
 use crate::list::{Entries, PROJECTIONS};
-use crate::{Condition, Detector, Finding, Inputs, Threshold};
+use crate::{BlindSpot, Condition, Detector, Finding, Inputs, Threshold};
 
 const WARNING: &str = "Checkpoint size for the Projection ";
 /// How long an issue stays open after its line. The server logs it once for each start of the projection.
@@ -119,6 +119,10 @@ impl Detector for StateSize {
                      still be large.";
         self.close(|_, logged_at| now - logged_at >= KEEP, cause, now, findings);
         self.measured.tick(now, findings);
+    }
+
+    fn blind_spot(&self) -> Option<BlindSpot> {
+        self.measured.blind_spot()
     }
 
     fn save_progress(&self) -> Option<String> {

@@ -6,6 +6,7 @@ use chrono::{DateTime, Utc};
 use tidegate_detect::{BlindSpot, Detector, Finding, Inputs, Measure, Rule, RuleStatus, Threshold};
 use tidegate_event::{Sample, Signal};
 use tidegate_store::Space;
+use tidegate_testkit::acceptance::Log;
 
 use crate::world::{Running, World, resource, run, wait};
 
@@ -104,4 +105,18 @@ async fn blind_spot_has_the_nearest_metric() {
         texts,
         ["No sample. Did you mean `calls_total`?", "No sample.", "No sample. Did you mean `queue_depth`?"]
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn detector_at_its_limit_logs_one_warning() {
+    let (log, _capture) = Log::capture();
+    let world = World::new();
+    let builder = Threshold::builder("deep", Measure::value("depth", "1"), Rule::at_once(10.0)).with_max_series(1);
+    let router = run(world.router_without_detector().with_detector(builder.build().expect("valid"))).await;
+    for node in ["a", "b", "b"] {
+        router.publish(Sample::new("depth", resource(node), 1.0, "1", world.now()).expect("finite").into()).await;
+        wait(3).await;
+        let warnings = log.text().matches("the detector has reached its limit").count();
+        assert_eq!(warnings, usize::from(node == "b"), "{}", log.text());
+    }
 }

@@ -58,6 +58,21 @@ fn full_detector_ignores_new_series_while_none_is_silent() {
 }
 
 #[test]
+fn full_detector_has_a_blind_spot_for_an_hour_after_it_has_ignored_a_series() {
+    let mut detector = small();
+    for name in ["a", "b", "c"] {
+        observe(&mut detector, name, 1.0, 0);
+    }
+    detector.tick(at(1), &mut Vec::new());
+    assert_eq!(detector.blind_spot(), None);
+    observe(&mut detector, "new", 1.0, 1);
+    for (seconds, is_at_limit) in [(2, Some(true)), (3_601, Some(true)), (3_602, None)] {
+        detector.tick(at(seconds), &mut Vec::new());
+        assert_eq!(detector.blind_spot().map(|spot| spot.is_at_limit), is_at_limit, "after {seconds} s");
+    }
+}
+
+#[test]
 fn issue_from_before_a_restart_always_has_room() {
     let mut detector = Threshold::core_load().with_max_series(1).build().expect("valid");
     CORE_LOAD.play(&mut detector, &[RatioOf("b", 0, 1.0), show(CORE_LOAD.issue_from_before(Severity::Warning))]);

@@ -1,4 +1,4 @@
-//! Reports the rules that have no matching data, such as one whose metric does not exist.
+//! Reports the rules that have no matching data, such as one whose metric does not exist, and the detectors at a limit.
 
 use std::collections::BTreeMap;
 
@@ -32,8 +32,8 @@ impl BlindSpots {
         self.checked_at = now;
         let metrics: &[&str] = &if found.is_empty() { Vec::new() } else { metrics.collect() };
         let has_new_metrics = std::mem::replace(&mut self.metrics, metrics.len()) != metrics.len();
-        for (rule, _) in self.reported.extract_if(.., |rule, _| !found.contains_key(rule)) {
-            tracing::info!(%rule, "the rule has data now");
+        for (rule, (spot, _)) in self.reported.extract_if(.., |rule, _| !found.contains_key(rule)) {
+            log_end(&rule, &spot);
         }
         for (rule, spot) in found {
             let last = self.reported.get(&rule);
@@ -44,7 +44,7 @@ impl BlindSpots {
             let nearest = spot.unknown_metric.as_ref().and_then(|metric| nearest(metric, metrics));
             let why = nearest.map_or_else(|| spot.why.clone(), |name| format!("{} Did you mean `{name}`?", spot.why));
             if last.is_none_or(|(_, last)| *last != why) {
-                tracing::warn!(%rule, why, "the rule has no matching data");
+                log_start(&rule, &spot, &why);
             }
             self.reported.insert(rule, (spot, why));
         }
@@ -52,6 +52,22 @@ impl BlindSpots {
 
     pub(super) fn text(&self, kind: &str) -> Option<String> {
         self.reported.get(kind).map(|(_, why)| why.clone())
+    }
+}
+
+fn log_start(kind: &Name, spot: &BlindSpot, why: &str) {
+    if spot.is_at_limit {
+        tracing::warn!(detector = %kind, why, "the detector has reached its limit");
+    } else {
+        tracing::warn!(rule = %kind, why, "the rule has no matching data");
+    }
+}
+
+fn log_end(kind: &Name, spot: &BlindSpot) {
+    if spot.is_at_limit {
+        tracing::info!(detector = %kind, "the detector no longer ignores resources");
+    } else {
+        tracing::info!(rule = %kind, "the rule has data now");
     }
 }
 
