@@ -40,16 +40,14 @@ impl Writer {
         let start = self.0.len();
         self.0.push(0);
         write(self);
-        let end = self.0.len();
-        self.varint((end - start - 1) as u64);
-        let mut length = [0; 10];
-        let width = self.0.len() - end;
-        length[..width].copy_from_slice(&self.0[end..]);
-        self.0.truncate(end + width - 1);
-        if width > 1 {
-            self.0.copy_within(start + 1..end, start + width);
+        let length = self.0.len() - start - 1;
+        if let Ok(length @ ..0x80) = u8::try_from(length) {
+            self.0[start] = length;
+        } else {
+            let mut long = Self(Vec::new());
+            long.varint(length as u64);
+            self.0.splice(start..=start, long.0);
         }
-        self.0[start..start + width].copy_from_slice(&length[..width]);
     }
 
     fn varint(&mut self, mut value: u64) {

@@ -130,13 +130,13 @@ impl Projections {
 }
 
 /// Returns the projection and the status that a sample reports as present or absent.
-fn reported_status(sample: &Sample) -> Option<(Name, Name)> {
-    let projection = sample.labels.value("projection")?.clone();
-    match &*sample.name {
-        "kurrentdb.projection_status" => Some((projection, sample.labels.value("status")?.clone())),
-        "kurrentdb.projection_running" => Some((projection, "Running".into())),
-        _ => None,
-    }
+fn reported_status(sample: &Sample) -> Option<(&str, &str)> {
+    let status = match &*sample.name {
+        "kurrentdb.projection_status" => sample.labels.value("status")?,
+        "kurrentdb.projection_running" => "Running",
+        _ => return None,
+    };
+    Some((sample.labels.value("projection")?, status))
 }
 
 /// Returns the statistics by name; `None` if a projection has no name.
@@ -153,21 +153,21 @@ fn transition(projection: &Value) -> Option<&'static str> {
 fn correct(samples: &mut Vec<Sample>, statistics: &Statistics<'_>, origin: Origin<'_>) {
     // A projection that is starting may fault again at once.
     samples.retain(|sample| {
-        let faulted = reported_status(sample).filter(|(_, status)| &**status == "Faulted");
-        faulted.is_none_or(|(name, _)| statistics.get(&*name).is_none_or(|one| transition(one).is_none()))
+        let faulted = reported_status(sample).filter(|(_, status)| *status == "Faulted");
+        faulted.is_none_or(|(name, _)| statistics.get(name).is_none_or(|one| transition(one).is_none()))
     });
     let mut faults = Vec::new();
     for sample in samples.iter_mut() {
         let Some((name, reported)) = reported_status(sample) else { continue };
-        let Some(projection) = statistics.get(&*name) else { continue };
+        let Some(projection) = statistics.get(name) else { continue };
         // The status may have an addition, such as `Faulted (Enabled)`.
-        let is_current = projection["status"].as_str().is_some_and(|status| status.starts_with(&*reported));
-        if is_current && &*reported == "Faulted" {
+        let is_current = projection["status"].as_str().is_some_and(|status| status.starts_with(reported));
+        if is_current && reported == "Faulted" {
             let words: Vec<&str> = projection["stateReason"].as_str().unwrap_or_default().split_whitespace().collect();
             let reason = text::line(&words.join(" "), REASON_LIMIT);
             faults.extend(origin.gauge(
                 "kurrentdb.projection_fault",
-                &[("projection", &name), ("reason", &reason)],
+                &[("projection", name), ("reason", &reason)],
                 1.0,
             ));
         }

@@ -4,9 +4,10 @@ mod limits;
 mod record;
 mod senders;
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{DateTime, TimeDelta, Utc};
+use foldhash::HashMap;
 use tidegate_delivery::{Record, later};
 use tidegate_detect::{Condition, Finding, Ledger};
 use tidegate_event::{IssueEvent, IssueKey, Labels, Link, Name, Origin, figure, text, time};
@@ -92,7 +93,7 @@ impl Alerts {
     pub(super) fn new(settings: AlertSettings) -> Self {
         Self {
             settings,
-            open: HashMap::new(),
+            open: HashMap::default(),
             bytes: 0,
             checks: BTreeSet::new(),
             ended: BTreeMap::new(),

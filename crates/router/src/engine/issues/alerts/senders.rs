@@ -26,8 +26,10 @@ pub(super) struct Sender {
     starts_at: Option<DateTime<Utc>>,
     state: State,
     /// The end that it has reported.
+    #[serde(with = "time")]
     pub(super) ends_at: DateTime<Utc>,
     /// The same, or later after the router could not receive alerts.
+    #[serde(with = "time")]
     pub(super) expires_at: DateTime<Utc>,
 }
 
