@@ -5,14 +5,14 @@ use tidegate_store::{Append, Change, Mark, Position, Space, StoreError, StoreErr
 
 #[test]
 fn errors_print_their_kind_and_keep_their_cause() {
-    for (kind, words) in [
-        (StoreErrorKind::Full, "storage full"),
-        (StoreErrorKind::Io, "I/O error"),
-        (StoreErrorKind::Damaged, "damaged"),
-        (StoreErrorKind::Invalid, "invalid"),
+    for (kind, end) in [
+        (StoreErrorKind::Full, ": storage full"),
+        (StoreErrorKind::Io, ": I/O error"),
+        (StoreErrorKind::Damaged, ": damaged"),
+        (StoreErrorKind::Invalid, ""),
     ] {
         let error = StoreError::new(kind, "appending to the journal").with_source(std::io::Error::other("the cause"));
-        assert_eq!(error.to_string(), format!("appending to the journal: {words}"));
+        assert_eq!(error.to_string(), format!("appending to the journal{end}"));
         assert_eq!(error.kind(), kind);
         assert_eq!(error.clone().source().map(ToString::to_string), Some("the cause".to_owned()));
     }
