@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::de::DeserializeOwned;
-use tidegate_detect::kinds::TARGET_KINDS;
-use tidegate_detect::{Detector, NodeFatal, ScavengeFailed};
+use tidegate_detect::Detector;
 use tidegate_event::Resource;
+use tidegate_event::internal::Kind;
 use tidegate_router::{AlertSettings, MuteWindow};
 
 use crate::document::Document;
@@ -65,8 +65,6 @@ const KEYS: [&str; 16] = [
 pub(crate) const FORWARDING_SINK: &str = "tidegate";
 /// The longest name of a source or an integration.
 const MAX_NAME: usize = 128;
-/// The detectors that are active if a source reads the logs of KurrentDB. Other programs write other lines.
-const FOR_KURRENTDB_LOGS: [&str; 2] = [NodeFatal::KIND, ScavengeFailed::KIND];
 
 pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Result<Plan, ConfigErrors> {
     let builder = Builder { report: &report, registry, root };
@@ -372,13 +370,13 @@ impl<'a> Builder<'a> {
         let (mut detectors, mut rules) = (Vec::new(), BTreeMap::new());
         let has_kurrentdb_logs = sources.iter().any(|source| source.has_kurrentdb_logs);
         let has_targets = sources.iter().any(|source| source.has_targets);
+        let has_source = |kind: &Kind| (has_kurrentdb_logs && kind.needs_log()) || (has_targets && kind.needs_target());
+        let is_turned_on = |kind: &Kind| kind.is_only_with_source && has_source(kind);
         // The central agent runs the detectors.
         let is_node_agent = self.forwarding().next().is_some();
         for (kind, entry) in &self.registry.detectors {
             let given = table.and_then(|table| table.get(kind));
-            let by_default = entry.by_default
-                || (has_kurrentdb_logs && FOR_KURRENTDB_LOGS.contains(&&**kind))
-                || (has_targets && TARGET_KINDS.contains(&&**kind));
+            let by_default = entry.by_default || Kind::named(kind).is_some_and(is_turned_on);
             if given.is_none() && (is_node_agent || !by_default || self.is_replaced(kind)) {
                 continue;
             }

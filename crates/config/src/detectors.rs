@@ -4,12 +4,14 @@ use std::time::Duration;
 
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
+use tidegate_detect::internal::{Standard, Unit, thresholds};
 use tidegate_detect::{
     ClusterConsensus, ClusterConsensusBuilder, DiskFullSoon, LogTruncation, NodeFatal, ReplicationLag, Rule,
     ScavengeFailed, StorageErrors, Threshold, ThresholdBuilder,
 };
 use tidegate_event::Severity;
 use tidegate_event::figure::number;
+use tidegate_event::internal::{Kind, Need};
 
 use self::share::Share;
 use crate::{DurationConfig, Refused, Registry, Section};
@@ -17,7 +19,7 @@ use crate::{DurationConfig, Refused, Registry, Section};
 /// Applies the common keys `severity`, `remedy` and `stale_after`, and builds the detector. A macro, because each detector
 /// has its own builder type.
 macro_rules! finish {
-    ($section:ident, $builder:expr, $keys:ident, $interval:expr, $stale_after:ident) => {{
+    ($section:ident, $builder:expr, $keys:ident, $interval:expr) => {{
         let (mut builder, interval) = ($builder, $interval);
         if let Some(severity) = $keys.severity {
             builder = builder.with_severity(severity);
@@ -28,7 +30,7 @@ macro_rules! finish {
         if let Some(interval) = interval {
             builder = builder.with_source_interval(interval);
         }
-        let stale_after = stale_after($keys.stale_after, $stale_after, interval);
+        let stale_after = stale_after($keys.stale_after, builder.stale_after(), interval);
         builder.with_stale_after(stale_after).build().map_err(|error| $section.refuse(error))
     }};
 }
@@ -39,11 +41,6 @@ mod kurrentdb;
 mod log;
 mod replication;
 mod share;
-
-/// The default `stale_after` of detectors that read measurements.
-pub(crate) const STALE_AFTER: Duration = Duration::from_mins(1);
-/// The default `stale_after` of detectors that read gossip, which is polled less often.
-const STALE_ROUNDS: Duration = Duration::from_secs(100);
 
 /// A limit of a threshold as written in the file.
 trait Limit: DeserializeOwned + Copy {
@@ -113,19 +110,10 @@ struct Rounds {
 }
 
 pub(crate) fn register(registry: Registry) -> Registry {
-    let load = |limit| format!("{} per core", number(limit));
+    let registry = thresholds().fold(registry, |registry, row| {
+        registry.with_default_detector((row.builder)().kind(), move |section| standard_threshold(section, row))
+    });
     kurrentdb::register(registry)
-        .with_default_detector("core-load", move |section| threshold::<f64>(section, Threshold::core_load(), load))
-        .with_default_detector("disk-usage", |section| {
-            threshold::<Share>(section, Threshold::disk_usage(), describe::percent)
-        })
-        .with_default_detector("memory-usage", |section| {
-            threshold::<Share>(section, Threshold::memory_usage(), describe::percent)
-        })
-        .with_default_detector("volume-missing", |section| {
-            let rule = "opens if a configured volume is not mounted for 1 min, closes when it is mounted";
-            without_limits(section, Threshold::volume_missing(), rule)
-        })
         .with_default_detector(ClusterConsensus::UNAVAILABLE, |section| {
             consensus(section, ClusterConsensus::availability())
         })
@@ -139,22 +127,33 @@ pub(crate) fn register(registry: Registry) -> Registry {
         .with_detector(ScavengeFailed::KIND, log::scavenge_failed)
 }
 
+fn standard_threshold(section: &Section<'_>, row: Standard) -> Result<Threshold, Refused> {
+    let builder = (row.builder)();
+    match row.unit {
+        Unit::Number => threshold::<f64>(section, builder, number),
+        Unit::PerCore => threshold::<f64>(section, builder, |limit| format!("{} per core", number(limit))),
+        Unit::Share => threshold::<Share>(section, builder, describe::percent),
+        Unit::Seconds => threshold::<DurationConfig>(section, builder, |limit| format!("{} s", number(limit))),
+        Unit::Duration => threshold::<DurationConfig>(section, builder, |limit| {
+            describe::duration(Duration::try_from_secs_f64(limit).unwrap_or_default())
+        }),
+        Unit::TimeLeft => kurrentdb::expiry(section, builder),
+        Unit::Fixed(rule) => without_limits(section, builder, rule),
+    }
+}
+
+/// Returns the longest interval at which the sources send the data of a threshold.
+fn source_interval(section: &Section<'_>) -> Option<Duration> {
+    let needs_gossip = Kind::named(section.kind()).is_some_and(|kind| kind.needs.contains(&Need::Gossip));
+    if needs_gossip { section.round_interval() } else { section.measure_interval() }
+}
+
 /// Applies the keys of a section to a standard detector. The other limits move along where they would contradict the
 /// limit for opening.
 fn threshold<L: Limit>(
     section: &Section<'_>,
     builder: ThresholdBuilder,
     show: impl Fn(f64) -> String,
-) -> Result<Threshold, Refused> {
-    threshold_with::<L>(section, builder, show, STALE_AFTER)
-}
-
-/// Does the same as [`threshold`] with another default for `stale_after`.
-fn threshold_with<L: Limit>(
-    section: &Section<'_>,
-    builder: ThresholdBuilder,
-    show: impl Fn(f64) -> String,
-    standard_stale_after: Duration,
 ) -> Result<Threshold, Refused> {
     let keys: ThresholdKeys<L> = section.parse()?;
     let (standard_open, standard_close) = (builder.open(), builder.close());
@@ -173,10 +172,10 @@ fn threshold_with<L: Limit>(
     let critical = configured_critical.or(builder.critical().map(|standard| standard.max(above)));
     let open = rule(standard_open.with_limit(above), open_for, open_samples);
     let close = rule(standard_close.with_limit(below), close_for, close_samples);
-    let interval = section.measure_interval();
+    let interval = source_interval(section);
     section.set_rule(describe::threshold([open, close], critical, interval, show));
     let builder = builder.with_open(open).with_close(close).with_critical(critical);
-    finish!(section, builder, keys, interval, standard_stale_after)
+    finish!(section, builder, keys, interval)
 }
 
 /// Applies the common keys to a detector whose limits are fixed. `rule` describes when it opens and closes.
@@ -187,7 +186,7 @@ pub(crate) fn without_limits(
 ) -> Result<Threshold, Refused> {
     let keys: CommonKeys = section.parse()?;
     section.set_rule(rule);
-    finish!(section, builder, keys, section.measure_interval(), STALE_AFTER)
+    finish!(section, builder, keys, source_interval(section))
 }
 
 fn consensus(section: &Section<'_>, mut builder: ClusterConsensusBuilder) -> Result<ClusterConsensus, Refused> {
@@ -199,7 +198,7 @@ fn consensus(section: &Section<'_>, mut builder: ClusterConsensusBuilder) -> Res
         builder = builder.with_close_rounds(rounds);
     }
     section.set_rule(describe::consensus(&builder));
-    finish!(section, builder, keys, section.round_interval(), STALE_ROUNDS)
+    finish!(section, builder, keys, section.round_interval())
 }
 
 /// Applies a duration and a number of samples to a standard rule. With a duration of zero, one sample is enough.

@@ -4,30 +4,24 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_detect::internal::{LINES, SUBSYSTEM_PART};
-use tidegate_detect::kinds::MACHINE_KINDS;
-use tidegate_detect::{
-    BlindSpot, Condition, Detector, Finding, Inputs, LogTruncation, NodeFatal, RuleStatus, ScavengeFailed,
-    StorageErrors,
-};
+use tidegate_detect::{BlindSpot, Condition, Detector, Finding, Inputs, RuleStatus};
+use tidegate_event::internal::{Kind, NOT_MEASURED, Need};
 use tidegate_event::{Event, IssueEvent, IssueKey, Resource, Signal};
 
 use crate::ConfiguredSource;
 
-const LOG_DETECTORS: [&str; 4] = [NodeFatal::KIND, LogTruncation::KIND, ScavengeFailed::KIND, StorageErrors::KIND];
-
 /// Lets a detector close the issues whose input none of `sources` reads. Returns it as it is if there can be none.
 pub(crate) fn limit_to_sources(detector: Box<dyn Detector>, sources: &[ConfiguredSource]) -> Box<dyn Detector> {
-    let kind = detector.kind();
-    let coverage =
-        if LOG_DETECTORS.contains(&kind) { Coverage::of_logs(sources) } else { Coverage::of_polls(kind, sources) };
-    match coverage {
-        Some(coverage) => Box::new(Limited { detector, coverage, unread: Vec::new() }),
+    let Some(kind) = Kind::named(detector.kind()) else { return detector };
+    let extent = if kind.needs_log() { Extent::of_logs(sources) } else { Extent::of_polls(kind, sources) };
+    match extent {
+        Some(extent) => Box::new(Limited { detector, extent, unread: Vec::new() }),
         None => detector,
     }
 }
 
 /// The resources for which a detector has input.
-struct Coverage {
+struct Extent {
     /// The resources that may lack it; `None` for all.
     affected: Option<Vec<Resource>>,
     /// Those among them that a source reads.
@@ -35,7 +29,7 @@ struct Coverage {
     cause: &'static str,
 }
 
-impl Coverage {
+impl Extent {
     fn of_logs(sources: &[ConfiguredSource]) -> Option<Self> {
         // Any source that does not poll may read logs, and one without resources may read those of any node.
         let readers = || sources.iter().filter(|one| one.measure_interval.is_none() && one.round_interval.is_none());
@@ -46,9 +40,9 @@ impl Coverage {
         Some(Self { affected: None, read: resources(readers()), cause })
     }
 
-    fn of_polls(kind: &str, sources: &[ConfiguredSource]) -> Option<Self> {
-        let is_of_machine = MACHINE_KINDS.contains(&kind);
-        let lacks_kind = |source: &&ConfiguredSource| source.unmeasured_kinds().map(|kinds| kinds.contains(&kind));
+    fn of_polls(kind: &Kind, sources: &[ConfiguredSource]) -> Option<Self> {
+        let is_of_machine = kind.name == NOT_MEASURED || kind.needs.iter().any(|need| matches!(need, Need::Machine(_)));
+        let lacks_kind = |source: &&ConfiguredSource| source.unmeasured_kinds().map(|kinds| kinds.contains(&kind.name));
         let affected = resources(sources.iter().filter(|source| lacks_kind(source) == Some(true)));
         let measures_any_node = |source: &ConfiguredSource| {
             source.has_node_agents || (source.measure_interval.is_some() && source.resources.is_empty())
@@ -82,7 +76,7 @@ fn resources<'a>(sources: impl Iterator<Item = &'a ConfiguredSource>) -> Vec<Res
 
 struct Limited {
     detector: Box<dyn Detector>,
-    coverage: Coverage,
+    extent: Extent,
     /// The open issues without input, until the next tick.
     unread: Vec<IssueKey>,
 }
@@ -99,14 +93,14 @@ impl Detector for Limited {
 
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
         match signal {
-            Signal::Event(Event::Issue(issue)) if self.coverage.lacks(issue) => self.unread.push(issue.key.clone()),
+            Signal::Event(Event::Issue(issue)) if self.extent.lacks(issue) => self.unread.push(issue.key.clone()),
             other => self.detector.observe(other, findings),
         }
     }
 
     fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>) {
         for key in self.unread.drain(..) {
-            findings.push(Finding::new(key, Condition::cleared(self.coverage.cause), now));
+            findings.push(Finding::new(key, Condition::cleared(self.extent.cause), now));
         }
         self.detector.tick(now, findings);
     }

@@ -145,8 +145,8 @@ impl ClusterConsensus {
 
     fn new(settings: ClusterConsensusBuilder) -> Self {
         Self {
-            clusters: Resources::new(settings.kind, settings.stale_after, MAX_CLUSTERS),
-            subjects: Resources::new(settings.kind, settings.stale_after, MAX_SUBJECTS),
+            clusters: Resources::new(settings.kind, settings.common.stale_after, MAX_CLUSTERS),
+            subjects: Resources::new(settings.kind, settings.common.stale_after, MAX_SUBJECTS),
             settings,
         }
     }
@@ -198,7 +198,12 @@ impl ClusterConsensus {
 
     /// Returns the results for the subjects with a fault now, and for those that had one.
     fn verdicts(&self, cluster: &Resource, check: &ConsensusCheck) -> BTreeMap<Resource, Verdict> {
-        let alerts = Alerts { check, cluster, severity: self.settings.severity, remedy: self.settings.remedy.as_ref() };
+        let alerts = Alerts {
+            check,
+            cluster,
+            severity: self.settings.common.severity,
+            remedy: self.settings.common.remedy.as_ref(),
+        };
         if self.settings.kind == Self::UNAVAILABLE {
             let verdict = match check.commits {
                 _ if check.is_outage() => Verdict::Bad(alerts.of_outage()),
@@ -366,7 +371,7 @@ impl Detector for ClusterConsensus {
     }
 
     fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>) {
-        let why = || format!("No gossip has been received for {}.", duration(self.settings.stale_after));
+        let why = || format!("No gossip has been received for {}.", duration(self.settings.common.stale_after));
         self.subjects.tick(now, why, findings);
         // The tick only removes old clusters. Their issues are among the subjects.
         self.clusters.tick(now, String::new, &mut Vec::new());

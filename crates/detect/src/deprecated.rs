@@ -12,6 +12,41 @@ pub type Symptom = IssueDetails;
 #[deprecated(note = "use `ConsensusCheck`")]
 pub type Judgement = ConsensusCheck;
 
+/// The kinds of issues about a target of the source `prometheus`.
+#[deprecated(note = "use `Kind::needs`; this list lacks newer kinds")]
+pub const TARGET_KINDS: [&str; 2] = ["target-unavailable", "target-incomplete"];
+
+/// The kinds of issues that need the gossip of KurrentDB.
+#[deprecated(note = "use `Kind::needs`; this list lacks newer kinds")]
+pub const GOSSIP_KINDS: [&str; 6] = [
+    "certificate-expiry",
+    "cluster-consensus",
+    "cluster-unavailable",
+    "node-restarting",
+    "replication-lag",
+    "unstable-leadership",
+];
+
+/// The kinds of issues that need the metrics of KurrentDB.
+#[deprecated(note = "use `Kind::needs`; this list lacks newer kinds")]
+pub const METRICS_KINDS: [&str; 11] = [
+    "calls-failing",
+    "client-leak",
+    "gc-pause",
+    "license-expiry",
+    "projection-faulted",
+    "projection-stalled",
+    "projection-state-size",
+    "queue-delay",
+    "scavenge-slow",
+    "subscription-parked",
+    "subscription-stalled",
+];
+
+/// The kinds of issues that need the metrics of KurrentDB, or else a source on the machine.
+#[deprecated(note = "use `Kind::needs`; this list lacks newer kinds")]
+pub const MACHINE_KINDS: [&str; 5] = ["core-load", "disk-full-soon", "disk-usage", "memory-usage", "not-measured"];
+
 impl DiskFullSoonBuilder {
     /// The former name of [`with_max_volumes`](Self::with_max_volumes).
     #[deprecated(note = "use `with_max_volumes`")]

@@ -65,7 +65,7 @@ impl DiskFullSoon {
     fn sample(&mut self, sample: &Sample, findings: &mut Vec<Finding>) {
         let is_used = *sample.name == *USED;
         if !is_used && *sample.name != *SIZE {
-            self.settings.remedy.observe(sample);
+            self.settings.common.remedy.observe(sample);
             return self.volumes.observe_list(&crate::list::VOLUMES, sample, findings);
         }
         let at = sample.at.timestamp_millis();
@@ -101,7 +101,7 @@ impl Detector for DiskFullSoon {
 
     fn inputs(&self) -> Inputs {
         let metrics = [USED, SIZE].into_iter().chain(crate::list::VOLUMES.metrics());
-        Inputs::none().with_metrics(metrics).with_metrics(self.settings.remedy.metric())
+        Inputs::none().with_metrics(metrics).with_metrics(self.settings.common.remedy.metric())
     }
 
     #[inline]

@@ -10,6 +10,7 @@ use crate::ledger::content::{GONE, UNSTABLE};
 pub use crate::log::{LINES, StateSize};
 pub use crate::sequence::{Sequence, Span};
 pub use crate::stalled::{MIN_CHECKPOINT, SUBSYSTEM_PART};
+pub use crate::standard::{Standard, Unit, thresholds};
 pub use crate::tracker::{Gap, Subject, Tick, Tracker};
 pub use crate::uncovered::Uncovered;
 

@@ -7,6 +7,7 @@ use tidegate_event::figure::time;
 use tidegate_event::{ClusterViews, IssueEvent, MemberRole, Name, Reading, Severity, Signal, View};
 
 use crate::clock::to_ms;
+use crate::common::{Common, common_settings};
 use crate::figure::duration;
 use crate::resources::{Resources, State, Tracked};
 use crate::{BlindSpot, Condition, DetectError, DetectErrorKind, Detector, Finding, Inputs, IssueDetails};
@@ -18,6 +19,8 @@ mod tests;
 const STALE_AFTER: Duration = Duration::from_secs(100);
 const INTERVAL: Duration = Duration::from_secs(30);
 const MAX_CLUSTERS: usize = 10_000;
+const REMEDY: &str = "Search the logs of the nodes for ELECTIONS to see why the leader was lost, and check the network \
+                      between them, their disks and long pauses (gc-pause).";
 /// The most leaders that an alert names.
 const MAX_NAMED: usize = 5;
 
@@ -42,10 +45,7 @@ pub struct UnstableLeadership {
 pub struct UnstableLeadershipBuilder {
     changes: u32,
     within: Duration,
-    severity: Severity,
-    stale_after: Duration,
-    source_interval: Option<Duration>,
-    remedy: Name,
+    common: Common<Severity, Name>,
 }
 
 /// The leaders of a cluster. Times are in milliseconds.
@@ -118,35 +118,12 @@ impl Tracked<Leadership> {
 }
 
 impl UnstableLeadershipBuilder {
+    common_settings!(common, severity = "warning", stale_after = "100 s");
+
     /// Sets how many changes within which time open the issue. Default: 3 within 15 minutes.
     pub fn with_open(mut self, changes: u32, within: Duration) -> Self {
         self.changes = changes;
         self.within = within;
-        self
-    }
-
-    /// Sets the severity. Default: [`Severity::Warning`].
-    pub fn with_severity(mut self, severity: Severity) -> Self {
-        self.severity = severity;
-        self
-    }
-
-    /// Sets after how long without gossip the state is unknown. Default: 100 s.
-    pub fn with_stale_after(mut self, stale_after: Duration) -> Self {
-        self.stale_after = stale_after;
-        self
-    }
-
-    /// Sets the polling interval of the source. [`build`](Self::build) then checks that `stale_after` is at least three
-    /// times as long.
-    pub fn with_source_interval(mut self, interval: Duration) -> Self {
-        self.source_interval = Some(interval);
-        self
-    }
-
-    /// Sets the recommended action, as a sentence.
-    pub fn with_remedy(mut self, remedy: impl Into<Name>) -> Self {
-        self.remedy = remedy.into();
         self
     }
 
@@ -163,7 +140,7 @@ impl UnstableLeadershipBuilder {
     /// Returns the least time between two changes that count separately, in milliseconds. The configured number must fit
     /// into `within`.
     fn apart(&self) -> i64 {
-        let two_rounds = to_ms(self.source_interval.unwrap_or(INTERVAL)) * 19 / 10;
+        let two_rounds = to_ms(self.common.source_interval.unwrap_or(INTERVAL)) * 19 / 10;
         two_rounds.min(to_ms(self.within) / (2 * i64::from(self.changes)))
     }
 
@@ -177,8 +154,8 @@ impl UnstableLeadershipBuilder {
                 return Err(DetectError::new(DetectErrorKind::Missing, format!("{field} is 0; it must be above 0")));
             }
         }
-        crate::threshold::check_stale_after(self.stale_after, self.source_interval)?;
-        let clusters = Resources::new(UnstableLeadership::KIND, self.stale_after, MAX_CLUSTERS);
+        self.common.check()?;
+        let clusters = Resources::new(UnstableLeadership::KIND, self.common.stale_after, MAX_CLUSTERS);
         Ok(UnstableLeadership { settings: self, clusters })
     }
 }
@@ -192,12 +169,7 @@ impl UnstableLeadership {
         UnstableLeadershipBuilder {
             changes: 3,
             within: Duration::from_mins(15),
-            severity: Severity::Warning,
-            stale_after: STALE_AFTER,
-            source_interval: None,
-            remedy: "Search the logs of the nodes for ELECTIONS to see why the leader was lost, and check the network \
-                     between them, their disks and long pauses (gc-pause)."
-                .into(),
+            common: Common::new(Severity::Warning, REMEDY.into(), STALE_AFTER),
         }
     }
 
@@ -234,10 +206,10 @@ impl UnstableLeadership {
             ),
         };
         IssueDetails {
-            severity: self.settings.severity,
+            severity: self.settings.common.severity,
             summary: format!("The leader of {} changes again and again", views.resource),
             cause,
-            remedy: self.settings.remedy.clone(),
+            remedy: self.settings.common.remedy.clone(),
             evidence: vec![
                 Reading::new("tidegate.leader_changes", changes as f64, "{change}").with_limit(f64::from(limit)),
             ],
@@ -278,8 +250,12 @@ impl Detector for UnstableLeadership {
     }
 
     fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>) {
-        let why =
-            || format!("No round of gossip has shown exactly one leader for {}.", duration(self.settings.stale_after));
+        let why = || {
+            format!(
+                "No round of gossip has shown exactly one leader for {}.",
+                duration(self.settings.common.stale_after)
+            )
+        };
         self.clusters.tick(now, why, findings);
     }
 

@@ -5,6 +5,7 @@ use tidegate_event::figure::number;
 use tidegate_event::{Event, IssueEvent, Name, Reading, Resource, Sample, Severity, Signal};
 
 use crate::clock::to_ms;
+use crate::common::{Common, common_settings};
 use crate::figure::{duration, on};
 use crate::resources::Resources;
 use crate::{BlindSpot, Condition, DetectError, DetectErrorKind, Detector, Finding, Inputs, IssueDetails};
@@ -18,6 +19,8 @@ mod tests;
 const METRICS: [(&str, &str); 2] =
     [("kurrentdb.current_incoming_grpc_calls", "calls"), ("kurrentdb.kestrel_connections", "connections")];
 const MAX_NODES: usize = 30_000;
+const REMEDY: &str = "Find the client with the most connections or traffic, on the node: ss -tni 'sport = :2113'. Restart it, \
+                      and make it reuse its connection and end the subscriptions that it no longer needs.";
 
 /// The `client-leak` detector: finds nodes whose open gRPC calls or connections grow for hours.
 ///
@@ -37,41 +40,15 @@ pub struct ClientLeak {
 #[must_use]
 pub struct ClientLeakBuilder {
     open_after: Duration,
-    severity: Severity,
-    stale_after: Duration,
-    source_interval: Option<Duration>,
-    remedy: Name,
+    common: Common<Severity, Name>,
 }
 
 impl ClientLeakBuilder {
+    common_settings!(common, severity = "warning", stale_after = "60 s");
+
     /// Sets how long the number must grow. It is compared eight times in that time. Default: 4 hours.
     pub fn with_open_after(mut self, open_after: Duration) -> Self {
         self.open_after = open_after;
-        self
-    }
-
-    /// Sets the severity. Default: [`Severity::Warning`].
-    pub fn with_severity(mut self, severity: Severity) -> Self {
-        self.severity = severity;
-        self
-    }
-
-    /// Sets after how long without a measurement the state is unknown. Default: 60 s.
-    pub fn with_stale_after(mut self, stale_after: Duration) -> Self {
-        self.stale_after = stale_after;
-        self
-    }
-
-    /// Sets the polling interval of the source. [`build`](Self::build) then checks that `stale_after` is at least three
-    /// times as long.
-    pub fn with_source_interval(mut self, interval: Duration) -> Self {
-        self.source_interval = Some(interval);
-        self
-    }
-
-    /// Sets the recommended action, as a sentence.
-    pub fn with_remedy(mut self, remedy: impl Into<Name>) -> Self {
-        self.remedy = remedy.into();
         self
     }
 
@@ -89,8 +66,8 @@ impl ClientLeakBuilder {
             let context = "open.for is 0; it must be longer, such as 4 h".to_owned();
             return Err(DetectError::new(DetectErrorKind::Missing, context));
         }
-        crate::threshold::check_stale_after(self.stale_after, self.source_interval)?;
-        let nodes = Resources::new(ClientLeak::KIND, self.stale_after, MAX_NODES);
+        self.common.check()?;
+        let nodes = Resources::new(ClientLeak::KIND, self.common.stale_after, MAX_NODES);
         Ok(ClientLeak { settings: self, nodes })
     }
 }
@@ -103,12 +80,7 @@ impl ClientLeak {
     pub fn builder() -> ClientLeakBuilder {
         ClientLeakBuilder {
             open_after: Duration::from_hours(4),
-            severity: Severity::Warning,
-            stale_after: Duration::from_mins(1),
-            source_interval: None,
-            remedy: "Find the client with the most connections or traffic, on the node: ss -tni 'sport = :2113'. Restart it, \
-                     and make it reuse its connection and end the subscriptions that it no longer needs."
-                .into(),
+            common: Common::new(Severity::Warning, REMEDY.into(), Duration::from_mins(1)),
         }
     }
 
@@ -142,9 +114,9 @@ impl ClientLeak {
             number(leak.start),
             number(value)
         );
-        IssueDetails::new(self.settings.severity, format!("Open {noun}{} keep growing", on(resource)))
+        IssueDetails::new(self.settings.common.severity, format!("Open {noun}{} keep growing", on(resource)))
             .with_cause(cause)
-            .with_remedy(self.settings.remedy.clone())
+            .with_remedy(self.settings.common.remedy.clone())
             .with_evidence([Reading::new(metric, value, "1"), Reading::new(START, leak.start, "1")])
     }
 }
@@ -167,8 +139,12 @@ impl Detector for ClientLeak {
     }
 
     fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>) {
-        let why =
-            || format!("The calls and connections have not been measured for {}.", duration(self.settings.stale_after));
+        let why = || {
+            format!(
+                "The calls and connections have not been measured for {}.",
+                duration(self.settings.common.stale_after)
+            )
+        };
         self.nodes.tick(now, why, findings);
     }
 

@@ -3,12 +3,13 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
+use tidegate_event::internal::{self, Kind};
 use tidegate_event::{
     Acknowledgement, EpisodeId, IssueEvent, IssueKey, Name, Origin, Resource, Sample, Stability, time,
 };
 
+use crate::kinds::logged_cause;
 use crate::kinds::maintenance::Maintenance;
-use crate::kinds::{self, logged_cause};
 use crate::ledger::content::Content;
 use crate::ledger::entry::Entry;
 use crate::{Condition, Finding};
@@ -71,7 +72,7 @@ pub struct Ledger {
 
 impl Ledger {
     /// The annotation of an own issue that replaces its summary when the problem has ended, such as `Check website`.
-    pub const TITLE: &str = "tidegate_title";
+    pub const TITLE: &str = internal::TITLE;
     /// The annotation of an own issue that reports an absent series. Any value counts.
     pub const ABSENT: &str = "tidegate_absent";
 
@@ -151,7 +152,7 @@ impl Ledger {
     /// Returns whether issues of this kind can be symptoms of another one. Apply their findings last, so that the cause is
     /// known.
     pub fn is_symptom(kind: &str) -> bool {
-        kinds::is_symptom(kind)
+        Kind::named(kind).is_some_and(|kind| kind.symptom_of.is_some())
     }
 
     /// Returns whether the problem of an open issue is gone. The issue stays open for a while, in case it returns.
@@ -269,8 +270,9 @@ impl Ledger {
 
     /// Returns whether `symptom` is explained by another open issue.
     fn has_open_cause(&self, symptom: &IssueKey) -> bool {
-        let cause = kinds::cause_of(symptom).and_then(|cause| self.open.get(&cause));
-        cause.is_some_and(|entry| entry.gone.is_none())
+        let Some(cause) = Kind::of(symptom).and_then(|kind| kind.symptom_of) else { return false };
+        let cluster = Resource { node: None, ..symptom.resource().clone() };
+        self.open.get(&IssueKey::new(cause, cluster)).is_some_and(|entry| entry.gone.is_none())
     }
 
     fn emit_due(&mut self, key: &IssueKey, now: DateTime<Utc>) -> Option<IssueEvent> {

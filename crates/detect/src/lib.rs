@@ -52,6 +52,7 @@
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod clock;
+mod common;
 mod consensus;
 mod deprecated;
 mod detector;

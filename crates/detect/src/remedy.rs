@@ -31,6 +31,12 @@ pub(crate) struct Target<'a> {
     scheme: &'static str,
 }
 
+impl From<Name> for Remedy {
+    fn from(text: Name) -> Self {
+        Self::Text(text)
+    }
+}
+
 impl Remedy {
     pub(crate) fn command(write: fn(&Target<'_>) -> String) -> Self {
         Self::Command { write, plain_nodes: HashSet::default() }

@@ -2,9 +2,10 @@ use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{Event, IssueEvent, LogRecord, Name, Resource, Sample, Severity, Signal};
+use tidegate_event::{Event, IssueEvent, LogRecord, Resource, Sample, Severity, Signal};
 
 use crate::clock::to_ms;
+use crate::common::{Common, common_settings};
 use crate::figure::{capitalized, duration};
 use crate::list::{self, List};
 use crate::remedy::{Remedy, Target};
@@ -63,10 +64,7 @@ impl RefUnwindSafe for Stalled {}
 pub struct StalledBuilder {
     subject: &'static Subject,
     open_after: Duration,
-    severity: Option<Severity>,
-    stale_after: Duration,
-    source_interval: Option<Duration>,
-    remedy: Remedy,
+    common: Common<Option<Severity>>,
 }
 
 /// A kind of consumer.
@@ -107,45 +105,19 @@ const SUBSCRIPTION: Subject = Subject {
 };
 
 impl StalledBuilder {
+    common_settings!(common, severity = "warning for a single projection, otherwise error", stale_after = "60 s");
+
     fn new(subject: &'static Subject) -> Self {
         Self {
             subject,
             open_after: OPEN_AFTER,
-            severity: None,
-            stale_after: STALE_AFTER,
-            source_interval: None,
-            remedy: Remedy::command(subject.remedy),
+            common: Common::new(None, Remedy::command(subject.remedy), STALE_AFTER),
         }
     }
 
     /// Sets after how long without progress the issue opens. Default: 10 minutes.
     pub fn with_open_after(mut self, open_after: Duration) -> Self {
         self.open_after = open_after;
-        self
-    }
-
-    /// Sets the severity. Default: [`Severity::Warning`] for a single projection, and otherwise [`Severity::Error`].
-    pub fn with_severity(mut self, severity: Severity) -> Self {
-        self.severity = Some(severity);
-        self
-    }
-
-    /// Sets after how long without a measurement the state is unknown. Default: 60 s.
-    pub fn with_stale_after(mut self, stale_after: Duration) -> Self {
-        self.stale_after = stale_after;
-        self
-    }
-
-    /// Sets the polling interval of the source. [`build`](Self::build) then checks that `stale_after` is at least three
-    /// times as long.
-    pub fn with_source_interval(mut self, interval: Duration) -> Self {
-        self.source_interval = Some(interval);
-        self
-    }
-
-    /// Sets the recommended action, as a sentence.
-    pub fn with_remedy(mut self, remedy: impl Into<Name>) -> Self {
-        self.remedy = Remedy::Text(remedy.into());
         self
     }
 
@@ -163,9 +135,9 @@ impl StalledBuilder {
             let context = "open.for is 0; it must be longer, such as 10 min".to_owned();
             return Err(DetectError::new(DetectErrorKind::Missing, context));
         }
-        crate::threshold::check_stale_after(self.stale_after, self.source_interval)?;
+        self.common.check()?;
         let scope = Scope { parts: vec![self.subject.part.into()], is_cluster: true };
-        let consumers = Resources::new(self.subject.kind, self.stale_after, MAX_CONSUMERS);
+        let consumers = Resources::new(self.subject.kind, self.common.stale_after, MAX_CONSUMERS);
         let subsystem = (self.subject.consumer == Kind::Projection).then(|| subsystem::threshold(&self)).transpose()?;
         Ok(Stalled { settings: self, scope, consumers, subsystem })
     }
@@ -216,10 +188,10 @@ impl Stalled {
 
     fn details(&self, resource: &Resource, stall: Stall, sample: &Sample) -> IssueDetails {
         IssueDetails {
-            severity: self.settings.severity.unwrap_or(self.settings.subject.severity),
+            severity: self.settings.common.severity.unwrap_or(self.settings.subject.severity),
             summary: format!("{} {}", capitalized(&resource.to_string()), stall.problem),
             cause: stall.cause,
-            remedy: self.settings.remedy.text_with(stall.remedy, sample),
+            remedy: self.settings.common.remedy.text_with(stall.remedy, sample),
             evidence: stall.evidence,
         }
     }
@@ -231,10 +203,10 @@ impl Detector for Stalled {
     }
 
     fn inputs(&self) -> Inputs {
-        let StalledBuilder { subject, remedy, .. } = &self.settings;
+        let StalledBuilder { subject, common, .. } = &self.settings;
         let own = metrics::METRICS.into_iter().map(|(name, ..)| name).filter(|name| name.starts_with(subject.metrics));
         let others = self.subsystem.as_ref().map_or(Inputs::none().with_logs(), Threshold::inputs);
-        others.with_metrics(own).with_metrics(subject.list.metrics()).with_metrics(remedy.metric())
+        others.with_metrics(own).with_metrics(subject.list.metrics()).with_metrics(common.remedy.metric())
     }
 
     #[inline]
@@ -253,15 +225,20 @@ impl Detector for Stalled {
             Signal::Event(Event::Metric(sample)) if sample.name.starts_with(self.settings.subject.metrics) => {
                 self.sample(sample, findings);
             }
-            Signal::Event(Event::Metric(sample)) => self.settings.remedy.observe(sample),
+            Signal::Event(Event::Metric(sample)) => self.settings.common.remedy.observe(sample),
             other => self.consumers.observe(other, findings),
         }
     }
 
     fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>) {
         let settings = &self.settings;
-        let why =
-            || format!("The {} has not been measured for {}.", settings.subject.noun, duration(settings.stale_after));
+        let why = || {
+            format!(
+                "The {} has not been measured for {}.",
+                settings.subject.noun,
+                duration(settings.common.stale_after)
+            )
+        };
         self.consumers.tick(now, why, findings);
         if let Some(subsystem) = &mut self.subsystem {
             subsystem.tick(now, findings);

@@ -9,54 +9,57 @@ use crate::list;
 use crate::log::StateSize;
 use crate::threshold::limits;
 use crate::{
-    ClientLeak, ClusterConsensus, Detector, DiskFullSoon, Figures, LogTruncation, Measure, ReplicationLag, Rule,
-    Stalled, StorageErrors, Threshold, ThresholdBuilder, UnstableLeadership, Wording,
+    ClientLeak, ClusterConsensus, DetectError, Detector, DiskFullSoon, Figures, LogTruncation, Measure, ReplicationLag,
+    Rule, Stalled, StorageErrors, Threshold, ThresholdBuilder, UnstableLeadership, Wording,
 };
 
 mod kurrentdb;
 mod operations;
+mod row;
 #[cfg(test)]
 mod tests;
 mod volume;
+
+pub use row::{Standard, Unit};
 
 /// How long a value must be below its limit to close an issue that opened at once. It is five times the period of the
 /// load average, so that the issue does not open and close repeatedly.
 const CLOSE_AFTER: Duration = Duration::from_mins(5);
 
+const THRESHOLDS: &[Standard] = &[
+    Standard { builder: Threshold::core_load, unit: Unit::PerCore },
+    Standard { builder: Threshold::disk_usage, unit: Unit::Share },
+    Standard { builder: Threshold::memory_usage, unit: Unit::Share },
+];
+
+/// Returns the standard detectors that are plain thresholds.
+pub fn thresholds() -> impl Iterator<Item = Standard> {
+    [THRESHOLDS, volume::THRESHOLDS, kurrentdb::THRESHOLDS, operations::THRESHOLDS].into_iter().flatten().copied()
+}
+
 /// Returns the standard detectors with their default settings: all that the manual lists, except `node-fatal` and
 /// `scavenge-failed`.
 pub fn standard() -> Vec<Box<dyn Detector>> {
-    let thresholds = [
-        Threshold::core_load(),
-        Threshold::disk_usage(),
-        Threshold::memory_usage(),
-        Threshold::volume_missing(),
-        Threshold::not_measured(),
-        Threshold::node_restarting(),
-        Threshold::certificate_expiry(),
-        Threshold::license_expiry(),
-        Threshold::projection_faulted(),
-        Threshold::subscription_parked(),
-        Threshold::gc_pause(),
-        Threshold::queue_delay(),
-        Threshold::calls_failing(),
-        Threshold::scavenge_slow(),
+    let others = [
+        boxed(Threshold::not_measured().build()),
+        boxed(Threshold::projection_state_size().build().map(StateSize::new)),
+        boxed(ClusterConsensus::availability().build()),
+        boxed(ClusterConsensus::builder().build()),
+        boxed(ReplicationLag::builder().build()),
+        boxed(DiskFullSoon::builder().build()),
+        boxed(Stalled::projection().build()),
+        boxed(Stalled::subscription().build()),
+        boxed(UnstableLeadership::builder().build()),
+        boxed(LogTruncation::builder().build()),
+        boxed(StorageErrors::builder().build()),
+        boxed(ClientLeak::builder().build()),
     ];
-    let mut detectors: Vec<Box<dyn Detector>> = Vec::new();
-    // A test checks that the default settings are valid.
-    detectors.extend(thresholds.into_iter().filter_map(|builder| builder.build().ok()).map(|one| Box::new(one) as _));
-    detectors.extend(Threshold::projection_state_size().build().ok().map(|one| Box::new(StateSize::new(one)) as _));
-    detectors.extend(ClusterConsensus::availability().build().ok().map(|one| Box::new(one) as _));
-    detectors.extend(ClusterConsensus::builder().build().ok().map(|one| Box::new(one) as _));
-    detectors.extend(ReplicationLag::builder().build().ok().map(|one| Box::new(one) as _));
-    detectors.extend(DiskFullSoon::builder().build().ok().map(|one| Box::new(one) as _));
-    detectors.extend(Stalled::projection().build().ok().map(|one| Box::new(one) as _));
-    detectors.extend(Stalled::subscription().build().ok().map(|one| Box::new(one) as _));
-    detectors.extend(UnstableLeadership::builder().build().ok().map(|one| Box::new(one) as _));
-    detectors.extend(LogTruncation::builder().build().ok().map(|one| Box::new(one) as _));
-    detectors.extend(StorageErrors::builder().build().ok().map(|one| Box::new(one) as _));
-    detectors.extend(ClientLeak::builder().build().ok().map(|one| Box::new(one) as _));
-    detectors
+    thresholds().map(|row| boxed((row.builder)().build())).chain(others).flatten().collect()
+}
+
+/// A test checks that the default settings are valid.
+fn boxed(detector: Result<impl Detector + 'static, DetectError>) -> Option<Box<dyn Detector>> {
+    Some(Box::new(detector.ok()?))
 }
 
 /// The standard thresholds.

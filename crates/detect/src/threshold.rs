@@ -25,7 +25,6 @@ mod tests;
 mod wording;
 
 pub use builder::ThresholdBuilder;
-pub(crate) use builder::check_stale_after;
 pub use measure::Measure;
 pub use rule::Rule;
 pub(crate) use wording::limits;

@@ -1,25 +1,9 @@
-//! Alerts link to a section of `docs/issues.md`, which must exist for every kind of issue.
+//! Each row of the catalogue has its section in `docs/issues.md`, to which alerts link, and its detector.
 
 use std::path::Path;
 
-use tidegate_detect::kinds::TARGET_KINDS;
-use tidegate_detect::{NodeFatal, ScavengeFailed, standard};
-use tidegate_event::{Guide, IssueKey, Resource};
-
-/// The kinds of issue that the router and the agent raise about tidegate itself.
-const OWN_KINDS: [&str; 11] = [
-    "alerts-refused",
-    "api-integrations-failing",
-    "detector-failing",
-    "issue-digest",
-    "listener-unavailable",
-    "monitoring-down",
-    "sink-unavailable",
-    "source-unavailable",
-    "standby-missing",
-    "store-failing",
-    "test-failed",
-];
+use tidegate_detect::standard;
+use tidegate_event::internal::{Kind, NOT_MEASURED};
 
 #[test]
 fn manual_has_a_section_for_each_kind_of_issue() {
@@ -28,14 +12,14 @@ fn manual_has_a_section_for_each_kind_of_issue() {
     let mut sections: Vec<&str> = page.lines().filter_map(|line| line.strip_prefix("## ")).collect();
     sections.sort_unstable();
 
+    assert_eq!(sections, Kind::ALL.iter().map(|kind| kind.name).collect::<Vec<_>>());
+}
+
+#[test]
+fn each_kind_with_needs_has_a_valid_standard_detector() {
     let detectors = standard();
     let mut kinds: Vec<&str> = detectors.iter().map(|detector| detector.kind()).collect();
-    kinds.extend([NodeFatal::KIND, ScavengeFailed::KIND]);
-    kinds.extend(TARGET_KINDS);
-    kinds.extend(OWN_KINDS);
-    for kind in &kinds {
-        assert!(Guide::explains(&IssueKey::new(*kind, Resource::new())), "{kind}");
-    }
     kinds.sort_unstable();
-    assert_eq!(sections, kinds);
+    let is_standard = |kind: &&Kind| kind.name == NOT_MEASURED || !(kind.needs.is_empty() || kind.is_only_with_source);
+    assert_eq!(kinds, Kind::ALL.iter().filter(is_standard).map(|kind| kind.name).collect::<Vec<_>>());
 }

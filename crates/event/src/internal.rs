@@ -1,6 +1,6 @@
 //! Items for the other crates of tidegate. They can change in any version.
 
-pub use crate::kind::{API_INTEGRATIONS_FAILING, Incident, Kind};
+pub use crate::kind::{API_INTEGRATIONS_FAILING, Incident, Kind, Machine, Metric, NOT_MEASURED, Need, Request, TITLE};
 pub use crate::level_names::{parse_level, parse_level_number};
 pub use crate::plain::{full, to_plain};
 pub use crate::signal::{LOGS_PART, LOGS_READABLE, METRICS_PART};

@@ -1,89 +1,111 @@
-//! The table of the kinds of issue that tidegate itself opens. Each has a section in the guide.
+//! The catalogue of the kinds of issue that tidegate itself opens. Each has a section in the guide.
 
-use chrono::TimeDelta;
+mod incident;
+mod need;
 
-use crate::{IssueKey, Origin, Resource};
+use std::sync::LazyLock;
+
+pub use self::incident::Incident;
+use self::incident::{CONSUMER, DISK, LAG, MISSING_METRICS, NODE_DOWN, NODE_FATAL, NODE_RESTARTING, OVERLOAD, Scope};
+pub use self::need::{Machine, Metric, Need, Request};
+use crate::{IssueKey, LogLevel, Origin, Resource};
 
 /// The kind of the issue for a shard whose active agent cannot load the integrations of the API.
 pub const API_INTEGRATIONS_FAILING: &str = "api-integrations-failing";
+/// The kind of the issue for missing data.
+pub const NOT_MEASURED: &str = "not-measured";
+/// The annotation with the title of the issue of a rule or check.
+pub const TITLE: &str = "tidegate_title";
+
+/// The kinds with the reason why a node has stopped, from its log.
+const LOGGED_STOP: &[&str] = &["log-truncation", "node-fatal"];
 
 const KINDS: &[Kind] = &[
-    Kind::new("alerts-refused", "Refusal of new"),
-    Kind::new(API_INTEGRATIONS_FAILING, "Failure to load the integrations of the API in shard"),
-    Kind::new("calls-failing", "Failing calls on").part_of(OVERLOAD),
-    Kind::new("certificate-expiry", "Certificate expiry of"),
-    Kind::new("client-leak", "Growing calls or connections on"),
-    Kind::new("cluster-consensus", "Problem with").part_of(NODE_DOWN),
-    Kind::new("cluster-unavailable", "Outage of"),
-    Kind::new("core-load", "High load on"),
-    Kind::new("detector-failing", "Failure of detector"),
-    Kind::new("disk-full-soon", "Fast growth of disk").part_of(DISK),
-    Kind::new("disk-usage", "High usage of disk").part_of(DISK),
-    Kind::new("gc-pause", "Long garbage collection pauses on"),
-    Kind::new("issue-digest", "List of further issues for"),
-    Kind::new("license-expiry", "License expiry of"),
-    Kind::new("listener-unavailable", "Lost connection of integration"),
-    Kind::new("log-truncation", "Log truncation on"),
-    Kind::new("memory-usage", "High memory usage on"),
-    Kind::new("monitoring-down", "Monitoring outage of shard"),
-    Kind::new("node-fatal", "Fatal error on").part_of(NODE_FATAL),
-    Kind::new("node-restarting", "Repeated restarts of").part_of(NODE_RESTARTING),
-    Kind::new("not-measured", "Missing metrics of").part_of(NOT_MEASURED),
-    Kind::new("projection-faulted", "Faulted"),
-    Kind::new("projection-stalled", "Stalled").part_of(CONSUMER),
-    Kind::new("projection-state-size", "Large state of"),
-    Kind::new("queue-delay", "Delays in").part_of(OVERLOAD),
-    Kind::new("replication-lag", "Replication lag of").part_of(LAG),
-    Kind::new("scavenge-failed", "Failed scavenge on"),
-    Kind::new("scavenge-slow", "Long scavenge on"),
-    Kind::new("sink-unavailable", "Failed deliveries to integration"),
-    Kind::new("source-unavailable", "Failure of source"),
-    Kind::new("standby-missing", "Missing standby of shard"),
-    Kind::new("storage-errors", "Storage errors on"),
-    Kind::new("store-failing", "Failure of tidegate's storage"),
-    Kind::new("subscription-parked", "Parked messages of"),
-    Kind::new("subscription-stalled", "Stalled").part_of(CONSUMER),
-    Kind::new("target-incomplete", "Incomplete metrics of"),
-    Kind::new("target-unavailable", "Missing metrics of"),
-    Kind::new("test-failed", "Failed test of integration"),
-    Kind::new("unstable-leadership", "Frequent leader changes in"),
-    Kind::new("volume-missing", "Missing volume"),
+    Kind::reserved("alerts-refused", "Refusal of new"),
+    Kind::reserved(API_INTEGRATIONS_FAILING, "Failure to load the integrations of the API in shard"),
+    Kind::new("calls-failing", "Failing calls on")
+        .needs(&[Need::Metric(&Metric::new(&["kurrentdb.incoming_grpc_calls"], "IncomingGrpcCalls"))])
+        .part_of(OVERLOAD),
+    Kind::reserved("certificate-expiry", "Certificate expiry of")
+        .needs(&[Need::Gossip, Need::Tls])
+        .unrelated_to_maintenance(),
+    Kind::new("client-leak", "Growing calls or connections on").needs(&[Need::Metric(&Metric::new(
+        &["kurrentdb.current_incoming_grpc_calls", "kurrentdb.kestrel_connections"],
+        "IncomingGrpcCalls or Kestrel",
+    ))]),
+    Kind::reserved("cluster-consensus", "Problem with")
+        .needs(&[Need::Gossip])
+        .explained_by(LOGGED_STOP)
+        .symptom_of("cluster-unavailable")
+        .part_of(NODE_DOWN),
+    Kind::reserved("cluster-unavailable", "Outage of").needs(&[Need::Gossip]).explained_by(LOGGED_STOP),
+    Kind::reserved("core-load", "High load on").needs(&[Need::Machine(Machine::Cores), Need::Machine(Machine::Load)]),
+    Kind::reserved("detector-failing", "Failure of detector"),
+    Kind::reserved("disk-full-soon", "Fast growth of disk").needs(&[Need::Machine(Machine::Volumes)]).part_of(DISK),
+    Kind::reserved("disk-usage", "High usage of disk").needs(&[Need::Machine(Machine::Volumes)]).part_of(DISK),
+    Kind::reserved("gc-pause", "Long garbage collection pauses on")
+        .needs(&[Need::Metric(&Metric::new(&["kurrentdb.gc_pause_duration_max_seconds"], "GcPauseDuration"))]),
+    Kind::reserved("issue-digest", "List of further issues for"),
+    Kind::reserved("license-expiry", "License expiry of")
+        .needs(&[Need::Request(Request::License)])
+        .unrelated_to_maintenance(),
+    Kind::reserved("listener-unavailable", "Lost connection of integration"),
+    Kind::reserved("log-truncation", "Log truncation on").needs(&[Need::Log(LogLevel::Information)]),
+    Kind::reserved("memory-usage", "High memory usage on").needs(&[Need::Machine(Machine::Memory)]),
+    Kind::reserved("monitoring-down", "Monitoring outage of shard"),
+    Kind::reserved("node-fatal", "Fatal error on")
+        .needs(&[Need::Log(LogLevel::Error)])
+        .only_with_source()
+        .part_of(NODE_FATAL),
+    Kind::reserved("node-restarting", "Repeated restarts of")
+        .needs(&[Need::Gossip])
+        .explained_by(LOGGED_STOP)
+        .part_of(NODE_RESTARTING),
+    Kind::reserved(NOT_MEASURED, "Missing metrics of").part_of(MISSING_METRICS),
+    Kind::reserved("projection-faulted", "Faulted").needs(&[
+        Need::Request(Request::Projections),
+        Need::Metric(&Metric::of_projections(&["kurrentdb.projection_status"])),
+    ]),
+    Kind::reserved("projection-stalled", "Stalled")
+        .needs(&[
+            Need::Request(Request::Projections),
+            Need::Metric(&Metric::of_projections(&["kurrentdb.projection_progress"])),
+        ])
+        .part_of(CONSUMER),
+    Kind::reserved("projection-state-size", "Large state of")
+        .needs(&[Need::Metric(&Metric::of_projections(&["kurrentdb.projection_state_size_bound"]).since(25, 1))])
+        .or_else(Need::Log(LogLevel::Warning)),
+    Kind::reserved("queue-delay", "Delays in")
+        .needs(&[Need::Metric(&Metric::new(&["kurrentdb.queue_queueing_duration_max_seconds"], "Length in Queues"))])
+        .part_of(OVERLOAD),
+    Kind::reserved("replication-lag", "Replication lag of").needs(&[Need::Gossip]).part_of(LAG),
+    Kind::reserved("scavenge-failed", "Failed scavenge on")
+        .needs(&[Need::Log(LogLevel::Error)])
+        .only_with_source()
+        .unrelated_to_maintenance(),
+    Kind::new("scavenge-slow", "Long scavenge on").needs(&[Need::ScavengeStatus]).unrelated_to_maintenance(),
+    Kind::reserved("sink-unavailable", "Failed deliveries to integration"),
+    Kind::reserved("source-unavailable", "Failure of source"),
+    Kind::reserved("standby-missing", "Missing standby of shard"),
+    Kind::new("storage-errors", "Storage errors on").needs(&[Need::Log(LogLevel::Error)]),
+    Kind::reserved("store-failing", "Failure of tidegate's storage"),
+    Kind::reserved("subscription-parked", "Parked messages of")
+        .needs(&[Need::Metric(&Metric::of_subscriptions(&["kurrentdb.persistent_sub_parked_messages"]))]),
+    Kind::reserved("subscription-stalled", "Stalled")
+        .needs(&[
+            Need::Request(Request::Subscriptions),
+            Need::Metric(&Metric::of_subscriptions(&[
+                "kurrentdb.persistent_sub_last_known_event_number",
+                "kurrentdb.persistent_sub_last_known_event_commit_position",
+            ])),
+        ])
+        .part_of(CONSUMER),
+    Kind::reserved("target-incomplete", "Incomplete metrics of").needs(&[Need::Target]).only_with_source(),
+    Kind::reserved("target-unavailable", "Missing metrics of").needs(&[Need::Target]).only_with_source(),
+    Kind::reserved("test-failed", "Failed test of integration"),
+    Kind::reserved("unstable-leadership", "Frequent leader changes in").needs(&[Need::Gossip]),
+    Kind::reserved("volume-missing", "Missing volume").needs(&[Need::NamedVolumes]),
 ];
-
-const DISK_KINDS: Covers = &[("disk-full-soon", Scope::Same), ("disk-usage", Scope::Same)];
-const NODE_KINDS: Covers =
-    &[("cluster-consensus", Scope::Same), ("node-fatal", Scope::Same), ("node-restarting", Scope::Same)];
-const OUTAGE: (&str, Scope) = ("cluster-unavailable", Scope::Cluster);
-const NODE_OR_OUTAGE: Covers = &[("cluster-consensus", Scope::Node), OUTAGE];
-
-/// The forecast looks four hours ahead.
-const DISK: Incident = Incident { covers: DISK_KINDS, within: TimeDelta::hours(4), outlasts: TimeDelta::zero() };
-const NODE_FATAL: Incident =
-    Incident { covers: NODE_KINDS, within: TimeDelta::minutes(30), outlasts: TimeDelta::zero() };
-/// A node that fails later than this has failed again. The earlier alert may have been acknowledged.
-const NODE_DOWN: Incident = Incident { within: TimeDelta::minutes(2), ..NODE_FATAL };
-const NODE_RESTARTING: Incident = Incident { outlasts: TimeDelta::minutes(16), ..NODE_FATAL };
-/// These issues close after 5 minutes below their limit.
-const OVERLOAD: Incident =
-    Incident { covers: NODE_OR_OUTAGE, within: TimeDelta::minutes(30), outlasts: TimeDelta::minutes(7) };
-/// A node without a leader, or one that is starting, cannot check the credentials for its metrics.
-const NOT_MEASURED: Incident = Incident { outlasts: TimeDelta::minutes(1), ..OVERLOAD };
-/// With few writes, the lag takes hours to reach its limit.
-const LAG: Incident = Incident { covers: NODE_OR_OUTAGE, within: TimeDelta::hours(4), outlasts: TimeDelta::minutes(3) };
-const CONSUMER: Incident =
-    Incident { covers: &[OUTAGE], within: TimeDelta::minutes(30), outlasts: TimeDelta::minutes(3) };
-
-/// Kinds of issue, each with the resource on which it must be.
-type Covers = &'static [(&'static str, Scope)];
-
-/// The resource of an issue that covers another one.
-#[derive(Debug, Clone, Copy)]
-enum Scope {
-    Same,
-    /// The node of the other issue.
-    Node,
-    Cluster,
-}
 
 /// A kind of issue of the detectors, the router or the agent.
 #[derive(Debug, Clone, Copy)]
@@ -94,40 +116,110 @@ pub struct Kind {
     pub title: &'static str,
     /// The incident that such an issue can be a part of.
     pub incident: Option<Incident>,
+    /// The data that its detector needs. Empty for the kinds about tidegate itself.
+    pub needs: &'static [Need],
+    /// Data that replaces all of `needs`.
+    pub fallback: Option<Need>,
+    /// The kinds whose open issues on the same node add their reason to its cause.
+    pub explained_by: &'static [&'static str],
+    /// The kind whose open issue on the cluster keeps this one from opening.
+    pub symptom_of: Option<&'static str>,
+    /// Whether its cause mentions an index merge or a scavenge on its node.
+    pub mentions_maintenance: bool,
+    /// Whether its detector is off until a source for its needs is configured.
+    pub is_only_with_source: bool,
+    /// Whether a rule or check with its name is an error. Otherwise that replaces the detector.
+    pub is_reserved: bool,
 }
 
-/// The incident that a kind belongs to. An incident opens issues of several kinds.
-#[derive(Debug, Clone, Copy)]
-pub struct Incident {
-    /// The issues whose alert makes this one a duplicate.
-    covers: Covers,
-    /// The longest time between the starts of this issue and another one. A disk that has been 82 % full for weeks can still
-    /// fill up suddenly.
-    pub within: TimeDelta,
-    /// How long this issue stays open after the incident has ended, with a margin.
-    pub outlasts: TimeDelta,
-}
-
+/// The methods for the rows.
 impl Kind {
-    /// All kinds, sorted by name.
-    pub const ALL: &[Self] = KINDS;
-
     const fn new(name: &'static str, title: &'static str) -> Self {
-        Self { name, title, incident: None }
+        Self {
+            name,
+            title,
+            incident: None,
+            needs: &[],
+            fallback: None,
+            explained_by: &[],
+            symptom_of: None,
+            mentions_maintenance: true,
+            is_only_with_source: false,
+            is_reserved: false,
+        }
+    }
+
+    /// Creates a kind that is older than rules. A new kind must not reserve its name, because a user's rule may have it.
+    const fn reserved(name: &'static str, title: &'static str) -> Self {
+        Self { is_reserved: true, ..Self::new(name, title) }
+    }
+
+    const fn needs(self, needs: &'static [Need]) -> Self {
+        Self { needs, ..self }
+    }
+
+    const fn or_else(self, fallback: Need) -> Self {
+        Self { fallback: Some(fallback), ..self }
     }
 
     const fn part_of(self, incident: Incident) -> Self {
         Self { incident: Some(incident), ..self }
     }
 
+    const fn explained_by(self, explained_by: &'static [&'static str]) -> Self {
+        Self { explained_by, ..self }
+    }
+
+    const fn symptom_of(self, cause: &'static str) -> Self {
+        Self { symptom_of: Some(cause), ..self }
+    }
+
+    const fn unrelated_to_maintenance(self) -> Self {
+        Self { mentions_maintenance: false, ..self }
+    }
+
+    const fn only_with_source(self) -> Self {
+        Self { is_only_with_source: true, ..self }
+    }
+}
+
+impl Kind {
+    /// All kinds, sorted by name.
+    pub const ALL: &[Self] = KINDS;
+
     /// Returns the kind with this name.
     pub fn named(name: &str) -> Option<&'static Self> {
         KINDS.iter().find(|kind| kind.name == name)
     }
 
-    /// Returns the kind of an issue; `None` for alerts of other programs, groups, rules and custom kinds.
+    /// Returns the kind of an issue; `None` for alerts of other programs, groups, rules, checks and custom kinds.
     pub fn of(issue: &IssueKey) -> Option<&'static Self> {
-        (issue.origin() == Origin::Own).then(|| Self::named(issue.kind()))?
+        let is_built_in = issue.origin() == Origin::Own && issue.annotations().value(TITLE).is_none();
+        is_built_in.then(|| Self::named(issue.kind()))?
+    }
+
+    /// Returns the needs of all kinds, each once.
+    pub fn all_needs() -> &'static [Need] {
+        static NEEDS: LazyLock<Vec<Need>> = LazyLock::new(|| {
+            let mut needs = Vec::new();
+            for need in KINDS.iter().flat_map(|kind| kind.needs.iter().chain(&kind.fallback)) {
+                if !needs.contains(need) {
+                    needs.push(*need);
+                }
+            }
+            needs
+        });
+        &NEEDS
+    }
+
+    /// Returns whether it needs the log of KurrentDB.
+    pub fn needs_log(&self) -> bool {
+        self.needs.iter().any(|need| matches!(need, Need::Log(_)))
+    }
+
+    /// Returns whether it is about a target of the source `prometheus`.
+    pub fn needs_target(&self) -> bool {
+        self.needs.contains(&Need::Target)
     }
 
     /// Returns the other kinds whose alerts can cover its own.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use tidegate_detect::Detector;
 use tidegate_event::Origin;
+use tidegate_event::internal::Kind;
 
 use super::{Builder, MAX_NAME, is_of_name};
 use crate::report::Problem;
@@ -12,8 +13,6 @@ use crate::{ConfigErrorKind, Section};
 
 /// The keys of the tables whose `name` is a kind of issue.
 const TABLES: [&str; 2] = ["rule", "check"];
-/// The built-in kinds that are newer than rules. A rule or check with such a name replaces the detector.
-const REPLACEABLE: [&str; 4] = ["calls-failing", "client-leak", "scavenge-slow", "storage-errors"];
 
 /// The detectors of the rules and checks, in the order of the file.
 #[derive(Default)]
@@ -63,7 +62,7 @@ impl<'a> Builder<'a> {
     pub(super) fn is_replaced(&self, kind: &str) -> bool {
         let has_section = || self.root.find(&format!("detector.{kind}")).is_some();
         let is_named = || TABLES.into_iter().flat_map(|table| self.names_of(table)).any(|name| *name == *kind);
-        REPLACEABLE.contains(&kind) && is_named() && !has_section()
+        Kind::named(kind).is_some_and(|kind| !kind.is_reserved) && is_named() && !has_section()
     }
 
     fn check_kind(&self, table: &'static str, section: &Section<'_>, named: &mut NamedDetectors) {

@@ -5,7 +5,7 @@ use tidegate_detect::{DiskFullSoon, DiskFullSoonBuilder, Rule};
 use tidegate_event::Severity;
 
 use super::describe::{duration, held};
-use super::{STALE_AFTER, stale_after};
+use super::stale_after;
 use crate::{DurationConfig, Refused, Section};
 
 #[derive(Deserialize)]
@@ -65,5 +65,5 @@ pub(super) fn disk_full_soon(section: &Section<'_>) -> Result<DiskFullSoon, Refu
     builder = keys.min_fit.into_iter().fold(builder, DiskFullSoonBuilder::with_min_fit);
     builder = keys.min_used.into_iter().fold(builder, DiskFullSoonBuilder::with_min_used);
     builder = keys.reach.into_iter().fold(builder, DiskFullSoonBuilder::with_reach);
-    finish!(section, builder, keys, interval, STALE_AFTER)
+    finish!(section, builder, keys, interval)
 }

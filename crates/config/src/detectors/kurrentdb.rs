@@ -7,17 +7,11 @@ use serde::Deserialize;
 use tidegate_detect::internal::StateSize;
 use tidegate_detect::{ClientLeak, Rule, Stalled, StalledBuilder, Threshold, ThresholdBuilder, UnstableLeadership};
 use tidegate_event::Severity;
-use tidegate_event::figure::{number, span};
+use tidegate_event::figure::span;
 
 use super::share::Share;
-use super::{CommonKeys, STALE_AFTER, STALE_ROUNDS, describe, stale_after, threshold, threshold_with, without_limits};
+use super::{describe, stale_after, threshold};
 use crate::{DurationConfig, Refused, Registry, Section};
-
-/// The default `stale_after` of expiry dates, which are read at most once an hour.
-const STALE_DATE: Duration = Duration::from_hours(4);
-
-/// The default `stale_after` of state sizes, which are reported only while they are large.
-const STALE_SIZE: Duration = Duration::from_mins(10);
 
 #[derive(Deserialize)]
 struct NotMeasuredKeys {
@@ -39,44 +33,14 @@ fn not_measured(section: &Section<'_>) -> Result<Threshold, Refused> {
     let open = super::rule(builder.open(), keys.open.map(|open| open.duration), None);
     let duration = span(TimeDelta::from_std(open.duration()).unwrap_or(TimeDelta::MAX));
     section.set_rule(format!("opens if the metrics of a node cannot be read for {duration}, closes when they can"));
-    finish!(section, builder.with_open(open), keys, section.measure_interval(), STALE_AFTER)
+    finish!(section, builder.with_open(open), keys, section.measure_interval())
 }
 
 pub(super) fn register(registry: Registry) -> Registry {
-    let seconds = |limit| format!("{} s", number(limit));
     registry
-        .with_default_detector("certificate-expiry", |section| expiry(section, Threshold::certificate_expiry()))
-        .with_default_detector("license-expiry", |section| expiry(section, Threshold::license_expiry()))
         .with_default_detector("not-measured", not_measured)
-        .with_default_detector("node-restarting", |section| {
-            let rule = "opens after 3 starts of a node within 15 min, closes after 15 min without one";
-            let keys: CommonKeys = section.parse()?;
-            section.set_rule(rule);
-            finish!(section, Threshold::node_restarting(), keys, section.round_interval(), STALE_ROUNDS)
-        })
-        .with_default_detector("projection-faulted", |section| {
-            let rule = "opens when a projection has faulted, closes when it runs again";
-            without_limits(section, Threshold::projection_faulted(), rule)
-        })
-        .with_default_detector("subscription-parked", |section| {
-            threshold::<f64>(section, Threshold::subscription_parked(), number)
-        })
-        .with_default_detector("gc-pause", move |section| {
-            threshold::<DurationConfig>(section, Threshold::gc_pause(), seconds)
-        })
-        .with_default_detector("queue-delay", move |section| {
-            threshold::<DurationConfig>(section, Threshold::queue_delay(), seconds)
-        })
         .with_default_detector("projection-state-size", |section| {
-            threshold_with::<Share>(section, Threshold::projection_state_size(), describe::percent, STALE_SIZE)
-                .map(StateSize::new)
-        })
-        .with_default_detector("calls-failing", |section| {
-            threshold::<Share>(section, Threshold::calls_failing(), describe::percent)
-        })
-        .with_default_detector("scavenge-slow", |section| {
-            let show = |limit| describe::duration(Duration::try_from_secs_f64(limit).unwrap_or_default());
-            threshold::<DurationConfig>(section, Threshold::scavenge_slow(), show)
+            threshold::<Share>(section, Threshold::projection_state_size(), describe::percent).map(StateSize::new)
         })
         .with_default_detector(ClientLeak::KIND, client_leak)
         .with_default_detector("projection-stalled", |section| stalled(section, Stalled::projection()))
@@ -100,7 +64,7 @@ struct Before {
 }
 
 /// Applies the time left until the expiry date. The limits of the detector are the seconds since that date.
-fn expiry(section: &Section<'_>, builder: ThresholdBuilder) -> Result<Threshold, Refused> {
+pub(super) fn expiry(section: &Section<'_>, builder: ThresholdBuilder) -> Result<Threshold, Refused> {
     let keys: ExpiryKeys = section.parse()?;
     let left = |seconds: f64| Duration::from_secs_f64((-seconds).max(0.0));
     let below = keys.open.below.map_or(left(builder.open().limit()), DurationConfig::get);
@@ -110,7 +74,7 @@ fn expiry(section: &Section<'_>, builder: ThresholdBuilder) -> Result<Threshold,
     section.set_rule(format!("opens {open} before the date, critical from {critical_from}, closes with a later date"));
     let rule = Rule::at_once(-below.as_secs_f64());
     let critical = critical.map(|left| -left.as_secs_f64());
-    finish!(section, builder.with_open(rule).with_close(rule).with_critical(critical), keys, None, STALE_DATE)
+    finish!(section, builder.with_open(rule).with_close(rule).with_critical(critical), keys, None)
 }
 
 #[derive(Deserialize)]
@@ -135,7 +99,7 @@ fn stalled(section: &Section<'_>, builder: StalledBuilder) -> Result<Stalled, Re
         "opens after {} without progress although there is work, closes with progress",
         describe::duration(open_after)
     ));
-    finish!(section, builder.with_open_after(open_after), keys, section.measure_interval(), STALE_AFTER)
+    finish!(section, builder.with_open_after(open_after), keys, section.measure_interval())
 }
 
 fn client_leak(section: &Section<'_>) -> Result<ClientLeak, Refused> {
@@ -144,7 +108,7 @@ fn client_leak(section: &Section<'_>) -> Result<ClientLeak, Refused> {
     let open_after = keys.open.duration.map_or(builder.open_after(), DurationConfig::get);
     let time = describe::duration(open_after);
     section.set_rule(format!("opens when the open calls or connections have grown for {time}, closes when they fall"));
-    finish!(section, builder.with_open_after(open_after), keys, section.measure_interval(), STALE_AFTER)
+    finish!(section, builder.with_open_after(open_after), keys, section.measure_interval())
 }
 
 #[derive(Deserialize)]
@@ -171,5 +135,5 @@ fn unstable_leadership(section: &Section<'_>) -> Result<UnstableLeadership, Refu
     section.set_rule(format!(
         "opens after {changes} changes of the leader within {time}, closes after {time} without one"
     ));
-    finish!(section, builder.with_open(changes, within), keys, section.round_interval(), STALE_ROUNDS)
+    finish!(section, builder.with_open(changes, within), keys, section.round_interval())
 }

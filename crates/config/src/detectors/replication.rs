@@ -5,7 +5,7 @@ use tidegate_detect::{ReplicationLag, Rule};
 use tidegate_event::Severity;
 use tidegate_event::figure;
 
-use super::{STALE_ROUNDS, describe, rule, stale_after};
+use super::{describe, rule, stale_after};
 use crate::{DurationConfig, Refused, Section, SizeConfig};
 
 #[derive(Deserialize)]
@@ -53,5 +53,5 @@ pub(super) fn replication_lag(section: &Section<'_>) -> Result<ReplicationLag, R
     let close = rule(standard_close.with_limit(below), keys.close.duration, keys.close.rounds);
     let interval = section.round_interval();
     section.set_rule(describe::threshold([open, close], None, interval, figure::bytes));
-    finish!(section, builder.with_open(open).with_close(close), keys, interval, STALE_ROUNDS)
+    finish!(section, builder.with_open(open).with_close(close), keys, interval)
 }

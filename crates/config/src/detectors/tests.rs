@@ -219,7 +219,7 @@ fn only_a_source_with_targets_activates_their_detectors() {
     let prometheus = "type = \"prometheus\"\ncluster = \"shop\"\ntargets = [\"http://localhost:9100\"]";
     for (source, is_active) in [(prometheus, true), ("type = \"host\"", false)] {
         let plan = plan(&format!("[[source]]\n{source}"));
-        for kind in tidegate_detect::kinds::TARGET_KINDS {
+        for kind in ["target-unavailable", "target-incomplete"] {
             assert_eq!(plan.detectors().any(|known| known == kind), is_active, "{kind}: {source}");
         }
     }

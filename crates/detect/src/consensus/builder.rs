@@ -3,6 +3,7 @@ use std::time::Duration;
 use tidegate_event::{Name, Severity};
 
 use super::ClusterConsensus;
+use crate::common::{Common, common_settings};
 use crate::{DetectError, DetectErrorKind};
 
 /// After this time without gossip, the state is unknown: three rounds at the usual two a minute, with some margin.
@@ -15,23 +16,14 @@ pub struct ClusterConsensusBuilder {
     pub(super) kind: &'static str,
     pub(super) open_rounds: u32,
     pub(super) close_rounds: u32,
-    pub(super) severity: Severity,
-    pub(super) stale_after: Duration,
-    source_interval: Option<Duration>,
-    pub(super) remedy: Option<Name>,
+    pub(super) common: Common<Severity, Option<Name>>,
 }
 
 impl ClusterConsensusBuilder {
+    common_settings!(common, severity = "error, and critical for `cluster-unavailable`", stale_after = "100 s");
+
     pub(super) fn new(kind: &'static str, severity: Severity) -> Self {
-        Self {
-            kind,
-            open_rounds: 2,
-            close_rounds: 1,
-            severity,
-            stale_after: STALE_AFTER,
-            source_interval: None,
-            remedy: None,
-        }
+        Self { kind, open_rounds: 2, close_rounds: 1, common: Common::new(severity, None, STALE_AFTER) }
     }
 
     /// Sets how many consecutive bad rounds open the issue. Default: 2, to ignore changes that take a few seconds.
@@ -43,31 +35,6 @@ impl ClusterConsensusBuilder {
     /// Sets how many consecutive good rounds close the issue. Default: 1.
     pub fn with_close_rounds(mut self, rounds: u32) -> Self {
         self.close_rounds = rounds;
-        self
-    }
-
-    /// Sets the severity. Default: [`Severity::Error`], and [`Severity::Critical`] for `cluster-unavailable`.
-    pub fn with_severity(mut self, severity: Severity) -> Self {
-        self.severity = severity;
-        self
-    }
-
-    /// Sets after how long without gossip the state is unknown. Default: 100 s.
-    pub fn with_stale_after(mut self, stale_after: Duration) -> Self {
-        self.stale_after = stale_after;
-        self
-    }
-
-    /// Sets the polling interval of the source. [`build`](Self::build) then checks that `stale_after` is at least three
-    /// times as long.
-    pub fn with_source_interval(mut self, interval: Duration) -> Self {
-        self.source_interval = Some(interval);
-        self
-    }
-
-    /// Sets the recommended action, as a sentence. Default: one that fits the fault.
-    pub fn with_remedy(mut self, remedy: impl Into<Name>) -> Self {
-        self.remedy = Some(remedy.into());
         self
     }
 
@@ -92,7 +59,7 @@ impl ClusterConsensusBuilder {
                 return Err(DetectError::new(DetectErrorKind::Missing, context));
             }
         }
-        crate::threshold::check_stale_after(self.stale_after, self.source_interval)?;
+        self.common.check()?;
         Ok(ClusterConsensus::new(self))
     }
 }

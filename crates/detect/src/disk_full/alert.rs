@@ -42,7 +42,7 @@ pub(super) fn met(settings: &DiskFullSoonBuilder, resource: &Resource, estimate:
         severity: estimate.severity,
         summary,
         cause: cause + &closes,
-        remedy: settings.remedy.text_for(resource),
+        remedy: settings.common.remedy.text_for(resource),
         evidence: evidence(estimate, settings.open()),
     })
 }

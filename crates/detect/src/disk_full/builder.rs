@@ -1,10 +1,11 @@
 use std::time::Duration;
 
-use tidegate_event::{Name, Severity};
+use tidegate_event::Severity;
 
 use super::volume::Rules;
 use super::{DiskFullSoon, MAX_VOLUMES, MAX_WINDOW_RATIO, POINTS_PER_LINE, STALE_AFTER};
 use crate::clock::to_ms;
+use crate::common::{Common, common_settings};
 use crate::figure::duration;
 use crate::remedy::Remedy;
 use crate::resources::Resources;
@@ -18,36 +19,32 @@ pub struct DiskFullSoonBuilder {
     open: Duration,
     close_above: Duration,
     close_after: Duration,
-    severity: Severity,
     critical: Option<Duration>,
     window: Duration,
     min_data: Duration,
     min_fit: f64,
     min_used: f64,
     reach: f64,
-    stale_after: Duration,
-    source_interval: Option<Duration>,
     max_volumes: usize,
-    pub(super) remedy: Remedy,
+    pub(super) common: Common,
 }
 
 impl DiskFullSoonBuilder {
+    common_settings!(common, severity = "warning", stale_after = "60 s");
+
     pub(super) fn standard() -> Self {
         Self {
             open: Duration::from_hours(4),
             close_above: Duration::from_hours(6),
             close_after: Duration::from_mins(10),
-            severity: Severity::Warning,
             critical: Some(Duration::from_hours(1)),
             window: Duration::from_hours(3),
             min_data: Duration::from_mins(30),
             min_fit: 0.95,
             min_used: 0.5,
             reach: 2.0,
-            stale_after: STALE_AFTER,
-            source_interval: None,
             max_volumes: MAX_VOLUMES,
-            remedy: Remedy::command(super::alert::remedy),
+            common: Common::new(Severity::Warning, Remedy::command(super::alert::remedy), STALE_AFTER),
         }
     }
 
@@ -62,12 +59,6 @@ impl DiskFullSoonBuilder {
     pub fn with_close(mut self, above: Duration, held: Duration) -> Self {
         self.close_above = above;
         self.close_after = held;
-        self
-    }
-
-    /// Sets the initial severity. Default: [`Severity::Warning`].
-    pub fn with_severity(mut self, severity: Severity) -> Self {
-        self.severity = severity;
         self
     }
 
@@ -111,29 +102,10 @@ impl DiskFullSoonBuilder {
         self
     }
 
-    /// Sets after how long without a measurement the state is unknown. Default: 60 s.
-    pub fn with_stale_after(mut self, stale_after: Duration) -> Self {
-        self.stale_after = stale_after;
-        self
-    }
-
-    /// Sets the polling interval of the source. [`build`](Self::build) then checks that `stale_after` is at least three
-    /// times as long.
-    pub fn with_source_interval(mut self, interval: Duration) -> Self {
-        self.source_interval = Some(interval);
-        self
-    }
-
     /// Sets the maximum number of volumes, about 1.2 KB each. Beyond it, the longest silent volumes are removed; if
     /// none is silent, new ones are ignored. Volumes with an open issue always stay. Default: 30,000.
     pub fn with_max_volumes(mut self, max: usize) -> Self {
         self.max_volumes = max;
-        self
-    }
-
-    /// Sets the recommended action, as a sentence.
-    pub fn with_remedy(mut self, remedy: impl Into<Name>) -> Self {
-        self.remedy = Remedy::Text(remedy.into());
         self
     }
 
@@ -167,10 +139,6 @@ impl DiskFullSoonBuilder {
         self.min_data
     }
 
-    pub(super) fn stale_after(&self) -> Duration {
-        self.stale_after
-    }
-
     /// Creates the detector.
     ///
     /// # Errors
@@ -187,12 +155,12 @@ impl DiskFullSoonBuilder {
             let context = "max_volumes is 0; it must be at least 1".to_owned();
             return Err(DetectError::new(DetectErrorKind::Missing, context));
         }
-        crate::threshold::check_stale_after(self.stale_after, self.source_interval)?;
+        self.common.check()?;
         let ms = |duration| to_ms(duration) as f64;
         let rules = Rules {
             open: ms(self.open),
             close: CompiledRule::new(Rule::consistently(ms(self.close_above), self.close_after)),
-            severity: self.severity,
+            severity: self.common.severity,
             critical: self.critical.map(ms),
             window: to_ms(self.window),
             min_data: to_ms(self.min_data),
@@ -201,7 +169,7 @@ impl DiskFullSoonBuilder {
             min_used: self.min_used,
             reach: self.reach,
         };
-        let volumes = Resources::new(DiskFullSoon::KIND, self.stale_after, self.max_volumes);
+        let volumes = Resources::new(DiskFullSoon::KIND, self.common.stale_after, self.max_volumes);
         Ok(DiskFullSoon { settings: self, rules, volumes })
     }
 

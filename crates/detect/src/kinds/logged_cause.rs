@@ -1,22 +1,15 @@
 //! Adds the reason that a node has logged to the issue that shows that it is down.
 
-use tidegate_event::internal::nodes;
+use tidegate_event::internal::{Kind, nodes};
 use tidegate_event::{IssueEvent, IssueKey, Resource};
 
+use crate::IssueDetails;
 use crate::consensus::host;
-use crate::{ClusterConsensus, IssueDetails, LogTruncation, NodeFatal};
-
-/// Kinds of issues that show that a node is down, but not why.
-const OUTAGES: [&str; 3] = [ClusterConsensus::KIND, ClusterConsensus::UNAVAILABLE, "node-restarting"];
-/// Kinds of issues with the reason why a node has stopped, from its log.
-const LOGGED_CAUSES: [&str; 2] = [NodeFatal::KIND, LogTruncation::KIND];
 
 /// Adds one sentence from the latest of the `open` issues that explains `outage`.
 pub(crate) fn add<'a>(outage: &IssueKey, details: &mut IssueDetails, open: impl Iterator<Item = &'a IssueEvent>) {
-    if !OUTAGES.contains(&&**outage.kind()) {
-        return;
-    }
-    let logged = open.filter(|issue| LOGGED_CAUSES.contains(&&**issue.key.kind()));
+    let Some(kind) = Kind::of(outage).filter(|kind| !kind.explained_by.is_empty()) else { return };
+    let logged = open.filter(|issue| kind.explained_by.contains(&&**issue.key.kind()));
     let explaining = logged.filter(|issue| concerns(outage, issue.key.resource()));
     let Some(logged) = explaining.max_by_key(|logged| logged.at) else { return };
     let reason = logged.cause.split(". ").next().unwrap_or_default().trim_end_matches('.');

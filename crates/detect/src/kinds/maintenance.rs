@@ -12,8 +12,6 @@ use crate::consensus::host;
 
 /// How long a task counts after its last sample. A node that crashes sends no more, and its alert must still name the task.
 const KEEP: TimeDelta = TimeDelta::minutes(10);
-/// The kinds of issues that maintenance does not cause, or that are about it.
-const UNRELATED: [&str; 4] = ["certificate-expiry", "license-expiry", "scavenge-failed", "scavenge-slow"];
 
 /// The running tasks of all nodes, with the time of their last sample.
 #[derive(Debug, Clone, Default)]
@@ -45,7 +43,7 @@ impl Maintenance {
 
     /// Adds a sentence for each task on the nodes of an issue.
     pub(crate) fn add(&self, issue: &IssueKey, details: &mut IssueDetails) {
-        if self.0.is_empty() || Kind::of(issue).is_none_or(|kind| UNRELATED.contains(&kind.name)) {
+        if self.0.is_empty() || Kind::of(issue).is_none_or(|kind| !kind.mentions_maintenance) {
             return;
         }
         let in_cluster = self.0.keys().filter(|(resource, _)| resource.cluster == issue.resource().cluster);

@@ -6,6 +6,7 @@ use tidegate_event::{ClusterViews, Event, LogRecord, Resource, Severity, Signal,
 
 use super::{Clock, LoggedIssue, MAX_NODES, quote};
 use crate::clock::to_ms;
+use crate::common::Common;
 use crate::figure::{duration, on};
 use crate::remedy::{Remedy, Target};
 use crate::resources::Resources;
@@ -21,23 +22,7 @@ macro_rules! outage_detector {
                 self
             }
 
-            /// Sets after how long without a sign of the node the state is unknown. Default: 5 minutes.
-            pub fn with_stale_after(mut self, stale_after: Duration) -> Self {
-                self.settings.stale_after = stale_after;
-                self
-            }
-
-            /// Sets the severity of all issues.
-            pub fn with_severity(mut self, severity: Severity) -> Self {
-                self.settings.severity = Some(severity);
-                self
-            }
-
-            /// Sets the recommended action, as a sentence.
-            pub fn with_remedy(mut self, remedy: impl Into<Name>) -> Self {
-                self.settings.remedy = crate::remedy::Remedy::Text(remedy.into());
-                self
-            }
+            $crate::common::common_settings!(settings.common, severity = "by the line", stale_after = "5 minutes");
 
             /// Returns the time without another such line after which the issue of a running node closes.
             pub fn quiet(&self) -> Duration {
@@ -100,10 +85,7 @@ pub(super) struct Outages {
 pub(super) struct Settings {
     /// The time without another line after which the issue of a running node closes.
     pub(super) quiet: Duration,
-    /// After how long without a sign of the node the state is unknown.
-    pub(super) stale_after: Duration,
-    pub(super) severity: Option<Severity>,
-    pub(super) remedy: Remedy,
+    pub(super) common: Common<Option<Severity>>,
 }
 
 /// A line that opens an issue.
@@ -124,17 +106,18 @@ impl Settings {
     pub(super) fn new(remedy: fn(&Target<'_>) -> String) -> Self {
         let quiet = Duration::from_mins(10);
         let stale_after = Duration::from_mins(5);
-        Self { quiet, stale_after, severity: None, remedy: Remedy::command(remedy) }
+        Self { quiet, common: Common::new(None, Remedy::command(remedy), stale_after) }
     }
 
     pub(super) fn build(self, kind: &str, subject: &'static str) -> Result<Outages, DetectError> {
-        for (field, value) in [("quiet", self.quiet), ("stale_after", self.stale_after)] {
+        for (field, value) in [("quiet", self.quiet), ("stale_after", self.common.stale_after)] {
             if to_ms(value) == 0 {
                 let context = format!("{field} is 0; it must be longer, such as 5 min");
                 return Err(DetectError::new(DetectErrorKind::Missing, context));
             }
         }
-        let nodes = Resources::new(kind, self.stale_after, MAX_NODES);
+        self.common.check()?;
+        let nodes = Resources::new(kind, self.common.stale_after, MAX_NODES);
         Ok(Outages { settings: self, subject, nodes })
     }
 }
@@ -171,7 +154,7 @@ impl Outages {
     }
 
     fn open(&mut self, record: &LogRecord, problem: Problem, findings: &mut Vec<Finding>) {
-        let Settings { severity, remedy, .. } = self.settings.clone();
+        let Common { severity, remedy, .. } = &self.settings.common;
         let own_remedy = problem.remedy.filter(|_| matches!(remedy, Remedy::Command { .. }));
         let details = |evidence| IssueDetails {
             severity: severity.unwrap_or(problem.severity),
@@ -206,7 +189,7 @@ impl Outages {
 
     /// Reports silent nodes. Their issues keep the logged cause: the node may be silent because of it.
     pub(super) fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>) {
-        let why = || format!("There has been no sign of the node for {}.", duration(self.settings.stale_after));
+        let why = || format!("There has been no sign of the node for {}.", duration(self.settings.common.stale_after));
         let earlier = findings.len();
         self.nodes.tick(now, why, findings);
         for finding in &mut findings[earlier..] {

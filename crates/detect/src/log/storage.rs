@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{LogLevel, LogRecord, Name, Severity, Signal};
+use tidegate_event::{LogLevel, LogRecord, Severity, Signal};
 
 use super::is_interrupted;
 use super::outage::{Outages, Problem, Settings, outage_detector};

@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{LogRecord, Name, Severity, Signal};
+use tidegate_event::{LogRecord, Severity, Signal};
 
 use super::outage::{Outages, Problem, Settings, outage_detector};
 use crate::{DetectError, Detector, Finding};

@@ -40,10 +40,10 @@ impl Nodes<'_> {
             format!("{} (limit {limit}).{course}", self.is_behind(settings, lag))
         };
         IssueDetails {
-            severity: settings.severity(),
+            severity: settings.common.severity,
             summary,
             cause,
-            remedy: settings.remedy.text_for(self.resource),
+            remedy: settings.common.remedy.text_for(self.resource),
             evidence: evidence(lag, settings.open().limit()),
         }
     }

@@ -1,9 +1,8 @@
-use std::time::Duration;
-
+use tidegate_event::Severity;
 use tidegate_event::figure::bytes;
-use tidegate_event::{Name, Severity};
 
 use super::{CLOSE_AFTER, CLOSE_ROUNDS, LIMIT, MAX_NODES, OPEN_AFTER, ReplicationLag, STALE_AFTER};
+use crate::common::{Common, common_settings};
 use crate::remedy::Remedy;
 use crate::resources::Resources;
 use crate::sequence::Rules;
@@ -15,21 +14,17 @@ use crate::{DetectError, DetectErrorKind, Rule};
 pub struct ReplicationLagBuilder {
     open: Rule,
     close: Rule,
-    severity: Severity,
-    stale_after: Duration,
-    source_interval: Option<Duration>,
-    pub(super) remedy: Remedy,
+    pub(super) common: Common,
 }
 
 impl ReplicationLagBuilder {
+    common_settings!(common, severity = "warning", stale_after = "100 s");
+
     pub(super) fn standard() -> Self {
         Self {
             open: Rule::consistently(LIMIT, OPEN_AFTER),
             close: Rule::consistently(LIMIT, CLOSE_AFTER).with_samples(CLOSE_ROUNDS),
-            severity: Severity::Warning,
-            stale_after: STALE_AFTER,
-            source_interval: None,
-            remedy: Remedy::command(super::alert::remedy),
+            common: Common::new(Severity::Warning, Remedy::command(super::alert::remedy), STALE_AFTER),
         }
     }
 
@@ -46,31 +41,6 @@ impl ReplicationLagBuilder {
         self
     }
 
-    /// Sets the severity. Default: [`Severity::Warning`].
-    pub fn with_severity(mut self, severity: Severity) -> Self {
-        self.severity = severity;
-        self
-    }
-
-    /// Sets after how long without a response from the node or its leader the state is unknown. Default: 100 s.
-    pub fn with_stale_after(mut self, stale_after: Duration) -> Self {
-        self.stale_after = stale_after;
-        self
-    }
-
-    /// Sets the polling interval of the source. [`build`](Self::build) then checks that `stale_after` is at least three
-    /// times as long.
-    pub fn with_source_interval(mut self, interval: Duration) -> Self {
-        self.source_interval = Some(interval);
-        self
-    }
-
-    /// Sets the recommended action, as a sentence.
-    pub fn with_remedy(mut self, remedy: impl Into<Name>) -> Self {
-        self.remedy = Remedy::Text(remedy.into());
-        self
-    }
-
     /// Returns the rule for opening, in bytes.
     pub fn open(&self) -> Rule {
         self.open
@@ -81,18 +51,10 @@ impl ReplicationLagBuilder {
         self.close
     }
 
-    pub(super) fn severity(&self) -> Severity {
-        self.severity
-    }
-
-    pub(super) fn stale_after(&self) -> Duration {
-        self.stale_after
-    }
-
     /// Returns a rule whose rounds take as long as at the polling interval. The source polls faster while a cluster has a
     /// fault. Half an interval is left for rounds that begin late.
     fn in_time(&self, rule: Rule) -> Rule {
-        let interval = self.source_interval.unwrap_or_default();
+        let interval = self.common.source_interval.unwrap_or_default();
         let rounds = interval.saturating_mul(rule.samples().saturating_sub(1)).saturating_sub(interval / 2);
         rule.with_duration(rule.duration().max(rounds))
     }
@@ -114,9 +76,9 @@ impl ReplicationLagBuilder {
             let context = format!("close.below is {close}; it must be at most open.above, which is {open}");
             return Err(DetectError::new(DetectErrorKind::Contradiction, context));
         }
-        crate::threshold::check_stale_after(self.stale_after, self.source_interval)?;
+        self.common.check()?;
         let rules = Rules::new(self.in_time(self.open), self.in_time(self.close));
-        let nodes = Resources::new(ReplicationLag::KIND, self.stale_after, MAX_NODES);
+        let nodes = Resources::new(ReplicationLag::KIND, self.common.stale_after, MAX_NODES);
         Ok(ReplicationLag { settings: self, rules, nodes })
     }
 }

@@ -19,11 +19,11 @@ pub(super) fn threshold(settings: &StalledBuilder) -> Result<Threshold, DetectEr
         Measure::value(SUBSYSTEM_DOWN, "1").with_reason(SUBSYSTEM_DOWN_REASON, "reason").with_part(PART).of_cluster();
     let open = Rule::consistently(0.0, OPEN_AFTER.min(settings.open_after));
     let builder = Threshold::builder(settings.subject.kind, measure, open)
-        .with_severity(settings.severity.unwrap_or(Severity::Error))
-        .with_stale_after(settings.stale_after)
+        .with_severity(settings.common.severity.unwrap_or(Severity::Error))
+        .with_stale_after(settings.common.stale_after)
         .with_subject("state of the projections")
         .with_wording(Down);
-    match &settings.remedy {
+    match &settings.common.remedy {
         Remedy::Text(text) => builder.with_remedy(text.clone()).build(),
         Remedy::Command { .. } => builder.with_command(remedy).build(),
     }

@@ -6,7 +6,7 @@ use chrono::DateTime;
 use tidegate_event::figure::number;
 use tidegate_event::{Resource, Severity};
 
-use super::{CLOSE_AFTER, Usage, clause, measured};
+use super::{CLOSE_AFTER, Standard, Unit, Usage, clause, measured};
 use crate::figure::{capitalized, decimal, distinct, on};
 use crate::kinds::metrics::QUEUE_BLOCKED;
 use crate::list;
@@ -19,6 +19,22 @@ mod tests;
 const DAY: f64 = 86_400.0;
 /// Dates are read seldom, a license at most once an hour.
 const DATE_STALE_AFTER: Duration = Duration::from_hours(4);
+
+pub(super) const THRESHOLDS: &[Standard] = &[
+    Standard {
+        builder: Threshold::node_restarting,
+        unit: Unit::Fixed("opens after 3 starts of a node within 15 min, closes after 15 min without one"),
+    },
+    Standard { builder: Threshold::certificate_expiry, unit: Unit::TimeLeft },
+    Standard { builder: Threshold::license_expiry, unit: Unit::TimeLeft },
+    Standard {
+        builder: Threshold::projection_faulted,
+        unit: Unit::Fixed("opens when a projection has faulted, closes when it runs again"),
+    },
+    Standard { builder: Threshold::subscription_parked, unit: Unit::Number },
+    Standard { builder: Threshold::gc_pause, unit: Unit::Seconds },
+    Standard { builder: Threshold::queue_delay, unit: Unit::Seconds },
+];
 
 /// The thresholds for KurrentDB.
 impl Threshold {

@@ -2,13 +2,18 @@
 
 use std::time::Duration;
 
-use super::{CLOSE_AFTER, measured};
+use super::{CLOSE_AFTER, Standard, Unit, measured};
 use crate::figure::{distinct_percent, on, percent};
 use crate::kinds::metrics::{FAILED_CALLS, FAILED_CALLS_REASON, MAINTENANCE};
 use crate::threshold::limits;
 use crate::{Figures, Measure, Rule, Threshold, ThresholdBuilder, Wording};
 
 const DAY: f64 = 86_400.0;
+
+pub(super) const THRESHOLDS: &[Standard] = &[
+    Standard { builder: Threshold::calls_failing, unit: Unit::Share },
+    Standard { builder: Threshold::scavenge_slow, unit: Unit::Duration },
+];
 
 /// The thresholds for calls and scavenges.
 impl Threshold {

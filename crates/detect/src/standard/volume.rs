@@ -4,9 +4,14 @@ use std::time::Duration;
 
 use tidegate_event::Severity;
 
-use super::clause;
+use super::{Standard, Unit, clause};
 use crate::figure::capitalized;
 use crate::{Figures, Measure, Rule, Threshold, ThresholdBuilder, Wording};
+
+pub(super) const THRESHOLDS: &[Standard] = &[Standard {
+    builder: Threshold::volume_missing,
+    unit: Unit::Fixed("opens if a configured volume is not mounted for 1 min, closes when it is mounted"),
+}];
 
 /// The threshold for volumes.
 impl Threshold {

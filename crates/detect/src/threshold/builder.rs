@@ -6,8 +6,8 @@ use tidegate_event::{Name, Severity};
 use super::rule::finite;
 use super::wording::Plain;
 use super::{Measure, Rule, Threshold, Wording};
-use crate::clock::to_ms;
-use crate::figure::{decimal, duration};
+use crate::common::{Common, common_settings};
+use crate::figure::decimal;
 use crate::list::List;
 use crate::remedy::{Remedy, Target};
 use crate::resources::Resources;
@@ -26,18 +26,17 @@ pub struct ThresholdBuilder {
     measure: Measure,
     open: Rule,
     close: Rule,
-    severity: Severity,
     critical: Option<f64>,
-    remedy: Remedy,
     list: Option<&'static List>,
     subject: String,
     wording: Option<Box<dyn Wording>>,
-    stale_after: Duration,
-    source_interval: Option<Duration>,
     max_series: usize,
+    common: Common,
 }
 
 impl ThresholdBuilder {
+    common_settings!(common, severity = "warning", stale_after = "60 s");
+
     pub(super) fn new(kind: Name, measure: Measure, open: Rule) -> Self {
         Self {
             subject: kind.replace('-', " "),
@@ -45,14 +44,15 @@ impl ThresholdBuilder {
             measure,
             open,
             close: Rule::at_once(open.limit()),
-            severity: Severity::Warning,
             critical: None,
-            remedy: Remedy::Text("Find out why the value is so high.".into()),
             list: None,
             wording: None,
-            stale_after: STALE_AFTER,
-            source_interval: None,
             max_series: MAX_SERIES,
+            common: Common::new(
+                Severity::Warning,
+                Remedy::Text("Find out why the value is so high.".into()),
+                STALE_AFTER,
+            ),
         }
     }
 
@@ -69,12 +69,6 @@ impl ThresholdBuilder {
         self
     }
 
-    /// Sets the initial severity. Default: [`Severity::Warning`].
-    pub fn with_severity(mut self, severity: Severity) -> Self {
-        self.severity = severity;
-        self
-    }
-
     /// Sets the value from which an open issue is [`Severity::Critical`], at least the opening limit, or `None` for
     /// never. Default: `None`.
     pub fn with_critical(mut self, critical: impl Into<Option<f64>>) -> Self {
@@ -82,15 +76,9 @@ impl ThresholdBuilder {
         self
     }
 
-    /// Sets the recommended action, as a sentence.
-    pub fn with_remedy(mut self, remedy: impl Into<Name>) -> Self {
-        self.remedy = Remedy::Text(remedy.into());
-        self
-    }
-
     /// Sets a recommended action that names the node or the subject.
     pub(crate) fn with_command(mut self, write: fn(&Target<'_>) -> String) -> Self {
-        self.remedy = Remedy::command(write);
+        self.common.remedy = Remedy::command(write);
         self
     }
 
@@ -113,25 +101,16 @@ impl ThresholdBuilder {
         self
     }
 
-    /// Sets after how long without a measurement the state is unknown and consecutive samples are counted again.
-    /// Default: 60 s.
-    pub fn with_stale_after(mut self, stale_after: Duration) -> Self {
-        self.stale_after = stale_after;
-        self
-    }
-
-    /// Sets the polling interval of the source. [`build`](Self::build) then checks that `stale_after` is at least three
-    /// times as long.
-    pub fn with_source_interval(mut self, interval: Duration) -> Self {
-        self.source_interval = Some(interval);
-        self
-    }
-
     /// Sets the maximum number of series, about 300 bytes each. Beyond it, the longest silent series are removed; if
     /// none is silent, new ones are ignored. Series with an open issue always stay. Default: 100,000.
     pub fn with_max_series(mut self, max: usize) -> Self {
         self.max_series = max;
         self
+    }
+
+    /// Returns the kind of issue.
+    pub fn kind(&self) -> &str {
+        &self.kind
     }
 
     /// Returns the rule for opening.
@@ -156,20 +135,20 @@ impl ThresholdBuilder {
     pub fn build(self) -> Result<Threshold, DetectError> {
         self.check_texts()?;
         self.check_limits()?;
-        check_stale_after(self.stale_after, self.source_interval)?;
+        self.common.check()?;
         let wording = self.wording.unwrap_or_else(|| Box::new(Plain { subject: self.subject.clone() }));
         Ok(Threshold {
             measure: self.measure,
             rules: Rules::new(self.open, self.close),
             close: self.close,
-            severity: self.severity,
+            severity: self.common.severity,
             critical: self.critical,
-            stale_after: self.stale_after,
+            stale_after: self.common.stale_after,
             wording,
-            remedy: self.remedy,
+            remedy: self.common.remedy,
             list: self.list,
             subject: self.subject,
-            series: Resources::new(self.kind, self.stale_after, self.max_series),
+            series: Resources::new(self.kind, self.common.stale_after, self.max_series),
             common: BTreeMap::new(),
         })
     }
@@ -210,25 +189,5 @@ impl ThresholdBuilder {
             return Err(DetectError::new(DetectErrorKind::Contradiction, context));
         }
         Ok(())
-    }
-}
-
-/// Checks that `stale_after` tolerates two failed measurements.
-pub(crate) fn check_stale_after(stale_after: Duration, interval: Option<Duration>) -> Result<(), DetectError> {
-    if to_ms(stale_after) == 0 {
-        let context = "stale_after is 0; it must be at least three times the source's interval".to_owned();
-        return Err(DetectError::new(DetectErrorKind::Missing, context));
-    }
-    match interval {
-        Some(interval) if stale_after < interval.saturating_mul(3) => {
-            let stale_after = duration(stale_after);
-            let least = duration(interval.saturating_mul(3));
-            let context = format!(
-                "stale_after is {stale_after}; it must be at least {least}, three times the source's interval of {}",
-                duration(interval)
-            );
-            Err(DetectError::new(DetectErrorKind::Contradiction, context))
-        }
-        _ => Ok(()),
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use futures::StreamExt;
 use futures::stream::{self, BoxStream};
-use tidegate_detect::kinds::{GOSSIP_KINDS, MACHINE_KINDS, METRICS_KINDS};
+use tidegate_event::internal::{Kind, Machine, NOT_MEASURED, Need};
 use tidegate_event::{Cursor, Name, Resource};
 use tidegate_scrape::Filter;
 use tidegate_source::{Inspection, Intake, Source, SourceError};
@@ -20,12 +20,6 @@ use crate::node_client::NodeClient;
 use crate::poller::Poller;
 use crate::probe::inspect;
 use crate::{GossipResponse, KurrentDbBuilder, PathResponse};
-
-/// The kinds of issue whose metrics a server need not have, each with the metrics of which it needs one.
-const OPTIONAL_INPUTS: [(&str, &[&str]); 2] = [
-    ("calls-failing", &["kurrentdb.incoming_grpc_calls"]),
-    ("client-leak", &["kurrentdb.current_incoming_grpc_calls", "kurrentdb.kestrel_connections"]),
-];
 
 /// A source that polls the gossip and the metrics of a KurrentDB cluster. Cheap to clone.
 ///
@@ -110,18 +104,17 @@ impl KurrentDb {
     /// Returns the kinds of issue that the source can never measure with its settings, so that their open issues can close.
     #[doc(hidden)]
     pub fn unmeasured_kinds(&self) -> Vec<&'static str> {
-        let mut kinds = if self.inner.gossip.is_none() { GOSSIP_KINDS.to_vec() } else { Vec::new() };
-        match self.inner.metrics.as_ref().zip(self.inner.nodes.first()) {
-            Some((settings, node)) => {
-                let reader = settings.reader(node);
-                let missing = reader.missing_figures().into_iter().chain(reader.excluded_inputs());
-                kinds.extend(missing.map(|missing| missing.figure.issue_kind()));
-                let is_excluded = |metrics: &[&str]| !metrics.iter().any(|metric| reader.includes(metric));
-                kinds.extend(OPTIONAL_INPUTS.iter().filter(|(_, metrics)| is_excluded(metrics)).map(|(kind, _)| kind));
-            }
-            None => kinds.extend(METRICS_KINDS.into_iter().chain(MACHINE_KINDS)),
-        }
-        kinds
+        let reader =
+            self.inner.metrics.as_ref().zip(self.inner.nodes.first()).map(|(settings, node)| settings.reader(node));
+        let is_off = |need: &Need| match (need, &reader) {
+            (Need::Gossip, _) => self.inner.gossip.is_none(),
+            (_, None) => need.is_scraped(),
+            (Need::Metric(metric), Some(reader)) => reader.excludes(metric),
+            (Need::Machine(Machine::Cores), Some(reader)) => !reader.missing_figures().is_empty(),
+            _ => false,
+        };
+        let kinds = Kind::ALL.iter().filter(|kind| kind.needs.iter().any(is_off));
+        kinds.map(|kind| kind.name).chain(reader.is_none().then_some(NOT_MEASURED)).collect()
     }
 
     /// Returns why the source has no samples of a KurrentDB metric under this name, with the remedy; `None` if it can

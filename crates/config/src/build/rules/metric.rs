@@ -7,9 +7,12 @@ use tidegate_detect::Detector;
 use tidegate_router::Matchers;
 use tidegate_rules::{Limit, MetricRule, MetricRuleBuilder, Query, RuleAlert};
 
-use crate::detectors::{STALE_AFTER, stale_after};
+use crate::detectors::stale_after;
 use crate::report::Problem;
 use crate::{ConfigErrorKind, DurationConfig, Refused, Section};
+
+/// The default `stale_after`.
+const STALE_AFTER: Duration = Duration::from_mins(1);
 
 #[derive(Deserialize)]
 struct MetricKeys {

@@ -157,37 +157,3 @@ fn monitors_new_nodes_from_their_first_sample() {
     let steps = chain(&[steady(0, 100, 10, 1.0), vec![RatioOf("b", 105, 3.0)], steady(110, 150, 10, 1.0)]);
     assert_eq!(CORE_LOAD.verdicts(&steps), ["105 warning b"]);
 }
-
-#[test]
-fn standard_settings_are_valid() {
-    let detectors = crate::standard();
-    let kinds: Vec<&str> = detectors.iter().map(Detector::kind).collect();
-    let expected = [
-        "core-load",
-        "disk-usage",
-        "memory-usage",
-        "volume-missing",
-        "not-measured",
-        "node-restarting",
-        "certificate-expiry",
-        "license-expiry",
-        "projection-faulted",
-        "subscription-parked",
-        "gc-pause",
-        "queue-delay",
-        "calls-failing",
-        "scavenge-slow",
-        "projection-state-size",
-        "cluster-unavailable",
-        "cluster-consensus",
-        "replication-lag",
-        "disk-full-soon",
-        "projection-stalled",
-        "subscription-stalled",
-        "unstable-leadership",
-        "log-truncation",
-        "storage-errors",
-        "client-leak",
-    ];
-    assert_eq!(kinds, expected);
-}

@@ -1,5 +1,5 @@
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::saturate;
+use tidegate_event::internal::{self, saturate};
 use tidegate_event::{Labels, Name, Sample, SampleKind};
 use tidegate_exposition::{Format, Limits, Part, Sample as ServerSample, Samples};
 use tidegate_scrape::Filter;
@@ -56,6 +56,11 @@ impl Reader {
     /// Returns whether the filter includes the metric `name`.
     pub(crate) fn includes(&self, name: &str) -> bool {
         self.filter.includes(name, Part::Value)
+    }
+
+    /// Returns whether the filter leaves out all names of `metric`.
+    pub(crate) fn excludes(&self, metric: &internal::Metric) -> bool {
+        !metric.names.iter().any(|name| self.includes(name))
     }
 
     /// Returns the figures that detectors need, but the filter leaves out.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::Serialize;
-use tidegate_detect::kinds::TARGET_KINDS;
+use tidegate_event::internal::Kind;
 use tidegate_event::{Detail, IssueEvent, Member, Name, Origin, Sample, Severity, time};
 use tidegate_router::NodeStatus;
 
@@ -127,7 +127,9 @@ pub(super) fn list(
     for issue in issues {
         let name = &issue.key.resource().node;
         let kind = issue.key.kind();
-        let adds_node = issue.key.origin() == Origin::Own && !rules.contains(kind) && !TARGET_KINDS.contains(&&**kind);
+        let adds_node = issue.key.origin() == Origin::Own
+            && !rules.contains(kind)
+            && !Kind::named(kind).is_some_and(Kind::needs_target);
         if let Some(own) = name.as_ref().filter(|_| adds_node) {
             nodes.entry(name.clone()).or_insert_with(|| Node::without_data(own, issue.at));
         }
