@@ -1,5 +1,6 @@
 //! Former names, and former ways to drive a lane.
 
+mod alert_lane;
 mod issue_lane;
 mod standalone;
 

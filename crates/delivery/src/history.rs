@@ -5,11 +5,13 @@ mod recap;
 mod retention;
 mod review;
 pub(crate) mod story;
+mod story_kind;
 mod timeline;
 
 pub use attempt::{About, Attempt};
 pub use recap::{Recap, Worst};
 pub use retention::Retention;
 pub use review::{ReviewLog, Totals};
-pub use story::{StoryEntry, StoryKind, StoryLog};
+pub use story::{StoryEntry, StoryLog};
+pub use story_kind::StoryKind;
 pub use timeline::{ClusterLog, TimelineEntry, TimelineKind};

@@ -9,6 +9,7 @@ use tidegate_sink::{Outcome, Profile, SinkError};
 use tidegate_store::{Change, Position, Space, StoreError};
 
 use crate::lane::{Action, AlertLane, DeadLetter, Gate, Next, Stamp, Subject, Ticket, Unsaved};
+use crate::pipeline::Singles;
 use crate::saved::migrate::{JournalLane, KeyRecord};
 use crate::saved::record::Record;
 use crate::{Events, Policy, Subscription};
@@ -60,7 +61,8 @@ impl IssueLane {
         from: Position,
         openings: &Openings,
     ) -> Self {
-        let alerts = AlertLane::new(integration.clone(), subscription, profile, policy);
+        let alerts =
+            AlertLane::new(integration.clone(), subscription, profile, policy).into_standalone(Singles::default());
         let journal = JournalLane::new(alerts, from.min(openings.at), openings.at);
         let mut lane = Self {
             integration,
@@ -108,7 +110,7 @@ impl IssueLane {
                 Err(_) => episodes.push((key.clone(), bytes.clone())),
             }
         }
-        let unreadable = lane.journal.alerts.restore(&episodes, &lane.events, NO_TIME);
+        let unreadable = lane.journal.alerts.restore_standalone(&episodes, &lane.events, NO_TIME);
         let waiting: Vec<Arc<Event>> = lane.journal.alerts.outbox.pending().cloned().collect();
         for event in &waiting {
             lane.keep(event);

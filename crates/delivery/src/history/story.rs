@@ -9,7 +9,7 @@ use tidegate_event::{IssueEvent, Name, Origin, figure, time};
 use self::log::EndedMute;
 pub use self::log::StoryLog;
 use crate::error::store_error;
-use crate::{Attempt, History, Mute, Records, RouterError};
+use crate::{Attempt, History, Mute, Records, RouterError, StoryKind};
 
 pub(crate) mod log;
 
@@ -34,31 +34,6 @@ pub struct StoryEntry {
     /// The planned end of an acknowledgement, or of a mute that is still active.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<DateTime<Utc>>,
-}
-
-/// The kind of a [`StoryEntry`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-#[non_exhaustive]
-pub enum StoryKind {
-    /// The issue opened.
-    Opened,
-    /// An integration received the alert, a higher severity, or a new member of a group.
-    Notified,
-    /// An integration received a reminder.
-    Reminded,
-    /// An integration with `escalate_after` received the alert.
-    Escalated,
-    /// Someone acknowledged the issue.
-    Acknowledged,
-    /// The acknowledgement was taken back, or ended by itself.
-    Unacknowledged,
-    /// A mute began to hold the issue.
-    Muted,
-    /// A mute ended.
-    Unmuted,
-    /// The issue closed.
-    Resolved,
 }
 
 impl StoryEntry {

@@ -12,6 +12,7 @@ use tidegate_store::{Change, Position, StoreError};
 use super::record::{LaneRecord, alerts_key};
 use super::{DeadLetter, Gate, Next, Outbox, Progress, Stamp, Subject, Ticket, Unsaved, sooner};
 use crate::deprecated::Standalone;
+use crate::pipeline::Singles;
 use crate::saved::record::Record;
 use crate::{Events, Integration, Policy, Subscription};
 
@@ -24,7 +25,8 @@ use crate::{Events, Integration, Policy, Subscription};
 pub struct AlertLane {
     pub(crate) outbox: Outbox,
     pub(crate) subscription: Subscription,
-    pub(crate) standalone: Standalone,
+    /// The private pipeline; `None` in the lanes of the router.
+    pub(crate) standalone: Option<Standalone>,
 }
 
 impl AlertLane {
@@ -32,21 +34,47 @@ impl AlertLane {
         Self {
             outbox: Outbox::new(integration, profile, policy),
             subscription: subscription.limited_to(profile.kinds()),
-            standalone: Standalone::new(),
+            standalone: None,
         }
     }
 
-    /// Restores saved records. Returns an error for each unreadable one; the lane works without those.
+    /// Adds a private pipeline, which continues these issues.
+    pub(crate) fn into_standalone(self, singles: Singles) -> Self {
+        Self { standalone: Some(Standalone::new(singles)), ..self }
+    }
+
+    /// Runs the private pipeline, if there is one. Returns when to do so again.
+    pub(crate) fn run_standalone(&mut self, now: DateTime<Utc>) -> Option<DateTime<Utc>> {
+        self.standalone.as_mut()?.run(&self.subscription, &mut self.outbox, now)
+    }
+
+    /// Returns whether a mute or an inhibition that was set on the lane holds an issue.
+    pub(crate) fn has_own_hold(&self, issue: &IssueKey) -> bool {
+        self.standalone.as_ref().is_some_and(|standalone| standalone.holds(issue, self.outbox.integration()))
+    }
+
+    /// Restores saved records. Returns their issues, and an error for each unreadable one; the lane works without those.
     pub(crate) fn restore(
         &mut self,
         records: &[(String, Bytes)],
         events: &Events,
         now: DateTime<Utc>,
-    ) -> Vec<StoreError> {
+    ) -> (Singles, Vec<StoreError>) {
         let policy = self.outbox.policy().clone();
         let was_due = |issue: &_| self.subscription.has_been_due(&policy, issue, now);
         let unreadable = self.outbox.restore(records, events, was_due, now);
-        self.resume_standalone(events, now);
+        (Singles::resume(events, &self.subscription, &mut self.outbox, now), unreadable)
+    }
+
+    /// Restores saved records for the private pipeline.
+    pub(crate) fn restore_standalone(
+        &mut self,
+        records: &[(String, Bytes)],
+        events: &Events,
+        now: DateTime<Utc>,
+    ) -> Vec<StoreError> {
+        let (singles, unreadable) = self.restore(records, events, now);
+        self.standalone = Some(Standalone::new(singles));
         unreadable
     }
 
@@ -65,7 +93,11 @@ impl AlertLane {
     /// Adds an event. The filter decides only about the first event of an episode, and a close is never the first.
     pub fn offer(&mut self, event: &Arc<Event>, now: DateTime<Utc>) {
         let is_selected = || !Stamp::of(event).closes && self.subscription.takes(self.outbox.integration(), event);
-        if (self.has(event) || is_selected()) && !self.offer_standalone(event, now) {
+        if !self.has(event) && !is_selected() {
+            return;
+        }
+        let offer = |standalone: &mut Standalone| standalone.offer(event, &self.subscription, &mut self.outbox, now);
+        if !self.standalone.as_mut().is_some_and(offer) {
             self.outbox.put_directly(event, 0, now);
         }
     }
@@ -75,7 +107,10 @@ impl AlertLane {
     pub fn offer_again(&mut self, event: &Arc<Event>, salt: u64, now: DateTime<Utc>) {
         if self.has(event) || self.subscription.takes_again(self.outbox.integration(), self.outbox.policy(), event) {
             self.outbox.put_again(event, salt, now);
-            self.hold_standalone(event, now);
+            self.run_standalone(now);
+            if let (Some(standalone), Event::Issue(issue)) = (&mut self.standalone, &**event) {
+                standalone.check_hold(&issue.key, &mut self.outbox, now);
+            }
         }
     }
 
@@ -140,7 +175,9 @@ impl AlertLane {
     ///
     /// A lane without a [`Pipeline`](crate::Pipeline) also ends the holds of duplicates here.
     pub fn clean_up(&mut self, now: DateTime<Utc>) -> Vec<Change> {
-        self.check_standalone_duplicates(now);
+        if let Some(standalone) = &mut self.standalone {
+            standalone.check_duplicates(&mut self.outbox, now);
+        }
         self.outbox.clean_up(now)
     }
 

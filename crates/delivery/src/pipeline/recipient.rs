@@ -17,6 +17,7 @@ use super::saved::close_abandoned;
 use super::{
     Due, Effects, Hold, Holds, OpenDeliveries, OpenDelivery, Placement, Selection, Singles, as_issue, closes, is_group,
 };
+use crate::deprecated::Standalone;
 use crate::lane::Progress;
 use crate::{AlertLane, Gate, Integration, SINK_UNAVAILABLE, later};
 
@@ -73,6 +74,12 @@ impl Path {
 }
 
 impl RecipientState {
+    /// Continues the single issues of a restored lane.
+    #[doc(hidden)]
+    pub fn resume(&mut self, singles: Singles) {
+        self.singles = singles.without_groups();
+    }
+
     /// Applies changed routes. The next run must include all open issues.
     pub fn configure(&mut self, integration: &Integration, ledger: &Ledger) {
         self.groups.assign(integration, ledger);
@@ -156,8 +163,8 @@ impl<'a> Recipient<'a> {
     /// Combines the parts of an integration.
     pub fn new(integration: &'a Integration, lane: &'a mut AlertLane, state: &'a mut RecipientState) -> Self {
         state.groups.is_whole = lane.outbox.profile().has_whole_groups();
-        if let Some(singles) = lane.standalone.hand_over() {
-            state.singles = singles.without_groups();
+        if let Some(singles) = lane.standalone.as_mut().and_then(Standalone::hand_over) {
+            state.resume(singles);
         }
         Self { integration, lane, state, is_failing: false, is_rejecting: false }
     }
@@ -188,7 +195,7 @@ impl<'a> Recipient<'a> {
             marked.extend(self.state.escalations.scheduled().cloned());
         }
         marked.extend(self.lane.outbox.take_digested());
-        marked.extend(self.lane.standalone.take_marked());
+        marked.extend(self.lane.standalone.iter_mut().flat_map(Standalone::take_marked));
         marked
     }
 
@@ -428,7 +435,7 @@ impl<'a> Recipient<'a> {
     /// Passes a single issue to the outbox, and decides on it.
     fn put_single(&mut self, event: &Arc<Event>, mut placement: Placement, now: DateTime<Utc>) {
         let Some(issue) = as_issue(event) else { return };
-        placement.is_held |= self.lane.standalone.holds(&issue.key, self.integration.name());
+        placement.is_held |= self.lane.has_own_hold(&issue.key);
         let outbox = &mut self.lane.outbox;
         match outbox.progress(issue) {
             // Only its route or its hold may have changed.

@@ -14,12 +14,13 @@ use super::single::Single;
 use super::thread::{Placement, Thread as _};
 use super::timers::Timers;
 use super::{as_issue, closes, is_group};
-use crate::lane::{Outbox, Progress};
+use crate::Events;
+use crate::lane::{Outbox, Progress, Subject};
 use crate::{Subscription, Timing, sooner};
 
 /// The single issues that have an episode in the outbox.
 #[derive(Debug, Default)]
-pub(crate) struct Singles {
+pub struct Singles {
     all: HashMap<IssueKey, Single, FixedState>,
     timers: Timers<IssueKey>,
 }
@@ -49,10 +50,26 @@ impl Singles {
     }
 
     /// Adds an issue that the outbox has from a restart or a replay, unless it is known.
-    pub(crate) fn adopt(&mut self, event: &Arc<Event>, subscription: &Subscription, outbox: &Outbox) {
+    fn adopt(&mut self, event: &Arc<Event>, subscription: &Subscription, outbox: &Outbox) {
         let Some(issue) = as_issue(event) else { return };
         let single = || Single::new(event, subscription.timing(outbox.policy(), issue));
         self.all.entry(issue.key.clone()).or_insert_with(single);
+    }
+
+    /// Continues the issues that the outbox has restored. `events`: their last events.
+    pub(crate) fn resume(
+        events: &Events,
+        subscription: &Subscription,
+        outbox: &mut Outbox,
+        now: DateTime<Utc>,
+    ) -> Self {
+        let mut singles = Self::default();
+        let name = |last: Progress<'_>| Some(Subject::Issue(last.key()?.clone()).record(last.episode()));
+        for event in outbox.last_episodes().filter_map(|last| events.get(&name(last)?)) {
+            singles.adopt(event, subscription, outbox);
+        }
+        singles.decide_due(&outbox.take_progressed(), subscription, outbox, now);
+        singles
     }
 
     /// Decides on the issues whose delivery has `progressed`, and on those whose time has come.

@@ -7,6 +7,7 @@ use chrono::{DateTime, Utc};
 use tidegate_store::{Change, EventLog, Position, Space, StateStore, StoreError};
 
 use crate::lane::{AlertLane, BatchLane, LaneRecord, alerts_key, batch_key, shared_batch_key};
+use crate::pipeline::Singles;
 use crate::saved::logs::end_of;
 use crate::saved::record::Record;
 use crate::{DeadLetter, Events, Integration, RemovedIntegrations, Retention};
@@ -40,10 +41,30 @@ impl SavedLanes {
         integration: &Integration,
         events: &Events,
         removed: &mut RemovedIntegrations,
-        mut is_changing: bool,
+        is_changing: bool,
         now: DateTime<Utc>,
         changes: &mut Vec<Change>,
     ) -> Result<Self, StoreError> {
+        let (saved, singles) =
+            Self::load_for_pipeline(state, integration, events, removed, is_changing, now, changes).await?;
+        Ok(Self { alerts: saved.alerts.into_standalone(singles), ..saved })
+    }
+
+    /// Like [`load`](Self::load), for a lane that works only with a pipeline. Also returns the issues for
+    /// `RecipientState::resume`.
+    ///
+    /// # Errors
+    /// When the state cannot be read.
+    #[doc(hidden)]
+    pub async fn load_for_pipeline(
+        state: &dyn StateStore,
+        integration: &Integration,
+        events: &Events,
+        removed: &mut RemovedIntegrations,
+        mut is_changing: bool,
+        now: DateTime<Utc>,
+        changes: &mut Vec<Change>,
+    ) -> Result<(Self, Singles), StoreError> {
         let name = integration.name();
         let profile = integration.sink().profile();
         let prefix = format!("{name}/");
@@ -65,10 +86,13 @@ impl SavedLanes {
         let new_lane =
             || AlertLane::new(name.clone(), integration.subscription().clone(), profile, integration.policy());
         let mut alerts = new_lane();
+        let mut singles = Singles::default();
         let is_moved = saved.as_ref().is_some_and(|saved| saved.destination != *profile.destination());
         let is_known = saved.is_some() && !is_moved;
         if let Some(saved) = saved.filter(|_| is_known) {
-            for error in alerts.restore(&records, events, now) {
+            let (restored, unreadable) = alerts.restore(&records, events, now);
+            singles = restored;
+            for error in unreadable {
                 tracing::error!(integration = %name, error = &error as &dyn std::error::Error,
                     "a delivery record is unreadable; its issue may be sent again");
             }
@@ -93,7 +117,7 @@ impl SavedLanes {
             changes.extend(records.into_iter().map(|(key, _)| Change::delete(Space::Key, key)));
             changes.push(LaneRecord { started_at: Some(now), ..new() }.put(alerts_key(name)));
         }
-        Ok(Self { alerts, retention, letters: DeadLetter::requested(&letters), is_known, is_moved })
+        Ok((Self { alerts, retention, letters: DeadLetter::requested(&letters), is_known, is_moved }, singles))
     }
 }
 

@@ -12,6 +12,7 @@ use tidegate_testkit::sample::{self, Episode};
 use super::{AlertLane, Next, Unsaved};
 use crate::lane::fixture::{Sent, at, event, failure, gate};
 use crate::lane::{Gate, Subject};
+use crate::pipeline::Singles;
 use crate::{Events, MuteMatcher, Policy, Subscription};
 
 /// A lane, whose events are saved with the save that has their number.
@@ -24,7 +25,8 @@ struct Fixture {
 impl Fixture {
     fn new(profile: &Profile) -> Self {
         let subscription = Subscription::new([EventKind::Issue, EventKind::Notification]);
-        let lane = AlertLane::new("ops".into(), subscription, profile, &Policy::new());
+        let lane =
+            AlertLane::new("ops".into(), subscription, profile, &Policy::new()).into_standalone(Singles::default());
         Self { lane, gate: gate(profile), saved: Vec::new() }
     }
 
@@ -141,7 +143,7 @@ fn after_a_restart_the_open_episode_is_the_last() {
     let records = records(fixture.saved);
 
     let mut fixture = Fixture::new(&Profile::new("ops"));
-    assert!(fixture.lane.restore(&records, &events, at(0)).is_empty());
+    assert!(fixture.lane.restore_standalone(&records, &events, at(0)).is_empty());
     let close = fixture.next(0, at(0)).expect("it waits");
     assert_eq!(close.said(), ["disk-usage 2 closed"]);
     fixture.accept(&close, 0, at(0));
@@ -176,7 +178,7 @@ fn a_muted_issue_counts_as_sent_only_after_its_mute() {
     let restart = |fixture: Fixture, last: IssueEvent| {
         let mut restarted = Fixture::new(&Profile::new("ops"));
         let events = Events::from([(name.clone(), event(last))]);
-        assert!(restarted.lane.restore(&records(fixture.saved.clone()), &events, at(0)).is_empty());
+        assert!(restarted.lane.restore_standalone(&records(fixture.saved.clone()), &events, at(0)).is_empty());
         restarted.saved = fixture.saved;
         restarted
     };

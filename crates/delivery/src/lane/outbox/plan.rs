@@ -1,8 +1,6 @@
 use chrono::{DateTime, Utc};
 use tidegate_event::Notice;
 
-use crate::StoryKind;
-
 /// Why and when an event is sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Plan {
@@ -35,14 +33,9 @@ impl Plan {
 }
 
 impl Purpose {
-    /// Returns how the story of an issue shows the delivery, if it notifies people.
-    pub(super) fn story_kind(self) -> Option<StoryKind> {
-        match self {
-            Self::Open | Self::RaiseSeverity | Self::RaiseMember | Self::AnnounceMember => Some(StoryKind::Notified),
-            Self::Escalate => Some(StoryKind::Escalated),
-            Self::Remind => Some(StoryKind::Reminded),
-            Self::Edit | Self::ShowResponse | Self::Close => None,
-        }
+    /// Returns whether the delivery notifies people.
+    pub(crate) fn notifies(self) -> bool {
+        !matches!(self, Self::Edit | Self::ShowResponse | Self::Close)
     }
 
     pub(super) fn notice(self) -> Option<Notice> {

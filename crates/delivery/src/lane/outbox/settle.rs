@@ -9,6 +9,7 @@ use super::entry::{Entry, Episode};
 use super::rejections::Verdict;
 use super::send::Call;
 use super::{Fingerprint, Outbox, Purpose, Waiting};
+use crate::StoryKind;
 use crate::history::Attempt;
 use crate::issue_log;
 use crate::lane::gate::Payload;
@@ -83,7 +84,7 @@ impl Outbox {
         let entry = &self.entries[ended.id];
         let episode = entry.episode(ended.waiting.stamp().episode)?;
         let mut attempt = Attempt::new(&ended.delivery.event, outcome, ended.at)?;
-        attempt.purpose = ended.purpose().and_then(Purpose::story_kind);
+        attempt.purpose = ended.purpose().and_then(StoryKind::of_delivery);
         if matches!(outcome, Outcome::Untouched) {
             attempt.words = postponement.map(str::to_owned);
         }
@@ -180,7 +181,7 @@ impl Outbox {
         let letter = DeadLetter::new(&ended.delivery, before, self.profile.destination(), reason, ended.at);
         match ended.purpose() {
             Some(Purpose::ShowResponse) => self.responded(ended, None),
-            Some(purpose) if keeps_pages && purpose.story_kind().is_some() => {
+            Some(purpose) if keeps_pages && purpose.notifies() => {
                 let entry = &mut self.entries[ended.id];
                 entry.not_before = Some(later(ended.at, self.rejections.keep_page(ended.id, letter.id)));
                 entry.episode_or_new(ended.waiting.stamp().episode).pending.get_or_insert(ended.waiting);

@@ -8,6 +8,7 @@ use tidegate_store::{Position, Space, StateStore, StoreError};
 use super::format_1::{KeyRecord, Lane};
 use crate::Integration;
 use crate::lane::{AlertLane, Stamp, Subject, alerts_key};
+use crate::pipeline::Singles;
 use crate::saved::record::Record;
 
 /// Reads a journal for one integration.
@@ -48,7 +49,8 @@ impl JournalLane {
             },
         };
         let subscription = integration.subscription().clone();
-        let alerts = AlertLane::new(name.clone(), subscription, profile, integration.policy());
+        let alerts = AlertLane::new(name.clone(), subscription, profile, integration.policy())
+            .into_standalone(Singles::default());
         let mut lane = Self::new(alerts, position, issues_from);
         for (key, bytes) in state.load(Space::Key, &key_prefix(name, profile.destination())).await? {
             match KeyRecord::read(&key, &bytes) {

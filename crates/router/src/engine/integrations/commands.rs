@@ -79,13 +79,23 @@ impl Integrations {
         let state = &*self.stores.state;
         let mut effects = Effects::default();
         let changes = &mut effects.changes;
-        let SavedLanes { mut alerts, retention, letters, is_known, is_moved } =
-            SavedLanes::load(state, &integration, events, &mut self.removed, save.is_changing, now, changes).await?;
+        let (saved, singles) = SavedLanes::load_for_pipeline(
+            state,
+            &integration,
+            events,
+            &mut self.removed,
+            save.is_changing,
+            now,
+            changes,
+        )
+        .await?;
+        let SavedLanes { mut alerts, retention, letters, is_known, is_moved } = saved;
         let batch = BatchLane::load(state, self.stores.numbered_bulk(), &integration, now, changes).await?;
         if let Some(before) = self.all.get(&name) {
             alerts.take_waiting(&before.alerts, now);
         }
-        let pipeline = self.unclaimed_groups.claim(&integration, &alerts, is_known, latest.ledger);
+        let mut pipeline = self.unclaimed_groups.claim(&integration, &alerts, is_known, latest.ledger);
+        pipeline.resume(singles);
         self.settings += 1;
         // Nothing is sent to another destination before that is saved. After a crash, it would be the old one again.
         let saved_with = if is_moved { save.number } else { 0 };
