@@ -2,9 +2,8 @@
 //! no kind or metric of KurrentDB themselves.
 
 mod consumers;
-pub(crate) mod logged_cause;
-pub(crate) mod maintenance;
 pub(crate) mod metrics;
+pub(crate) mod notes;
 pub(crate) mod title;
 
 #[expect(deprecated, reason = "former names stay available")]

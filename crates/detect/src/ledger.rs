@@ -8,8 +8,7 @@ use tidegate_event::{
     Acknowledgement, EpisodeId, IssueEvent, IssueKey, Name, Origin, Resource, Sample, Stability, time,
 };
 
-use crate::kinds::logged_cause;
-use crate::kinds::maintenance::Maintenance;
+use crate::kinds::notes::Notes;
 use crate::ledger::content::Content;
 use crate::ledger::entry::Entry;
 use crate::{Condition, Finding};
@@ -67,7 +66,7 @@ pub struct Ledger {
     closed: Closed,
     /// When issues closed in the last hour.
     closed_at: BTreeMap<IssueKey, DateTime<Utc>>,
-    maintenance: Maintenance,
+    notes: Notes,
 }
 
 impl Ledger {
@@ -93,7 +92,7 @@ impl Ledger {
             retired: BTreeMap::new(),
             closed: Closed::default(),
             closed_at: BTreeMap::new(),
-            maintenance: Maintenance::default(),
+            notes: Notes::default(),
         }
     }
 
@@ -163,7 +162,7 @@ impl Ledger {
     /// Records the index merges and scavenges that a sample reports. Ignores other samples.
     #[inline]
     pub fn observe(&mut self, sample: &Sample) {
-        self.maintenance.observe(sample);
+        self.notes.observe(sample);
     }
 
     /// Processes a finding. Returns the resulting event, if there is one now.
@@ -182,28 +181,24 @@ impl Ledger {
         if !is_open && self.has_open_cause(&finding.key) {
             return None;
         }
-        let Finding { key, mut condition, at } = finding;
+        let Finding { key, condition, at } = finding;
         if is_open {
             self.waiting.insert(key.clone());
-        }
-        if let Condition::Met(details) = &mut condition {
-            let current = self.open.values().filter(|entry| entry.gone.is_none()).map(|entry| &entry.last);
-            logged_cause::add(&key, details, current);
-            self.maintenance.add(&key, details);
         }
         match condition {
             Condition::Met(details) if !is_open => {
                 let episode = EpisodeId::new(at, self.random.bytes());
                 let is_unstable =
                     self.is_steady && self.closed_at.get(&key).is_some_and(|closed| at - *closed < RETURNS_WITHIN);
-                let opening = Content::of(&key, details, is_unstable).into_event(key, episode, at);
+                let opening = Content::of(&key, details, self.notes(&key), is_unstable).into_event(key, episode, at);
                 let opened_at = time::truncate(since).min(opening.at);
                 Some(self.record(IssueEvent { opened_at, ..opening }, at))
             }
             Condition::Met(details) => {
+                let notes = self.notes(&key);
                 let entry = self.open.get_mut(&key)?;
                 let is_back = entry.gone.take().is_some();
-                let content = Content::of(&key, details, entry.is_unstable);
+                let content = Content::of(&key, details, notes, entry.is_unstable);
                 let is_steady = self.is_steady && key.origin() == Origin::Own;
                 let content = if is_steady { entry.with_steady_severity(content, at) } else { content };
                 self.update(&key, content, is_back, at)
@@ -234,7 +229,7 @@ impl Ledger {
     pub fn tick(&mut self, now: DateTime<Utc>) -> Vec<IssueEvent> {
         let interval = self.update_interval;
         self.closed_at.retain(|_, closed| now - *closed < RETURNS_WITHIN);
-        self.maintenance.expire(now);
+        self.notes.expire(now);
         let due = |entry: &Entry| {
             (entry.pending.is_some() && entry.is_due(now, interval)) || entry.is_lower(now) || entry.is_gone(now)
         };
@@ -266,6 +261,12 @@ impl Ledger {
             self.waiting.insert(key.clone());
         }
         Some(event)
+    }
+
+    /// Returns the sentences to add to the cause of an issue.
+    fn notes(&self, key: &IssueKey) -> String {
+        let current = self.open.values().filter(|entry| entry.gone.is_none());
+        self.notes.of(key, current.map(|entry| &entry.last))
     }
 
     /// Returns whether `symptom` is explained by another open issue.
@@ -359,7 +360,7 @@ impl Ledger {
         }
         let at_once = at_once || content.severity != entry.last.severity || content.stale != entry.last.stale;
         // Routes and mutes depend on the labels.
-        let at_once = at_once || content.extra_labels != *entry.last.key.extra_labels();
+        let at_once = at_once || content.saved.extra_labels != *entry.last.key.extra_labels();
         entry.pending = Some(content);
         if at_once || entry.is_due(at, interval) { self.emit_pending(key, at) } else { None }
     }

@@ -1,8 +1,10 @@
 //! Detectors for the logs of KurrentDB. They only remember nodes with an open issue.
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{IssueEvent, LogRecord, Reading, Resource, figure, text};
+use tidegate_event::internal::{saved, with_reason};
+use tidegate_event::{IssueEvent, LogRecord, Name, Reading, Resource, figure, text};
 
+use crate::ledger::content::without_notes;
 use crate::resources::{Resources, State};
 use crate::{Condition, Finding, IssueDetails};
 
@@ -47,6 +49,8 @@ enum Clock {
 #[derive(Debug, Default)]
 struct LoggedIssue {
     details: Option<IssueDetails>,
+    /// The cause in one sentence, for the issues that this one explains.
+    reason: Option<Name>,
     /// The number of lines that reported the problem.
     lines: f64,
     /// When the time without another such line began, by each [`Clock`]: the last one, or the first other sign of the node
@@ -68,7 +72,7 @@ impl State for LoggedIssue {
         let cause = if issue.stale {
             format!("The node first logged this at {}.", figure::time(issue.opened_at))
         } else {
-            issue.cause.clone()
+            without_notes(issue).to_owned()
         };
         self.details = Some(IssueDetails {
             severity: issue.severity,
@@ -77,6 +81,7 @@ impl State for LoggedIssue {
             remedy: issue.remedy.clone(),
             evidence: issue.evidence.clone(),
         });
+        self.reason.clone_from(&saved(&issue.key).reason);
         self.lines = issue.evidence.first().map_or(1.0, |lines| lines.value);
     }
 }
@@ -102,12 +107,21 @@ impl LoggedIssue {
 }
 
 impl Resources<LoggedIssue> {
+    fn finding_with_reason(&self, resource: &Resource, condition: Condition, at: DateTime<Utc>) -> Finding {
+        let finding = self.finding(resource, condition, at);
+        match self.get(resource).and_then(|node| node.state.reason.as_deref()) {
+            Some(reason) => Finding { key: with_reason(finding.key, reason), ..finding },
+            None => finding,
+        }
+    }
+
     /// Processes a line that reports the problem: opens or updates the issue. `details` creates it from the evidence. A line
     /// that `may_repeat` another one has no effect shortly after it.
     fn failure(
         &mut self,
         record: &LogRecord,
         may_repeat: bool,
+        reason: Option<Name>,
         details: impl FnOnce(Vec<Reading>) -> IssueDetails,
         findings: &mut Vec<Finding>,
     ) {
@@ -124,10 +138,11 @@ impl Resources<LoggedIssue> {
                 details.severity = details.severity.max(earlier.severity);
             }
             node.state.details = Some(details.clone());
+            node.state.reason = reason;
             Some(details)
         });
         let condition = details.map(Condition::Met);
-        findings.extend(condition.map(|condition| self.finding(&record.resource, condition, record.at)));
+        findings.extend(condition.map(|condition| self.finding_with_reason(&record.resource, condition, record.at)));
     }
 
     /// Processes any other sign of a node: closes an open issue if `resolved` returns a cause, and reports it again after
@@ -151,7 +166,7 @@ impl Resources<LoggedIssue> {
         if matches!(condition, Condition::Cleared { .. }) {
             self.remove(resource);
         }
-        findings.push(self.finding(resource, condition, at));
+        findings.push(self.finding_with_reason(resource, condition, at));
     }
 }
 

@@ -111,12 +111,12 @@ impl From<&IssueEvent> for GroupedAlert {
 impl IssueEvent {
     /// Sets the reason to notify. The router does this for a delivery; it is not part of the JSON form.
     pub fn with_notice(mut self, notice: Notice) -> Self {
-        self.key.attachments_mut().notice = Some(notice);
+        self.key.transient_mut().notice = Some(notice);
         self
     }
 
     /// Returns the reason why this event must notify people, if it is not the first or a more severe one.
     pub fn notice(&self) -> Option<Notice> {
-        self.key.attachments().notice
+        self.key.transient().notice
     }
 }

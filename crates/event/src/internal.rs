@@ -1,5 +1,6 @@
 //! Items for the other crates of tidegate. They can change in any version.
 
+pub use crate::attachments::Saved;
 pub use crate::kind::{API_INTEGRATIONS_FAILING, Incident, Kind, Machine, Metric, NOT_MEASURED, Need, Request, TITLE};
 pub use crate::level_names::{parse_level, parse_level_number};
 pub use crate::plain::{full, to_plain};
@@ -16,9 +17,28 @@ pub fn issue_bytes(issue: &IssueEvent) -> usize {
     size_of::<IssueEvent>() + issue.text_bytes()
 }
 
+/// Returns the saved attachments of a key.
+pub fn saved(key: &IssueKey) -> &Saved {
+    key.saved()
+}
+
+/// Replaces the saved attachments of a key.
+pub fn with_saved(mut key: IssueKey, saved: Saved) -> IssueKey {
+    if *key.saved() != saved {
+        *key.saved_mut() = saved;
+    }
+    key
+}
+
+/// Returns a key with the [reason](Saved::reason) for the issues that it explains.
+pub fn with_reason(mut key: IssueKey, reason: &str) -> IssueKey {
+    key.saved_mut().reason = Some(reason.into());
+    key
+}
+
 /// Returns the key of an issue of a whole cluster, with the nodes that it is about. They are not part of the identity.
 pub fn with_nodes(mut key: IssueKey, nodes: Vec<Name>) -> IssueKey {
-    key.attachments_mut().nodes = Some(nodes.into());
+    key.transient_mut().nodes = Some(nodes.into());
     key
 }
 
@@ -26,7 +46,7 @@ pub fn with_nodes(mut key: IssueKey, nodes: Vec<Name>) -> IssueKey {
 pub fn nodes(key: &IssueKey) -> &[Name] {
     match &key.resource().node {
         Some(node) => std::slice::from_ref(node),
-        None => key.attachments().nodes.as_deref().unwrap_or_default(),
+        None => key.transient().nodes.as_deref().unwrap_or_default(),
     }
 }
 

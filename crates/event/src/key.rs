@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::{Acknowledgement, GroupContent, Guide, IssueEvent, Labels, Name, Notice, Resource, Stability};
+use crate::attachments::{Saved, Transient};
+use crate::{Acknowledgement, GroupContent, Labels, Name, Resource, Stability};
 
 /// The maximum length of an id: PagerDuty's `dedup_key` is the shortest field that holds it (255, Events API v2).
 const LONGEST: usize = 255;
@@ -24,28 +25,8 @@ struct Inner {
     labels: Labels,
     /// The digest of the labels; zero without any.
     digest: [u8; 16],
-    annotations: Labels,
-    extra_labels: Labels,
-    attachments: Attachments,
-}
-
-/// The values of an event that are neither identity nor labels.
-///
-/// `IssueEvent` cannot hold them, because programs create it with all its fields. Only the group, the acknowledgement and the
-/// stability are in the JSON form.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct Attachments {
-    pub(crate) group: Option<Arc<GroupContent>>,
-    pub(crate) acknowledgement: Option<Arc<Acknowledgement>>,
-    pub(crate) stability: Stability,
-    pub(crate) guide: Option<Guide>,
-    pub(crate) notice: Option<Notice>,
-    /// The address of the page of the episode.
-    pub(crate) url: Option<Name>,
-    /// The nodes that an issue of a whole cluster is about.
-    pub(crate) nodes: Option<Arc<[Name]>>,
-    /// The event that a plain one stands for.
-    pub(crate) full: Option<Arc<IssueEvent>>,
+    saved: Saved,
+    transient: Transient,
 }
 
 impl IssueKey {
@@ -63,8 +44,8 @@ impl IssueKey {
 
     /// Sets the annotations, such as `runbook_url`. They are not part of the identity.
     pub fn with_annotations(mut self, annotations: Labels) -> Self {
-        if self.inner.annotations != annotations {
-            Arc::make_mut(&mut self.inner).annotations = annotations;
+        if self.saved().annotations != annotations {
+            self.saved_mut().annotations = annotations;
         }
         self
     }
@@ -72,30 +53,39 @@ impl IssueKey {
     /// Sets labels that an own issue has in its [view as labels](Self::label_view), such as those of a series. They are
     /// not part of the identity.
     pub fn with_extra_labels(mut self, labels: Labels) -> Self {
-        if self.inner.extra_labels != labels {
-            Arc::make_mut(&mut self.inner).extra_labels = labels;
+        if self.saved().extra_labels != labels {
+            self.saved_mut().extra_labels = labels;
         }
         self
     }
 
     /// Sets the alerts of a group. They are not part of the identity.
     pub fn with_group(mut self, content: GroupContent) -> Self {
-        self.attachments_mut().group = Some(Arc::new(content));
+        self.saved_mut().group = Some(Arc::new(content));
         self
     }
 
     /// Returns the alerts of a group; `None` for other issues.
     pub fn group(&self) -> Option<&GroupContent> {
-        self.attachments().group.as_deref()
+        self.saved().group.as_deref()
     }
 
-    pub(crate) fn attachments(&self) -> &Attachments {
-        &self.inner.attachments
+    pub(crate) fn saved(&self) -> &Saved {
+        &self.inner.saved
     }
 
     /// Copies the key if it is shared.
-    pub(crate) fn attachments_mut(&mut self) -> &mut Attachments {
-        &mut Arc::make_mut(&mut self.inner).attachments
+    pub(crate) fn saved_mut(&mut self) -> &mut Saved {
+        &mut Arc::make_mut(&mut self.inner).saved
+    }
+
+    pub(crate) fn transient(&self) -> &Transient {
+        &self.inner.transient
+    }
+
+    /// Copies the key if it is shared.
+    pub(crate) fn transient_mut(&mut self) -> &mut Transient {
+        &mut Arc::make_mut(&mut self.inner).transient
     }
 
     /// Returns the labels. The issues of detectors have none.
@@ -105,12 +95,12 @@ impl IssueKey {
 
     /// Returns the annotations.
     pub fn annotations(&self) -> &Labels {
-        &self.inner.annotations
+        &self.saved().annotations
     }
 
     /// Returns the [extra labels](Self::with_extra_labels) of an own issue.
     pub fn extra_labels(&self) -> &Labels {
-        &self.inner.extra_labels
+        &self.saved().extra_labels
     }
 
     /// Returns the kind of issue.
@@ -132,7 +122,7 @@ impl IssueKey {
     /// Other bytes than `[A-Za-z0-9.-]` are written as `_` and two upper-case hexadecimal digits. A longer id is cut after at
     /// most 188 bytes, followed by `_h.` and the SHA-256 of the whole id.
     pub fn id(&self) -> String {
-        if let Some(full) = &self.attachments().full {
+        if let Some(full) = &self.transient().full {
             return full.key.id();
         }
         let Resource { cluster, node, part } = &self.inner.resource;
@@ -152,8 +142,8 @@ impl IssueKey {
 
     /// Returns the bytes of its names, without regard to sharing.
     pub(crate) fn text_bytes(&self) -> usize {
-        let Inner { kind, resource, labels, annotations, extra_labels, .. } = &*self.inner;
-        let pairs = labels.text_bytes() + annotations.text_bytes() + extra_labels.text_bytes();
+        let Inner { kind, resource, labels, saved, .. } = &*self.inner;
+        let pairs = labels.text_bytes() + saved.annotations.text_bytes() + saved.extra_labels.text_bytes();
         let group = self.group().map_or(0, GroupContent::text_bytes);
         kind.len() + resource.text_bytes() + pairs + group
     }
@@ -253,6 +243,7 @@ impl fmt::Display for IssueKey {
     }
 }
 
+/// It repeats the fields of [`Saved`], because `flatten` would buffer the members of each group.
 #[derive(Deserialize)]
 struct Wire {
     kind: Name,
@@ -269,6 +260,10 @@ struct Wire {
     acknowledgement: Option<Acknowledgement>,
     #[serde(default)]
     stability: Stability,
+    #[serde(default)]
+    notes: Option<Name>,
+    #[serde(default)]
+    reason: Option<Name>,
 }
 
 #[derive(Serialize)]
@@ -278,50 +273,31 @@ struct WireRef<'a> {
     resource: &'a Resource,
     #[serde(skip_serializing_if = "Labels::is_empty")]
     labels: &'a Labels,
-    #[serde(skip_serializing_if = "Labels::is_empty")]
-    annotations: &'a Labels,
-    #[serde(skip_serializing_if = "Labels::is_empty")]
-    extra_labels: &'a Labels,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    group: Option<&'a GroupContent>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    acknowledgement: Option<&'a Acknowledgement>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    stability: Option<Stability>,
+    #[serde(flatten)]
+    saved: &'a Saved,
     /// For readers that cannot compute the id. It is ignored when the key is read.
     id: String,
 }
 
 impl Serialize for IssueKey {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Inner { kind, resource, labels, annotations, extra_labels, attachments, .. } = &*self.inner;
-        let wire = WireRef {
-            kind,
-            resource,
-            labels,
-            annotations,
-            extra_labels,
-            group: attachments.group.as_deref(),
-            acknowledgement: attachments.acknowledgement.as_deref(),
-            stability: Some(attachments.stability).filter(|stability| *stability != Stability::Steady),
-            id: self.id(),
-        };
-        wire.serialize(serializer)
+        let Inner { kind, resource, labels, saved, .. } = &*self.inner;
+        WireRef { kind, resource, labels, saved, id: self.id() }.serialize(serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for IssueKey {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let wire = Wire::deserialize(deserializer)?;
-        let mut key = Self::new(wire.kind, wire.resource)
-            .with_labels(wire.labels)
-            .with_annotations(wire.annotations)
-            .with_extra_labels(wire.extra_labels);
-        *key.attachments_mut() = Attachments {
+        let mut key = Self::new(wire.kind, wire.resource).with_labels(wire.labels);
+        *key.saved_mut() = Saved {
+            annotations: wire.annotations,
+            extra_labels: wire.extra_labels,
             group: wire.group.map(Arc::new),
             acknowledgement: wire.acknowledgement.map(Arc::new),
             stability: wire.stability,
-            ..Attachments::default()
+            notes: wire.notes,
+            reason: wire.reason,
         };
         Ok(key)
     }

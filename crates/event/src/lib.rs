@@ -36,6 +36,7 @@
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod acknowledgement;
+mod attachments;
 mod control_plane;
 mod cursor;
 mod deprecated;

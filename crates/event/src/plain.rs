@@ -2,7 +2,10 @@
 
 use std::sync::Arc;
 
-use crate::{Event, GroupContent, GroupedAlert, IssueEvent, IssueKey, Labels, Name, Notification, Resource};
+use crate::attachments::Saved;
+use crate::{
+    Acknowledgement, Event, GroupContent, GroupedAlert, IssueEvent, IssueKey, Labels, Name, Notification, Resource,
+};
 
 /// The longest name or value, and the longest line, in characters.
 const WORD: usize = 64;
@@ -16,13 +19,13 @@ const MEMBERS: usize = 5;
 impl IssueEvent {
     /// Returns whether this is the minimal text of an alert that the service has rejected. A sink then omits its templates.
     pub fn is_plain(&self) -> bool {
-        self.key.attachments().full.is_some()
+        self.key.transient().full.is_some()
     }
 }
 
 /// Returns the event that a [plain](IssueEvent::is_plain) one stands for, or else `issue`.
 pub fn full(issue: &IssueEvent) -> &IssueEvent {
-    issue.key.attachments().full.as_deref().unwrap_or(issue)
+    issue.key.transient().full.as_deref().unwrap_or(issue)
 }
 
 /// Returns the plain form of an issue or a notification. An issue keeps its ID.
@@ -63,24 +66,30 @@ fn plain_key(full: &IssueEvent) -> IssueKey {
     let [cluster, node, part] = [cluster, node, part].map(|name| name.as_deref().map(word));
     let mut key = IssueKey::new(word(full.key.kind()), Resource { cluster, node, part });
     key = key.with_labels(plain_labels(full.key.labels()));
-    let attachments = key.attachments_mut();
-    attachments.stability = full.key.attachments().stability;
-    attachments.notice = full.notice();
-    attachments.group = full.key.group().map(plain_group).map(Arc::new);
-    attachments.acknowledgement = full.acknowledgement().map(|given| {
-        let mut given = given.clone();
-        given.author = ascii(&given.author, WORD);
-        given.note.clear();
-        Arc::new(given)
-    });
-    attachments.full = Some(Arc::new(full.clone()));
+    let saved = full.key.saved();
+    *key.saved_mut() = Saved {
+        annotations: Labels::new(),
+        extra_labels: Labels::new(),
+        group: saved.group.as_deref().map(plain_group).map(Arc::new),
+        acknowledgement: saved.acknowledgement.as_deref().map(plain_acknowledgement).map(Arc::new),
+        stability: saved.stability,
+        notes: None,
+        reason: None,
+    };
+    key.transient_mut().notice = full.notice();
+    key.transient_mut().full = Some(Arc::new(full.clone()));
     key
+}
+
+fn plain_acknowledgement(given: &Acknowledgement) -> Acknowledgement {
+    Acknowledgement { author: ascii(&given.author, WORD), note: String::new(), ..given.clone() }
 }
 
 /// Returns the key of `full` without any annotations, and with the other attachments of `plain`.
 fn without_annotations(full: &IssueEvent, plain: &IssueKey) -> IssueKey {
-    let mut key = full.key.clone().with_annotations(Labels::new());
-    *key.attachments_mut() = plain.attachments().clone();
+    let mut key = full.key.clone();
+    *key.saved_mut() = Saved { extra_labels: full.key.extra_labels().clone(), ..plain.saved().clone() };
+    *key.transient_mut() = plain.transient().clone();
     let Some(group) = full.key.group() else { return key };
     let exact = |alert: &GroupedAlert| GroupedAlert { labels: alert.labels.clone(), ..plain_alert(alert) };
     key.with_group(GroupContent::new(group.labels.clone(), group.firing, group.alerts.iter().map(exact).collect()))
@@ -146,7 +155,7 @@ mod tests {
             IssueEvent::new(key.with_annotations(labels), EpisodeId::new(at, [0; 10]), Severity::Critical, &odd, at);
         issue.cause.clone_from(&odd);
         let content = GroupContent::new(Labels::new(), 1, vec![GroupedAlert::from(&issue); 100]);
-        issue.key.attachments_mut().acknowledgement = Some(Arc::new(Acknowledgement::new(&*odd, at)));
+        issue.key.saved_mut().acknowledgement = Some(Arc::new(Acknowledgement::new(&*odd, at)));
         let group = IssueEvent { key: issue.key.clone().with_group(content), ..issue.clone() };
 
         for (full, start) in [(issue, "Disk? at node gr??e ?b???"), (group, "1 firing: Disk?")] {

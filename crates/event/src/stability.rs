@@ -19,14 +19,14 @@ pub enum Stability {
 impl IssueEvent {
     /// Sets the stability. The ledger does this; tests of sinks may need it.
     pub fn with_stability(mut self, stability: Stability) -> Self {
-        if self.key.attachments().stability != stability {
-            self.key.attachments_mut().stability = stability;
+        if self.key.saved().stability != stability {
+            self.key.saved_mut().stability = stability;
         }
         self
     }
 
     /// Returns whether the problem comes and goes.
     pub fn stability(&self) -> Stability {
-        if self.is_closed() { Stability::Steady } else { self.key.attachments().stability }
+        if self.is_closed() { Stability::Steady } else { self.key.saved().stability }
     }
 }

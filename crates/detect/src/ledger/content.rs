@@ -1,5 +1,6 @@
 use chrono::{DateTime, Utc};
-use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Labels, Name, Reading, Severity, Stability};
+use tidegate_event::internal::{Saved, saved, with_saved};
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Reading, Severity, Stability};
 
 use crate::IssueDetails;
 use crate::kinds::title;
@@ -18,72 +19,66 @@ pub(super) struct Content {
     pub(super) cause: String,
     pub(super) remedy: Name,
     pub(super) evidence: Vec<Reading>,
-    pub(super) annotations: Labels,
-    pub(super) extra_labels: Labels,
     pub(super) stale: bool,
-    pub(super) stability: Stability,
+    /// Without the acknowledgement, which belongs to the episode and not to a finding.
+    pub(super) saved: Saved,
 }
 
 impl Content {
-    pub(super) fn of(key: &IssueKey, details: IssueDetails, is_unstable: bool) -> Self {
-        let IssueDetails { severity, summary, mut cause, remedy, evidence } = details;
+    /// Creates the content of a finding. `notes` follow its cause.
+    pub(super) fn of(key: &IssueKey, details: IssueDetails, mut notes: String, is_unstable: bool) -> Self {
+        let IssueDetails { severity, summary, cause, remedy, evidence } = details;
+        let mut saved = without_acknowledgement(key);
+        saved.stability = if is_unstable { Stability::Unstable } else { Stability::Steady };
         if is_unstable {
-            cause.push_str(UNSTABLE);
+            notes.push_str(UNSTABLE);
         }
-        Self {
-            severity,
-            summary,
-            cause,
-            remedy,
-            evidence: finite(evidence),
-            annotations: key.annotations().clone(),
-            extra_labels: key.extra_labels().clone(),
-            stale: false,
-            stability: if is_unstable { Stability::Unstable } else { Stability::Steady },
-        }
+        let content =
+            Self { severity, summary, cause: String::new(), remedy, evidence: finite(evidence), stale: false, saved };
+        content.with_cause(cause, &notes)
+    }
+
+    pub(super) fn with_cause(mut self, cause: String, notes: &str) -> Self {
+        self.cause = cause + notes;
+        self.saved.notes = (!notes.is_empty()).then(|| notes.into());
+        self
     }
 
     /// Returns the latest content, including a delayed update.
     pub(super) fn latest(entry: &Entry) -> Self {
         entry.pending.clone().unwrap_or_else(|| {
             let IssueEvent { key, severity, summary, cause, remedy, evidence, stale, .. } = entry.last.clone();
-            let (annotations, extra_labels) = (key.annotations().clone(), key.extra_labels().clone());
-            let stability = entry.last.stability();
-            Self { severity, summary, cause, remedy, evidence, annotations, extra_labels, stale, stability }
+            Self { severity, summary, cause, remedy, evidence, stale, saved: without_acknowledgement(&key) }
         })
     }
 
     /// Returns the content while the problem is gone and may return.
     pub(super) fn gone(entry: &Entry, cause: &str) -> Self {
-        let latest = Self::latest(entry);
+        let mut latest = Self::latest(entry).with_cause(cause.to_owned(), GONE);
+        latest.saved.stability = Stability::Recovering;
         let summary = title::of(&entry.last.key).map_or(latest.summary, |title| format!("Recovered: {title}"));
-        Self { summary, cause: format!("{cause}{GONE}"), stale: false, stability: Stability::Recovering, ..latest }
+        Self { summary, stale: false, ..latest }
     }
 
     /// Returns the latest content, marked as stale.
     pub(super) fn stale(entry: &Entry, why: String) -> Self {
-        Self { cause: why, stale: true, ..Self::latest(entry) }
+        Self { stale: true, ..Self::latest(entry).with_cause(why, "") }
     }
 
     pub(super) fn equals(&self, event: &IssueEvent) -> bool {
         self.severity == event.severity
             && self.stale == event.stale
-            && self.stability == event.stability()
             && self.summary == event.summary
             && self.cause == event.cause
             && self.remedy == event.remedy
             && self.evidence == event.evidence
-            && self.annotations == *event.key.annotations()
-            && self.extra_labels == *event.key.extra_labels()
+            && self.saved == without_acknowledgement(&event.key)
     }
 
     /// Creates the first event of an episode.
     pub(super) fn into_event(self, key: IssueKey, episode: EpisodeId, at: DateTime<Utc>) -> IssueEvent {
-        let Self { severity, summary, cause, remedy, evidence, annotations, extra_labels, stale, stability } = self;
-        let key = key.with_annotations(annotations).with_extra_labels(extra_labels);
-        // A detector may reuse the key of an earlier episode.
-        let event =
-            IssueEvent::new(key, episode, severity, summary, at).with_acknowledgement(None).with_stability(stability);
+        let Self { severity, summary, cause, remedy, evidence, stale, saved } = self;
+        let event = IssueEvent::new(with_saved(key, saved), episode, severity, summary, at);
         IssueEvent { cause, remedy, evidence, stale, ..event }
     }
 
@@ -98,9 +93,21 @@ impl Content {
     }
 }
 
-/// Returns the cause of a recovering issue as its detector has written it.
-pub(super) fn without_note(cause: &str) -> String {
-    cause.strip_suffix(GONE).unwrap_or(cause).to_owned()
+fn without_acknowledgement(key: &IssueKey) -> Saved {
+    let mut saved = saved(key).clone();
+    saved.acknowledgement = None;
+    saved
+}
+
+/// Returns the cause of an issue as its detector has written it.
+pub(crate) fn without_notes(issue: &IssueEvent) -> &str {
+    // Earlier versions did not save the notes.
+    let notes = saved(&issue.key).notes.as_deref().unwrap_or(match issue.stability() {
+        Stability::Recovering => GONE,
+        Stability::Unstable => UNSTABLE,
+        _ => "",
+    });
+    issue.cause.strip_suffix(notes).unwrap_or(&issue.cause)
 }
 
 /// Removes readings that are not finite. JSON cannot represent them, and NaN never equals itself.

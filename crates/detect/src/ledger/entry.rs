@@ -29,7 +29,8 @@ pub(super) struct Entry {
 impl Entry {
     pub(super) fn new(last: IssueEvent, emitted_at: DateTime<Utc>) -> Self {
         let is_unstable = last.stability() != Stability::Steady;
-        let gone = (last.stability() == Stability::Recovering).then(|| (last.at, content::without_note(&last.cause)));
+        let gone =
+            (last.stability() == Stability::Recovering).then(|| (last.at, content::without_notes(&last).to_owned()));
         Self { last, emitted_at, pending: None, lower: None, is_unstable, gone }
     }
 
@@ -82,9 +83,11 @@ impl Entry {
     }
 
     pub(super) fn closing(&self, cause: String, at: DateTime<Utc>) -> IssueEvent {
-        let latest = Content::latest(self);
+        let mut latest = Content::latest(self).with_cause(cause, "");
+        latest.saved.stability = Stability::Steady;
+        latest.saved.reason = None;
         let summary = title::of(&self.last.key).unwrap_or(latest.summary);
-        let content = Content { summary, cause, stale: false, stability: Stability::Steady, ..latest };
+        let content = Content { summary, stale: false, ..latest };
         IssueEvent { state: IssueState::Closed, ..content.into_next(&self.last, at) }
     }
 }

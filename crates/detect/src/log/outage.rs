@@ -156,14 +156,16 @@ impl Outages {
     fn open(&mut self, record: &LogRecord, problem: Problem, findings: &mut Vec<Finding>) {
         let Common { severity, remedy, .. } = &self.settings.common;
         let own_remedy = problem.remedy.filter(|_| matches!(remedy, Remedy::Command { .. }));
+        let line = quote(record);
+        let reason = format!("{} {}", problem.cause, line.split(". ").next().unwrap_or_default());
         let details = |evidence| IssueDetails {
             severity: severity.unwrap_or(problem.severity),
             summary: format!("{}{}", problem.summary, on(&record.resource)),
-            cause: format!("{} {}", problem.cause, quote(record)),
+            cause: format!("{} {line}", problem.cause),
             remedy: own_remedy.map_or_else(|| remedy.text_for(&record.resource), Into::into),
             evidence,
         };
-        self.nodes.failure(record, problem.repeats, details, findings);
+        self.nodes.failure(record, problem.repeats, Some(reason.into()), details, findings);
     }
 
     /// Each node that responds with its own state is running.

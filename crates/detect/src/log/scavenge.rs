@@ -86,7 +86,7 @@ impl ScavengeFailed {
                 remedy,
                 evidence,
             };
-            self.nodes.failure(record, false, details, findings);
+            self.nodes.failure(record, false, None, details, findings);
             return;
         }
         let resolved = |issue: &mut LoggedIssue| {

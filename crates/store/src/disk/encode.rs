@@ -2,9 +2,10 @@
 //! See `docs/formats.md`.
 
 use chrono::{DateTime, Utc};
+use tidegate_event::internal::{Saved, saved};
 use tidegate_event::{
     Event, IssueEvent, IssueState, LogFlag, LogLevel, LogRecord, Notification, Reading, Resource, Sample, SampleKind,
-    Severity, Stability,
+    Severity,
 };
 
 use super::bytes::{put_text, put_varint};
@@ -18,9 +19,7 @@ pub(super) const METRIC: u8 = 4;
 
 /// Returns whether an issue has parts that only the JSON form holds.
 fn needs_json(issue: &IssueEvent) -> bool {
-    let key = &issue.key;
-    let has_labels = [key.labels(), key.annotations(), key.extra_labels()].iter().any(|labels| !labels.is_empty());
-    has_labels || issue.acknowledgement().is_some() || issue.stability() != Stability::Steady
+    !issue.key.labels().is_empty() || *saved(&issue.key) != Saved::default()
 }
 
 pub(super) fn encode(event: &Event, bytes: &mut Vec<u8>) {
