@@ -96,7 +96,7 @@ fn accepts_every_configuration_file() {
     assert!(count >= 72, "{count} files");
 }
 
-/// The secrets that only the samples of commit 232e2cba expect.
+/// The secrets that the samples expect since commit 232e2cba.
 const SECRET_FILES_232E2CBA: [(&str, &str); 13] = [
     ("agents-token", "s3cret-of-the-agents"),
     ("discord-url", "https://discord.com/api/webhooks/1/token"),
@@ -122,9 +122,25 @@ const VARIABLES_232E2CBA: [(&str, &str); 5] = [
 
 #[test]
 fn accepts_the_configuration_files_of_232e2cba() {
+    assert_eq!(check_samples("232e2cba", &[], &[]), 44);
+}
+
+#[test]
+fn accepts_the_configuration_files_of_85464003() {
+    let secrets = [
+        ("anna-token", "s3cret-of-the-user-anna"),
+        ("ben-token", "s3cret-of-the-user-ben"),
+        ("kurrentdb-password", "changeit"),
+        ("node-token", "s3cret-of-the-nodes"),
+    ];
+    assert_eq!(check_samples("85464003", &secrets, &VARIABLES), 39);
+}
+
+/// Checks the samples of a commit with additional secret files and variables. Returns the number of samples.
+fn check_samples(commit: &str, secrets: &[(&str, &str)], variables: &[(&str, &str)]) -> usize {
     let scratch = TempDir::new().expect("created");
     let write = |name: &str, text: &str| std::fs::write(scratch.path().join(name), text).expect("written");
-    for (name, secret) in SECRET_FILES.into_iter().chain(SECRET_FILES_232E2CBA) {
+    for (name, secret) in SECRET_FILES.iter().chain(&SECRET_FILES_232E2CBA).chain(secrets) {
         write(name, secret);
     }
     let tls = rcgen::generate_simple_self_signed(["agent1".to_owned()]).expect("a certificate");
@@ -135,15 +151,16 @@ fn accepts_the_configuration_files_of_232e2cba() {
         write(key, &tls.signing_key.serialize_pem());
     }
     let mut count = 0;
-    for entry in folder("configurations/232e2cba").read_dir().expect("readable") {
+    for entry in folder("configurations").join(commit).read_dir().expect("readable") {
         let source = entry.expect("readable").path();
         let file = scratch.path().join("tidegate.toml");
         std::fs::copy(&source, &file).expect("copied");
-        let output = tidegate().arg("check").arg(&file).envs(VARIABLES_232E2CBA).output().expect("started");
+        let variables = VARIABLES_232E2CBA.iter().chain(variables).copied();
+        let output = tidegate().arg("check").arg(&file).envs(variables).output().expect("started");
         assert!(output.status.success(), "{}\n{}", source.display(), text(&output));
         count += 1;
     }
-    assert_eq!(count, 44);
+    count
 }
 
 /// A mock of PagerDuty that refuses events of `node-d`, and all events while it is down.
