@@ -21,6 +21,7 @@ use crate::{Agent, Site, TIME_LIMIT, folder, unpack};
 #[expect(dead_code, reason = "shared with other tests")]
 mod client;
 mod commit_232e2cba;
+mod commit_85464003;
 
 /// The addresses are part of the state: with others, the agent would find a new destination and new nodes.
 const HOST: Ipv4Addr = Ipv4Addr::new(127, 0, 45, 5);

@@ -33,13 +33,13 @@ fn saved(site: &Site, summary: &str) -> Value {
 }
 
 /// Returns the issues that an integration has received since the upgrade.
-fn received(server: &Server, integration: &str) -> Vec<Value> {
+pub(super) fn received(server: &Server, integration: &str) -> Vec<Value> {
     let requests = server.received().into_iter().map(|received| received.request);
     let messages = requests.filter(|request| request.uri().path().ends_with(integration));
     messages.map(|request| serde_json::from_slice::<Value>(request.body()).expect("JSON")["data"].take()).collect()
 }
 
-async fn wait_for(server: &Server, integration: &str, condition: impl Fn(&Value) -> bool) -> Value {
+pub(super) async fn wait_for(server: &Server, integration: &str, condition: impl Fn(&Value) -> bool) -> Value {
     let began = Instant::now();
     loop {
         let issues = received(server, integration);
@@ -55,7 +55,7 @@ fn starts(text: &Value, start: &str) -> bool {
     text.as_str().is_some_and(|text| text.starts_with(start))
 }
 
-fn contains(text: &Value, part: &str) -> bool {
+pub(super) fn contains(text: &Value, part: &str) -> bool {
     text.as_str().is_some_and(|text| text.contains(part))
 }
 
