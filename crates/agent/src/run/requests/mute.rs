@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use tidegate::base::{Clock, SystemClock};
-use tidegate::event::figure;
+use tidegate::event::{IssueEvent, figure};
 use tidegate::router::{Mute, MuteWindow, is_group};
 use tidegate::sinks::console::escape;
 
@@ -34,7 +34,7 @@ pub(crate) enum Request {
 
 pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, String> {
     match request {
-        Request::Add(mute) => add(tools, *mute).await,
+        Request::Add(mute) => add(tools, *mute, None).await,
         Request::AddOpen { mute, words, all } => add_open(tools, *mute, &words, all).await,
         Request::List => {
             let (mutes, windows) = current(tools).await?;
@@ -60,7 +60,7 @@ async fn add_open(tools: &Tools, mut mute: Mute, words: &str, all: bool) -> Resu
     let mut found = selection::find(&open, words)?;
     // The name of an alert is a kind, so the mute covers later alerts too.
     if found.iter().any(|issue| !is_group(&issue.key) && **issue.key.kind() == *words) {
-        return add(tools, mute).await;
+        return add(tools, mute, Some(&open)).await;
     }
     mute.matcher.kind = None;
     mute.matcher.episodes = found.iter().map(|issue| issue.episode).collect();
@@ -71,10 +71,11 @@ async fn add_open(tools: &Tools, mut mute: Mute, words: &str, all: bool) -> Resu
     let issues = selection::to_change(handle, found, words, all).await?;
     mute.matcher.episodes = issues.iter().map(|issue| issue.episode).collect();
     let titles = selection::list(&issues, |issue| format!("  {}", selection::title(issue)));
-    Ok(format!("{titles}Later issues are not muted; for that, use --match.\n{}", add(tools, mute).await?))
+    Ok(format!("{titles}Later issues are not muted; for that, use --match.\n{}", add(tools, mute, Some(&open)).await?))
 }
 
-async fn add(tools: &Tools, mute: Mute) -> Result<String, String> {
+/// Adds a mute. `open`: the open issues, if the caller has them already.
+async fn add(tools: &Tools, mute: Mute, open: Option<&[IssueEvent]>) -> Result<String, String> {
     if let Some(name) = mute.matcher.integration.as_ref().filter(|_| !tools.integrations.is_empty()) {
         tools.integration(name)?;
     }
@@ -87,11 +88,11 @@ async fn add(tools: &Tools, mute: Mute) -> Result<String, String> {
     let journal = tools.state.journal();
     let issues = records.issues(&journal, |issue| mute.matcher.holds_episode(issue, &issue.label_view(), None)).await;
     let issues = issues.map_err(|error| chain(&error))?;
-    let open = issues.values().filter(|events| events.last().is_some_and(|last| !last.is_closed())).count();
+    let count = issues.values().filter(|events| events.last().is_some_and(|last| !last.is_closed())).count();
     let (matcher, end) = (mute.matcher.to_string(), figure::time(mute.end));
-    let note = note(tools, &mute).await.map(|note| format!("note: {note}\n"));
+    let note = note(tools, &mute, open).await.map(|note| format!("note: {note}\n"));
     Ok(format!(
-        "Muted until {end}: {}\nMatching issues that are open now: {open}\n{}To end the mute: {PROGRAM} mute end {}\n",
+        "Muted until {end}: {}\nMatching issues that are open now: {count}\n{}To end the mute: {PROGRAM} mute end {}\n",
         escape(&matcher),
         note.unwrap_or_default(),
         mute.id
@@ -99,10 +100,16 @@ async fn add(tools: &Tools, mute: Mute) -> Result<String, String> {
 }
 
 /// Returns the note about a probable typo. Without a running agent, the nodes are unknown.
-async fn note(tools: &Tools, mute: &Mute) -> Option<&'static str> {
+async fn note(tools: &Tools, mute: &Mute, open: Option<&[IssueEvent]>) -> Option<&'static str> {
     let handle = tools.handle.as_ref()?;
-    let snapshot = handle.snapshot().await.ok()?;
-    mute.matcher.note(&handle.readings().known_nodes(&snapshot.issues, SystemClock::new().now()))
+    let note_with =
+        |open: &[IssueEvent]| mute.matcher.note(&handle.readings().known_nodes(open, SystemClock::new().now()));
+    if let Some(open) = open {
+        return note_with(open);
+    }
+    // A snapshot copies all open issues, so take one only for a cluster or node that has no readings.
+    note_with(&[])?;
+    note_with(&ack::open_issues(handle).await.ok()?)
 }
 
 async fn end(tools: &Tools, id: &str, author: &str) -> Result<String, String> {
