@@ -15,8 +15,8 @@ use crate::{Append, Mark, StoreError, StoreErrorKind};
 const FRAME_BYTES: usize = 64 * 1024;
 /// The maximum size of an append: offsets within a write have 32 bits.
 const MAX_BYTES: usize = 1 << 30;
-/// The size of a sample with a few labels, to reserve memory.
-const TYPICAL_EVENT: usize = 256;
+/// The size of a typical event, to reserve memory.
+const TYPICAL_EVENT: usize = 160;
 /// The size of the length before each event.
 const LENGTH: usize = 4;
 
