@@ -56,10 +56,17 @@ async fn mute_accepts_the_node_of_an_open_alert_without_a_note() {
     let note = "no monitored node matches";
     for (node, has_note) in [("db1", false), ("db2", true)] {
         // No open issue has this kind.
-        let body = json!({ "kind": "memory-usage", "node": node, "duration": "1h" }).to_string();
-        let added = send(&agent.address(), "POST /api/v1/mutes", &body).await.expect("a response").body;
-        let muted = site.succeed(&["mute", "memory-usage", "--node", node, "--for", "1h"]);
-        assert_eq!((muted.contains(note), added.contains(note)), (has_note, has_note), "{muted}{added}");
+        for kind in [None, Some("memory-usage")] {
+            let mut body = json!({ "node": node, "duration": "1h" });
+            let mut args = vec!["mute", "--node", node, "--for", "1h"];
+            if let Some(kind) = kind {
+                body["kind"] = kind.into();
+                args.push(kind);
+            }
+            let added = send(&agent.address(), "POST /api/v1/mutes", &body.to_string()).await.expect("a response").body;
+            let muted = site.succeed(&args);
+            assert_eq!((muted.contains(note), added.contains(note)), (has_note, has_note), "{muted}{added}");
+        }
     }
     agent.stop().await;
 }
