@@ -9,6 +9,16 @@ fn small() -> Threshold {
         .expect("valid")
 }
 
+/// Returns a detector at its limit after one second, with no silent series.
+fn full() -> Threshold {
+    let mut detector = small();
+    for name in ["a", "b", "c"] {
+        observe(&mut detector, name, 1.0, 0);
+    }
+    detector.tick(at(1), &mut Vec::new());
+    detector
+}
+
 fn observe(detector: &mut Threshold, name: &str, value: f64, seconds: i64) -> usize {
     let mut findings = Vec::new();
     detector.observe(&sample("queue.length", &node(name), value, seconds), &mut findings);
@@ -46,11 +56,7 @@ fn full_detector_replaces_the_longest_silent_series() {
 
 #[test]
 fn full_detector_ignores_new_series_while_none_is_silent() {
-    let mut detector = small();
-    for name in ["a", "b", "c"] {
-        observe(&mut detector, name, 1.0, 0);
-    }
-    detector.tick(at(1), &mut Vec::new());
+    let mut detector = full();
     assert_eq!(observe(&mut detector, "new", 11.0, 2), 0);
     assert_eq!(detector.series(), 3);
     detector.tick(at(62), &mut Vec::new());
@@ -59,11 +65,7 @@ fn full_detector_ignores_new_series_while_none_is_silent() {
 
 #[test]
 fn full_detector_has_a_blind_spot_for_an_hour_after_it_has_ignored_a_series() {
-    let mut detector = small();
-    for name in ["a", "b", "c"] {
-        observe(&mut detector, name, 1.0, 0);
-    }
-    detector.tick(at(1), &mut Vec::new());
+    let mut detector = full();
     assert_eq!(detector.blind_spot(), None);
     observe(&mut detector, "new", 1.0, 1);
     for (seconds, is_at_limit) in [(2, Some(true)), (3_601, Some(true)), (3_602, None)] {
