@@ -5,7 +5,7 @@ use tidegate_harness::postgres::{PASSWORD, Postgres};
 use tidegate_postgres::Database;
 use tidegate_store::StoreErrorKind::{Denied, Invalid, Io};
 
-use crate::{acquire, agent, assert_error, contents, database, put, shard};
+use crate::{LONG, acquire, agent, assert_error, contents, database, database_with_exact_url, put, shard};
 
 #[tokio::test]
 async fn errors_name_the_cause_and_the_next_step() {
@@ -55,12 +55,17 @@ async fn the_writable_one_of_several_hosts_is_used() {
     // This host accepts connections and never responds.
     let silent = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
     let hosts = format!("@{},127.0.0.1:{},", silent.local_addr().expect("an address"), replica.port());
-    let shard = shard(&primary.url().replace('@', &hosts), "default");
+    let url = primary.url().replace('@', &hosts);
+    // Long enough for a login on a busy machine, and short enough to wait for the silent host.
+    let shard = database_with_exact_url(&format!("{url}?connect_timeout=10")).shard("default").with_lease(LONG);
     put(&acquire(&shard, "a").await, "k", "primary").await.expect("saved");
     assert_eq!(primary.query("SELECT count(*) FROM tidegate_record"), "1");
 
     primary.stop();
-    assert_error(shard.status().await, Io, "no response within 2.0 s");
+    let with_default = database_with_exact_url(&url).shard("default").with_lease(LONG);
+    let (configured, default) = tokio::join!(shard.status(), with_default.status());
+    assert_error(configured, Io, "no response within 10.0 s");
+    assert_error(default, Io, "no response within 2.0 s");
     drop(silent);
     replica.query("SELECT pg_promote()");
     put(&acquire(&shard, "a").await, "k", "replica").await.expect("saved");
@@ -116,6 +121,6 @@ async fn a_slow_login_works_with_hostaddr_a_password_file_and_connect_timeout() 
     server.restart();
 
     let pairs = format!("host=db.invalid hostaddr=127.0.0.1 port={port} user=tidegate passfile={}", file.display());
-    assert_error(database(&pairs).check().await, Io, "raise `connect_timeout`");
-    database(&format!("{pairs} connect_timeout=60")).check().await.expect("connected");
+    assert_error(database_with_exact_url(&pairs).check().await, Io, "raise `connect_timeout`");
+    database_with_exact_url(&format!("{pairs} connect_timeout=60")).check().await.expect("connected");
 }

@@ -18,7 +18,14 @@ use tokio::runtime::Handle;
 /// Longer than any test, so that no lease or time limit ends by chance.
 const LONG: Duration = Duration::from_mins(10);
 
+/// Returns a database that also waits long for a login, which can exceed the default of 2 s on a busy machine.
 fn database(url: &str) -> Database {
+    let separator = if url.contains('?') { '&' } else { '?' };
+    database_with_exact_url(&format!("{url}{separator}connect_timeout={}", LONG.as_secs()))
+}
+
+/// Returns a database for the tests of the time limit of a login.
+fn database_with_exact_url(url: &str) -> Database {
     Database::new(url).expect("a valid URL").with_timeout(LONG)
 }
 
