@@ -54,6 +54,7 @@
 mod clock;
 mod common;
 mod consensus;
+mod coverage;
 mod deprecated;
 mod detector;
 mod disk_full;
@@ -69,6 +70,7 @@ mod leak;
 mod ledger;
 mod list;
 mod log;
+mod not_measured;
 mod pair;
 mod ratio;
 mod remedy;
@@ -86,6 +88,7 @@ mod tracker;
 mod uncovered;
 
 pub use consensus::{ClusterConsensus, ClusterConsensusBuilder, ConsensusCheck};
+pub use coverage::{Coverage, CoverageLine, CoverageState};
 #[expect(deprecated, reason = "former names stay available")]
 pub use deprecated::{Judgement, Symptom};
 pub use detector::{Condition, Detector, Finding, IssueDetails};

@@ -183,3 +183,9 @@ fn is_interrupted(record: &LogRecord) -> bool {
     let first_line = record.exception.as_ref().and_then(|exception| exception.lines().next());
     first_line.is_some_and(|line| INTERRUPTED.iter().any(|exception| line.contains(exception)))
 }
+
+/// Returns whether the database wrote the line. Other programs may log for the same node, but without these fields. Up to
+/// 23.10, some lines have no `SourceContext`.
+pub(crate) fn is_from_database(record: &LogRecord) -> bool {
+    ["SourceContext", "ProcessId"].iter().any(|field| record.fields.get(field).is_some())
+}

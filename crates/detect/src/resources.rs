@@ -11,8 +11,11 @@ use crate::list::Entries;
 use crate::tracker::{Gap, Subject, Tracker};
 use crate::{BlindSpot, Condition, Finding};
 
+mod left_out;
 mod progress;
 mod unlisted;
+
+pub(crate) use left_out::LeftOut;
 
 /// How long a silent resource without an issue is kept, in milliseconds.
 const FORGET_AFTER: i64 = 3_600_000;
@@ -50,8 +53,7 @@ pub(crate) struct Resources<T: State> {
     tracker: Tracker<Tracked<T>>,
     /// Whether the last search for room failed. Avoids a search for each measurement.
     is_full: bool,
-    /// When a resource was last left out.
-    left_out_at: Option<i64>,
+    left_out: LeftOut,
     stale_after: i64,
     /// The entries of the list that is being received.
     entries: Entries,
@@ -89,7 +91,7 @@ impl<T: State> Resources<T> {
         let kind = kind.into();
         let tracker = Tracker::new(kind.clone(), max);
         let stale_after = to_ms(stale_after);
-        Self { kind, tracker, is_full: false, left_out_at: None, stale_after, entries: Entries::default() }
+        Self { kind, tracker, is_full: false, left_out: LeftOut::default(), stale_after, entries: Entries::default() }
     }
 
     pub(crate) fn kind(&self) -> &str {
@@ -127,7 +129,7 @@ impl<T: State> Resources<T> {
             Err(update) => update,
         };
         if !self.tracker.has_room() && !self.make_room() {
-            self.left_out_at = Some(self.tracker.now().unwrap_or(at));
+            self.left_out.add(resource, self.tracker.now().unwrap_or(at));
             return None;
         }
         self.tracker.insert(resource.clone(), Tracked { received_at: times.received_at, ..Tracked::default() });
@@ -155,10 +157,7 @@ impl<T: State> Resources<T> {
 
     /// Returns a blind spot for an hour after a resource was left out.
     pub(crate) fn blind_spot(&self) -> Option<BlindSpot> {
-        let is_recent = self.tracker.now()? - self.left_out_at? <= FORGET_AFTER;
-        let why =
-            "It ignores further resources, so their problems open no issue. Divide the clusters among more agents.";
-        is_recent.then(|| BlindSpot { is_at_limit: true, ..BlindSpot::new(why) })
+        self.left_out.blind_spot()
     }
 
     /// Removes the longest silent resources without an issue, up to 1/16 of all. Returns whether there is room.
@@ -201,6 +200,7 @@ impl<T: State> Resources<T> {
     /// Sets the time, and reports silent resources as unknown with the reason `why`, or closes them if they are unlisted.
     pub(crate) fn tick(&mut self, at: DateTime<Utc>, why: impl FnOnce() -> String, findings: &mut Vec<Finding>) {
         let now = at.timestamp_millis();
+        self.left_out.expire(now);
         let why = LazyCell::new(why);
         self.tracker.tick(at, findings, |resource, tracked, _, findings| {
             self.is_full = false;

@@ -7,6 +7,7 @@ use crate::clock::to_ms;
 use crate::figure::{decimal, disk, distinct, distinct_percent, elapsed, on, percent};
 use crate::list;
 use crate::log::StateSize;
+use crate::not_measured::NotMeasured;
 use crate::threshold::limits;
 use crate::{
     ClientLeak, ClusterConsensus, DetectError, Detector, DiskFullSoon, Figures, LogTruncation, Measure, ReplicationLag,
@@ -41,7 +42,7 @@ pub fn thresholds() -> impl Iterator<Item = Standard> {
 /// `scavenge-failed`.
 pub fn standard() -> Vec<Box<dyn Detector>> {
     let others = [
-        boxed(Threshold::not_measured().build()),
+        boxed(Threshold::not_measured().build().map(NotMeasured::new)),
         boxed(Threshold::projection_state_size().build().map(StateSize::new)),
         boxed(ClusterConsensus::availability().build()),
         boxed(ClusterConsensus::builder().build()),

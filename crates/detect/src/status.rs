@@ -29,12 +29,14 @@ pub struct BlindSpot {
     pub unknown_metric: Option<Name>,
     /// Whether the detector ignores data because it has reached a limit.
     pub is_at_limit: bool,
+    /// The clusters and machines of the ignored resources.
+    pub(crate) scopes: Vec<Resource>,
 }
 
 impl BlindSpot {
     /// Creates a blind spot with its reason in sentences.
     pub fn new(why: impl Into<String>) -> Self {
-        Self { why: why.into(), unknown_metric: None, is_at_limit: false }
+        Self { why: why.into(), unknown_metric: None, is_at_limit: false, scopes: Vec::new() }
     }
 
     /// Sets the metric that has had no sample.

@@ -56,11 +56,11 @@ pub use wording::{Figures, Wording};
 #[derive(Debug)]
 pub struct Threshold {
     measure: Measure,
-    rules: Rules,
+    pub(crate) rules: Rules,
     close: Rule,
-    severity: Severity,
+    pub(crate) severity: Severity,
     critical: Option<f64>,
-    stale_after: Duration,
+    pub(crate) stale_after: Duration,
     wording: Box<dyn Wording>,
     remedy: Remedy,
     /// The list that shows when a subject is gone.

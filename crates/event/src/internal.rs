@@ -5,6 +5,7 @@ pub use crate::kind::{API_INTEGRATIONS_FAILING, Incident, Kind, Machine, Metric,
 pub use crate::level_names::{parse_level, parse_level_number};
 pub use crate::plain::{full, to_plain};
 pub use crate::signal::{LOGS_PART, LOGS_READABLE, METRICS_PART};
+pub use crate::supply::{Lack, SUPPLY, Shortage, Supply};
 use crate::{IssueEvent, IssueKey, Name, Sample};
 
 /// Returns an address as it is safe in a link; `None` unless it is one of HTTP or HTTPS.
@@ -66,7 +67,7 @@ pub fn desaturate(value: f64) -> f64 {
     if value.abs() >= f64::MAX { f64::INFINITY.copysign(value) } else { value }
 }
 
-/// Returns whether a sample is only for detectors: an infinity, or the end of a series or of a gap.
+/// Returns whether a sample is only for detectors: an infinity, a [`Supply`], or the end of a series or of a gap.
 pub fn is_only_for_detectors(sample: &Sample) -> bool {
-    sample.value().abs() >= f64::MAX || *sample.name == *SERIES_ENDED || *sample.name == *LOGS_READABLE
+    sample.value().abs() >= f64::MAX || matches!(&*sample.name, SERIES_ENDED | LOGS_READABLE | SUPPLY)
 }

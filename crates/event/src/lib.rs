@@ -62,6 +62,7 @@ mod sample;
 mod severity;
 mod signal;
 mod stability;
+mod supply;
 mod views;
 
 #[doc(hidden)]

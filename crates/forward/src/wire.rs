@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_event::internal::LOGS_READABLE;
+use tidegate_event::internal::{LOGS_READABLE, SUPPLY};
 use tidegate_event::{Event, Labels, Resource, Sample, Signal, text, time};
 
 pub(crate) const PATH: &str = "/v1/forward";
@@ -105,9 +105,9 @@ pub(crate) fn gap_of(event: &Event) -> Option<Signal> {
     Some(Signal::Gap { resource: sample.resource.clone(), why: text::line(sample.labels.value("why")?, MAX_TEXT) })
 }
 
-/// Returns whether the event is a sample other than a pulse or a gap.
+/// Returns whether the event is a sample other than a pulse, a gap or a supply.
 pub(crate) fn is_measurement(event: &Event) -> bool {
-    matches!(event, Event::Metric(sample) if ![PULSE, GAP, LOGS_READABLE].contains(&&*sample.name))
+    matches!(event, Event::Metric(sample) if ![PULSE, GAP, LOGS_READABLE, SUPPLY].contains(&&*sample.name))
 }
 
 fn named<'a>(event: &'a Event, name: &str) -> Option<&'a Sample> {

@@ -1,4 +1,4 @@
-//! The samples that the KurrentDB source computes for the detectors.
+//! The samples that the sources compute for the detectors.
 
 /// The seconds for which a node has flushed nothing of what it has written; 0 if only a later round can show that.
 pub const WRITER_BLOCKED: &str = "kurrentdb.writer_blocked_seconds";
@@ -20,3 +20,11 @@ pub const FAILED_CALLS_REASON: &str = "kurrentdb.failed_calls_reason";
 pub const SUBSYSTEM_DOWN: &str = "kurrentdb.projection_subsystem_down";
 /// Why it runs none: the `reason` is `silent`, `empty` or `off`.
 pub const SUBSYSTEM_DOWN_REASON: &str = "kurrentdb.projection_subsystem_down_reason";
+/// 1 for a node or a node agent whose metrics cannot be read, otherwise 0.
+pub const METRICS_MISSING: &str = "kurrentdb.metrics_missing";
+/// Why they cannot be read, in the label `reason`.
+pub const METRICS_MISSING_REASON: &str = "kurrentdb.metrics_missing_reason";
+/// 1 for a target of the source `prometheus` that cannot be read, otherwise 0.
+pub const TARGET_FAILING: &str = "tidegate.target_failing";
+/// Why it cannot be read, in the label `reason`.
+pub const TARGET_FAILING_REASON: &str = "tidegate.target_failing_reason";

@@ -4,7 +4,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::figure::{span, time};
 use tidegate_event::{ClusterViews, Event, LogRecord, Resource, Severity, Signal, View};
 
-use super::{Clock, LoggedIssue, MAX_NODES, quote};
+use super::{Clock, LoggedIssue, MAX_NODES, is_from_database, quote};
 use crate::clock::to_ms;
 use crate::common::Common;
 use crate::figure::{duration, on};
@@ -203,10 +203,4 @@ impl Outages {
             }
         }
     }
-}
-
-/// Returns whether the database wrote the line. Other programs may log for the same node, but without these fields. Up to
-/// 23.10, some lines have no `SourceContext`.
-fn is_from_database(record: &LogRecord) -> bool {
-    ["SourceContext", "ProcessId"].iter().any(|field| record.fields.get(field).is_some())
 }

@@ -10,6 +10,7 @@ use tidegate_event::{Event, IssueEvent, IssueKey, LogRecord, Reading, Resource, 
 use super::{LINES, MAX_NODES};
 use crate::figure::decimal;
 use crate::list::{Entries, PROJECTIONS};
+use crate::resources::LeftOut;
 use crate::{BlindSpot, Condition, Detector, Finding, Inputs, Threshold};
 
 const WARNING: &str = "Checkpoint size for the Projection ";
@@ -23,12 +24,13 @@ pub struct StateSize {
     /// The projections with an issue from a line, and the time of that line.
     logged: BTreeMap<Resource, DateTime<Utc>>,
     entries: Entries,
+    left_out: LeftOut,
 }
 
 impl StateSize {
     /// Adds the log lines to [`Threshold::projection_state_size`].
     pub fn new(measured: Threshold) -> Self {
-        Self { measured, logged: BTreeMap::new(), entries: Entries::default() }
+        Self { measured, logged: BTreeMap::new(), entries: Entries::default(), left_out: LeftOut::default() }
     }
 
     fn line(&mut self, record: &LogRecord) -> Option<Finding> {
@@ -36,7 +38,11 @@ impl StateSize {
         let size = record.fields.get("stateSize")?.as_f64()?;
         let cluster = Resource { cluster: record.resource.cluster.clone(), ..Resource::new() };
         let resource = cluster.with_part(format!("projection {}", name.as_str()?));
-        if self.measured.has_denominator(&resource) || self.logged.len() >= MAX_NODES {
+        if self.measured.has_denominator(&resource) {
+            return None;
+        }
+        if self.logged.len() >= MAX_NODES && !self.logged.contains_key(&resource) {
+            self.left_out.add(&resource, record.at.timestamp_millis());
             return None;
         }
         self.logged.insert(resource.clone(), record.at);
@@ -118,11 +124,12 @@ impl Detector for StateSize {
         let cause = "The server has not logged the warning again for a day. It does not report the size, so the state may \
                      still be large.";
         self.close(|_, logged_at| now - logged_at >= KEEP, cause, now, findings);
+        self.left_out.expire(now.timestamp_millis());
         self.measured.tick(now, findings);
     }
 
     fn blind_spot(&self) -> Option<BlindSpot> {
-        self.measured.blind_spot()
+        self.measured.blind_spot().or_else(|| self.left_out.blind_spot())
     }
 
     fn save_progress(&self) -> Option<String> {

@@ -8,7 +8,7 @@ use tidegate_event::{Resource, Severity};
 
 use super::{CLOSE_AFTER, Standard, Unit, Usage, clause, measured};
 use crate::figure::{capitalized, decimal, distinct, on};
-use crate::kinds::metrics::QUEUE_BLOCKED;
+use crate::kinds::metrics::{METRICS_MISSING, METRICS_MISSING_REASON, QUEUE_BLOCKED};
 use crate::list;
 use crate::threshold::limits;
 use crate::{Figures, Measure, Rule, Threshold, ThresholdBuilder, Wording};
@@ -62,8 +62,7 @@ impl Threshold {
     /// Returns the settings of `not-measured`: the nodes that respond, but whose metrics cannot be read. Opens after 5
     /// minutes, closes at once. Severity: error.
     pub fn not_measured() -> ThresholdBuilder {
-        let measure =
-            Measure::value("kurrentdb.metrics_missing", "1").with_reason("kurrentdb.metrics_missing_reason", "reason");
+        let measure = Measure::value(METRICS_MISSING, "1").with_reason(METRICS_MISSING_REASON, "reason");
         Self::builder("not-measured", measure, Rule::consistently(0.0, Duration::from_mins(5)))
             .with_severity(Severity::Error)
             .with_wording(NotMeasured)

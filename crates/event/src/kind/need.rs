@@ -81,6 +81,7 @@ impl Need {
     }
 }
 
+/// The name in the manual. Node agents send those of the log, so these must not change.
 impl fmt::Display for Need {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

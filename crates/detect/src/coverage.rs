@@ -1,0 +1,15 @@
+//! The coverage: which kinds of issue can open for each cluster and machine.
+
+mod assessment;
+mod kinds;
+mod progress;
+mod result;
+mod scope;
+mod signals;
+#[cfg(test)]
+mod tests;
+mod tracker;
+
+pub(crate) use self::result::scope_of;
+pub use self::result::{Coverage, CoverageLine, CoverageState};
+pub use self::tracker::CoverageTracker;

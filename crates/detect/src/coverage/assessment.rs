@@ -1,0 +1,154 @@
+//! Decides whether a kind is watched, from its needs, the data of the sources and the limits of its detector.
+
+use std::collections::BTreeMap;
+
+use tidegate_event::internal::{Kind, Need, Shortage, Supply};
+use tidegate_event::{Name, Resource};
+
+use super::result::{CoverageLine, CoverageState};
+use super::scope::{Part, Role, Scope};
+use crate::consensus::host;
+
+/// The supply of a kind on each resource where it can open.
+type Supplies = BTreeMap<Resource, Supply>;
+
+/// Returns the coverage of a cluster or machine, and records its losses. `detector` returns whether a detector works there.
+pub(super) fn assess(name: &Resource, scope: &mut Scope, detector: impl Fn(&Kind) -> Supply) -> Vec<CoverageLine> {
+    let mut lines = Vec::new();
+    for kind in Kind::ALL.iter().filter(|kind| !kind.needs.is_empty()) {
+        let mut supplies = supplies(name, scope, kind);
+        let detector = detector(kind);
+        for supply in supplies.values_mut().filter(|supply| supply.shortage() < detector.shortage()) {
+            *supply = detector.clone();
+        }
+        record(scope, kind, &supplies);
+        for line in describe(scope, kind, &supplies) {
+            line.merge_into(&mut lines);
+        }
+    }
+    lines.sort_by_key(|line| (line.state, !line.is_lost));
+    lines
+}
+
+fn supplies(name: &Resource, scope: &Scope, kind: &Kind) -> Supplies {
+    let mut supplies = supplies_of(name, scope, kind.needs);
+    if let Some(fallback) = kind.fallback {
+        let others = supplies_of(name, scope, &[fallback]);
+        if !others.is_empty() && others.values().all(|supply| *supply == Supply::Available) {
+            let lacking =
+                supplies.values_mut().filter(|one| matches!(one.shortage(), Some(Shortage::Missing | Shortage::Off)));
+            lacking.for_each(|supply| *supply = Supply::Available);
+        }
+    }
+    supplies
+}
+
+fn supplies_of(name: &Resource, scope: &Scope, needs: &[Need]) -> Supplies {
+    let worst = |resource: &Resource| {
+        // Of several with the same shortage, the first counts.
+        let all = needs.iter().rev().map(|need| supply(name, scope, resource, *need));
+        (resource.clone(), all.max_by_key(Supply::shortage).unwrap_or(Supply::Available))
+    };
+    resources(name, scope, needs).into_iter().map(worst).collect()
+}
+
+/// Returns the resources that have or should have the data.
+fn resources<'a>(name: &'a Resource, scope: &'a Scope, needs: &[Need]) -> Vec<&'a Resource> {
+    let is_of_database = !needs.iter().any(|need| matches!(need, Need::NamedVolumes | Need::Target));
+    let is_of_nodes = !needs.iter().all(|need| need.is_of_cluster());
+    let is_expected = |part: &Part| is_of_database && is_of_nodes && matches!(part.role, Role::Scraped | Role::Up);
+    let has_data = |part: &Part| needs.iter().any(|need| part.supply(*need).is_some());
+    let parts =
+        scope.parts.iter().filter(|(resource, part)| *resource != name && (is_expected(part) || has_data(part)));
+    let mut resources: Vec<&Resource> = parts.map(|(resource, _)| resource).collect();
+    let is_cluster_expected = is_of_database && scope.parts.values().any(|part| part.role != Role::Other);
+    let has_own_data = scope.parts.get(name).is_some_and(has_data);
+    if (has_own_data && name.node.is_some()) || (resources.is_empty() && (has_own_data || is_cluster_expected)) {
+        resources.push(name);
+    }
+    resources
+}
+
+/// Returns the supply of a resource, or else that of its whole cluster.
+fn supply(name: &Resource, scope: &Scope, resource: &Resource, need: Need) -> Supply {
+    match scope.supply(resource, need).or_else(|| scope.supply(name, need)) {
+        Some(supply) => supply.clone(),
+        None if !matches!(need, Need::Log(_)) => Shortage::Interrupted.because("no data has arrived yet", ""),
+        None if has_log_with_other_name(scope, resource, need) => Supply::Available,
+        None => (if scope.has_started { Shortage::Off } else { Shortage::Interrupted }).because(
+            "no source of this cluster reads the log",
+            "add a source `tail` with `cluster` and `node`, or run a node agent on each node",
+        ),
+    }
+}
+
+/// Returns whether a log has the name of a node without its port, or there is a further log for each node without one.
+fn has_log_with_other_name(scope: &Scope, node: &Resource, need: Need) -> bool {
+    let logs = || scope.parts.iter().filter(|(_, part)| part.role == Role::Other && part.supply(need).is_some());
+    let unread = scope.parts.values().filter(|part| part.role != Role::Other && part.supply(need).is_none());
+    logs().any(|(log, _)| log.node.as_deref() == node.node.as_deref().map(host)) || logs().count() >= unread.count()
+}
+
+/// Records where the kind is watched, and where it has lost its data.
+fn record(scope: &mut Scope, kind: &Kind, supplies: &Supplies) {
+    for (resource, part) in &mut scope.parts {
+        match supplies.get(resource).map(Supply::shortage) {
+            Some(None | Some(Shortage::Partial)) => {
+                part.watched.set(kind, true);
+                part.lost.set(kind, false);
+            }
+            Some(Some(Shortage::Missing)) if part.watched.contains(kind) && !part.lost.contains(kind) => {
+                part.lost.set(kind, true);
+                scope.is_loss_confirmed = true;
+            }
+            Some(Some(Shortage::Off | Shortage::NotApplicable)) => {
+                part.watched.set(kind, false);
+                part.lost.set(kind, false);
+            }
+            // Its source was removed.
+            None if scope.has_started && part.role != Role::Down && !part.lost.is_empty() => part.lost.set(kind, false),
+            _ => {}
+        }
+    }
+}
+
+/// Returns a line for each reason why the kind is not watched, or else one line.
+fn describe(scope: &Scope, kind: &Kind, supplies: &Supplies) -> Vec<CoverageLine> {
+    let mut lacking: BTreeMap<_, Vec<&Resource>> = BTreeMap::new();
+    for (resource, supply) in supplies {
+        if let Some(lack) = supply.lack().filter(|lack| lack.shortage != Shortage::NotApplicable) {
+            let is_lost = scope.parts.get(resource).is_some_and(|part| part.lost.contains(kind));
+            lacking.entry((&lack.reason, &lack.fix, is_lost)).or_default().push(resource);
+        }
+    }
+    if lacking.is_empty() {
+        return vec![describe_complete(kind, supplies)];
+    }
+    let all_nodes = nodes(supplies.keys());
+    let mut lines = Vec::new();
+    for ((reason, fix, is_lost), resources) in lacking {
+        let nodes = Some(nodes(resources.into_iter())).filter(|nodes| *nodes != all_nodes).unwrap_or_default();
+        lines.push(CoverageLine {
+            nodes,
+            is_lost,
+            ..CoverageLine::new(CoverageState::NotWatched, kind.name, reason, fix)
+        });
+    }
+    lines
+}
+
+fn describe_complete(kind: &Kind, supplies: &Supplies) -> CoverageLine {
+    if supplies.values().any(|supply| *supply == Supply::Available) {
+        return CoverageLine::new(CoverageState::Watched, kind.name, "", "");
+    }
+    let reason =
+        supplies.values().find_map(Supply::lack).map_or("no source has data of this kind", |lack| &lack.reason);
+    CoverageLine::new(CoverageState::NotApplicable, kind.name, reason, "")
+}
+
+/// Returns the nodes of sorted resources, each once.
+fn nodes<'a>(resources: impl Iterator<Item = &'a Resource>) -> Vec<Name> {
+    let mut nodes: Vec<Name> = resources.filter_map(|resource| resource.node.clone()).collect();
+    nodes.dedup();
+    nodes
+}

@@ -1,0 +1,223 @@
+//! Keeps the coverage of all clusters and machines up to date.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use chrono::{DateTime, Utc};
+use foldhash::fast::FixedState;
+use indexmap::IndexMap;
+use tidegate_event::internal::{Kind, Need, Shortage, Supply};
+use tidegate_event::{Name, Resource, Sample};
+
+use super::assessment::assess;
+use super::kinds::Kinds;
+use super::progress;
+use super::result::{Coverage, CoverageLine, CoverageState, scope_of};
+use super::scope::Scope;
+use crate::BlindSpot;
+use crate::not_measured::loss_sample;
+
+/// The most clusters and machines, and the most nodes and volumes in each. The detectors have the same limit.
+const MAX_RESOURCES: usize = 100_000;
+/// The time between two searches for silent resources, and the most that a tick counts, in milliseconds.
+const STEP: i64 = 5_000;
+
+/// Computes the [`Coverage`] from the signals of the sources. Like a detector, it has no clock.
+#[derive(Debug, Default)]
+pub struct CoverageTracker {
+    /// The kinds whose detectors are not turned off.
+    enabled: Kinds,
+    /// The kinds whose detectors have panicked.
+    failed: Kinds,
+    /// The kinds whose detectors ignore resources of a cluster or machine.
+    limited: BTreeMap<Resource, Kinds>,
+    /// The rules and custom detectors that lack data.
+    blind_rules: Vec<CoverageLine>,
+    scopes: IndexMap<Resource, Assessed, FixedState>,
+    /// The last result. Most clusters have the same one, and share it.
+    last_lines: Arc<[CoverageLine]>,
+    /// The resource of the last log line.
+    pub(super) last_log: Resource,
+    /// The milliseconds since the start, without steps of the clock and pauses of the program.
+    elapsed: i64,
+    last_tick: Option<DateTime<Utc>>,
+    next_expiry: i64,
+}
+
+#[derive(Debug, Default)]
+struct Assessed {
+    scope: Scope,
+    lines: Arc<[CoverageLine]>,
+    /// Whether the detector has received that nothing is lost.
+    is_cleared: bool,
+}
+
+impl CoverageTracker {
+    /// Creates a tracker for the built-in kinds among `enabled`. Without any, there is no coverage of clusters and machines.
+    pub fn new<'a>(enabled: impl IntoIterator<Item = &'a str>) -> Self {
+        Self { enabled: Kinds::named(enabled), ..Self::default() }
+    }
+
+    /// Returns the coverage at the last tick, sorted by resource.
+    pub fn list(&self) -> Vec<Coverage> {
+        let assessed = self.scopes.iter().filter(|(_, one)| !one.lines.is_empty());
+        let mut all: BTreeMap<_, _> = assessed.map(|(name, one)| (name.clone(), Arc::clone(&one.lines))).collect();
+        if !self.blind_rules.is_empty() {
+            let lines = all.entry(Resource::new()).or_default();
+            *lines = self.blind_rules.iter().chain(lines.iter()).cloned().collect();
+        }
+        all.into_iter().map(|(resource, lines)| Coverage { resource, lines }).collect()
+    }
+
+    /// Sets the blind spots of all detectors, each with its kind and its text.
+    pub fn set_blind_spots<'a>(&mut self, spots: impl Iterator<Item = (&'a Name, &'a BlindSpot, &'a str)>) {
+        let mut limited: BTreeMap<Resource, Kinds> = BTreeMap::new();
+        self.blind_rules.clear();
+        for (name, spot, why) in spots {
+            match Kind::named(name)
+                .filter(|kind| self.enabled.contains(kind) && !kind.needs.is_empty() && !spot.scopes.is_empty())
+            {
+                Some(kind) => {
+                    spot.scopes.iter().for_each(|scope| limited.entry(scope.clone()).or_default().set(kind, true));
+                }
+                None => CoverageLine::new(CoverageState::NotWatched, name, why, "").merge_into(&mut self.blind_rules),
+            }
+        }
+        for name in limited.keys().chain(self.limited.keys()) {
+            if let Some(Assessed { scope, .. }) = self.scopes.get_mut(name) {
+                scope.has_changed |= limited.get(name) != self.limited.get(name);
+                scope.is_loss_confirmed = true;
+            }
+        }
+        self.limited = limited;
+    }
+
+    /// Records that a detector has panicked.
+    pub fn set_failed(&mut self, kind: &str) {
+        if let Some(kind) = Kind::named(kind) {
+            self.failed.set(kind, true);
+            self.scopes.values_mut().for_each(|one| one.scope.has_changed = true);
+        }
+    }
+
+    /// Updates the coverage. Returns the samples for the detector `not-measured`, and the coverage whose losses have changed.
+    pub fn tick(&mut self, now: DateTime<Utc>, is_retired: impl Fn(&Resource) -> bool) -> (Vec<Sample>, Vec<Coverage>) {
+        self.advance(now);
+        let mut samples = Vec::new();
+        let mut changes = Vec::new();
+        let mut scopes = std::mem::take(&mut self.scopes);
+        for (name, one) in scopes.iter_mut().filter(|(_, one)| one.scope.started_at.is_some()) {
+            if one.scope.has_changed {
+                one.scope.remove(&is_retired);
+                changes.extend(self.update(name, one));
+            }
+            samples.extend(one.sample(name, now));
+        }
+        scopes.retain(|_, one| !one.scope.parts.is_empty());
+        self.scopes = scopes;
+        (samples, changes)
+    }
+
+    /// Returns the watched and the lost kinds as text; `None` if there are none.
+    pub fn save_progress(&self) -> Option<String> {
+        progress::save(self.scopes.values().flat_map(|one| &one.scope.parts))
+    }
+
+    /// Continues with saved progress. Call it before the first signal.
+    pub fn restore_progress(&mut self, saved: &str) {
+        for (resource, part) in progress::restore(saved) {
+            self.scopes.entry(scope_of(&resource)).or_default().scope.parts.insert(resource, part);
+        }
+    }
+
+    /// Removes a resource and everything that belongs to it.
+    pub fn remove(&mut self, removed: &Resource) {
+        let scopes =
+            self.scopes.iter_mut().filter(|(name, _)| removed.cluster.is_none() || name.cluster == removed.cluster);
+        scopes.for_each(|(_, one)| one.scope.remove(|resource| removed.covers(resource)));
+    }
+
+    pub(super) fn now(&self) -> i64 {
+        self.elapsed
+    }
+
+    pub(super) fn set(&mut self, resource: &Resource, need: Need, supply: Supply) {
+        let now = self.elapsed;
+        if let Some(scope) = self.scope(resource) {
+            scope.set(resource, need, supply, now);
+        }
+    }
+
+    pub(super) fn has_supply(&self, resource: &Resource, need: Need) -> bool {
+        self.scopes.get(&scope_of(resource)).is_some_and(|one| one.scope.supply(resource, need).is_some())
+    }
+
+    /// Returns the cluster or machine of a resource that has sent data; `None` if there is no room for the resource.
+    pub(super) fn scope(&mut self, resource: &Resource) -> Option<&mut Scope> {
+        let name = scope_of(resource);
+        if self.enabled.is_empty() || (self.scopes.len() >= MAX_RESOURCES && !self.scopes.contains_key(&name)) {
+            return None;
+        }
+        let scope = &mut self.scopes.entry(name).or_default().scope;
+        scope.started_at.get_or_insert(self.elapsed);
+        (scope.parts.len() < MAX_RESOURCES || scope.parts.contains_key(resource)).then_some(scope)
+    }
+
+    fn advance(&mut self, now: DateTime<Utc>) {
+        let last = self.last_tick.replace(now).unwrap_or(now);
+        self.elapsed += (now - last).num_milliseconds().clamp(0, STEP);
+        if self.elapsed >= self.next_expiry {
+            self.next_expiry = self.elapsed + STEP;
+            self.last_log = Resource::new();
+            self.scopes.values_mut().for_each(|one| one.scope.expire(self.elapsed));
+        }
+    }
+
+    /// Assesses a cluster or machine. Returns its coverage if other kinds are lost than before.
+    fn update(&mut self, name: &Resource, one: &mut Assessed) -> Option<Coverage> {
+        let lines = assess(name, &mut one.scope, |kind| self.detector(name, kind));
+        one.scope.has_changed = false;
+        let has_same_losses = lost_kinds(&lines).eq(lost_kinds(&one.lines));
+        if *self.last_lines != *lines {
+            self.last_lines = lines.into();
+        }
+        one.lines = Arc::clone(&self.last_lines);
+        (!has_same_losses).then(|| Coverage { resource: name.clone(), lines: Arc::clone(&one.lines) })
+    }
+
+    /// Returns whether the detector of a kind processes the data of a cluster or machine.
+    fn detector(&self, name: &Resource, kind: &Kind) -> Supply {
+        if !self.enabled.contains(kind) {
+            Shortage::NotApplicable.because("the detector is turned off", "")
+        } else if self.failed.contains(kind) {
+            Shortage::Interrupted.because("the detector has failed", "restart the agent")
+        } else if self.limited.get(name).is_some_and(|kinds| kinds.contains(kind)) {
+            let reason = "the detector has reached its limit, and ignores further resources";
+            Shortage::Missing.because(reason, "divide the clusters among more agents")
+        } else {
+            Supply::Available
+        }
+    }
+}
+
+impl Assessed {
+    /// Returns a sample each time that a source confirms a loss, and one when nothing is lost. So the time in which a node
+    /// is down does not count towards the issue.
+    fn sample(&mut self, name: &Resource, now: DateTime<Utc>) -> Option<Sample> {
+        let is_confirmed = std::mem::take(&mut self.scope.is_loss_confirmed);
+        if self.lines.iter().any(|line| line.is_lost) {
+            self.is_cleared = false;
+            return is_confirmed.then(|| loss_sample(name, &self.lines, now))?;
+        }
+        // After a start, a saved loss has no line until its node responds.
+        if self.is_cleared || self.scope.parts.values().any(|part| !part.lost.is_empty()) {
+            return None;
+        }
+        self.is_cleared = true;
+        loss_sample(name, &[], now)
+    }
+}
+
+fn lost_kinds(lines: &[CoverageLine]) -> impl Iterator<Item = &Name> {
+    lines.iter().filter(|line| line.is_lost).flat_map(|line| &line.kinds)
+}

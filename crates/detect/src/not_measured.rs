@@ -1,0 +1,140 @@
+//! Adds lost coverage to `not-measured`.
+
+use std::time::Duration;
+
+use chrono::{DateTime, Utc};
+use serde::{Deserialize, Serialize};
+use tidegate_event::internal::NOT_MEASURED;
+use tidegate_event::{Event, IssueEvent, Reading, Resource, Sample, Severity, Signal};
+
+use crate::figure::on;
+use crate::resources::{Resources, State};
+use crate::sequence::Sequence;
+use crate::{BlindSpot, Condition, CoverageLine, Detector, Finding, Inputs, IssueDetails, Threshold};
+
+/// The number of kinds that a cluster or machine has lost. The labels have the texts of its issue.
+pub const COVERAGE_LOST: &str = "tidegate.coverage_lost";
+/// The most kinds in a summary, and the most reasons in a cause.
+const NAMED: usize = 3;
+
+/// The detector `not-measured`: an issue for each node without metrics, and one for each cluster that has lost coverage.
+#[derive(Debug)]
+pub struct NotMeasured {
+    nodes: Threshold,
+    losses: Resources<Loss>,
+}
+
+/// The samples in a row with a loss.
+#[derive(Debug, Default, Serialize, Deserialize)]
+struct Loss(Sequence);
+
+impl State for Loss {
+    fn reset(&mut self) {
+        self.0.end();
+    }
+
+    fn skip(&mut self, pause: i64) {
+        self.0.skip(pause);
+    }
+}
+
+impl NotMeasured {
+    /// Adds lost coverage to [`Threshold::not_measured`]. It opens after the same time, and is at most a warning.
+    pub fn new(nodes: Threshold) -> Self {
+        // The coverage limits the number of clusters.
+        Self { losses: Resources::new(NOT_MEASURED, nodes.stale_after, usize::MAX), nodes }
+    }
+
+    fn observe_loss(&mut self, sample: &Sample) -> Option<Condition> {
+        let resource = &sample.resource;
+        if sample.value() == 0.0 {
+            let was_open = self.losses.get(resource)?.is_open();
+            self.losses.remove(resource);
+            let cause = "The data is available again, or tidegate no longer needs it.";
+            return was_open.then(|| Condition::cleared(cause));
+        }
+        let span = self.nodes.rules.open.span;
+        self.losses.update(resource, sample.at.timestamp_millis(), |loss, times| {
+            loss.advance(times);
+            loss.clear_unknown();
+            (loss.is_open() || loss.state.0.extend(times.at, span)).then(|| loss.open(times.at))
+        })?;
+        let label = |name| sample.labels.value(name).map_or("", |text| &**text);
+        let summary = format!("tidegate no longer watches {}{}", label("kinds"), on(resource));
+        let details = IssueDetails::new(self.nodes.severity.min(Severity::Warning), summary)
+            .with_cause(label("cause"))
+            .with_remedy(label("remedy"))
+            .with_evidence([Reading::new(COVERAGE_LOST, sample.value(), "{kind}")]);
+        Some(Condition::Met(details))
+    }
+}
+
+/// Returns the sample of [`COVERAGE_LOST`] for the coverage of a cluster or machine.
+pub(crate) fn loss_sample(resource: &Resource, lines: &[CoverageLine], at: DateTime<Utc>) -> Option<Sample> {
+    let lost = || lines.iter().filter(|line| line.is_lost);
+    let mut kinds: Vec<&str> = lost().flat_map(|line| &line.kinds).map(|kind| &**kind).collect();
+    kinds.sort_unstable();
+    kinds.dedup();
+    let named = if kinds.len() <= NAMED { kinds.join(", ") } else { format!("{} kinds of issue", kinds.len()) };
+    let cause = |line: &CoverageLine| format!("Not watched: {}. {}", line.subject(), line.reason);
+    let causes: Vec<String> = lost().take(NAMED).map(cause).collect();
+    let mut fixes: Vec<&str> = lost().take(NAMED).map(|line| &*line.fix).filter(|fix| !fix.is_empty()).collect();
+    fixes.dedup();
+    fixes.push("To see the whole coverage: tidegate status");
+    let labels = [("kinds", named), ("cause", causes.join(" ")), ("remedy", fixes.join(" "))];
+    let sample = Sample::new(COVERAGE_LOST, resource.clone(), kinds.len() as f64, "{kind}", at).ok()?;
+    Some(sample.with_labels(labels.into_iter().collect()))
+}
+
+impl Detector for NotMeasured {
+    fn kind(&self) -> &str {
+        NOT_MEASURED
+    }
+
+    fn inputs(&self) -> Inputs {
+        self.nodes.inputs().with_metrics([COVERAGE_LOST])
+    }
+
+    fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
+        match signal {
+            Signal::Event(Event::Metric(sample)) if *sample.name == *COVERAGE_LOST => {
+                let condition = self.observe_loss(sample);
+                findings.extend(condition.map(|condition| self.losses.finding(&sample.resource, condition, sample.at)));
+            }
+            Signal::Event(Event::Issue(issue)) if issue.evidence.iter().any(|one| *one.name == *COVERAGE_LOST) => {
+                self.losses.observe(signal, findings);
+            }
+            Signal::Retired { .. } | Signal::Restored { .. } => {
+                self.losses.observe(signal, findings);
+                self.nodes.observe(signal, findings);
+            }
+            _ => self.nodes.observe(signal, findings),
+        }
+    }
+
+    fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>) {
+        self.nodes.tick(now, findings);
+        self.losses.tick(now, || "The source has not reported whether the data is back.".to_owned(), findings);
+    }
+
+    fn blind_spot(&self) -> Option<BlindSpot> {
+        self.nodes.blind_spot()
+    }
+
+    /// Returns a line for the nodes, and one for the losses if there are any.
+    fn save_progress(&self) -> Option<String> {
+        let Some(losses) = self.losses.save_progress("") else { return self.nodes.save_progress() };
+        Some(format!("{}\n{losses}", self.nodes.save_progress().unwrap_or_default()))
+    }
+
+    fn restore_progress(&mut self, saved: &str, pause: Duration) {
+        let (nodes, losses) = saved.split_once('\n').unwrap_or((saved, ""));
+        self.nodes.restore_progress(nodes, pause);
+        self.losses.restore_progress("", losses, pause);
+    }
+
+    fn forget_issue(&mut self, issue: &IssueEvent) {
+        self.nodes.forget_issue(issue);
+        self.losses.remove(issue.key.resource());
+    }
+}
