@@ -56,12 +56,14 @@ impl Meter {
         match self.host.measure_volumes(values.mounts).await {
             Ok(volumes) => {
                 let mounted = volumes.iter().filter(|(volume, _)| volume.is_mounted != Some(false));
-                let listed = mounted.map(|(volume, _)| volume.name.clone()).chain(read_only).collect();
+                let listed = mounted.map(|(volume, _)| volume.name.clone()).chain(read_only.iter().cloned()).collect();
                 let names: BTreeSet<Name> = volumes.iter().map(|(volume, _)| volume.name.clone()).collect();
                 for name in self.known_volumes.difference(&names) {
                     signals.add_gap(name.clone(), format!("{name} is no longer mounted, or read-only"));
                 }
-                self.known_volumes = names;
+                // The gap of a volume that has turned read-only is repeated, so that its coverage stays lost.
+                self.known_volumes.retain(|name| read_only.contains(name));
+                self.known_volumes.extend(names);
                 let missing_before = std::mem::take(&mut self.missing_volumes);
                 for (volume, space) in volumes {
                     match (volume.is_mounted, space) {

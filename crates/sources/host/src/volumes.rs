@@ -1,4 +1,5 @@
 use std::collections::HashMap;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -49,9 +50,9 @@ impl FilesystemQueries {
         volumes
     }
 
-    /// Returns the first of `mounts` that is a folder, or that does not respond.
+    /// Returns the first of `mounts` that is a folder, or that does not respond, or else one that the agent may not enter.
     async fn first_folder(&self, mounts: Vec<&Mount>, deadline: Instant) -> Option<MonitoredVolume> {
-        for mount in mounts {
+        for &mount in &mounts {
             let name = mount.point.to_string_lossy().into();
             match self.query(&mount.point, deadline, |filesystems, point| filesystems.is_folder(point)).await {
                 Ok(true) => return Some(MonitoredVolume { name, mount: Ok(mount.clone()), is_mounted: None }),
@@ -59,7 +60,11 @@ impl FilesystemQueries {
                 Err(reason) => return Some(MonitoredVolume { name, mount: Err(reason), is_mounted: None }),
             }
         }
-        None
+        let mount = *mounts.first()?;
+        let space = self.query(&mount.point, deadline, |filesystems, point| filesystems.space(point)).await.ok()?;
+        let name = mount.point.to_string_lossy().into();
+        let is_denied = space.is_err_and(|error| error.kind() == ErrorKind::PermissionDenied);
+        is_denied.then(|| MonitoredVolume { name, mount: Ok(mount.clone()), is_mounted: None })
     }
 
     /// Returns the volumes at the configured mount points, mounted or not.

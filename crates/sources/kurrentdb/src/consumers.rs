@@ -7,37 +7,47 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use tidegate_event::Sample;
+use tidegate_event::internal::{Shortage, Supply};
 
 use crate::list::{Key, List, Names, Origin};
 
-/// The most scrapes between two attempts to read a list: an hour at the default interval.
-const LONGEST_BACKOFF: u32 = 240;
+/// The most scrapes between two attempts to read a list: a minute at the default interval. It must be
+/// well below the time after which lost coverage opens an issue.
+const LONGEST_BACKOFF: u32 = 3;
+/// The scrapes after which a list is read again, to find consumers without metrics: 10 minutes at the default interval.
+const RECHECK: u32 = 40;
 
 /// The consumers of one kind, while a node is the leader.
 pub(crate) struct Consumers {
     list: List,
+    /// The reason in the coverage for an empty list.
+    why_empty: &'static str,
     /// A hash of the values of each consumer in the last scrape.
     values: BTreeMap<Key, u64>,
     /// Whether they differ from those in the scrape before.
     has_changed: bool,
     /// The consumers that have series, but were missing in the list.
     deleted: BTreeSet<Key>,
-    /// The number of scrapes until the list is due; `None` if it is up to date.
-    due_in: Option<u32>,
+    /// The number of scrapes until the list is due.
+    due_in: u32,
     /// The number of scrapes to skip after the next failed request.
     backoff: u32,
+    /// The result of the last request for the list.
+    pub(crate) supply: Supply,
 }
 
 impl Consumers {
     /// Creates the state of a new leader. Its list is due, because consumers may have been deleted before.
-    pub(crate) fn new(names: &'static Names) -> Self {
+    pub(crate) fn new(names: &'static Names, why_empty: &'static str) -> Self {
         Self {
             list: List::new(names),
+            why_empty,
             values: BTreeMap::new(),
             has_changed: false,
             deleted: BTreeSet::new(),
-            due_in: Some(0),
+            due_in: 0,
             backoff: 0,
+            supply: Supply::Available,
         }
     }
 
@@ -55,12 +65,16 @@ impl Consumers {
         let has_returned = self.deleted.extract_if(.., |key| values.get(key) != self.values.get(key)).count() > 0;
         if has_disappeared || has_returned {
             self.list.resend();
-            self.due_in = Some(0);
+            self.due_in = 0;
+        }
+        let has_first = self.supply.shortage() == Some(Shortage::NotApplicable) && values.len() > self.values.len();
+        if has_first {
+            self.due_in = 0;
         }
         self.has_changed = !self.values.is_empty() && !values.is_empty() && self.values != values;
         self.values = values;
-        let is_due = self.due_in == Some(0);
-        self.due_in = self.due_in.map(|scrapes| scrapes.saturating_sub(1));
+        let is_due = self.due_in == 0;
+        self.due_in = self.due_in.saturating_sub(1);
         is_due
     }
 
@@ -84,19 +98,17 @@ impl Consumers {
             self.list.resend();
         }
         self.deleted = deleted;
-        self.due_in = None;
+        self.due_in = RECHECK;
+        self.supply =
+            if keys.is_empty() { Shortage::NotApplicable.because(self.why_empty, "") } else { Supply::Available };
         self.backoff = 0;
         self.list.update(keys, labels, origin)
     }
 
-    /// Makes the list due after this number of scrapes.
-    pub(crate) fn request_in(&mut self, scrapes: u32) {
-        self.due_in = Some(scrapes);
-    }
-
     /// Records that the list could not be read.
-    pub(crate) fn retry_later(&mut self) {
-        self.due_in = Some(self.backoff);
+    pub(crate) fn retry_later(&mut self, supply: Supply) {
+        self.due_in = self.backoff;
+        self.supply = supply;
         self.backoff = (self.backoff * 2 + 1).min(LONGEST_BACKOFF);
     }
 

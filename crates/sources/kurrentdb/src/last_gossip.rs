@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use tidegate_event::{ClusterViews, Detail, Name};
+use chrono::{DateTime, Utc};
+use tidegate_event::{ClusterViews, Detail, MemberRole, Name, View};
 
 /// The last known values of each node.
 #[derive(Debug, Default)]
@@ -14,11 +15,21 @@ pub(crate) struct NodeValues {
     pub(crate) version: Option<Name>,
     /// The end of its log in bytes.
     pub(crate) written: Option<u64>,
+    /// The time of the last round, and whether the node has responded; `None` if its gossip is not polled.
+    pub(crate) round: Option<(DateTime<Utc>, bool)>,
+    /// Whether it was the leader in that round.
+    pub(crate) is_leader: bool,
 }
 
 impl LastGossip {
     pub(crate) fn learn(&self, views: &ClusterViews) {
         let mut nodes = self.nodes();
+        for polled in &views.nodes {
+            let node = nodes.entry(polled.node.clone()).or_default();
+            node.round = Some((views.at, polled.view.is_ok()));
+            node.is_leader =
+                polled.view.as_ref().ok().and_then(View::own_member).is_some_and(|own| own.role == MemberRole::Leader);
+        }
         for view in views.nodes.iter().filter_map(|node| node.view.as_ref().ok()) {
             for member in view.members.iter().filter(|member| member.alive) {
                 let node = nodes.entry(member.node.clone()).or_default();

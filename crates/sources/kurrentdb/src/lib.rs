@@ -94,6 +94,7 @@ mod projections;
 mod source;
 mod starts;
 mod subscriptions;
+mod supplies;
 mod texts;
 mod version;
 mod watchdog;

@@ -5,15 +5,17 @@ use std::time::Duration;
 use chrono::{DateTime, TimeDelta, Utc};
 use http::StatusCode;
 use serde_json::Value;
+use tidegate_event::internal::{Request, Shortage, Supply};
 use tidegate_event::{Sample, SampleKind};
 use tokio::time::Instant;
 
 use crate::list::Origin;
 use crate::node::Node;
 use crate::node_client::{Endpoint, NodeClient};
+use crate::supplies;
 
 const LICENSE: Endpoint = Endpoint {
-    path: "/license",
+    path: Request::License.path(),
     accept: "application/json",
     timeout: Duration::from_secs(5),
     limit: 64 << 10,
@@ -24,17 +26,22 @@ const EXPIRES: &str = "kurrentdb.license.has_expiry";
 /// Servers report a license without an expiry date as one until the year 9999.
 const LONGEST: TimeDelta = TimeDelta::days(36_500);
 
+/// How much sooner a failed request is repeated: after a minute instead of an hour.
+const RETRY_SPEED: u32 = 60;
+
 /// Polls the license of a node at long intervals.
 pub(crate) struct LicensePoller {
     interval: Duration,
     next: Instant,
     /// The last known expiry date.
     not_after: Option<DateTime<Utc>>,
+    /// The result of the last request.
+    pub(crate) supply: Supply,
 }
 
 impl LicensePoller {
     pub(crate) fn new(interval: Duration) -> Self {
-        Self { interval, next: Instant::now(), not_after: None }
+        Self { interval, next: Instant::now(), not_after: None, supply: Supply::Available }
     }
 
     /// Returns the expiry date as a sample if it is time to read it, or a sample that states why there is none.
@@ -43,9 +50,15 @@ impl LicensePoller {
         if now < self.next {
             return None;
         }
-        self.next = now + self.interval;
-        let response = client.get(node, &LICENSE, true).await.ok()?;
-        match read(response.status, &response.body)? {
+        let license = request(client, node).await;
+        self.next = now + if license.is_ok() { self.interval } else { self.interval / RETRY_SPEED };
+        self.supply = match &license {
+            Ok(License::Expires(_)) => Supply::Available,
+            Ok(License::Perpetual) => Shortage::NotApplicable.because("the license does not expire", ""),
+            Ok(License::None) => Shortage::NotApplicable.because("the nodes have no license", ""),
+            Err(lack) => lack.clone(),
+        };
+        match license.ok()? {
             License::Expires(remaining) => self.date(remaining, origin),
             License::Perpetual => origin.gauge(EXPIRES, &[("reason", "perpetual")], 0.0),
             License::None => origin.gauge(EXPIRES, &[("reason", "none")], 0.0),
@@ -71,6 +84,16 @@ enum License {
     Perpetual,
     /// The node has no key.
     None,
+}
+
+async fn request(client: &NodeClient, node: &Node) -> Result<License, Supply> {
+    let failed = |reason: String| supplies::of_failed_request(LICENSE.path, &reason);
+    let response = client.get(node, &LICENSE, true).await.map_err(|error| failed(error.to_string()))?;
+    read(response.status, &response.body).ok_or_else(|| match response.status {
+        StatusCode::OK | StatusCode::NOT_FOUND => Shortage::Missing
+            .because("the node reports no validated license", "search its log for errors of the license"),
+        _ => failed(client.describe_failure(node, &LICENSE, &response, client.can_authenticate(node))),
+    })
 }
 
 /// Reads a response. Returns `None` for a key that is invalid or could not be validated, which is no recovery.

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::METRICS_PART;
+use tidegate_detect::internal::{METRICS_MISSING, METRICS_MISSING_REASON};
+use tidegate_event::internal::{METRICS_PART, Need, Request};
 use tidegate_event::{Name, Resource, Sample, Signal, text};
 use tidegate_scrape::SeriesTracker;
 use tokio::time::{Instant, sleep_until};
@@ -20,6 +21,7 @@ use crate::node::Node;
 use crate::node_client::{Endpoint, NodeClient};
 use crate::projections::{Leader, Projections, REASON_LIMIT};
 use crate::subscriptions::Subscriptions;
+use crate::supplies::{self, Reporter, Supplies};
 use crate::texts;
 use crate::watchdog::Watchdog;
 
@@ -71,7 +73,7 @@ impl MetricsSettings {
 pub(crate) struct MetricsPoller {
     node: Node,
     resource: Resource,
-    pub(crate) reader: Reader,
+    reader: Reader,
     pub(crate) watchdog: Watchdog,
     /// All nodes of the cluster.
     pub(crate) nodes: Arc<[Node]>,
@@ -99,6 +101,9 @@ pub(crate) struct MetricsPoller {
     has_warned: bool,
     /// Whether the node has responded to the last request.
     has_responded: bool,
+    /// The time of the first of the requests that have failed in a row.
+    failed_at: Option<DateTime<Utc>>,
+    reporter: Reporter,
 }
 
 impl MetricsPoller {
@@ -138,6 +143,8 @@ impl MetricsPoller {
             reported_missing: Vec::new(),
             has_warned: false,
             has_responded: false,
+            failed_at: None,
+            reporter: Reporter::default(),
         }
     }
 
@@ -151,15 +158,14 @@ impl MetricsPoller {
         let at = self.client.clock.now();
         self.has_responded = false;
         // Boxed, so that the task is small while it waits.
-        let (mut signals, reason) = match Box::pin(self.measure(at)).await {
-            Ok(signals) => (signals, None),
-            Err(reason) => (vec![self.gap(&reason)], Some(reason)),
+        let result = Box::pin(self.measure(at)).await;
+        let has_failed = result.is_err();
+        let signals = match result {
+            Ok((signals, supplies)) => self.finish(signals, &supplies, None, at),
+            Err(reason) => self.fail(reason, at),
         };
-        self.has_paused = reason.is_some() || self.leader.is_none();
-        // That a node does not respond is an issue of its cluster.
-        if self.has_responded {
-            signals.extend(self.missing(reason, at));
-        }
+        self.failed_at = has_failed.then(|| self.failed_at.unwrap_or(at));
+        self.has_paused = has_failed || self.leader.is_none();
         let now = Instant::now();
         while self.following <= now {
             self.following += self.interval;
@@ -168,7 +174,34 @@ impl MetricsPoller {
         signals
     }
 
-    async fn measure(&mut self, at: DateTime<Utc>) -> Result<Vec<Signal>, String> {
+    /// Adds the signals that end a measurement. `failure`: why the metrics cannot be read.
+    fn finish(
+        &mut self,
+        mut signals: Vec<Signal>,
+        supplies: &Supplies,
+        failure: Option<String>,
+        at: DateTime<Utc>,
+    ) -> Vec<Signal> {
+        signals.extend(self.reporter.report(supplies, Origin { resource: &self.resource, at }));
+        signals.extend(self.missing(failure, at));
+        signals
+    }
+
+    fn fail(&mut self, reason: String, at: DateTime<Utc>) -> Vec<Signal> {
+        let signals = vec![self.gap(&reason)];
+        let gossip = self.last_gossip.of(&self.node.name);
+        // The gossip reports a node that is down. Only a round after the first failure shows that the node is up.
+        let is_up = |first| gossip.round.is_none_or(|(round, has_responded)| has_responded && round > first);
+        if !self.has_responded && !self.failed_at.is_some_and(is_up) {
+            self.reporter = Reporter::default();
+            return signals;
+        }
+        let is_leader = if gossip.round.is_some() { gossip.is_leader } else { self.leader.take().is_some() };
+        self.finish(signals, &supplies::of_failure(&reason, &self.reader, is_leader), Some(reason), at)
+    }
+
+    /// Requests the metrics, and the lists and the license if they are due.
+    pub(crate) async fn measure(&mut self, at: DateTime<Utc>) -> Result<(Vec<Signal>, Supplies), String> {
         let scrape = self.scrape(at).await?;
         self.warn_of_skipped(&scrape);
         if self.is_leader(&scrape) {
@@ -176,6 +209,7 @@ impl MetricsPoller {
         } else {
             self.leader = None;
         }
+        let mut supplies = supplies::of_scrape(&scrape, &self.reader, self.leader.is_some());
         let is_whole = is_whole(&scrape);
         let Scrape { mut samples, missing, statuses, .. } = scrape;
         let mut signals = self.new_gaps(&missing);
@@ -192,33 +226,37 @@ impl MetricsPoller {
                 subscriptions.start_loading(at);
             }
             subscriptions.complete(&mut samples, &self.client, &self.node, origin, self.pace).await;
+            projections.add_supplies(&mut supplies);
+            subscriptions.add_supplies(&mut supplies);
         }
         samples.extend(self.license.poll(&self.client, &self.node, origin).await);
+        supplies.push((Need::Request(Request::License), self.license.supply.clone()));
         // It comes first, because the commands in remedies have the scheme.
         let tls = origin.gauge("kurrentdb.tls", &[], f64::from(u8::from(!self.node.is_plain)));
         // These precede the samples whose alerts they explain or replace.
         let maintenance = self.maintenance.measure(&statuses, origin);
         let blocked = self.blocked_queues.measure(&samples, origin, self.pace);
         samples.extend(self.failed_calls.measure(&samples, origin, self.pace));
-        signals.reserve(samples.len() + 2);
+        signals.reserve(samples.len() + supplies.len() + 2);
         for sample in tls.into_iter().chain(maintenance).chain(blocked).chain(samples) {
             self.series.add(&sample);
             signals.push(sample.into());
         }
         signals.extend(self.series.finish(at).into_iter().map(Signal::from));
-        Ok(signals)
+        Ok((signals, supplies))
     }
 
-    /// Returns whether the node is the leader. One that reports no role counts as the leader once it reports consumers.
+    /// Returns whether the node is the leader. One that reports no role counts by its gossip, or once it reports consumers.
     fn is_leader(&self, scrape: &Scrape) -> bool {
         match scrape.role() {
             Some(role) => &**role == "Leader",
+            None if self.last_gossip.of(&self.node.name).is_leader => true,
             None => self.leader.is_some() || scrape.samples.iter().any(|sample| is_of_leader(&sample.name)),
         }
     }
 
     /// Requests the metrics once.
-    pub(crate) async fn scrape(&mut self, at: DateTime<Utc>) -> Result<Scrape, String> {
+    async fn scrape(&mut self, at: DateTime<Utc>) -> Result<Scrape, String> {
         let response = self.request().await?;
         if let Some(version) = self.last_gossip.of(&self.node.name).version {
             self.reader.set_version(&version);
@@ -269,9 +307,9 @@ impl MetricsPoller {
         let value = f64::from(u8::from(reason.is_some()));
         let reason = reason.and_then(|reason| {
             let labels = [("reason", text::line(&reason, REASON_LIMIT))].into_iter().collect();
-            Some(sample("kurrentdb.metrics_missing_reason", 1.0)?.with_labels(labels))
+            Some(sample(METRICS_MISSING_REASON, 1.0)?.with_labels(labels))
         });
-        reason.into_iter().chain(sample("kurrentdb.metrics_missing", value)).map(Signal::from)
+        reason.into_iter().chain(sample(METRICS_MISSING, value)).map(Signal::from)
     }
 
     /// Returns a gap of the part `metrics`, since the node's gossip and log may still be available.

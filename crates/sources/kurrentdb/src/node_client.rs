@@ -10,6 +10,9 @@ use tidegate_http::tls::Expiry;
 use crate::client::{Client, Credentials, Request, RequestError, Response};
 use crate::node::Node;
 
+/// The reason for a response that the source cannot interpret.
+pub(crate) const UNKNOWN_FORMAT: &str = "the response has an unknown format";
+
 /// An HTTP endpoint of a node.
 pub(crate) struct Endpoint {
     pub(crate) path: &'static str,
@@ -61,11 +64,14 @@ impl NodeClient {
         self.client.get(request, &*self.clock).await
     }
 
-    /// Requests a JSON document with credentials; `None` if the node does not send one.
-    pub(crate) async fn get_json(&self, node: &Node, endpoint: &Endpoint) -> Option<Value> {
-        let response = self.get(node, endpoint, true).await.ok()?;
+    /// Requests a JSON document with credentials. The error is the reason why the node does not send one.
+    pub(crate) async fn get_json(&self, node: &Node, endpoint: &Endpoint) -> Result<Value, String> {
+        let response = self.get(node, endpoint, true).await.map_err(|error| error.to_string())?;
         // Other responses may have an empty list, which would be wrong.
-        if response.status == StatusCode::OK { serde_json::from_slice(&response.body).ok() } else { None }
+        if response.status != StatusCode::OK {
+            return Err(self.describe_failure(node, endpoint, &response, self.can_authenticate(node)));
+        }
+        serde_json::from_slice(&response.body).map_err(|_| UNKNOWN_FORMAT.to_owned())
     }
 
     /// Returns the certificate that expires first in the chain that `node` presents to a new connection.

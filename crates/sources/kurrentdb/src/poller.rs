@@ -1,6 +1,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use tidegate_event::internal::{Need, Supply};
 use tidegate_event::{Cursor, Name, Signal};
 use tidegate_source::{Intake, SourceError, SourceErrorKind};
 use tokio::sync::Notify;
@@ -30,6 +31,8 @@ pub(crate) struct Poller {
     /// The task for each node's metrics. A node that is removed and discovered again gets a new task, and the result of
     /// the old one is ignored.
     metrics_tasks: BTreeMap<Name, AbortHandle>,
+    /// The reports of the needs that the settings leave out, until the first intake.
+    turned_off: Vec<Signal>,
 }
 
 /// The result of a task.
@@ -40,6 +43,7 @@ enum Polled {
 
 impl Poller {
     pub(crate) fn start(inner: &Arc<Inner>, from: Option<&Cursor>) -> Self {
+        let report = |(need, supply): (Need, Supply)| supply.report(need, &inner.cluster, inner.client.clock.now());
         let mut poller = Self {
             learned: from.and_then(|cursor| Learned::parse(cursor, inner.nodes_hash())).unwrap_or_default(),
             inner: Arc::clone(inner),
@@ -48,6 +52,7 @@ impl Poller {
             last_gossip: Arc::default(),
             nodes: Arc::new([]),
             metrics_tasks: BTreeMap::new(),
+            turned_off: inner.turned_off().into_iter().filter_map(report).collect(),
         };
         if let Some(settings) = inner.gossip.clone() {
             let client = Arc::clone(&inner.client);
@@ -109,7 +114,7 @@ impl Poller {
                 }
                 Ok((task, Polled::Metrics(metrics, signals))) if self.is_current(&metrics.node().name, task) => {
                     self.poll_metrics(metrics);
-                    return Some(Ok(Intake::new(signals)));
+                    return Some(Ok(self.intake(signals)));
                 }
                 // The node was removed in the meantime.
                 Ok((_, Polled::Metrics(..))) => {}
@@ -123,6 +128,11 @@ impl Poller {
         }
     }
 
+    fn intake(&mut self, mut signals: Vec<Signal>) -> Intake {
+        signals.append(&mut self.turned_off);
+        Intake::new(signals)
+    }
+
     fn is_current(&self, node: &Name, task: Id) -> bool {
         self.metrics_tasks.get(node).is_some_and(|current| current.id() == task)
     }
@@ -130,7 +140,7 @@ impl Poller {
     fn finish_round(&mut self, round: GossipRound) -> Intake {
         // The versions of the nodes decide the meaning of some metrics, so these follow the first round.
         self.measure(round.nodes);
-        let intake = Intake::new(round.signals);
+        let intake = self.intake(round.signals);
         // Each cursor costs a write to the disk, so only changes are sent.
         if self.learned == round.learned {
             return intake;

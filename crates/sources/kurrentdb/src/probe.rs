@@ -15,13 +15,10 @@ use self::info::Info;
 use self::review::{Responses, review};
 use crate::gossip::{Gossip, PolledNode};
 use crate::last_gossip::LastGossip;
-use crate::metrics::{Figure, MissingFigure};
-use crate::metrics_polling::{MetricsPoller, MetricsSettings};
+use crate::metrics_polling::MetricsPoller;
 use crate::node::Node;
-use crate::node_client::{Endpoint, NodeClient};
-use crate::projections;
 use crate::source::Inner;
-use crate::subscriptions::SUBSCRIPTIONS;
+use crate::supplies;
 
 /// Requests the gossip, the metrics and `/info` of each configured node once.
 pub(crate) async fn inspect(inner: &Inner) -> Inspection {
@@ -40,18 +37,14 @@ pub(crate) async fn inspect(inner: &Inner) -> Inspection {
     inspection
 }
 
-async fn inspect_node(inner: &Inner, node: &Node) -> (Responses, Result<Vec<MissingFigure>, String>) {
+async fn inspect_node(inner: &Inner, node: &Node) -> (Responses, Result<Vec<String>, String>) {
     let mut polled = PolledNode::new(node.clone());
     let (gossip, info) = join(polled.poll(&inner.client), Info::request(&inner.client, node)).await;
     let result = check_node(inner, node, gossip.as_ref()).await;
     (Responses { node: node.name.clone(), gossip: gossip.ok(), info }, result)
 }
 
-async fn check_node(
-    inner: &Inner,
-    node: &Node,
-    gossip: Result<&Gossip, &ViewError>,
-) -> Result<Vec<MissingFigure>, String> {
+async fn check_node(inner: &Inner, node: &Node, gossip: Result<&Gossip, &ViewError>) -> Result<Vec<String>, String> {
     let last_gossip = Arc::new(LastGossip::default());
     match gossip {
         Ok(gossip) => {
@@ -63,34 +56,10 @@ async fn check_node(
         Err(_) => {}
     }
     let Some(settings) = &inner.metrics else { return Ok(Vec::new()) };
-    let missing = missing_figures(settings, node, &inner.client, last_gossip).await;
-    missing.map_err(|reason| format!("cannot read /metrics: {reason}"))
-}
-
-async fn missing_figures(
-    settings: &MetricsSettings,
-    node: &Node,
-    client: &Arc<NodeClient>,
-    last_gossip: Arc<LastGossip>,
-) -> Result<Vec<MissingFigure>, String> {
-    let mut poller = MetricsPoller::new(settings, node.clone(), Arc::clone(client), last_gossip, 0.0);
-    let scrape = poller.scrape(client.clock.now()).await?;
-    let mut missing = poller.reader.missing_inputs(&scrape);
-    // Without projections or subscriptions, no figure is missing. Only the leader reports them.
-    let is_leader = scrape.role().is_none_or(|role| &**role == "Leader");
-    let has_projections = is_leader && has_any(client, node, &projections::STATISTICS).await;
-    let has_subscriptions = is_leader && has_any(client, node, &SUBSCRIPTIONS).await;
-    missing.retain(|missing| match missing.figure {
-        Figure::ProjectionStatus | Figure::ProjectionProgress | Figure::ProjectionStateSize => has_projections,
-        Figure::ParkedMessages | Figure::SubscriptionPosition => has_subscriptions,
-        _ => true,
-    });
-    Ok(scrape.missing.into_iter().chain(missing).collect())
-}
-
-/// Returns whether the node responds with a list that is not empty, or an object with such a list.
-async fn has_any(client: &NodeClient, node: &Node, endpoint: &Endpoint) -> bool {
-    let list = client.get_json(node, endpoint).await.unwrap_or_default();
-    let list = list.get("projections").unwrap_or(&list);
-    list.as_array().is_some_and(|list| !list.is_empty())
+    let mut poller = MetricsPoller::new(settings, node.clone(), Arc::clone(&inner.client), last_gossip, 0.0);
+    poller.nodes = inner.nodes.as_slice().into();
+    match Box::pin(poller.measure(inner.client.clock.now())).await {
+        Ok((_, supplies)) => Ok(supplies::notes(&supplies)),
+        Err(reason) => Err(format!("cannot read /metrics: {reason}")),
+    }
 }

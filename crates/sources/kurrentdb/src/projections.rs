@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 use tidegate_detect::internal::{SUBSYSTEM_DOWN, SUBSYSTEM_DOWN_REASON};
+use tidegate_event::internal::{Need, Request, Shortage, Supply};
 use tidegate_event::{Name, Sample, text};
 
 use self::subsystem::Listing;
@@ -15,21 +16,20 @@ use crate::consumers::Consumers;
 use crate::list::{Names, Origin};
 use crate::metrics::Reader;
 use crate::node::Node;
-use crate::node_client::{Endpoint, NodeClient};
+use crate::node_client::{Endpoint, NodeClient, UNKNOWN_FORMAT};
+use crate::supplies::{self, Supplies};
 
 mod subsystem;
 
 pub(crate) const STATISTICS: Endpoint = Endpoint {
-    path: "/projections/any",
+    path: Request::Projections.path(),
     accept: "application/json",
     timeout: Duration::from_secs(5),
     // Thousands of projections.
     limit: 8 << 20,
     not_found: "projections are disabled on the node",
 };
-/// The number of scrapes after which projections may have been turned on for a follower: 10 minutes at the default interval.
-const RECHECK_DISABLED: u32 = 40;
-
+const PROGRESS: &str = "kurrentdb.projection_progress";
 /// The longest label `reason`.
 pub(crate) const REASON_LIMIT: usize = 300;
 
@@ -51,6 +51,8 @@ pub(crate) struct Projections {
     consumers: Consumers,
     /// Whether the subsystem was last reported as down.
     is_down: Option<bool>,
+    /// The lack of the projections of the engine V2, if there are any.
+    without_position: Option<Supply>,
 }
 
 /// The leader and its cluster.
@@ -64,7 +66,11 @@ pub(crate) struct Leader<'a> {
 
 impl Projections {
     pub(crate) fn new() -> Self {
-        Self { consumers: Consumers::new(&NAMES), is_down: None }
+        Self {
+            consumers: Consumers::new(&NAMES, "the cluster runs no projections"),
+            is_down: None,
+            without_position: None,
+        }
     }
 
     /// Corrects the status of all projections and removes the deleted ones. Adds the reasons of faults in front, and at
@@ -94,7 +100,8 @@ impl Projections {
     ) {
         match listing {
             Listing::Projections(projections) => {
-                let Some(statistics) = read(projections) else { return self.consumers.retry_later() };
+                let Some(statistics) = read(projections) else { return self.fail(UNKNOWN_FORMAT) };
+                self.without_position = without_position(&statistics);
                 correct(samples, &statistics, origin);
                 add_work(samples, &statistics, reader, leader, origin);
                 let keys = statistics.keys().map(|name| (Name::from(*name), None)).collect();
@@ -103,12 +110,12 @@ impl Projections {
             }
             Listing::Disabled => {
                 samples.extend(self.consumers.set_list(BTreeSet::new(), &[("reason", "disabled")], origin));
-                self.consumers.request_in(RECHECK_DISABLED);
+
                 samples.extend(self.report_running(origin));
             }
             // The list may only be slow.
             Listing::Down(_) if self.consumers.has_changed() => {
-                self.consumers.retry_later();
+                self.fail("the leader does not respond in time");
                 samples.extend(self.report_running(origin));
             }
             Listing::Down(reason) => {
@@ -117,9 +124,27 @@ impl Projections {
                 samples.extend(origin.gauge(SUBSYSTEM_DOWN_REASON, &[("reason", reason)], 1.0));
                 samples.extend(origin.gauge(SUBSYSTEM_DOWN, &[], 1.0));
                 self.is_down = Some(true);
+                self.consumers.supply = Shortage::Interrupted.because("the leader does not run its projections", "");
             }
-            Listing::Unknown => self.consumers.retry_later(),
+            Listing::OffOnLeader => {
+                self.consumers.retry_later(Shortage::NotApplicable.because("the leader runs no projections", ""));
+            }
+            Listing::Unknown(reason) => self.fail(reason),
         }
+    }
+
+    fn fail(&mut self, reason: &str) {
+        self.consumers.retry_later(supplies::of_failed_request(STATISTICS.path, reason));
+    }
+
+    pub(crate) fn add_supplies(&self, supplies: &mut Supplies) {
+        let is_progress = |need: &Need| matches!(need, Need::Metric(metric) if metric.name() == PROGRESS);
+        if let Some(lack) = &self.without_position
+            && let Some((_, supply @ Supply::Available)) = supplies.iter_mut().find(|(need, _)| is_progress(need))
+        {
+            *supply = lack.clone();
+        }
+        supplies::add_list(supplies, Request::Projections, &self.consumers.supply);
     }
 
     /// Returns the sample that closes the issue of the subsystem, unless it was the last one.
@@ -137,6 +162,21 @@ fn reported_status(sample: &Sample) -> Option<(&str, &str)> {
         _ => return None,
     };
     Some((sample.labels.value("projection")?, status))
+}
+
+/// Returns the lack of the running projections that report no position. A stalled one looks like one without work.
+fn without_position(statistics: &Statistics<'_>) -> Option<Supply> {
+    let is_blind =
+        |one: &Value| one["status"] == "Running" && one["position"] == "" && one["progress"].as_f64() == Some(0.0);
+    let names: Vec<&str> = statistics.iter().filter(|(_, one)| is_blind(one)).map(|(name, _)| *name).collect();
+    if names.is_empty() {
+        return None;
+    }
+    let reason = format!(
+        "projections of the engine V2 report no position, and stay Running after an error: {}",
+        names.join(", ")
+    );
+    Some(Shortage::Partial.because(&reason, "monitor their output, or use the engine V1"))
 }
 
 /// Returns the statistics by name; `None` if a projection has no name.
@@ -186,7 +226,7 @@ fn add_work(
 ) {
     let log_end = log_end(samples).or(leader.written.map(|written| written as f64));
     let mut work = Vec::new();
-    for sample in samples.iter().filter(|sample| &*sample.name == "kurrentdb.projection_progress") {
+    for sample in samples.iter().filter(|sample| &*sample.name == PROGRESS) {
         let Some(name) = sample.labels.value("projection") else { continue };
         let Some(projection) = statistics.get(&**name) else { continue };
         let writes = ["writePendingEventsBeforeCheckpoint", "writePendingEventsAfterCheckpoint"];

@@ -6,19 +6,20 @@ use std::time::Duration;
 use async_trait::async_trait;
 use futures::StreamExt;
 use futures::stream::{self, BoxStream};
-use tidegate_event::internal::{Kind, Machine, NOT_MEASURED, Need};
+use tidegate_event::internal::{Kind, NOT_MEASURED, Need, Shortage};
 use tidegate_event::{Cursor, Name, Resource};
 use tidegate_scrape::Filter;
 use tidegate_source::{Inspection, Intake, Source, SourceError};
 
 use crate::gossip::{path_responses, responses};
 use crate::gossip_polling::GossipSettings;
-use crate::metrics::why_unread;
+use crate::metrics::{Reader, why_unread};
 use crate::metrics_polling::MetricsSettings;
 use crate::node::Node;
 use crate::node_client::NodeClient;
 use crate::poller::Poller;
 use crate::probe::inspect;
+use crate::supplies::{self, Supplies};
 use crate::{GossipResponse, KurrentDbBuilder, PathResponse};
 
 /// A source that polls the gossip and the metrics of a KurrentDB cluster. Cheap to clone.
@@ -96,25 +97,20 @@ impl KurrentDb {
             let missing = settings.reader(node).missing_figures();
             missing.into_iter().map(move |missing| format!("{missing} ({resource})"))
         };
-        let excluded = self.inner.nodes.first().map(|node| settings.reader(node).excluded_inputs()).unwrap_or_default();
-        let excluded = excluded.into_iter().map(|missing| format!("{missing} ({})", self.inner.cluster));
+        let mut excluded = self.inner.turned_off();
+        excluded.retain(|(need, _)| matches!(need, Need::Metric(_)));
+        let excluded =
+            supplies::notes(&excluded).into_iter().map(|missing| format!("{missing} ({})", self.inner.cluster));
         self.inner.nodes.iter().flat_map(of_node).chain(excluded).collect()
     }
 
     /// Returns the kinds of issue that the source can never measure with its settings, so that their open issues can close.
     #[doc(hidden)]
     pub fn unmeasured_kinds(&self) -> Vec<&'static str> {
-        let reader =
-            self.inner.metrics.as_ref().zip(self.inner.nodes.first()).map(|(settings, node)| settings.reader(node));
-        let is_off = |need: &Need| match (need, &reader) {
-            (Need::Gossip, _) => self.inner.gossip.is_none(),
-            (_, None) => need.is_scraped(),
-            (Need::Metric(metric), Some(reader)) => reader.excludes(metric),
-            (Need::Machine(Machine::Cores), Some(reader)) => !reader.missing_figures().is_empty(),
-            _ => false,
-        };
-        let kinds = Kind::ALL.iter().filter(|kind| kind.needs.iter().any(is_off));
-        kinds.map(|kind| kind.name).chain(reader.is_none().then_some(NOT_MEASURED)).collect()
+        let mut off: Vec<Need> = self.inner.turned_off().into_iter().map(|(need, _)| need).collect();
+        off.extend(self.inner.reader().iter().flat_map(Reader::missing_figures).map(|missing| missing.need()));
+        let kinds = Kind::ALL.iter().filter(|kind| kind.needs.iter().any(|need| off.contains(need)));
+        kinds.map(|kind| kind.name).chain(self.inner.metrics.is_none().then_some(NOT_MEASURED)).collect()
     }
 
     /// Returns why the source has no samples of a KurrentDB metric under this name, with the remedy; `None` if it can
@@ -156,6 +152,24 @@ impl KurrentDb {
 }
 
 impl Inner {
+    /// Returns the needs that the settings leave out.
+    pub(crate) fn turned_off(&self) -> Supplies {
+        let reader = self.reader();
+        let off = |key| Shortage::Off.because(&format!("the source has `{key} = false`"), "remove that key");
+        let supply = |need: Need| match (need, &reader) {
+            (Need::Gossip, _) if self.gossip.is_none() => Some(off("gossip")),
+            (_, None) if need.is_scraped() => Some(off("metrics")),
+            (Need::Metric(metric), Some(reader)) if reader.excludes(metric) => Some(supplies::excluded(metric)),
+            _ => None,
+        };
+        Kind::all_needs().iter().filter_map(|need| Some((*need, supply(*need)?))).collect()
+    }
+
+    /// Returns the reader of the first node; `None` if metrics are disabled.
+    fn reader(&self) -> Option<Reader> {
+        Some(self.metrics.as_ref()?.reader(self.nodes.first()?))
+    }
+
     /// Returns a number from 0 to 1 that is the same at every start, to spread requests to clusters that start
     /// together.
     pub(crate) fn phase(&self) -> f64 {

@@ -7,14 +7,16 @@ use chrono::{DateTime, Utc};
 use serde_json::Value;
 use tidegate_detect::internal::MIN_CHECKPOINT;
 use tidegate_event::Sample;
+use tidegate_event::internal::Request;
 
 use crate::consumers::Consumers;
 use crate::list::{Key, Names, Origin};
 use crate::node::Node;
-use crate::node_client::{Endpoint, NodeClient};
+use crate::node_client::{Endpoint, NodeClient, UNKNOWN_FORMAT};
+use crate::supplies::{self, Supplies};
 
 pub(crate) const SUBSCRIPTIONS: Endpoint = Endpoint {
-    path: "/subscriptions",
+    path: Request::Subscriptions.path(),
     accept: "application/json",
     timeout: Duration::from_secs(5),
     // Thousands of subscriptions.
@@ -58,7 +60,12 @@ struct Subscription {
 
 impl Subscriptions {
     pub(crate) fn new() -> Self {
-        Self { consumers: Consumers::new(&NAMES), last: BTreeMap::new(), unread: BTreeSet::new(), loaded_at: None }
+        Self {
+            consumers: Consumers::new(&NAMES, "the cluster has no persistent subscriptions"),
+            last: BTreeMap::new(),
+            unread: BTreeSet::new(),
+            loaded_at: None,
+        }
     }
 
     /// Notes that the node may have become the leader just before `at`.
@@ -68,7 +75,7 @@ impl Subscriptions {
 
     /// Removes the samples of deleted subscriptions, and adds the list if it has changed.
     ///
-    /// The list is requested at first, when a series disappears, and while a subscription shows a problem.
+    /// The list is requested at first, every 10 minutes, when a series disappears, and while a subscription shows a problem.
     pub(crate) async fn complete(
         &mut self,
         samples: &mut Vec<Sample>,
@@ -82,7 +89,7 @@ impl Subscriptions {
         let has_problem = self.last.iter().any(|(key, one)| one.has_problem() && !self.consumers.is_deleted(key));
         if is_due || has_problem || !self.unread.is_empty() {
             let list = client.get_json(node, &SUBSCRIPTIONS).await;
-            samples.extend(self.read_list(list.as_ref(), origin));
+            samples.extend(self.read_list(&list, origin));
         }
         self.consumers.remove_deleted(samples);
         if self.loaded_at.is_some_and(|at| (origin.at - at).as_seconds_f64().abs() * pace < LOADING) {
@@ -91,11 +98,18 @@ impl Subscriptions {
         }
     }
 
+    pub(crate) fn add_supplies(&self, supplies: &mut Supplies) {
+        supplies::add_list(supplies, Request::Subscriptions, &self.consumers.supply);
+    }
+
     /// Returns the samples of the subscriptions that have read nothing, and the list if it has changed.
-    fn read_list(&mut self, list: Option<&Value>, origin: Origin<'_>) -> Vec<Sample> {
-        let Some(list) = list.and_then(read) else {
-            self.consumers.retry_later();
-            return Vec::new();
+    fn read_list(&mut self, list: &Result<Value, String>, origin: Origin<'_>) -> Vec<Sample> {
+        let list = match list.as_ref().map_err(String::as_str).and_then(|list| read(list).ok_or(UNKNOWN_FORMAT)) {
+            Ok(list) => list,
+            Err(reason) => {
+                self.consumers.retry_later(supplies::of_failed_request(SUBSCRIPTIONS.path, reason));
+                return Vec::new();
+            }
         };
         self.unread = list.iter().filter(|(_, one)| is_unread(one)).map(|(key, _)| key.clone()).collect();
         let sample = |key| origin.gauge("kurrentdb.persistent_sub_unread", &NAMES.labels_of(key), 1.0);

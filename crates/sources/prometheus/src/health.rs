@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
+use tidegate_detect::internal::{TARGET_FAILING, TARGET_FAILING_REASON};
 use tidegate_detect::{
     BlindSpot, Detector, Figures, Finding, Inputs, Measure, Rule, RuleStatus, Threshold, ThresholdBuilder, Wording,
 };
@@ -13,7 +14,7 @@ use crate::reader::Summary;
 /// The names of a metric and of the one with its reason.
 type Names = (&'static str, &'static str);
 
-const FAILING: Names = ("tidegate.target_failing", "tidegate.target_failing_reason");
+const FAILING: Names = (TARGET_FAILING, TARGET_FAILING_REASON);
 const LEFT_OUT: Names = ("tidegate.target_left_out", "tidegate.target_left_out_reason");
 const REASON: &str = "reason";
 /// The longest reason, in characters.

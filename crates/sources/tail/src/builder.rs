@@ -37,6 +37,7 @@ pub struct TailBuilder {
     time_format: Option<String>,
     has_container_logs: bool,
     joins_stack_traces: bool,
+    reports_coverage: bool,
 }
 
 /// The validated settings.
@@ -53,8 +54,12 @@ pub(crate) struct Settings {
     pub(crate) has_gap: AtomicBool,
     start: RecordStart,
     pub(crate) min_level: Option<LogLevel>,
+    /// Whether the source reports which lines of KurrentDB it can read.
+    pub(crate) reports_coverage: bool,
+    /// The lowest level that the selected files and `min_level` let through.
+    pub(crate) lowest_level: LogLevel,
     times: Times,
-    has_container_logs: bool,
+    pub(crate) has_container_logs: bool,
     joins_stack_traces: bool,
 }
 
@@ -75,6 +80,7 @@ impl TailBuilder {
             time_format: None,
             has_container_logs: false,
             joins_stack_traces: false,
+            reports_coverage: false,
         }
     }
 
@@ -122,6 +128,13 @@ impl TailBuilder {
     /// After a line of JSON, they become the exception of its record. Default: `false`.
     pub fn with_join_stack_traces(mut self, joins_stack_traces: bool) -> Self {
         self.joins_stack_traces = joins_stack_traces;
+        self
+    }
+
+    /// Sets whether the source reports every 10 s if it can read the log of KurrentDB. The router then notices when that
+    /// coverage is lost. The reports are samples that no sink receives. Default: `false`.
+    pub fn with_coverage_reports(mut self, reports_coverage: bool) -> Self {
+        self.reports_coverage = reports_coverage;
         self
     }
 
@@ -185,6 +198,12 @@ impl TailBuilder {
             let message = format!("interval is {:?}; it must be from 10 ms to 60 s", self.interval);
             return Err(TailError::new(TailErrorKind::Interval, message));
         }
+        let level_of_files = match series.as_deref() {
+            Some(series) if !series.contains(&Series::Log) => {
+                series.contains(&Series::Errors).then_some(LogLevel::Error)
+            }
+            _ => Some(LogLevel::Verbose),
+        };
         let search_path = if self.has_container_logs {
             SearchPath::for_containers(&self.path)
         } else {
@@ -192,6 +211,10 @@ impl TailBuilder {
         };
         Ok(Tail::new(Settings {
             resource: Resource { cluster: self.cluster, node: self.node, part: None },
+            reports_coverage: self.reports_coverage
+                && matches!(self.format, Format::KurrentDb)
+                && level_of_files.is_some(),
+            lowest_level: level_of_files.max(self.min_level).unwrap_or(LogLevel::Verbose),
             search_path,
             name: self.name,
             path: self.path,

@@ -23,6 +23,8 @@ const SKIPPED_LIMIT: usize = 8 * 1024 * 1024;
 /// After this time without a new line, the files are checked every [`IDLE_INTERVAL`].
 const IDLE_AFTER: Duration = Duration::from_secs(10);
 const IDLE_INTERVAL: Duration = Duration::from_millis(500);
+/// The time between two reports for the coverage.
+const REPORT_INTERVAL: Duration = Duration::from_secs(10);
 
 /// A source that follows log files and reads each line once. Cheap to clone.
 #[derive(Clone)]
@@ -114,12 +116,15 @@ struct Reader {
     started: Instant,
     /// The time of the last new line.
     last_read: Instant,
+    /// The time of the next report for the coverage, if the source sends them.
+    next_report: Option<Instant>,
 }
 
 impl Reader {
     fn new(settings: Arc<Settings>, follower: Follower) -> Self {
         let now = Instant::now();
         Self {
+            next_report: settings.reports_coverage.then_some(now),
             settings,
             follower: Some(follower),
             ready: None,
@@ -133,6 +138,9 @@ impl Reader {
 
     async fn next(&mut self) -> Result<Intake, SourceError> {
         loop {
+            if let Some(report) = self.take_report() {
+                return Ok(report);
+            }
             self.wait_for_acks().await?;
             let batch = match self.ready.take() {
                 Some(batch) => batch,
@@ -151,6 +159,12 @@ impl Reader {
                 self.pause().await;
             }
         }
+    }
+
+    fn take_report(&mut self) -> Option<Intake> {
+        let now = Instant::now();
+        *self.next_report.as_mut().filter(|due| **due <= now)? = now + REPORT_INTERVAL;
+        Some(Intake::new(self.follower.as_ref()?.supplies(self.settings.clock.now())))
     }
 
     /// Reads a batch on a thread for blocking work.
@@ -185,7 +199,8 @@ impl Reader {
     async fn pause(&mut self) {
         let interval = self.settings.interval;
         let is_idle = self.last_read.elapsed() >= IDLE_AFTER;
-        sleep(if is_idle { interval.max(IDLE_INTERVAL.min(2 * interval)) } else { interval }).await;
+        let pause = if is_idle { interval.max(IDLE_INTERVAL.min(2 * interval)) } else { interval };
+        sleep(if self.next_report.is_some() { pause.min(REPORT_INTERVAL) } else { pause }).await;
     }
 }
 

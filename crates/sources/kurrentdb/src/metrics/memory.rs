@@ -52,19 +52,20 @@ impl MemoryValues {
             None => output.add_missing(
                 Figure::MemoryTotal,
                 "the server reports only the memory limit of its garbage collector, from 25.1 on three fifths of the \
-                 machine's memory; set physical_memory, or run an agent with a host source on the node",
+                 machine's memory",
+                "set physical_memory, or run an agent with a host source on the node",
             ),
         }
         match self.free {
             None => output.add_missing(
                 Figure::Memory,
-                "the server reports no free memory (sys_mem); this needs a shell on its machine, and System in \
-                 metricsconfig.json",
+                "the server reports no free memory (sys_mem)",
+                "this needs a shell on its machine, and System in metricsconfig.json",
             ),
             Some(_) if version.is_some_and(Version::reports_unused_memory) => output.add_missing(
                 Figure::Memory,
-                "version 24.6 counts caches as used memory; upgrade to 24.10, or run an agent with a host source on the \
-                 node",
+                "version 24.6 counts caches as used memory",
+                "upgrade to 24.10, or run an agent with a host source on the node",
             ),
             Some(free) => {
                 if let Some(total) = total {
@@ -82,7 +83,8 @@ fn add_used(output: &mut StandardSamples<'_>, total: f64, free: f64) {
     }
     let source = if output.options.physical_memory.is_some() { "in physical_memory" } else { "reported by the server" };
     let (free, total) = (figure::bytes(free), figure::bytes(total));
-    output.add_missing(Figure::Memory, format!("{free} of memory are free, more than the total of {total} {source}"));
+    let reason = format!("{free} of memory are free, more than the total of {total} {source}");
+    output.add_missing(Figure::Memory, &reason, "set physical_memory to the memory of a node");
 }
 
 impl ContainerDetector {

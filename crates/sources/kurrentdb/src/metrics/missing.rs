@@ -1,5 +1,6 @@
 use std::fmt;
 
+use tidegate_event::internal::{Machine, Need, Shortage, Supply};
 use tidegate_event::{Resource, Signal};
 
 /// A figure that a detector needs, but the server does not report and no option provides.
@@ -12,9 +13,11 @@ pub struct MissingFigure {
     pub figure: Figure,
     /// The reason and the remedy, without a full stop.
     pub why: String,
+    /// The length of the reason in `why`.
+    reason_bytes: usize,
 }
 
-/// The figures of a node that detectors need.
+/// The figures of a node that detectors need. A [`Reader`](super::Reader) reports only those of the machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Figure {
@@ -81,8 +84,24 @@ impl Figure {
 }
 
 impl MissingFigure {
-    pub(crate) fn new(figure: Figure, why: impl Into<String>) -> Self {
-        Self { figure, why: why.into() }
+    pub(crate) fn new(figure: Figure, reason: &str, fix: &str) -> Self {
+        Self { figure, why: format!("{reason}; {fix}"), reason_bytes: reason.len() }
+    }
+
+    /// Returns the need that lacks the figure.
+    pub(crate) fn need(&self) -> Need {
+        Need::Machine(match self.figure {
+            Figure::Cores => Machine::Cores,
+            Figure::Load => Machine::Load,
+            Figure::Memory | Figure::MemoryTotal => Machine::Memory,
+            _ => Machine::Volumes,
+        })
+    }
+
+    pub(crate) fn supply(&self) -> Supply {
+        let (reason, fix) = self.why.split_at_checked(self.reason_bytes).unwrap_or_default();
+        let shortage = if self.figure == Figure::Cores { Shortage::Off } else { Shortage::Missing };
+        shortage.because(reason, fix.trim_start_matches("; "))
     }
 
     /// Returns the gap in the measurements of `node`.

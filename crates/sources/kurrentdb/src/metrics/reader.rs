@@ -63,14 +63,17 @@ impl Reader {
         !metric.names.iter().any(|name| self.includes(name))
     }
 
-    /// Returns the figures that detectors need, but the filter leaves out.
-    pub(crate) fn excluded_inputs(&self) -> Vec<MissingFigure> {
-        inputs::excluded(&self.filter)
+    pub(crate) fn max_samples(&self) -> usize {
+        self.options.most_samples
     }
 
-    /// Returns the figures that detectors need, but `scrape` does not contain, other than the standard ones.
-    pub(crate) fn missing_inputs(&self, scrape: &Scrape) -> Vec<MissingFigure> {
-        inputs::missing(scrape, &self.filter, self.version)
+    pub(crate) fn version(&self) -> Option<Version> {
+        self.version
+    }
+
+    /// Returns whether it creates the samples of the machine.
+    pub(crate) fn is_standard(&self) -> bool {
+        self.options.is_standard
     }
 
     /// Converts the body of a response. `content_type` is empty if the response has none. `at`, the time of the request

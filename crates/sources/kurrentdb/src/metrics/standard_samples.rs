@@ -114,8 +114,8 @@ impl MachineValues {
         if self.load[0].is_none() {
             output.add_missing(
                 Figure::Load,
-                "the server reports no load average (sys_load_avg); this needs Linux with a shell, and System in \
-                 metricsconfig.json",
+                "the server reports no load average (sys_load_avg)",
+                "this needs Linux with a shell, and System in metricsconfig.json",
             );
         }
         for ((_, name), load) in PERIODS.iter().zip(self.load) {
@@ -134,8 +134,8 @@ impl MachineValues {
         if version.is_some_and(Version::reports_root_volume) && self.volumes.remove("/").is_some() {
             return output.add_missing(
                 Figure::Filesystem,
-                "versions 24.6.0 to 24.10.1 report the volume / instead of the one with the database; upgrade, or run an \
-                 agent with a host source on the node",
+                "versions 24.6.0 to 24.10.1 report the volume / instead of the one with the database",
+                "upgrade, or run an agent with a host source on the node",
             );
         }
         let (mut valid, mut invalid) = (BTreeMap::new(), None);
@@ -153,14 +153,15 @@ impl MachineValues {
         }
         let live = volumes.update(valid);
         if live.is_empty() {
-            let reason = invalid.unwrap_or_else(|| {
-                if self.is_volume_unknown {
-                    "the server cannot find the volume of its database (disk=\"Unknown\")".to_owned()
-                } else {
-                    "the server reports no volume (sys_disk_bytes); this needs System in metricsconfig.json".to_owned()
+            let host_source = "run an agent with a host source on the node";
+            let (reason, fix) = match &invalid {
+                Some(reason) => (reason.as_str(), host_source),
+                None if self.is_volume_unknown => {
+                    ("the server cannot find the volume of its database (disk=\"Unknown\")", host_source)
                 }
-            });
-            output.add_missing(Figure::Filesystem, reason);
+                None => ("the server reports no volume (sys_disk_bytes)", "this needs System in metricsconfig.json"),
+            };
+            output.add_missing(Figure::Filesystem, reason, fix);
         }
         for (mount_point, space) in live {
             output.add("system.filesystem.size", Some(&mount_point), space.size, "By");
@@ -177,14 +178,15 @@ impl StandardSamples<'_> {
         self.samples.extend(Sample::new(texts::name(name), resource, value, texts::name(unit), self.at).ok());
     }
 
-    pub(crate) fn add_missing(&mut self, figure: Figure, reason: impl Into<String>) {
-        self.missing.push(MissingFigure::new(figure, reason));
+    pub(crate) fn add_missing(&mut self, figure: Figure, reason: &str, fix: &str) {
+        self.missing.push(MissingFigure::new(figure, reason, fix));
     }
 }
 
 pub(crate) fn missing_cores() -> MissingFigure {
     MissingFigure::new(
         Figure::Cores,
-        "KurrentDB does not report the number of cores; set physical_cores, or run an agent with a host source on the node",
+        "KurrentDB does not report the number of cores",
+        "set physical_cores, or run an agent with a host source on the node",
     )
 }

@@ -7,7 +7,7 @@ use tidegate_event::Name;
 
 use super::{Leader, STATISTICS};
 use crate::client::RequestErrorKind;
-use crate::node_client::INFO;
+use crate::node_client::{INFO, UNKNOWN_FORMAT};
 
 /// The result of a request for the list.
 pub(super) enum Listing {
@@ -16,8 +16,10 @@ pub(super) enum Listing {
     Down(&'static str),
     /// Projections are turned off on all nodes.
     Disabled,
-    /// The response shows nothing, such as a 401.
-    Unknown,
+    /// The response shows nothing, such as a 401, with the reason.
+    Unknown(String),
+    /// Projections are turned off on the leader, and another node does not respond.
+    OffOnLeader,
 }
 
 /// Requests the list. `has_series`: whether the leader's metrics have projections.
@@ -25,13 +27,16 @@ pub(super) async fn request(leader: &Leader<'_>, has_series: bool) -> Listing {
     let response = match leader.client.get(leader.node, &STATISTICS, true).await {
         Ok(response) => response,
         Err(error) if error.kind == RequestErrorKind::TimedOut => return Listing::Down("silent"),
-        Err(_) => return Listing::Unknown,
+        Err(error) => return Listing::Unknown(error.to_string()),
     };
     match response.status {
         StatusCode::OK => read(&response.body),
         StatusCode::NOT_FOUND if !has_series => compare_nodes(leader).await,
         status if status == StatusCode::REQUEST_TIMEOUT || status.is_server_error() => Listing::Down("silent"),
-        _ => Listing::Unknown,
+        _ => {
+            let authenticated = leader.client.can_authenticate(leader.node);
+            Listing::Unknown(leader.client.describe_failure(leader.node, &STATISTICS, &response, authenticated))
+        }
     }
 }
 
@@ -41,21 +46,21 @@ fn read(body: &[u8]) -> Listing {
         // The system projections always exist.
         Some(Value::Array(projections)) if projections.is_empty() => Listing::Down("empty"),
         Some(Value::Array(projections)) => Listing::Projections(projections),
-        _ => Listing::Unknown,
+        _ => Listing::Unknown(UNKNOWN_FORMAT.to_owned()),
     }
 }
 
 /// Checks whether projections are turned off on the leader only. Followers forward the list, so only `/info` shows that.
 async fn compare_nodes(leader: &Leader<'_>) -> Listing {
     let infos = join_all(leader.nodes.iter().map(|node| leader.client.get_json(node, &INFO))).await;
-    let is_on = |info: &Option<Value>| info.as_ref().is_some_and(|info| info["features"]["projections"] == true);
+    let is_on = |info: &Result<Value, _>| info.as_ref().is_ok_and(|info| info["features"]["projections"] == true);
     let on: Vec<&Name> =
         leader.nodes.iter().zip(&infos).filter(|(_, info)| is_on(info)).map(|(node, _)| &node.name).collect();
     match on.as_slice() {
-        [] if infos.contains(&None) => Listing::Unknown,
+        [] if infos.iter().any(Result::is_err) => Listing::OffOnLeader,
         [] => Listing::Disabled,
         // A proxy may block the path.
-        _ if on.contains(&&leader.node.name) => Listing::Unknown,
+        _ if on.contains(&&leader.node.name) => Listing::Unknown(StatusCode::NOT_FOUND.to_string()),
         _ => Listing::Down("off"),
     }
 }

@@ -12,6 +12,7 @@ mod log_file;
 mod opening;
 mod report;
 mod rotated;
+mod supply;
 #[cfg(test)]
 mod tests;
 mod watch;

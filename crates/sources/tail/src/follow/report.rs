@@ -23,6 +23,8 @@ const REPORT_AGAIN_AFTER: Duration = Duration::from_hours(1);
 #[derive(Debug, Default)]
 pub(super) struct Reported {
     pub(super) paths: BTreeSet<String>,
+    /// The last problem, with its path.
+    pub(super) last_problem: Option<String>,
     /// The last time at which `paths` was full and cleared.
     cleared_at: Duration,
     /// Skipped compressed files.
@@ -40,7 +42,9 @@ impl Follower {
         }
         tracing::warn!(source = %self.settings.name, file = %path, "{problem}");
         let resource = self.settings.resource.clone().with_part(LOGS_PART);
-        self.gaps.push(Signal::Gap { resource, why: format!("{path} {problem}") });
+        let why = format!("{path} {problem}");
+        self.reported.last_problem = Some(why.clone());
+        self.gaps.push(Signal::Gap { resource, why });
         self.settings.has_gap.store(true, Ordering::Relaxed);
     }
 
