@@ -7,6 +7,7 @@ use std::time::Duration;
 use tidegate_base::Secret;
 use tidegate_detect::Detector;
 use tidegate_event::Guide;
+use tidegate_event::internal::Kind;
 use tidegate_router::{AlertSettings, InhibitRule, Integration, MuteWindow, Router, RouterBuilder};
 
 use crate::{ConfigError, ConfiguredSource, SharedState};
@@ -104,6 +105,16 @@ impl Plan {
     /// Iterates over the kinds of all active detectors, including those that are active by default.
     pub fn detectors(&self) -> impl Iterator<Item = &str> {
         self.detectors.iter().map(Detector::kind)
+    }
+
+    /// Returns the built-in kinds that are not turned off, including those whose detectors only lack a source.
+    #[doc(hidden)]
+    pub fn enabled_kinds(&self) -> Vec<&'static str> {
+        let is_active =
+            |kind: &Kind| self.detectors().any(|name| name == kind.name) && !self.named.contains_key(kind.name);
+        let awaits_source =
+            |kind: &Kind| kind.is_only_with_source && !self.is_configured(kind.name) && !self.is_node_agent();
+        Kind::ALL.iter().filter(|kind| is_active(kind) || awaits_source(kind)).map(|kind| kind.name).collect()
     }
 
     /// Returns the rule of a detector in words, such as `opens above 80 % for 2 min, closes below 80 %`. It is empty if
@@ -259,7 +270,8 @@ impl Plan {
 
     /// Returns a router with all components, to which others can be added.
     pub fn into_router(self) -> RouterBuilder {
-        let router = Router::builder().with_detectors(self.detectors).with_mute_windows(self.mutes);
+        let router = Router::builder().with_enabled_kinds(self.enabled_kinds());
+        let router = router.with_detectors(self.detectors).with_mute_windows(self.mutes);
         let router = if self.alerts.is_some() { router.with_alert_source("alertmanager") } else { router };
         let router = router.with_alert_settings(self.alerts.unwrap_or_default()).with_inhibit_rules(self.inhibit_rules);
         let router = self.guide.into_iter().fold(router, RouterBuilder::with_guide);

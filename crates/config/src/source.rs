@@ -6,6 +6,7 @@ use tidegate_event::Resource;
 use tidegate_source::{Inspection, Source, SourceError};
 
 /// A source with its settings that other components need.
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct ConfiguredSource {
     pub(crate) source: Box<dyn Source>,
     pub(crate) resources: Vec<Resource>,
@@ -17,6 +18,7 @@ pub struct ConfiguredSource {
     pub(crate) has_targets: bool,
     /// Whether it receives the samples and logs of any node.
     pub(crate) has_node_agents: bool,
+    pub(crate) has_coverage: bool,
     pub(crate) last_metric: Option<&'static str>,
     notes: Vec<String>,
     details: Option<Details>,
@@ -50,6 +52,7 @@ impl ConfiguredSource {
             has_kurrentdb_logs: false,
             has_targets: false,
             has_node_agents: false,
+            has_coverage: false,
             last_metric: None,
             notes: Vec::new(),
             details: None,
@@ -184,6 +187,7 @@ impl ConfiguredSource {
     #[cfg(feature = "source-kurrentdb")]
     pub(crate) fn with_kurrentdb(mut self, source: tidegate_source_kurrentdb::KurrentDb) -> Self {
         self.kurrentdb = Some(source);
+        self.has_coverage = true;
         self
     }
 
@@ -223,6 +227,12 @@ impl ConfiguredSource {
     /// Returns the measurement interval; `None` if the source does not measure.
     pub fn measure_interval(&self) -> Option<Duration> {
         self.measure_interval
+    }
+
+    /// Returns whether one round of the source shows its coverage, and changes nothing.
+    #[doc(hidden)]
+    pub fn has_coverage(&self) -> bool {
+        self.has_coverage
     }
 
     /// Returns the metric that ends the measurement of a node; `None` if each intake is a whole measurement.

@@ -47,6 +47,7 @@ fn build(section: &Section<'_>) -> Result<ConfiguredSource, Refused> {
         .with_name(section.name())
         .with_path(keys.path.get())
         .with_from(keys.from)
+        .with_coverage_reports(true)
         .with_container_logs(keys.container_logs)
         .with_join_stack_traces(keys.join_stack_traces)
         .with_format(format(section, keys.format, keys.fields, keys.start)?);
@@ -86,6 +87,7 @@ fn build(section: &Section<'_>) -> Result<ConfiguredSource, Refused> {
     let resource = Some(tail.resource().clone()).filter(|resource| !resource.is_empty());
     let has_kurrentdb_logs = matches!(keys.format, FormatName::KurrentDb);
     let mut source = ConfiguredSource::new(tail.clone());
+    source.has_coverage = has_kurrentdb_logs;
     source.tail = Some(tail);
     Ok(source.with_resources(resource).with_kurrentdb_logs(has_kurrentdb_logs))
 }

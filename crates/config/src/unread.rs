@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_detect::internal::{LINES, SUBSYSTEM_PART};
+use tidegate_detect::internal::{COVERAGE_LOST, LINES, SUBSYSTEM_PART};
 use tidegate_detect::{BlindSpot, Condition, Detector, Finding, Inputs, RuleStatus};
 use tidegate_event::internal::{Kind, NOT_MEASURED, Need};
 use tidegate_event::{Event, IssueEvent, IssueKey, Resource, Signal};
@@ -64,8 +64,8 @@ impl Extent {
 
     fn lacks(&self, issue: &IssueEvent) -> bool {
         let covers = |resources: &Vec<Resource>| resources.iter().any(|one| one.covers(issue.key.resource()));
-        let is_logged = issue.evidence.iter().any(|reading| *reading.name == *LINES);
-        let is_affected = self.affected.as_ref().is_none_or(|affected| covers(affected) && !is_logged);
+        let has_other_input = issue.evidence.iter().any(|reading| matches!(&*reading.name, LINES | COVERAGE_LOST));
+        let is_affected = self.affected.as_ref().is_none_or(|affected| covers(affected) && !has_other_input);
         is_affected && !covers(&self.read)
     }
 }

@@ -53,6 +53,8 @@ pub struct RouterBuilder {
     pub(crate) alerts: AlertSettings,
     pub(crate) alert_source: Option<Name>,
     pub(crate) measured: Vec<Resource>,
+    /// The kinds that count for the coverage.
+    pub(crate) enabled_kinds: Vec<Name>,
     pub(crate) inhibit_rules: Vec<InhibitRule>,
     pub(crate) guide: Option<Guide>,
     pub(crate) external_url: Option<String>,
@@ -83,6 +85,7 @@ impl Default for RouterBuilder {
             alerts: AlertSettings::default(),
             alert_source: None,
             measured: Vec::new(),
+            enabled_kinds: Vec::new(),
             inhibit_rules: Vec::new(),
             guide: None,
             external_url: None,
@@ -135,6 +138,13 @@ impl RouterBuilder {
     #[doc(hidden)]
     pub fn with_measured(mut self, resources: impl IntoIterator<Item = Resource>) -> Self {
         self.measured.extend(resources);
+        self
+    }
+
+    /// Adds kinds whose detectors only lack a source. The coverage then shows that, and not that they are turned off.
+    #[doc(hidden)]
+    pub fn with_enabled_kinds(mut self, kinds: impl IntoIterator<Item = impl Into<Name>>) -> Self {
+        self.enabled_kinds.extend(kinds.into_iter().map(Into::into));
         self
     }
 
@@ -320,6 +330,8 @@ impl RouterBuilder {
         let started = Arc::default();
         let guide = self.guide.clone();
         let rules = Arc::new(rule_names(&self.detectors));
+        self.enabled_kinds
+            .extend(self.detectors.iter().map(Detector::kind).filter(|kind| !rules.contains(*kind)).map(Name::from));
         let outage = watch::Sender::new(None);
         let handle = Handle {
             intake_queue,

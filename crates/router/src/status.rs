@@ -4,7 +4,7 @@ use std::sync::Arc;
 use chrono::{DateTime, Utc};
 use tidegate_event::{EpisodeId, IssueEvent, Name, Resource, Severity};
 
-use crate::{Calls, Health, Holds, Inhibitions, Mute, MuteWindow, ResponseTimes, Silence};
+use crate::{Calls, Coverage, Health, Holds, Inhibitions, Mute, MuteWindow, ResponseTimes, Silence};
 
 /// The state of a router.
 #[derive(Debug, Clone)]
@@ -14,6 +14,8 @@ pub struct Snapshot {
     pub issues: Vec<IssueEvent>,
     /// The retired resources with the reasons.
     pub retired: Vec<(Resource, String)>,
+    /// The kinds of issue that are watched, by cluster or machine. It has those for which a source has sent data.
+    pub coverage: Vec<Coverage>,
     /// The sources, in the order in which they were added. The [source of alerts](crate::RouterBuilder::with_alert_source) is last.
     pub sources: Vec<SourceStatus>,
     /// The integrations, by name.
@@ -77,6 +79,8 @@ pub struct SourceStatus {
     pub name: Name,
     /// Since when the source is unavailable, and the reason; `None` while it works.
     pub away: Option<(DateTime<Utc>, String)>,
+    /// Since when one of its requests or files has been failing, and the reason; `None` if all of them work.
+    pub failing: Option<(DateTime<Utc>, String)>,
     /// When the source last submitted data; `None` if it has not since the start of the router.
     pub last_data_at: Option<DateTime<Utc>>,
     /// Whether the source is paused because all its resources are retired.
@@ -86,14 +90,28 @@ pub struct SourceStatus {
 }
 
 impl SourceStatus {
-    /// Returns the first of these that applies: `ended`, `paused`, `unavailable` or `working`.
+    /// Returns the first of these that applies: `ended`, `paused`, `unavailable`, `degraded` or `working`.
     pub fn state(&self) -> &'static str {
         match self.away {
             _ if self.ended => "ended",
             _ if self.resting => "paused",
             Some(_) => "unavailable",
+            None if self.failing.is_some() => "degraded",
             None => "working",
         }
+    }
+
+    /// Returns the [state](Self::state) for people. A source without a failure has `no data yet` until it sends some.
+    pub fn label(&self) -> &'static str {
+        match self.state() {
+            "working" if self.last_data_at.is_none() => "no data yet",
+            state => state,
+        }
+    }
+
+    /// Returns since when the source has been unavailable or degraded, and the reason.
+    pub fn problem(&self) -> Option<&(DateTime<Utc>, String)> {
+        self.away.as_ref().or(self.failing.as_ref())
     }
 }
 
@@ -131,6 +149,20 @@ pub struct IntegrationStatus {
     pub last_error: Option<(DateTime<Utc>, String)>,
 }
 
+impl IntegrationStatus {
+    /// Returns the health for people. It is `working` only once the service has accepted an event.
+    pub fn label(&self) -> &'static str {
+        match self.health {
+            Health::Working if self.last_success.is_some() => "working",
+            Health::Working if self.last_error.is_some() => "no success yet",
+            Health::Working => "not tried yet",
+            Health::Failing { .. } => "failing",
+            Health::Paused { .. } => "paused",
+            Health::Stopped { .. } => "stopped",
+        }
+    }
+}
+
 /// The undelivered events after a shutdown. With stores on disk, they are delivered after the next start.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
@@ -154,7 +186,8 @@ mod tests {
     #[test]
     fn source_that_is_paused_or_has_ended_is_not_unavailable() {
         let away = Some((DateTime::UNIX_EPOCH, "refused".to_owned()));
-        let source = SourceStatus { name: "db".into(), away, last_data_at: None, resting: false, ended: false };
+        let source =
+            SourceStatus { name: "db".into(), failing: None, away, last_data_at: None, resting: false, ended: false };
         assert_eq!(source.state(), "unavailable");
         assert_eq!(SourceStatus { resting: true, ..source.clone() }.state(), "paused");
         assert_eq!(SourceStatus { ended: true, ..source.clone() }.state(), "ended");

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use chrono::TimeDelta;
 use serde::Deserialize;
-use tidegate_detect::internal::StateSize;
+use tidegate_detect::internal::{NotMeasured, StateSize};
 use tidegate_detect::{ClientLeak, Rule, Stalled, StalledBuilder, Threshold, ThresholdBuilder, UnstableLeadership};
 use tidegate_event::Severity;
 use tidegate_event::figure::span;
@@ -32,13 +32,14 @@ fn not_measured(section: &Section<'_>) -> Result<Threshold, Refused> {
     let builder = Threshold::not_measured();
     let open = super::rule(builder.open(), keys.open.map(|open| open.duration), None);
     let duration = span(TimeDelta::from_std(open.duration()).unwrap_or(TimeDelta::MAX));
-    section.set_rule(format!("opens if the metrics of a node cannot be read for {duration}, closes when they can"));
+    section
+        .set_rule(format!("opens if metrics cannot be read or coverage is lost for {duration}, closes with the data"));
     finish!(section, builder.with_open(open), keys, section.measure_interval())
 }
 
 pub(super) fn register(registry: Registry) -> Registry {
     registry
-        .with_default_detector("not-measured", not_measured)
+        .with_default_detector("not-measured", |section| not_measured(section).map(NotMeasured::new))
         .with_default_detector("projection-state-size", |section| {
             threshold::<Share>(section, Threshold::projection_state_size(), describe::percent).map(StateSize::new)
         })

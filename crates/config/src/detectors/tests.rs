@@ -1,5 +1,6 @@
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_detect::{Condition, Detector, Finding, NodeFatal, ScavengeFailed};
+use tidegate_event::internal::Kind;
 use tidegate_event::{
     ClusterViews, EpisodeId, IssueEvent, IssueKey, Member, MemberRole, Name, NodeView, Resource, Sample, Severity,
     Signal, View,
@@ -225,44 +226,39 @@ fn only_a_source_with_targets_activates_their_detectors() {
     }
 }
 
+/// With `TIDEGATE_GOLDEN` set, it writes the table.
 #[test]
-fn rules_are_described_in_words() {
+fn manual_has_the_needs_and_the_default_rule_of_each_detector() {
+    const HEAD: &str = "| detector | needs | default |\n|---|---|---|\n";
+    let optional = Kind::ALL.iter().filter(|kind| kind.is_only_with_source);
+    let plan = plan(&optional.map(|kind| format!("[detector.{}]\n", kind.name)).collect::<Vec<_>>().concat());
+    let row = |name: &str| {
+        let kind = Kind::named(name).expect("a row in the catalogue");
+        let mut needs: Vec<String> = kind.needs.iter().map(ToString::to_string).collect();
+        needs.extend(kind.fallback.map(|need| format!("or else {need}")));
+        format!("| `{name}` | {} | {} |", needs.join(", "), plan.detector_rule(name))
+    };
+    let table = plan.detectors().map(row).collect::<Vec<_>>().join("\n");
+    let path = "../../docs/reference/detectors.md";
+    let page = std::fs::read_to_string(path).expect("the page");
+    let (saved, _) = page.split_once(HEAD).and_then(|(_, rest)| rest.split_once("\n\n")).expect("the table");
+    if std::env::var_os("TIDEGATE_GOLDEN").is_some() {
+        return std::fs::write(path, page.replace(saved, &table)).expect("the page is written");
+    }
+    assert_eq!(saved, table, "run this test with TIDEGATE_GOLDEN=1");
+}
+
+#[test]
+fn rule_in_words_has_the_time_that_the_samples_take() {
     let plan = plan(
-        "[detector.node-fatal]\n[detector.scavenge-failed]\n[[source]]\ntype = \"host\"\n\
+        "[[source]]\ntype = \"host\"\n\
          [detector.memory-usage]\nopen = { for = \"2s\" }\nclose = { for = \"0\", samples = 3 }\n",
     );
-    let rules: Vec<_> = plan.detectors().map(|kind| format!("{kind}: {}", plan.detector_rule(kind))).collect();
-    let expected = [
-        "calls-failing: opens above 1 % for 5 min, closes below 1 % for 5 min",
-        "certificate-expiry: opens 30 d before the date, critical from 7 d, closes with a later date",
-        "client-leak: opens when the open calls or connections have grown for 4 h, closes when they fall",
-        "cluster-consensus: opens after 2 faulty rounds of gossip, closes after 1 clean round",
-        "cluster-unavailable: opens after 2 faulty rounds of gossip, closes after 1 clean round",
-        "core-load: opens above 2 per core, closes below 2 per core for 5 min",
-        "disk-full-soon: opens if a disk will be full in less than 4 h, critical below 1 h, closes above 6 h for 10 min",
-        "disk-usage: opens above 80 % for 2 min, critical from 90 %, closes below 80 %",
-        "gc-pause: opens above 0.7 s, closes below 0.7 s for 5 min",
-        "license-expiry: opens 30 d before the date, critical from 7 d, closes with a later date",
-        "log-truncation: opens when a node logs a truncation, closes after 10 min without one",
-        "memory-usage: opens above 90 % for 2 s (at least 10 s: 2 samples, one every 10 s), critical from 95 %, closes \
-         below 90 % in 3 samples",
-        "node-fatal: opens on a Fatal log line, closes after 10 min without one",
-        "node-restarting: opens after 3 starts of a node within 15 min, closes after 15 min without one",
-        "not-measured: opens if the metrics of a node cannot be read for 5 min, closes when they can",
-        "projection-faulted: opens when a projection has faulted, closes when it runs again",
-        "projection-stalled: opens after 10 min without progress although there is work, closes with progress",
-        "projection-state-size: opens above 50 %, critical from 90 %, closes below 50 %",
-        "queue-delay: opens above 1 s for 5 min, closes below 1 s for 5 min",
-        "replication-lag: opens above 64.0 MiB for 10 min, closes below 64.0 MiB for 1 min",
-        "scavenge-failed: opens when a scavenge fails, closes when one completes",
-        "scavenge-slow: opens above 1 d, closes below 1 d",
-        "storage-errors: opens when a node logs an error for a read or its index, closes after 10 min without one",
-        "subscription-parked: opens above 0 for 10 min, critical from 100, closes at 0",
-        "subscription-stalled: opens after 10 min without progress although there is work, closes with progress",
-        "unstable-leadership: opens after 3 changes of the leader within 15 min, closes after 15 min without one",
-        "volume-missing: opens if a configured volume is not mounted for 1 min, closes when it is mounted",
-    ];
-    assert_eq!(rules, expected);
+    assert_eq!(
+        plan.detector_rule("memory-usage"),
+        "opens above 90 % for 2 s (at least 10 s: 2 samples, one every 10 s), critical from 95 %, closes below 90 % in 3 \
+         samples"
+    );
 }
 
 /// Returns the findings for a metric of KurrentDB with labels, each value at its minute.
@@ -395,4 +391,12 @@ fn rule_with_the_name_of_a_newer_detector_replaces_it() {
     let plan = plan("[[rule]]\nname = \"storage-errors\"\nlog = \"I/O error\"\n");
     let named: Vec<_> = plan.detectors.iter().filter(|detector| detector.kind() == "storage-errors").collect();
     assert!(matches!(named[..], [rule] if rule.status().is_some()));
+}
+
+#[test]
+fn rule_with_the_name_of_a_detector_is_not_that_kind() {
+    let mut rule =
+        detector("calls-failing", "[[rule]]\nname = \"calls-failing\"\nmetric = \"kurrentdb.errors\"\nabove = 0\n");
+    let findings = measures(&mut *rule, "errors", &[], &[(0, 1.0), (1, 1.0)]);
+    assert!(Kind::of(&findings[0].key).is_none());
 }

@@ -5,6 +5,7 @@ mod alerts;
 mod blind_spots;
 mod catalog;
 mod closed;
+mod coverage;
 mod detectors;
 mod orphans;
 mod progress;
@@ -25,7 +26,9 @@ use tidegate_delivery::{
     Notifications, OpenDeliveries, Record, RouterError, SavedEvents, Standing, is_group, issue_changed,
     store_error as failed,
 };
+use tidegate_detect::internal::CoverageTracker;
 use tidegate_detect::{Condition, Detector, Finding, IssueDetails, Ledger, Ratios, RuleStatus};
+use tidegate_event::internal::SUPPLY;
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Name, Notification, Resource, Sample, Severity, Signal};
 use tidegate_store::{Change, StateStore};
 
@@ -52,6 +55,7 @@ pub(super) struct Issues {
     detectors: Detectors,
     progress: Progress,
     blind_spots: BlindSpots,
+    coverage: CoverageTracker,
     /// The kinds of issue of the detectors and of the router.
     detected: Arc<BTreeSet<Name>>,
     /// The findings that the ledger has not seen yet.
@@ -115,6 +119,7 @@ impl Issues {
             detectors: Detectors::new(std::mem::take(&mut parts.detectors)),
             progress,
             blind_spots: BlindSpots::default(),
+            coverage: CoverageTracker::new(parts.enabled_kinds.iter().map(|kind| &**kind)),
             detected,
             findings: Vec::new(),
             ratios: Ratios::standard(),
@@ -183,7 +188,9 @@ impl Issues {
     /// Processes a signal. Adds the samples that it completes, such as the disk usage, to `ratios`.
     pub(super) fn take(&mut self, signal: &Signal, ratios: &mut Vec<Sample>) -> Effects {
         let mut effects = Effects::default();
+        self.coverage.observe(signal);
         match signal {
+            Signal::Event(Event::Metric(sample)) if *sample.name == *SUPPLY => {}
             Signal::Event(Event::Issue(issue)) => {
                 self.refused += 1;
                 tracing::warn!(
@@ -289,6 +296,7 @@ impl Issues {
         if !is_catching_up {
             self.call_detectors(None, |detector, findings| detector.tick(now, findings));
             self.check_blind_spots(now);
+            self.check_coverage(now);
         }
         self.apply_findings(&mut effects);
         effects.events.extend(self.ledger.tick(now));
@@ -389,17 +397,6 @@ impl Issues {
         rules
     }
 
-    fn check_blind_spots(&mut self, now: DateTime<Utc>) {
-        if !self.blind_spots.is_due(now) {
-            return;
-        }
-        let mut found = BTreeMap::new();
-        self.call_detectors(None, |detector, _| {
-            found.extend(detector.blind_spot().map(|spot| (Name::from(detector.kind()), spot)));
-        });
-        self.blind_spots.update(found, self.detectors.received_metrics(), now);
-    }
-
     pub(super) fn closed(&self) -> Vec<Arc<IssueEvent>> {
         self.closed.list()
     }
@@ -435,15 +432,19 @@ impl Issues {
         self.ratios.observe(signal, ratios);
         for ratio in ratios {
             self.readings.add(ratio);
-            let signal = Signal::from(ratio.clone());
-            self.call_detectors(Some(&signal), |detector, findings| {
-                // Only for a detector that names the ratio: one that reads all samples expects those of the sources.
-                if detector.inputs().metrics().is_some() {
-                    detector.observe(&signal, findings);
-                }
-            });
+            self.observe_derived(ratio.clone());
             self.apply_findings(effects);
         }
+    }
+
+    /// Shows a sample of the router to the detectors that name it. One that reads all samples expects those of the sources.
+    fn observe_derived(&mut self, sample: Sample) {
+        let signal = Signal::from(sample);
+        self.call_detectors(Some(&signal), |detector, findings| {
+            if detector.inputs().metrics().is_some() {
+                detector.observe(&signal, findings);
+            }
+        });
     }
 
     /// Calls the detectors that read `signal`, or else all.
@@ -456,6 +457,7 @@ impl Issues {
     fn report_panics(&mut self, panics: Vec<Panic>) {
         for panic in panics {
             let now = self.clock.now();
+            self.coverage.set_failed(&panic.kind);
             let (key, condition) = panic.report();
             self.findings.push(Finding::new(self.own_key(key), condition, now));
             self.findings.extend(panic.stale_issues(&self.ledger, now));

@@ -350,6 +350,9 @@ impl Engine {
 
     fn take_intake(&mut self, source: Option<usize>, intake: Intake, lines: &mut Lines) {
         let subscribers = self.integrations.pace_setters(&intake);
+        if let Some(source) = source {
+            self.sources.note_failures(source, &intake.signals);
+        }
         for signal in intake.signals {
             self.take_signal(signal, lines);
         }

@@ -178,6 +178,7 @@ impl Engine {
         Snapshot {
             issues,
             retired: self.issues.retired(),
+            coverage: self.issues.coverage(),
             sources: self.sources.status(),
             integrations: self.integrations.status(),
             mutes: self.mutes.list(self.clock.now()),

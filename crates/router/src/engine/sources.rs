@@ -1,5 +1,7 @@
 //! The state of the sources, and the issue for a source that is unavailable.
 
+mod failures;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -7,12 +9,13 @@ use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
 use tidegate_delivery::{SavedEvents, SourcePosition};
 use tidegate_detect::{Condition, IssueDetails, Ledger};
-use tidegate_event::{Cursor, Event, IssueKey, Name, Resource, Severity};
+use tidegate_event::{Cursor, Event, IssueKey, Name, Resource, Severity, Signal};
 use tidegate_source::{Source, SourceError};
 use tidegate_store::{Change, Mark, StoreError};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
+use self::failures::Failures;
 use super::effects::Effects;
 use super::error_text::source_error_text;
 use super::storage::Lines;
@@ -45,6 +48,7 @@ pub(crate) struct SourceState {
     is_polled: bool,
     /// Since when it is unavailable, and why.
     unavailable: Option<(DateTime<Utc>, String)>,
+    failures: Failures,
     /// When it was opened; `None` after a failure.
     opened_at: Option<DateTime<Utc>>,
     /// When it last submitted data.
@@ -74,6 +78,7 @@ impl SourceState {
             resources,
             is_polled,
             unavailable: None,
+            failures: Failures::default(),
             opened_at: None,
             last_data_at: None,
             has_issue: false,
@@ -180,6 +185,15 @@ impl Sources {
 
     pub(super) async fn shut_down(&mut self) {
         self.tasks.shutdown().await;
+    }
+
+    /// Records the failures that a source reports in its signals.
+    pub(super) fn note_failures(&mut self, source: usize, signals: &[Signal]) {
+        if let Some(source) = self.all.get_mut(source) {
+            for signal in signals {
+                source.failures.observe(signal);
+            }
+        }
     }
 
     /// Records that a source has submitted `lines`. `is_tracked`: the intake has a cursor, or the source waits for it.
@@ -303,6 +317,7 @@ impl Sources {
         let status = |source: &SourceState| SourceStatus {
             name: source.name.clone(),
             away: source.unavailable.clone(),
+            failing: source.failures.oldest().filter(|_| !source.has_ended && !*source.resting.borrow()),
             last_data_at: source.last_data_at,
             resting: *source.resting.borrow(),
             ended: source.has_ended,
@@ -312,7 +327,8 @@ impl Sources {
 
     /// Sets the name under which the submitted alerts are listed.
     pub(super) fn with_alerts(self, name: Option<Name>) -> Self {
-        let status = |name| SourceStatus { name, away: None, last_data_at: None, resting: false, ended: false };
+        let status =
+            |name| SourceStatus { name, away: None, failing: None, last_data_at: None, resting: false, ended: false };
         Self { alerts: name.map(status), ..self }
     }
 

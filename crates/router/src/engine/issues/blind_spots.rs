@@ -50,6 +50,11 @@ impl BlindSpots {
         }
     }
 
+    /// Returns each kind with its blind spot and its text.
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&Name, &BlindSpot, &str)> {
+        self.reported.iter().map(|(kind, (spot, why))| (kind, spot, why.as_str()))
+    }
+
     pub(super) fn text(&self, kind: &str) -> Option<String> {
         self.reported.get(kind).map(|(_, why)| why.clone())
     }

@@ -21,7 +21,7 @@ pub(super) struct Detectors {
 
 /// The panic of a detector.
 pub(super) struct Panic {
-    kind: Name,
+    pub(super) kind: Name,
     why: String,
 }
 

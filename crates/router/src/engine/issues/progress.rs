@@ -6,7 +6,6 @@ use std::hash::BuildHasher;
 use chrono::{DateTime, TimeDelta, Utc};
 use foldhash::fast::FixedState;
 use tidegate_delivery::size;
-use tidegate_detect::Detector;
 use tidegate_event::{Name, Resource, Signal};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
@@ -15,6 +14,8 @@ use crate::engine::effects::Effects;
 
 /// The start of the keys, before the kind. A value is the time in Unix milliseconds, a line break, and the detector's text.
 const PREFIX: &str = "progress/";
+/// The name under which the coverage is saved. No rule can have it.
+const COVERAGE: &str = "(coverage)";
 /// The average rate at which one detector is saved, in bytes per second. Large texts are saved less often.
 const RATE: usize = 1 << 10;
 /// Less than the time between two ticks.
@@ -62,6 +63,12 @@ impl Issues {
             }
         });
         self.report_panics(panics);
+        if let Some((_, text)) = self.progress.loaded.remove(COVERAGE) {
+            self.coverage.restore_progress(&text);
+            for resource in dropped {
+                self.coverage.remove(resource);
+            }
+        }
         self.progress.loaded.clear();
         if !dropped.is_empty() {
             self.show_open_issues(|issue| dropped.iter().any(|resource| resource.covers(issue.key.resource())));
@@ -75,12 +82,15 @@ impl Issues {
         let mut bytes = 0;
         let panics = self.detectors.call(None, &mut self.findings, |detector, _| {
             if is_last || (bytes < PER_TICK && self.progress.is_due(detector.kind(), now)) {
-                let change = self.progress.save(detector, is_last, now);
+                let change = self.progress.save(detector.kind(), detector.save_progress(), is_last, now);
                 bytes += change.as_ref().map_or(0, size);
                 effects.later_changes.extend(change);
             }
         });
         self.report_panics(panics);
+        if is_last || self.progress.is_due(COVERAGE, now) {
+            effects.later_changes.extend(self.progress.save(COVERAGE, self.coverage.save_progress(), is_last, now));
+        }
         effects
     }
 }
@@ -99,7 +109,7 @@ impl Progress {
 
     /// Returns the deletions for the kinds that no detector has any more.
     pub(super) fn remove_unknown(&mut self, is_known: impl Fn(&Name) -> bool) -> Vec<Change> {
-        let unknown = self.saves.extract_if(.., |kind, _| !is_known(kind));
+        let unknown = self.saves.extract_if(.., |kind, _| **kind != *COVERAGE && !is_known(kind));
         unknown.map(|(kind, _)| Change::delete(Space::Catalog, key(&kind))).collect()
     }
 
@@ -108,9 +118,7 @@ impl Progress {
     }
 
     /// Returns the change that saves the progress of a detector, unless the state has it.
-    fn save(&mut self, detector: &dyn Detector, is_last: bool, now: DateTime<Utc>) -> Option<Change> {
-        let kind = detector.kind();
-        let text = detector.save_progress();
+    fn save(&mut self, kind: &str, text: Option<String>, is_last: bool, now: DateTime<Utc>) -> Option<Change> {
         let save = self.saves.entry(kind.into()).or_default();
         let size = text.as_ref().map_or(0, String::len);
         save.checked_at = now;

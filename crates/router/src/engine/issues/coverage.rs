@@ -1,0 +1,46 @@
+//! Updates the coverage, and passes its losses to the detector `not-measured`.
+
+use std::collections::BTreeMap;
+
+use chrono::{DateTime, Utc};
+use tidegate_detect::Coverage;
+use tidegate_event::Name;
+
+use super::Issues;
+
+impl Issues {
+    pub(in crate::engine) fn coverage(&self) -> Vec<Coverage> {
+        self.coverage.list()
+    }
+
+    pub(super) fn check_blind_spots(&mut self, now: DateTime<Utc>) {
+        if !self.blind_spots.is_due(now) {
+            return;
+        }
+        let mut found = BTreeMap::new();
+        self.call_detectors(None, |detector, _| {
+            found.extend(detector.blind_spot().map(|spot| (Name::from(detector.kind()), spot)));
+        });
+        self.blind_spots.update(found, self.detectors.received_metrics(), now);
+        self.coverage.set_blind_spots(self.blind_spots.iter());
+    }
+
+    pub(super) fn check_coverage(&mut self, now: DateTime<Utc>) {
+        let (samples, changes) = self.coverage.tick(now, |resource| self.ledger.is_retired(resource));
+        changes.iter().for_each(log_losses);
+        for sample in samples {
+            self.observe_derived(sample);
+        }
+    }
+}
+
+fn log_losses(coverage: &Coverage) {
+    let resource = coverage.name();
+    let mut lost = coverage.lines.iter().filter(|line| line.is_lost).peekable();
+    if lost.peek().is_none() {
+        tracing::info!(resource, "the loss of coverage has ended");
+    }
+    for line in lost {
+        tracing::warn!(resource, kinds = line.subject(), cause = line.reason, fix = line.fix, "coverage is lost");
+    }
+}
