@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use tidegate::base::{Clock, SystemClock};
 use tidegate::config::{ConfiguredSource, Plan};
 use tidegate::detect::Ratios;
+use tidegate::event::internal::SUPPLY;
 use tidegate::event::{Event, Resource, Sample, Signal, time};
 use tidegate::sinks::console::escape;
 use tidegate::source::{Intake, SourceError};
@@ -65,6 +66,19 @@ pub(crate) fn measure(plan: &Plan, duration: Option<Duration>) -> BoxStream<'_, 
     stream::select_all(runs.map(|run| run.flat_map(stream::iter).boxed())).boxed()
 }
 
+/// Passes the signals of one round to `observe`. For a source that does not measure, that is its first intake.
+pub(crate) async fn observe_round(source: &ConfiguredSource, observe: impl Fn(&Signal)) -> Result<(), SourceError> {
+    let mut run = Run::new(source, None);
+    while let Some(intake) = run.intakes.try_next().await? {
+        intake.signals.iter().for_each(&observe);
+        run.accept(intake.signals);
+        if run.is_complete() || source.measure_interval().is_none() {
+            break;
+        }
+    }
+    Ok(())
+}
+
 /// An open source.
 struct Run<'a> {
     source: &'a ConfiguredSource,
@@ -101,7 +115,7 @@ impl<'a> Run<'a> {
             Some(Ok(intake)) => {
                 let results = run.accept(intake.signals);
                 intake.ack.complete();
-                let is_complete = run.is_one_round && run.awaited.is_empty() && !run.awaits_gossip;
+                let is_complete = run.is_complete();
                 Some((results, (!is_complete).then_some(run)))
             }
             Some(Err(error)) => {
@@ -110,6 +124,10 @@ impl<'a> Run<'a> {
             }
             None => Some((run.silent_nodes(), None)),
         }
+    }
+
+    fn is_complete(&self) -> bool {
+        self.is_one_round && self.awaited.is_empty() && !self.awaits_gossip
     }
 
     fn accept(&mut self, signals: Vec<Signal>) -> Vec<Measured> {
@@ -121,7 +139,7 @@ impl<'a> Run<'a> {
             }
             self.ratios.observe(&signal, &mut samples);
             match signal {
-                Signal::Event(Event::Metric(sample)) => samples.push(sample),
+                Signal::Event(Event::Metric(sample)) if *sample.name != *SUPPLY => samples.push(sample),
                 Signal::Views(_) => self.awaits_gossip = false,
                 Signal::Gap { resource, why } => {
                     results.push(Measured::Gap(Gap { resource, why, at: SystemClock::new().now() }));

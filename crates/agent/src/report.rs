@@ -2,6 +2,7 @@
 
 mod chains;
 pub(crate) mod counter;
+pub(crate) mod coverage;
 pub(crate) mod holds;
 pub(crate) mod probe;
 pub(crate) mod readings;

@@ -25,6 +25,7 @@ pub(crate) mod acknowledgements;
 pub(crate) mod agents;
 mod changes;
 pub(crate) mod clusters;
+pub(crate) mod coverage;
 pub(crate) mod dead_letters;
 pub(crate) mod deliveries;
 pub(crate) mod integrations;
@@ -71,6 +72,10 @@ fn routes() -> Vec<(&'static str, MethodRouter<Arc<Monitor>>)> {
         (
             "/api/v1/rules",
             get(async |State(monitor): Shared, uri: Uri| respond(rules::list(&monitor, Paging::parse(&uri)?).await)),
+        ),
+        (
+            "/api/v1/coverage",
+            get(async |State(monitor): Shared, uri: Uri| respond(coverage::list(&monitor, Paging::parse(&uri)?).await)),
         ),
         (
             "/api/v1/sources",

@@ -6,7 +6,7 @@ use axum::response::{IntoResponse, Response};
 use tidegate_router::{Handle, Snapshot};
 use tokio::time::timeout;
 
-use self::families::{integrations, issues, response_times};
+use self::families::{coverage, integrations, issues, response_times};
 use self::text::{Kind, Text};
 use crate::health::TIMEOUT;
 use crate::response::Refusal;
@@ -73,6 +73,7 @@ fn describe(snapshot: &Snapshot, peers: Option<&Peers>) -> String {
     response_times(&mut text, &snapshot.times_to_acknowledge);
     text.family("tidegate_issue_time_to_resolve_seconds", Kind::Histogram, "The time for which issues were open.");
     response_times(&mut text, &snapshot.times_to_resolve);
+    coverage(&mut text, &snapshot.coverage);
     text.family("tidegate_source_up", Kind::Gauge, "Whether the source can be read.");
     for source in &snapshot.sources {
         text.sample(&[("source", &source.name)], u8::from(source.away.is_none()));

@@ -25,6 +25,7 @@ use mutes::Muted;
 mod acknowledgements;
 mod chart;
 mod clusters;
+mod coverage;
 mod history;
 mod issue;
 mod layout;
@@ -103,6 +104,7 @@ pub(crate) fn service<S: Clone + Send + Sync + 'static>(monitor: Arc<Monitor>) -
         .route("/clusters/{name}", get(clusters::cluster))
         .route("/machines", get(clusters::machines))
         .route("/clusters/{name}/timeline", get(timeline::show))
+        .route("/coverage", get(coverage::show))
         .route("/rules", get(rules::list))
         .route("/rules/{name}", get(rules::rule))
         .route("/integrations", get(integrations))

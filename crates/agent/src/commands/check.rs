@@ -1,5 +1,6 @@
 //! `tidegate check`.
 
+mod coverage;
 mod rules;
 
 use std::path::Path;
@@ -44,6 +45,7 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
     screen.say(text);
     let integrations = configuration.integrations();
     let mut plan = configuration.plan;
+    let kinds = plan.enabled_kinds();
     let rules = rules::take(&mut plan);
     let probing = async {
         let mut failures = Vec::new();
@@ -57,6 +59,7 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
                 failures.push(format!("source {}", escape(source.source().name())));
             }
         }
+        screen.say(coverage::probe(&plan, &kinds, args.verbose).await);
         warnings.push_str(&rules::probe(rules, &plan, screen).await);
         let mut failed_integrations = 0_usize;
         for integration in &integrations {
@@ -92,11 +95,13 @@ async fn probe_source(source: &ConfiguredSource, screen: &Screen) -> bool {
     screen.say(format!("{}:\n", source.source().name()));
     if inspection.failures.is_empty() && inspection.notes.is_empty() {
         screen.say("  ok           all requests succeed\n");
+    } else if inspection.failures.is_empty() && source.has_coverage() {
+        screen.say("  ok           all nodes respond; the coverage lists the missing data\n");
     }
     for failure in &inspection.failures {
         screen.say(format!("  FAILED       {}\n", escape(failure)));
     }
-    for note in &inspection.notes {
+    for note in inspection.notes.iter().filter(|_| !source.has_coverage()) {
         screen.say(format!("  not measured {}\n", escape(note)));
     }
     for advice in &inspection.advice {

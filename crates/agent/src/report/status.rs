@@ -6,6 +6,7 @@ pub(crate) mod json;
 use std::cmp::Reverse;
 use std::fmt::Write as _;
 
+use chrono::{DateTime, Utc};
 use tidegate::event::{Acknowledgement, IssueEvent, Origin, figure};
 use tidegate::router::{Health, Snapshot};
 use tidegate::sinks::console::escape;
@@ -14,6 +15,7 @@ use crate::program::PROGRAM;
 
 /// The format of the times, which omits the seconds.
 const TIME: &str = "%Y-%m-%d %H:%M UTC";
+const LISTED_MUTES: usize = 5;
 
 /// Returns the key that sorts issues: the most severe first, then own issues before alerts, then the latest.
 pub(crate) fn urgency(issue: &IssueEvent) -> impl Ord + use<> {
@@ -32,12 +34,17 @@ pub(crate) fn title(issue: &IssueEvent) -> String {
     format!("{}{}", escape(&issue.summary), node.unwrap_or_default())
 }
 
-/// Lists the rules that have no matching data, each with its reason. Empty if there are none.
-pub(crate) fn blind_rules(rules: &[(&str, &str)]) -> String {
-    let mut text = String::from(if rules.is_empty() { "" } else { "Rules without matching data:\n" });
-    for (name, why) in rules {
-        // Writing to a String cannot fail.
-        let _ = writeln!(text, "  {}: {}", escape(name), escape(why));
+/// Lists the first mutes that are active. Empty if there are none.
+pub(crate) fn mutes(snapshot: &Snapshot, now: DateTime<Utc>) -> String {
+    let mut active: Vec<_> = snapshot.mutes.iter().filter(|mute| mute.is_active(now)).collect();
+    active.sort_by_key(|mute| Reverse(mute.end));
+    let mut text = String::from(if active.is_empty() { "" } else { "Muted:\n" });
+    // Writing to a String cannot fail.
+    for mute in active.iter().take(LISTED_MUTES) {
+        let _ = writeln!(text, "  {}, until {}", escape(&mute.matcher.to_string()), mute.end.format(TIME));
+    }
+    if active.len() > LISTED_MUTES {
+        let _ = writeln!(text, "  and {} more (see `{PROGRAM} mute list`)", active.len() - LISTED_MUTES);
     }
     text
 }
@@ -47,18 +54,18 @@ pub(crate) fn components(snapshot: &Snapshot, store: &str) -> String {
     let mut text = String::from("Sources:\n");
     // Writing to a String cannot fail.
     for source in &snapshot.sources {
-        let details = match &source.away {
+        let details = match source.problem() {
             Some((_, why)) if source.ended => format!(": {}", escape(why)),
             _ if source.resting => ": its resources are retired".to_owned(),
             Some((since, why)) => format!(" since {}: {}", since.format(TIME), escape(why)),
             None => String::new(),
         };
-        let _ = writeln!(text, "  {}: {}{details}", escape(&source.name), source.state());
+        let _ = writeln!(text, "  {}: {}{details}", escape(&source.name), source.label());
     }
     text.push_str("Integrations:\n");
     for integration in &snapshot.integrations {
         let state = problem(&integration.health)
-            .map_or_else(|| "working".to_owned(), |(state, why)| format!("{state}: {}", escape(why)));
+            .map_or_else(|| integration.label().to_owned(), |(state, why)| format!("{state}: {}", escape(why)));
         let waiting = integration.issues_waiting + integration.batch_waiting;
         let _ = write!(text, "  {}: {state}; delivered {}, waiting {waiting}", integration.name, integration.delivered);
         if integration.dead_letters > 0 {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use chrono::{DateTime, Utc};
+use tidegate::detect::internal::METRICS_MISSING;
 use tidegate::detect::{Detector, Finding};
 use tidegate::event::internal::{LOGS_PART, LOGS_READABLE};
 use tidegate::event::{Event, Resource, Sample, Signal};
@@ -122,7 +123,8 @@ fn measured(sample: &Sample, last: &mut LastMeasured) -> Vec<Resource> {
         // Not `memory.available`: KurrentDB nodes report it even if the total, and so the usage, is unknown.
         Some("memory.used") => Some("memory"),
         Some(name) if name.starts_with("filesystem.") => Some("filesystems"),
-        _ => sample.name.starts_with("kurrentdb.").then_some("metrics"),
+        // Other samples of KurrentDB also come from the gossip, or report the failure.
+        _ => (*sample.name == *METRICS_MISSING && sample.value() == 0.0).then_some("metrics"),
     };
     if !last.update(&sample.resource, part) {
         return Vec::new();
@@ -152,6 +154,23 @@ mod tests {
             watch.observe(&signal, &mut Vec::new());
         }
         assert_eq!(watch.gaps().now().len(), 1);
+    }
+
+    #[test]
+    fn only_a_successful_scrape_closes_the_gap_of_the_metrics() {
+        let node = Resource::new().with_node("a");
+        let mut watch = GapWatch::default();
+        watch.observe(
+            &Signal::Gap { resource: node.clone().with_part("metrics"), why: "401".to_owned() },
+            &mut Vec::new(),
+        );
+        for (name, value, gaps) in
+            [("kurrentdb.recent_starts", 0.0, 1), (METRICS_MISSING, 1.0, 1), (METRICS_MISSING, 0.0, 0)]
+        {
+            let sample = Sample::new(name, node.clone(), value, "1", DateTime::UNIX_EPOCH).expect("finite");
+            watch.observe(&sample.into(), &mut Vec::new());
+            assert_eq!(watch.gaps().now().len(), gaps, "{name} {value}");
+        }
     }
 
     #[test]
@@ -186,7 +205,6 @@ mod tests {
             (node().with_part("/data"), "system.filesystem.used", node().with_part("/data")),
             (node().with_part("filesystems"), "system.filesystem.used", node().with_part("/")),
             (node(), "system.filesystem.used", node().with_part("/")),
-            (node().with_part("metrics"), "kurrentdb.elections_count", node()),
         ];
         let mut watch = GapWatch::default();
         let mut observe = |signal: Signal| {

@@ -23,6 +23,8 @@ pub(crate) struct Integration {
     pub(crate) min_severity: Severity,
     /// `working`, `failing`, `paused` or `stopped`.
     pub(crate) health: &'static str,
+    /// The health for people, such as `not tried yet`.
+    pub(crate) label: &'static str,
     /// Since when it does not work.
     #[serde(serialize_with = "optional_time")]
     pub(crate) since: Option<DateTime<Utc>>,
@@ -82,6 +84,7 @@ impl Integration {
             events: profile.kinds().intersection(subscription.kinds()).iter().map(|kind| kind.to_string()).collect(),
             min_severity: subscription.min_severity(),
             health,
+            label: status.label(),
             since,
             error,
             waiting: status.issues_waiting,

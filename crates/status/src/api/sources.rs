@@ -12,9 +12,11 @@ use crate::response::Refusal;
 #[derive(Debug, Serialize)]
 pub(crate) struct Source {
     pub(crate) name: Name,
-    /// `working`, `unavailable`, `paused` or `ended`.
+    /// `working`, `degraded`, `unavailable`, `paused` or `ended`.
     pub(crate) state: &'static str,
-    /// Since when it is unavailable.
+    /// The state for people, such as `no data yet`.
+    pub(crate) label: &'static str,
+    /// Since when it is unavailable or degraded.
     #[serde(serialize_with = "optional_time")]
     pub(crate) since: Option<DateTime<Utc>>,
     pub(crate) error: Option<String>,
@@ -28,7 +30,7 @@ pub(crate) async fn list(monitor: &Monitor, paging: Paging) -> Result<Page<Sourc
 
 impl Source {
     fn new(status: &SourceStatus) -> Self {
-        let (since, error) = status.away.clone().unzip();
-        Self { name: status.name.clone(), state: status.state(), since, error }
+        let (since, error) = status.problem().cloned().unzip();
+        Self { name: status.name.clone(), state: status.state(), label: status.label(), since, error }
     }
 }

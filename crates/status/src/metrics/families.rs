@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use tidegate_event::{IssueEvent, Origin, Severity};
-use tidegate_router::{Calls, Health, IntegrationStatus, ResponseTimes};
+use tidegate_router::{Calls, Coverage, CoverageState, Health, IntegrationStatus, ResponseTimes};
 
 use super::text::{Kind, Text};
 
@@ -23,6 +23,22 @@ pub(super) fn issues(text: &mut Text, issues: &[IssueEvent]) {
     text.family("tidegate_issues_stale", Kind::Gauge, "Open issues without current measurements.");
     for (kind, count) in stale {
         text.sample(&[("kind", kind)], count);
+    }
+}
+
+/// Counts the clusters and machines by kind and state.
+pub(super) fn coverage(text: &mut Text, all: &[Coverage]) {
+    let mut counts = BTreeMap::<&str, [usize; 3]>::new();
+    for (index, state) in CoverageState::ALL.into_iter().enumerate() {
+        for kind in all.iter().flat_map(|coverage| coverage.kinds(state)) {
+            counts.entry(kind).or_default()[index] += 1;
+        }
+    }
+    text.family("tidegate_coverage", Kind::Gauge, "Clusters and machines, by whether a kind of issue is watched.");
+    for (kind, counts) in counts {
+        for (state, count) in CoverageState::ALL.into_iter().zip(counts) {
+            text.sample(&[("kind", kind), ("state", state.as_str())], count);
+        }
     }
 }
 

@@ -4,7 +4,7 @@ use askama::Template;
 use axum::extract::State;
 use axum::http::Uri;
 use tidegate_event::{IssueEvent, Name, Reading, figure};
-use tidegate_router::Mute;
+use tidegate_router::{Coverage, Mute};
 
 use super::{Html, ITEMS, Layout, Muted, Shared, html, layout, mutes};
 use crate::api::clusters::{self, Cluster, Consumer, Health, Latest, Node, rank};
@@ -52,6 +52,8 @@ struct ClusterPage<'a> {
     cluster: &'a Cluster,
     drawing: Option<Drawing<'a>>,
     nodes: Page<(&'a Node, Vec<Trend>)>,
+    /// That of the cluster, or of each machine on the page.
+    coverages: Vec<&'a Coverage>,
     mutes: Vec<Mute>,
 }
 
@@ -95,8 +97,14 @@ async fn show(monitor: &Monitor, name: Option<Name>, uri: &Uri) -> Html {
     let mutes = issues::active_mutes(monitor).await?;
     let layout = Layout::new(monitor, "Clusters");
     let tables = [("Projections", &*details.projections), ("Subscriptions", &*details.subscriptions)];
+    let snapshot = monitor.snapshot().await?;
+    let is_shown = |coverage: &&Coverage| {
+        let is_listed = || nodes.items.iter().any(|(node, _)| node.name == coverage.resource.node);
+        coverage.resource.cluster == cluster.name && (cluster.name.is_some() || is_listed())
+    };
+    let coverages = snapshot.coverage.iter().filter(is_shown).collect();
     let drawing = Drawing::new(cluster);
-    Ok(html(&ClusterPage { layout, issues: &details.issues, tables, cluster, drawing, nodes, mutes }))
+    Ok(html(&ClusterPage { layout, issues: &details.issues, tables, cluster, drawing, nodes, coverages, mutes }))
 }
 
 /// Returns a digit that sorts failing nodes first, then those with issues.

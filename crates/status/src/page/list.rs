@@ -55,6 +55,10 @@ struct IssuesPage {
     rejected: Vec<(Name, usize)>,
     /// The rules that have no matching data, with the reasons.
     blind: Vec<(Name, String)>,
+    /// The sentence on the kinds that are not watched.
+    not_watched: Option<String>,
+    /// The number of integrations without a success since the start, and of all.
+    unproven: (usize, usize),
     /// The first active and planned mutes, and the number of all.
     mutes: Vec<Mute>,
     mute_count: usize,
@@ -103,6 +107,7 @@ async fn render(monitor: &Monitor, query: Query, group: Option<Group>) -> Html {
     let blind = rules.iter().filter_map(|(name, rule)| Some((name.clone(), rule.blind_spot.clone()?))).collect();
     let rejected = snapshot.integrations.iter().filter(|status| status.dead_letters > 0);
     let rejected = rejected.map(|status| (status.name.clone(), status.dead_letters)).collect();
+    let unproven = snapshot.integrations.iter().filter(|status| status.last_success.is_none()).count();
     let now = monitor.now();
     let mut mutes = if group.is_some() { Vec::new() } else { snapshot.planned_mutes(now) };
     mutes.sort_by_key(|mute| (mute.start.max(now), Reverse(mute.created_at)));
@@ -119,6 +124,8 @@ async fn render(monitor: &Monitor, query: Query, group: Option<Group>) -> Html {
         failing,
         rejected,
         blind,
+        not_watched: super::coverage::summary(&snapshot.coverage),
+        unproven: (unproven, snapshot.integrations.len()),
         mute_count,
         mutes,
     };

@@ -21,6 +21,7 @@ pub(crate) fn describe(
     let mut status = json!({
         "issues": issues,
         "blind_rules": blind_rules,
+        "coverage": snapshot.coverage,
         "sources": sources,
         "integrations": integrations,
         "store_error": snapshot.store_failing,
@@ -43,7 +44,8 @@ fn source(source: &SourceStatus) -> Value {
     json!({
         "name": source.name,
         "state": source.state(),
-        "error": source.away.as_ref().map(|(_, error)| error),
+        "label": source.label(),
+        "error": source.problem().map(|(_, error)| error),
         "last_data_at": source.last_data_at.map(time::format),
     })
 }
@@ -53,6 +55,7 @@ fn integration(integration: &IntegrationStatus) -> Value {
     json!({
         "name": integration.name,
         "state": problem.map_or("working", |(state, _)| state),
+        "label": integration.label(),
         "error": problem.map(|(_, error)| error),
         "delivered": integration.delivered,
         "waiting": integration.issues_waiting + integration.batch_waiting,

@@ -6,7 +6,8 @@ use tidegate::event::IssueEvent;
 use tidegate::router::{IssueFilter, is_group};
 
 use crate::failure::chain;
-use crate::report::status::{blind_rules, components, issues, json, urgency};
+use crate::report::coverage;
+use crate::report::status::{components, issues, json, mutes, urgency};
 use crate::run::requests::{Tools, selection};
 use crate::run::shard;
 
@@ -26,21 +27,24 @@ impl Request {
 pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, String> {
     let Some(handle) = &tools.handle else { return Err("the agent is not running".to_owned()) };
     let snapshot = handle.snapshot().await.map_err(|error| chain(&error))?;
-    let holds = snapshot.holds(SystemClock::new().now());
+    let now = SystemClock::new().now();
+    let holds = snapshot.holds(now);
     let open = snapshot.issues.iter().filter(|issue| !is_group(&issue.key)).count();
     let found = selection::with_members(handle, &selection::find(&snapshot.issues, &request.filter)?).await?;
     let mut issues: Vec<&IssueEvent> = found.iter().map(AsRef::as_ref).collect();
     issues.sort_by_key(|issue| urgency(issue));
-    let rules = handle.rules().await.map_err(|error| chain(&error))?;
-    let blind: Vec<_> = rules.iter().filter_map(|(name, rule)| Some((&**name, rule.blind_spot.as_deref()?))).collect();
     if request.json {
+        let rules = handle.rules().await.map_err(|error| chain(&error))?;
+        let blind: Vec<_> =
+            rules.iter().filter_map(|(name, rule)| Some((&**name, rule.blind_spot.as_deref()?))).collect();
         let shard = tools.member.as_deref().map(shard::agents_json);
         return json::describe(&snapshot, &issues, &holds, &blind, shard).map_err(|error| chain(&error));
     }
     let store = if tools.member.is_some() { "The state" } else { "The state folder" };
     let agents = tools.member.as_deref().map(shard::describe_agents).unwrap_or_default();
     Ok(issues::describe(&issues, open, &holds, request.all)
-        + &blind_rules(&blind)
+        + &mutes(&snapshot, now)
+        + &coverage::describe(&snapshot.coverage, request.all, "--all")
         + &components(&snapshot, store)
         + &agents)
 }

@@ -1,0 +1,70 @@
+//! The coverage, for `status` and `check --probe`.
+
+use std::collections::HashMap;
+use std::fmt::Write as _;
+
+use tidegate::router::{Coverage, CoverageLine, CoverageState};
+use tidegate::sinks::console::escape;
+
+/// The most clusters with different results, and the most lines of each, unless all are requested.
+const BLOCKS: usize = 3;
+const LINES: usize = 12;
+/// The most kinds that a line with *does not apply* names, unless all are requested.
+const KINDS: usize = 4;
+const WIDTH: usize = 110;
+
+/// Describes the coverage. Clusters with the same result share a block. `flag` is the one that sets `is_complete`.
+pub(crate) fn describe(all: &[Coverage], is_complete: bool, flag: &str) -> String {
+    let mut by_result: HashMap<&[CoverageLine], Vec<&Coverage>> = HashMap::new();
+    for coverage in all {
+        by_result.entry(&coverage.lines).or_default().push(coverage);
+    }
+    let mut blocks: Vec<Vec<&Coverage>> = by_result.into_values().collect();
+    blocks.sort_by_key(|block| block.first().map(|first| (first.urgency(), first.resource.clone())));
+    let limit = |limit| if is_complete { usize::MAX } else { limit };
+    let mut text = String::new();
+    let mut is_cut = blocks.len() > limit(BLOCKS);
+    for block in blocks.iter().take(limit(BLOCKS)) {
+        let Some(first) = block.first() else { continue };
+        let names: Vec<String> = block.iter().take(limit(BLOCKS)).map(|one| one.name()).collect();
+        let others =
+            if block.len() > names.len() { format!(" and {} more", block.len() - names.len()) } else { String::new() };
+        let totals = if first.resource.is_empty() { String::new() } else { format!(" {}", first.totals()) };
+        // Writing to a String cannot fail.
+        let _ = writeln!(text, "Coverage of {}{others}:{totals}", escape(&names.join(", ")));
+        // The totals stand for the watched kinds.
+        let mut lines = first.lines.iter().filter(|line| is_complete || line.state != CoverageState::Watched);
+        for line in lines.by_ref().take(limit(LINES)) {
+            add_line(&mut text, line, limit(KINDS));
+        }
+        is_cut |= lines.any(|line| line.state == CoverageState::NotWatched);
+    }
+    if is_cut {
+        let _ = writeln!(text, "Use {flag} for the rest of the coverage.");
+    }
+    text
+}
+
+fn add_line(text: &mut String, line: &CoverageLine, max_kinds: usize) {
+    if line.state == CoverageState::NotApplicable {
+        let kinds = if line.kinds.len() > max_kinds { format!("{} kinds", line.kinds.len()) } else { line.subject() };
+        return wrap(text, &format!("{}: {kinds}. {}", line.label(), line.reason));
+    }
+    wrap(text, &format!("{}: {}", line.label(), line.subject()));
+    for sentence in [&line.reason, &line.fix].into_iter().filter(|sentence| !sentence.is_empty()) {
+        let _ = writeln!(text, "    {}", escape(sentence));
+    }
+}
+
+/// Adds a list, with line breaks after its commas.
+fn wrap(text: &mut String, list: &str) {
+    let mut line = "  ".to_owned();
+    for item in escape(list).split_inclusive(", ") {
+        if line.len() + item.len() > WIDTH && !line.trim().is_empty() {
+            let _ = writeln!(text, "{}", line.trim_end());
+            line = " ".repeat(4);
+        }
+        line.push_str(item);
+    }
+    let _ = writeln!(text, "{line}");
+}
