@@ -32,6 +32,8 @@ pub(crate) struct Settings {
     pub(crate) credentials: Option<(String, String)>,
     /// The paths that the user may not read.
     pub(crate) forbidden: Vec<String>,
+    /// The metrics that are turned off, without their prefix.
+    pub(crate) disabled_metrics: Vec<String>,
     pub(crate) dns_seeds: Vec<String>,
     pub(crate) speed: f64,
 }
@@ -73,6 +75,7 @@ impl ClusterBuilder {
                 secure: true,
                 credentials: Some(("admin".to_owned(), "changeit".to_owned())),
                 forbidden: Vec::new(),
+                disabled_metrics: Vec::new(),
                 dns_seeds: Vec::new(),
                 speed: 1.0,
             },

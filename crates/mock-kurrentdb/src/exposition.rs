@@ -22,7 +22,8 @@ pub(crate) fn render(world: &World, index: usize, format: Format) -> String {
     let figures = Figures::new(world, node);
     let is_old = node.version.major() < 25;
     let mut page = Page { is_old, format, figures, text: String::with_capacity(64 * 1024) };
-    let shown: Vec<&Family> = families().iter().filter(|family| is_shown(family, node)).collect();
+    let is_enabled = |family: &&Family| !world.settings.disabled_metrics.iter().any(|name| name == family.name);
+    let shown: Vec<&Family> = families().iter().filter(|family| is_shown(family, node)).filter(is_enabled).collect();
     if format == Format::Open {
         page.header(&shown, &node.instance.to_string());
     }

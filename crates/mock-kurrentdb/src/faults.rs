@@ -135,6 +135,11 @@ impl Cluster {
         self.world().settings.forbidden.push(path.to_owned());
     }
 
+    /// Turns a metric off on all nodes, as `metricsconfig.json` does. The name has no prefix, such as `sys_load_avg`.
+    pub fn disable_metric(&self, name: &str) {
+        self.world().settings.disabled_metrics.push(name.to_owned());
+    }
+
     /// Restores the permission that [`forbid`](Self::forbid) has removed.
     pub fn permit(&self, path: &str) {
         self.world().settings.forbidden.retain(|forbidden| forbidden != path);

@@ -16,6 +16,9 @@ const MIN_SPEED: f64 = 0.1;
 const MAX_SPEED: f64 = 120.0;
 const SEED: u64 = 2_113;
 
+/// A change of the nodes before the story begins.
+pub(crate) type Setup = Box<dyn Fn(&tidegate_mock_kurrentdb::Cluster) + Send + Sync>;
+
 /// A builder for a [`Cluster`].
 #[must_use]
 pub struct ClusterBuilder {
@@ -24,6 +27,7 @@ pub struct ClusterBuilder {
     pub(crate) speed: f64,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) random: Random,
+    pub(crate) setup: Setup,
 }
 
 impl ClusterBuilder {
@@ -34,12 +38,20 @@ impl ClusterBuilder {
             speed: DEFAULT_SPEED,
             clock: Arc::new(SystemClock::new()),
             random: Random::seeded(SEED),
+            setup: Box::new(|_| {}),
         }
     }
 
     /// Sets the name of the cluster. Default: `simulated`.
     pub fn with_cluster(mut self, cluster: impl Into<Name>) -> Self {
         self.cluster = cluster.into();
+        self
+    }
+
+    /// Sets a change of the nodes before the scenario begins.
+    #[doc(hidden)]
+    pub fn with_setup(mut self, setup: impl Fn(&tidegate_mock_kurrentdb::Cluster) + Send + Sync + 'static) -> Self {
+        self.setup = Box::new(setup);
         self
     }
 

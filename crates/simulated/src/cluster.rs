@@ -11,6 +11,7 @@ use futures::stream::{self, BoxStream};
 use futures::{FutureExt, StreamExt, TryStreamExt};
 use tidegate_base::{Clock, Random};
 use tidegate_detect::Detector;
+use tidegate_event::internal::{Kind, Need, Supply};
 use tidegate_event::{ControlPlaneEvent, Cursor, LogRecord, Name, Notification, Resource, Sample, Signal, time};
 use tidegate_mock_kurrentdb as kurrentdb;
 use tidegate_source::{Intake, Source, SourceError, SourceErrorKind};
@@ -18,6 +19,7 @@ use tidegate_source_kurrentdb::{KurrentDb, KurrentDbError};
 use tidegate_source_tail::Clef;
 use tokio::task::JoinSet;
 
+use crate::builder::Setup;
 use crate::names::Names;
 use crate::scenario::{CONFIRM, GOSSIP_INTERVAL, Report};
 use crate::story::{Play, Story};
@@ -49,6 +51,7 @@ pub(crate) struct Inner {
     pub(crate) scale: Scale,
     clock: Arc<dyn Clock>,
     random: Random,
+    setup: Setup,
     /// Keeps the ports until the source is opened.
     listeners: Mutex<Option<Vec<TcpListener>>>,
     addresses: Vec<SocketAddr>,
@@ -73,7 +76,7 @@ impl Cluster {
     }
 
     pub(crate) fn new(builder: ClusterBuilder, listeners: Vec<TcpListener>) -> io::Result<Self> {
-        let ClusterBuilder { cluster, story, speed, clock, random } = builder;
+        let ClusterBuilder { cluster, story, speed, clock, random, setup } = builder;
         let addresses = listeners.iter().map(TcpListener::local_addr).collect::<io::Result<Vec<_>>>()?;
         let inner = Inner {
             cluster: Resource::new().with_cluster(cluster),
@@ -82,6 +85,7 @@ impl Cluster {
             story,
             clock,
             random,
+            setup,
             listeners: Mutex::new(Some(listeners)),
             addresses,
             position: Mutex::default(),
@@ -219,6 +223,13 @@ impl Inner {
         }
     }
 
+    /// Returns the reports that the logs of all nodes are read. A recording has no logs.
+    fn log_supplies(&self) -> impl Iterator<Item = Signal> {
+        let has_logs = matches!(self.story, Story::Scenario(_));
+        let logs = Kind::all_needs().iter().filter(move |need| has_logs && matches!(need, Need::Log(_)));
+        logs.filter_map(|need| Supply::Available.report(*need, &self.cluster, self.now()))
+    }
+
     /// Parses a log line of a node.
     fn log(&self, node: usize, line: &str) -> Signal {
         let now = self.now();
@@ -266,6 +277,7 @@ impl Source for Cluster {
         let nodes =
             inner.story.start(inner.scale.simulated_time(inner.clock.now()), inner.scale.speed, inner.random.clone());
         let cluster = nodes.cluster().clone();
+        (inner.setup)(&cluster);
         let listening = inner
             .listen(&cluster)
             .await
@@ -287,6 +299,9 @@ impl Source for Cluster {
         let convert = move |mut intake: Intake| {
             let elapsed = inner.position().elapsed;
             intake.signals.retain(|signal| inner.story.includes(signal, elapsed));
+            if intake.signals.iter().any(|signal| matches!(signal, Signal::Views(_))) {
+                intake.signals.extend(inner.log_supplies());
+            }
             names.replace(Intake { cursor: None, ..intake })
         };
         let intakes = intakes.map_ok(convert);

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_base::Random;
+use tidegate_event::internal::{Kind, Need};
 use tidegate_event::{Event, Name, Signal};
 use tidegate_mock_kurrentdb::Cluster;
 use tidegate_source_kurrentdb::KurrentDbBuilder;
@@ -15,19 +16,14 @@ use crate::recording::Replay;
 use crate::scenario::{METRICS_INTERVAL, Report};
 use crate::{Recording, Scenario, Scene};
 
-/// The metrics of KurrentDB that the standard detectors use. Others would flood metric services.
-const METRICS: [&str; 11] = [
+/// The metrics of KurrentDB that the standard detectors use besides their needs. Others would flood metric services.
+const METRICS: [&str; 6] = [
     "kurrentdb.projection_*",
     "kurrentdb.persistent_sub_*",
-    "kurrentdb.gc_pause_duration_max_seconds",
-    "kurrentdb.queue_queueing_duration_max_seconds",
     "kurrentdb.proc_up_time_seconds",
     "kurrentdb.checkpoints",
     "kurrentdb.grpc_method_duration_seconds_count",
     "kurrentdb.queue_busy_seconds",
-    "kurrentdb.current_incoming_grpc_calls",
-    "kurrentdb.incoming_grpc_calls",
-    "kurrentdb.kestrel_connections",
 ];
 
 #[derive(Debug, Clone)]
@@ -88,7 +84,11 @@ impl Story {
 
     /// Adds the settings of the source that depend on the story.
     pub(crate) fn configure(&self, source: KurrentDbBuilder) -> KurrentDbBuilder {
-        let source = source.with_metrics_interval(Duration::from_secs(METRICS_INTERVAL.into())).with_include(METRICS);
+        let needed =
+            Kind::all_needs().iter().flat_map(|need| if let Need::Metric(metric) = need { metric.names } else { &[] });
+        let source = source
+            .with_metrics_interval(Duration::from_secs(METRICS_INTERVAL.into()))
+            .with_include(METRICS.iter().chain(needed).copied());
         match self {
             Self::Scenario(_) => source.with_expected_nodes(3).with_physical_cores(CORES).with_physical_memory(MEMORY),
             // Recorded nodes may not respond for some seconds of simulated time.

@@ -7,6 +7,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use futures::StreamExt;
 use futures::stream::BoxStream;
 use tidegate_base::{Clock, Random};
+use tidegate_detect::internal::CoverageTracker;
 use tidegate_detect::{Detector, Finding, Ledger};
 use tidegate_event::{Event, IssueEvent, Severity, Signal};
 use tidegate_source::{Intake, Source, SourceError};
@@ -21,6 +22,9 @@ pub(crate) struct Monitor {
     intakes: BoxStream<'static, Result<Intake, SourceError>>,
     detectors: Vec<Box<dyn Detector>>,
     ledger: Ledger,
+    pub(crate) coverage: CoverageTracker,
+    /// Selects the signals of the source that reach the detectors.
+    pub(crate) filter: Box<dyn Fn(&Signal) -> bool>,
     clock: TokioClock,
     next_tick: Instant,
     /// All events of issues so far.
@@ -32,6 +36,8 @@ impl Monitor {
     pub(crate) async fn open(source: impl Source, detectors: Vec<Box<dyn Detector>>, clock: TokioClock) -> Self {
         Self {
             intakes: source.open(None).await.expect("an open source"),
+            coverage: CoverageTracker::new(detectors.iter().map(Detector::kind)),
+            filter: Box::new(|_| true),
             detectors,
             ledger: Ledger::new(Random::seeded(1)),
             clock,
@@ -52,6 +58,9 @@ impl Monitor {
                     let (now, mut findings) = (self.now(), Vec::new());
                     self.detectors.iter_mut().for_each(|detector| detector.tick(now, &mut findings));
                     self.apply(findings);
+                    for sample in self.coverage.tick(now, |_| false).0 {
+                        self.observe(&sample.into());
+                    }
                     self.events.extend(self.ledger.tick(now));
                 }
             }
@@ -74,6 +83,10 @@ impl Monitor {
 
     /// Processes a signal.
     pub(crate) fn observe(&mut self, signal: &Signal) {
+        if !(self.filter)(signal) {
+            return;
+        }
+        self.coverage.observe(signal);
         if let Signal::Event(Event::Metric(sample)) = signal {
             self.ledger.observe(sample);
         }
