@@ -67,10 +67,10 @@ pub(crate) fn measure(plan: &Plan, duration: Option<Duration>) -> BoxStream<'_, 
 }
 
 /// Passes the signals of one round to `observe`. For a source that does not measure, that is its first intake.
-pub(crate) async fn observe_round(source: &ConfiguredSource, observe: impl Fn(&Signal)) -> Result<(), SourceError> {
+pub(crate) async fn observe_round(source: &ConfiguredSource, observe: impl Fn(&[Signal])) -> Result<(), SourceError> {
     let mut run = Run::new(source, None);
     while let Some(intake) = run.intakes.try_next().await? {
-        intake.signals.iter().for_each(&observe);
+        observe(&intake.signals);
         run.accept(intake.signals);
         if run.is_complete() || source.measure_interval().is_none() {
             break;

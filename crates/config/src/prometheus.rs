@@ -91,6 +91,7 @@ fn build(section: &Section<'_>) -> Result<ConfiguredSource, Refused> {
     let source = Prometheus::new(settings(section)?).map_err(|error| refuse_setting(section, &error))?;
     let mut configured = ConfiguredSource::new(source.clone());
     configured.has_targets = true;
+    configured.has_coverage = true;
     configured.prometheus = Some(source.clone());
     configured.last_metric = Some("tidegate.target_failing");
     let configured = configured.with_resources(source.resources()).with_measure_interval(source.interval());

@@ -2,6 +2,7 @@
 
 mod assessment;
 mod kinds;
+mod part;
 mod progress;
 mod result;
 mod scope;

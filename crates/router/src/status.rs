@@ -90,20 +90,21 @@ pub struct SourceStatus {
 }
 
 impl SourceStatus {
-    /// Returns the first of these that applies: `ended`, `paused`, `unavailable`, `degraded` or `working`.
+    /// Returns the first of these that applies: `ended`, `paused`, `unavailable` or `working`.
     pub fn state(&self) -> &'static str {
         match self.away {
             _ if self.ended => "ended",
             _ if self.resting => "paused",
             Some(_) => "unavailable",
-            None if self.failing.is_some() => "degraded",
+
             None => "working",
         }
     }
 
-    /// Returns the [state](Self::state) for people. A source without a failure has `no data yet` until it sends some.
+    /// Returns the [state](Self::state) for people. It has `degraded` and `no data yet` besides `working`.
     pub fn label(&self) -> &'static str {
         match self.state() {
+            "working" if self.failing.is_some() => "degraded",
             "working" if self.last_data_at.is_none() => "no data yet",
             state => state,
         }

@@ -93,15 +93,16 @@ async fn left_open(configuration: &Configuration) -> String {
 async fn probe_source(source: &ConfiguredSource, screen: &Screen) -> bool {
     let Some(inspection) = source.inspect().await else { return true };
     screen.say(format!("{}:\n", source.source().name()));
+    let is_cluster = source.kurrentdb().is_some();
     if inspection.failures.is_empty() && inspection.notes.is_empty() {
         screen.say("  ok           all requests succeed\n");
-    } else if inspection.failures.is_empty() && source.has_coverage() {
+    } else if inspection.failures.is_empty() && is_cluster {
         screen.say("  ok           all nodes respond; the coverage lists the missing data\n");
     }
     for failure in &inspection.failures {
         screen.say(format!("  FAILED       {}\n", escape(failure)));
     }
-    for note in inspection.notes.iter().filter(|_| !source.has_coverage()) {
+    for note in inspection.notes.iter().filter(|_| !is_cluster) {
         screen.say(format!("  not measured {}\n", escape(note)));
     }
     for advice in &inspection.advice {

@@ -395,8 +395,10 @@ fn rule_with_the_name_of_a_newer_detector_replaces_it() {
 
 #[test]
 fn rule_with_the_name_of_a_detector_is_not_that_kind() {
-    let mut rule =
-        detector("calls-failing", "[[rule]]\nname = \"calls-failing\"\nmetric = \"kurrentdb.errors\"\nabove = 0\n");
+    let mut rule = detector(
+        "calls-failing",
+        "[[rule]]\nname = \"calls-failing\"\nmetric = \"kurrentdb.errors\"\nopen = { above = 0 }\n",
+    );
     let findings = measures(&mut *rule, "errors", &[], &[(0, 1.0), (1, 1.0)]);
     assert!(Kind::of(&findings[0].key).is_none());
 }

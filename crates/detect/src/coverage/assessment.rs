@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use tidegate_event::internal::{Kind, Need, Shortage, Supply};
 use tidegate_event::{Name, Resource};
 
+use super::part::{Entry, Part, Role};
 use super::result::{CoverageLine, CoverageState};
-use super::scope::{Part, Role, Scope};
+use super::scope::Scope;
 use crate::consensus::host;
 
 /// The supply of a kind on each resource where it can open.
@@ -16,12 +17,14 @@ type Supplies = BTreeMap<Resource, Supply>;
 pub(super) fn assess(name: &Resource, scope: &mut Scope, detector: impl Fn(&Kind) -> Supply) -> Vec<CoverageLine> {
     let mut lines = Vec::new();
     for kind in Kind::ALL.iter().filter(|kind| !kind.needs.is_empty()) {
-        let mut supplies = supplies(name, scope, kind);
+        let mut supplies = supplies(name, scope, kind.needs);
+        let has_fallback = kind.fallback.is_some_and(|need| is_available(name, scope, need));
+        let uses_fallback = has_fallback && replace_missing(&mut supplies);
         let detector = detector(kind);
         for supply in supplies.values_mut().filter(|supply| supply.shortage() < detector.shortage()) {
             *supply = detector.clone();
         }
-        record(scope, kind, &supplies);
+        record(scope, kind, &supplies, uses_fallback);
         for line in describe(scope, kind, &supplies) {
             line.merge_into(&mut lines);
         }
@@ -30,20 +33,23 @@ pub(super) fn assess(name: &Resource, scope: &mut Scope, detector: impl Fn(&Kind
     lines
 }
 
-fn supplies(name: &Resource, scope: &Scope, kind: &Kind) -> Supplies {
-    let mut supplies = supplies_of(name, scope, kind.needs);
-    if let Some(fallback) = kind.fallback {
-        let others = supplies_of(name, scope, &[fallback]);
-        if !others.is_empty() && others.values().all(|supply| *supply == Supply::Available) {
-            let lacking =
-                supplies.values_mut().filter(|one| matches!(one.shortage(), Some(Shortage::Missing | Shortage::Off)));
-            lacking.for_each(|supply| *supply = Supply::Available);
-        }
-    }
-    supplies
+fn is_available(name: &Resource, scope: &Scope, need: Need) -> bool {
+    let supplies = supplies(name, scope, &[need]);
+    !supplies.is_empty() && supplies.values().all(|supply| *supply == Supply::Available)
 }
 
-fn supplies_of(name: &Resource, scope: &Scope, needs: &[Need]) -> Supplies {
+/// Counts missing data as available. Returns whether there was any.
+fn replace_missing(supplies: &mut Supplies) -> bool {
+    let mut has_replaced = false;
+    for supply in supplies.values_mut().filter(|one| matches!(one.shortage(), Some(Shortage::Missing | Shortage::Off)))
+    {
+        *supply = Supply::Available;
+        has_replaced = true;
+    }
+    has_replaced
+}
+
+fn supplies(name: &Resource, scope: &Scope, needs: &[Need]) -> Supplies {
     let worst = |resource: &Resource| {
         // Of several with the same shortage, the first counts.
         let all = needs.iter().rev().map(|need| supply(name, scope, resource, *need));
@@ -61,7 +67,8 @@ fn resources<'a>(name: &'a Resource, scope: &'a Scope, needs: &[Need]) -> Vec<&'
     let parts =
         scope.parts.iter().filter(|(resource, part)| *resource != name && (is_expected(part) || has_data(part)));
     let mut resources: Vec<&Resource> = parts.map(|(resource, _)| resource).collect();
-    let is_cluster_expected = is_of_database && scope.parts.values().any(|part| part.role != Role::Other);
+    let has_logs = || name.cluster.is_some() && scope.parts.values().flat_map(Part::entries).any(Entry::is_of_log);
+    let is_cluster_expected = is_of_database && (scope.has_nodes() || has_logs());
     let has_own_data = scope.parts.get(name).is_some_and(has_data);
     if (has_own_data && name.node.is_some()) || (resources.is_empty() && (has_own_data || is_cluster_expected)) {
         resources.push(name);
@@ -71,14 +78,20 @@ fn resources<'a>(name: &'a Resource, scope: &'a Scope, needs: &[Need]) -> Vec<&'
 
 /// Returns the supply of a resource, or else that of its whole cluster.
 fn supply(name: &Resource, scope: &Scope, resource: &Resource, need: Need) -> Supply {
-    match scope.supply(resource, need).or_else(|| scope.supply(name, need)) {
-        Some(supply) => supply.clone(),
-        None if !matches!(need, Need::Log(_)) => Shortage::Interrupted.because("no data has arrived yet", ""),
-        None if has_log_with_other_name(scope, resource, need) => Supply::Available,
-        None => (if scope.has_started { Shortage::Off } else { Shortage::Interrupted }).because(
+    if let Some(supply) = scope.supply(resource, need).or_else(|| scope.supply(name, need)) {
+        return supply.clone();
+    }
+    let had_log = || scope.parts.get(resource).is_some_and(|part| part.watched.iter().any(Kind::needs_log));
+    match need {
+        Need::Log(_) if has_log_with_other_name(scope, resource, need) => Supply::Available,
+        Need::Log(_) if scope.is_past_startup || !had_log() => Shortage::Off.because(
             "no source of this cluster reads the log",
             "add a source `tail` with `cluster` and `node`, or run a node agent on each node",
         ),
+        _ if scope.has_nodes() || name.cluster.is_none() => {
+            Shortage::Interrupted.because("no data has arrived yet", "")
+        }
+        _ => Shortage::Interrupted.because("no source `kurrentdb` has sent data for this cluster", ""),
     }
 }
 
@@ -89,24 +102,23 @@ fn has_log_with_other_name(scope: &Scope, node: &Resource, need: Need) -> bool {
     logs().any(|(log, _)| log.node.as_deref() == node.node.as_deref().map(host)) || logs().count() >= unread.count()
 }
 
-/// Records where the kind is watched, and where it has lost its data.
-fn record(scope: &mut Scope, kind: &Kind, supplies: &Supplies) {
+/// Records where the kind is watched, and where it has lost its data. The kinds that need a fallback report its loss.
+fn record(scope: &mut Scope, kind: &Kind, supplies: &Supplies, uses_fallback: bool) {
     for (resource, part) in &mut scope.parts {
         match supplies.get(resource).map(Supply::shortage) {
             Some(None | Some(Shortage::Partial)) => {
-                part.watched.set(kind, true);
+                part.watched.set(kind, !uses_fallback);
                 part.lost.set(kind, false);
             }
             Some(Some(Shortage::Missing)) if part.watched.contains(kind) && !part.lost.contains(kind) => {
                 part.lost.set(kind, true);
                 scope.is_loss_confirmed = true;
             }
-            Some(Some(Shortage::Off | Shortage::NotApplicable)) => {
-                part.watched.set(kind, false);
+            Some(Some(Shortage::Off | Shortage::NotApplicable)) => part.lost.set(kind, false),
+            // Its source no longer reports it.
+            None if scope.is_past_startup && part.role != Role::Down && !part.lost.is_empty() => {
                 part.lost.set(kind, false);
             }
-            // Its source was removed.
-            None if scope.has_started && part.role != Role::Down && !part.lost.is_empty() => part.lost.set(kind, false),
             _ => {}
         }
     }

@@ -1,6 +1,6 @@
 //! A set of kinds. It is small, because each node and volume has two.
 
-use tidegate_event::internal::Kind;
+use tidegate_event::internal::{Kind, Need};
 
 /// A bit for each position in [`Kind::ALL`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -12,6 +12,18 @@ impl Kinds {
     /// Returns the kinds with these names, and ignores other names.
     pub(super) fn named<'a>(names: impl IntoIterator<Item = &'a str>) -> Self {
         Self(names.into_iter().fold(0, |bits, name| bits | bit(name)))
+    }
+
+    pub(super) fn needing(need: Need) -> Self {
+        Self::named(Kind::ALL.iter().filter(|kind| kind.needs.contains(&need)).map(|kind| kind.name))
+    }
+
+    pub(super) fn union(self, other: Self) -> Self {
+        Self(self.0 | other.0)
+    }
+
+    pub(super) fn intersection(self, other: Self) -> Self {
+        Self(self.0 & other.0)
     }
 
     pub(super) fn is_empty(self) -> bool {

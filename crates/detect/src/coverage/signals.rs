@@ -3,9 +3,13 @@
 //! Ordinary samples, gaps and gossip show most of it, also for custom sources. For the rest, sources send a [`Supply`].
 
 use tidegate_event::internal::{Kind, Machine, Need, SUPPLY, Shortage, Supply};
-use tidegate_event::{ClusterViews, Event, LogRecord, NodeView, Resource, Sample, Signal, ViewErrorKind};
+use tidegate_event::{
+    ClusterViews, Event, LogRecord, MemberRole, Name, NodeView, Resource, Sample, Signal, ViewErrorKind,
+};
 
-use super::scope::Role;
+use super::part::{Entry, LASTING, Role};
+use super::result::scope_of;
+use super::scope::SILENCE;
 use super::tracker::CoverageTracker;
 use crate::kinds::metrics::{METRICS_MISSING_REASON, TARGET_FAILING};
 use crate::log::is_from_database;
@@ -13,9 +17,15 @@ use crate::log::is_from_database;
 const VOLUMES: Need = Need::Machine(Machine::Volumes);
 
 impl CoverageTracker {
-    /// Processes a signal. The next tick updates the coverage.
-    #[inline]
-    pub fn observe(&mut self, signal: &Signal) {
+    /// Processes signals of a source. The next tick updates the coverage.
+    pub fn observe(&mut self, source: &Name, signals: &[Signal]) {
+        self.source = source.clone();
+        for signal in signals {
+            self.signal(signal);
+        }
+    }
+
+    fn signal(&mut self, signal: &Signal) {
         match signal {
             Signal::Event(Event::Metric(sample)) => self.sample(sample),
             Signal::Event(Event::Log(record)) if record.resource != self.last_log => self.line(record),
@@ -26,7 +36,6 @@ impl CoverageTracker {
         }
     }
 
-    #[inline]
     fn sample(&mut self, sample: &Sample) {
         let resource = &sample.resource;
         match &*sample.name {
@@ -37,13 +46,16 @@ impl CoverageTracker {
                 self.set(&node_of(resource), VOLUMES, Supply::Available);
                 self.set(resource, VOLUMES, Supply::Available);
             }
+            "system.filesystem.listed" | "system.filesystem.count" => self.listed(resource),
             "system.filesystem.missing" => self.set(resource, Need::NamedVolumes, Supply::Available),
             "system.filesystem.missing_reason" => {
                 self.set(resource, VOLUMES, Shortage::Interrupted.because(reason(sample), "mount the volume"));
             }
             "kurrentdb.certificate.not_after" => self.set(resource, Need::Tls, Supply::Available),
             "kurrentdb.certificate.count" => {
-                self.set(resource, Need::Tls, Shortage::NotApplicable.because("the nodes do not use TLS", ""));
+                // The source sends it only once, so it must outlast a retired node.
+                let supply = Shortage::NotApplicable.because("the nodes do not use TLS", "");
+                self.set(&scope_of(resource), Need::Tls, supply);
             }
             TARGET_FAILING => self.set(resource, Need::Target, Supply::Available),
             METRICS_MISSING_REASON if resource.part.is_some() => self.failing_agent(&node_of(resource), reason(sample)),
@@ -52,28 +64,40 @@ impl CoverageTracker {
         }
     }
 
-    fn failing_agent(&mut self, node: &Resource, reason: &str) {
+    /// Processes an entry or the end of a list of volumes.
+    fn listed(&mut self, resource: &Resource) {
         let now = self.now();
-        let Some(scope) = self.scope(node) else { return };
-        for need in Kind::all_needs().iter().copied().filter(|need| matches!(need, Need::Machine(_))) {
-            // An agent that only reads logs never had these.
-            if scope.is_silent(node, need, now) {
-                scope.set(node, need, Shortage::Interrupted.because(reason, "check the node agent"), now);
-            }
+        let Some(part) = self.scope(resource).and_then(|scope| scope.parts.get_mut(resource)) else { return };
+        part.listed_at = Some(now);
+        // It was measured before the start.
+        if let Some(volume) = resource.part.as_ref().filter(|_| part.supply(VOLUMES).is_none()) {
+            self.gap(resource, &format!("{volume} is read-only"));
         }
     }
 
-    /// Counts a log as read if its source sends no supply. That never ends, because a node can be silent for hours.
+    fn failing_agent(&mut self, node: &Resource, reason: &str) {
+        let now = self.now();
+        let source = self.source.clone();
+        // The node may have a second agent that works.
+        let is_silent = |entry: &Entry| entry.reported_at == LASTING || now - entry.reported_at > SILENCE;
+        let supply = Shortage::Interrupted.because(reason, "check the node agent");
+        if let Some(scope) = self.scope(node)
+            && let Some(part) = scope.parts.get_mut(node)
+        {
+            scope.has_changed |= part.interrupt(&source, &supply, is_silent);
+        }
+    }
+
+    /// Counts a log as read if its source sends no supply. That does not expire, because a node can be silent for hours.
     fn line(&mut self, record: &LogRecord) {
         self.last_log = record.resource.clone();
         let logs = || Kind::all_needs().iter().copied().filter(|need| matches!(need, Need::Log(_)));
-        let is_known = logs().any(|need| self.has_supply(&record.resource, need));
-        if !is_known
-            && record.resource.node.is_some()
-            && is_from_database(record)
-            && let Some(scope) = self.scope(&record.resource)
-        {
-            logs().for_each(|need| scope.set(&record.resource, need, Supply::Available, i64::MAX));
+        let mut supplies = logs().filter_map(|need| self.supply(&record.resource, need));
+        let is_known = supplies.any(|supply| supply.shortage() != Some(Shortage::Interrupted));
+        if !is_known && record.resource.node.is_some() && is_from_database(record) {
+            for need in logs() {
+                self.set_entry(&record.resource, Entry { need, supply: Supply::Available, reported_at: LASTING });
+            }
         }
     }
 
@@ -91,6 +115,19 @@ impl CoverageTracker {
             None => Supply::Available,
         };
         self.set(&views.resource, Need::Gossip, supply);
+        if let Some(leader) = unpolled_leader(views) {
+            self.lose_leader(&views.resource, leader);
+        }
+    }
+
+    fn lose_leader(&mut self, cluster: &Resource, leader: &str) {
+        let reason = format!("the source does not poll the leader, {leader}");
+        let supply = Shortage::Missing.because(&reason, "list all nodes in `nodes`, or set `discover = true`");
+        for &need in Kind::all_needs().iter().filter(|need| need.is_of_cluster() && need.is_scraped()) {
+            if self.supply(cluster, need).and_then(Supply::shortage) < Some(Shortage::Off) {
+                self.set(cluster, need, supply.clone());
+            }
+        }
     }
 
     fn gap(&mut self, resource: &Resource, why: &str) {
@@ -108,6 +145,15 @@ impl CoverageTracker {
         let supply = Shortage::Missing.because(why, "check that the agent can read /proc and /sys");
         self.set(&node_of(resource), Need::Machine(figure), supply);
     }
+}
+
+/// Returns the leader if all nodes respond, and it is none of them.
+fn unpolled_leader(views: &ClusterViews) -> Option<&Name> {
+    let first = views.nodes.first()?.view.as_ref().ok()?;
+    let leader = &first.members.iter().find(|member| member.alive && member.role == MemberRole::Leader)?.node;
+    let is_other =
+        |node: &NodeView| node.view.as_ref().is_ok_and(|view| view.own.as_ref().is_some_and(|own| own != leader));
+    views.nodes.iter().all(is_other).then_some(leader)
 }
 
 fn node_of(resource: &Resource) -> Resource {

@@ -4,7 +4,8 @@ use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
 use tidegate_event::internal::{Kind, Machine, Need, Shortage, Supply};
 use tidegate_event::{
-    ClusterViews, IssueEvent, LogLevel, NodeView, Resource, Sample, Severity, Signal, View, ViewError, ViewErrorKind,
+    ClusterViews, IssueEvent, LogLevel, Member, MemberRole, NodeView, Resource, Sample, Severity, Signal, View,
+    ViewError, ViewErrorKind,
 };
 
 use super::CoverageTracker;
@@ -20,6 +21,7 @@ struct Run {
     detector: NotMeasured,
     ledger: Ledger,
     now: DateTime<Utc>,
+    source: &'static str,
 }
 
 impl Run {
@@ -33,6 +35,7 @@ impl Run {
             detector: NotMeasured::new(Threshold::not_measured().build().unwrap()),
             ledger: Ledger::new(Random::seeded(1)),
             now: DateTime::UNIX_EPOCH,
+            source: "first",
         }
     }
 
@@ -40,7 +43,9 @@ impl Run {
     fn play(&mut self, seconds: u32, signals: &[Signal]) -> Option<IssueEvent> {
         for second in 0..seconds {
             self.now += TimeDelta::seconds(1);
-            signals.iter().filter(|_| second % 10 == 0).for_each(|signal| self.tracker.observe(signal));
+            if second % 10 == 0 {
+                self.tracker.observe(&self.source.into(), signals);
+            }
             let mut findings = Vec::new();
             self.detector.tick(self.now, &mut findings);
             for sample in self.tracker.tick(self.now, |_| false).0 {
@@ -54,13 +59,15 @@ impl Run {
         self.ledger.open().next().cloned()
     }
 
+    /// Restarts with only the current source.
     fn restart(&mut self, disabled: &str) {
-        let mut next = Self { ledger: self.ledger.clone(), now: self.now, ..Self::without(disabled) };
+        let mut next =
+            Self { ledger: self.ledger.clone(), now: self.now, source: self.source, ..Self::without(disabled) };
         for issue in self.ledger.open() {
             next.detector.observe(&issue.clone().into(), &mut Vec::new());
         }
         next.detector.restore_progress(&self.detector.save_progress().unwrap_or_default(), Duration::ZERO);
-        next.tracker.restore_progress(&self.tracker.save_progress().unwrap_or_default());
+        next.tracker.restore_progress(&self.tracker.save_progress().unwrap_or_default(), &[self.source.into()].into());
         *self = next;
     }
 
@@ -163,7 +170,9 @@ fn loss_closes_when_the_file_turns_the_detector_or_the_source_off() {
 
     let mut run = with_loss(LOG);
     run.restart("");
-    assert!(run.play(20, &[gossip(&[("a", true)])]).is_some(), "the source may still report");
+    assert!(run.play(600, &[gossip(&[("a", true)])]).is_some(), "the source may still report");
+    run.source = "second";
+    run.restart("");
     assert_eq!(run.play(20, &[gossip(&[("a", true)])]), None);
     assert_eq!(run.result("node-fatal"), "not watched");
 }
@@ -199,7 +208,11 @@ fn unreadable_volume_is_lost_and_an_unmounted_one_ends() {
     let gap = Signal::Gap { resource: node("a").with_part("/data"), why: "/data hangs".to_owned() };
     run.play(10, &[root.clone(), data]);
     assert!(run.play(310, &[root.clone(), gap]).unwrap().cause.contains("/data hangs"));
-    assert_eq!(run.play(80, &[root]), None);
+    run.restart("");
+    let count = sample("system.filesystem.count", node("a"));
+    run.play(1, &[root.clone(), sample("system.filesystem.listed", node("a").with_part("/data")), count.clone()]);
+    assert!(run.play(300, std::slice::from_ref(&root)).is_some(), "it is still mounted");
+    assert_eq!(run.play(10, &[root, count]), None);
     assert_eq!(run.result("disk-usage"), "watched");
 }
 
@@ -222,4 +235,72 @@ fn detector_at_its_limit_or_after_a_panic_does_not_watch() {
     run.tracker.set_failed("memory-usage");
     run.play(1, &[]);
     assert_eq!(run.result("memory-usage"), "not watched");
+}
+
+#[test]
+fn best_source_counts_until_it_fails_and_its_removal_is_no_loss() {
+    let mut run = Run::new();
+    let missing = [lacks("a", MEMORY, Shortage::Missing)];
+    run.play(10, &[has("a", MEMORY)]);
+    run.source = "second";
+    run.play(10, &missing);
+    assert_eq!(run.result("memory-usage"), "watched");
+    run.tracker.set_unavailable(&"first".into());
+    assert_eq!(run.play(600, &missing), None);
+    assert_eq!(run.result("memory-usage"), "not watched");
+
+    let mut run = with_loss(MEMORY);
+    run.source = "second";
+    run.restart("");
+    assert_eq!(run.play(600, &missing), None);
+}
+
+#[test]
+fn loss_is_found_after_an_empty_list() {
+    let mut run = Run::new();
+    run.play(10, &[has("a", MEMORY)]);
+    run.play(10, &[lacks("a", MEMORY, Shortage::NotApplicable)]);
+    assert!(run.play(310, &[lacks("a", MEMORY, Shortage::Missing)]).is_some());
+}
+
+fn of_cluster(kind: &str, supply: &Supply) -> Signal {
+    let need = Kind::named(kind).unwrap().needs[0];
+    supply.report(need, &Resource::new().with_cluster("orders"), DateTime::UNIX_EPOCH).unwrap()
+}
+
+#[test]
+fn interrupted_fallback_is_no_loss_of_the_metric() {
+    let mut run = Run::new();
+    let old_server = of_cluster("projection-state-size", &Shortage::Missing.because("too old", ""));
+    run.play(10, &[gossip(&[("a", true)]), old_server.clone(), has("a", Need::Log(LogLevel::Warning))]);
+    assert_eq!(run.result("projection-state-size"), "watched");
+    assert_eq!(run.play(600, &[old_server]), None);
+    assert_eq!(run.result("projection-state-size"), "not watched");
+}
+
+#[test]
+fn consumers_are_lost_when_the_leader_is_not_polled() {
+    let mut run = Run::new();
+    let Signal::Views(mut views) = gossip(&[("a", true)]) else { unreachable!() };
+    let view = views.nodes[0].view.as_mut().unwrap();
+    view.own = Some("a".into());
+    view.members.push(Member {
+        node: "b".into(),
+        state: "Leader".into(),
+        role: MemberRole::Leader,
+        alive: true,
+        read_only: false,
+        written: None,
+        details: Vec::new(),
+    });
+    run.play(10, &[of_cluster("subscription-parked", &Supply::Available)]);
+    let cause = run.play(310, &[Signal::Views(views)]).unwrap().cause;
+    assert_eq!(cause, "Not watched: subscription-parked. The source does not poll the leader, b.");
+}
+
+#[test]
+fn cluster_with_only_a_log_is_not_watched_for_outages() {
+    let mut run = Run::new();
+    run.play(10, &[has("a", LOG)]);
+    assert_eq!(run.result("cluster-unavailable"), "not watched");
 }

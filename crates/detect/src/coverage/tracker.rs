@@ -1,6 +1,6 @@
 //! Keeps the coverage of all clusters and machines up to date.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
@@ -11,6 +11,7 @@ use tidegate_event::{Name, Resource, Sample};
 
 use super::assessment::assess;
 use super::kinds::Kinds;
+use super::part::Entry;
 use super::progress;
 use super::result::{Coverage, CoverageLine, CoverageState, scope_of};
 use super::scope::Scope;
@@ -36,6 +37,8 @@ pub struct CoverageTracker {
     scopes: IndexMap<Resource, Assessed, FixedState>,
     /// The last result. Most clusters have the same one, and share it.
     last_lines: Arc<[CoverageLine]>,
+    /// The source of the signals that are being processed.
+    pub(super) source: Name,
     /// The resource of the last log line.
     pub(super) last_log: Resource,
     /// The milliseconds since the start, without steps of the clock and pauses of the program.
@@ -48,7 +51,7 @@ pub struct CoverageTracker {
 struct Assessed {
     scope: Scope,
     lines: Arc<[CoverageLine]>,
-    /// Whether the detector has received that nothing is lost.
+    /// Whether the recovery was sent.
     is_cleared: bool,
 }
 
@@ -100,13 +103,23 @@ impl CoverageTracker {
         }
     }
 
+    /// Records that a source has failed.
+    pub fn set_unavailable(&mut self, source: &Name) {
+        let supply = Shortage::Interrupted.because(&format!("the source {source} is unavailable"), "");
+        for Assessed { scope, .. } in self.scopes.values_mut() {
+            for part in scope.parts.values_mut() {
+                scope.has_changed |= part.interrupt(source, &supply, |_| true);
+            }
+        }
+    }
+
     /// Updates the coverage. Returns the samples for the detector `not-measured`, and the coverage whose losses have changed.
     pub fn tick(&mut self, now: DateTime<Utc>, is_retired: impl Fn(&Resource) -> bool) -> (Vec<Sample>, Vec<Coverage>) {
         self.advance(now);
         let mut samples = Vec::new();
         let mut changes = Vec::new();
         let mut scopes = std::mem::take(&mut self.scopes);
-        for (name, one) in scopes.iter_mut().filter(|(_, one)| one.scope.started_at.is_some()) {
+        for (name, one) in scopes.iter_mut().filter(|(_, one)| !one.lines.is_empty() || one.scope.has_data()) {
             if one.scope.has_changed {
                 one.scope.remove(&is_retired);
                 changes.extend(self.update(name, one));
@@ -123,9 +136,9 @@ impl CoverageTracker {
         progress::save(self.scopes.values().flat_map(|one| &one.scope.parts))
     }
 
-    /// Continues with saved progress. Call it before the first signal.
-    pub fn restore_progress(&mut self, saved: &str) {
-        for (resource, part) in progress::restore(saved) {
+    /// Continues with the saved progress of the configured `sources`. Call it before the first signal.
+    pub fn restore_progress(&mut self, saved: &str, sources: &BTreeSet<Name>) {
+        for (resource, part) in progress::restore(saved, sources) {
             self.scopes.entry(scope_of(&resource)).or_default().scope.parts.insert(resource, part);
         }
     }
@@ -142,14 +155,18 @@ impl CoverageTracker {
     }
 
     pub(super) fn set(&mut self, resource: &Resource, need: Need, supply: Supply) {
-        let now = self.elapsed;
+        self.set_entry(resource, Entry { need, supply, reported_at: self.elapsed });
+    }
+
+    pub(super) fn set_entry(&mut self, resource: &Resource, entry: Entry) {
+        let source = self.source.clone();
         if let Some(scope) = self.scope(resource) {
-            scope.set(resource, need, supply, now);
+            scope.set(&source, resource, entry);
         }
     }
 
-    pub(super) fn has_supply(&self, resource: &Resource, need: Need) -> bool {
-        self.scopes.get(&scope_of(resource)).is_some_and(|one| one.scope.supply(resource, need).is_some())
+    pub(super) fn supply(&self, resource: &Resource, need: Need) -> Option<&Supply> {
+        self.scopes.get(&scope_of(resource))?.scope.supply(resource, need)
     }
 
     /// Returns the cluster or machine of a resource that has sent data; `None` if there is no room for the resource.
@@ -159,7 +176,6 @@ impl CoverageTracker {
             return None;
         }
         let scope = &mut self.scopes.entry(name).or_default().scope;
-        scope.started_at.get_or_insert(self.elapsed);
         (scope.parts.len() < MAX_RESOURCES || scope.parts.contains_key(resource)).then_some(scope)
     }
 

@@ -188,7 +188,6 @@ impl Issues {
     /// Processes a signal. Adds the samples that it completes, such as the disk usage, to `ratios`.
     pub(super) fn take(&mut self, signal: &Signal, ratios: &mut Vec<Sample>) -> Effects {
         let mut effects = Effects::default();
-        self.coverage.observe(signal);
         match signal {
             Signal::Event(Event::Metric(sample)) if *sample.name == *SUPPLY => {}
             Signal::Event(Event::Issue(issue)) => {

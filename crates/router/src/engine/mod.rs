@@ -337,6 +337,7 @@ impl Engine {
             }
             Input::Closed { source, error, resume } => {
                 if let Some(error) = error {
+                    self.issues.coverage_tracker().set_unavailable(&self.sources.name(Some(source)));
                     self.step(|engine| engine.sources.failed(source, &error, engine.clock.now()));
                 }
                 // The source task may have ended.
@@ -351,8 +352,9 @@ impl Engine {
     fn take_intake(&mut self, source: Option<usize>, intake: Intake, lines: &mut Lines) {
         let subscribers = self.integrations.pace_setters(&intake);
         if let Some(source) = source {
-            self.sources.note_failures(source, &intake.signals);
+            self.sources.note_failures(source, &intake.signals, self.clock.now());
         }
+        self.issues.coverage_tracker().observe(&self.sources.name(source), &intake.signals);
         for signal in intake.signals {
             self.take_signal(signal, lines);
         }

@@ -188,11 +188,9 @@ impl Sources {
     }
 
     /// Records the failures that a source reports in its signals.
-    pub(super) fn note_failures(&mut self, source: usize, signals: &[Signal]) {
+    pub(super) fn note_failures(&mut self, source: usize, signals: &[Signal], now: DateTime<Utc>) {
         if let Some(source) = self.all.get_mut(source) {
-            for signal in signals {
-                source.failures.observe(signal);
-            }
+            source.failures.observe(signals, now);
         }
     }
 
@@ -311,6 +309,15 @@ impl Sources {
     /// Returns the configured resources.
     pub(super) fn resources(&self) -> BTreeSet<Resource> {
         self.all.iter().flat_map(|source| source.resources.iter().cloned()).collect()
+    }
+
+    /// Returns the name of a source. It is empty for signals that are submitted through the handle.
+    pub(super) fn name(&self, source: Option<usize>) -> Name {
+        source.and_then(|source| self.all.get(source)).map(|source| source.name.clone()).unwrap_or_default()
+    }
+
+    pub(super) fn names(&self) -> BTreeSet<Name> {
+        self.all.iter().map(|source| source.name.clone()).chain([self.name(None)]).collect()
     }
 
     pub(super) fn status(&self) -> Vec<SourceStatus> {

@@ -99,7 +99,7 @@ impl Engine {
         self.sources.restore_issues(|key| self.issues.has_own(key));
         self.step(|engine| engine.sources.update_resting(engine.issues.ledger()));
         self.issues.show_open_issues(|_| true);
-        self.issues.restore_progress(&dropped);
+        self.issues.restore_progress(&dropped, &self.sources.names());
     }
 }
 

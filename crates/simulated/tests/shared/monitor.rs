@@ -86,7 +86,7 @@ impl Monitor {
         if !(self.filter)(signal) {
             return;
         }
-        self.coverage.observe(signal);
+        self.coverage.observe(&"cluster".into(), std::slice::from_ref(signal));
         if let Signal::Event(Event::Metric(sample)) = signal {
             self.ledger.observe(sample);
         }

@@ -44,9 +44,9 @@ async fn the_source_has_views_and_the_standard_samples_of_each_node() {
         for signal in intake.signals {
             match signal {
                 Signal::Event(Event::Metric(sample)) => {
-                    let node = sample.resource.node.clone().expect("a node");
                     let part = sample.resource.part.as_ref().map(|part| format!(" of {part}")).unwrap_or_default();
                     if sample.name.starts_with("system.") {
+                        let node = sample.resource.node.clone().expect("a node");
                         names.push((node.to_string(), format!("{}{part}", sample.name)));
                     }
                     assert!(last.is_none_or(|last| last <= sample.at + Duration::from_millis(100)));

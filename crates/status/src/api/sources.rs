@@ -12,9 +12,9 @@ use crate::response::Refusal;
 #[derive(Debug, Serialize)]
 pub(crate) struct Source {
     pub(crate) name: Name,
-    /// `working`, `degraded`, `unavailable`, `paused` or `ended`.
+    /// `working`, `unavailable`, `paused` or `ended`.
     pub(crate) state: &'static str,
-    /// The state for people, such as `no data yet`.
+    /// The state for people, such as `degraded` or `no data yet`.
     pub(crate) label: &'static str,
     /// Since when it is unavailable or degraded.
     #[serde(serialize_with = "optional_time")]

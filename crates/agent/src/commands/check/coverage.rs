@@ -17,8 +17,10 @@ use crate::report::coverage::describe;
 /// Returns the coverage as text. `kinds`: those that are not turned off.
 pub(super) async fn probe(plan: &Plan, kinds: &[&str], verbose: bool) -> String {
     let tracker = Mutex::new(CoverageTracker::new(kinds.iter().copied()));
-    let observe = |signal: &Signal| tracker.lock().unwrap_or_else(PoisonError::into_inner).observe(signal);
-    let run = async |source: &ConfiguredSource| match observe_round(source, observe).await {
+    let observe = |source: &ConfiguredSource, signals: &[Signal]| {
+        tracker.lock().unwrap_or_else(PoisonError::into_inner).observe(&source.source().name().into(), signals);
+    };
+    let run = async |source: &ConfiguredSource| match observe_round(source, |signals| observe(source, signals)).await {
         Ok(()) => String::new(),
         Err(error) => format!("The source {} cannot be read: {}\n", source.source().name(), escape(&chain(&error))),
     };

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
 use tidegate_detect::Coverage;
+use tidegate_detect::internal::CoverageTracker;
 use tidegate_event::Name;
 
 use super::Issues;
@@ -11,6 +12,10 @@ use super::Issues;
 impl Issues {
     pub(in crate::engine) fn coverage(&self) -> Vec<Coverage> {
         self.coverage.list()
+    }
+
+    pub(in crate::engine) fn coverage_tracker(&mut self) -> &mut CoverageTracker {
+        &mut self.coverage
     }
 
     pub(super) fn check_blind_spots(&mut self, now: DateTime<Utc>) {
@@ -38,7 +43,7 @@ fn log_losses(coverage: &Coverage) {
     let resource = coverage.name();
     let mut lost = coverage.lines.iter().filter(|line| line.is_lost).peekable();
     if lost.peek().is_none() {
-        tracing::info!(resource, "the loss of coverage has ended");
+        tracing::info!(resource, "coverage is restored");
     }
     for line in lost {
         tracing::warn!(resource, kinds = line.subject(), cause = line.reason, fix = line.fix, "coverage is lost");

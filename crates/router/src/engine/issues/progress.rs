@@ -1,6 +1,6 @@
 //! Saves the progress of the detectors, such as the time above a limit, so that it survives a restart.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::BuildHasher;
 
 use chrono::{DateTime, TimeDelta, Utc};
@@ -50,7 +50,7 @@ struct Save {
 
 impl Issues {
     /// Passes the saved progress to the detectors, without the resources that the configuration has `dropped`.
-    pub(in crate::engine) fn restore_progress(&mut self, dropped: &[Resource]) {
+    pub(in crate::engine) fn restore_progress(&mut self, dropped: &[Resource], sources: &BTreeSet<Name>) {
         let now = self.clock.now();
         let panics = self.detectors.call(None, &mut self.findings, |detector, findings| {
             let Some((saved_at, text)) = self.progress.loaded.remove(detector.kind()) else { return };
@@ -64,7 +64,7 @@ impl Issues {
         });
         self.report_panics(panics);
         if let Some((_, text)) = self.progress.loaded.remove(COVERAGE) {
-            self.coverage.restore_progress(&text);
+            self.coverage.restore_progress(&text, sources);
             for resource in dropped {
                 self.coverage.remove(resource);
             }
