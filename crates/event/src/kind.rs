@@ -29,10 +29,10 @@ const KINDS: &[Kind] = &[
     Kind::reserved("certificate-expiry", "Certificate expiry of")
         .needs(&[Need::Gossip, Need::Tls])
         .unrelated_to_maintenance(),
-    Kind::new("client-leak", "Growing calls or connections on").needs(&[Need::Metric(&Metric::new(
-        &["kurrentdb.current_incoming_grpc_calls", "kurrentdb.kestrel_connections"],
-        "IncomingGrpcCalls or Kestrel",
-    ))]),
+    Kind::new("client-leak", "Growing calls or connections on").needs(&[
+        Need::Metric(&Metric::new(&["kurrentdb.current_incoming_grpc_calls"], "IncomingGrpcCalls")),
+        Need::Metric(&Metric::new(&["kurrentdb.kestrel_connections"], "Kestrel")),
+    ]),
     Kind::reserved("cluster-consensus", "Problem with")
         .needs(&[Need::Gossip])
         .explained_by(LOGGED_STOP)
@@ -73,7 +73,11 @@ const KINDS: &[Kind] = &[
         ])
         .part_of(CONSUMER),
     Kind::reserved("projection-state-size", "Large state of")
-        .needs(&[Need::Metric(&Metric::of_projections(&["kurrentdb.projection_state_size_bound"]).since(25, 1))])
+        .needs(&[Need::Metric(
+            &Metric::of_projections(&["kurrentdb.projection_state_size_bound"])
+                .since(25, 1)
+                .with_occasional("kurrentdb.projection_state_size"),
+        )])
         .or_else(Need::Log(LogLevel::Warning)),
     Kind::reserved("queue-delay", "Delays in")
         .needs(&[Need::Metric(&Metric::new(&["kurrentdb.queue_queueing_duration_max_seconds"], "Length in Queues"))])
@@ -97,6 +101,10 @@ const KINDS: &[Kind] = &[
             Need::Metric(&Metric::of_subscriptions(&[
                 "kurrentdb.persistent_sub_last_known_event_number",
                 "kurrentdb.persistent_sub_last_known_event_commit_position",
+            ])),
+            Need::Metric(&Metric::of_subscriptions(&[
+                "kurrentdb.persistent_sub_checkpointed_event_number",
+                "kurrentdb.persistent_sub_checkpointed_event_commit_position",
             ])),
         ])
         .part_of(CONSUMER),

@@ -8,6 +8,7 @@ mod check;
 mod checks;
 #[path = "../common/mod.rs"]
 mod common;
+mod coverage;
 mod guide;
 mod heartbeat;
 mod import;

@@ -56,6 +56,8 @@ pub enum Machine {
 pub struct Metric {
     /// The names of its samples. One of them is enough.
     pub names: &'static [&'static str],
+    /// A further metric that is needed, but only has samples during a problem.
+    pub occasional: Option<&'static str>,
     /// The first version that has it: major and minor.
     pub since: (u32, u32),
     /// The option in `metricsconfig.json` that enables it.
@@ -115,19 +117,29 @@ impl Request {
 impl Metric {
     /// Creates a metric that each node has from 23.6 on, the first version with `/metrics`.
     pub(super) const fn new(names: &'static [&'static str], option: &'static str) -> Self {
-        Self { names, since: (23, 6), option, list: None }
+        Self { names, occasional: None, since: (23, 6), option, list: None }
     }
 
     pub(super) const fn of_projections(names: &'static [&'static str]) -> Self {
-        Self { names, since: (24, 6), option: "ProjectionStats", list: Some(Request::Projections) }
+        Self { names, occasional: None, since: (24, 6), option: "ProjectionStats", list: Some(Request::Projections) }
     }
 
     pub(super) const fn of_subscriptions(names: &'static [&'static str]) -> Self {
-        Self { names, since: (24, 6), option: "PersistentSubscriptionStats", list: Some(Request::Subscriptions) }
+        Self {
+            names,
+            occasional: None,
+            since: (24, 6),
+            option: "PersistentSubscriptionStats",
+            list: Some(Request::Subscriptions),
+        }
     }
 
     pub(super) const fn since(self, major: u32, minor: u32) -> Self {
         Self { since: (major, minor), ..self }
+    }
+
+    pub(super) const fn with_occasional(self, name: &'static str) -> Self {
+        Self { occasional: Some(name), ..self }
     }
 
     /// Returns the first of its names.

@@ -51,7 +51,7 @@ pub(crate) struct Projections {
     consumers: Consumers,
     /// Whether the subsystem was last reported as down.
     is_down: Option<bool>,
-    /// The lack of the projections of the engine V2, if there are any.
+    /// Why V2 projections are not watched, if there are any.
     without_position: Option<Supply>,
 }
 
@@ -138,13 +138,12 @@ impl Projections {
     }
 
     pub(crate) fn add_supplies(&self, supplies: &mut Supplies) {
-        let is_progress = |need: &Need| matches!(need, Need::Metric(metric) if metric.name() == PROGRESS);
+        supplies::add_list(supplies, Request::Projections, &self.consumers.supply);
         if let Some(lack) = &self.without_position
-            && let Some((_, supply @ Supply::Available)) = supplies.iter_mut().find(|(need, _)| is_progress(need))
+            && let Some((Need::Request(Request::Projections), supply @ Supply::Available)) = supplies.last_mut()
         {
             *supply = lack.clone();
         }
-        supplies::add_list(supplies, Request::Projections, &self.consumers.supply);
     }
 
     /// Returns the sample that closes the issue of the subsystem, unless it was the last one.
@@ -164,7 +163,7 @@ fn reported_status(sample: &Sample) -> Option<(&str, &str)> {
     Some((sample.labels.value("projection")?, status))
 }
 
-/// Returns the lack of the running projections that report no position. A stalled one looks like one without work.
+/// Returns why running projections without a position are not watched. A stalled one looks like one without work.
 fn without_position(statistics: &Statistics<'_>) -> Option<Supply> {
     let is_blind =
         |one: &Value| one["status"] == "Running" && one["position"] == "" && one["progress"].as_f64() == Some(0.0);

@@ -109,7 +109,12 @@ impl KurrentDb {
     pub fn unmeasured_kinds(&self) -> Vec<&'static str> {
         let mut off: Vec<Need> = self.inner.turned_off().into_iter().map(|(need, _)| need).collect();
         off.extend(self.inner.reader().iter().flat_map(Reader::missing_figures).map(|missing| missing.need()));
-        let kinds = Kind::ALL.iter().filter(|kind| kind.needs.iter().any(|need| off.contains(need)));
+        let is_unmeasured = |kind: &&Kind| {
+            // A detector finds some problems with only one of its metrics.
+            let has_metric = kind.needs.iter().any(|need| matches!(need, Need::Metric(_)) && !off.contains(need));
+            !has_metric && kind.needs.iter().any(|need| off.contains(need))
+        };
+        let kinds = Kind::ALL.iter().filter(is_unmeasured);
         kinds.map(|kind| kind.name).chain(self.inner.metrics.is_none().then_some(NOT_MEASURED)).collect()
     }
 

@@ -75,13 +75,14 @@ pub(crate) fn add_list(supplies: &mut Supplies, request: Request, list: &Supply)
 
 /// Returns the supply of a request that has failed.
 pub(crate) fn of_failed_request(path: &str, reason: &str) -> Supply {
-    let fix = format!("check that the user of tidegate can read {path}, also through a proxy");
+    let fix = format!("check that the configured user can read {path}, also through a proxy");
     Shortage::Missing.because(&format!("cannot read {path}: {reason}"), &fix)
 }
 
 /// Returns the supply of a metric that the filter leaves out.
 pub(crate) fn excluded(metric: &Metric) -> Supply {
-    Shortage::Off.because(&format!("`include` and `exclude` leave out {}", metric.name()), "include the metric")
+    let other = metric.occasional.map(|name| format!(" or {name}")).unwrap_or_default();
+    Shortage::Off.because(&format!("`include` and `exclude` leave out {}{other}", metric.name()), "include the metric")
 }
 
 /// Returns a sentence for each kind that lacks one of the supplies, such as `gc-pause is unknown: …`.
@@ -102,7 +103,7 @@ fn of_metric(metric: &Metric, scrape: &Scrape, reader: &Reader) -> Supply {
     let count = scrape.samples[first..].iter().take_while(is_series).count();
     let series = &scrape.samples[first..first + count];
     let (major, minor) = metric.since;
-    if count == 0 && reader.excludes(metric) {
+    if (count == 0 || metric.occasional.is_some()) && reader.excludes(metric) {
         excluded(metric)
     } else if count == 0 && reader.version().is_some_and(|version| version < Version(major, minor, 0)) {
         let reason = format!("the server is older than {major}.{minor}, the first version with {}", metric.name());

@@ -164,7 +164,7 @@ impl Reader {
     fn take_report(&mut self) -> Option<Intake> {
         let now = Instant::now();
         *self.next_report.as_mut().filter(|due| **due <= now)? = now + REPORT_INTERVAL;
-        Some(Intake::new(self.follower.as_ref()?.supplies(self.settings.clock.now())))
+        Some(Intake::new(self.follower.as_mut()?.supplies(self.settings.clock.now())))
     }
 
     /// Reads a batch on a thread for blocking work.

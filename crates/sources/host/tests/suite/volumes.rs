@@ -257,3 +257,14 @@ async fn lists_the_mounted_volumes_at_first_and_after_each_change() {
         assert_eq!(next().await.value("system.filesystem.count"), None);
     }
 }
+
+#[tokio::test]
+async fn volume_that_the_agent_may_not_enter_is_a_gap() {
+    let machine = copy("bare");
+    let mounts = "60 29 259:9 / /etc/private/data rw - xfs /dev/nvme2n1 rw\n";
+    fs::write(machine.path().join("proc/self/mountinfo"), mounts).expect("written");
+    let disks = Disks::default();
+    disks.set("/etc/private/data", || Err(io::ErrorKind::PermissionDenied.into()));
+    let measured = build_and_measure(host_with_disks(machine.path(), disks)).await;
+    assert!(measured.gaps["/etc/private/data"].contains("permission denied"), "{measured:?}");
+}

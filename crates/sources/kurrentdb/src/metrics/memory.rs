@@ -60,7 +60,7 @@ impl MemoryValues {
             None => output.add_missing(
                 Figure::Memory,
                 "the server reports no free memory (sys_mem)",
-                "this needs a shell on its machine, and System in metricsconfig.json",
+                "enable System in metricsconfig.json; the server also needs a shell",
             ),
             Some(_) if version.is_some_and(Version::reports_unused_memory) => output.add_missing(
                 Figure::Memory,

@@ -61,6 +61,7 @@ impl Reader {
     /// Returns whether the filter leaves out all names of `metric`.
     pub(crate) fn excludes(&self, metric: &internal::Metric) -> bool {
         !metric.names.iter().any(|name| self.includes(name))
+            || metric.occasional.is_some_and(|name| !self.includes(name))
     }
 
     pub(crate) fn max_samples(&self) -> usize {

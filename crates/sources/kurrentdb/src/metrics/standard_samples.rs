@@ -115,7 +115,7 @@ impl MachineValues {
             output.add_missing(
                 Figure::Load,
                 "the server reports no load average (sys_load_avg)",
-                "this needs Linux with a shell, and System in metricsconfig.json",
+                "enable System in metricsconfig.json; the server also needs Linux with a shell",
             );
         }
         for ((_, name), load) in PERIODS.iter().zip(self.load) {
@@ -159,7 +159,7 @@ impl MachineValues {
                 None if self.is_volume_unknown => {
                     ("the server cannot find the volume of its database (disk=\"Unknown\")", host_source)
                 }
-                None => ("the server reports no volume (sys_disk_bytes)", "this needs System in metricsconfig.json"),
+                None => ("the server reports no volume (sys_disk_bytes)", "enable System in metricsconfig.json"),
             };
             output.add_missing(Figure::Filesystem, reason, fix);
         }

@@ -65,7 +65,7 @@ async fn issues_of_deleted_consumers_close() {
         let requests = scene.requests("/subscriptions");
         scene.run(20, metrics).await;
         assert_eq!(scene.open_kinds(), [""; 0]);
-        assert_eq!(scene.requests("/subscriptions"), requests);
+        assert_eq!(scene.requests("/subscriptions"), requests + 2, "one in 10 minutes");
     }
 }
 
@@ -78,7 +78,7 @@ async fn missing_series_close_nothing_until_the_lists_show_the_deletion() {
     scene.pages.set("/subscriptions", text(503, "[]"));
     let before = scene.requests("/subscriptions");
     assert_eq!(scene.run(15, |_| String::new()).await, BTreeSet::new(), "the lists are not ready");
-    assert!(scene.requests("/subscriptions") - before < 8, "the retries slow down");
+    assert!(scene.requests("/subscriptions") - before <= 17, "the retries slow down");
     scene.set_lists(SYSTEM, "");
     let mut closed = scene.run(20, |_| String::new()).await;
     assert!(closed.remove(SUBSYSTEM_WORKS), "{closed:?}");
@@ -109,7 +109,7 @@ async fn subscription_with_the_name_of_a_deleted_one_is_monitored() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn healthy_leader_gets_one_request_for_each_list() {
+async fn healthy_leader_gets_one_request_for_each_list_in_ten_minutes() {
     let mut scene = Scene::start().await;
     scene.set_lists(SYSTEM, &format!("{},{}", listed("busy"), listed("idle")));
     let healthy = |scrape| {
@@ -118,7 +118,7 @@ async fn healthy_leader_gets_one_request_for_each_list() {
         subscription("busy", &busy) + &subscription("idle", &idle)
     };
     scene.run(30, healthy).await;
-    assert_eq!(["/subscriptions", "/projections/any"].map(|path| scene.requests(path)), [1, 1]);
+    assert_eq!(["/subscriptions", "/projections/any"].map(|path| scene.requests(path)), [3, 3]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -36,7 +36,7 @@ fn builder(servers: &[&Server]) -> KurrentDbBuilder {
 /// Formats samples as `name resource` and gaps as `! resource: why`, with `NODE` for the address of the server. Leaves out
 /// whether the metrics could be read, and over which scheme.
 fn lines(signals: &[Signal], server: &Server) -> Vec<String> {
-    let is_state = |signal: &&Signal| matches!(signal, Signal::Event(Event::Metric(sample)) if sample.name.starts_with("kurrentdb.metrics_missing") || ["kurrentdb.tls", "kurrentdb.certificate.count"].contains(&&*sample.name));
+    let is_state = |signal: &&Signal| matches!(signal, Signal::Event(Event::Metric(sample)) if sample.name.starts_with("kurrentdb.metrics_missing") || ["tidegate.supply", "kurrentdb.tls", "kurrentdb.certificate.count"].contains(&&*sample.name));
     let line = |signal: &Signal| match signal {
         Signal::Event(Event::Metric(sample)) => format!("{} {}", sample.name, sample.resource),
         Signal::Gap { resource, why } => format!("! {resource}: {why}"),
@@ -52,7 +52,7 @@ async fn first(source: &KurrentDb, server: &Server) -> Vec<String> {
 }
 
 fn is_sample(signal: &Signal) -> bool {
-    matches!(signal, Signal::Event(_))
+    matches!(signal, Signal::Event(Event::Metric(sample)) if sample.name.starts_with("system."))
 }
 
 #[tokio::test(start_paused = true)]

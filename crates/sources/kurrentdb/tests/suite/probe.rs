@@ -21,6 +21,8 @@ async fn leader(version: &str, file: &str, removed: &[&str]) -> (Server, Pages) 
     let metrics = std::fs::read_to_string(path).expect("a fixture");
     let lines = metrics.lines().filter(|line| !removed.iter().any(|part| line.contains(part)));
     pages.set("/metrics", text(200, lines.fold(String::new(), |text, line| text + line + "\n")));
+    pages.set("/projections/any", list(r#"{"projections":[{"name":"$streams","status":"Running"}]}"#));
+    pages.set("/subscriptions", list("[]"));
     (server, pages)
 }
 
@@ -40,17 +42,13 @@ async fn names_the_detectors_without_metrics_and_the_reason() {
     let (server, pages) = leader("24.10.14", "v24.10-leader", &["gc_pause", "persistent_sub"]).await;
     let gc_pause = "gc-pause is unknown: the server does not report kurrentdb.gc_pause_duration_max_seconds; enable \
                     GcPauseDuration in its metricsconfig.json";
-    assert_eq!(probe(&server).await, [gc_pause], "there are no projections and subscriptions");
+    let state_size = "projection-state-size is unknown: the server is older than 25.1, the first version with \
+                      kurrentdb.projection_state_size_bound; upgrade the server";
+    assert_eq!(probe(&server).await, [gc_pause, state_size], "there are no subscriptions");
 
-    pages.set("/projections/any", list(r#"{"projections":[{"name":"$streams","status":"Running"}]}"#));
     pages.set("/subscriptions", list(r#"[{"eventStreamId":"orders","groupName":"billing"}]"#));
     let notes = probe(&server).await;
     assert_eq!(notes.len(), 4, "{notes:#?}");
-    assert_eq!(
-        notes[1],
-        "projection-state-size is unknown: the server is older than 25.1, the first version with \
-         kurrentdb.projection_state_size_bound"
-    );
     assert!(notes[2].starts_with("subscription-parked is unknown: ") && notes[3].starts_with("subscription-stalled "));
     assert!(notes[2].ends_with("enable PersistentSubscriptionStats in its metricsconfig.json"), "{notes:#?}");
 
@@ -82,7 +80,7 @@ async fn unreadable_gossip_or_metrics_are_failures() {
         let source = KurrentDb::builder("orders").with_nodes([server.url()]).with_physical_cores(4).build();
         let source = source.expect("valid");
         let inspection = source.inspect().await;
-        assert_eq!((inspection.failures.len(), inspection.notes.len()), (0, 1));
+        assert_eq!((inspection.failures.len(), inspection.notes.len()), (0, 2));
         pages.set(path, text(401, ""));
         let failures = source.inspect().await.failures;
         assert!(matches!(&*failures, [one] if one.starts_with(&format!("cannot read {path}: 401"))), "{failures:?}");
@@ -94,8 +92,8 @@ fn excluded_metrics_are_known_without_a_request() {
     let builder = || KurrentDb::builder("orders").with_nodes(["https://a", "https://b"]).with_physical_cores(4);
     assert_eq!(builder().build().expect("valid").missing_figures(), [""; 0]);
     let missing = builder().with_exclude(["*.gc_*"]).build().expect("valid").missing_figures();
-    let expected = "gc-pause is unknown: `include` and `exclude` leave out kurrentdb.gc_pause_duration_max_seconds \
-                    (cluster orders)";
+    let expected = "gc-pause is unknown: `include` and `exclude` leave out kurrentdb.gc_pause_duration_max_seconds; \
+                    include the metric (cluster orders)";
     assert_eq!(missing, [expected]);
 }
 
@@ -238,4 +236,25 @@ async fn slow_response_is_no_difference_of_clocks() {
     });
     let servers = [node("", info("26.1.0", "internal", 0)).await, slow.await];
     assert_eq!(advice_at(clock, &servers).await, [""; 0]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn projection_of_the_engine_v2_is_not_watched() {
+    let (server, pages) = leader("24.10.14", "v24.10-leader", &[]).await;
+    pages.set(
+        "/projections/any",
+        list(r#"{"projections":[{"name":"totals","status":"Running","position":"","progress":0}]}"#),
+    );
+    let notes = probe(&server).await;
+    for (note, kind) in [(&notes[0], "projection-faulted"), (&notes[1], "projection-stalled")] {
+        assert!(note.starts_with(kind) && note.contains("stay Running after an error: totals"), "{note}");
+    }
+}
+
+#[test]
+fn kind_with_one_of_its_metrics_keeps_its_open_issues() {
+    let builder = KurrentDb::builder("orders").with_nodes(["https://a"]).with_physical_cores(4);
+    let source = builder.with_exclude(["*.kestrel_*", "*.projection_state_size"]).build().expect("valid");
+    assert_eq!(source.missing_figures().len(), 2);
+    assert_eq!(source.unmeasured_kinds(), ["projection-state-size"]);
 }

@@ -170,7 +170,7 @@ async fn certificate_not_after(node: SocketAddr, ca: &NamedTempFile) -> (Option<
                 not_after = Some(sample.value());
             }
             Signal::Views(views) => has_responded = views.nodes[0].view.is_ok(),
-            Signal::Event(Event::Metric(sample)) if sample.name.starts_with("tidegate.gossip.") => {}
+            Signal::Event(Event::Metric(sample)) if sample.name.starts_with("tidegate.") => {}
             other => panic!("{other:?}"),
         }
     }

@@ -31,6 +31,8 @@ pub(super) struct Reported {
     pub(super) compressed: bool,
     /// The last search found no file or too many.
     pub(super) search: bool,
+    /// The most folders that had a log at the same time.
+    pub(super) folders: usize,
 }
 
 impl Follower {

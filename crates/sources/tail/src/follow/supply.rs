@@ -10,28 +10,37 @@ use tidegate_event::{LogLevel, Resource, Signal};
 use super::follower::Follower;
 
 impl Follower {
-    pub(crate) fn supplies(&self, at: DateTime<Utc>) -> Vec<Signal> {
+    pub(crate) fn supplies(&mut self, at: DateTime<Utc>) -> Vec<Signal> {
         let logs = self.logs();
+        // Containers come and go.
+        if !self.settings.has_container_logs {
+            self.reported.folders = self.reported.folders.max(logs.len());
+        }
         let mut signals = Vec::new();
         for need in Kind::all_needs() {
             if let Need::Log(level) = need {
-                let supply = self.supply(*level);
+                let supply = self.supply(*level, logs.len());
                 signals.extend(logs.iter().filter_map(|log| supply.report(*need, log, at)));
             }
         }
         signals
     }
 
-    fn supply(&self, level: LogLevel) -> Supply {
+    fn supply(&self, level: LogLevel, logs: usize) -> Supply {
         if level < self.settings.lowest_level {
             let reason = format!("the source {} skips log lines of the level {level:?}", self.settings.name);
             return Shortage::Off.because(&reason, "lower its `min_level`, or add `log` to its `series`");
+        }
+        let fix = "check `path` of the source, and the agent's permissions";
+        if logs < self.reported.folders && self.is_reading() {
+            return Shortage::Missing
+                .because(&format!("only {logs} of {} folders still have a log", self.reported.folders), fix);
         }
         if self.is_reading() {
             return Supply::Available;
         }
         let reason = self.reported.last_problem.as_deref().unwrap_or("the log cannot be read");
-        Shortage::Missing.because(reason, "check `path` of the source, and the agent's permissions")
+        Shortage::Missing.because(reason, fix)
     }
 
     /// Returns whether the latest file of each log can be read.
@@ -49,12 +58,17 @@ impl Follower {
         if resource.node.is_some() || resource.cluster.is_none() {
             return vec![resource.clone()];
         }
-        // Each node has its own folder, and each container its own file.
+        // Each node has its own folder, or else its own container.
         let paths = self.files.iter().map(|file| Path::new(&file.position.path));
         let logs: BTreeSet<_> =
-            paths.map(|path| if self.settings.has_container_logs { Some(path) } else { path.parent() }).collect();
+            paths.map(|path| (path.parent(), container(path).filter(|_| self.settings.has_container_logs))).collect();
         (0..logs.len().max(1))
             .map(|number| resource.clone().with_part(format!("{} {number}", self.settings.name)))
             .collect()
     }
+}
+
+/// Returns the name of a container's file without the ID, which changes with each restart.
+fn container(path: &Path) -> Option<&str> {
+    Some(path.file_name()?.to_str()?.rsplit_once('-')?.0)
 }

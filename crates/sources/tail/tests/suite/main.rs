@@ -2,6 +2,7 @@
 
 mod clef;
 mod containers;
+mod coverage;
 mod kills;
 mod limits;
 mod model;

@@ -106,7 +106,7 @@ fn more_free_than_total_memory_is_reported_as_missing() {
     assert_eq!(value(&scrape, "system.memory.used"), None, "never below zero");
     assert_eq!(
         reason(&scrape, Memory),
-        "55.0 GiB of memory are free, more than the total of 38.4 GiB in physical_memory"
+        "55.0 GiB of memory are free, more than the total of 38.4 GiB in physical_memory; set physical_memory to the memory of a node"
     );
 
     let old = body.replace("kurrentdb_", "eventstore_").replace("working-set", "paged-bytes");

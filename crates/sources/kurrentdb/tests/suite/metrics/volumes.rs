@@ -44,7 +44,10 @@ fn invalid_values_of_a_volume_are_reported() {
         );
         let scrape = read(&body, options()).expect("a scrape");
         let missing = scrape.missing.iter().find(|missing| missing.figure == Figure::Filesystem).expect("missing");
-        assert_eq!(missing.to_string(), format!("disk-usage is unknown: {reason}"));
+        assert_eq!(
+            missing.to_string(),
+            format!("disk-usage is unknown: {reason}; run an agent with a host source on the node")
+        );
     }
 }
 

@@ -1,0 +1,32 @@
+//! The reports for the coverage.
+
+use std::fs;
+
+use tidegate_event::internal::{Shortage, Supply};
+use tidegate_event::{Event, Signal};
+
+use super::{Reader, SECOND, append, text_tail};
+
+/// Returns the shortage in the next report.
+async fn next_shortage(reader: &mut Reader) -> Option<Shortage> {
+    loop {
+        if let Some(Signal::Event(Event::Metric(sample))) = reader.next(60 * SECOND).await.expect("a report").first() {
+            return Supply::read(sample).expect("a supply").1.shortage();
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn log_is_missing_while_there_is_no_file() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = folder.path().join("app.log");
+    append(&path, "");
+    let mut reader = Reader::new(text_tail(&path).with_coverage_reports(true));
+    assert_eq!(next_shortage(&mut reader).await, None);
+    fs::remove_file(&path).expect("removed");
+    next_shortage(&mut reader).await;
+    assert_eq!(next_shortage(&mut reader).await, Some(Shortage::Missing));
+    append(&path, "");
+    next_shortage(&mut reader).await;
+    assert_eq!(next_shortage(&mut reader).await, None);
+}
