@@ -1,6 +1,6 @@
 use std::fmt;
 use std::io;
-use std::net::{Ipv4Addr, TcpListener};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::sync::Arc;
 
 use tidegate_base::{Clock, Random, SystemClock};
@@ -28,6 +28,8 @@ pub struct ClusterBuilder {
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) random: Random,
     pub(crate) setup: Setup,
+    pub(crate) seeds: Vec<SocketAddr>,
+    pub(crate) physical_memory: Option<u64>,
 }
 
 impl ClusterBuilder {
@@ -39,6 +41,8 @@ impl ClusterBuilder {
             clock: Arc::new(SystemClock::new()),
             random: Random::seeded(SEED),
             setup: Box::new(|_| {}),
+            seeds: Vec::new(),
+            physical_memory: None,
         }
     }
 
@@ -52,6 +56,21 @@ impl ClusterBuilder {
     #[doc(hidden)]
     pub fn with_setup(mut self, setup: impl Fn(&tidegate_mock_kurrentdb::Cluster) + Send + Sync + 'static) -> Self {
         self.setup = Box::new(setup);
+        self
+    }
+
+    /// Lets the source discover the nodes of a recording from `seeds`. The nodes listen on their recorded addresses,
+    /// which must be local.
+    #[doc(hidden)]
+    pub fn with_discovery_from(mut self, seeds: Vec<SocketAddr>) -> Self {
+        self.seeds = seeds;
+        self
+    }
+
+    /// Sets the memory of each recorded node, in bytes.
+    #[doc(hidden)]
+    pub fn with_physical_memory(mut self, bytes: u64) -> Self {
+        self.physical_memory = Some(bytes);
         self
     }
 
@@ -105,7 +124,7 @@ impl ClusterBuilder {
             let context = "cluster is empty; name one, or leave it out";
             return Err(SimulatedError::new(SimulatedErrorKind::Missing, context));
         }
-        listen(&self.story).and_then(|listeners| Cluster::new(self, listeners)).map_err(|error| {
+        listen(&self).and_then(|listeners| Cluster::new(self, listeners)).map_err(|error| {
             let context = format!("no free port for the simulated nodes: {error}");
             SimulatedError::new(SimulatedErrorKind::NoPort, context)
         })
@@ -121,8 +140,13 @@ impl fmt::Debug for ClusterBuilder {
     }
 }
 
-/// Binds a free port for each node.
-fn listen(story: &Story) -> io::Result<Vec<TcpListener>> {
+/// Binds a port for each node.
+fn listen(ClusterBuilder { story, seeds, .. }: &ClusterBuilder) -> io::Result<Vec<TcpListener>> {
+    if let Story::Recording(recording) = story
+        && !seeds.is_empty()
+    {
+        return recording.nodes().iter().map(|node| TcpListener::bind(&**node)).collect();
+    }
     let bind = |_| TcpListener::bind((Ipv4Addr::LOCALHOST, 0));
     let mut listeners = (0..story.size()).map(bind).collect::<io::Result<Vec<_>>>()?;
     // Texts list nodes in the order of their names.

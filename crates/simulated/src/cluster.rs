@@ -52,6 +52,9 @@ pub(crate) struct Inner {
     clock: Arc<dyn Clock>,
     random: Random,
     setup: Setup,
+    /// The addresses from which the source discovers the nodes, if any.
+    seeds: Vec<SocketAddr>,
+    physical_memory: Option<u64>,
     /// Keeps the ports until the source is opened.
     listeners: Mutex<Option<Vec<TcpListener>>>,
     addresses: Vec<SocketAddr>,
@@ -76,7 +79,7 @@ impl Cluster {
     }
 
     pub(crate) fn new(builder: ClusterBuilder, listeners: Vec<TcpListener>) -> io::Result<Self> {
-        let ClusterBuilder { cluster, story, speed, clock, random, setup } = builder;
+        let ClusterBuilder { cluster, story, speed, clock, random, setup, seeds, physical_memory } = builder;
         let addresses = listeners.iter().map(TcpListener::local_addr).collect::<io::Result<Vec<_>>>()?;
         let inner = Inner {
             cluster: Resource::new().with_cluster(cluster),
@@ -86,6 +89,8 @@ impl Cluster {
             clock,
             random,
             setup,
+            seeds,
+            physical_memory,
             listeners: Mutex::new(Some(listeners)),
             addresses,
             position: Mutex::default(),
@@ -132,7 +137,8 @@ impl Cluster {
     /// Returns the cluster and its nodes, for `RouterBuilder::with_source_watching`.
     pub fn resources(&self) -> Vec<Resource> {
         let cluster = &self.inner.cluster;
-        let nodes = self.inner.names.iter().map(|name| cluster.clone().with_node(name.clone()));
+        let configured = self.inner.names.iter().filter(|_| self.inner.seeds.is_empty());
+        let nodes = configured.map(|name| cluster.clone().with_node(name.clone()));
         std::iter::once(cluster.clone()).chain(nodes).collect()
     }
 }
@@ -170,12 +176,17 @@ impl Inner {
     /// Creates the real source, with its default intervals in simulated time.
     fn source(self: &Arc<Self>) -> Result<KurrentDb, KurrentDbError> {
         let seconds = |seconds: u32| Duration::from_secs(seconds.into());
-        let source = KurrentDb::builder(self.cluster.cluster.as_deref().unwrap_or_default())
-            .with_nodes(self.addresses.iter().map(|address| format!("http://{address}")))
+        let nodes = if self.seeds.is_empty() { &self.addresses } else { &self.seeds };
+        let mut source = KurrentDb::builder(self.cluster.cluster.as_deref().unwrap_or_default())
+            .with_nodes(nodes.iter().map(|address| format!("http://{address}")))
+            .with_discover(!self.seeds.is_empty())
             .with_gossip_interval(seconds(GOSSIP_INTERVAL))
             .with_confirm(seconds(CONFIRM))
             .with_pace(self.scale.speed)
             .with_clock(PositionClock(Arc::clone(self)));
+        if let Some(bytes) = self.physical_memory {
+            source = source.with_physical_memory(bytes);
+        }
         self.story.configure(source).build()
     }
 
