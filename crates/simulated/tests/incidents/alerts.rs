@@ -15,6 +15,7 @@ use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
 use tokio::time::{Instant, timeout};
 
 use crate::incident::Incident;
+use crate::setup::{RECORDED, Setup};
 
 /// The time in which a replay repeats the first responses.
 const BEFORE: Duration = Duration::from_secs(90);
@@ -27,6 +28,12 @@ pub(crate) struct Alert {
     pub(crate) closed: Option<i64>,
 }
 
+impl Alert {
+    pub(crate) fn is_open_at(&self, at: i64) -> bool {
+        self.texts[0].0 <= at && self.closed.is_none_or(|closed| at < closed)
+    }
+}
+
 /// Returns the default detectors of an agent that reads the logs of the nodes.
 fn detectors() -> Vec<Box<dyn Detector>> {
     let mut detectors = tidegate_detect::standard();
@@ -36,9 +43,9 @@ fn detectors() -> Vec<Box<dyn Detector>> {
 }
 
 /// Returns the alerts of an agent that starts `offset` seconds after the first second, up to the last line.
-pub(crate) fn replay(incident: &Incident, offset: f64) -> Vec<Alert> {
+pub(crate) fn replay(incident: &Incident, setup: &Setup, offset: f64) -> Vec<Alert> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
-    let events = runtime.expect("a runtime").block_on(run(incident, 1.0 + offset));
+    let events = runtime.expect("a runtime").block_on(run(incident, setup, 1.0 + offset));
     let mut alerts: BTreeMap<_, Alert> = BTreeMap::new();
     for event in events {
         let at = ((event.at - incident.started).num_milliseconds() + 500).div_euclid(1_000);
@@ -46,16 +53,17 @@ pub(crate) fn replay(incident: &Incident, offset: f64) -> Vec<Alert> {
         if event.is_closed() {
             alert.closed = Some(at);
         } else if !event.stale && event.notice() != Some(Notice::Reminder) {
-            alert.texts.push((at, text(&event)));
+            alert.texts.push((at, text(&event).replace(&setup.network(), RECORDED)));
         }
     }
     alerts.into_values().filter(|alert| !alert.texts.is_empty()).collect()
 }
 
-async fn run(incident: &Incident, start: f64) -> Vec<IssueEvent> {
+async fn run(incident: &Incident, setup: &Setup, start: f64) -> Vec<IssueEvent> {
     let clock = RecordedClock(incident.started + Duration::from_secs_f64(start) - BEFORE, Instant::now());
-    let cluster = Cluster::builder().with_cluster("orders").with_recording(incident.recording_from(start));
-    let cluster = cluster.with_speed(1.0).with_clock(clock).build().expect("valid settings");
+    let recording = incident.recording_from(start, &setup.network());
+    let cluster = Cluster::builder().with_cluster("orders").with_recording(recording);
+    let cluster = setup.build(cluster.with_speed(1.0).with_clock(clock)).await;
     assert_eq!(cluster.scenes()[1].at, BEFORE);
     let events = Arc::default();
     let console = Console { profile: Profile::new("console").with_separate_updates(), events: Arc::clone(&events) };

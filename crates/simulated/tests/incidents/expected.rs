@@ -6,13 +6,17 @@ use regex::{Regex, RegexBuilder};
 use toml::de::{DeTable, DeValue};
 
 use crate::alerts::Alert;
+use crate::setup::Setup;
 
 /// The right alerts of an incident.
 pub(crate) struct Expected {
     pub(crate) name: String,
+    pub(crate) setup: Setup,
     alerts: Vec<ExpectedAlert>,
     may: Vec<Regex>,
     never: Vec<Never>,
+    /// Times, each with the most alerts that are open then.
+    open_at: Vec<(i64, usize)>,
 }
 
 struct ExpectedAlert {
@@ -35,9 +39,11 @@ impl Expected {
         let table = DeTable::parse(include_str!("expected.toml")).expect("TOML").into_inner();
         let expected = |name: &str, value: &DeValue<'_>| Self {
             name: name.to_owned(),
+            setup: setup(value),
             alerts: list(value, "alert").map(ExpectedAlert::new).collect(),
             may: list(value, "may").map(pattern).collect(),
             never: list(value, "never").map(Never::new).collect(),
+            open_at: list(value, "open_at").map(open_limit).collect(),
         };
         table.iter().map(|(name, value)| expected(name.get_ref(), value.get_ref())).collect()
     }
@@ -58,6 +64,12 @@ impl Expected {
         for never in &self.never {
             let wrong = alerts.iter().flat_map(|alert| &alert.texts).find(|(at, text)| never.forbids(*at, text));
             errors.extend(wrong.map(|(at, text)| format!("must not say, at {at} s: {text:.140}")));
+        }
+        for (at, most) in &self.open_at {
+            let open: Vec<&Alert> = alerts.iter().filter(|alert| alert.is_open_at(*at)).collect();
+            if open.len() > *most {
+                errors.push(format!("{} alerts are open at {at} s, such as: {:.140}", open.len(), open[0].texts[0].1));
+            }
         }
         errors
     }
@@ -116,6 +128,23 @@ impl Never {
         let text = self.unless.as_ref().map_or(text.into(), |unless| unless.replace_all(text, ""));
         self.during.as_ref().is_none_or(|during| during.contains(&at)) && self.says.is_match(&text)
     }
+}
+
+fn setup(incident: &DeValue<'_>) -> Setup {
+    let source = |key| field(field(incident, "source")?, key);
+    let gibibytes = |size: &DeValue<'_>| size.as_str()?.strip_suffix("GiB")?.parse::<u64>().ok();
+    let hosts =
+        |hosts: &DeValue<'_>| hosts.as_array().expect("a list").iter().map(|host| number(host.get_ref())).collect();
+    Setup {
+        discover: source("discover").and_then(DeValue::as_bool).unwrap_or_default(),
+        physical_memory: source("physical_memory").map(|size| gibibytes(size).expect("a size in GiB") << 30),
+        services: list(incident, "services").map(hosts).collect(),
+    }
+}
+
+fn open_limit(value: &DeValue<'_>) -> (i64, usize) {
+    let [at, most] = ["at", "most"].map(|name| field(value, name).map(number).expect(name));
+    (at, most.try_into().expect("a count"))
 }
 
 fn field<'a>(table: &'a DeValue<'a>, name: &str) -> Option<&'a DeValue<'a>> {

@@ -10,6 +10,8 @@ use flate2::read::GzDecoder;
 use serde_json::Value;
 use tidegate_simulated::Recording;
 
+use crate::setup::RECORDED;
+
 pub(crate) struct Incident {
     /// The time of second 0.
     pub(crate) started: DateTime<Utc>,
@@ -48,8 +50,9 @@ impl Incident {
         events.map(|line| (line.at.round() as i64, line.fields()["event"].as_str().expect("a text").to_owned()))
     }
 
-    /// Returns the recording from the second `start` on, with the responses that are valid then.
-    pub(crate) fn recording_from(&self, start: f64) -> Recording {
+    /// Returns the recording from the second `start` on, with the responses that are valid then. The addresses
+    /// of its nodes start with `network`.
+    pub(crate) fn recording_from(&self, start: f64, network: &str) -> Recording {
         let (earlier, later) = self.lines.split_at(self.lines.partition_point(|line| line.at <= start));
         let mut valid = BTreeMap::new();
         for line in earlier {
@@ -62,7 +65,7 @@ impl Incident {
         for line in valid.into_values().chain(later) {
             let _ = writeln!(text, "{{\"at\":{},{}", line.at.max(start), line.rest);
         }
-        Recording::parse(&text).expect("a valid recording")
+        Recording::parse(&text.replace(RECORDED, network)).expect("a valid recording")
     }
 }
 

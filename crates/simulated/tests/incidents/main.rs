@@ -15,6 +15,7 @@
 mod alerts;
 mod expected;
 mod incident;
+mod setup;
 
 use std::env;
 use std::fmt::Write as _;
@@ -61,7 +62,7 @@ fn check(expected: &Expected, count: usize) -> bool {
     let incident = Incident::read(&expected.name);
     let (mut right, mut report) = (0, String::new());
     for offset in (0..count).map(|index| index * OFFSETS / count) {
-        let alerts = alerts::replay(&incident, offset as f64);
+        let alerts = alerts::replay(&incident, &expected.setup, offset as f64);
         let errors = expected.errors(&alerts);
         right += usize::from(errors.is_empty());
         for error in errors {

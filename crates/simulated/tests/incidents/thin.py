@@ -16,10 +16,11 @@ Line = dict[str, Any]
 FAMILIES = re.compile(
     r"(# TYPE )?(eventstore|kurrentdb)_(statuses|checkpoints|queue_queueing_duration_max_seconds|queue_busy_seconds"
     r"|projection_|persistent_sub_|gc_pause_duration_max_seconds|proc_up_time|sys_disk_bytes|sys_mem_bytes"
-    r"|proc_mem_bytes|current_incoming_grpc_calls|incoming_grpc_calls|kestrel_connections)"
+    r"|proc_mem_bytes|current_incoming_grpc_calls|incoming_grpc_calls|kestrel_connections|io_events|io_records"
+    r"|elections_count|grpc_method_duration_seconds(_count| ))"
 )
 SCOPE = re.compile(r'otel_scope_\w+="[^"]*",?')
-LISTS = {"/projections/any", "/subscriptions", "/info"}
+LISTS = re.compile(r"/projections/any|/subscriptions|(/subscriptions/.+)?/info")
 URL_FIELD = re.compile(r"links|.*Ur[il]")
 MEMBER_FIELDS = {
     "instanceId", "state", "isAlive", "isReadOnlyReplica", "internalHttpEndPointIp", "internalHttpEndPointPort",
@@ -27,7 +28,7 @@ MEMBER_FIELDS = {
     "writerCheckpoint", "chaserCheckpoint", "lastCommitPosition",
 }
 LEVELS = {"Warning", "Error", "Fatal"}
-WORDS = re.compile("scaveng|truncat|readindex|exiting with|shutting down", re.IGNORECASE)
+WORDS = re.compile("scaveng|truncat|readindex|exiting with|shut(ting)? ?down", re.IGNORECASE)
 MEMORY_STEP = 32 << 20
 
 
@@ -63,11 +64,11 @@ def thin(line: Line) -> Line | None:
         members = line["gossip"]["members"]
         members[:] = [{name: value for name, value in member.items() if name in MEMBER_FIELDS} for member in members]
         members.sort(key=lambda member: (member["httpEndPointIp"], member["httpEndPointPort"]))
-    elif path not in {None, "/metrics", *LISTS}:
+    elif path not in {None, "/metrics"} and not LISTS.fullmatch(path):
         return None
     elif path == "/metrics" and line.get("status") == 200:
         line["body"] = metrics(line["body"])
-    elif path in LISTS and line.get("status") == 200:
+    elif path and line.get("status") == 200:
         line["body"] = compact(json.loads(line["body"], object_hook=without_urls))
     return line
 
