@@ -1,5 +1,5 @@
 use proptest::prelude::*;
-use tidegate_event::Labels;
+use tidegate_event::{GroupContent, Labels};
 
 use super::*;
 use crate::disk::encode::encode;
@@ -106,6 +106,15 @@ proptest! {
             bytes.extend_from_slice(b"a field of a newer version");
             prop_assert_eq!(decode(&bytes, &mut names), Some(event));
         }
+    }
+
+    #[test]
+    fn group_without_labels_keeps_its_content(event in issue()) {
+        let Event::Issue(mut issue) = event else { unreachable!() };
+        issue.key = issue.key.with_group(GroupContent::new(Labels::default(), 3, Vec::new()));
+        let decoded = decode(&encoded(&Event::Issue(issue)), &mut Names::default());
+        let Some(Event::Issue(decoded)) = decoded else { panic!("{decoded:?}") };
+        prop_assert_eq!(decoded.key.group().map(|group| group.firing), Some(3));
     }
 
     #[test]
