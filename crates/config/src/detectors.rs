@@ -174,7 +174,16 @@ fn threshold<L: Limit>(
     let close = rule(standard_close.with_limit(below), close_for, close_samples);
     let interval = source_interval(section);
     section.set_rule(describe::threshold([open, close], critical, interval, show));
-    let builder = builder.with_open(open).with_close(close).with_critical(critical);
+    // A limit of the file applies as it is, without the additions to a default.
+    let mut builder = builder.with_close(close);
+    if configured_above.is_some() {
+        builder = builder.with_open(open);
+    } else {
+        builder = builder.with_open_timing(open);
+    }
+    if configured_critical.is_some() || critical != builder.critical() {
+        builder = builder.with_critical(critical);
+    }
     finish!(section, builder, keys, interval)
 }
 

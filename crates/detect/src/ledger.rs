@@ -116,6 +116,12 @@ impl Ledger {
         }
     }
 
+    /// Records that an issue has closed before a restart, so that it is unstable if it opens again within an hour.
+    pub fn restore_close(&mut self, closed: &IssueEvent) {
+        let at = self.closed_at.entry(closed.key.clone()).or_insert(closed.at);
+        *at = closed.at.max(*at);
+    }
+
     /// Applies an event of the journal. Events must be applied in order; older ones than the current state are ignored.
     ///
     /// The journal has the close of an episode before the next one of the same issue opens. So while an episode is

@@ -11,6 +11,7 @@ use crate::{Condition, Finding, IssueDetails};
 mod fatal;
 mod outage;
 mod scavenge;
+mod shutdown;
 mod state_size;
 mod storage;
 #[cfg(test)]

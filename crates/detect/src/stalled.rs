@@ -12,10 +12,11 @@ use crate::remedy::{Remedy, Target};
 use crate::resources::Resources;
 use crate::scope::Scope;
 use crate::{BlindSpot, Condition, DetectError, DetectErrorKind, Detector, Finding, Inputs, IssueDetails, Threshold};
+pub use acknowledgements::MIN_CHECKPOINT;
 use consumer::{Consumer, Kind, Stall, Verdict};
-pub use subscription::MIN_CHECKPOINT;
 pub use subsystem::PART as SUBSYSTEM_PART;
 
+mod acknowledgements;
 mod backlog;
 mod consumer;
 mod metrics;
@@ -36,10 +37,12 @@ const MAX_CONSUMERS: usize = 100_000;
 /// The detector of consumers that stand still although there is work: `projection-stalled` and `subscription-stalled`.
 ///
 /// - A [projection](Self::projection) **opens** after 10 minutes with work and without progress. It has work if it has not read
-///   the whole log, has buffered events or pending writes, or is starting or stopping. If the leader runs no projections at
+///   the whole log, has buffered events or pending writes, stands below the other projections, misses writes of
+///   clients, or is starting or stopping. If the leader runs no projections at
 ///   all, one issue opens after 3 minutes.
 /// - A persistent [subscription](Self::subscription) **opens** after 10 minutes in which events wait and none is delivered, in
-///   which its consumer acknowledges nothing, or in which its backlog grows. It opens at once if the leader logs a fault.
+///   which its consumer acknowledges nothing, or in which the low points of its backlog rise.
+///   It opens at once if the leader logs a fault.
 /// - **Closes** with progress, when a projection has no more work or is stopped, or when the consumer is deleted. After a
 ///   restart of a projection, that must last for a minute.
 /// - **Missing data**: after a minute without measurements, the state is unknown, and the 10 minutes begin again.
@@ -77,7 +80,6 @@ struct Subject {
     metrics: &'static str,
     /// The part of the resource.
     part: &'static str,
-    severity: Severity,
     list: &'static List,
     remedy: fn(&Target<'_>) -> String,
 }
@@ -88,7 +90,6 @@ const PROJECTION: Subject = Subject {
     noun: "projection",
     metrics: "kurrentdb.projection_",
     part: list::PROJECTION,
-    severity: Severity::Warning,
     list: &list::PROJECTIONS,
     remedy: projection::restart,
 };
@@ -99,13 +100,16 @@ const SUBSCRIPTION: Subject = Subject {
     noun: "subscription",
     metrics: "kurrentdb.persistent_sub_",
     part: list::SUBSCRIPTION,
-    severity: Severity::Error,
     list: &list::SUBSCRIPTIONS,
     remedy: problem::check_consumer,
 };
 
 impl StalledBuilder {
-    common_settings!(common, severity = "warning for a single projection, otherwise error", stale_after = "60 s");
+    common_settings!(
+        common,
+        severity = "warning for a single projection or a growing backlog, otherwise error",
+        stale_after = "60 s"
+    );
 
     fn new(subject: &'static Subject) -> Self {
         Self {
@@ -188,7 +192,7 @@ impl Stalled {
 
     fn details(&self, resource: &Resource, stall: Stall, sample: &Sample) -> IssueDetails {
         IssueDetails {
-            severity: self.settings.common.severity.unwrap_or(self.settings.subject.severity),
+            severity: self.settings.common.severity.unwrap_or(stall.severity),
             summary: format!("{} {}", capitalized(&resource.to_string()), stall.problem),
             cause: stall.cause,
             remedy: self.settings.common.remedy.text_with(stall.remedy, sample),

@@ -18,6 +18,7 @@ use series::{Details, Series, Verdict};
 
 mod builder;
 mod measure;
+mod refinements;
 mod rule;
 mod series;
 #[cfg(test)]
@@ -26,6 +27,7 @@ mod wording;
 
 pub use builder::ThresholdBuilder;
 pub use measure::Measure;
+pub(crate) use refinements::Refinements;
 pub use rule::Rule;
 pub(crate) use wording::limits;
 pub use wording::{Figures, Wording};
@@ -56,6 +58,7 @@ pub use wording::{Figures, Wording};
 #[derive(Debug)]
 pub struct Threshold {
     measure: Measure,
+    refinements: Refinements,
     pub(crate) rules: Rules,
     close: Rule,
     pub(crate) severity: Severity,
@@ -96,6 +99,9 @@ impl Threshold {
     fn sample(&mut self, sample: &Sample, findings: &mut Vec<Finding>) {
         let Some(part) = self.measure.part(sample) else {
             self.remedy.observe(sample);
+            if self.refinements.exemption == Some(&sample.name) {
+                self.exempt(sample);
+            }
             if let Some(list) = self.list {
                 self.series.observe_list(list, sample, findings);
             }
@@ -117,7 +123,8 @@ impl Threshold {
             if let Some(denominator) = common {
                 series.state.pair.denominator(denominator, at);
             }
-            let quotient = part.complete(&mut series.state.pair, sample.value(), at, times.stale_after)?;
+            let value = self.refinements.apply(sample.value(), &mut series.state.history);
+            let quotient = part.complete(&mut series.state.pair, value, at, times.stale_after)?;
             if !series.advance(times) {
                 return None;
             }
@@ -130,6 +137,13 @@ impl Threshold {
             None | Some((Verdict::Same, _)) => {}
             Some((verdict, quotient)) => self.report(verdict, quotient, &resource, sample, findings),
         }
+    }
+
+    fn exempt(&mut self, sample: &Sample) {
+        self.series.update(&sample.resource, sample.at.timestamp_millis(), |series, times| {
+            series.state.history.get_or_insert_default().exempt_at = Some(times.at);
+            Some(())
+        });
     }
 
     /// Stores the denominator of a cluster, and closes issues whose numerator is no longer reported.
@@ -192,7 +206,10 @@ impl Threshold {
 
     fn figures<'a>(&self, resource: &'a Resource, quotient: Quotient, details: Option<&'a Details>) -> Figures<'a> {
         let Quotient { value, numerator, denominator } = quotient;
-        let is_critical = self.critical.is_some_and(|critical| value >= critical);
+        let lowest = self.series.get(resource).and_then(|series| series.state.history.as_ref()?.lowest);
+        let critical =
+            self.critical.filter(|_| !self.refinements.is_critical_only_after_growth || lowest < Some(value));
+        let is_critical = critical.is_some_and(|critical| value >= critical);
         Figures {
             resource,
             value,
@@ -214,7 +231,7 @@ impl Detector for Threshold {
     }
 
     fn inputs(&self) -> Inputs {
-        let list = self.list.into_iter().flat_map(List::metrics);
+        let list = self.list.into_iter().flat_map(List::metrics).chain(self.refinements.exemption);
         Inputs::none().with_metrics(self.measure.metrics()).with_metrics(list).with_metrics(self.remedy.metric())
     }
 

@@ -6,7 +6,9 @@ mod need;
 use std::sync::LazyLock;
 
 pub use self::incident::Incident;
-use self::incident::{CONSUMER, DISK, LAG, MISSING_METRICS, NODE_DOWN, NODE_FATAL, NODE_RESTARTING, OVERLOAD, Scope};
+use self::incident::{
+    CONSUMER, DISK, LAG, MISSING_METRICS, NODE_DOWN, NODE_FATAL, NODE_RESTARTING, OVERLOAD, PARKED, Scope,
+};
 pub use self::need::{Machine, Metric, Need, Request};
 use crate::{IssueKey, LogLevel, Origin, Resource};
 
@@ -94,7 +96,8 @@ const KINDS: &[Kind] = &[
     Kind::new("storage-errors", "Storage errors on").needs(&[Need::Log(LogLevel::Error)]),
     Kind::reserved("store-failing", "Failure of tidegate's storage"),
     Kind::reserved("subscription-parked", "Parked messages of")
-        .needs(&[Need::Metric(&Metric::of_subscriptions(&["kurrentdb.persistent_sub_parked_messages"]))]),
+        .needs(&[Need::Metric(&Metric::of_subscriptions(&["kurrentdb.persistent_sub_parked_messages"]))])
+        .part_of(PARKED),
     Kind::reserved("subscription-stalled", "Stalled")
         .needs(&[
             Need::Request(Request::Subscriptions),

@@ -53,7 +53,10 @@ impl Availability {
             own.is_none_or(|own| has_majority(&own) && own.leaders().any(|name| name == *leader))
         };
         let leaders: BTreeSet<&Name> = responses.all.iter().filter(has_majority).flat_map(Response::leaders).collect();
-        let leaders: Vec<Name> = leaders.into_iter().filter(is_confirmed).cloned().collect();
+        let mut leaders: Vec<Name> = leaders.into_iter().filter(is_confirmed).cloned().collect();
+        if leaders.is_empty() {
+            leaders.extend(followed_leader(responses));
+        }
         let silent = responses.failed.iter().filter(|(_, error)| is_silent(error.kind)).count();
         match leaders.as_slice() {
             [] => Self::NoLeader(NoLeader {
@@ -139,6 +142,14 @@ impl Availability {
             None => "Check that more than half of the voting members run, and the network between them.".to_owned(),
         }
     }
+}
+
+/// Returns the node that reports itself as the leader, has followers, and is the leader in all views.
+///
+/// Without a majority, it would step down within seconds. So if it stays, the expected size of the cluster is too large.
+fn followed_leader(responses: &Responses<'_>) -> Option<Name> {
+    let is_leading = |leader: &&Response<'_>| responses.all.iter().all(|view| view.leaders().eq([leader.own]));
+    responses.all.iter().filter(|response| response.live_voters() > 1).find(is_leading).map(|leader| leader.own.clone())
 }
 
 fn common_kind(failed: &[(Name, ViewError)]) -> Option<ViewErrorKind> {

@@ -28,3 +28,21 @@ pub const METRICS_MISSING_REASON: &str = "kurrentdb.metrics_missing_reason";
 pub const TARGET_FAILING: &str = "tidegate.target_failing";
 /// Why it cannot be read, in the label `reason`.
 pub const TARGET_FAILING_REASON: &str = "tidegate.target_failing_reason";
+/// 1 for a projection that reads the whole log, if it stands below most others, or has not followed a new write of a client.
+pub const MISSED_WRITE: &str = "kurrentdb.projection_missed_write";
+/// The messages that wait for a consumer, from the details of a subscription. It is a lower bound.
+pub const WAITING_MESSAGES: &str = "kurrentdb.persistent_sub_waiting_messages";
+/// The replayed or repeated messages among them.
+pub const RETRY_MESSAGES: &str = "kurrentdb.persistent_sub_retry_messages";
+/// The time after which a subscription repeats a message; 0 for never.
+pub const MESSAGE_TIMEOUT: &str = "kurrentdb.persistent_sub_message_timeout_seconds";
+/// 1 if too few calls have failed for their share to count.
+pub const FEW_FAILED_CALLS: &str = "kurrentdb.failed_calls_few";
+/// The longest recent pause of the garbage collector, as the server reports it.
+pub const GC_PAUSE: &str = "kurrentdb.gc_pause_duration_max_seconds";
+/// The default limit of that pause, in seconds.
+pub const LONG_GC_PAUSE: f64 = 0.7;
+/// 1 if that pause is long, but the only one, and without an effect.
+pub const SINGLE_GC_PAUSE: &str = "kurrentdb.gc_pause_single";
+/// A long pause that an election has followed.
+pub const GC_PAUSE_BEFORE_ELECTION: &str = "kurrentdb.gc_pause_before_election_seconds";

@@ -12,17 +12,25 @@ pub(super) const START: &str = "tidegate.client_leak.start";
 const PERIODS: i64 = 8;
 /// The least growth. Fewer calls or connections do no harm.
 const LEAST_GROWTH: f64 = 200.0;
+/// The number of periods for which a level counts as usual: 8 days with the default settings.
+const USUAL_FOR: i64 = 48 * PERIODS;
+/// The factor by which a number must exceed an earlier one to be clearly higher.
+const CLEARLY_MORE: f64 = 1.5;
 
 /// The state of a node.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Clients {
     growths: [Growth; METRICS.len()],
+    /// The number of calls since the start of the node.
+    #[serde(skip)]
+    pub(super) calls: Option<f64>,
     #[serde(skip)]
     leak: Option<Leak>,
 }
 
 /// The lowest values of one metric.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+#[serde(default)]
 struct Growth {
     /// The start of the present period, and its lowest value.
     period: Option<(i64, f64)>,
@@ -33,6 +41,11 @@ struct Growth {
     periods: i64,
     /// Whether the last period had none. One pause is allowed, as between two runs of an hourly job.
     has_paused: bool,
+    /// The number of calls at the start of the present period, and of new calls in the first period with growth.
+    calls: Option<f64>,
+    first_load: Option<f64>,
+    /// The highest level from which the number has fallen, and when.
+    usual: Option<(f64, i64)>,
 }
 
 /// The metric of an open issue.
@@ -55,22 +68,38 @@ pub(super) enum Verdict {
 
 impl Growth {
     /// Adds a value. Returns whether the metric has grown like a leak.
-    fn add(&mut self, value: f64, at: i64, period: i64) -> bool {
+    fn add(&mut self, value: f64, calls: Option<f64>, at: i64, period: i64) -> bool {
         let (began, lowest) = self.period.unwrap_or((at, value));
         if (at - began).abs() < period {
             self.period = Some((began, lowest.min(value)));
             return false;
         }
         self.period = Some((at, value));
+        let load = std::mem::replace(&mut self.calls, calls).zip(calls).map(|(before, now)| now - before);
+        self.usual = self.usual.filter(|(_, then)| at - then <= period.saturating_mul(USUAL_FOR));
+        if let Some(last) =
+            self.last.filter(|last| lowest < *last && self.usual.is_none_or(|(usual, _)| usual <= *last))
+        {
+            self.usual = Some((last, at));
+        }
         let has_grown = self.last.replace(lowest).is_some_and(|last| lowest > last);
         let had_paused = std::mem::replace(&mut self.has_paused, !has_grown);
         if has_grown || (self.periods > 0 && !had_paused) {
             self.periods += 1;
+            self.first_load = self.first_load.or(load);
         } else {
             self.periods = 0;
+            self.first_load = None;
             self.start = lowest;
         }
-        has_grown && self.periods >= PERIODS && lowest.min(value) - self.start >= self.start.max(LEAST_GROWTH)
+        let level = lowest.min(value);
+        let has_doubled = level - self.start >= self.start.max(LEAST_GROWTH);
+        // More clients make more calls, as on each morning. Leaked ones make none.
+        let has_more_load = self.first_load.zip(load).is_some_and(|(first, load)| load > first * CLEARLY_MORE);
+        let is_usual = self.usual.is_some_and(|(usual, _)| level <= usual * CLEARLY_MORE);
+        // No morning lasts three times as long.
+        let is_routine = (has_more_load || is_usual) && self.periods < 3 * PERIODS;
+        has_grown && self.periods >= PERIODS && has_doubled && !is_routine
     }
 }
 
@@ -96,7 +125,7 @@ impl Tracked<Clients> {
     /// Processes a value of a metric, by its index in [`METRICS`].
     pub(super) fn measure(&mut self, metric: usize, value: f64, at: i64, open_after: i64) -> Option<Verdict> {
         let growth = &mut self.state.growths[metric];
-        let is_leaking = growth.add(value, at, (open_after / PERIODS).max(1));
+        let is_leaking = growth.add(value, self.state.calls, at, (open_after / PERIODS).max(1));
         if is_leaking && self.state.leak.is_none() {
             self.state.leak = Some(Leak { metric, start: growth.start, highest: value, grew_at: None });
             self.open(at);

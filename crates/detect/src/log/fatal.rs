@@ -12,7 +12,7 @@ const EXIT: &str = "Exiting with exit code: ";
 /// The `node-fatal` detector: finds fatal errors in the log of a node.
 ///
 /// - **Opens** with a log line of level Fatal, or when the process ends with an exit code other than 0. Most of these
-///   errors end the process, but not all.
+///   errors end the process, but not all. Those that an orderly shutdown causes do not count.
 /// - **Closes** when the node is running, 10 minutes after the last such line. Its log, its up time and its
 ///   gossip show that it is running. If it crashes at each start, the issue stays open. A silent node may be down, so
 ///   silence never closes the issue. After missing data or a restart of tidegate, the 10 minutes begin again.
@@ -56,7 +56,7 @@ fn problem(record: &LogRecord) -> Option<Problem> {
     }
     let severity = Severity::Critical;
     let summary = "Fatal error";
-    Some(Problem { severity, summary, cause: explain(record), remedy: None, repeats: exits })
+    Some(Problem { severity, summary, cause: explain(record), remedy: None, repeats: exits, may_follow_shutdown: true })
 }
 
 /// Explains the errors that are common and hard to understand.

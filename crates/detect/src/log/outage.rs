@@ -4,6 +4,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::figure::{span, time};
 use tidegate_event::{ClusterViews, Event, LogRecord, Resource, Severity, Signal, View};
 
+use super::shutdown::Shutdowns;
 use super::{Clock, LoggedIssue, MAX_NODES, is_from_database, quote};
 use crate::clock::to_ms;
 use crate::common::Common;
@@ -79,6 +80,7 @@ pub(super) struct Outages {
     /// What the lines report, such as `fatal error`.
     subject: &'static str,
     pub(super) nodes: Resources<LoggedIssue>,
+    shutdowns: Shutdowns,
 }
 
 #[derive(Debug, Clone)]
@@ -100,6 +102,8 @@ pub(super) struct Problem {
     pub(super) remedy: Option<&'static str>,
     /// Whether the line only repeats an earlier one.
     pub(super) repeats: bool,
+    /// Whether an orderly shutdown can cause the line.
+    pub(super) may_follow_shutdown: bool,
 }
 
 impl Settings {
@@ -118,7 +122,7 @@ impl Settings {
         }
         self.common.check()?;
         let nodes = Resources::new(kind, self.common.stale_after, MAX_NODES);
-        Ok(Outages { settings: self, subject, nodes })
+        Ok(Outages { settings: self, subject, nodes, shutdowns: Shutdowns::default() })
     }
 }
 
@@ -134,6 +138,9 @@ impl Outages {
         problem: impl FnOnce(&LogRecord) -> Option<Problem>,
         findings: &mut Vec<Finding>,
     ) {
+        if let Signal::Event(Event::Log(record)) = signal {
+            self.shutdowns.observe(record);
+        }
         match signal {
             // `is_from_database` parses the fields, so it runs only for the few lines that can change an issue.
             Signal::Event(Event::Log(record)) => match problem(record) {
@@ -154,6 +161,9 @@ impl Outages {
     }
 
     fn open(&mut self, record: &LogRecord, problem: Problem, findings: &mut Vec<Finding>) {
+        if problem.may_follow_shutdown && self.shutdowns.explains(record) {
+            return;
+        }
         let Common { severity, remedy, .. } = &self.settings.common;
         let own_remedy = problem.remedy.filter(|_| matches!(remedy, Remedy::Command { .. }));
         let line = quote(record);
@@ -165,7 +175,10 @@ impl Outages {
             remedy: own_remedy.map_or_else(|| remedy.text_for(&record.resource), Into::into),
             evidence,
         };
-        self.nodes.failure(record, problem.repeats, Some(reason.into()), details, findings);
+        let earlier = self.nodes.get(&record.resource).and_then(|node| node.state.details.as_ref());
+        let repeats =
+            problem.repeats && earlier.is_none_or(|earlier| earlier.severity >= severity.unwrap_or(problem.severity));
+        self.nodes.failure(record, repeats, Some(reason.into()), details, findings);
     }
 
     /// Each node that responds with its own state is running.

@@ -9,14 +9,18 @@ use crate::{DetectError, Detector, Finding};
 
 const REBUILD: &str =
     "Let the node rebuild its index, and do not restart it in that time. Keep the other nodes running.";
+const CHECK_POSITION: &str =
+    "Check the saved position of the client. If the same read works on another node, check the disk of this one.";
+const CHECK_READ: &str =
+    "Read the exception in the log of the node. If it names a file, check the disk: journalctl -k -p err";
 const RAISE_LIMIT: &str = "Raise HashCollisionReadLimit on each node, and restart them one by one.";
 
 /// The `storage-errors` detector: finds nodes that cannot read their database or their index, but keep running.
 ///
 /// - **Opens** when a node logs an error for a read or for its index. Reads that a shutdown interrupts do not count, nor
-///   does a client that reads at an invalid position.
+///   does a client that requests too many events.
 /// - **Closes** when the node is running, 10 minutes after the last such line, like [`NodeFatal`](crate::NodeFatal).
-/// - **Severity**: error.
+/// - **Severity**: error; a warning if the position of a client may be invalid.
 #[derive(Debug)]
 pub struct StorageErrors {
     outages: Outages,
@@ -53,8 +57,8 @@ fn problem(record: &LogRecord) -> Option<Problem> {
         return None;
     }
     let starts_with = |start| record.message.starts_with(start);
-    let (summary, cause, remedy) = if starts_with("Error during processing Read") && !is_interrupted(record) {
-        ("Reads fail", explain_read(record), None)
+    let (summary, cause, remedy) = if starts_with("Error during processing Read") {
+        return failed_read(record);
     } else if starts_with("ReadIndex is corrupted") {
         ("Damaged index", "The index is damaged and must be rebuilt, as the node logged", Some(REBUILD))
     } else if starts_with("A hash collision resulted in not finding the last event number") {
@@ -66,14 +70,29 @@ fn problem(record: &LogRecord) -> Option<Problem> {
     } else {
         return None;
     };
-    // Each failed request logs a line.
-    Some(Problem { severity: Severity::Error, summary, cause, remedy, repeats: true })
+    Some(error(summary, cause, remedy))
 }
 
-fn explain_read(record: &LogRecord) -> &'static str {
-    if record.exception.as_ref().is_some_and(|exception| exception.contains("InvalidReadException")) {
-        "A chunk of the database may be damaged: the node found an invalid record"
+/// Returns the problem of a failed read; `None` if the request was invalid.
+fn failed_read(record: &LogRecord) -> Option<Problem> {
+    let exception = record.exception.as_deref().and_then(|text| text.lines().next()).unwrap_or_default();
+    let problem = |cause, remedy| error("Reads fail", cause, remedy);
+    if is_interrupted(record) || exception.contains("Read size too big") {
+        None
+    } else if record.message.contains("AllEvents")
+        && ["InvalidReadException", "ArgumentOutOfRange"].iter().any(|name| exception.contains(name))
+    {
+        let cause = "A client may have sent an invalid position in $all: the node found no record there";
+        Some(Problem { severity: Severity::Warning, ..problem(cause, Some(CHECK_POSITION)) })
+    } else if exception.contains("InvalidReadException") {
+        // The node's own index has led to this record.
+        Some(problem("A chunk of the database may be damaged: the node found an invalid record", None))
     } else {
-        "The node logged an error for a read"
+        Some(problem("The node logged an error for a read", Some(CHECK_READ)))
     }
+}
+
+fn error(summary: &'static str, cause: &'static str, remedy: Option<&'static str>) -> Problem {
+    // Each failed request logs a line.
+    Problem { severity: Severity::Error, summary, cause, remedy, repeats: true, may_follow_shutdown: false }
 }

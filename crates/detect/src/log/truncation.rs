@@ -60,5 +60,12 @@ fn problem(record: &LogRecord) -> Option<Problem> {
     } else {
         return None;
     };
-    Some(Problem { severity, summary, cause, remedy: None, repeats: severity == Severity::Error })
+    Some(Problem {
+        severity,
+        summary,
+        cause,
+        remedy: None,
+        repeats: severity == Severity::Error,
+        may_follow_shutdown: false,
+    })
 }

@@ -1,24 +1,26 @@
 //! Recognises a subscription that works, but falls further and further behind. Times are in milliseconds.
+//!
+//! Events often arrive in batches, so only the low points of the backlog show its trend.
 
 use serde::{Deserialize, Serialize};
 
 use super::MIN_CHECKPOINT;
 
-/// The number of periods in a row in which the backlog must grow. The first one may have begun before the growth.
-pub(super) const PERIODS: i64 = 4;
-/// The least growth in a period, as a share of the new events. The checkpoint lags by some seconds of them.
+/// The number of rising low points that show a trend. They are at least this part of `open_after` apart.
+const POINTS: u8 = 4;
+/// The most low points that are kept.
+const KEPT: usize = 16;
+/// The least growth between two of them, as a share of the new events. The checkpoint lags by some seconds of them.
 const LEAST_GROWTH: f64 = 0.05;
 
-/// The growth of the distance from the checkpoint to the last event.
+/// The distance from the checkpoint to the last event.
 #[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
 pub(super) struct Backlog {
-    /// The first measurement of the present period.
-    first: Option<Measurement>,
-    has_delivered: bool,
-    /// The number of periods in a row with growth, and the measurement before them.
-    growth: Option<(i64, Measurement)>,
-    /// Whether it was smaller after the last period than before.
-    has_shrunk: bool,
+    /// The measurements that the backlog has stayed above, oldest first.
+    lows: Vec<Measurement>,
+    /// The largest backlog since the first of them.
+    peak: f64,
 }
 
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
@@ -29,35 +31,48 @@ pub(super) struct Measurement {
     pub(super) end: f64,
 }
 
+/// A backlog that has grown for long enough.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Growth {
+    pub(super) since: i64,
+    /// The last low point that the backlog has clearly left.
+    pub(super) low: f64,
+}
+
 impl Backlog {
-    /// Adds a round. `is_busy`: whether messages are in flight. Without any, only the checkpoints are rare.
-    pub(super) fn add(&mut self, now: Measurement, has_delivered: bool, is_busy: bool, period: i64) {
-        let first = *self.first.get_or_insert(now);
-        self.has_delivered |= has_delivered;
-        if now.at - first.at < period {
-            return;
+    /// Adds a measurement. Returns the growth if the backlog is at a new peak.
+    pub(super) fn add(&mut self, now: Measurement, open_after: i64) -> Option<Growth> {
+        self.lows.retain(|low| low.backlog < now.backlog);
+        let last = self.lows.last().copied();
+        if last.is_none_or(|last| now.at - last.at >= open_after / i64::from(POINTS)) {
+            if last.is_some_and(|last| !now.has_grown_since(last)) {
+                self.lows.pop();
+            }
+            self.lows.push(now);
         }
-        let growth = now.backlog - first.backlog;
-        let has_grown = growth >= MIN_CHECKPOINT.max((now.end - first.end) * LEAST_GROWTH);
-        let (periods, start) = self.growth.unwrap_or((0, first));
-        self.growth = (has_grown && self.has_delivered && is_busy).then_some((periods + 1, start));
-        self.has_shrunk = growth < 0.0;
-        self.has_delivered = false;
-        self.first = Some(now);
+        if self.lows.len() > KEPT {
+            self.lows.remove(1);
+        }
+        let is_peak = now.backlog > self.peak;
+        if is_peak || self.lows.len() == 1 {
+            self.peak = now.backlog;
+        }
+        let [first, .., low, _] = self.lows[..] else { return None };
+        // The first point may be from before the growth.
+        let has_lasted = now.at - first.at >= open_after + open_after / 3;
+        (is_peak && has_lasted && self.lows.len() >= POINTS.into())
+            .then_some(Growth { since: first.at, low: low.backlog })
     }
 
     pub(super) fn skip(&mut self, pause: i64) {
-        if let Some(first) = &mut self.first {
-            first.at += pause;
+        for low in &mut self.lows {
+            low.at += pause;
         }
     }
+}
 
-    /// Returns the measurement before the growth, if it has lasted for long enough.
-    pub(super) fn growing_since(&self) -> Option<Measurement> {
-        self.growth.filter(|(periods, _)| *periods >= PERIODS).map(|(_, start)| start)
-    }
-
-    pub(super) fn has_shrunk(&self) -> bool {
-        self.has_shrunk
+impl Measurement {
+    fn has_grown_since(self, earlier: Self) -> bool {
+        self.backlog - earlier.backlog >= MIN_CHECKPOINT.max((self.end - earlier.end) * LEAST_GROWTH)
     }
 }

@@ -2,7 +2,7 @@
 
 use chrono::DateTime;
 use serde::{Deserialize, Serialize};
-use tidegate_event::{IssueEvent, Reading, Sample, figure};
+use tidegate_event::{IssueEvent, Reading, Sample, Severity, figure};
 
 use super::metrics;
 use super::projection::Projection;
@@ -46,6 +46,8 @@ pub(super) enum Verdict {
 pub(super) struct Stall {
     /// The summary after the name of the consumer.
     pub(super) problem: String,
+    /// The default severity.
+    pub(super) severity: Severity,
     pub(super) cause: String,
     pub(super) remedy: fn(&Target<'_>) -> String,
     pub(super) evidence: Vec<Reading>,
@@ -77,7 +79,7 @@ impl State for Consumer {
                 self.round.known.0[index] = Some(reading.value);
             }
         }
-        self.projection.resume(&self.round);
+        self.projection.resume(&issue.evidence);
         self.subscription.resume(&issue.evidence);
     }
 }

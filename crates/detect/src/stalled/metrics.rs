@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::kinds::metrics::{MESSAGE_TIMEOUT, MISSED_WRITE, RETRY_MESSAGES, WAITING_MESSAGES};
+
 /// What a metric shows about a consumer. A consumer has at most one metric of each role.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Role {
@@ -15,8 +17,8 @@ pub(super) enum Role {
     Running,
     /// 1 if it is in a status that should last for seconds, such as `Starting`.
     Transition,
-    /// The end of the log, for a projection that reads all of it.
-    LogEnd,
+    /// See [`MISSED_WRITE`].
+    MissedWrite,
     /// The events that a projection has read, but not processed.
     Buffered,
     /// The events that a projection has emitted, but not written.
@@ -33,15 +35,24 @@ pub(super) enum Role {
     InFlight,
     /// 1 if a subscription still waits for the first read of its stream.
     Unread,
+    Parked,
+    /// The messages that were parked after their last retry.
+    Exhausted,
+    /// See [`WAITING_MESSAGES`].
+    Waiting,
+    /// See [`RETRY_MESSAGES`].
+    Retry,
+    /// See [`MESSAGE_TIMEOUT`].
+    Timeout,
 }
 
-/// The metrics of all consumers, with the unit of their values.
-pub(super) const METRICS: [(&str, Role, &str); 16] = [
+/// The metrics of all consumers, with the unit of their values. The saved progress depends on their order.
+pub(super) const METRICS: [(&str, Role, &str); 21] = [
     ("kurrentdb.projection_events_processed_after_restart", Role::Processed, "{event}"),
     ("kurrentdb.projection_progress", Role::Share, "1"),
     ("kurrentdb.projection_running", Role::Running, "1"),
     ("kurrentdb.projection_transition", Role::Transition, "1"),
-    ("kurrentdb.projection_log_end", Role::LogEnd, "By"),
+    (MISSED_WRITE, Role::MissedWrite, "1"),
     ("kurrentdb.projection_position", Role::Position, "1"),
     ("kurrentdb.projection_buffered_events", Role::Buffered, "{event}"),
     ("kurrentdb.projection_pending_writes", Role::PendingWrites, "{event}"),
@@ -53,6 +64,11 @@ pub(super) const METRICS: [(&str, Role, &str); 16] = [
     ("kurrentdb.persistent_sub_connections", Role::Connections, "{connection}"),
     ("kurrentdb.persistent_sub_in_flight_messages", Role::InFlight, "{message}"),
     ("kurrentdb.persistent_sub_unread", Role::Unread, "1"),
+    ("kurrentdb.persistent_sub_parked_messages", Role::Parked, "{message}"),
+    ("kurrentdb.persistent_sub_park_message_requests", Role::Exhausted, "{message}"),
+    (WAITING_MESSAGES, Role::Waiting, "{message}"),
+    (RETRY_MESSAGES, Role::Retry, "{message}"),
+    (MESSAGE_TIMEOUT, Role::Timeout, "s"),
 ];
 
 /// From this number on, the last event of a subscription stands for the end of a stream that is hard-deleted.
@@ -65,11 +81,19 @@ pub(super) fn index(name: &str) -> Option<usize> {
 
 /// A value of each metric.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+#[serde(from = "Vec<Option<f64>>")]
 pub(super) struct Values(pub(super) [Option<f64>; METRICS.len()]);
+
+/// Earlier versions have saved fewer values.
+impl From<Vec<Option<f64>>> for Values {
+    fn from(saved: Vec<Option<f64>>) -> Self {
+        Self(std::array::from_fn(|index| *saved.get(index)?))
+    }
+}
 
 impl Values {
     pub(super) fn get(&self, role: Role) -> Option<f64> {
-        METRICS.iter().zip(self.0).filter(|((_, other, _), _)| *other == role).find_map(|(_, value)| value)
+        METRICS.iter().zip(&self.0).filter(|((_, other, _), _)| *other == role).find_map(|(_, value)| *value)
     }
 
     /// Returns the events that wait in a projection; `None` if the source has not read its statistics.

@@ -1,8 +1,8 @@
 //! The problems of a persistent subscription, and their texts.
 
 use serde::{Deserialize, Serialize};
-use tidegate_event::Reading;
 use tidegate_event::figure::{bytes, number};
+use tidegate_event::{Reading, Severity};
 
 use super::consumer::{Stall, time};
 use super::metrics::Role;
@@ -41,7 +41,9 @@ impl Problem {
             ));
         }
         let cause = self.cause(round, &time(since), backlog.unwrap_or_default());
-        Stall { problem: self.headline().to_owned(), cause, remedy: self.remedy(), evidence }
+        // The consumer works, and may catch up after an import.
+        let severity = if self == Self::FallsBehind { Severity::Warning } else { Severity::Error };
+        Stall { problem: self.headline().to_owned(), severity, cause, remedy: self.remedy(), evidence }
     }
 
     fn headline(self) -> &'static str {

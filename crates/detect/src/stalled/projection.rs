@@ -1,8 +1,8 @@
 //! Decides whether a projection is stalled. Times are in milliseconds.
 
 use serde::{Deserialize, Serialize};
-use tidegate_event::Name;
 use tidegate_event::figure::number;
+use tidegate_event::{Name, Reading, Severity};
 
 use super::consumer::{Stall, Verdict, time};
 use super::metrics::Role;
@@ -14,16 +14,19 @@ use crate::sequence::{Sequence, Span};
 /// How long a stalled projection must work, or stay stopped, after a restart. It first repeats the events since its checkpoint,
 /// and may then hang at the same one.
 const SETTLE: i64 = 60_000;
-/// The longest pause of a log that counts as growing. Events of the server itself do not move a projection, but are rare.
-const LOG_PAUSE: i64 = 90_000;
+/// The number of rounds with a missed write that show work. A client can also write to a stream that projections skip.
+const ENOUGH_WRITES: u32 = 3;
+/// The name of the position in the evidence, if the projection reports no work itself.
+const HUNG_AT: &str = "tidegate.projection_hung_at";
 
 #[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
 pub(super) struct Projection {
     /// The first round with work and without progress.
     since: Option<i64>,
-    /// When the log last grew, if that was after the last progress.
-    log_grew_at: Option<i64>,
-    /// The position at which it hung while the log grew, as long as the issue is open.
+    /// The rounds with a missed write since the last progress, and the time of the last one.
+    missed: Option<(u32, i64)>,
+    /// The position at which it hung while clients wrote, as long as the issue is open.
     hung_at: Option<f64>,
     /// The last known status, if it should last for seconds.
     transition: Option<Name>,
@@ -40,46 +43,50 @@ impl Projection {
 
     pub(super) fn skip(&mut self, pause: i64) {
         self.since = self.since.map(|since| since + pause);
-        self.log_grew_at = self.log_grew_at.map(|at| at + pause);
+        self.missed = self.missed.map(|(count, at)| (count, at + pause));
         self.recovery.skip(pause);
     }
 
-    pub(super) fn resume(&mut self, round: &Round) {
-        self.log_grew_at = round.latest(Role::LogEnd).map(|_| 0);
-        self.hung_at = self.log_grew_at.and(round.latest(Role::Position));
+    pub(super) fn resume(&mut self, evidence: &[Reading]) {
+        self.hung_at = evidence.iter().find(|reading| *reading.name == *HUNG_AT).map(|reading| reading.value);
     }
 
     pub(super) fn judge(&mut self, round: &Round, is_open: bool, open_after: i64) -> Verdict {
-        self.add(round, is_open);
+        self.add(round, is_open, open_after);
         // An open issue does not close when the writes pause.
-        let pause = if is_open { i64::MAX } else { LOG_PAUSE.min(open_after / 4) };
         let is_stuck = self.hung_at.is_some_and(|position| round.latest(Role::Position) <= Some(position));
-        let is_behind_log = is_stuck || self.log_grew_at.is_some_and(|at| round.at - at <= pause);
-        if let Some(cause) = self.recovery(round, is_behind_log) {
+        let may_be_behind = is_stuck || self.missed.is_some();
+        if let Some(cause) = self.recovery(round, may_be_behind) {
             return self.recover(cause, round.at, is_open, open_after);
         }
         self.recovery.end();
-        if !is_open && !is_behind_log && !self.has_work(round) {
+        if !is_open && !may_be_behind && !self.has_work(round) {
             self.since = self.since.filter(|_| lacks_statistics(round));
             return Verdict::Same;
         }
         let since = *self.since.get_or_insert(round.at);
-        if is_open || round.at - since >= open_after { Verdict::Met(self.stall(round, since)) } else { Verdict::Same }
+        let is_behind = self.missed.is_some_and(|(count, _)| count >= ENOUGH_WRITES);
+        let opens = round.at - since >= open_after && (is_behind || self.has_work(round));
+        if !is_open && !opens {
+            return Verdict::Same;
+        }
+        if is_behind {
+            self.hung_at = self.hung_at.or(round.latest(Role::Position));
+        }
+        Verdict::Met(self.stall(round, since))
     }
 
-    fn add(&mut self, round: &Round, is_open: bool) {
+    fn add(&mut self, round: &Round, is_open: bool, open_after: i64) {
         if round.transition.is_some() || round.current.backlog().is_some() {
             self.transition.clone_from(&round.transition);
         }
-        if is_open && self.log_grew_at.is_some() {
-            self.hung_at = self.hung_at.or(round.known.get(Role::Position));
-        }
         let is_restarted = round.has_restarted() || round.get(Role::Running) == Some(0.0);
         self.was_restarted |= is_open && is_restarted;
+        self.missed = self.missed.filter(|(_, at)| round.at - at <= open_after.saturating_mul(3));
         if is_restarted || has_moved(round) {
-            self.log_grew_at = None;
-        } else if round.has_risen(Role::LogEnd) {
-            self.log_grew_at = Some(round.at);
+            self.missed = None;
+        } else if round.get(Role::MissedWrite).is_some() {
+            self.missed = Some((self.missed.map_or(1, |(count, _)| count.saturating_add(1)), round.at));
         }
     }
 
@@ -114,14 +121,22 @@ impl Projection {
 
     fn stall(&self, round: &Round, since: i64) -> Stall {
         let cause = format!("The projection has made no progress since {}", time(since));
-        let evidence = round.evidence();
+        let severity = Severity::Warning;
+        let mut evidence = round.evidence();
+        evidence.extend(self.hung_at.map(|position| Reading::new(HUNG_AT, position, "By")));
         if let Some(status) = &self.transition {
             let cause = format!("{cause}. It is in status {status}, which usually lasts for seconds.");
-            return Stall { problem: format!("is stuck in status {status}"), cause, remedy: resign, evidence };
+            return Stall {
+                problem: format!("is stuck in status {status}"),
+                severity,
+                cause,
+                remedy: resign,
+                evidence,
+            };
         }
         let state = self.describe(round).map(|state| format!(" {state}")).unwrap_or_default();
         let cause = format!("{cause}, although there are more events.{state}");
-        Stall { problem: "has stopped making progress".to_owned(), cause, remedy: restart, evidence }
+        Stall { problem: "has stopped making progress".to_owned(), severity, cause, remedy: restart, evidence }
     }
 
     /// Returns a sentence on how far the projection is.
@@ -132,8 +147,8 @@ impl Projection {
         match round.current.share() {
             Some(share) if share < 1.0 => Some(format!("It has read {} of the log.", distinct_percent(share, &[1.0]))),
             _ => self
-                .log_grew_at
-                .map(|_| "It reports 100 %, but its position does not advance while the log grows.".to_owned()),
+                .hung_at
+                .map(|_| "It reports 100 %, but its position has not followed the writes of clients.".to_owned()),
         }
     }
 }

@@ -5,8 +5,9 @@ use tidegate_event::{Name, Reading, Sample};
 
 use super::metrics::{DELETED, METRICS, Role, Values};
 
-/// The roles that are not measurements, and so are not in the evidence.
-const FLAGS: [Role; 3] = [Role::Running, Role::Transition, Role::Unread];
+/// The roles that are not in the evidence: flags, and details that may be outdated.
+const HIDDEN: [Role; 7] =
+    [Role::Running, Role::Transition, Role::Unread, Role::MissedWrite, Role::Waiting, Role::Retry, Role::Timeout];
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Round {
@@ -23,6 +24,9 @@ impl Round {
     /// Adds the value of a metric, by its index in [`METRICS`].
     pub(super) fn add(&mut self, metric: usize, sample: &Sample) {
         let role = METRICS[metric].1;
+        if role == Role::Exhausted && sample.labels.value("reason").is_none_or(|reason| &**reason != "max-retries") {
+            return;
+        }
         if role == Role::Transition {
             self.transition = sample.labels.value("status").cloned();
         }
@@ -68,8 +72,39 @@ impl Round {
 
     pub(super) fn evidence(&self) -> Vec<Reading> {
         let latest = self.current.0.into_iter().zip(self.known.0).map(|(current, known)| current.or(known));
-        let values = METRICS.iter().zip(latest).filter(|((_, role, _), _)| !FLAGS.contains(role));
+        let values = METRICS.iter().zip(latest).filter(|((_, role, _), _)| !HIDDEN.contains(role));
         let readings = values.filter_map(|((name, _, unit), value)| Some(Reading::new(*name, value?, *unit)));
         readings.filter(|reading| reading.value < DELETED).collect()
+    }
+}
+
+/// The figures of a subscription.
+impl Round {
+    /// Returns the number of deliveries in the round.
+    pub(super) fn delivered(&self) -> f64 {
+        if self.has_restarted() { self.get(Role::Processed).unwrap_or_default() } else { self.change(Role::Processed) }
+    }
+
+    pub(super) fn in_flight(&self) -> f64 {
+        self.get(Role::InFlight).unwrap_or_default()
+    }
+
+    /// Returns whether the subscription has a consumer and can read its stream.
+    pub(super) fn is_serving(&self) -> bool {
+        self.get(Role::Connections) > Some(0.0) && self.get(Role::Unread).is_none() && !self.is_deleted()
+    }
+
+    pub(super) fn is_abandoned(&self) -> bool {
+        self.get(Role::Connections) == Some(0.0)
+    }
+
+    pub(super) fn is_deleted(&self) -> bool {
+        self.latest(Role::End) >= Some(DELETED)
+    }
+
+    /// Returns the distance from the checkpoint to the last event: in events, or in bytes for `$all`.
+    pub(super) fn backlog(&self) -> Option<f64> {
+        let checkpoint = self.get(Role::Checkpoint).or(self.get(Role::AllCheckpoint))?;
+        Some((self.get(Role::End).filter(|end| *end < DELETED)? - checkpoint).max(0.0))
     }
 }

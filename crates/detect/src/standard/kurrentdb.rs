@@ -8,9 +8,12 @@ use tidegate_event::{Resource, Severity};
 
 use super::{CLOSE_AFTER, Standard, Unit, Usage, clause, measured};
 use crate::figure::{capitalized, decimal, distinct, on};
-use crate::kinds::metrics::{METRICS_MISSING, METRICS_MISSING_REASON, QUEUE_BLOCKED};
+use crate::kinds::metrics::{
+    GC_PAUSE, GC_PAUSE_BEFORE_ELECTION, LONG_GC_PAUSE, METRICS_MISSING, METRICS_MISSING_REASON, QUEUE_BLOCKED,
+    SINGLE_GC_PAUSE,
+};
 use crate::list;
-use crate::threshold::limits;
+use crate::threshold::{Refinements, limits};
 use crate::{Figures, Measure, Rule, Threshold, ThresholdBuilder, Wording};
 
 #[cfg(test)]
@@ -102,13 +105,14 @@ impl Threshold {
     }
 
     /// Returns the settings of `subscription-parked`: the parked messages of each persistent subscription. Opens after 10
-    /// minutes with at least one, closes at 0. Severity: warning, critical from 100.
+    /// minutes with at least one, closes at 0. Severity: warning, critical from 100 if the number has grown.
     pub fn subscription_parked() -> ThresholdBuilder {
         let measure = Measure::value("kurrentdb.persistent_sub_parked_messages", "{message}")
             .with_part(list::SUBSCRIPTION)
             .of_cluster();
         Self::builder("subscription-parked", measure, Rule::consistently(0.0, Duration::from_mins(10)))
             .with_critical(100.0)
+.with_refinements(Refinements { is_critical_only_after_growth: true, ..Refinements::default() })
             .with_wording(Parked)
             .with_subject("number of parked messages")
             .with_list(&list::SUBSCRIPTIONS)
@@ -119,11 +123,12 @@ impl Threshold {
     }
 
     /// Returns the settings of `gc-pause`: the longest recent pause of a node for garbage collection. Opens above 0.7 s at
-    /// once, closes after 5 minutes below. Severity: warning.
+    /// once, unless the source marks it as a single one. Closes after 5 minutes below. Severity: warning.
     pub fn gc_pause() -> ThresholdBuilder {
-        let measure = Measure::value("kurrentdb.gc_pause_duration_max_seconds", "s");
-        Self::builder("gc-pause", measure, Rule::at_once(0.7))
-            .with_close(Rule::consistently(0.7, CLOSE_AFTER))
+        let measure = Measure::value(GC_PAUSE, "s").with_replacement(GC_PAUSE_BEFORE_ELECTION);
+        Self::builder("gc-pause", measure, Rule::at_once(LONG_GC_PAUSE))
+            .with_refinements(Refinements { exemption: Some(SINGLE_GC_PAUSE), ..Refinements::default() })
+            .with_close(Rule::consistently(LONG_GC_PAUSE, CLOSE_AFTER))
             .with_wording(Seconds { subject: "Garbage collection pause", cause: "The longest recent pause was" })
             .with_subject("garbage collection pause")
             .with_remedy("Up to version 25.0, set the environment variable DOTNET_gcServer=1 and restart the node. If pauses stay long, reduce StreamInfoCacheCapacity.")
@@ -332,7 +337,9 @@ impl Wording for Seconds {
     }
 
     fn cause(&self, figures: &Figures<'_>) -> String {
-        format!("{} {} ({}).", self.cause, Self::value(figures), limits(self, figures))
+        // Only a pause has a reason.
+        let election = if figures.reason.is_some() { " An election followed." } else { "" };
+        format!("{} {} ({}).{election}", self.cause, Self::value(figures), limits(self, figures))
     }
 
     fn limit(&self, limit: f64) -> String {

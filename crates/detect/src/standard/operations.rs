@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use super::{CLOSE_AFTER, Standard, Unit, measured};
 use crate::figure::{distinct_percent, on, percent};
-use crate::kinds::metrics::{FAILED_CALLS, FAILED_CALLS_REASON, MAINTENANCE};
-use crate::threshold::limits;
+use crate::kinds::metrics::{FAILED_CALLS, FAILED_CALLS_REASON, FEW_FAILED_CALLS, MAINTENANCE};
+use crate::threshold::{Refinements, limits};
 use crate::{Figures, Measure, Rule, Threshold, ThresholdBuilder, Wording};
 
 const DAY: f64 = 86_400.0;
@@ -18,12 +18,14 @@ pub(super) const THRESHOLDS: &[Standard] = &[
 /// The thresholds for calls and scavenges.
 impl Threshold {
     /// Returns the settings of `calls-failing`: the share of a node's gRPC calls in the last minute that time out, or that are
-    /// appends and fail. Opens after 5 minutes above 1 %, closes after 5 minutes below. Severity: warning.
+    /// appends and fail. Opens after 5 minutes above 1 % and with 5 failures a minute,
+    /// closes after 5 minutes below. Severity: warning.
     pub fn calls_failing() -> ThresholdBuilder {
         let measure = Measure::value(FAILED_CALLS, "1").with_reason(FAILED_CALLS_REASON, "reason");
         Self::builder("calls-failing", measure, Rule::consistently(0.01, Duration::from_mins(5)))
             .with_close(Rule::consistently(0.01, CLOSE_AFTER))
             .with_wording(FailedCalls)
+            .with_refinements(Refinements { exemption: Some(FEW_FAILED_CALLS), ..Refinements::default() })
             .with_subject("share of failed calls")
             .with_remedy(
                 "Read the errors in the logs of the clients, and on the node: journalctl -u kurrentdb -p err -n 50. Then check \
@@ -37,6 +39,7 @@ impl Threshold {
         let measure = Measure::value(MAINTENANCE, "s").with_label("task", "scavenge");
         Self::builder("scavenge-slow", measure, Rule::at_once(DAY))
             .with_wording(SlowScavenge)
+            .with_refinements(Refinements { is_age: true, ..Refinements::default() })
             .with_subject("duration of the scavenge")
             .with_command(|target| {
                 let stop = target.url("/admin/scavenge/current");
@@ -87,11 +90,7 @@ impl Wording for SlowScavenge {
         if figures.value == 0.0 {
             return "No scavenge is running.".to_owned();
         }
-        format!(
-            "A scavenge is running. The node has not reported the status Idle for {} ({}).",
-            measured(figures.value),
-            limits(self, figures)
-        )
+        format!("A scavenge has been running for at least {} ({}).", measured(figures.value), limits(self, figures))
     }
 
     fn limit(&self, limit: f64) -> String {

@@ -3,6 +3,7 @@ use std::time::Duration;
 
 use tidegate_event::{Name, Severity};
 
+use super::refinements::Refinements;
 use super::rule::finite;
 use super::wording::Plain;
 use super::{Measure, Rule, Threshold, Wording};
@@ -31,6 +32,7 @@ pub struct ThresholdBuilder {
     subject: String,
     wording: Option<Box<dyn Wording>>,
     max_series: usize,
+    refinements: Refinements,
     common: Common,
 }
 
@@ -48,6 +50,7 @@ impl ThresholdBuilder {
             list: None,
             wording: None,
             max_series: MAX_SERIES,
+            refinements: Refinements::default(),
             common: Common::new(
                 Severity::Warning,
                 Remedy::Text("Find out why the value is so high.".into()),
@@ -59,6 +62,14 @@ impl ThresholdBuilder {
     /// Sets the rule for opening: strictly above the limit.
     pub fn with_open(mut self, open: Rule) -> Self {
         self.open = open;
+        self.refinements.exemption = None;
+        self
+    }
+
+    /// Sets the duration and the samples of the rule for opening, and keeps the default limit with its conditions.
+    #[doc(hidden)]
+    pub fn with_open_timing(mut self, open: Rule) -> Self {
+        self.open = open.with_limit(self.open.limit());
         self
     }
 
@@ -73,12 +84,19 @@ impl ThresholdBuilder {
     /// never. Default: `None`.
     pub fn with_critical(mut self, critical: impl Into<Option<f64>>) -> Self {
         self.critical = critical.into();
+        self.refinements.is_critical_only_after_growth = false;
         self
     }
 
     /// Sets a recommended action that names the node or the subject.
     pub(crate) fn with_command(mut self, write: fn(&Target<'_>) -> String) -> Self {
         self.common.remedy = Remedy::command(write);
+        self
+    }
+
+    /// Sets the additions to the default limits.
+    pub(crate) fn with_refinements(mut self, refinements: Refinements) -> Self {
+        self.refinements = refinements;
         self
     }
 
@@ -139,6 +157,7 @@ impl ThresholdBuilder {
         let wording = self.wording.unwrap_or_else(|| Box::new(Plain { subject: self.subject.clone() }));
         Ok(Threshold {
             measure: self.measure,
+            refinements: self.refinements,
             rules: Rules::new(self.open, self.close),
             close: self.close,
             severity: self.common.severity,

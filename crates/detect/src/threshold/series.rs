@@ -1,6 +1,7 @@
 use serde::{Deserialize, Serialize};
-use tidegate_event::{IssueEvent, Name};
+use tidegate_event::{IssueEvent, Name, Severity};
 
+use super::refinements::History;
 use crate::pair::{Pair, Quotient};
 use crate::resources::{State, Tracked};
 use crate::sequence::{Rules, Sequence};
@@ -12,6 +13,8 @@ pub(super) struct Series {
     pub(super) pair: Pair,
     /// The consecutive values that would change the state.
     sequence: Sequence,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) history: Option<Box<History>>,
     /// Boxed, because there are many series and few issues.
     #[serde(skip)]
     details: Option<Box<Details>>,
@@ -75,6 +78,10 @@ impl State for Series {
 
     fn resume(&mut self, issue: &IssueEvent) {
         self.details_mut().former_limit = issue.evidence.first().and_then(|reading| reading.limit);
+        self.history = issue
+            .evidence
+            .first()
+            .map(|last| Box::new(History::resumed(last.value, issue.severity == Severity::Critical)));
     }
 
     fn skip(&mut self, pause: i64) {
@@ -82,11 +89,12 @@ impl State for Series {
     }
 
     fn has_progress(&self) -> bool {
-        self.sequence.since().is_some()
+        self.sequence.since().is_some() || self.history.as_deref().is_some_and(History::has_age)
     }
 
     fn restore(&mut self, saved: Self) {
         self.sequence = saved.sequence;
+        self.history = saved.history.or(self.history.take());
     }
 }
 
@@ -98,7 +106,8 @@ impl Tracked<Series> {
         if self.is_open() {
             return self.measure_while_open(rules, quotient, at, was_unknown);
         }
-        if quotient.value <= rules.open.limit {
+        let is_exempt = self.state.history.as_ref().is_some_and(|history| history.exempt_at == Some(at));
+        if quotient.value <= rules.open.limit || is_exempt {
             self.state.sequence.end();
             self.state.explain(None);
             return Verdict::Same;

@@ -26,6 +26,8 @@ pub(super) const LAG: Incident =
     Incident { covers: NODE_OR_OUTAGE, within: TimeDelta::hours(4), outlasts: TimeDelta::minutes(3) };
 pub(super) const CONSUMER: Incident =
     Incident { covers: &[OUTAGE], within: TimeDelta::minutes(30), outlasts: TimeDelta::minutes(3) };
+/// The messages of a consumer that acknowledges nothing are parked. They need a replay once it works again.
+pub(super) const PARKED: Incident = Incident { covers: &[("subscription-stalled", Scope::Same)], ..DISK };
 
 /// Kinds of issue, each with the resource on which it must be.
 type Covers = &'static [(&'static str, Scope)];

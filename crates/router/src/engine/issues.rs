@@ -29,7 +29,9 @@ use tidegate_delivery::{
 use tidegate_detect::internal::CoverageTracker;
 use tidegate_detect::{Condition, Detector, Finding, IssueDetails, Ledger, Ratios, RuleStatus};
 use tidegate_event::internal::SUPPLY;
-use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Name, Notification, Resource, Sample, Severity, Signal};
+use tidegate_event::{
+    EpisodeId, Event, IssueEvent, IssueKey, Name, Notification, Origin, Resource, Sample, Severity, Signal,
+};
 use tidegate_store::{Change, StateStore};
 
 pub(crate) use self::acknowledgements::{AcknowledgementChange, Episodes, Scope};
@@ -47,7 +49,7 @@ use self::shard::Shard;
 pub(super) use self::shard::plain;
 use self::stories::Stories;
 use super::effects::Effects;
-use crate::{Alert, AlertStatus, Mute, Readings, ResponseTimes, RouterBuilder};
+use crate::{Alert, AlertStatus, Mute, OWN_KINDS, Readings, ResponseTimes, RouterBuilder};
 
 pub(super) struct Issues {
     clock: Arc<dyn Clock>,
@@ -111,6 +113,11 @@ impl Issues {
             Event::Issue(issue) => Some(&**issue),
             _ => None,
         });
+        // The router closes its own issues at a start, which is no recovery.
+        let is_measured = |key: &IssueKey| key.origin() == Origin::Own && !OWN_KINDS.contains(&&**key.kind());
+        for issue in issues.clone().filter(|issue| issue.is_closed() && is_measured(&issue.key)) {
+            ledger.restore_close(issue);
+        }
         ledger.restore(issues.filter(|issue| !issue.is_closed() && !is_group(&issue.key)).cloned());
         Ok(Self {
             clock: Arc::clone(&parts.clock),

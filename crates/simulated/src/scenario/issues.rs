@@ -152,8 +152,13 @@ pub(super) const ISSUES: [Scenario; 22] = [
     scenario(
         "gc-pause",
         540,
-        &[(0, HEALTHY), (60, "The garbage collector pauses {1}"), (90, "The pauses must stay short for 5 minutes")],
         &[
+            (0, HEALTHY),
+            (30, "The garbage collector pauses {1} twice"),
+            (90, "The pauses must stay short for 5 minutes"),
+        ],
+        &[
+            (30, Change::Cluster(|cluster| cluster.set_gc_pause(1, Duration::from_millis(1_100)))),
             (60, Change::Cluster(|cluster| cluster.set_gc_pause(1, Duration::from_millis(1_400)))),
             (90, Change::Cluster(|cluster| cluster.set_gc_pause(1, Duration::from_millis(50)))),
         ],

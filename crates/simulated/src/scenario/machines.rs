@@ -75,7 +75,7 @@ pub(super) const MACHINES: [Scenario; 6] = [
             (250, "It stops, and the nodes must stay healthy for 5 minutes"),
         ],
         changes: &[
-            (150, Change::Cluster(|cluster| pause_all(cluster, Duration::from_millis(1_400)))),
+            (150, Change::Cluster(|cluster| pause_all(cluster, Duration::from_secs(3)))),
             (250, Change::Cluster(|cluster| pause_all(cluster, Duration::from_millis(50)))),
         ],
         plots: &[OVERLOADED, OVERLOADED, OVERLOADED],

@@ -2,6 +2,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use crate::kernel_files::{KernelFiles, Measured, malformed, read, read_if_exists};
+use crate::mounts::Mount;
 
 /// Returns the load averages over 1, 5 and 15 minutes.
 pub(crate) fn load_averages(files: &KernelFiles) -> Measured<[f64; 3]> {
@@ -25,14 +26,27 @@ pub(crate) enum Cores {
 }
 
 /// Counts the physical cores that are online, or the logical ones if the physical ones are unknown.
-pub(crate) fn online_cores(files: &KernelFiles) -> Measured<Cores> {
+pub(crate) fn online_cores(files: &KernelFiles, mounts: &[Mount]) -> Measured<Cores> {
     let cpus = files.sys("devices/system/cpu");
-    let online = match read_if_exists(&cpus.join("online"))? {
-        Some(text) => parse_list(&text).ok_or_else(|| malformed(&cpus.join("online"), &text, "a list like 0-3,8"))?,
+    let list = cpus.join(if has_load_of_lxc_host(files, mounts) { "present" } else { "online" });
+    let online = match read_if_exists(&list)? {
+        Some(text) => parse_list(&text).ok_or_else(|| malformed(&list, &text, "a list like 0-3,8"))?,
         None => return count_processors(files).map(Cores::Logical),
     };
     let distinct: Option<BTreeSet<String>> = online.iter().map(|cpu| core_id(&cpus, *cpu)).collect();
     Ok(distinct.map_or(Cores::Logical(online.len()), |distinct| Cores::Physical(distinct.len())))
+}
+
+/// Returns whether lxcfs shows the cores of a container, but the load of its host. That is its default.
+fn has_load_of_lxc_host(files: &KernelFiles, mounts: &[Mount]) -> bool {
+    /// The threads that can start between two reads. The kernel of a host alone has more.
+    const MARGIN: u64 = 30;
+    if !mounts.iter().any(|mount| mount.kind == "fuse.lxcfs" && mount.point.starts_with("/sys")) {
+        return false;
+    }
+    let counted = || read(&files.proc("loadavg")).ok()?.split(['/', ' ']).nth(4)?.parse::<u64>().ok();
+    let own = || read(&files.sys("fs/cgroup/pids.current")).ok()?.trim().parse::<u64>().ok();
+    counted().zip(own()).is_none_or(|(counted, own)| counted > own + MARGIN)
 }
 
 /// Returns an identifier of the physical core of a thread, the same for all its threads.

@@ -103,11 +103,12 @@ async fn read_kernel_values(host: &Arc<Inner>) -> Result<KernelValues, SourceErr
     let host = Arc::clone(host);
     let read = move || {
         host.files.check_readable()?;
+        let mounts = mounts::mounts(&host.files);
         Ok(KernelValues {
             load: cpu::load_averages(&host.files),
-            cores: cpu::online_cores(&host.files),
+            cores: cpu::online_cores(&host.files, mounts.as_deref().unwrap_or_default()),
             memory: memory::memory(&host.files, host.cgroup),
-            mounts: mounts::mounts(&host.files),
+            mounts,
         })
     };
     spawn_blocking(read).await?

@@ -3,7 +3,9 @@
 mod blocked_queues;
 mod failed_calls;
 mod maintenance;
+mod pauses;
 
 pub(crate) use blocked_queues::BlockedQueues;
 pub(crate) use failed_calls::FailedCalls;
 pub(crate) use maintenance::Maintenance;
+pub(crate) use pauses::Pauses;

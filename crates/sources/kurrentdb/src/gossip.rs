@@ -6,6 +6,7 @@ mod own_cluster;
 mod path_recording;
 mod positions;
 mod recording;
+mod replacements;
 mod request;
 mod response;
 mod schedule;

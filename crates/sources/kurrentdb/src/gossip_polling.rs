@@ -103,6 +103,8 @@ impl GossipPoller {
         let (responses, certificates) = join(self.targets.poll(client, &mut self.assembler), certificates).await;
 
         let round = self.assembler.assemble(at, responses);
+        self.positions.is_leader_troubled =
+            leader(&round.check).is_some_and(|node| self.last_gossip.of(node).is_troubled);
         let progress = self.positions.of_round(&round.entries, leader(&round.check), round.views.expected, at);
         let was_frequent = self.schedule.is_rechecking();
         self.schedule.finish_round(began, outcome(&round.check, &progress));

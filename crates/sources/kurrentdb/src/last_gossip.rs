@@ -1,4 +1,4 @@
-//! The part of the gossip that the requests for metrics need.
+//! The values that the polling of the gossip and that of the metrics share.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -15,6 +15,9 @@ pub(crate) struct NodeValues {
     pub(crate) version: Option<Name>,
     /// The end of its log in bytes.
     pub(crate) written: Option<u64>,
+    pub(crate) epoch: Option<Name>,
+    /// Whether its last metrics have shown failing calls or a blocked queue.
+    pub(crate) is_troubled: bool,
     /// The time of the last round, and whether the node has responded; `None` if its gossip is not polled.
     pub(crate) round: Option<(DateTime<Utc>, bool)>,
     /// Whether it was the leader in that round.
@@ -36,9 +39,14 @@ impl LastGossip {
                 node.version = member.detail(Detail::VERSION).cloned().or(node.version.take());
                 if view.own.as_ref() == Some(&member.node) {
                     node.written = member.written;
+                    node.epoch = member.detail("epoch").cloned();
                 }
             }
         }
+    }
+
+    pub(crate) fn set_troubled(&self, node: Name, is_troubled: bool) {
+        self.nodes().entry(node).or_default().is_troubled = is_troubled;
     }
 
     pub(crate) fn set_version(&self, node: Name, version: Name) {

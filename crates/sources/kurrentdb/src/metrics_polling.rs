@@ -5,14 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_detect::internal::{METRICS_MISSING, METRICS_MISSING_REASON};
+use tidegate_detect::internal::{FAILED_CALLS_REASON, METRICS_MISSING, METRICS_MISSING_REASON};
 use tidegate_event::internal::{METRICS_PART, Need, Request};
 use tidegate_event::{Name, Resource, Sample, Signal, text};
 use tidegate_scrape::SeriesTracker;
 use tokio::time::{Instant, sleep_until};
 
 use crate::client::Response;
-use crate::derived::{BlockedQueues, FailedCalls, Maintenance};
+use crate::derived::{BlockedQueues, FailedCalls, Maintenance, Pauses};
 use crate::last_gossip::LastGossip;
 use crate::license::LicensePoller;
 use crate::list::{self, List, Origin};
@@ -79,7 +79,7 @@ pub(crate) struct MetricsPoller {
     pub(crate) nodes: Arc<[Node]>,
     interval: Duration,
     pace: f64,
-    endpoint: Endpoint,
+    endpoint: Endpoint<'static>,
     next: Instant,
     /// The time of the request after the next one.
     following: Instant,
@@ -93,6 +93,7 @@ pub(crate) struct MetricsPoller {
     blocked_queues: BlockedQueues,
     failed_calls: FailedCalls,
     maintenance: Maintenance,
+    pauses: Pauses,
     series: SeriesTracker,
     /// Whether a request has failed, or the node had another role, since it last was the leader.
     has_paused: bool,
@@ -135,6 +136,7 @@ impl MetricsPoller {
             blocked_queues: BlockedQueues::default(),
             failed_calls: FailedCalls::default(),
             maintenance: Maintenance::default(),
+            pauses: Pauses::default(),
             series: SeriesTracker::default(),
             has_paused: true,
             node,
@@ -189,6 +191,7 @@ impl MetricsPoller {
 
     fn fail(&mut self, reason: String, at: DateTime<Utc>) -> Vec<Signal> {
         let signals = vec![self.gap(&reason)];
+        self.maintenance = Maintenance::default();
         let gossip = self.last_gossip.of(&self.node.name);
         // The gossip reports a node that is down. Only a round after the first failure shows that the node is up.
         let is_up = |first| gossip.round.is_none_or(|(round, has_responded)| has_responded && round > first);
@@ -219,13 +222,19 @@ impl MetricsPoller {
             self.queues.add_measured(&mut samples, origin);
         }
         if let Some((projections, subscriptions)) = self.leader.as_deref_mut() {
-            let written = self.last_gossip.of(&self.node.name).written;
-            let leader = Leader { client: &self.client, node: &self.node, nodes: &self.nodes, written };
-            projections.complete(&mut samples, &self.reader, &leader, origin).await;
             if self.has_paused {
                 subscriptions.start_loading(at);
             }
             subscriptions.complete(&mut samples, &self.client, &self.node, origin, self.pace).await;
+            let written = self.last_gossip.of(&self.node.name).written;
+            let leader = Leader {
+                client: &self.client,
+                node: &self.node,
+                nodes: &self.nodes,
+                written,
+                has_new_events: subscriptions.has_new_events,
+            };
+            projections.complete(&mut samples, &self.reader, &leader, origin).await;
             projections.add_supplies(&mut supplies);
             subscriptions.add_supplies(&mut supplies);
         }
@@ -236,9 +245,13 @@ impl MetricsPoller {
         // These precede the samples whose alerts they explain or replace.
         let maintenance = self.maintenance.measure(&statuses, origin);
         let blocked = self.blocked_queues.measure(&samples, origin, self.pace);
-        samples.extend(self.failed_calls.measure(&samples, origin, self.pace));
+        let pause = self.pauses.measure(&samples, self.last_gossip.of(&self.node.name).epoch, origin, self.pace);
+        let failed = self.failed_calls.measure(&samples, origin, self.pace);
+        let has_failed_calls = failed.iter().any(|sample| *sample.name == *FAILED_CALLS_REASON);
+        self.last_gossip.set_troubled(self.node.name.clone(), has_failed_calls || !blocked.is_empty());
+        samples.extend(failed);
         signals.reserve(samples.len() + supplies.len() + 2);
-        for sample in tls.into_iter().chain(maintenance).chain(blocked).chain(samples) {
+        for sample in tls.into_iter().chain(maintenance).chain(blocked).chain(pause).chain(samples) {
             self.series.add(&sample);
             signals.push(sample.into());
         }

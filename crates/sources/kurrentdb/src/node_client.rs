@@ -14,8 +14,8 @@ use crate::node::Node;
 pub(crate) const UNKNOWN_FORMAT: &str = "the response has an unknown format";
 
 /// An HTTP endpoint of a node.
-pub(crate) struct Endpoint {
-    pub(crate) path: &'static str,
+pub(crate) struct Endpoint<'a> {
+    pub(crate) path: &'a str,
     pub(crate) accept: &'static str,
     /// The time limit up to the last byte of the response.
     pub(crate) timeout: Duration,
@@ -50,7 +50,7 @@ impl NodeClient {
     pub(crate) async fn get(
         &self,
         node: &Node,
-        endpoint: &Endpoint,
+        endpoint: &Endpoint<'_>,
         authenticate: bool,
     ) -> Result<Response, RequestError> {
         let request = Request {
@@ -65,7 +65,7 @@ impl NodeClient {
     }
 
     /// Requests a JSON document with credentials. The error is the reason why the node does not send one.
-    pub(crate) async fn get_json(&self, node: &Node, endpoint: &Endpoint) -> Result<Value, String> {
+    pub(crate) async fn get_json(&self, node: &Node, endpoint: &Endpoint<'_>) -> Result<Value, String> {
         let response = self.get(node, endpoint, true).await.map_err(|error| error.to_string())?;
         // Other responses may have an empty list, which would be wrong.
         if response.status != StatusCode::OK {
@@ -97,7 +97,7 @@ impl NodeClient {
     pub(crate) fn describe_failure(
         &self,
         node: &Node,
-        endpoint: &Endpoint,
+        endpoint: &Endpoint<'_>,
         response: &Response,
         authenticated: bool,
     ) -> String {

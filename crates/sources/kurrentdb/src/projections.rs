@@ -7,11 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde_json::Value;
-use tidegate_detect::internal::{SUBSYSTEM_DOWN, SUBSYSTEM_DOWN_REASON};
+use tidegate_detect::internal::{MISSED_WRITE, SUBSYSTEM_DOWN, SUBSYSTEM_DOWN_REASON};
 use tidegate_event::internal::{Need, Request, Shortage, Supply};
 use tidegate_event::{Name, Sample, text};
 
 use self::subsystem::Listing;
+use self::writes::Writes;
 use crate::consumers::Consumers;
 use crate::list::{Names, Origin};
 use crate::metrics::Reader;
@@ -20,6 +21,7 @@ use crate::node_client::{Endpoint, NodeClient, UNKNOWN_FORMAT};
 use crate::supplies::{self, Supplies};
 
 mod subsystem;
+mod writes;
 
 pub(crate) const STATISTICS: Endpoint = Endpoint {
     path: Request::Projections.path(),
@@ -53,6 +55,7 @@ pub(crate) struct Projections {
     is_down: Option<bool>,
     /// Why V2 projections are not watched, if there are any.
     without_position: Option<Supply>,
+    writes: Writes,
 }
 
 /// The leader and its cluster.
@@ -62,6 +65,8 @@ pub(crate) struct Leader<'a> {
     pub(crate) nodes: &'a [Node],
     /// The end of its log in its last gossip.
     pub(crate) written: Option<u64>,
+    /// Whether a subscription has seen a new event of a client since the last scrape.
+    pub(crate) has_new_events: bool,
 }
 
 impl Projections {
@@ -70,6 +75,7 @@ impl Projections {
             consumers: Consumers::new(&NAMES, "the cluster runs no projections"),
             is_down: None,
             without_position: None,
+            writes: Writes::default(),
         }
     }
 
@@ -104,6 +110,9 @@ impl Projections {
                 self.without_position = without_position(&statistics);
                 correct(samples, &statistics, origin);
                 add_work(samples, &statistics, reader, leader, origin);
+                if reader.includes(PROGRESS) {
+                    self.add_missed_writes(samples, &statistics, leader, origin);
+                }
                 let keys = statistics.keys().map(|name| (Name::from(*name), None)).collect();
                 samples.extend(self.consumers.set_list(keys, &[], origin));
                 samples.extend(self.report_running(origin));
@@ -131,6 +140,24 @@ impl Projections {
             }
             Listing::Unknown(reason) => self.fail(reason),
         }
+    }
+
+    fn add_missed_writes(
+        &mut self,
+        samples: &mut Vec<Sample>,
+        statistics: &Statistics<'_>,
+        leader: &Leader<'_>,
+        origin: Origin<'_>,
+    ) {
+        let mut positions = Vec::new();
+        for (name, projection) in statistics {
+            let is_running = projection["status"].as_str().is_some_and(|status| status.starts_with("Running"))
+                && projection["mode"] != "Transient";
+            let text = projection["position"].as_str().filter(|text| is_running && is_in_whole_log(text));
+            positions.extend(text.and_then(position).map(|position| (*name, position)));
+        }
+        let missed = self.writes.missed_by(positions, samples, log_end(samples, leader), leader.has_new_events);
+        samples.extend(missed.into_iter().filter_map(|name| origin.gauge(MISSED_WRITE, &[("projection", name)], 1.0)));
     }
 
     fn fail(&mut self, reason: &str) {
@@ -223,7 +250,7 @@ fn add_work(
     leader: &Leader<'_>,
     origin: Origin<'_>,
 ) {
-    let log_end = log_end(samples).or(leader.written.map(|written| written as f64));
+    let log_end = log_end(samples, leader);
     let mut work = Vec::new();
     for sample in samples.iter().filter(|sample| &*sample.name == PROGRESS) {
         let Some(name) = sample.labels.value("projection") else { continue };
@@ -249,10 +276,11 @@ fn add_work(
     samples.extend(work);
 }
 
-/// Returns the end of the node's log in its metrics.
-fn log_end(samples: &[Sample]) -> Option<f64> {
+/// Returns the end of the node's log in its metrics, or else in its gossip.
+fn log_end(samples: &[Sample], leader: &Leader<'_>) -> Option<f64> {
     let is_writer = |sample: &&Sample| sample.labels.value("name").is_some_and(|name| &**name == "writer");
-    samples.iter().filter(|sample| &*sample.name == "kurrentdb.checkpoints").find(is_writer).map(Sample::value)
+    let writer = samples.iter().filter(|sample| &*sample.name == "kurrentdb.checkpoints").find(is_writer);
+    writer.map(Sample::value).or(leader.written.map(|written| written as f64))
 }
 
 /// Returns whether a position is that of a projection that reads the whole log: `C:1696584/P:1696584`. One that reads some

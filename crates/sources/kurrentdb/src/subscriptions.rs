@@ -1,9 +1,11 @@
 //! Completes the metrics of persistent subscriptions by the leader's list, which shows deleted and faulted ones.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
+use futures::future::join_all;
 use serde_json::Value;
 use tidegate_detect::internal::MIN_CHECKPOINT;
 use tidegate_event::Sample;
@@ -14,6 +16,8 @@ use crate::list::{Key, Names, Origin};
 use crate::node::Node;
 use crate::node_client::{Endpoint, NodeClient, UNKNOWN_FORMAT};
 use crate::supplies::{self, Supplies};
+
+mod details;
 
 pub(crate) const SUBSCRIPTIONS: Endpoint = Endpoint {
     path: Request::Subscriptions.path(),
@@ -33,6 +37,12 @@ const NAMES: Names = Names {
 
 /// For this number of seconds after it has loaded the subscriptions, a leader may still report 0 parked messages.
 const LOADING: f64 = 60.0;
+/// The number of subscriptions whose details are read in one scrape.
+const DETAILS_PER_SCRAPE: usize = 16;
+/// The number of scrapes between two requests for the details of a subscription.
+const DETAILS_INTERVAL: u32 = 4;
+/// The backlog below which the last known event is the end of the stream. By default, the server reads 500 events ahead.
+const READ_AHEAD: f64 = 200.0;
 
 /// The persistent subscriptions of a leader.
 pub(crate) struct Subscriptions {
@@ -42,6 +52,8 @@ pub(crate) struct Subscriptions {
     unread: BTreeSet<Key>,
     /// When the leader last began to load the subscriptions.
     loaded_at: Option<DateTime<Utc>>,
+    /// Whether the last scrape has shown a new event in a stream of a client.
+    pub(crate) has_new_events: bool,
 }
 
 /// The values that show whether a subscription may have an issue.
@@ -56,6 +68,11 @@ struct Subscription {
     end: f64,
     /// Whether events wait, and none was delivered since they arrived.
     is_waiting: bool,
+    /// The checkpoint in a stream or in `$all`.
+    position: f64,
+    /// The number of scrapes with work and without a checkpoint, since the details were last read.
+    standing: u32,
+    has_details: bool,
 }
 
 impl Subscriptions {
@@ -65,6 +82,7 @@ impl Subscriptions {
             last: BTreeMap::new(),
             unread: BTreeSet::new(),
             loaded_at: None,
+            has_new_events: false,
         }
     }
 
@@ -91,11 +109,26 @@ impl Subscriptions {
             let list = client.get_json(node, &SUBSCRIPTIONS).await;
             samples.extend(self.read_list(&list, origin));
         }
+        samples.extend(self.read_details(client, node, origin).await);
         self.consumers.remove_deleted(samples);
         if self.loaded_at.is_some_and(|at| (origin.at - at).as_seconds_f64().abs() * pace < LOADING) {
             samples
                 .retain(|sample| &*sample.name != "kurrentdb.persistent_sub_parked_messages" || sample.value() > 0.0);
         }
+    }
+
+    /// Reads the details of the subscriptions whose checkpoints have stood longest.
+    async fn read_details(&mut self, client: &NodeClient, node: &Node, origin: Origin<'_>) -> Vec<Sample> {
+        let mut due: Vec<_> =
+            self.last.iter_mut().filter(|(key, one)| one.needs_details() && !self.consumers.is_deleted(key)).collect();
+        due.sort_by_key(|(_, one)| Reverse(one.standing));
+        let mut requests = Vec::new();
+        for (key, subscription) in due.into_iter().take(DETAILS_PER_SCRAPE) {
+            subscription.standing = 0;
+            subscription.has_details = true;
+            requests.push(details::request(key, client, node, origin));
+        }
+        join_all(requests).await.into_iter().flatten().flatten().collect()
     }
 
     pub(crate) fn add_supplies(&self, supplies: &mut Supplies) {
@@ -124,8 +157,12 @@ impl Subscriptions {
                 current.entry(key).or_default().add(sample);
             }
         }
+        self.has_new_events = false;
         for (key, subscription) in &mut current {
-            subscription.is_waiting = self.last.get(key).is_some_and(|last| subscription.waits_since(last));
+            let Some(last) = self.last.get(key) else { continue };
+            subscription.follow(last);
+            let was_at_end = last.end > 0.0 && last.end - last.position < READ_AHEAD;
+            self.has_new_events |= was_at_end && subscription.end > last.end && !key.0.starts_with('$');
         }
         // The counters start again when the leader restarts its subscriptions.
         let has_fallen =
@@ -145,10 +182,29 @@ impl Subscription {
             "in_flight_messages" => self.in_flight = value,
             "connections" => self.connections = Some(value),
             "items_processed" => self.delivered = value,
-            "checkpointed_event_number" => self.checkpoint = Some(value),
+            "checkpointed_event_number" => {
+                self.checkpoint = Some(value);
+                self.position = value;
+            }
+            "checkpointed_event_commit_position" => self.position = value,
             "last_known_event_number" | "last_known_event_commit_position" => self.end = value,
             _ => {}
         }
+    }
+
+    fn follow(&mut self, last: &Self) {
+        self.is_waiting = self.waits_since(last);
+        let has_work = self.is_waiting
+            || self.in_flight > 0.0
+            || self.checkpoint.is_some_and(|checkpoint| self.end - checkpoint >= MIN_CHECKPOINT);
+        if has_work && self.position <= last.position {
+            self.standing = last.standing.saturating_add(1);
+            self.has_details = last.has_details;
+        }
+    }
+
+    fn needs_details(&self) -> bool {
+        self.standing >= if self.has_details { DETAILS_INTERVAL } else { 2 }
     }
 
     fn waits_since(&self, last: &Self) -> bool {

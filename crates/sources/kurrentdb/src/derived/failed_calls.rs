@@ -5,13 +5,15 @@
 use std::collections::VecDeque;
 
 use chrono::{DateTime, Utc};
-use tidegate_detect::internal::{FAILED_CALLS, FAILED_CALLS_REASON};
+use tidegate_detect::internal::{FAILED_CALLS, FAILED_CALLS_REASON, FEW_FAILED_CALLS};
 use tidegate_event::Sample;
 
 use crate::list::Origin;
 
 /// The seconds that a share covers.
 const WINDOW: f64 = 60.0;
+/// The number of failures in that time from which the share counts. At night, a single one is a large share.
+const ENOUGH_FAILURES: f64 = 5.0;
 
 /// The counters of the last minute, oldest first.
 #[derive(Debug, Default)]
@@ -39,9 +41,12 @@ impl FailedCalls {
         }
         let first = self.counts.front().map(|(_, first)| *first);
         self.counts.push_back((origin.at, counts));
-        let Some((reason, share)) = first.and_then(|first| counts.share_since(first)) else { return Vec::new() };
+        let Some((reason, failed, share)) = first.and_then(|first| counts.share_since(first)) else {
+            return Vec::new();
+        };
         let reason = (share > 0.0).then(|| origin.gauge(FAILED_CALLS_REASON, &[("reason", reason)], 1.0)).flatten();
-        reason.into_iter().chain(origin.gauge(FAILED_CALLS, &[], share)).collect()
+        let few = (share > 0.0 && failed < ENOUGH_FAILURES).then(|| origin.gauge(FEW_FAILED_CALLS, &[], 1.0)).flatten();
+        reason.into_iter().chain(few).chain(origin.gauge(FAILED_CALLS, &[], share)).collect()
     }
 }
 
@@ -67,13 +72,13 @@ impl Counts {
         counts
     }
 
-    /// Returns the more frequent kind of failure with its share. One call can count for both kinds.
-    fn share_since(self, first: Self) -> Option<(&'static str, f64)> {
+    /// Returns the more frequent kind of failure with its number and its share. One call can count for both kinds.
+    fn share_since(self, first: Self) -> Option<(&'static str, f64, f64)> {
         let timeouts = self.timeouts - first.timeouts;
         let appends = self.failed_appends - first.failed_appends;
         let (reason, failed) = if appends > timeouts { ("append", appends) } else { ("timeout", timeouts) };
         // A call can fail long after its start.
         let all = (self.all? - first.all?).max(failed);
-        Some((reason, if failed > 0.0 { failed / all } else { 0.0 }))
+        Some((reason, failed, if failed > 0.0 { failed / all } else { 0.0 }))
     }
 }

@@ -1,4 +1,4 @@
-//! Reports for how long a node has been merging its index or scavenging.
+//! Reports for how long a node has been merging its index or scavenging, since the source last missed a scrape.
 
 use chrono::{DateTime, Utc};
 use tidegate_detect::internal::MAINTENANCE;
@@ -44,12 +44,17 @@ impl Task {
         if !is_running {
             return (std::mem::replace(self, Self::Idle) != Self::Idle).then_some(0.0);
         }
-        let first_seen = match *self {
+        let since = match *self {
+            // A later time of `Idle` shows that another task has begun.
+            Self::Running(since) if status.idle_at > Some(since) => {
+                *self = Self::Idle;
+                return Some(0.0);
+            }
             Self::Running(since) => since,
-            Self::Unknown | Self::Idle => status.at,
+            Self::Idle => status.idle_at.unwrap_or(status.at),
+            // The server renews the time of `Idle` only when it is read, so that can be days before the start.
+            Self::Unknown => status.at,
         };
-        // The server keeps the time of `Idle`, so a restart of the agent does not restart the count.
-        let since = status.idle_at.unwrap_or(first_seen);
         *self = Self::Running(since);
         Some((status.at - since).as_seconds_f64().max(1.0))
     }

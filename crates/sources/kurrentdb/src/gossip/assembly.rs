@@ -6,6 +6,7 @@ use tidegate_event::{ClusterViews, Member, Name, NodeView, Resource, View, ViewE
 
 use super::comparison::Comparison;
 use super::own_cluster::{Identity, OwnCluster};
+use super::replacements::Replacements;
 use super::response::{Gossip, GossipMember};
 use crate::address::Address;
 
@@ -35,6 +36,7 @@ pub(crate) struct ViewAssembler {
     /// The number of voters in the last round, if healthy, and of consecutive rounds with that number.
     steady: (u32, u32),
     own_cluster: OwnCluster,
+    replacements: Replacements,
     /// The names of the polled nodes, by the address that they advertise to clients.
     names: BTreeMap<Address, Name>,
     /// The polled addresses at which different members have responded.
@@ -50,6 +52,7 @@ impl ViewAssembler {
             learned_voters: learned,
             steady: (0, 0),
             own_cluster: OwnCluster::default(),
+            replacements: Replacements::default(),
             names: BTreeMap::new(),
             shared: BTreeSet::new(),
         }
@@ -62,6 +65,11 @@ impl ViewAssembler {
     /// Returns whether the member with this client address is polled, under any name.
     pub(crate) fn is_polled(&self, client: &Address) -> bool {
         self.names.contains_key(client)
+    }
+
+    /// Returns whether a new member has taken the place of the one with this client address.
+    pub(crate) fn is_replaced(&self, client: &Address) -> bool {
+        self.replacements.is_replaced(client)
     }
 
     /// Forgets the name of a node that is no longer polled.
@@ -110,14 +118,14 @@ impl ViewAssembler {
     }
 
     /// Deletes the members that were removed or replaced. KurrentDB lists them as dead for 30 minutes.
-    fn forget_removed(&self, responses: &mut [NodeGossip]) {
-        let expected = self.configured_voters.or(self.learned_voters);
-        let expected = expected.map_or(responses.len(), |expected| usize::try_from(expected).unwrap_or(usize::MAX));
+    fn forget_removed(&mut self, responses: &mut [NodeGossip]) {
+        let size = self.configured_voters.or(self.learned_voters).and_then(|size| usize::try_from(size).ok());
+        let views: Vec<&Gossip> = successes(responses).collect();
+        self.replacements.update(&views, size, responses.len(), |client| self.names.contains_key(client));
         for gossip in responses.iter_mut().filter_map(|(_, gossip)| gossip.as_mut().ok()) {
-            let alive = gossip.members.iter().filter(|member| member.alive && !member.read_only).count();
             gossip.members.retain(|member| {
-                let is_removed = !member.alive && (member.read_only || alive >= expected);
-                !is_removed || self.is_polled(&member.client)
+                let is_removed_replica = !member.alive && member.read_only && !self.is_polled(&member.client);
+                !is_removed_replica && !self.is_replaced(&member.client)
             });
         }
     }

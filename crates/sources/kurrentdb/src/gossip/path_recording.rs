@@ -97,7 +97,7 @@ impl Polling {
         responses
     }
 
-    async fn request(&self, endpoint: &Endpoint, at: DateTime<Utc>) -> PathResponse {
+    async fn request(&self, endpoint: &Endpoint<'static>, at: DateTime<Utc>) -> PathResponse {
         let (node, started) = (&self.node, Instant::now());
         let body = match self.client.get(node, endpoint, true).await {
             Err(error) => Err(GossipError::from_request(&error, error.to_string())),

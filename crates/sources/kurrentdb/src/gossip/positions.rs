@@ -13,6 +13,11 @@ const RECENT: f64 = 45.0;
 
 /// The last event of a complete index is at most this far from the end of the log, in bytes.
 const LARGEST_EVENT: u64 = 16 << 20;
+/// The seconds without a commit that need no second sign. An explicit transaction also appends without one.
+const LONG_TRANSACTION: f64 = 900.0;
+/// The seconds after which a start counts as a rebuild: if it began in the first half of the log, and otherwise. Each start
+/// reads the latest events into the index again.
+const REBUILD_AFTER: (f64, f64) = (30.0, 300.0);
 
 /// The best entry of each member in a round.
 type Entries = BTreeMap<Name, GossipMember>;
@@ -24,8 +29,10 @@ pub(crate) struct Positions {
     pace: f64,
     /// The flushed position of each member, and since when it has been below the written one.
     writers: BTreeMap<Name, (u64, Option<Moment>)>,
-    /// The first indexed position of each member that is starting.
-    starting: BTreeMap<Name, u64>,
+    /// The first indexed position of each member that is starting, and its time.
+    starting: BTreeMap<Name, (u64, DateTime<Utc>)>,
+    /// Whether the metrics of the leader show failing calls or a blocked queue.
+    pub(crate) is_leader_troubled: bool,
     leader: Option<Leader>,
 }
 
@@ -53,6 +60,8 @@ struct Leader {
     open_write: Option<(u64, Moment)>,
     /// The first round in which the log has grown without a commit, and the number of such rounds.
     uncommitted: Option<(Moment, u32)>,
+    /// Whether a second sign has confirmed that these writes hang.
+    is_confirmed: bool,
 }
 
 /// The time of a round, and that of an entry in it.
@@ -74,7 +83,7 @@ impl Moment {
 
 impl Positions {
     pub(crate) fn new(pace: f64) -> Self {
-        Self { pace, writers: BTreeMap::new(), starting: BTreeMap::new(), leader: None }
+        Self { pace, writers: BTreeMap::new(), starting: BTreeMap::new(), is_leader_troubled: false, leader: None }
     }
 
     /// Evaluates a round. `leader`: the leader of the cluster, if it has exactly one. `voters`: the size of the cluster.
@@ -90,7 +99,7 @@ impl Positions {
         self.starting.retain(|name, _| entries.is_empty() || entries.get(name).is_some_and(is_starting));
         for (name, member) in entries.iter().filter(|(_, member)| member.alive) {
             if is_starting(member) {
-                let share = self.rebuilt(name, member);
+                let share = self.rebuilt(name, member, at);
                 progress.samples.extend(share.map(|share| (INDEX_REBUILD, Some(name.clone()), share)));
             } else if let Some(seconds) = self.blocked(name, member, at) {
                 progress.is_blocked |= seconds > 0.0;
@@ -119,14 +128,17 @@ impl Positions {
     }
 
     /// Returns the share of the log that a starting member has in its index; `None` if it is not rebuilding the index.
-    fn rebuilt(&mut self, name: &Name, member: &GossipMember) -> Option<f64> {
+    fn rebuilt(&mut self, name: &Name, member: &GossipMember, at: DateTime<Utc>) -> Option<f64> {
         let (indexed, flushed) = (member.indexed?, member.flushed?);
-        let first = self.starting.entry(name.clone()).or_insert(indexed);
+        let (first, since) = self.starting.entry(name.clone()).or_insert((indexed, at));
         *first = indexed.min(*first);
         // After a scavenge, a complete index is far from the end of the log too.
         let has_advanced = indexed > *first;
         let share = indexed as f64 / flushed as f64;
-        (has_advanced && (share < 0.99 || flushed.saturating_sub(indexed) > LARGEST_EVENT)).then_some(share)
+        let limit = if *first < flushed / 2 { REBUILD_AFTER.0 } else { REBUILD_AFTER.1 };
+        let has_lasted = (at - *since).as_seconds_f64() * self.pace >= limit;
+        (has_advanced && has_lasted && (share < 0.99 || flushed.saturating_sub(indexed) > LARGEST_EVENT))
+            .then_some(share)
     }
 
     /// Adds whether the cluster commits, or else for how long which members have held up a write.
@@ -146,6 +158,7 @@ impl Positions {
         let last = self.leader.take().filter(|leader| leader.name == *name && leader.written <= written);
         let is_new = last.is_none();
         let leader = self.leader.insert(last.unwrap_or_else(|| Leader::new(name, written, indexed, at)));
+        let has_grown = written > leader.written;
         leader.advance(entry, durable, now);
 
         progress.has_open_write = leader.open_write.is_some();
@@ -156,7 +169,12 @@ impl Positions {
         });
         // A scavenge moves the end of the log once.
         let uncommitted = leader.uncommitted.filter(|(_, rounds)| *rounds >= 2);
-        let uncommitted = uncommitted.and_then(|(since, _)| Some((vec![name.clone()], has_waited(since)?)));
+        let is_long = |since: Moment| has_grown && now.since(since, self.pace) >= LONG_TRANSACTION;
+        leader.is_confirmed =
+            uncommitted.is_some_and(|(since, _)| leader.is_confirmed || self.is_leader_troubled || is_long(since));
+        let uncommitted = uncommitted
+            .filter(|_| leader.is_confirmed)
+            .and_then(|(since, _)| Some((vec![name.clone()], has_waited(since)?)));
         if let Some((nodes, seconds)) = unflushed.or(uncommitted) {
             progress.is_blocked |= seconds > 0.0;
             progress.samples.extend(nodes.into_iter().map(|node| (COMMIT_WAIT, Some(node), seconds)));
@@ -170,7 +188,17 @@ impl Positions {
 impl Leader {
     fn new(name: &Name, written: u64, indexed: u64, at: DateTime<Utc>) -> Self {
         let name = name.clone();
-        Self { name, epoch: None, written, indexed, at, committed_after: None, open_write: None, uncommitted: None }
+        Self {
+            name,
+            epoch: None,
+            written,
+            indexed,
+            at,
+            committed_after: None,
+            open_write: None,
+            uncommitted: None,
+            is_confirmed: false,
+        }
     }
 
     /// Records the leader's entry in a round. `durable`: the position that it and a majority have flushed.

@@ -153,6 +153,7 @@ impl Targets {
     /// Follows the members of the cluster after a round.
     pub(crate) fn update(&mut self, round: &AssembledViews, client: &NodeClient, assembler: &mut ViewAssembler) {
         if self.discover {
+            self.remove_replaced(assembler);
             for node in self.remove_left(&round.views, &round.members) {
                 tracing::info!(cluster = %self.cluster, %node, "a discovered node has left the cluster");
                 assembler.forget(&node);
@@ -182,6 +183,21 @@ impl Targets {
             signals.push(Signal::Restored { resource });
         }
         signals
+    }
+
+    /// Stops polling the nodes whose place a new member has taken. A configured one stays as an entry address.
+    fn remove_replaced(&mut self, assembler: &mut ViewAssembler) {
+        let replaced: Vec<PolledNode> =
+            self.nodes.extract_if(.., |polled| assembler.is_replaced(&polled.node.address)).collect();
+        for polled in replaced {
+            let node = polled.node.name.clone();
+            tracing::info!(cluster = %self.cluster, %node, "a new member has replaced this node");
+            assembler.forget(&node);
+            self.ended.push((node.clone(), format!("A member with another address has taken the place of {node}.")));
+            if self.configured.contains(&polled.node) && self.entries.iter().all(|entry| entry.node != polled.node) {
+                self.entries.push(polled);
+            }
+        }
     }
 
     /// Removes the discovered nodes that are no longer members, and returns their names.

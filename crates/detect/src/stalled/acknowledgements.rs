@@ -1,0 +1,170 @@
+//! Finds out whether the consumer of a subscription acknowledges its messages. Times are in milliseconds.
+//!
+//! The server counts no acknowledgements. The checkpoint stands during a replay or a long job, and also passes parked
+//! messages. But timeouts alone cause at most one delivery for each message in flight and each timeout.
+
+use serde::{Deserialize, Serialize};
+
+use super::metrics::Role;
+use super::round::Round;
+
+/// By default, the server writes a checkpoint after this number of acknowledged messages. Fewer look like a backlog for ever.
+pub const MIN_CHECKPOINT: f64 = 10.0;
+/// The server's default timeout of a message, in seconds.
+const DEFAULT_TIMEOUT: f64 = 30.0;
+
+/// A sign in one round that the consumer has acknowledged a message.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Sign {
+    None,
+    /// The checkpoint has passed messages that were not parked.
+    Checkpoint,
+    /// It has finished all its messages, or receives more than timeouts explain.
+    Deliveries,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct Acknowledgements {
+    /// The parked messages that the checkpoint has not passed yet.
+    parked: f64,
+    /// The deliveries and the replayed messages since the last checkpoint.
+    deliveries: f64,
+    replayed: f64,
+    silence: Option<Silence>,
+}
+
+/// A time with messages in flight, and without a sign of an acknowledgement.
+#[derive(Debug, Default, Serialize, Deserialize)]
+struct Silence {
+    since: i64,
+    last: i64,
+    deliveries: f64,
+    new_events: f64,
+    /// The sum of the times that messages were in flight, in seconds.
+    flight_time: f64,
+    most_in_flight: f64,
+    /// The messages that were parked after their last retry.
+    exhausted: f64,
+}
+
+impl Acknowledgements {
+    pub(super) fn reset(&mut self) {
+        self.silence = None;
+    }
+
+    pub(super) fn skip(&mut self, pause: i64) {
+        if let Some(silence) = &mut self.silence {
+            silence.since += pause;
+            silence.last += pause;
+        }
+    }
+
+    /// Adds a round, and returns its sign.
+    pub(super) fn add(&mut self, round: &Round) -> Sign {
+        let exhausted = exhausted(round);
+        self.parked += exhausted;
+        self.deliveries = if round.has_restarted() { 0.0 } else { self.deliveries + round.delivered() };
+        self.replayed += (-round.change(Role::Parked)).max(0.0);
+        // A replay may have begun before the agent. Without one, only the messages that were in flight are repeated.
+        if let Some(retries) =
+            round.get(Role::Retry).filter(|retries| *retries > round.in_flight() && round.in_flight() > 0.0)
+        {
+            self.replayed = self.replayed.max(self.deliveries + retries);
+        }
+        if let Some(silence) = &mut self.silence {
+            silence.add(round, exhausted);
+        }
+        let sign = self.sign(round, exhausted);
+        // A consumer that crashes at a message can be gone at each scrape.
+        let is_crashing = round.is_abandoned() && (round.delivered() > 0.0 || self.silence.is_some());
+        let has_parked = exhausted > 0.0 || self.silence.as_ref().is_some_and(|silence| silence.exhausted > 0.0);
+        if sign == Sign::None && (round.in_flight() > 0.0 || is_crashing || has_parked) {
+            self.silence.get_or_insert(Silence { since: round.at, last: round.at, exhausted, ..Silence::default() });
+        } else {
+            self.silence = None;
+        }
+        sign
+    }
+
+    /// Returns since when the server has been repeating messages without an acknowledgement.
+    pub(super) fn missing_since(&self, round: &Round) -> Option<i64> {
+        // A slow consumer would have caused a checkpoint by now.
+        let silence = self.silence.as_ref().filter(|silence| silence.deliveries >= 2.0 * MIN_CHECKPOINT)?;
+        let fits_timeouts = match round.latest(Role::Timeout) {
+            Some(timeout) => silence.deliveries <= silence.timeouts(timeout),
+            None => silence.deliveries >= silence.timeouts(DEFAULT_TIMEOUT) / 2.0,
+        };
+        (fits_timeouts || round.is_abandoned() || self.is_repeating(round, silence)).then_some(silence.since)
+    }
+
+    fn sign(&mut self, round: &Round, exhausted: f64) -> Sign {
+        if self.has_checkpoint(round) {
+            self.deliveries = 0.0;
+            self.replayed = (-round.change(Role::Parked)).max(0.0);
+            return Sign::Checkpoint;
+        }
+        let may_have_crashed = round.is_abandoned() && round.backlog() >= Some(MIN_CHECKPOINT);
+        let has_delivered = round.delivered() > 0.0 && !may_have_crashed;
+        let has_finished = round.change(Role::InFlight) < 0.0 && round.is_serving() && !round.has_restarted();
+        let is_idle = round.in_flight() == 0.0 && exhausted == 0.0 && (has_delivered || has_finished);
+        if is_idle || self.is_responding(round) { Sign::Deliveries } else { Sign::None }
+    }
+
+    fn has_checkpoint(&mut self, round: &Round) -> bool {
+        // The checkpoint of `$all` also moves without a consumer.
+        if round.has_risen(Role::AllCheckpoint) {
+            let has_delivered = round.get(Role::Processed).is_none() || round.has_risen(Role::Processed);
+            return std::mem::take(&mut self.parked) == 0.0 && has_delivered;
+        }
+        let passed = round.change(Role::Checkpoint).max(0.0);
+        // It also passes the messages that were acknowledged before, and were too few for a checkpoint.
+        let explained = if self.parked > 0.0 { self.parked + MIN_CHECKPOINT - 1.0 } else { 0.0 };
+        self.parked = (self.parked - passed).max(0.0);
+        passed > explained
+    }
+
+    /// Returns whether the consumer receives further messages, although the checkpoint stands.
+    fn is_responding(&self, round: &Round) -> bool {
+        let Some(silence) = self.silence.as_ref().filter(|_| round.is_serving()) else { return false };
+        let margin = silence.most_in_flight + MIN_CHECKPOINT;
+        let timeout = round.latest(Role::Timeout);
+        let exceeds_timeouts = silence.deliveries > silence.timeouts(timeout.unwrap_or(DEFAULT_TIMEOUT)) + margin;
+        // Without the details, the timeout may be shorter. Then a replay or new events must explain the deliveries.
+        let is_explained =
+            self.replayed > 0.0 || (silence.deliveries - silence.new_events).abs() <= MIN_CHECKPOINT / 2.0;
+        exceeds_timeouts && (timeout.is_some() || is_explained) && !self.is_repeating(round, silence)
+    }
+
+    /// Returns whether most deliveries are certain to be repetitions, such as for a consumer that rejects each message.
+    fn is_repeating(&self, round: &Round, silence: &Silence) -> bool {
+        let messages = round.backlog().map(|backlog| backlog + self.replayed + silence.most_in_flight);
+        // By default, the server delivers a message 11 times.
+        let is_parking =
+            silence.exhausted > 1.0 && silence.deliveries <= 11.0 * (silence.exhausted + silence.most_in_flight);
+        is_parking || messages.is_some_and(|messages| self.deliveries > 2.0 * messages)
+    }
+}
+
+impl Silence {
+    fn add(&mut self, round: &Round, exhausted: f64) {
+        // A new leader or connection fills the free slots, which shows nothing.
+        if !round.has_restarted() {
+            self.deliveries += (round.delivered() - round.change(Role::InFlight).max(0.0)).max(0.0);
+        }
+        self.new_events += round.change(Role::End);
+        self.flight_time += round.in_flight() * (round.at - self.last) as f64 / 1_000.0;
+        self.most_in_flight = self.most_in_flight.max(round.in_flight());
+        self.exhausted += exhausted;
+        self.last = round.at;
+    }
+
+    /// Returns the most deliveries that timeouts can have caused.
+    fn timeouts(&self, timeout: f64) -> f64 {
+        if timeout > 0.0 { self.flight_time / timeout * 1.05 + self.most_in_flight } else { 0.0 }
+    }
+}
+
+/// Returns the messages that were parked after their last retry in a round. Older servers do not report the reason.
+fn exhausted(round: &Round) -> f64 {
+    round.change(if round.get(Role::Exhausted).is_some() { Role::Exhausted } else { Role::Parked }).max(0.0)
+}

@@ -1,0 +1,58 @@
+//! The additions to the limits of some standard thresholds.
+
+use serde::{Deserialize, Serialize};
+
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Refinements {
+    /// The metric with which a source marks the next value as harmless. A configured rule for opening removes it.
+    pub(crate) exemption: Option<&'static str>,
+    /// Whether only a value that was seen to grow is critical. A configured critical limit removes this.
+    pub(crate) is_critical_only_after_growth: bool,
+    /// Whether the value is an age. Its source counts it again after each interruption, and reports 0 at the end.
+    pub(crate) is_age: bool,
+}
+
+/// The earlier values of a series that the refinements need.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct History {
+    /// The time of the last harmless value, in milliseconds.
+    pub(super) exempt_at: Option<i64>,
+    pub(super) lowest: Option<f64>,
+    /// The last reported age, and the sum of those before interruptions.
+    last_age: f64,
+    earlier_ages: f64,
+}
+
+impl Refinements {
+    /// Records a value, and returns the one to compare with the limits.
+    pub(super) fn apply(self, value: f64, history: &mut Option<Box<History>>) -> f64 {
+        if self.is_critical_only_after_growth {
+            let lowest = &mut history.get_or_insert_default().lowest;
+            *lowest = Some(lowest.map_or(value, |lowest| lowest.min(value)));
+        }
+        if !self.is_age {
+            return value;
+        }
+        if value == 0.0 {
+            *history = None;
+            return value;
+        }
+        let history = history.get_or_insert_default();
+        if value < history.last_age {
+            history.earlier_ages += history.last_age;
+        }
+        history.last_age = value;
+        history.earlier_ages + value
+    }
+}
+
+impl History {
+    /// Returns the history of an issue that was open before a restart, from its last value.
+    pub(super) fn resumed(value: f64, was_critical: bool) -> Self {
+        Self { lowest: Some(if was_critical { 0.0 } else { value }), earlier_ages: value, ..Self::default() }
+    }
+
+    pub(super) fn has_age(&self) -> bool {
+        self.last_age > 0.0
+    }
+}
