@@ -173,7 +173,6 @@ fn threshold<L: Limit>(
     let open = rule(standard_open.with_limit(above), open_for, open_samples);
     let close = rule(standard_close.with_limit(below), close_for, close_samples);
     let interval = source_interval(section);
-    section.set_rule(describe::threshold([open, close], critical, interval, show));
     // A limit of the file applies as it is, without the additions to a default.
     let mut builder = builder.with_close(close);
     if configured_above.is_some() {
@@ -184,6 +183,8 @@ fn threshold<L: Limit>(
     if configured_critical.is_some() || critical != builder.critical() {
         builder = builder.with_critical(critical);
     }
+    let exception = builder.exception().map(|words| format!("; {words}")).unwrap_or_default();
+    section.set_rule(describe::threshold([open, close], critical, interval, show) + &exception);
     finish!(section, builder, keys, interval)
 }
 

@@ -37,7 +37,7 @@ const MAX_CONSUMERS: usize = 100_000;
 /// The detector of consumers that stand still although there is work: `projection-stalled` and `subscription-stalled`.
 ///
 /// - A [projection](Self::projection) **opens** after 10 minutes with work and without progress. It has work if it has not read
-///   the whole log, has buffered events or pending writes, stands below the other projections, misses writes of
+///   the whole log, has buffered events or pending writes, is behind the other projections, misses writes of
 ///   clients, or is starting or stopping. If the leader runs no projections at
 ///   all, one issue opens after 3 minutes.
 /// - A persistent [subscription](Self::subscription) **opens** after 10 minutes in which events wait and none is delivered, in

@@ -11,7 +11,6 @@ const BLOCKS: usize = 3;
 const LINES: usize = 12;
 /// The most kinds that a line with *does not apply* names, unless all are requested.
 const KINDS: usize = 4;
-const WIDTH: usize = 110;
 
 /// Describes the coverage. Clusters with the same result share a block. `flag` is the one that sets `is_complete`.
 pub(crate) fn describe(all: &[Coverage], is_complete: bool, flag: &str) -> String {
@@ -46,25 +45,10 @@ pub(crate) fn describe(all: &[Coverage], is_complete: bool, flag: &str) -> Strin
 }
 
 fn add_line(text: &mut String, line: &CoverageLine, max_kinds: usize) {
-    if line.state == CoverageState::NotApplicable {
-        let kinds = if line.kinds.len() > max_kinds { format!("{} kinds", line.kinds.len()) } else { line.subject() };
-        return wrap(text, &format!("{}: {kinds}. {}", line.label(), line.reason));
+    let is_shortened = line.state == CoverageState::NotApplicable && line.kinds.len() > max_kinds;
+    let kinds = if is_shortened { format!("{} kinds", line.kinds.len()) } else { line.subject() };
+    let _ = writeln!(text, "  {}: {}", line.label(), escape(format!("{kinds}. {}", line.reason).trim_end()));
+    if !line.fix.is_empty() {
+        let _ = writeln!(text, "    {}", escape(&line.fix));
     }
-    wrap(text, &format!("{}: {}", line.label(), line.subject()));
-    for sentence in [&line.reason, &line.fix].into_iter().filter(|sentence| !sentence.is_empty()) {
-        let _ = writeln!(text, "    {}", escape(sentence));
-    }
-}
-
-/// Adds a list, with line breaks after its commas.
-fn wrap(text: &mut String, list: &str) {
-    let mut line = "  ".to_owned();
-    for item in escape(list).split_inclusive(", ") {
-        if line.len() + item.len() > WIDTH && !line.trim().is_empty() {
-            let _ = writeln!(text, "{}", line.trim_end());
-            line = " ".repeat(4);
-        }
-        line.push_str(item);
-    }
-    let _ = writeln!(text, "{line}");
 }

@@ -402,3 +402,37 @@ fn rule_with_the_name_of_a_detector_is_not_that_kind() {
     let findings = measures(&mut *rule, "errors", &[], &[(0, 1.0), (1, 1.0)]);
     assert!(Kind::of(&findings[0].key).is_none());
 }
+
+#[test]
+fn single_pause_opens_only_with_a_limit_in_the_file() {
+    for (keys, opens) in [("severity = \"error\"", false), ("open = { above = \"700ms\" }", true)] {
+        let mut pauses = detector("gc-pause", &format!("[detector.gc-pause]\n{keys}"));
+        measures(&mut *pauses, "gc_pause_single", &[], &[(0, 1.0)]);
+        let findings = measures(&mut *pauses, "gc_pause_duration_max_seconds", &[], &[(0, 1.0)]);
+        assert_eq!(opened(&findings).is_some(), opens, "{keys}");
+    }
+}
+
+#[test]
+fn old_parked_messages_are_critical_only_after_growth_or_with_a_limit_in_the_file() {
+    for (keys, growth, is_critical) in [("", 0.0, false), ("", 1.0, true), ("critical = 100", 0.0, true)] {
+        let mut parked = detector("subscription-parked", &format!("[detector.subscription-parked]\n{keys}"));
+        let values: Vec<_> = (0..15).map(|minute| (minute, 500.0 + growth * minute as f64)).collect();
+        let labels = [("event_stream_id", "orders"), ("group_name", "billing")];
+        let (_, severity) =
+            opened(&measures(&mut *parked, "persistent_sub_parked_messages", &labels, &values)).expect("an issue");
+        assert_eq!(severity == Severity::Critical, is_critical, "{keys} {growth}");
+    }
+}
+
+#[test]
+fn age_of_a_scavenge_continues_after_an_interruption_but_not_after_its_end() {
+    for (between, opens) in [(1.0, true), (0.0, false)] {
+        let mut slow = detector("scavenge-slow", "");
+        let ages = [(0, 80_000.0), (1, between), (2, 7_000.0)];
+        assert_eq!(
+            opened(&measures(&mut *slow, "maintenance_seconds", &[("task", "scavenge")], &ages)).is_some(),
+            opens
+        );
+    }
+}

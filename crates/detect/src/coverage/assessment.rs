@@ -10,6 +10,8 @@ use super::result::{CoverageLine, CoverageState};
 use super::scope::Scope;
 use crate::consensus::host;
 
+pub(super) const POLL_ALL: &str = "list all nodes in `nodes`, or set `discover = true`";
+
 /// The supply of a kind on each resource where it can open.
 type Supplies = BTreeMap<Resource, Supply>;
 
@@ -62,7 +64,8 @@ fn supplies(name: &Resource, scope: &Scope, needs: &[Need]) -> Supplies {
 fn resources<'a>(name: &'a Resource, scope: &'a Scope, needs: &[Need]) -> Vec<&'a Resource> {
     let is_of_database = !needs.iter().any(|need| matches!(need, Need::NamedVolumes | Need::Target));
     let is_of_nodes = !needs.iter().all(|need| need.is_of_cluster());
-    let is_expected = |part: &Part| is_of_database && is_of_nodes && matches!(part.role, Role::Scraped | Role::Up);
+    let is_expected =
+        |part: &Part| is_of_database && is_of_nodes && matches!(part.role, Role::Scraped | Role::Up | Role::Unpolled);
     let has_data = |part: &Part| needs.iter().any(|need| part.supply(*need).is_some());
     let parts =
         scope.parts.iter().filter(|(resource, part)| *resource != name && (is_expected(part) || has_data(part)));
@@ -88,6 +91,9 @@ fn supply(name: &Resource, scope: &Scope, resource: &Resource, need: Need) -> Su
             "no source of this cluster reads the log",
             "add a source `tail` with `cluster` and `node`, or run a node agent on each node",
         ),
+        _ if scope.parts.get(resource).is_some_and(|part| part.role == Role::Unpolled) => {
+            Shortage::Off.because("the source does not poll all nodes", POLL_ALL)
+        }
         _ if scope.has_nodes() || name.cluster.is_none() => {
             Shortage::Interrupted.because("no data has arrived yet", "")
         }

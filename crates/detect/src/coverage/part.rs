@@ -46,6 +46,8 @@ pub(super) enum Role {
     /// A node that has responded in the last round of gossip.
     Up,
     Down,
+    /// A live member that the source does not poll.
+    Unpolled,
 }
 
 impl Part {

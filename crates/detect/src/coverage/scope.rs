@@ -46,9 +46,14 @@ impl Scope {
             let part = self.parts.entry(cluster.clone().with_node(Name::clone(name))).or_default();
             self.has_changed |= std::mem::replace(&mut part.role, *role) != *role;
         }
-        let is_polled = |resource: &Resource| nodes.iter().any(|(name, _)| resource.node.as_ref() == Some(name));
+        let is_in_round = |resource: &Resource| nodes.iter().any(|(name, _)| resource.node.as_ref() == Some(name));
+        for (_, part) in self.parts.iter_mut().filter(|(node, part)| part.role == Role::Unpolled && !is_in_round(node))
+        {
+            part.role = Role::Other;
+            self.has_changed = true;
+        }
         let known = self.parts.iter().filter(|(_, part)| matches!(part.role, Role::Up | Role::Down));
-        let former: Vec<Resource> = known.map(|(node, _)| node).filter(|node| !is_polled(node)).cloned().collect();
+        let former: Vec<Resource> = known.map(|(node, _)| node).filter(|node| !is_in_round(node)).cloned().collect();
         self.remove(|resource| former.iter().any(|node| node.covers(resource)));
     }
 

@@ -4,9 +4,10 @@
 
 use tidegate_event::internal::{Kind, Machine, Need, SUPPLY, Shortage, Supply};
 use tidegate_event::{
-    ClusterViews, Event, LogRecord, MemberRole, Name, NodeView, Resource, Sample, Signal, ViewErrorKind,
+    ClusterViews, Event, LogRecord, Member, MemberRole, NodeView, Resource, Sample, Signal, ViewErrorKind,
 };
 
+use super::assessment::POLL_ALL;
 use super::part::{Entry, LASTING, Role};
 use super::result::scope_of;
 use super::scope::SILENCE;
@@ -103,7 +104,8 @@ impl CoverageTracker {
 
     fn gossip(&mut self, views: &ClusterViews) {
         let role = |node: &NodeView| if node.view.is_ok() { Role::Up } else { Role::Down };
-        let nodes: Vec<_> = views.nodes.iter().map(|node| (&node.node, role(node))).collect();
+        let mut nodes: Vec<_> = views.nodes.iter().map(|node| (&node.node, role(node))).collect();
+        nodes.extend(unpolled(views).map(|member| (&member.node, Role::Unpolled)));
         if let Some(scope) = self.scope(&views.resource) {
             scope.set_nodes(&views.resource, &nodes);
         }
@@ -115,14 +117,14 @@ impl CoverageTracker {
             None => Supply::Available,
         };
         self.set(&views.resource, Need::Gossip, supply);
-        if let Some(leader) = unpolled_leader(views) {
-            self.lose_leader(&views.resource, leader);
+        if let Some(leader) = unpolled(views).find(|member| member.role == MemberRole::Leader) {
+            self.lose_leader(&views.resource, &leader.node);
         }
     }
 
     fn lose_leader(&mut self, cluster: &Resource, leader: &str) {
         let reason = format!("the source does not poll the leader, {leader}");
-        let supply = Shortage::Missing.because(&reason, "list all nodes in `nodes`, or set `discover = true`");
+        let supply = Shortage::Missing.because(&reason, POLL_ALL);
         for &need in Kind::all_needs().iter().filter(|need| need.is_of_cluster() && need.is_scraped()) {
             if self.supply(cluster, need).and_then(Supply::shortage) < Some(Shortage::Off) {
                 self.set(cluster, need, supply.clone());
@@ -147,13 +149,12 @@ impl CoverageTracker {
     }
 }
 
-/// Returns the leader if all nodes respond, and it is none of them.
-fn unpolled_leader(views: &ClusterViews) -> Option<&Name> {
-    let first = views.nodes.first()?.view.as_ref().ok()?;
-    let leader = &first.members.iter().find(|member| member.alive && member.role == MemberRole::Leader)?.node;
+/// Returns the live members that are none of the polled nodes. That is only certain if all of those respond.
+fn unpolled(views: &ClusterViews) -> impl Iterator<Item = &Member> {
     let is_other =
-        |node: &NodeView| node.view.as_ref().is_ok_and(|view| view.own.as_ref().is_some_and(|own| own != leader));
-    views.nodes.iter().all(is_other).then_some(leader)
+        |node: &NodeView, member: &Member| node.view.iter().flat_map(|view| &view.own).any(|own| *own != member.node);
+    let members = views.nodes.iter().take(1).flat_map(|node| &node.view).flat_map(|view| &view.members);
+    members.filter(move |member| member.alive && views.nodes.iter().all(|node| is_other(node, member)))
 }
 
 fn node_of(resource: &Resource) -> Resource {

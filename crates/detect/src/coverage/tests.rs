@@ -293,9 +293,10 @@ fn consumers_are_lost_when_the_leader_is_not_polled() {
         written: None,
         details: Vec::new(),
     });
-    run.play(10, &[of_cluster("subscription-parked", &Supply::Available)]);
+    run.play(10, &[of_cluster("subscription-parked", &Supply::Available), has("a", MEMORY)]);
     let cause = run.play(310, &[Signal::Views(views)]).unwrap().cause;
     assert_eq!(cause, "Not watched: subscription-parked. The source does not poll the leader, b.");
+    assert_eq!(run.result("memory-usage"), "not watched b");
 }
 
 #[test]

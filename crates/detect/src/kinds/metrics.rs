@@ -28,7 +28,7 @@ pub const METRICS_MISSING_REASON: &str = "kurrentdb.metrics_missing_reason";
 pub const TARGET_FAILING: &str = "tidegate.target_failing";
 /// Why it cannot be read, in the label `reason`.
 pub const TARGET_FAILING_REASON: &str = "tidegate.target_failing_reason";
-/// 1 for a projection that reads the whole log, if it stands below most others, or has not followed a new write of a client.
+/// 1 for a projection that reads the whole log, if it is behind most others, or has not followed a new write of a client.
 pub const MISSED_WRITE: &str = "kurrentdb.projection_missed_write";
 /// The messages that wait for a consumer, from the details of a subscription. It is a lower bound.
 pub const WAITING_MESSAGES: &str = "kurrentdb.persistent_sub_waiting_messages";
@@ -36,6 +36,8 @@ pub const WAITING_MESSAGES: &str = "kurrentdb.persistent_sub_waiting_messages";
 pub const RETRY_MESSAGES: &str = "kurrentdb.persistent_sub_retry_messages";
 /// The time after which a subscription repeats a message; 0 for never.
 pub const MESSAGE_TIMEOUT: &str = "kurrentdb.persistent_sub_message_timeout_seconds";
+/// How often a subscription repeats a message before it parks it.
+pub const MAX_RETRIES: &str = "kurrentdb.persistent_sub_max_retries";
 /// 1 if too few calls have failed for their share to count.
 pub const FEW_FAILED_CALLS: &str = "kurrentdb.failed_calls_few";
 /// The longest recent pause of the garbage collector, as the server reports it.

@@ -37,6 +37,8 @@ struct Growth {
     /// The lowest value of the last period, and of the one before the growth.
     last: Option<f64>,
     start: f64,
+    /// The lowest value of the last period with growth.
+    peak: f64,
     /// The number of periods in a row with growth.
     periods: i64,
     /// Whether the last period had none. One pause is allowed, as between two runs of an hourly job.
@@ -82,24 +84,32 @@ impl Growth {
         {
             self.usual = Some((last, at));
         }
-        let has_grown = self.last.replace(lowest).is_some_and(|last| lowest > last);
+        // A leak in office hours pauses at night, but its level stays. Then only a new peak is growth.
+        let is_held = self.periods >= PERIODS && self.has_doubled(lowest);
+        let has_grown = self.last.replace(lowest).is_some_and(|last| lowest > last) && (!is_held || lowest > self.peak);
+        if has_grown {
+            self.peak = lowest;
+        }
         let had_paused = std::mem::replace(&mut self.has_paused, !has_grown);
         if has_grown || (self.periods > 0 && !had_paused) {
             self.periods += 1;
             self.first_load = self.first_load.or(load);
-        } else {
+        } else if !is_held {
             self.periods = 0;
             self.first_load = None;
             self.start = lowest;
         }
         let level = lowest.min(value);
-        let has_doubled = level - self.start >= self.start.max(LEAST_GROWTH);
         // More clients make more calls, as on each morning. Leaked ones make none.
         let has_more_load = self.first_load.zip(load).is_some_and(|(first, load)| load > first * CLEARLY_MORE);
         let is_usual = self.usual.is_some_and(|(usual, _)| level <= usual * CLEARLY_MORE);
-        // No morning lasts three times as long.
+        // Growth for three times as long counts as a leak at any load.
         let is_routine = (has_more_load || is_usual) && self.periods < 3 * PERIODS;
-        has_grown && self.periods >= PERIODS && has_doubled && !is_routine
+        has_grown && self.periods >= PERIODS && self.has_doubled(level) && !is_routine
+    }
+
+    fn has_doubled(&self, level: f64) -> bool {
+        level - self.start >= self.start.max(LEAST_GROWTH)
     }
 }
 

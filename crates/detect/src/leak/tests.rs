@@ -67,3 +67,19 @@ fn issue_closes_when_the_calls_fall_or_stay_also_after_a_restart() {
         assert_eq!((verdicts(std::slice::from_ref(&last)), cause(&last)), (vec![verdict.to_owned()], expected));
     }
 }
+
+#[test]
+fn rise_of_clients_that_make_more_calls_is_a_leak_only_if_it_stays() {
+    let office_hours = |minute: f64| leak((minute / 1_440.0).floor() * 400.0 + (minute % 1_440.0).min(400.0));
+    for (exponent, minutes, opens) in [(1, 400, true), (2, 1_440, false), (2, 2_880, true)] {
+        let mut detector = detector();
+        let mut findings = Vec::new();
+        for minute in 0..minutes {
+            let total =
+                Sample::new(CALLS, node("a"), (minute as f64).powi(exponent), "1", at(minute * 60)).expect("finite");
+            observe(&mut detector, &total.with_labels([("kind", "total")].into_iter().collect()).into());
+            findings.extend(play(&mut detector, minute..minute + 1, office_hours));
+        }
+        assert_eq!(!findings.is_empty(), opens);
+    }
+}

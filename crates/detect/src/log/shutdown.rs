@@ -12,26 +12,38 @@ const DURATION: TimeDelta = TimeDelta::minutes(1);
 /// The time after a line in which the next process cannot have failed yet. In a container, it has the same ID.
 const SAME_PROCESS: TimeDelta = TimeDelta::seconds(1);
 
-/// The nodes that are shutting down, each with its process ID and the time of the last line of its shutdown.
+/// The nodes that are shutting down.
 #[derive(Debug, Default)]
-pub(super) struct Shutdowns(BTreeMap<Resource, (Option<u64>, DateTime<Utc>)>);
+pub(super) struct Shutdowns(BTreeMap<Resource, Shutdown>);
+
+#[derive(Debug)]
+struct Shutdown {
+    process: Option<u64>,
+    /// The time of its last step, and of the last step or error.
+    at: DateTime<Utc>,
+    last_line_at: DateTime<Utc>,
+}
 
 impl Shutdowns {
     #[inline]
     pub(super) fn observe(&mut self, record: &LogRecord) {
         if record.message.starts_with("=====") && record.message.contains("] IS SHUT") {
-            self.0.retain(|_, (_, at)| (record.at - *at).abs() <= TimeDelta::days(1));
-            self.0.insert(record.resource.clone(), (process(record), record.at));
+            self.0.retain(|_, shutdown| (record.at - shutdown.at).abs() <= TimeDelta::days(1));
+            self.0.insert(
+                record.resource.clone(),
+                Shutdown { process: process(record), at: record.at, last_line_at: record.at },
+            );
         }
     }
 
     /// Returns whether a shutdown has caused an error. One that causes the shutdown is logged before it.
     pub(super) fn explains(&mut self, error: &LogRecord) -> bool {
-        let Some((id, last)) = self.0.get_mut(&error.resource) else { return false };
-        let limit = if is_interrupted(error) { DURATION } else { SAME_PROCESS };
-        let is_explained = *id == process(error) && (TimeDelta::zero()..=limit).contains(&(error.at - *last));
+        let Some(shutdown) = self.0.get_mut(&error.resource) else { return false };
+        let is_during =
+            shutdown.process == process(error) && (TimeDelta::zero()..=DURATION).contains(&(error.at - shutdown.at));
+        let is_explained = is_during && (is_interrupted(error) || error.at - shutdown.last_line_at <= SAME_PROCESS);
         if is_explained {
-            *last = error.at;
+            shutdown.last_line_at = error.at;
         }
         is_explained
     }

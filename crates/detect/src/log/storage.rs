@@ -82,7 +82,7 @@ fn failed_read(record: &LogRecord) -> Option<Problem> {
     } else if record.message.contains("AllEvents")
         && ["InvalidReadException", "ArgumentOutOfRange"].iter().any(|name| exception.contains(name))
     {
-        let cause = "A client may have sent an invalid position in $all: the node found no record there";
+        let cause = "The node found no valid record at the position in $all that a client has sent";
         Some(Problem { severity: Severity::Warning, ..problem(cause, Some(CHECK_POSITION)) })
     } else if exception.contains("InvalidReadException") {
         // The node's own index has led to this record.

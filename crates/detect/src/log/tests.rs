@@ -454,3 +454,11 @@ fn stale_issue_from_before_a_restart_keeps_its_text_until_a_sign_of_the_node() {
     assert_eq!(verdicts(&findings), ["800 met", "1400 cleared"]);
     assert_eq!(cause(&findings[0]), "The node first logged this at 2023-11-14 22:13:20 UTC.");
 }
+
+#[test]
+fn fatal_error_of_an_orderly_shutdown_is_no_crash() {
+    let shutdown = || Line(10, "========== [10.20.0.1:2113] IS SHUT DOWN.");
+    assert_eq!(node_fatal(&[shutdown(), Fatal(10)]), [""; 0]);
+    assert_eq!(node_fatal(&[Fatal(10), shutdown()]), ["10 met"], "it has caused the shutdown");
+    assert_eq!(node_fatal(&[shutdown(), Fatal(15)]), ["15 met"], "the next start has failed");
+}

@@ -1,6 +1,6 @@
 //! Finds out whether the consumer of a subscription acknowledges its messages. Times are in milliseconds.
 //!
-//! The server counts no acknowledgements. The checkpoint stands during a replay or a long job, and also passes parked
+//! The server counts no acknowledgements. The checkpoint does not advance during a replay or a long job, and also passes parked
 //! messages. But timeouts alone cause at most one delivery for each message in flight and each timeout.
 
 use serde::{Deserialize, Serialize};
@@ -12,6 +12,9 @@ use super::round::Round;
 pub const MIN_CHECKPOINT: f64 = 10.0;
 /// The server's default timeout of a message, in seconds.
 const DEFAULT_TIMEOUT: f64 = 30.0;
+const DEFAULT_MAX_RETRIES: f64 = 10.0;
+/// The least size of an event in the log. The backlog in `$all` is in bytes.
+const EVENT_BYTES: f64 = 100.0;
 
 /// A sign in one round that the consumer has acknowledged a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -30,12 +33,12 @@ pub(super) struct Acknowledgements {
     /// The deliveries and the replayed messages since the last checkpoint.
     deliveries: f64,
     replayed: f64,
-    silence: Option<Silence>,
+    unacknowledged: Option<Unacknowledged>,
 }
 
 /// A time with messages in flight, and without a sign of an acknowledgement.
 #[derive(Debug, Default, Serialize, Deserialize)]
-struct Silence {
+struct Unacknowledged {
     since: i64,
     last: i64,
     deliveries: f64,
@@ -49,13 +52,13 @@ struct Silence {
 
 impl Acknowledgements {
     pub(super) fn reset(&mut self) {
-        self.silence = None;
+        self.unacknowledged = None;
     }
 
     pub(super) fn skip(&mut self, pause: i64) {
-        if let Some(silence) = &mut self.silence {
-            silence.since += pause;
-            silence.last += pause;
+        if let Some(period) = &mut self.unacknowledged {
+            period.since += pause;
+            period.last += pause;
         }
     }
 
@@ -71,30 +74,39 @@ impl Acknowledgements {
         {
             self.replayed = self.replayed.max(self.deliveries + retries);
         }
-        if let Some(silence) = &mut self.silence {
-            silence.add(round, exhausted);
+        if let Some(period) = &mut self.unacknowledged {
+            period.add(round, exhausted);
         }
         let sign = self.sign(round, exhausted);
         // A consumer that crashes at a message can be gone at each scrape.
-        let is_crashing = round.is_abandoned() && (round.delivered() > 0.0 || self.silence.is_some());
-        let has_parked = exhausted > 0.0 || self.silence.as_ref().is_some_and(|silence| silence.exhausted > 0.0);
+        let is_crashing = round.is_abandoned() && (round.delivered() > 0.0 || self.unacknowledged.is_some());
+        let has_parked = exhausted > 0.0 || self.unacknowledged.as_ref().is_some_and(|period| period.exhausted > 0.0);
         if sign == Sign::None && (round.in_flight() > 0.0 || is_crashing || has_parked) {
-            self.silence.get_or_insert(Silence { since: round.at, last: round.at, exhausted, ..Silence::default() });
+            self.unacknowledged.get_or_insert(Unacknowledged {
+                since: round.at,
+                last: round.at,
+                exhausted,
+                ..Unacknowledged::default()
+            });
         } else {
-            self.silence = None;
+            self.unacknowledged = None;
         }
         sign
     }
 
     /// Returns since when the server has been repeating messages without an acknowledgement.
     pub(super) fn missing_since(&self, round: &Round) -> Option<i64> {
+        // After the last message was parked, nothing is repeated, and nothing waits.
+        if round.delivered() <= round.change(Role::InFlight).max(0.0) && !round.is_abandoned() {
+            return None;
+        }
         // A slow consumer would have caused a checkpoint by now.
-        let silence = self.silence.as_ref().filter(|silence| silence.deliveries >= 2.0 * MIN_CHECKPOINT)?;
+        let period = self.unacknowledged.as_ref().filter(|period| period.deliveries >= 2.0 * MIN_CHECKPOINT)?;
         let fits_timeouts = match round.latest(Role::Timeout) {
-            Some(timeout) => silence.deliveries <= silence.timeouts(timeout),
-            None => silence.deliveries >= silence.timeouts(DEFAULT_TIMEOUT) / 2.0,
+            Some(timeout) => period.deliveries <= period.timeouts(timeout),
+            None => period.deliveries >= period.timeouts(DEFAULT_TIMEOUT) / 2.0,
         };
-        (fits_timeouts || round.is_abandoned() || self.is_repeating(round, silence)).then_some(silence.since)
+        (fits_timeouts || round.is_abandoned() || self.is_repeating(round, period)).then_some(period.since)
     }
 
     fn sign(&mut self, round: &Round, exhausted: f64) -> Sign {
@@ -114,7 +126,9 @@ impl Acknowledgements {
         // The checkpoint of `$all` also moves without a consumer.
         if round.has_risen(Role::AllCheckpoint) {
             let has_delivered = round.get(Role::Processed).is_none() || round.has_risen(Role::Processed);
-            return std::mem::take(&mut self.parked) == 0.0 && has_delivered;
+            let parked = std::mem::take(&mut self.parked);
+            let deliveries = std::mem::take(&mut self.deliveries);
+            return has_delivered && (parked == 0.0 || deliveries > attempts(round) * (parked + round.in_flight()));
         }
         let passed = round.change(Role::Checkpoint).max(0.0);
         // It also passes the messages that were acknowledged before, and were too few for a checkpoint.
@@ -123,29 +137,28 @@ impl Acknowledgements {
         passed > explained
     }
 
-    /// Returns whether the consumer receives further messages, although the checkpoint stands.
+    /// Returns whether the consumer receives further messages, although the checkpoint does not advance.
     fn is_responding(&self, round: &Round) -> bool {
-        let Some(silence) = self.silence.as_ref().filter(|_| round.is_serving()) else { return false };
-        let margin = silence.most_in_flight + MIN_CHECKPOINT;
+        let Some(period) = self.unacknowledged.as_ref().filter(|_| round.is_serving()) else { return false };
+        let margin = period.most_in_flight + MIN_CHECKPOINT;
         let timeout = round.latest(Role::Timeout);
-        let exceeds_timeouts = silence.deliveries > silence.timeouts(timeout.unwrap_or(DEFAULT_TIMEOUT)) + margin;
+        let exceeds_timeouts = period.deliveries > period.timeouts(timeout.unwrap_or(DEFAULT_TIMEOUT)) + margin;
         // Without the details, the timeout may be shorter. Then a replay or new events must explain the deliveries.
-        let is_explained =
-            self.replayed > 0.0 || (silence.deliveries - silence.new_events).abs() <= MIN_CHECKPOINT / 2.0;
-        exceeds_timeouts && (timeout.is_some() || is_explained) && !self.is_repeating(round, silence)
+        let is_explained = self.replayed > 0.0 || (period.deliveries - period.new_events).abs() <= MIN_CHECKPOINT / 2.0;
+        exceeds_timeouts && (timeout.is_some() || is_explained) && !self.is_repeating(round, period)
     }
 
     /// Returns whether most deliveries are certain to be repetitions, such as for a consumer that rejects each message.
-    fn is_repeating(&self, round: &Round, silence: &Silence) -> bool {
-        let messages = round.backlog().map(|backlog| backlog + self.replayed + silence.most_in_flight);
-        // By default, the server delivers a message 11 times.
+    fn is_repeating(&self, round: &Round, period: &Unacknowledged) -> bool {
+        let unit = if round.get(Role::AllCheckpoint).is_some() { EVENT_BYTES } else { 1.0 };
+        let messages = round.backlog().map(|backlog| backlog / unit + self.replayed + period.most_in_flight);
         let is_parking =
-            silence.exhausted > 1.0 && silence.deliveries <= 11.0 * (silence.exhausted + silence.most_in_flight);
+            period.exhausted > 1.0 && period.deliveries <= attempts(round) * (period.exhausted + period.most_in_flight);
         is_parking || messages.is_some_and(|messages| self.deliveries > 2.0 * messages)
     }
 }
 
-impl Silence {
+impl Unacknowledged {
     fn add(&mut self, round: &Round, exhausted: f64) {
         // A new leader or connection fills the free slots, which shows nothing.
         if !round.has_restarted() {
@@ -167,4 +180,9 @@ impl Silence {
 /// Returns the messages that were parked after their last retry in a round. Older servers do not report the reason.
 fn exhausted(round: &Round) -> f64 {
     round.change(if round.get(Role::Exhausted).is_some() { Role::Exhausted } else { Role::Parked }).max(0.0)
+}
+
+/// Returns how often the server delivers a message at most.
+fn attempts(round: &Round) -> f64 {
+    round.latest(Role::MaxRetries).unwrap_or(DEFAULT_MAX_RETRIES) + 1.0
 }

@@ -15,7 +15,7 @@ use crate::sequence::{Sequence, Span};
 /// and may then hang at the same one.
 const SETTLE: i64 = 60_000;
 /// The number of rounds with a missed write that show work. A client can also write to a stream that projections skip.
-const ENOUGH_WRITES: u32 = 3;
+const ENOUGH_MISSED_ROUNDS: u32 = 3;
 /// The name of the position in the evidence, if the projection reports no work itself.
 const HUNG_AT: &str = "tidegate.projection_hung_at";
 
@@ -65,7 +65,7 @@ impl Projection {
             return Verdict::Same;
         }
         let since = *self.since.get_or_insert(round.at);
-        let is_behind = self.missed.is_some_and(|(count, _)| count >= ENOUGH_WRITES);
+        let is_behind = self.missed.is_some_and(|(count, _)| count >= ENOUGH_MISSED_ROUNDS);
         let opens = round.at - since >= open_after && (is_behind || self.has_work(round));
         if !is_open && !opens {
             return Verdict::Same;

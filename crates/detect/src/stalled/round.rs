@@ -6,8 +6,16 @@ use tidegate_event::{Name, Reading, Sample};
 use super::metrics::{DELETED, METRICS, Role, Values};
 
 /// The roles that are not in the evidence: flags, and details that may be outdated.
-const HIDDEN: [Role; 7] =
-    [Role::Running, Role::Transition, Role::Unread, Role::MissedWrite, Role::Waiting, Role::Retry, Role::Timeout];
+const HIDDEN: [Role; 8] = [
+    Role::Running,
+    Role::Transition,
+    Role::Unread,
+    Role::MissedWrite,
+    Role::Waiting,
+    Role::Retry,
+    Role::Timeout,
+    Role::MaxRetries,
+];
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Round {

@@ -103,7 +103,8 @@ impl Subscription {
         }
         // A job may take 90 % of the group's timeout, if it holds up no other.
         let allowed = round.latest(Role::Timeout).filter(|_| self.is_drained && round.in_flight() > 0.0);
-        let is_long_job = |since: i64| allowed.is_some_and(|seconds| ((round.at - since) as f64) < seconds * 900.0);
+        let is_long_job =
+            |since: i64| allowed.is_some_and(|seconds| (round.at - since) as f64 / 1_000.0 < seconds * 0.9);
         if let Some(since) = self.waiting_since.filter(|since| has_lasted(*since) && !is_long_job(*since)) {
             return Some((why_waiting(round), since));
         }

@@ -112,7 +112,7 @@ impl Threshold {
             .of_cluster();
         Self::builder("subscription-parked", measure, Rule::consistently(0.0, Duration::from_mins(10)))
             .with_critical(100.0)
-.with_refinements(Refinements { is_critical_only_after_growth: true, ..Refinements::default() })
+            .with_refinements(Refinements { is_critical_only_after_growth: true, ..Refinements::default() })
             .with_wording(Parked)
             .with_subject("number of parked messages")
             .with_list(&list::SUBSCRIPTIONS)
@@ -127,7 +127,7 @@ impl Threshold {
     pub fn gc_pause() -> ThresholdBuilder {
         let measure = Measure::value(GC_PAUSE, "s").with_replacement(GC_PAUSE_BEFORE_ELECTION);
         Self::builder("gc-pause", measure, Rule::at_once(LONG_GC_PAUSE))
-            .with_refinements(Refinements { exemption: Some(SINGLE_GC_PAUSE), ..Refinements::default() })
+            .with_refinements(Refinements { exemption: Some(SINGLE_GC_PAUSE), exempted: "a single pause below 2.5 s without an election", ..Refinements::default() })
             .with_close(Rule::consistently(LONG_GC_PAUSE, CLOSE_AFTER))
             .with_wording(Seconds { subject: "Garbage collection pause", cause: "The longest recent pause was" })
             .with_subject("garbage collection pause")

@@ -25,7 +25,7 @@ impl Threshold {
         Self::builder("calls-failing", measure, Rule::consistently(0.01, Duration::from_mins(5)))
             .with_close(Rule::consistently(0.01, CLOSE_AFTER))
             .with_wording(FailedCalls)
-            .with_refinements(Refinements { exemption: Some(FEW_FAILED_CALLS), ..Refinements::default() })
+            .with_refinements(Refinements { exemption: Some(FEW_FAILED_CALLS), exempted: "occasional failures", ..Refinements::default() })
             .with_subject("share of failed calls")
             .with_remedy(
                 "Read the errors in the logs of the clients, and on the node: journalctl -u kurrentdb -p err -n 50. Then check \

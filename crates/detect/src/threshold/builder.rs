@@ -73,6 +73,14 @@ impl ThresholdBuilder {
         self
     }
 
+    /// Returns the exception to the limits in words.
+    #[doc(hidden)]
+    pub fn exception(&self) -> Option<String> {
+        let Refinements { exemption, exempted, is_critical_only_after_growth, .. } = self.refinements;
+        let growth = is_critical_only_after_growth.then(|| "critical only after growth".to_owned());
+        exemption.map(|_| format!("ignores {exempted}")).or(growth)
+    }
+
     /// Sets the rule for closing: strictly below the limit, which is at most the opening limit. Default: one sample
     /// below it.
     pub fn with_close(mut self, close: Rule) -> Self {

@@ -6,6 +6,8 @@ use serde::{Deserialize, Serialize};
 pub(crate) struct Refinements {
     /// The metric with which a source marks the next value as harmless. A configured rule for opening removes it.
     pub(crate) exemption: Option<&'static str>,
+    /// The harmless values in words.
+    pub(crate) exempted: &'static str,
     /// Whether only a value that was seen to grow is critical. A configured critical limit removes this.
     pub(crate) is_critical_only_after_growth: bool,
     /// Whether the value is an age. Its source counts it again after each interruption, and reports 0 at the end.

@@ -40,6 +40,10 @@ impl Series {
         self.details.as_deref().unwrap_or(&NO_DETAILS)
     }
 
+    fn is_exempt(&self, at: i64) -> bool {
+        self.history.as_ref().is_some_and(|history| history.exempt_at == Some(at))
+    }
+
     fn details_mut(&mut self) -> &mut Details {
         self.details.get_or_insert_default()
     }
@@ -106,8 +110,7 @@ impl Tracked<Series> {
         if self.is_open() {
             return self.measure_while_open(rules, quotient, at, was_unknown);
         }
-        let is_exempt = self.state.history.as_ref().is_some_and(|history| history.exempt_at == Some(at));
-        if quotient.value <= rules.open.limit || is_exempt {
+        if quotient.value <= rules.open.limit || self.state.is_exempt(at) {
             self.state.sequence.end();
             self.state.explain(None);
             return Verdict::Same;
@@ -125,9 +128,9 @@ impl Tracked<Series> {
     fn measure_while_open(&mut self, rules: &Rules, quotient: Quotient, at: i64, was_unknown: bool) -> Verdict {
         // A number of things is never below zero.
         let is_below = quotient.value < rules.close.limit || (quotient.value == 0.0 && rules.close.limit == 0.0);
-        if !is_below {
+        if !is_below && !self.state.is_exempt(at) {
             self.state.sequence.end();
-        } else if self.state.sequence.extend(at, rules.close.span) {
+        } else if is_below && self.state.sequence.extend(at, rules.close.span) {
             self.state.sequence.end();
             self.close();
             return Verdict::Cleared;

@@ -119,12 +119,12 @@ fn limit_is_that_of_the_detector() {
 }
 
 #[test]
-fn leader_without_a_majority_is_no_measure_for_the_lag() {
+fn leader_with_a_follower_is_the_measure_for_the_lag_at_any_expected_size() {
     let readings = Readings::default();
     let Signal::Views(mut views) = round(0, &[("a", Some(500)), ("b", Some(200))]) else { panic!("a round") };
     views.expected = Some(5);
     readings.observe(&Signal::Views(views));
-    assert_eq!(readings.history(&node("b"), REPLICATION_LAG), []);
+    assert_eq!(readings.history(&node("b"), REPLICATION_LAG).len(), 1);
 }
 
 #[test]

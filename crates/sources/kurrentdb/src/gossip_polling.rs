@@ -76,7 +76,8 @@ impl GossipPoller {
             assembler: ViewAssembler::new(cluster.clone(), expected_voters, learned.voters),
             starts: Starts::new(intervals.real(START_WINDOW)),
             positions: Positions::new(intervals.pace),
-            targets: Targets::new(cluster.clone(), nodes, discover, learned.discovered, named),
+            targets: Targets::new(cluster.clone(), nodes, discover, learned.discovered, named)
+                .without_replaced(learned.replaced),
             schedule: Schedule::new(intervals, phase, trigger).with_ramp(&client.client.ramp),
             read_certificates: Vec::new(),
             plain: BTreeSet::new(),
@@ -103,8 +104,8 @@ impl GossipPoller {
         let (responses, certificates) = join(self.targets.poll(client, &mut self.assembler), certificates).await;
 
         let round = self.assembler.assemble(at, responses);
-        self.positions.is_leader_troubled =
-            leader(&round.check).is_some_and(|node| self.last_gossip.of(node).is_troubled);
+        self.positions.leader_has_failures =
+            leader(&round.check).is_some_and(|node| self.last_gossip.of(node).has_failures);
         let progress = self.positions.of_round(&round.entries, leader(&round.check), round.views.expected, at);
         let was_frequent = self.schedule.is_rechecking();
         self.schedule.finish_round(began, outcome(&round.check, &progress));
@@ -121,7 +122,11 @@ impl GossipPoller {
         let dates = unread.iter().zip(certificates).filter(|(node, _)| nodes.contains(node));
         signals.extend(dates.filter_map(|(node, expiry)| self.certificate_expiry(node, expiry?, at)));
         signals.extend(self.targets.take_signals());
-        let learned = Learned { voters: self.assembler.learned_voters(), discovered: self.targets.discovered() };
+        let learned = Learned {
+            voters: self.assembler.learned_voters(),
+            discovered: self.targets.discovered(),
+            replaced: self.targets.replaced.clone(),
+        };
         GossipRound { signals, learned, nodes }
     }
 

@@ -17,7 +17,7 @@ pub(crate) struct NodeValues {
     pub(crate) written: Option<u64>,
     pub(crate) epoch: Option<Name>,
     /// Whether its last metrics have shown failing calls or a blocked queue.
-    pub(crate) is_troubled: bool,
+    pub(crate) has_failures: bool,
     /// The time of the last round, and whether the node has responded; `None` if its gossip is not polled.
     pub(crate) round: Option<(DateTime<Utc>, bool)>,
     /// Whether it was the leader in that round.
@@ -45,8 +45,8 @@ impl LastGossip {
         }
     }
 
-    pub(crate) fn set_troubled(&self, node: Name, is_troubled: bool) {
-        self.nodes().entry(node).or_default().is_troubled = is_troubled;
+    pub(crate) fn set_has_failures(&self, node: Name, has_failures: bool) {
+        self.nodes().entry(node).or_default().has_failures = has_failures;
     }
 
     pub(crate) fn set_version(&self, node: Name, version: Name) {

@@ -248,7 +248,7 @@ impl MetricsPoller {
         let pause = self.pauses.measure(&samples, self.last_gossip.of(&self.node.name).epoch, origin, self.pace);
         let failed = self.failed_calls.measure(&samples, origin, self.pace);
         let has_failed_calls = failed.iter().any(|sample| *sample.name == *FAILED_CALLS_REASON);
-        self.last_gossip.set_troubled(self.node.name.clone(), has_failed_calls || !blocked.is_empty());
+        self.last_gossip.set_has_failures(self.node.name.clone(), has_failed_calls || !blocked.is_empty());
         samples.extend(failed);
         signals.reserve(samples.len() + supplies.len() + 2);
         for sample in tls.into_iter().chain(maintenance).chain(blocked).chain(pause).chain(samples) {

@@ -71,7 +71,7 @@ struct Subscription {
     /// The checkpoint in a stream or in `$all`.
     position: f64,
     /// The number of scrapes with work and without a checkpoint, since the details were last read.
-    standing: u32,
+    stuck_for: u32,
     has_details: bool,
 }
 
@@ -117,14 +117,14 @@ impl Subscriptions {
         }
     }
 
-    /// Reads the details of the subscriptions whose checkpoints have stood longest.
+    /// Reads the details of the subscriptions with the oldest checkpoints.
     async fn read_details(&mut self, client: &NodeClient, node: &Node, origin: Origin<'_>) -> Vec<Sample> {
         let mut due: Vec<_> =
             self.last.iter_mut().filter(|(key, one)| one.needs_details() && !self.consumers.is_deleted(key)).collect();
-        due.sort_by_key(|(_, one)| Reverse(one.standing));
+        due.sort_by_key(|(_, one)| Reverse(one.stuck_for));
         let mut requests = Vec::new();
         for (key, subscription) in due.into_iter().take(DETAILS_PER_SCRAPE) {
-            subscription.standing = 0;
+            subscription.stuck_for = 0;
             subscription.has_details = true;
             requests.push(details::request(key, client, node, origin));
         }
@@ -198,13 +198,13 @@ impl Subscription {
             || self.in_flight > 0.0
             || self.checkpoint.is_some_and(|checkpoint| self.end - checkpoint >= MIN_CHECKPOINT);
         if has_work && self.position <= last.position {
-            self.standing = last.standing.saturating_add(1);
+            self.stuck_for = last.stuck_for.saturating_add(1);
             self.has_details = last.has_details;
         }
     }
 
     fn needs_details(&self) -> bool {
-        self.standing >= if self.has_details { DETAILS_INTERVAL } else { 2 }
+        self.stuck_for >= if self.has_details { DETAILS_INTERVAL } else { 2 }
     }
 
     fn waits_since(&self, last: &Self) -> bool {
@@ -230,6 +230,6 @@ fn read(list: &Value) -> Option<BTreeMap<Key, &Value>> {
 /// Returns whether a subscription waits for the first read of its stream. A faulted one does that for ever. One to `$all` can
 /// search for a long time until an event matches its filter.
 fn is_unread(subscription: &Value) -> bool {
-    let is_reading = subscription["status"].as_str().is_some_and(|status| status.contains("OutstandingPageRequest"));
+    let is_reading = subscription["status"].as_str().is_some_and(|status| status.contains("Outstuck_forPageRequest"));
     is_reading && subscription["lastKnownEventPosition"].is_null() && subscription["eventStreamId"] != "$all"
 }

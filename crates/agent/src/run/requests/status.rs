@@ -107,7 +107,7 @@ mod tests {
         tokio::time::timeout(Duration::from_secs(30), checked).await.expect("a blind spot");
 
         let text = answer(&tools, Request::default()).await.expect("a status");
-        assert!(text.contains("not watched: lag\n    No series ") && !text.contains('\u{1b}'), "{text}");
+        assert!(text.contains("not watched: lag. No series ") && !text.contains('\u{1b}'), "{text}");
         let text = answer(&tools, Request { json: true, ..Request::default() }).await.expect("a status");
         let status: Value = serde_json::from_str(&text).expect("JSON");
         assert_eq!(status["blind_rules"], json!([{"name": "lag", "blind_spot": "No series \u{1b}[2J."}]));

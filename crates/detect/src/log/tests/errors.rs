@@ -27,6 +27,13 @@ fn errors_of_reads_and_of_the_index_open_an_issue() {
             Some("The index cannot find the end of a stream"),
         ),
         (LogLevel::Error, READ, SHUTDOWN, None),
+        (LogLevel::Error, READ, "System.ArgumentException: Read size too big", None),
+        (
+            LogLevel::Error,
+            "Error during processing ReadAllEventsForward request.",
+            "InvalidReadException",
+            Some("The node found no valid record"),
+        ),
         (LogLevel::Warning, "Error during processing ReadAllEventsForward request.", "InvalidReadException", None),
         (LogLevel::Error, "Unhandled exception while processing 0HN.", "", None),
     ] {
@@ -35,7 +42,7 @@ fn errors_of_reads_and_of_the_index_open_an_issue() {
         assert_eq!(findings.len(), usize::from(expected.is_some()), "{message} {exception}");
         assert!(expected.is_none_or(|expected| cause(&findings[0]).starts_with(expected)), "{findings:?}");
         let advises_restore = findings.iter().any(|finding| details(finding).remedy.contains("backup"));
-        assert_eq!(advises_restore, expected.is_some() && message == READ, "{findings:?}");
+        assert_eq!(advises_restore, message == READ && exception.starts_with("InvalidRead"), "{findings:?}");
     }
 }
 
@@ -58,4 +65,10 @@ fn fatal_error_names_the_merge_that_was_running() {
         let cause = ledger.apply(finding).expect("opens").cause;
         assert_eq!(cause.ends_with("was thrown. An index merge was running on a:2113."), is_named, "{cause}");
     }
+}
+
+#[test]
+fn crash_loop_after_an_orderly_shutdown_opens() {
+    let crash = |seconds| line(seconds, LogLevel::Fatal, "Exiting", SHUTDOWN);
+    assert_eq!(node_fatal(&[Line(0, "========== [a:2113] IS SHUT DOWN."), crash(40), crash(80)]), ["80 met"]);
 }

@@ -3,41 +3,39 @@
 use super::*;
 use crate::kinds::metrics::{SUBSYSTEM_DOWN, SUBSYSTEM_DOWN_REASON};
 
-fn at_the_end(position: f64, log_end: f64) -> [(&'static str, f64); 7] {
-    let mut round = [("projection_log_end", log_end); 7];
+fn at_the_end(position: f64, has_missed: bool) -> [(&'static str, f64); 7] {
+    let mut round = [(if has_missed { "projection_missed_write" } else { "projection_log_end" }, 1.0); 7];
     round[..6].copy_from_slice(&statistics(1.0, position, 0.0, 0.0));
     round
 }
 
 #[test]
-fn projection_at_100_percent_opens_while_the_log_grows() {
+fn projection_at_100_percent_opens_when_it_misses_rare_writes() {
     let mut detector = projection_detector();
-    let opened = play(&mut detector, 0..13, |minute| at_the_end(9.0, minute * 1_000.0));
+    let opened = play(&mut detector, 0..13, |minute| at_the_end(9.0, minute % 4.0 > 0.0 && minute % 4.0 < 2.0));
     assert_eq!(verdicts(&opened), ["720 met"]);
     assert!(
-        cause(&opened[0]).ends_with("It reports 100 %, but its position does not advance while the log grows."),
+        cause(&opened[0]).ends_with("It reports 100 %, but its position has not followed the writes of clients."),
         "{opened:?}"
     );
-    assert_eq!(play(&mut detector, 13..14, |_| at_the_end(9.0, 12_000.0)).len(), 1);
-    assert_eq!(play(&mut detector, 14..30, |_| at_the_end(9.0, 12_000.0)), [], "the writes only pause");
-    assert_eq!(verdicts(&play(&mut detector, 30..32, |_| at_the_end(11_900.0, 12_000.0))), ["1860 cleared"]);
+    assert_eq!(play(&mut detector, 13..30, |_| at_the_end(9.0, false)), [], "the writes only pause");
+    assert_eq!(verdicts(&play(&mut detector, 30..32, |_| at_the_end(11_900.0, false))), ["1860 cleared"]);
 }
 
 #[test]
 fn projection_at_100_percent_stays_open_after_its_restart_until_it_passes_its_position() {
     let mut detector = projection_detector();
-    play(&mut detector, 0..14, |minute| at_the_end(9.0, minute * 1_000.0));
+    play(&mut detector, 0..14, |minute| at_the_end(9.0, minute % 4.0 > 0.0 && minute % 4.0 < 2.0));
     let mut findings = play(&mut detector, 14..15, |_| [("projection_running", 0.0)]);
-    findings.extend(play(&mut detector, 15..30, |_| at_the_end(9.0, 13_000.0)));
+    findings.extend(play(&mut detector, 15..30, |_| at_the_end(9.0, false)));
     assert!(verdicts(&findings).iter().all(|verdict| verdict.ends_with("met")), "{findings:?}");
-    let moved = play(&mut detector, 30..34, |_| at_the_end(12_900.0, 13_000.0));
+    let moved = play(&mut detector, 30..34, |_| at_the_end(12_900.0, false));
     assert_eq!(verdicts(&moved), ["1920 cleared"]);
 }
 
 #[test]
-fn rare_events_of_the_server_are_no_work() {
-    let log_end = |minute: f64| (minute / 4.0).floor() * 1_000.0;
-    assert_eq!(play(&mut projection_detector(), 0..60, |minute| at_the_end(9.0, log_end(minute))), []);
+fn two_missed_writes_are_no_work() {
+    assert_eq!(play(&mut projection_detector(), 0..60, |minute| at_the_end(9.0, (5.0..7.0).contains(&minute))), []);
 }
 
 /// Observes a projection that is in `status`, one round a minute.

@@ -117,17 +117,17 @@ fn growing_backlog_opens_and_closes_when_it_shrinks() {
         in_flight: 5.0,
         ..IDLE
     };
-    let opened = run(&mut subscription_detector(), 0..18, slow);
-    assert_eq!(verdicts(&opened), ["1020 met"]);
+    let opened = run(&mut subscription_detector(), 0..16, slow);
+    assert_eq!(verdicts(&opened), ["900 met"]);
     assert!(details(&opened[0]).summary.ends_with("falls further and further behind"));
-    assert!(cause(&opened[0]).ends_with("and is 3841 events behind."), "{opened:?}");
+    assert!(cause(&opened[0]).ends_with("and is 3361 events behind."), "{opened:?}");
 
     let mut restarted = subscription_detector();
     let issue = open_issue("subscription-stalled", opened[0].key.resource().clone(), details(&opened[0]).clone());
     observe(&mut restarted, &issue.into());
     assert_eq!(closes(&run(&mut restarted, 20..30, slow)), [""; 0], "it makes progress, but too little");
     let faster = |minute: f64| Group { checkpoint: 1_800.0 + (minute - 30.0) * 600.0, ..slow(minute) };
-    assert_eq!(closes(&run(&mut restarted, 30..40, faster)), ["The backlog of the subscription is shrinking."]);
+    assert_eq!(closes(&run(&mut restarted, 30..50, faster)), ["The backlog of the subscription has shrunk."]);
 }
 
 #[test]
@@ -166,4 +166,93 @@ fn cause_changes_when_a_consumer_connects_and_hangs() {
     run(&mut detector, 0..12, |_| Group { end: 900.0, connections: 0.0, ..IDLE });
     let findings = run(&mut detector, 12..15, |_| Group { end: 900.0, delivered: 105.0, in_flight: 5.0, ..IDLE });
     assert!(cause(&findings[0]).ends_with("but does not acknowledge them."), "{findings:?}");
+}
+
+#[test]
+fn backlog_that_grows_in_batches_is_one_warning() {
+    let batches = |size: f64| {
+        move |minute: f64| {
+            let done = minute * 100.0;
+            Group {
+                checkpoint: done,
+                end: ((minute / 5.0).floor() + 1.0) * size,
+                delivered: done,
+                in_flight: 5.0,
+                ..IDLE
+            }
+        }
+    };
+    assert_eq!(run(&mut subscription_detector(), 0..90, batches(500.0)), [], "it keeps up");
+    let findings = run(&mut subscription_detector(), 0..90, batches(700.0));
+    assert_eq!(details(&findings[0]).severity, Severity::Warning);
+    assert_eq!(closes(&findings), [""; 0]);
+}
+
+/// Returns the metrics and the details of a group with ten messages in flight.
+fn busy(checkpoint: f64, delivered: f64, parked: f64, waiting: f64, timeout: f64) -> [(&'static str, f64); 8] {
+    [
+        ("persistent_sub_checkpointed_event_number", checkpoint),
+        ("persistent_sub_last_known_event_number", 500.0),
+        ("persistent_sub_items_processed", delivered),
+        ("persistent_sub_in_flight_messages", 10.0),
+        ("persistent_sub_connections", 1.0),
+        ("persistent_sub_parked_messages", parked),
+        ("persistent_sub_waiting_messages", waiting),
+        ("persistent_sub_message_timeout_seconds", timeout),
+    ]
+}
+
+#[test]
+fn replay_is_quiet() {
+    let replay = |minute: f64| busy(500.0, minute * 60.0, if minute < 1.0 { 5e3 } else { 0.0 }, 100.0, 30.0);
+    assert_eq!(play(&mut subscription_detector(), 0..60, replay), []);
+}
+
+#[test]
+fn long_job_opens_only_near_its_timeout() {
+    let findings = play(&mut subscription_detector(), 0..56, |_| busy(490.0, 500.0, 0.0, 0.0, 3_600.0));
+    assert_eq!(verdicts(&findings), ["3300 met"]);
+}
+
+#[test]
+fn checkpoint_over_parked_messages_closes_nothing() {
+    let never_acknowledges = |minute: f64| {
+        let parked = (minute / 5.5).floor() * 10.0;
+        busy(parked, minute * 20.0, parked, 100.0, 30.0)
+    };
+    let findings = play(&mut subscription_detector(), 0..60, never_acknowledges);
+    assert_eq!(verdicts(&findings)[0], "660 met");
+    assert_eq!(closes(&findings), [""; 0]);
+}
+
+#[test]
+fn few_poison_messages_in_a_quiet_stream_are_no_stall() {
+    let poison = |minute: f64| {
+        let is_parked = minute > 5.0;
+        [
+            ("persistent_sub_items_processed", minute.min(5.5) * 6.0),
+            ("persistent_sub_in_flight_messages", if is_parked { 0.0 } else { 3.0 }),
+            ("persistent_sub_parked_messages", if is_parked { 3.0 } else { 0.0 }),
+            ("persistent_sub_connections", 1.0),
+        ]
+    };
+    assert_eq!(play(&mut subscription_detector(), 0..60, poison), []);
+}
+
+#[test]
+fn consumer_of_all_opens_only_if_its_retries_explain_the_deliveries() {
+    for (max_retries, opens) in [(10.0, false), (50.0, true)] {
+        let parking = |minute: f64| {
+            [
+                ("persistent_sub_checkpointed_event_commit_position", 1.0 + minute * 1e6),
+                ("persistent_sub_last_known_event_commit_position", 5e5 + minute * 1e6),
+                ("persistent_sub_items_processed", minute * 5_100.0),
+                ("persistent_sub_parked_messages", minute * 100.0),
+                ("persistent_sub_in_flight_messages", 10.0),
+                ("persistent_sub_connections", 1.0),
+                ("persistent_sub_max_retries", max_retries),
+            ]
+        };
+        assert_eq!(!play(&mut subscription_detector(), 0..30, parking).is_empty(), opens, "{max_retries}");
+    }
 }

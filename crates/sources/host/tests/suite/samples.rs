@@ -307,3 +307,21 @@ async fn basis_reports_logical_cores_and_limited_memory() {
     assert_eq!(basis(container()).await, (false, machine));
     assert_eq!(basis(container().with_cgroup(false)).await, (false, None));
 }
+
+#[tokio::test]
+async fn cores_of_an_lxc_container_match_the_origin_of_its_load() {
+    let machine = copy("bare");
+    let write = |path, text| fs::write(machine.path().join(path), text).expect("written");
+    fs::create_dir_all(machine.path().join("sys/fs/cgroup")).expect("created");
+    write("sys/fs/cgroup/pids.current", "40\n");
+    write("sys/devices/system/cpu/online", "0-1\n");
+    write("sys/devices/system/cpu/present", "0-7\n");
+    write(
+        "proc/self/mountinfo",
+        "60 29 0:9 /sys/devices/system/cpu /sys/devices/system/cpu rw - fuse.lxcfs lxcfs rw\n",
+    );
+    for (load, expected) in [("6.0 6.0 6.0 7/900 55\n", 4.0), ("0.5 0.5 0.5 1/40 55\n", 2.0)] {
+        write("proc/loadavg", load);
+        assert_eq!(cores(host(machine.path())).await, Some(expected), "{load}");
+    }
+}

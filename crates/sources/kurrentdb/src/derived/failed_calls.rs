@@ -45,7 +45,9 @@ impl FailedCalls {
             return Vec::new();
         };
         let reason = (share > 0.0).then(|| origin.gauge(FAILED_CALLS_REASON, &[("reason", reason)], 1.0)).flatten();
-        let few = (share > 0.0 && failed < ENOUGH_FAILURES).then(|| origin.gauge(FEW_FAILED_CALLS, &[], 1.0)).flatten();
+        // A single client that waits for each deadline makes few calls.
+        let is_enough = failed >= ENOUGH_FAILURES || (failed > 1.0 && share > 0.5);
+        let few = (share > 0.0 && !is_enough).then(|| origin.gauge(FEW_FAILED_CALLS, &[], 1.0)).flatten();
         reason.into_iter().chain(few).chain(origin.gauge(FAILED_CALLS, &[], share)).collect()
     }
 }

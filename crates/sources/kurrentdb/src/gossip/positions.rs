@@ -32,7 +32,7 @@ pub(crate) struct Positions {
     /// The first indexed position of each member that is starting, and its time.
     starting: BTreeMap<Name, (u64, DateTime<Utc>)>,
     /// Whether the metrics of the leader show failing calls or a blocked queue.
-    pub(crate) is_leader_troubled: bool,
+    pub(crate) leader_has_failures: bool,
     leader: Option<Leader>,
 }
 
@@ -83,7 +83,7 @@ impl Moment {
 
 impl Positions {
     pub(crate) fn new(pace: f64) -> Self {
-        Self { pace, writers: BTreeMap::new(), starting: BTreeMap::new(), is_leader_troubled: false, leader: None }
+        Self { pace, writers: BTreeMap::new(), starting: BTreeMap::new(), leader_has_failures: false, leader: None }
     }
 
     /// Evaluates a round. `leader`: the leader of the cluster, if it has exactly one. `voters`: the size of the cluster.
@@ -171,7 +171,7 @@ impl Positions {
         let uncommitted = leader.uncommitted.filter(|(_, rounds)| *rounds >= 2);
         let is_long = |since: Moment| has_grown && now.since(since, self.pace) >= LONG_TRANSACTION;
         leader.is_confirmed =
-            uncommitted.is_some_and(|(since, _)| leader.is_confirmed || self.is_leader_troubled || is_long(since));
+            uncommitted.is_some_and(|(since, _)| leader.is_confirmed || self.leader_has_failures || is_long(since));
         let uncommitted = uncommitted
             .filter(|_| leader.is_confirmed)
             .and_then(|(since, _)| Some((vec![name.clone()], has_waited(since)?)));
@@ -231,7 +231,9 @@ fn flushed_by_majority(entries: &Entries, voters: Option<u32>) -> Option<u64> {
     let live = entries.values().filter(|member| member.alive && !member.read_only);
     let mut positions: Vec<Option<u64>> = live.map(|member| member.flushed).collect();
     positions.sort_unstable_by(|a, b| b.cmp(a));
-    let voters = voters.map_or(positions.len(), |voters| voters as usize);
+    // There is a leader, so the live members are a majority, even if the expected size is too large.
+    let voters =
+        voters.map(|voters| voters as usize).filter(|voters| voters / 2 < positions.len()).unwrap_or(positions.len());
     *positions.get(voters / 2)?
 }
 

@@ -24,6 +24,8 @@ pub(crate) struct Targets {
     discover: bool,
     nodes: Vec<PolledNode>,
     entries: Vec<PolledNode>,
+    /// The configured nodes whose place a new member has taken. They are among the entry addresses.
+    pub(crate) replaced: BTreeSet<Name>,
     /// The last advertised address that was tried in place of the configured one.
     tried: Option<Address>,
     /// The nodes that were discovered before the source was opened, and may have left since.
@@ -54,11 +56,21 @@ impl Targets {
             configured,
             discover,
             entries: Vec::new(),
+            replaced: BTreeSet::new(),
             tried: None,
             former,
             is_full: false,
             ended: Vec::new(),
         }
+    }
+
+    /// Leaves out the configured nodes that were replaced before the start, unless no other is left.
+    pub(crate) fn without_replaced(mut self, replaced: BTreeSet<Name>) -> Self {
+        self.replaced = replaced;
+        if self.nodes.iter().any(|polled| !self.replaced.contains(&polled.node.name)) {
+            self.entries = self.nodes.extract_if(.., |polled| self.replaced.contains(&polled.node.name)).collect();
+        }
+        self
     }
 
     pub(crate) fn nodes(&self) -> Vec<Node> {
@@ -152,8 +164,9 @@ impl Targets {
 
     /// Follows the members of the cluster after a round.
     pub(crate) fn update(&mut self, round: &AssembledViews, client: &NodeClient, assembler: &mut ViewAssembler) {
+        self.restore_returned(&round.members);
+        self.remove_replaced(assembler, !round.members.is_empty());
         if self.discover {
-            self.remove_replaced(assembler);
             for node in self.remove_left(&round.views, &round.members) {
                 tracing::info!(cluster = %self.cluster, %node, "a discovered node has left the cluster");
                 assembler.forget(&node);
@@ -185,16 +198,29 @@ impl Targets {
         signals
     }
 
+    /// Polls a replaced address again when a member has it.
+    fn restore_returned(&mut self, members: &BTreeMap<Address, bool>) {
+        for node in self.configured.iter().filter(|node| members.get(&node.address) == Some(&true)) {
+            if self.replaced.remove(&node.name) && !self.is_polled(&node.address) {
+                self.nodes.extend(self.entries.extract_if(.., |entry| entry.node == *node));
+            }
+        }
+    }
+
     /// Stops polling the nodes whose place a new member has taken. A configured one stays as an entry address.
-    fn remove_replaced(&mut self, assembler: &mut ViewAssembler) {
-        let replaced: Vec<PolledNode> =
-            self.nodes.extract_if(.., |polled| assembler.is_replaced(&polled.node.address)).collect();
+    fn remove_replaced(&mut self, assembler: &mut ViewAssembler, has_gossip: bool) {
+        let is_replaced = |node: &Node| self.replaced.contains(&node.name) || assembler.is_replaced(&node.address);
+        if !has_gossip || self.nodes.iter().all(|polled| is_replaced(&polled.node)) {
+            return;
+        }
+        let replaced: Vec<PolledNode> = self.nodes.extract_if(.., |polled| is_replaced(&polled.node)).collect();
         for polled in replaced {
             let node = polled.node.name.clone();
             tracing::info!(cluster = %self.cluster, %node, "a new member has replaced this node");
             assembler.forget(&node);
             self.ended.push((node.clone(), format!("A member with another address has taken the place of {node}.")));
             if self.configured.contains(&polled.node) && self.entries.iter().all(|entry| entry.node != polled.node) {
+                self.replaced.insert(node);
                 self.entries.push(polled);
             }
         }
@@ -266,5 +292,17 @@ mod tests {
         let text = log.text();
         let warnings: Vec<&str> = text.lines().filter(|line| line.contains("WARN")).collect();
         assert!(matches!(warnings[..], [warning] if warning.contains("node.invalid:33")), "{text}");
+    }
+
+    #[test]
+    fn replaced_address_is_polled_again_when_a_member_has_it() {
+        let [a, b] = ["a", "b"].map(|host| Node::new(Address::new(host, 2113), true));
+        let targets =
+            Targets::new(Resource::new(), vec![a.clone(), b.clone()], false, BTreeSet::new(), BTreeSet::new());
+        let mut targets = targets.without_replaced([b.name.clone()].into());
+        targets.restore_returned(&[(b.address.clone(), false)].into());
+        assert_eq!(targets.nodes().len(), 1);
+        targets.restore_returned(&[(b.address.clone(), true)].into());
+        assert_eq!((targets.nodes(), targets.replaced.len()), (vec![a, b], 0));
     }
 }

@@ -32,7 +32,7 @@ impl Writes {
         let appends = samples.iter().filter(|sample| counts_writes(sample)).map(Sample::value).sum();
         let Some(last) = self.0.replace(Marks { front, log_end, appends }) else { return Vec::new() };
         let has_write = has_new_events || front > last.front || (appends > last.appends && log_end > last.log_end);
-        // Some projections also read links or deletions, so a few that are ahead prove nothing.
+        // Some projections also read links or deletions, so a few can stay ahead without a new write.
         let (_, middle) = positions[(positions.len() - 1) / 2];
         positions.retain(|(_, position)| *position <= last.front && (has_write || *position < middle));
         positions.into_iter().map(|(name, _)| name).collect()

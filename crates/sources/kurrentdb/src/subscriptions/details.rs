@@ -1,7 +1,7 @@
-//! Reads the details of a subscription whose checkpoint stands. They show whether that is a problem.
+//! Reads the details of a subscription whose checkpoint does not advance. They show whether that is a problem.
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use tidegate_detect::internal::{MESSAGE_TIMEOUT, RETRY_MESSAGES, WAITING_MESSAGES};
+use tidegate_detect::internal::{MAX_RETRIES, MESSAGE_TIMEOUT, RETRY_MESSAGES, WAITING_MESSAGES};
 use tidegate_event::Sample;
 
 use super::{NAMES, SUBSCRIPTIONS};
@@ -25,5 +25,10 @@ pub(super) async fn request(key: &Key, client: &NodeClient, node: &Node, origin:
         (RETRY_MESSAGES, retries),
         (MESSAGE_TIMEOUT, details["config"]["messageTimeoutMilliseconds"].as_f64()? / 1_000.0),
     ];
-    values.into_iter().map(|(name, value)| origin.gauge(name, &NAMES.labels_of(key), value)).collect()
+    let max_retries = details["config"]["maxRetryCount"].as_f64().map(|count| (MAX_RETRIES, count));
+    values
+        .into_iter()
+        .chain(max_retries)
+        .map(|(name, value)| origin.gauge(name, &NAMES.labels_of(key), value))
+        .collect()
 }

@@ -73,21 +73,22 @@ fn status(component: &str, status: &str, seconds: u32) -> String {
 }
 
 #[tokio::test(start_paused = true)]
-async fn scavenge_of_a_day_is_a_warning_also_if_the_agent_has_restarted() {
+async fn scavenge_is_a_warning_after_an_observed_day_and_stays_open_after_a_restart() {
     let running =
-        |scrape: u32| status("Scavenge", "Idle", 0) + &status("Scavenge", "Chunk Execution", 86_100 + scrape * 15);
+        |scrape: u32| status("Scavenge", "Idle", 0) + &status("Scavenge", "Chunk Execution", 200_000 + scrape * 4_200);
     let mut scene = leader().await;
     scene.run(4, running).await;
     assert_eq!(scene.open_kinds(), [""; 0]);
-    scene.restart_agent().await;
     scene.run(2, running).await;
+    scene.restart_agent().await;
+    scene.run(1, |_| running(24)).await;
     assert!(
         scene.texts()[0].starts_with("Scavenge on node a of cluster orders has not finished in 1 d"),
         "{:?}",
         scene.texts()
     );
     scene.restart_agent().await;
-    let closed = scene.run(1, |_| status("Scavenge", "Idle", 90_000)).await;
+    let closed = scene.run(1, |_| status("Scavenge", "Idle", 900_000)).await;
     assert_eq!(Vec::from_iter(closed), ["scavenge-slow: No scavenge is running."]);
 }
 

@@ -4,8 +4,9 @@ use std::fs;
 
 use tidegate_event::internal::{Shortage, Supply};
 use tidegate_event::{Event, Signal};
+use tidegate_source_tail::Tail;
 
-use super::{Reader, SECOND, append, text_tail};
+use super::{Reader, SECOND, append};
 
 /// Returns the shortage in the next report.
 async fn next_shortage(reader: &mut Reader) -> Option<Shortage> {
@@ -19,9 +20,9 @@ async fn next_shortage(reader: &mut Reader) -> Option<Shortage> {
 #[tokio::test(start_paused = true)]
 async fn log_is_missing_while_there_is_no_file() {
     let folder = tempfile::tempdir().expect("a folder");
-    let path = folder.path().join("app.log");
+    let path = folder.path().join("log20260725.json");
     append(&path, "");
-    let mut reader = Reader::new(text_tail(&path).with_coverage_reports(true));
+    let mut reader = Reader::new(Tail::builder(folder.path()).with_coverage_reports(true));
     assert_eq!(next_shortage(&mut reader).await, None);
     fs::remove_file(&path).expect("removed");
     next_shortage(&mut reader).await;

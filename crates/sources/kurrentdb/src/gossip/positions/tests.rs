@@ -31,11 +31,18 @@ fn entries(second: i64, members: &[Checkpoints]) -> Entries {
 
 /// Returns the samples of the last round as text. The rounds are 30 s apart, and `a` leads.
 fn last(rounds: impl IntoIterator<Item = Entries>) -> Vec<String> {
-    let mut positions = Positions::new(1.0);
+    last_of(Positions::new(1.0), None, rounds)
+}
+
+fn last_of(mut positions: Positions, voters: Option<u32>, rounds: impl IntoIterator<Item = Entries>) -> Vec<String> {
     let mut progress = Progress::default();
     for (second, entries) in (0..).step_by(30).zip(rounds) {
-        progress =
-            positions.of_round(&entries, Some(&"a".into()), None, DateTime::from_timestamp(second, 0).expect("a time"));
+        progress = positions.of_round(
+            &entries,
+            Some(&"a".into()),
+            voters,
+            DateTime::from_timestamp(second, 0).expect("a time"),
+        );
     }
     let text = |(name, node, value): (&str, Option<Name>, f64)| {
         format!("{} {} {value}", name.trim_start_matches("kurrentdb."), node.as_deref().unwrap_or("cluster"))
@@ -92,10 +99,16 @@ fn node_that_replaces_a_dead_one_holds_up_no_write() {
 }
 
 #[test]
-fn log_that_grows_twice_without_a_commit_waits_for_the_leader() {
+fn log_that_grows_without_a_commit_needs_failures_or_a_long_time() {
     let round = |end| [(end, end, 800); 3];
-    assert_eq!(after(&[&round(900), &round(950), &round(990)]), ["commit_wait_seconds a 30"]);
-    assert_eq!(after(&[&round(900), &round(950), &round(950)]), [""; 0]);
+    let growing = |count: u32| (0..count).map(|index| entries(i64::from(index) * 30, &round(900 + u64::from(index))));
+    let failing = || Positions { leader_has_failures: true, ..Positions::new(1.0) };
+    assert_eq!(last(growing(31)), [""; 0], "a transaction");
+    assert_eq!(last(growing(32)), ["commit_wait_seconds a 900"]);
+    for voters in [None, Some(6)] {
+        assert_eq!(last_of(failing(), voters, growing(3)), ["commit_wait_seconds a 30"]);
+    }
+    assert_eq!(last_of(failing(), None, growing(2).chain([entries(60, &round(901))])), [""; 0], "a scavenge");
 }
 
 #[test]

@@ -114,7 +114,7 @@ fn more_free_than_total_memory_is_reported_as_missing() {
     let scrape = read(&old, options()).expect("a scrape");
     assert_eq!(value(&scrape, "system.memory.used"), None);
     assert!(
-        reason(&scrape, Memory).ends_with("more than the total of 38.4 GiB reported by the server"),
+        reason(&scrape, Memory).contains("more than the total of 38.4 GiB reported by the server"),
         "{:?}",
         scrape.missing
     );
