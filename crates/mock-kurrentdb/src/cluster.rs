@@ -11,7 +11,7 @@ use tokio::sync::watch;
 
 use super::node::Node;
 use super::response;
-use super::world::World;
+use super::world::{STEP, World};
 use super::{ClusterBuilder, Reply, State};
 
 /// A simulated KurrentDB cluster. Clones are the same cluster. Nodes have numbers, from 1.
@@ -45,9 +45,18 @@ impl Cluster {
 
     /// Advances the simulated time.
     pub fn advance(&self, time: Duration) {
+        self.advance_in_steps(time, STEP);
+    }
+
+    /// Advances the simulated time in steps of 5 s. That is fast, but too coarse for elections and restarts.
+    pub fn skip(&self, time: Duration) {
+        self.advance_in_steps(time, Duration::from_secs(5));
+    }
+
+    fn advance_in_steps(&self, time: Duration, step: Duration) {
         let now = {
             let mut world = self.world();
-            world.advance(time);
+            world.advance(time, step);
             world.now
         };
         self.clock.set(now);

@@ -84,6 +84,7 @@ impl World {
             (!node.resigned, node.epoch.number, node.writer, std::cmp::Reverse(**voter))
         };
         let Some(winner) = voters.iter().max_by_key(rank).copied() else { return };
+        self.former.iter_mut().for_each(|(_, entry)| entry.state = State::Unknown);
         for voter in voters.iter().copied() {
             let stamp = self.nodes[voter].stamp(self.now);
             let node = &mut self.nodes[voter];

@@ -3,9 +3,10 @@
 use std::fmt::Write as _;
 
 use super::State;
-use super::figures::{Figures, Status};
+use super::figures::{Figures, Status, number};
 use super::node::Node;
 use super::table::{Family, SCOPES, Value, families};
+use super::workload::Series;
 use super::world::World;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,8 +28,9 @@ pub(crate) fn render(world: &World, index: usize, format: Format) -> String {
     if format == Format::Open {
         page.header(&shown, &node.instance.to_string());
     }
+    let workload = world.workload.as_ref().map(|workload| workload.series(node)).unwrap_or_default();
     for family in shown {
-        page.family(family);
+        page.family(family, &workload);
     }
     page.text.push_str("# EOF\n");
     page.text
@@ -66,7 +68,7 @@ impl Page {
         }
     }
 
-    fn family(&mut self, family: &Family) {
+    fn family(&mut self, family: &Family, workload: &[Series]) {
         let kind = if self.is_old { family.old_kind } else { family.kind };
         let name = self.name(family);
         let total = if self.is_old || kind != "counter" { "" } else { "_total" };
@@ -80,7 +82,11 @@ impl Page {
             let _ = writeln!(self.text, "# HELP {name}{suffix} {help}");
         }
         let end_of_header = self.text.len();
-        for series in &family.series {
+        for (_, labels, value) in workload.iter().filter(|(name, ..)| *name == family.name) {
+            self.sample(&format!("{name}{total}"), family, labels, &number(*value));
+        }
+        let is_replaced = self.text.len() > end_of_header;
+        for series in family.series.iter().filter(|_| !is_replaced) {
             match &series.value {
                 Value::Statuses => {
                     for Status { component, name: status, at } in std::mem::take(&mut self.figures.statuses) {

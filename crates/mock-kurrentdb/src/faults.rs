@@ -1,13 +1,17 @@
 //! Faults and changes that a test injects into a cluster.
 
+use std::net::IpAddr;
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
+use serde_json::json;
 
 use super::cluster::{Cluster, Diversion};
+use super::entry::Entry;
 use super::log::Truncation;
 use super::node::{Faults, HttpFault, Process};
 use super::roles::OWN_EVENTS;
+use super::table::families;
 use super::{State, Version};
 
 /// # Processes
@@ -40,6 +44,17 @@ impl Cluster {
         self.shut_down(node, false);
     }
 
+    /// Gives a node that is down another IP address, as a replaced pod gets. The gossip lists the former address as dead
+    /// for 30 minutes.
+    pub fn relocate(&self, node: usize, host: IpAddr) {
+        let former = self.with(node, |node| node.endpoint.clone());
+        let mut world = self.world();
+        let entries = world.nodes.iter_mut().filter_map(|other| other.view[node - 1].take());
+        let last = entries.max_by_key(|entry| entry.stamp);
+        world.former.extend(last.map(|entry| (former, Entry { alive: false, ..entry })));
+        world.nodes[node - 1].endpoint.host = host.to_string();
+    }
+
     /// Sets the version of a node from its next start on.
     pub fn upgrade(&self, node: usize, version: Version) {
         self.with(node, |node| node.next_version = version);
@@ -49,6 +64,9 @@ impl Cluster {
     pub fn scavenge(&self, node: usize) {
         let now = self.now();
         self.with(node, |node| node.scavenged_at = Some(now));
+        if let Some(workload) = &mut self.world().workload {
+            workload.completes_chunk = true;
+        }
     }
 
     /// Gives a node a scavenge that began `elapsed` ago, and runs until it [recovers](Self::recover).
@@ -140,6 +158,12 @@ impl Cluster {
         self.world().settings.disabled_metrics.push(name.to_owned());
     }
 
+    /// Turns off all metrics whose names start with none of `prefixes`. See [`disable_metric`](Self::disable_metric).
+    pub fn keep_metrics(&self, prefixes: &[&str]) {
+        let is_kept = |name: &str| prefixes.iter().any(|prefix| name.starts_with(prefix));
+        families().iter().filter(|family| !is_kept(family.name)).for_each(|family| self.disable_metric(family.name));
+    }
+
     /// Restores the permission that [`forbid`](Self::forbid) has removed.
     pub fn permit(&self, path: &str) {
         self.world().settings.forbidden.retain(|forbidden| forbidden != path);
@@ -198,6 +222,17 @@ impl Cluster {
     pub fn log(&self, node: usize) -> Vec<String> {
         self.with(node, |node| node.log.clone())
     }
+
+    /// Removes and returns the lines of a node's [log](Self::log).
+    pub fn take_log(&self, node: usize) -> Vec<String> {
+        self.with(node, |node| std::mem::take(&mut node.log))
+    }
+
+    /// Appends a line with this level, message and exception to the [log](Self::log) of a node.
+    pub fn log_exception(&self, node: usize, level: &str, message: &str, exception: &str) {
+        self.with(node, |_| ());
+        self.world().log(node - 1, message, json!({ "@l": level, "@x": exception }));
+    }
 }
 
 /// # Projections and persistent subscriptions
@@ -223,6 +258,9 @@ impl Cluster {
     /// Sets the number of parked messages of the subscription.
     pub fn park_messages(&self, count: u64) {
         self.world().consumers.parked = count;
+        if let Some(workload) = &mut self.world().workload {
+            workload.groups[0].parked = count;
+        }
     }
 
     /// Stops the checkpoints of the subscription, while the stream grows.

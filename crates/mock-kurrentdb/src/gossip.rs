@@ -119,6 +119,7 @@ impl World {
     }
 
     fn remove_dead_members(&mut self, index: usize) {
+        self.former.retain(|(_, entry)| self.now - entry.stamp <= DEAD_REMOVED_AFTER);
         let node = &mut self.nodes[index];
         if node.state.removes_dead_members() {
             let now = self.now + node.skew;

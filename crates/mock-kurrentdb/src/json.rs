@@ -56,6 +56,7 @@ pub(crate) fn gossip(world: &World, index: usize) -> String {
     let known =
         node.view.iter().zip(&world.nodes).filter_map(|(entry, other)| Some((entry.as_ref()?, &other.endpoint)));
     let mut members: Vec<_> = known.map(|(entry, endpoint)| member(entry, endpoint, world.settings.secure)).collect();
+    members.extend(world.former.iter().map(|(endpoint, entry)| member(entry, endpoint, world.settings.secure)));
     let port = node.endpoint.port;
     members.extend(node.dns_seeds.iter().map(|(host, entry)| address(entry, host, port)));
     members.sort_by(|a, b| {

@@ -29,7 +29,7 @@
 //! # Faults
 //! | | |
 //! |---|---|
-//! | processes | [`kill`](Cluster::kill), [`start`](Cluster::start), [`stop`](Cluster::stop), [`restart`](Cluster::restart), [`upgrade`](Cluster::upgrade), [`elect`](Cluster::elect), [`scavenge`](Cluster::scavenge) |
+//! | processes | [`kill`](Cluster::kill), [`start`](Cluster::start), [`stop`](Cluster::stop), [`restart`](Cluster::restart), [`relocate`](Cluster::relocate), [`upgrade`](Cluster::upgrade), [`elect`](Cluster::elect), [`scavenge`](Cluster::scavenge) |
 //! | network | [`partition`](Cluster::partition), [`heal`](Cluster::heal), [`interrupt`](Cluster::interrupt), [`divert`](Cluster::divert) |
 //! | responses | [`slow`](Cluster::slow), [`hang`](Cluster::hang), [`block`](Cluster::block), [`unavailable`](Cluster::unavailable), [`forbid`](Cluster::forbid), [`recover`](Cluster::recover) |
 //! | clocks, logs | [`skew`](Cluster::skew), [`stall`](Cluster::stall), [`fall_behind`](Cluster::fall_behind), [`set_write_rate`](Cluster::set_write_rate), [`diverge`](Cluster::diverge), [`log`](Cluster::log) |
@@ -94,6 +94,8 @@ mod tls;
 mod version;
 #[doc(hidden)]
 pub mod wire;
+#[doc(hidden)]
+pub mod workload;
 mod world;
 
 pub use builder::ClusterBuilder;

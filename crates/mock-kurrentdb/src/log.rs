@@ -47,11 +47,42 @@ impl World {
         self.log(index, "Truncation successful. Shutting down.", properties);
     }
 
-    /// Appends a line of level Information. `properties` is an object.
-    fn log(&mut self, index: usize, template: &str, mut properties: Value) {
+    pub(crate) fn log_shutting_down(&mut self, index: usize) {
+        if self.workload.is_some() {
+            self.log_state(index, "IS SHUTTING DOWN...");
+        }
+    }
+
+    /// Logs the end of an orderly stop. Sometimes the writer then flushes a file that is already closed.
+    pub(crate) fn log_shut_down(&mut self, index: usize) {
+        if self.workload.is_none() {
+            return;
+        }
+        self.log_state(index, "IS SHUT DOWN.");
+        if self.random.one_in(3) {
+            let fatal =
+                json!({ "@l": "Fatal", "@x": "System.ObjectDisposedException: Cannot access a closed Stream." });
+            self.log(index, "Unexpected error in StorageWriterService. Terminating the process...", fatal);
+            let exit = json!({ "@l": "Error", "exitCode": 1, "e": "Unexpected error in StorageWriterService" });
+            self.log(index, "Exiting with exit code: {exitCode}.\nExit reason: {e}", exit);
+        }
+    }
+
+    fn log_state(&mut self, index: usize, state: &str) {
+        let (host, port) = self.nodes[index].endpoint.client();
+        let source = "KurrentDB.Core.Services.VNode.ClusterVNodeController";
+        let properties = json!({ "httpEndPoint": format!("{host}:{port}"), "SourceContext": source });
+        self.log(index, &format!("========== [{{httpEndPoint}}] {state}"), properties);
+    }
+
+    /// Appends a line. `properties` is an object; the default of its level `@l` is Information.
+    pub(crate) fn log(&mut self, index: usize, template: &str, mut properties: Value) {
         let node = &mut self.nodes[index];
         let at = (self.now + node.skew).to_rfc3339_opts(SecondsFormat::Nanos, false);
-        (properties["@t"], properties["@mt"], properties["@l"]) = (at.into(), template.into(), "Information".into());
+        (properties["@t"], properties["@mt"]) = (at.into(), template.into());
+        if properties["@l"].is_null() {
+            properties["@l"] = "Information".into();
+        }
         node.log.push(properties.to_string());
     }
 }

@@ -8,6 +8,7 @@ use super::entry::{Entry, Epoch, Guid};
 use super::host::Host;
 use super::log::Truncation;
 use super::recorded::Replayed;
+use super::workload::Series;
 use super::{State, Version};
 
 /// The addresses of a node.
@@ -124,6 +125,9 @@ pub(crate) struct Node {
     pub(crate) statuses: Vec<(String, i64)>,
     /// The last values that it reported as the leader.
     pub(crate) reported: Vec<(&'static str, String)>,
+    pub(crate) reported_series: Vec<Series>,
+    /// The records of the workload before its start.
+    pub(crate) earlier_records: u32,
     pub(crate) truncation: Truncation,
     /// The start of the last scavenge.
     pub(crate) scavenged_at: Option<DateTime<Utc>>,
@@ -165,6 +169,8 @@ impl Node {
             stamped: DateTime::<Utc>::MIN_UTC,
             statuses: Vec::new(),
             reported: Vec::new(),
+            reported_series: Vec::new(),
+            earlier_records: 0,
             truncation: Truncation::default(),
             scavenged_at: None,
             #[cfg(feature = "tls")]

@@ -99,6 +99,9 @@ fn user(world: &World, request: &Request<Bytes>) -> User {
 
 fn route(world: &World, index: usize, request: &Request<Bytes>, is_known: bool) -> Response<Bytes> {
     let (node, path, method) = (&world.nodes[index], request.uri().path(), request.method());
+    if let Some(page) = world.workload.as_ref().and_then(|workload| workload.page(path, &world.consumers)) {
+        return if is_known { body("application/json; charset=utf-8", page.to_string()) } else { empty(401) };
+    }
     match path {
         "/gossip" | "/metrics" | "/info" | "/health/live" | "/license" | "/projections/any" | "/subscriptions" => {}
         _ => return empty(404),

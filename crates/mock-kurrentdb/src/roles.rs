@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::State;
 use super::entry::{Epoch, Guid};
 use super::log::Truncation;
+use super::workload::Workload;
 use super::world::World;
 
 /// The speed of a node that catches up, in bytes per second.
@@ -163,6 +164,7 @@ impl World {
     pub(crate) fn lead(&mut self, index: usize) {
         if self.nodes[index].state != State::Leader {
             self.consumers.restart();
+            self.workload.iter_mut().for_each(Workload::restart);
         }
         let node = &mut self.nodes[index];
         let number = node.epoch.number + 1;

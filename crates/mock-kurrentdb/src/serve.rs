@@ -122,6 +122,8 @@ async fn listen(cluster: Cluster, node: usize, protocol: Protocol, listener: Tcp
         if !cluster.listens(node) {
             open = None;
         } else if open.is_none() {
+            let host = cluster.with(node, |node| node.endpoint.host.parse());
+            let address = SocketAddr::new(host.unwrap_or(address.ip()), address.port());
             // If another program has taken the port, the next change tries again.
             open = TcpListener::bind(address).await.ok().map(|listener| (listener, JoinSet::new()));
         }

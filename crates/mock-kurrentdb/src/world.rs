@@ -10,11 +10,12 @@ use super::elections::{Election, Repetitions};
 use super::entry::{Entry, Guid};
 use super::gossip::Pending;
 use super::log::Truncation;
-use super::node::{Node, Process};
+use super::node::{Endpoint, Node, Process};
 use super::roles::{CATCH_UP_RATE, CAUGHT_UP};
+use super::workload::Workload;
 
 /// The duration of a step of the simulation.
-const STEP: Duration = Duration::from_millis(100);
+pub(crate) const STEP: Duration = Duration::from_millis(100);
 /// The time after which a silent replication connection counts as lost.
 const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(3);
 /// The shortest time without a connection during a restart, and the maximum random addition.
@@ -37,6 +38,9 @@ pub(crate) struct World {
     /// Gossip exchanges without a response.
     pub(crate) pending: Vec<Pending>,
     pub(crate) consumers: Consumers,
+    pub(crate) workload: Option<Workload>,
+    /// The former addresses of nodes, each with its dead entry.
+    pub(crate) former: Vec<(Endpoint, Entry)>,
     /// The expiry date of the license.
     pub(crate) license: Option<DateTime<Utc>>,
     pub(crate) random: Random,
@@ -54,28 +58,30 @@ impl World {
             repetitions: None,
             pending: Vec::new(),
             consumers: Consumers::new(),
+            workload: None,
+            former: Vec::new(),
             license: None,
             random,
         }
     }
 
-    pub(crate) fn advance(&mut self, time: Duration) {
+    pub(crate) fn advance(&mut self, time: Duration, step: Duration) {
         let until = self.now.checked_add_signed(TimeDelta::from_std(time).unwrap_or(TimeDelta::MAX));
         let until = until.unwrap_or(DateTime::<Utc>::MAX_UTC);
         while self.next_step <= until {
             self.now = self.next_step;
-            self.step();
-            self.next_step = self.now + STEP;
+            self.step(step);
+            self.next_step = self.now + step;
         }
         self.now = until;
     }
 
-    fn step(&mut self) {
+    fn step(&mut self, step: Duration) {
         for index in 0..self.nodes.len() {
-            self.nodes[index].host.advance(STEP);
+            self.nodes[index].host.advance(step);
             self.run_process(index);
         }
-        self.write();
+        self.write(step);
         for index in 0..self.nodes.len() {
             self.replicate(index);
         }
@@ -97,6 +103,7 @@ impl World {
         match self.nodes[index].process {
             Process::Starting { runs, .. } if runs <= now => self.begin(index),
             Process::Stopping { until, again } if until <= now => {
+                self.log_shut_down(index);
                 self.end(index);
                 if again {
                     self.start(index);
@@ -119,6 +126,7 @@ impl World {
 
     /// Ends the process of a node after `time`, and starts it again if `again`.
     pub(crate) fn stop(&mut self, index: usize, time: Duration, again: bool) {
+        self.log_shutting_down(index);
         let until = self.now + time;
         let node = &mut self.nodes[index];
         (node.process, node.leader) = (Process::Stopping { until, again }, None);
@@ -134,6 +142,7 @@ impl World {
         let listens = self.now + refuses;
         node.process = Process::Starting { listens, runs: listens + hangs };
         node.started = self.now;
+        node.earlier_records = self.workload.as_ref().map_or(0, |workload| workload.records);
         node.version = node.next_version;
         node.instance = Guid::new(&mut node.random);
     }
@@ -169,22 +178,26 @@ impl World {
         let now = self.now;
         if self.nodes[index].state == State::Leader && state != State::Leader {
             self.nodes[index].reported = self.consumers.measured(self.nodes[index].writer);
+            self.nodes[index].reported_series = self.workload.iter().flat_map(Workload::leader_series).collect();
         }
         self.nodes[index].set_state(state, now);
         self.refresh(index);
     }
 
     /// Appends events to the logs of leaders.
-    fn write(&mut self) {
-        #[expect(clippy::cast_possible_truncation, reason = "the bytes of 100 ms")]
-        let bytes = (self.settings.write_rate * STEP.as_secs_f64()) as i64;
+    fn write(&mut self, step: Duration) {
+        #[expect(clippy::cast_possible_truncation, reason = "the bytes of one step")]
+        let bytes = (self.settings.write_rate * step.as_secs_f64()) as i64;
         let mut has_leader = false;
         for node in self.nodes.iter_mut().filter(|node| node.is_up() && node.state == State::Leader) {
             node.writer += bytes;
+            if let Some(workload) = &mut self.workload {
+                workload.advance(step, &self.consumers, &mut node.writer);
+            }
             has_leader = true;
         }
         if has_leader {
-            self.consumers.advance(STEP);
+            self.consumers.advance(step);
         }
     }
 
