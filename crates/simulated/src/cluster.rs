@@ -12,16 +12,15 @@ use futures::{FutureExt, StreamExt, TryStreamExt};
 use tidegate_base::{Clock, Random};
 use tidegate_detect::Detector;
 use tidegate_event::internal::{Kind, Need, Supply};
-use tidegate_event::{ControlPlaneEvent, Cursor, LogRecord, Name, Notification, Resource, Sample, Signal, time};
+use tidegate_event::{ControlPlaneEvent, Cursor, Name, Notification, Resource, Signal, time};
 use tidegate_mock_kurrentdb as kurrentdb;
 use tidegate_source::{Intake, Source, SourceError, SourceErrorKind};
 use tidegate_source_kurrentdb::{KurrentDb, KurrentDbError};
-use tidegate_source_tail::Clef;
 use tokio::task::JoinSet;
 
 use crate::builder::Setup;
 use crate::names::Names;
-use crate::scenario::{CONFIRM, GOSSIP_INTERVAL, Report};
+use crate::scenario::{CONFIRM, GOSSIP_INTERVAL, Report, log_signal};
 use crate::story::{Play, Story};
 use crate::time::Scale;
 use crate::{Accelerated, ClusterBuilder, Progress, Scene};
@@ -220,17 +219,7 @@ impl Inner {
         let now = self.now();
         match report {
             Report::ProvisionFailed => Some(self.provision_failed().into()),
-            Report::Expiry { metric, node, after } => {
-                // Detectors compare it with simulated time.
-                let date = self.scale.simulated_time(now).checked_add_signed(after)?;
-                Sample::new(metric, self.node(node), date.timestamp() as f64, "s", now).ok().map(Signal::from)
-            }
-            Report::Volume { node, is_missing } => {
-                let volume = self.node(node).with_part("/backup");
-                let value = f64::from(u8::from(is_missing));
-                Sample::new("system.filesystem.missing", volume, value, "1", now).ok().map(Signal::from)
-            }
-            Report::Log { node, line } => Some(self.log(node, line)),
+            _ => report.of_node(|node| self.node(node), now, self.scale.simulated_time(now)),
         }
     }
 
@@ -243,8 +232,7 @@ impl Inner {
 
     /// Parses a log line of a node.
     fn log(&self, node: usize, line: &str) -> Signal {
-        let now = self.now();
-        LogRecord { at: now, ..Clef::new(self.node(node)).read(line.as_bytes(), now) }.into()
+        log_signal(self.node(node), line, self.now())
     }
 
     /// Creates the notification of the scenario, with a new id whenever the source is opened.

@@ -17,7 +17,7 @@ const GIB: u64 = 1 << 30;
 /// The memory of each node. KurrentDB reports a smaller total.
 pub(crate) const MEMORY: u64 = 16 * GIB;
 /// The size of each data volume.
-const DISK: u64 = 500 * GIB;
+pub(crate) const DISK: u64 = 500 * GIB;
 /// The random variation of the used shares, and of the number of tasks.
 pub(crate) const DISK_JITTER: f64 = 0.000_5;
 const MEMORY_JITTER: f64 = 0.004;
@@ -133,7 +133,7 @@ impl Play for Nodes {
     }
 }
 
-fn in_blocks(bytes: f64) -> u64 {
+pub(crate) fn in_blocks(bytes: f64) -> u64 {
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "between 0 and the size of a volume")]
     let blocks = (bytes / f64::from(BLOCK)).round() as u64;
     blocks * u64::from(BLOCK)

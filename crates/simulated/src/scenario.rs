@@ -9,9 +9,13 @@ use tidegate_mock_kurrentdb::Cluster;
 
 use crate::Scene;
 
+mod injection;
 mod issues;
 mod machines;
 mod overview;
+mod signals;
+
+pub(crate) use signals::log_signal;
 
 /// The interval at which the figures of the machines change.
 pub(crate) const CHANGE_INTERVAL: u32 = 10;
@@ -87,7 +91,8 @@ impl Scenario {
         self.name
     }
 
-    pub(crate) fn duration(&self) -> Duration {
+    /// Returns the duration in simulated time.
+    pub fn duration(&self) -> Duration {
         Duration::from_secs(self.length.into())
     }
 
