@@ -13,8 +13,12 @@
 //! | `INCIDENTS_DIR` | a folder with plain `*.jsonl` files, in place of `data` |
 
 mod alerts;
+#[path = "../shared/console.rs"]
+mod console;
 mod expected;
 mod incident;
+#[path = "../shared/service.rs"]
+mod service;
 mod setup;
 
 use std::env;

@@ -1,0 +1,73 @@
+//! A router with the default detectors, whose alerts a test collects.
+
+use std::sync::{Arc, Mutex};
+
+use async_trait::async_trait;
+use chrono::{DateTime, Utc};
+use tidegate_base::Clock;
+use tidegate_detect::{Detector, NodeFatal, ScavengeFailed};
+use tidegate_event::{Event, EventKind, IssueEvent};
+use tidegate_router::{Integration, Router, RouterBuilder, Subscription};
+use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
+use tokio::time::Instant;
+
+pub(crate) type Events = Arc<Mutex<Vec<IssueEvent>>>;
+
+/// Returns a router without sources that appends its alerts to `events`.
+pub(crate) fn router(clock: ScriptedClock, events: &Events) -> RouterBuilder {
+    let console = Console { profile: Profile::new("console").with_separate_updates(), events: Arc::clone(events) };
+    let console = Integration::new("console", console, Subscription::new([EventKind::Issue]));
+    Router::builder().with_detectors(detectors()).with_integration(console).with_clock(clock)
+}
+
+/// Returns the default detectors of an agent that reads the logs of the nodes.
+fn detectors() -> Vec<Box<dyn Detector>> {
+    let mut detectors = tidegate_detect::standard();
+    detectors.push(Box::new(NodeFatal::builder().build().expect("valid settings")));
+    detectors.push(Box::new(ScavengeFailed::new()));
+    detectors
+}
+
+/// Returns the start of the text that the console sink prints, on one line.
+pub(crate) fn text(event: &IssueEvent) -> String {
+    let resource = event.key.resource().to_string();
+    let location = if event.summary.contains(&resource) { String::new() } else { format!("where {resource}") };
+    let text = format!("{} {} {location} cause {}", event.severity.as_str(), event.summary, event.cause);
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// A clock that has this time at this instant of tokio's time.
+#[derive(Clone, Copy)]
+pub(crate) struct ScriptedClock(pub(crate) DateTime<Utc>, pub(crate) Instant);
+
+impl Clock for ScriptedClock {
+    fn now(&self) -> DateTime<Utc> {
+        self.0 + self.1.elapsed()
+    }
+}
+
+/// A sink that receives the same events as the console sink.
+struct Console {
+    profile: Profile,
+    events: Events,
+}
+
+#[async_trait]
+impl Sink for Console {
+    fn profile(&self) -> &Profile {
+        &self.profile
+    }
+
+    async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
+        for delivery in batch {
+            if let Event::Issue(issue) = &*delivery.event {
+                self.events.lock().expect("no panic").push(IssueEvent::clone(issue));
+            }
+        }
+        Ok(batch.iter().map(|_| Outcome::Accepted(None)).collect())
+    }
+
+    async fn probe(&self) -> Result<Probe, SinkError> {
+        unreachable!("no delivery fails")
+    }
+}
