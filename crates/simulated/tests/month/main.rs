@@ -1,0 +1,67 @@
+//! Plays a month of routine on the mock cluster, in scripted time, to the KurrentDB source, the detectors and the router.
+//! The routine must open nothing, except for nodes that are down. Each fault of `simulate` must open once, with its cause.
+//!
+//! **By default, the agent does not observe all 30 days.** It runs around each routine and each fault, and is stopped in
+//! the uneventful time between them. The cluster keeps running. Each month prints the hours that were observed.
+//!
+//! ```text
+//! TIDEGATE_SEEDS=100 cargo test -p tidegate-simulated --test month -- --nocapture
+//! ```
+//!
+//! | variable | meaning |
+//! |---|---|
+//! | `TIDEGATE_SEEDS` | the number of months. Default: 1 |
+//! | `TIDEGATE_SEED` | the seed of the first month. It also selects `discover` and `expected_nodes`. Default: 1 |
+//! | `DAYS` | plays only the first days. Default: 30 |
+//! | `ONLY` | plays only the routine or fault with this name |
+//! | `EVERY_SECOND` | lets the agent observe the uneventful time too |
+//! | `SHOW` | prints the plan and all alerts |
+
+mod agent;
+#[path = "../shared/console.rs"]
+mod console;
+mod day;
+mod plan;
+mod player;
+mod routines;
+#[path = "../shared/service.rs"]
+mod service;
+mod verdict;
+
+use std::env;
+
+use plan::{DAY, HOUR};
+use player::Player;
+use tidegate_base::Random;
+use verdict::Verdict;
+
+#[test]
+fn only_faults_open_issues() {
+    let first = number("TIDEGATE_SEED", 1);
+    let months = number("TIDEGATE_SEEDS", 1);
+    let mut total = Verdict::default();
+    for seed in first..first + months {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
+        runtime.expect("a runtime").block_on(play(seed, &mut total));
+    }
+    assert!(total.is_right(), "{total}");
+}
+
+/// Plays a month, and adds its result to `total`.
+async fn play(seed: u32, total: &mut Verdict) {
+    let mut random = Random::seeded(seed.into());
+    let end = number("DAYS", 30) * DAY;
+    let mut plan = plan::month(&mut random);
+    plan.retain(|stretch| stretch.start < end && env::var("ONLY").ok().is_none_or(|only| only == stretch.name));
+    let mut player = Player::new(seed, random, env::var_os("EVERY_SECOND").is_some()).await;
+    for stretch in &plan {
+        player.play(stretch).await;
+    }
+    let record = player.finish(end).await;
+    total.judge(&plan, &record);
+    println!("seed {seed}: {} h observed; all seeds so far: {total}", record.observed / HOUR);
+}
+
+fn number(variable: &str, default: u32) -> u32 {
+    env::var(variable).map_or(default, |text| text.parse().expect(variable))
+}

@@ -1,0 +1,79 @@
+//! Spreads the routines and the faults over a month. All times are in seconds.
+
+use std::ops::Range;
+
+use tidegate_base::Random;
+use tidegate_simulated::Scenario;
+
+use crate::routines::{ANY_HOUR, INCIDENTAL, OFFICE_HOURS, ROUTINES, Script};
+
+pub(crate) const MINUTE: u32 = 60;
+pub(crate) const HOUR: u32 = 60 * MINUTE;
+pub(crate) const DAY: u32 = 24 * HOUR;
+/// The least time between two stretches.
+pub(crate) const GAP: u32 = HOUR;
+
+/// The time of a routine or a fault.
+pub(crate) struct Stretch {
+    pub(crate) name: &'static str,
+    pub(crate) start: u32,
+    pub(crate) length: u32,
+    pub(crate) script: Script,
+    pub(crate) fault: Option<Scenario>,
+    /// The seconds of the stretch in which the agent is stopped. A reload takes no time.
+    pub(crate) restart: Option<Range<u32>>,
+}
+
+impl Stretch {
+    pub(crate) fn end(&self) -> u32 {
+        self.start + self.length
+    }
+}
+
+/// Returns the stretches of 30 days, in order.
+pub(crate) fn month(random: &mut Random) -> Vec<Stretch> {
+    let mut plan = Vec::new();
+    let shift = pick(random, 0..100) as usize;
+    for (name, count, hours, minutes, write) in ROUTINES {
+        for _ in 0..count {
+            let length = minutes * MINUTE;
+            let start = free_start(&plan, &hours, length, random);
+            let mut script = Script::new(random.fork());
+            write(&mut script);
+            script.second = pick(random, 0..length - 5 * MINUTE);
+            INCIDENTAL[(shift + plan.len()) % INCIDENTAL.len()](&mut script);
+            let pause = if random.one_in(2) { 0 } else { pick(random, 5..2 * MINUTE) };
+            plan.push(Stretch { name, start, length, script, fault: None, restart: restart(length, pause, random) });
+        }
+    }
+    // These two only combine the faults of the others.
+    for fault in Scenario::all().filter(|fault| !matches!(fault.name(), "overview" | "issue-digest")) {
+        let name = fault.name();
+        // A consumer without work cannot stall.
+        let hours = if name.ends_with("-stalled") { OFFICE_HOURS } else { ANY_HOUR };
+        let length = u32::try_from(fault.duration().as_secs()).expect("some hours") + 3 * MINUTE;
+        let start = free_start(&plan, &hours, length, random);
+        let script = Script::after_fault(length - 3 * MINUTE, random.fork());
+        plan.push(Stretch { name, start, length, script, fault: Some(fault), restart: restart(length, 0, random) });
+    }
+    plan.sort_by_key(|stretch| stretch.start);
+    plan
+}
+
+/// Returns a random time of the month within `hours`, at which `length` seconds are free.
+fn free_start(plan: &[Stretch], hours: &Range<u32>, length: u32, random: &mut Random) -> u32 {
+    let is_free =
+        |start: &u32| plan.iter().all(|other| other.end() + GAP < *start || start + length + GAP < other.start);
+    let starts = (0..10_000).map(|_| pick(random, 0..30) * DAY + pick(random, hours.start * HOUR..hours.end * HOUR));
+    starts.filter(|start| *start > GAP).find(is_free).expect("a free time")
+}
+
+/// Returns a restart for half of the stretches.
+fn restart(length: u32, pause: u32, random: &mut Random) -> Option<Range<u32>> {
+    let stop = pick(random, 0..length - pause);
+    random.one_in(2).then_some(stop..stop + pause)
+}
+
+pub(crate) fn pick(random: &mut Random, range: Range<u32>) -> u32 {
+    range.start + u32::try_from(random.below((range.end - range.start).into())).expect("within the range")
+}
