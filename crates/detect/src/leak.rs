@@ -18,8 +18,9 @@ mod tests;
 /// The metrics, each with the name of what it counts.
 const METRICS: [(&str, &str); 2] =
     [("kurrentdb.current_incoming_grpc_calls", "calls"), ("kurrentdb.kestrel_connections", "connections")];
-/// The counters of all calls.
-const CALLS: &str = "kurrentdb.incoming_grpc_calls";
+/// The counters that show the load, each with a label and its value. Batch appends are no calls of their own.
+const LOAD: [(&str, &str, &str); 2] =
+    [("kurrentdb.incoming_grpc_calls", "kind", "total"), ("kurrentdb.io_events", "activity", "written")];
 const MAX_NODES: usize = 30_000;
 const REMEDY: &str = "Find the client with the most connections or traffic, on the node: ss -tni 'sport = :2113'. Restart it, \
                       and make it reuse its connection and end the subscriptions that it no longer needs.";
@@ -29,7 +30,7 @@ const REMEDY: &str = "Find the client with the most connections or traffic, on t
 /// It compares the lowest number in each half hour, so bursts and deployments do not count.
 ///
 /// - **Opens** when that number has grown for 4 hours, at least in every second half hour, has doubled, and has grown by at least 200.
-///   It takes 12 hours if the rate of calls has grown too, or if the node had nearly as many in the last 8 days.
+///   It takes 12 hours if the rate of calls and writes has grown too, or if the node had nearly as many in the last 8 days.
 /// - **Closes** when half of the growth is gone, or after 4 hours without growth.
 /// - **Missing data**: after a minute without measurements, the state is unknown.
 #[derive(Debug)]
@@ -88,9 +89,12 @@ impl ClientLeak {
     }
 
     fn sample(&mut self, sample: &Sample, findings: &mut Vec<Finding>) {
-        if *sample.name == *CALLS && sample.labels.value("kind").is_some_and(|kind| &**kind == "total") {
+        let is_sample = |(name, label, value): (&str, &str, &str)| {
+            *sample.name == *name && sample.labels.value(label).is_some_and(|own| **own == *value)
+        };
+        if let Some(counter) = LOAD.into_iter().position(is_sample) {
             self.nodes.update_existing(&sample.resource, sample.at.timestamp_millis(), |node, _| {
-                node.state.calls.replace(sample.value())
+                node.state.work[counter].replace(sample.value())
             });
         }
         let Some(metric) = METRICS.iter().position(|(name, _)| *sample.name == **name) else { return };
@@ -135,7 +139,7 @@ impl Detector for ClientLeak {
     }
 
     fn inputs(&self) -> Inputs {
-        Inputs::none().with_metrics(METRICS.map(|(name, _)| name)).with_metrics([CALLS])
+        Inputs::none().with_metrics(METRICS.map(|(name, _)| name)).with_metrics(LOAD.map(|(name, ..)| name))
     }
 
     #[inline]

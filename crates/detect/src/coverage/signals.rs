@@ -4,7 +4,7 @@
 
 use tidegate_event::internal::{Kind, Machine, Need, SUPPLY, Shortage, Supply};
 use tidegate_event::{
-    ClusterViews, Event, LogRecord, Member, MemberRole, NodeView, Resource, Sample, Signal, ViewErrorKind,
+    ClusterViews, Event, LogRecord, Member, MemberRole, Name, NodeView, Resource, Sample, Signal, ViewErrorKind,
 };
 
 use super::assessment::POLL_ALL;

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use tidegate_event::IssueEvent;
 
-use super::METRICS;
+use super::{LOAD, METRICS};
 use crate::resources::{State, Tracked};
 
 /// The name of the number before the growth, in the evidence.
@@ -21,9 +21,9 @@ const CLEARLY_MORE: f64 = 1.5;
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Clients {
     growths: [Growth; METRICS.len()],
-    /// The number of calls since the start of the node.
+    /// The numbers of calls and written events since the start of the node.
     #[serde(skip)]
-    pub(super) calls: Option<f64>,
+    pub(super) work: [Option<f64>; LOAD.len()],
     #[serde(skip)]
     leak: Option<Leak>,
 }
@@ -43,9 +43,9 @@ struct Growth {
     periods: i64,
     /// Whether the last period had none. One pause is allowed, as between two runs of an hourly job.
     has_paused: bool,
-    /// The number of calls at the start of the present period, and of new calls in the first period with growth.
-    calls: Option<f64>,
-    first_load: Option<f64>,
+    /// The sum of calls and written events at the start of the present period, and its lowest rise in a period of the growth.
+    work: Option<f64>,
+    lowest_load: Option<f64>,
     /// The highest level from which the number has fallen, and when.
     usual: Option<(f64, i64)>,
 }
@@ -70,14 +70,16 @@ pub(super) enum Verdict {
 
 impl Growth {
     /// Adds a value. Returns whether the metric has grown like a leak.
-    fn add(&mut self, value: f64, calls: Option<f64>, at: i64, period: i64) -> bool {
+    fn add(&mut self, value: f64, work: Option<f64>, at: i64, period: i64) -> bool {
         let (began, lowest) = self.period.unwrap_or((at, value));
         if (at - began).abs() < period {
             self.period = Some((began, lowest.min(value)));
             return false;
         }
         self.period = Some((at, value));
-        let load = std::mem::replace(&mut self.calls, calls).zip(calls).map(|(before, now)| now - before);
+        let load = std::mem::replace(&mut self.work, work).zip(work).map(|(before, now)| now - before);
+        // The load is unknown after a restart of the node, and after missing data.
+        let load = load.filter(|load| *load >= 0.0 && at - began < period.saturating_mul(2));
         self.usual = self.usual.filter(|(_, then)| at - then <= period.saturating_mul(USUAL_FOR));
         if let Some(last) =
             self.last.filter(|last| lowest < *last && self.usual.is_none_or(|(usual, _)| usual <= *last))
@@ -93,15 +95,15 @@ impl Growth {
         let had_paused = std::mem::replace(&mut self.has_paused, !has_grown);
         if has_grown || (self.periods > 0 && !had_paused) {
             self.periods += 1;
-            self.first_load = self.first_load.or(load);
+            self.lowest_load = self.lowest_load.into_iter().chain(load).reduce(f64::min);
         } else if !is_held {
             self.periods = 0;
-            self.first_load = None;
+            self.lowest_load = None;
             self.start = lowest;
         }
         let level = lowest.min(value);
-        // More clients make more calls, as on each morning. Leaked ones make none.
-        let has_more_load = self.first_load.zip(load).is_some_and(|(first, load)| load > first * CLEARLY_MORE);
+        // More clients cause more load, as on each morning. Leaked ones cause none.
+        let has_more_load = self.lowest_load.is_some_and(|lowest| load.is_none_or(|load| load > lowest * CLEARLY_MORE));
         let is_usual = self.usual.is_some_and(|(usual, _)| level <= usual * CLEARLY_MORE);
         // Growth for three times as long counts as a leak at any load.
         let is_routine = (has_more_load || is_usual) && self.periods < 3 * PERIODS;
@@ -135,7 +137,8 @@ impl Tracked<Clients> {
     /// Processes a value of a metric, by its index in [`METRICS`].
     pub(super) fn measure(&mut self, metric: usize, value: f64, at: i64, open_after: i64) -> Option<Verdict> {
         let growth = &mut self.state.growths[metric];
-        let is_leaking = growth.add(value, self.state.calls, at, (open_after / PERIODS).max(1));
+        let work = self.state.work.into_iter().flatten().reduce(|one, other| one + other);
+        let is_leaking = growth.add(value, work, at, (open_after / PERIODS).max(1));
         if is_leaking && self.state.leak.is_none() {
             self.state.leak = Some(Leak { metric, start: growth.start, highest: value, grew_at: None });
             self.open(at);

@@ -75,8 +75,8 @@ fn rise_of_clients_that_make_more_calls_is_a_leak_only_if_it_stays() {
         let mut detector = detector();
         let mut findings = Vec::new();
         for minute in 0..minutes {
-            let total =
-                Sample::new(CALLS, node("a"), (minute as f64).powi(exponent), "1", at(minute * 60)).expect("finite");
+            let total = Sample::new(LOAD[0].0, node("a"), (minute as f64).powi(exponent), "1", at(minute * 60))
+                .expect("finite");
             observe(&mut detector, &total.with_labels([("kind", "total")].into_iter().collect()).into());
             findings.extend(play(&mut detector, minute..minute + 1, office_hours));
         }

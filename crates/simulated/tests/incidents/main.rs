@@ -37,7 +37,10 @@ const OFFSETS: usize = 30;
 fn each_incident_causes_the_expected_alerts() {
     let selected = env::var("INCIDENT").ok();
     let is_selected = |name: &str| selected.as_ref().is_none_or(|selected| selected == name || selected == "all");
-    let incidents: Vec<Expected> = Expected::all().into_iter().filter(|expected| is_selected(&expected.name)).collect();
+    let mut incidents: Vec<Expected> =
+        Expected::all().into_iter().filter(|expected| is_selected(&expected.name)).collect();
+    // Only Linux has all of 127.0.0.0/8.
+    incidents.retain(|expected| cfg!(target_os = "linux") || !expected.setup.discover);
     assert!(!incidents.is_empty(), "INCIDENT is {selected:?}; expected `all` or a name in expected.toml");
     let default = if selected.is_some() { OFFSETS } else { 2 };
     let count = env::var("OFFSETS").map_or(default, |count| count.parse().expect("OFFSETS is a number"));

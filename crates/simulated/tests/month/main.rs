@@ -16,6 +16,8 @@
 //! | `ONLY` | plays only the routine or fault with this name |
 //! | `EVERY_SECOND` | lets the agent observe the uneventful time too |
 //! | `SHOW` | prints the plan and all alerts |
+// Only Linux has all of 127.0.0.0/8.
+#![cfg(target_os = "linux")]
 
 mod agent;
 #[path = "../shared/console.rs"]

@@ -49,8 +49,13 @@ pub(crate) fn month(random: &mut Random) -> Vec<Stretch> {
     // These two only combine the faults of the others.
     for fault in Scenario::all().filter(|fault| !matches!(fault.name(), "overview" | "issue-digest")) {
         let name = fault.name();
-        // A consumer without work cannot stall.
-        let hours = if name.ends_with("-stalled") { OFFICE_HOURS } else { ANY_HOUR };
+        let hours = match name {
+            // A consumer without work cannot stall.
+            "projection-stalled" | "subscription-stalled" => OFFICE_HOURS,
+            // While other clients come or go, a leak needs more time than its scenario has.
+            "client-leak" => 22..24,
+            _ => ANY_HOUR,
+        };
         let length = u32::try_from(fault.duration().as_secs()).expect("some hours") + 3 * MINUTE;
         let start = free_start(&plan, &hours, length, random);
         let script = Script::after_fault(length - 3 * MINUTE, random.fork());

@@ -17,7 +17,7 @@ fn take_away(need: Need, nodes: &Nodes) {
         Need::Gossip => nodes.forbid("/gossip"),
         Need::Request(request) => nodes.forbid(request.path()),
         Need::Metric(metric) => {
-            metric.names.iter().for_each(|name| nodes.disable_metric(name.trim_start_matches("kurrentdb.")))
+            metric.names.iter().for_each(|name| nodes.disable_metric(name.trim_start_matches("kurrentdb.")));
         }
         Need::ScavengeStatus => nodes.disable_metric("statuses"),
         Need::Machine(Machine::Load) => nodes.disable_metric("sys_load_avg"),

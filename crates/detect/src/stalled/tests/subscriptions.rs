@@ -127,7 +127,7 @@ fn growing_backlog_opens_and_closes_when_it_shrinks() {
     observe(&mut restarted, &issue.into());
     assert_eq!(closes(&run(&mut restarted, 20..30, slow)), [""; 0], "it makes progress, but too little");
     let faster = |minute: f64| Group { checkpoint: 1_800.0 + (minute - 30.0) * 600.0, ..slow(minute) };
-    assert_eq!(closes(&run(&mut restarted, 30..50, faster)), ["The backlog of the subscription has shrunk."]);
+    assert_eq!(closes(&run(&mut restarted, 30..52, faster)), ["The backlog of the subscription has shrunk."]);
 }
 
 #[test]

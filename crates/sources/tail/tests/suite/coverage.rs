@@ -22,7 +22,7 @@ async fn log_is_missing_while_there_is_no_file() {
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("log20260725.json");
     append(&path, "");
-    let mut reader = Reader::new(Tail::builder(folder.path()).with_coverage_reports(true));
+    let mut reader = Reader::new(Tail::builder().with_path(folder.path()).with_coverage_reports(true));
     assert_eq!(next_shortage(&mut reader).await, None);
     fs::remove_file(&path).expect("removed");
     next_shortage(&mut reader).await;
