@@ -39,7 +39,7 @@ pub struct Span {
 }
 
 /// Consecutive measurements with the same result, such as samples beyond a limit.
-#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 pub struct Sequence {
     since: i64,
     count: u32,

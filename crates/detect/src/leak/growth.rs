@@ -44,9 +44,12 @@ struct Growth {
     /// Whether the last period had none. One pause is allowed, as between two runs of an hourly job.
     has_paused: bool,
     /// The sum of calls and written events at the start of the present period, and its lowest rise in a period of the growth.
+    #[serde(skip_serializing_if = "Option::is_none")]
     work: Option<f64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     lowest_load: Option<f64>,
     /// The highest level from which the number has fallen, and when.
+    #[serde(skip_serializing_if = "Option::is_none")]
     usual: Option<(f64, i64)>,
 }
 

@@ -26,7 +26,7 @@ pub(super) enum Sign {
     Deliveries,
 }
 
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Acknowledgements {
     /// The parked messages that the checkpoint has not passed yet.
     parked: f64,
@@ -37,7 +37,7 @@ pub(super) struct Acknowledgements {
 }
 
 /// A time with messages in flight, and without a sign of an acknowledgement.
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 struct Unacknowledged {
     since: i64,
     last: i64,

@@ -14,7 +14,7 @@ const KEPT: usize = 16;
 const LEAST_GROWTH: f64 = 0.05;
 
 /// The distance from the checkpoint to the last event.
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Backlog {
     /// The measurements that the backlog has stayed above, oldest first.
@@ -23,7 +23,7 @@ pub(super) struct Backlog {
     peak: f64,
 }
 
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub(super) struct Measurement {
     pub(super) at: i64,
     pub(super) backlog: f64,

@@ -19,7 +19,9 @@ pub(super) struct Consumer {
     /// Whether the state was unknown since the last report.
     was_unknown: bool,
     /// Only the one for its kind is used.
+    #[serde(default, skip_serializing_if = "is_default")]
     projection: Projection,
+    #[serde(default, skip_serializing_if = "is_default")]
     pub(super) subscription: Subscription,
 }
 
@@ -53,6 +55,10 @@ pub(super) struct Stall {
     pub(super) evidence: Vec<Reading>,
 }
 
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}
+
 /// Formats the time of a round.
 pub(super) fn time(at: i64) -> String {
     figure::time(DateTime::from_timestamp_millis(at).unwrap_or_default())
@@ -76,7 +82,7 @@ impl State for Consumer {
     fn resume(&mut self, issue: &IssueEvent) {
         for reading in &issue.evidence {
             if let Some(index) = metrics::index(&reading.name) {
-                self.round.known.0[index] = Some(reading.value);
+                self.round.known.set(index, Some(reading.value));
             }
         }
         self.projection.resume(&issue.evidence);

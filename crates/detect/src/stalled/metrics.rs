@@ -82,21 +82,48 @@ pub(super) fn index(name: &str) -> Option<usize> {
     METRICS.iter().position(|(metric, ..)| *metric == name)
 }
 
-/// A value of each metric.
-#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
-#[serde(from = "Vec<Option<f64>>")]
-pub(super) struct Values(pub(super) [Option<f64>; METRICS.len()]);
+/// A value of each metric. A missing one is NaN, because `Option` would double the size.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+#[serde(from = "Vec<Option<f64>>", into = "Vec<Option<f64>>")]
+pub(super) struct Values([f64; METRICS.len()]);
 
-/// Earlier versions have saved fewer values.
+impl Default for Values {
+    fn default() -> Self {
+        Self([f64::NAN; METRICS.len()])
+    }
+}
+
 impl From<Vec<Option<f64>>> for Values {
     fn from(saved: Vec<Option<f64>>) -> Self {
-        Self(std::array::from_fn(|index| *saved.get(index)?))
+        Self(std::array::from_fn(|index| saved.get(index).copied().flatten().unwrap_or(f64::NAN)))
+    }
+}
+
+/// The saved form leaves out the missing values at the end.
+impl From<Values> for Vec<Option<f64>> {
+    fn from(values: Values) -> Self {
+        let length = values.0.iter().rposition(|value| !value.is_nan()).map_or(0, |last| last + 1);
+        values.iter().take(length).collect()
     }
 }
 
 impl Values {
+    /// Sets the value of a metric, by its index in [`METRICS`].
+    pub(super) fn set(&mut self, metric: usize, value: Option<f64>) {
+        self.0[metric] = value.unwrap_or(f64::NAN);
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = Option<f64>> {
+        self.0.iter().map(|value| (!value.is_nan()).then_some(*value))
+    }
+
+    /// Fills the missing values with `earlier` ones.
+    pub(super) fn or(&self, earlier: &Self) -> Self {
+        Self(std::array::from_fn(|index| if self.0[index].is_nan() { earlier.0[index] } else { self.0[index] }))
+    }
+
     pub(super) fn get(&self, role: Role) -> Option<f64> {
-        METRICS.iter().zip(&self.0).filter(|((_, other, _), _)| *other == role).find_map(|(_, value)| *value)
+        METRICS.iter().zip(self.iter()).filter(|((_, other, _), _)| *other == role).find_map(|(_, value)| value)
     }
 
     /// Returns the events that wait in a projection; `None` if the source has not read its statistics.

@@ -19,7 +19,7 @@ const ENOUGH_MISSED_ROUNDS: u32 = 3;
 /// The name of the position in the evidence, if the projection reports no work itself.
 const HUNG_AT: &str = "tidegate.projection_hung_at";
 
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Projection {
     /// The first round with work and without progress.

@@ -39,15 +39,12 @@ impl Round {
             self.transition = sample.labels.value("status").cloned();
         }
         let is_unknown = role == Role::End && sample.value() <= 0.0 && self.known.get(role).is_some();
-        self.current.0[metric] = Some(sample.value()).filter(|_| !is_unknown);
+        self.current.set(metric, Some(sample.value()).filter(|_| !is_unknown));
     }
 
     /// Begins the next round.
     pub(super) fn advance(&mut self, at: i64) {
-        let current = std::mem::take(&mut self.current);
-        for (known, current) in self.known.0.iter_mut().zip(current.0) {
-            *known = current.or(*known);
-        }
+        self.known = std::mem::take(&mut self.current).or(&self.known);
         self.at = at;
         self.transition = None;
     }
@@ -75,12 +72,12 @@ impl Round {
     }
 
     pub(super) fn has_changed(&self) -> bool {
-        self.current.0.iter().zip(&self.known.0).any(|(current, known)| current.is_some() && current != known)
+        self.current.iter().zip(self.known.iter()).any(|(current, known)| current.is_some() && current != known)
     }
 
     pub(super) fn evidence(&self) -> Vec<Reading> {
-        let latest = self.current.0.into_iter().zip(self.known.0).map(|(current, known)| current.or(known));
-        let values = METRICS.iter().zip(latest).filter(|((_, role, _), _)| !HIDDEN.contains(role));
+        let latest = self.current.or(&self.known);
+        let values = METRICS.iter().zip(latest.iter()).filter(|((_, role, _), _)| !HIDDEN.contains(role));
         let readings = values.filter_map(|((name, _, unit), value)| Some(Reading::new(*name, value?, *unit)));
         readings.filter(|reading| reading.value < DELETED).collect()
     }

@@ -15,7 +15,7 @@ use super::round::Round;
 /// [`MIN_CHECKPOINT`] for a subscription to `$all`, whose positions are in bytes.
 const MIN_CHECKPOINT_BYTES: f64 = (1 << 20) as f64;
 
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Subscription {
     /// Whether an event has arrived since the last delivery.
