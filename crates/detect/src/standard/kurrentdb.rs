@@ -126,8 +126,13 @@ impl Threshold {
     /// once, unless the source marks it as a single one. Closes after 5 minutes below. Severity: warning.
     pub fn gc_pause() -> ThresholdBuilder {
         let measure = Measure::value(GC_PAUSE, "s").with_replacement(GC_PAUSE_BEFORE_ELECTION);
+        let refinements = Refinements {
+            exemption: Some(SINGLE_GC_PAUSE),
+            exempted: "a single pause below 2.5 s without an election",
+            ..Refinements::default()
+        };
         Self::builder("gc-pause", measure, Rule::at_once(LONG_GC_PAUSE))
-            .with_refinements(Refinements { exemption: Some(SINGLE_GC_PAUSE), exempted: "a single pause below 2.5 s without an election", ..Refinements::default() })
+            .with_refinements(refinements)
             .with_close(Rule::consistently(LONG_GC_PAUSE, CLOSE_AFTER))
             .with_wording(Seconds { subject: "Garbage collection pause", cause: "The longest recent pause was" })
             .with_subject("garbage collection pause")

@@ -59,7 +59,10 @@ pub(crate) fn month(random: &mut Random) -> Vec<Stretch> {
         let length = u32::try_from(fault.duration().as_secs()).expect("some hours") + 3 * MINUTE;
         let start = free_start(&plan, &hours, length, random);
         let script = Script::after_fault(length - 3 * MINUTE, random.fork());
-        plan.push(Stretch { name, start, length, script, fault: Some(fault), restart: restart(length, 0, random) });
+        let restart = restart(length, 0, random);
+        // Some issues close after up to 15 quiet minutes, which begin again at a restart.
+        let length = restart.as_ref().map_or(length, |restart| length.max(restart.end + 17 * MINUTE));
+        plan.push(Stretch { name, start, length, script, fault: Some(fault), restart });
     }
     plan.sort_by_key(|stretch| stretch.start);
     plan
