@@ -18,7 +18,7 @@ async fn all_places_show_refused_metrics_and_the_missing_log() {
          [[source]]\ntype = \"kurrentdb\"\ncluster = \"orders\"\nnodes = {:?}\n",
         nodes.urls()
     ));
-    let expected = [REASON, "No source of this cluster reads the log", "node-fatal"];
+    let expected = [REASON, "The sources of this cluster do not read the log", "node-fatal"];
     assert_contains(&site.run(&["check", "--probe"]).stdout, &expected);
 
     let agent = site.start();

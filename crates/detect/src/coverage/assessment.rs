@@ -88,7 +88,7 @@ fn supply(name: &Resource, scope: &Scope, resource: &Resource, need: Need) -> Su
     match need {
         Need::Log(_) if has_log_with_other_name(scope, resource, need) => Supply::Available,
         Need::Log(_) if scope.is_past_startup || !had_log() => Shortage::Off.because(
-            "no source of this cluster reads the log",
+            "the sources of this cluster do not read the log",
             "add a source `tail` with `cluster` and `node`, or run a node agent on each node",
         ),
         _ if scope.parts.get(resource).is_some_and(|part| part.role == Role::Unpolled) => {

@@ -184,8 +184,11 @@ impl MetricsPoller {
         failure: Option<String>,
         at: DateTime<Utc>,
     ) -> Vec<Signal> {
-        signals.extend(self.reporter.report(supplies, Origin { resource: &self.resource, at }));
-        signals.extend(self.missing(failure, at));
+        let mut last = self.reporter.report(supplies, Origin { resource: &self.resource, at });
+        last.extend(self.missing(failure, at));
+        // Many intakes can wait for the router, so their capacity must not double.
+        signals.reserve_exact(last.len());
+        signals.extend(last);
         signals
     }
 

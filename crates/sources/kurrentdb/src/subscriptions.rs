@@ -230,6 +230,6 @@ fn read(list: &Value) -> Option<BTreeMap<Key, &Value>> {
 /// Returns whether a subscription waits for the first read of its stream. A faulted one does that for ever. One to `$all` can
 /// search for a long time until an event matches its filter.
 fn is_unread(subscription: &Value) -> bool {
-    let is_reading = subscription["status"].as_str().is_some_and(|status| status.contains("Outstuck_forPageRequest"));
+    let is_reading = subscription["status"].as_str().is_some_and(|status| status.contains("OutstandingPageRequest"));
     is_reading && subscription["lastKnownEventPosition"].is_null() && subscription["eventStreamId"] != "$all"
 }

@@ -11,8 +11,10 @@ use super::{Reader, SECOND, append};
 /// Returns the shortage in the next report.
 async fn next_shortage(reader: &mut Reader) -> Option<Shortage> {
     loop {
-        if let Some(Signal::Event(Event::Metric(sample))) = reader.next(60 * SECOND).await.expect("a report").first() {
-            return Supply::read(sample).expect("a supply").1.shortage();
+        if let Some(Signal::Event(Event::Metric(sample))) = reader.next(60 * SECOND).await.expect("a report").first()
+            && let Some((_, supply)) = Supply::read(sample)
+        {
+            return supply.shortage();
         }
     }
 }
