@@ -177,5 +177,5 @@ impl<'a> Run<'a> {
 }
 
 fn node_of(resource: &Resource) -> Option<Resource> {
-    resource.node.is_some().then(|| Resource { part: None, ..resource.clone() })
+    resource.node.is_some().then(|| resource.without_part())
 }

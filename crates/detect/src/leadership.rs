@@ -1,10 +1,10 @@
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 use tidegate_event::figure::time;
-use tidegate_event::{ClusterViews, IssueEvent, MemberRole, Name, Reading, Severity, Signal, View};
+use tidegate_event::{ClusterViews, IssueEvent, Member, MemberRole, Name, Reading, Severity, Signal, View};
 
 use crate::clock::to_ms;
 use crate::common::{Common, common_settings};
@@ -23,6 +23,8 @@ const REMEDY: &str = "Search the logs of the nodes for ELECTIONS to see why the 
                       between them, their disks and long pauses (gc-pause).";
 /// The most leaders that an alert names.
 const MAX_NAMED: usize = 5;
+/// The detail of a member that identifies its process.
+const INSTANCE: &str = "instance";
 
 /// The `unstable-leadership` detector: finds clusters whose leader changes again and again.
 ///
@@ -32,6 +34,8 @@ const MAX_NAMED: usize = 5;
 ///
 /// - **Opens** after 3 changes within 15 minutes. **Closes** after 15 minutes without one. Changes within two polling intervals
 ///   count once: whether the rounds show each of them is chance.
+/// - **A rolling restart** does not open it: with the default limit, the first change after which a former leader has
+///   restarted does not count.
 /// - **Missing data**: after 100 s without gossip, the state is unknown, and the 15 minutes for closing begin again.
 #[derive(Debug)]
 pub struct UnstableLeadership {
@@ -45,6 +49,7 @@ pub struct UnstableLeadership {
 pub struct UnstableLeadershipBuilder {
     changes: u32,
     within: Duration,
+    allows_restarts: bool,
     common: Common<Severity, Name>,
 }
 
@@ -55,6 +60,9 @@ struct Leadership {
     leader: Option<(Name, i64)>,
     /// The recent changes, each with its time and the former leader.
     changes: Vec<(i64, Name)>,
+    /// The instance of the leader, and of each former one before its first recent change. A restart changes it.
+    #[serde(default)]
+    instances: BTreeMap<Name, Name>,
     /// The last change, or the first round after missing data.
     quiet_since: Option<i64>,
 }
@@ -76,17 +84,34 @@ impl State for Leadership {
 }
 
 impl Leadership {
-    /// Returns the number of recent changes that are at least `apart` after the last counted one.
-    fn separate_changes(&self, apart: i64) -> usize {
-        let mut times: Vec<i64> = self.changes.iter().map(|(at, _)| *at).collect();
-        times.dedup_by(|at, counted| *at - *counted < apart);
+    fn note_instance(&mut self, leader: &Name, views: &ClusterViews) {
+        self.instances.retain(|node, _| self.changes.iter().any(|(_, former)| former == node));
+        let entry = members(views).find(|member| member.node == *leader && is_live_leader(member));
+        if let Some(instance) = entry.and_then(|member| member.detail(INSTANCE)) {
+            self.instances.entry(leader.clone()).or_insert_with(|| instance.clone());
+        }
+    }
+
+    /// Returns the former leaders that have restarted, or were replaced.
+    fn restarted(&self, views: &ClusterViews) -> BTreeSet<&Name> {
+        let is_listed = |instance| members(views).any(|member| member.detail(INSTANCE) == Some(instance));
+        self.instances.iter().filter(|(_, instance)| !is_listed(instance)).map(|(node, _)| node).collect()
+    }
+
+    /// Returns the number of recent changes that count towards the limit.
+    fn counted_changes(&self, views: &ClusterViews, settings: &UnstableLeadershipBuilder) -> usize {
+        let mut excused = if settings.allows_restarts { self.restarted(views) } else { BTreeSet::new() };
+        let counted = self.changes.iter().filter(|(_, former)| !excused.remove(former));
+        let mut times: Vec<i64> = counted.map(|(at, _)| *at).collect();
+        times.dedup_by(|at, counted| *at - *counted < settings.apart());
         times.len()
     }
 }
 
 impl Tracked<Leadership> {
     /// Processes a round in which `leader` leads.
-    fn lead(&mut self, leader: &Name, at: i64, settings: &UnstableLeadershipBuilder) -> Option<Verdict> {
+    fn lead(&mut self, leader: &Name, views: &ClusterViews, settings: &UnstableLeadershipBuilder) -> Option<Verdict> {
+        let at = views.at.timestamp_millis();
         let limit = usize::try_from(settings.changes).unwrap_or(usize::MAX);
         let within = to_ms(settings.within);
         let was_unknown = self.clear_unknown();
@@ -100,6 +125,7 @@ impl Tracked<Leadership> {
             state.changes.push((at, former));
             state.quiet_since = Some(at);
         }
+        state.note_instance(leader, views);
         let quiet = at - *state.quiet_since.get_or_insert(at);
         let changes = state.changes.len();
         let is_open = self.is_open();
@@ -107,7 +133,7 @@ impl Tracked<Leadership> {
             self.close();
             return Some(Verdict::Cleared { leader: leader.clone() });
         }
-        if !is_open && self.state.separate_changes(settings.apart()) >= limit {
+        if !is_open && self.state.counted_changes(views, settings) >= limit {
             self.open(at);
         } else if !is_open || !(has_changed || was_unknown) {
             return None;
@@ -120,10 +146,11 @@ impl Tracked<Leadership> {
 impl UnstableLeadershipBuilder {
     common_settings!(common, severity = "warning", stale_after = "100 s");
 
-    /// Sets how many changes within which time open the issue. Default: 3 within 15 minutes.
+    /// Sets how many changes within which time open the issue. Default: 3 within 15 minutes, apart from a rolling restart.
     pub fn with_open(mut self, changes: u32, within: Duration) -> Self {
         self.changes = changes;
         self.within = within;
+        self.allows_restarts = false;
         self
     }
 
@@ -169,6 +196,7 @@ impl UnstableLeadership {
         UnstableLeadershipBuilder {
             changes: 3,
             within: Duration::from_mins(15),
+            allows_restarts: true,
             common: Common::new(Severity::Warning, REMEDY.into(), STALE_AFTER),
         }
     }
@@ -178,7 +206,7 @@ impl UnstableLeadership {
         let settings = &self.settings;
         let at = views.at.timestamp_millis();
         let verdict = self.clusters.update(&views.resource, at, |cluster, times| {
-            if cluster.advance(times) { cluster.lead(leader, at, settings) } else { None }
+            if cluster.advance(times) { cluster.lead(leader, views, settings) } else { None }
         });
         let condition = match verdict {
             None => return,
@@ -218,15 +246,11 @@ impl UnstableLeadership {
 
     /// Returns the leader if the nodes see exactly one, and it does not report another state itself.
     fn leader(views: &ClusterViews) -> Option<&Name> {
-        let responses = || views.nodes.iter().filter_map(|node| node.view.as_ref().ok());
-        let members = responses().flat_map(|view| &view.members);
-        let leaders: BTreeSet<&Name> = members
-            .filter(|member| member.alive && member.role == MemberRole::Leader)
-            .map(|member| &member.node)
-            .collect();
+        let leaders: BTreeSet<&Name> =
+            members(views).filter(|member| is_live_leader(member)).map(|member| &member.node).collect();
         let leader = leaders.first().copied().filter(|_| leaders.len() == 1)?;
         // Entries about other nodes are seconds old, which matters when rounds are seconds apart.
-        let mut own = responses().filter_map(View::own_member);
+        let mut own = responses(views).filter_map(View::own_member);
         let has_resigned = own.any(|member| member.node == *leader && member.role != MemberRole::Leader);
         (!has_resigned).then_some(leader)
     }
@@ -274,4 +298,16 @@ impl Detector for UnstableLeadership {
     fn forget_issue(&mut self, issue: &IssueEvent) {
         self.clusters.remove(issue.key.resource());
     }
+}
+
+fn responses(views: &ClusterViews) -> impl Iterator<Item = &View> {
+    views.nodes.iter().filter_map(|node| node.view.as_ref().ok())
+}
+
+fn members(views: &ClusterViews) -> impl Iterator<Item = &Member> {
+    responses(views).flat_map(|view| &view.members)
+}
+
+fn is_live_leader(member: &Member) -> bool {
+    member.alive && member.role == MemberRole::Leader
 }

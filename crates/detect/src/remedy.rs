@@ -91,7 +91,7 @@ impl Remedy {
 
 impl<'a> Target<'a> {
     fn new(resource: &'a Resource, labels: Option<&'a Labels>, plain_nodes: &HashSet<Resource>) -> Self {
-        let node = Resource { part: None, ..resource.clone() };
+        let node = resource.without_part();
         Self { resource, labels, scheme: if plain_nodes.contains(&node) { "http" } else { "https" } }
     }
 

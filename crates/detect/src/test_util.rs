@@ -2,7 +2,7 @@
 
 use chrono::{DateTime, Utc};
 use tidegate_base::Random;
-use tidegate_event::{Event, IssueEvent, IssueKey, Resource, Signal};
+use tidegate_event::{Event, IssueEvent, IssueKey, Member, MemberRole, Resource, Signal};
 
 use crate::{Condition, Detector, Finding, IssueDetails, Ledger};
 
@@ -17,6 +17,18 @@ pub(crate) fn cluster() -> Resource {
 
 pub(crate) fn node(name: &str) -> Resource {
     cluster().with_node(name)
+}
+
+pub(crate) fn leader(name: &str) -> Member {
+    Member {
+        node: name.into(),
+        state: "Leader".into(),
+        role: MemberRole::Leader,
+        alive: true,
+        read_only: false,
+        written: None,
+        details: Vec::new(),
+    }
 }
 
 pub(crate) fn gap(resource: Resource) -> Signal {

@@ -123,7 +123,10 @@ impl Threshold {
             if let Some(denominator) = common {
                 series.state.pair.denominator(denominator, at);
             }
-            let value = self.refinements.apply(sample.value(), &mut series.state.history);
+            if !series.is_open() {
+                series.state.history.take_if(|history| history.may_be_other_task(at));
+            }
+            let value = self.refinements.apply(sample.value(), at, &mut series.state.history);
             let quotient = part.complete(&mut series.state.pair, value, at, times.stale_after)?;
             if !series.advance(times) {
                 return None;

@@ -44,6 +44,11 @@ impl Resource {
         self
     }
 
+    /// Returns the node or cluster that the part belongs to.
+    pub fn without_part(&self) -> Self {
+        Self { part: None, ..self.clone() }
+    }
+
     /// Returns whether the resource has no names.
     pub fn is_empty(&self) -> bool {
         self.cluster.is_none() && self.node.is_none() && self.part.is_none()

@@ -204,7 +204,7 @@ impl Readings {
 
 impl State {
     fn add(&mut self, metric: usize, sample: &Sample) {
-        let Some(node) = self.entry(node_of(&sample.resource), sample.at) else { return };
+        let Some(node) = self.entry(sample.resource.without_part(), sample.at) else { return };
         node.at = node.at.max(sample.at);
         let key = (metric, sample.resource.part.clone());
         if let Some(series) = node.series.get_mut(&key) {
@@ -263,7 +263,7 @@ impl State {
     }
 
     fn series(&self, resource: &Resource, metric: &str) -> Option<&Series> {
-        self.nodes.get(&node_of(resource))?.series.get(&(index(metric)?, resource.part.clone())).map(Box::as_ref)
+        self.nodes.get(&resource.without_part())?.series.get(&(index(metric)?, resource.part.clone())).map(Box::as_ref)
     }
 
     fn entry(&mut self, resource: Resource, at: DateTime<Utc>) -> Option<&mut Node> {
@@ -288,8 +288,4 @@ impl State {
 /// Returns the position of a metric in [`NODE_METRICS`]. The replication lag follows them.
 fn index(metric: &str) -> Option<usize> {
     NODE_METRICS.iter().chain([&REPLICATION_LAG]).position(|name| *name == metric)
-}
-
-fn node_of(resource: &Resource) -> Resource {
-    Resource { part: None, ..resource.clone() }
 }

@@ -111,7 +111,7 @@ impl LogRule {
         if !self.settings.selection.has_node(resource) {
             return None;
         }
-        let mut key = Resource { part: None, ..resource.clone() };
+        let mut key = resource.without_part();
         if !self.nodes.has_room() && self.nodes.get(&key).is_none() {
             key = Resource::new().with_part(OTHER_NODES);
         }
@@ -123,7 +123,7 @@ impl LogRule {
 
     /// Ends the gap of all nodes that the source of `files` reads.
     fn end_gap(&mut self, files: &Resource) {
-        let source = Resource { part: None, ..files.clone() };
+        let source = files.without_part();
         let keys: Vec<_> = self.nodes.iter().map(|(key, _)| key).filter(|key| source.covers(key)).cloned().collect();
         for key in keys {
             self.nodes.update(&key, Node::end_gap);

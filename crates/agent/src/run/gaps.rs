@@ -129,7 +129,7 @@ fn measured(sample: &Sample, last: &mut LastMeasured) -> Vec<Resource> {
     if !last.update(&sample.resource, part) {
         return Vec::new();
     }
-    let node = Resource { part: None, ..sample.resource.clone() };
+    let node = sample.resource.without_part();
     let mut measured = vec![sample.resource.clone()];
     measured.extend(part.map(|part| node.clone().with_part(part)));
     if sample.resource.part.is_some() {

@@ -136,5 +136,7 @@ fn unstable_leadership(section: &Section<'_>) -> Result<UnstableLeadership, Refu
     section.set_rule(format!(
         "opens after {changes} changes of the leader within {time}, closes after {time} without one"
     ));
-    finish!(section, builder.with_open(changes, within), keys, section.round_interval())
+    let is_set = keys.open.changes.is_some() || keys.open.within.is_some();
+    let builder = if is_set { builder.with_open(changes, within) } else { builder };
+    finish!(section, builder, keys, section.round_interval())
 }

@@ -126,7 +126,7 @@ impl MuteMatcher {
 
     /// Returns a note for the user if the cluster or node is none of the monitored `nodes`, such as after a typo.
     pub fn note(&self, nodes: &[Resource]) -> Option<&'static str> {
-        let named = Resource { part: None, ..self.resource.clone() };
+        let named = self.resource.without_part();
         let is_known = named.is_empty() || !self.episodes.is_empty() || nodes.iter().any(|node| named.covers(node));
         (!is_known).then_some("no monitored node matches; use the names of the cluster and node in the alerts")
     }

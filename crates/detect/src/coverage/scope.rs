@@ -101,7 +101,7 @@ impl Scope {
         let last = part.entries().map(|entry| entry.reported_at).max();
         if resource.node.is_some()
             && resource.part.is_some()
-            && let Some(node) = self.parts.get(&Resource { part: None, ..resource.clone() })
+            && let Some(node) = self.parts.get(&resource.without_part())
         {
             // A volume stays while its node lists it, or is silent too.
             let is_listed = part.listed_at.is_some() && part.listed_at == node.listed_at;

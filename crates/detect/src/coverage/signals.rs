@@ -44,7 +44,7 @@ impl CoverageTracker {
             "system.load.1m" => self.set(resource, Need::Machine(Machine::Load), Supply::Available),
             "system.memory.used" => self.set(resource, Need::Machine(Machine::Memory), Supply::Available),
             "system.filesystem.used" => {
-                self.set(&node_of(resource), VOLUMES, Supply::Available);
+                self.set(&resource.without_part(), VOLUMES, Supply::Available);
                 self.set(resource, VOLUMES, Supply::Available);
             }
             "system.filesystem.listed" | "system.filesystem.count" => self.listed(resource),
@@ -59,7 +59,9 @@ impl CoverageTracker {
                 self.set(&scope_of(resource), Need::Tls, supply);
             }
             TARGET_FAILING => self.set(resource, Need::Target, Supply::Available),
-            METRICS_MISSING_REASON if resource.part.is_some() => self.failing_agent(&node_of(resource), reason(sample)),
+            METRICS_MISSING_REASON if resource.part.is_some() => {
+                self.failing_agent(&resource.without_part(), reason(sample))
+            }
             SUPPLY => Supply::read(sample).into_iter().for_each(|(need, supply)| self.set(resource, need, supply)),
             _ => {}
         }
@@ -105,7 +107,8 @@ impl CoverageTracker {
     fn gossip(&mut self, views: &ClusterViews) {
         let role = |node: &NodeView| if node.view.is_ok() { Role::Up } else { Role::Down };
         let mut nodes: Vec<_> = views.nodes.iter().map(|node| (&node.node, role(node))).collect();
-        nodes.extend(unpolled(views).map(|member| (&member.node, Role::Unpolled)));
+        let unpolled: Vec<&Member> = unpolled(views).collect();
+        nodes.extend(unpolled.iter().map(|member| (&member.node, Role::Unpolled)));
         if let Some(scope) = self.scope(&views.resource) {
             scope.set_nodes(&views.resource, &nodes);
         }
@@ -117,7 +120,7 @@ impl CoverageTracker {
             None => Supply::Available,
         };
         self.set(&views.resource, Need::Gossip, supply);
-        if let Some(leader) = unpolled(views).find(|member| member.role == MemberRole::Leader) {
+        if let Some(leader) = unpolled.iter().find(|member| member.role == MemberRole::Leader) {
             self.lose_leader(&views.resource, &leader.node);
         }
     }
@@ -145,7 +148,7 @@ impl CoverageTracker {
             _ => return,
         };
         let supply = Shortage::Missing.because(why, "check that the agent can read /proc and /sys");
-        self.set(&node_of(resource), Need::Machine(figure), supply);
+        self.set(&resource.without_part(), Need::Machine(figure), supply);
     }
 }
 
@@ -155,10 +158,6 @@ fn unpolled(views: &ClusterViews) -> impl Iterator<Item = &Member> {
         |node: &NodeView, member: &Member| node.view.iter().flat_map(|view| &view.own).any(|own| *own != member.node);
     let members = views.nodes.iter().take(1).flat_map(|node| &node.view).flat_map(|view| &view.members);
     members.filter(move |member| member.alive && views.nodes.iter().all(|node| is_other(node, member)))
-}
-
-fn node_of(resource: &Resource) -> Resource {
-    Resource { part: None, ..resource.clone() }
 }
 
 fn reason(sample: &Sample) -> &str {

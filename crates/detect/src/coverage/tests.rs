@@ -4,12 +4,12 @@ use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
 use tidegate_event::internal::{Kind, Machine, Need, Shortage, Supply};
 use tidegate_event::{
-    ClusterViews, IssueEvent, LogLevel, Member, MemberRole, NodeView, Resource, Sample, Severity, Signal, View,
-    ViewError, ViewErrorKind,
+    ClusterViews, IssueEvent, LogLevel, NodeView, Resource, Sample, Severity, Signal, View, ViewError, ViewErrorKind,
 };
 
 use super::CoverageTracker;
 use crate::not_measured::NotMeasured;
+use crate::test_util::leader;
 use crate::{Detector, Ledger, Threshold};
 
 const MEMORY: Need = Need::Machine(Machine::Memory);
@@ -284,15 +284,7 @@ fn consumers_are_lost_when_the_leader_is_not_polled() {
     let Signal::Views(mut views) = gossip(&[("a", true)]) else { unreachable!() };
     let view = views.nodes[0].view.as_mut().unwrap();
     view.own = Some("a".into());
-    view.members.push(Member {
-        node: "b".into(),
-        state: "Leader".into(),
-        role: MemberRole::Leader,
-        alive: true,
-        read_only: false,
-        written: None,
-        details: Vec::new(),
-    });
+    view.members.push(leader("b"));
     run.play(10, &[of_cluster("subscription-parked", &Supply::Available), has("a", MEMORY)]);
     let cause = run.play(310, &[Signal::Views(views)]).unwrap().cause;
     assert_eq!(cause, "Not watched: subscription-parked. The source does not poll the leader, b.");

@@ -1,20 +1,11 @@
-use tidegate_event::{Member, NodeView, View};
+use tidegate_event::{Detail, NodeView, View};
 
 use super::*;
-use crate::test_util::{at, cause, cluster, details, open_issue, verdicts};
+use crate::test_util::{at, cause, cluster, details, leader, open_issue, verdicts};
 
 /// Creates a round of gossip in which every node sees these leaders.
 fn round(minute: i64, leaders: &[&str]) -> Signal {
-    let member = |node: &&str| Member {
-        node: (*node).into(),
-        state: "Leader".into(),
-        role: MemberRole::Leader,
-        alive: true,
-        read_only: false,
-        written: None,
-        details: Vec::new(),
-    };
-    let view = View { digest: 0, own: None, seeds: 0, members: leaders.iter().map(member).collect() };
+    let view = View { digest: 0, own: None, seeds: 0, members: leaders.iter().copied().map(leader).collect() };
     let nodes = ["a", "b"].map(|node| NodeView { node: node.into(), view: Ok(view.clone()) });
     Signal::Views(ClusterViews { resource: cluster(), at: at(minute * 60), expected: Some(3), nodes: nodes.into() })
 }
@@ -144,4 +135,33 @@ fn changes_in_quick_succession_count_once() {
     };
     assert_eq!(result(4), [""; 0], "an operator lets leaders resign until the right one is elected");
     assert_eq!(result(11), ["132 met"]);
+}
+
+/// Plays rounds that are a minute apart. Each lists the instances, such as `a1` of the node `a`, with the leader first.
+fn play_instances(settings: UnstableLeadershipBuilder, script: &'static str) -> Vec<String> {
+    let member = |(place, instance): (usize, &str)| Member {
+        role: if place == 0 { MemberRole::Leader } else { MemberRole::Follower },
+        details: vec![Detail { name: INSTANCE.into(), value: instance.into() }],
+        ..leader(&instance[..1])
+    };
+    let mut detector = settings.build().expect("valid");
+    let mut findings = Vec::new();
+    for (minute, instances) in rounds(0, script) {
+        let Signal::Views(mut views) = round(minute, &[]) else { panic!("a round") };
+        views.nodes[0].view.as_mut().expect("a view").members = instances.split(' ').enumerate().map(member).collect();
+        detector.observe(&Signal::Views(views), &mut findings);
+    }
+    verdicts(&findings)
+}
+
+#[test]
+fn each_leader_may_restart_once() {
+    let result = |script| play_instances(UnstableLeadership::builder(), script);
+    let rolling = "a1 b1 c1|b1 a1 c1|c1 a2 b1|a2 b2 c1";
+    assert_eq!(result(rolling), [""; 0]);
+    assert_eq!(result("a1 b1 c1|b1 a1 c1|c1 d1 b1|d1 e1 c1"), [""; 0], "replaced pods");
+    assert_eq!(result("a1 b1 c1|b1 a1 c1|c1 a1 b1|a1 b1 c1"), ["180 met"], "no restarts");
+    assert_eq!(result("a1 b1|b1 a2|a2 b2|b2 a3|a3 b3|b3 a4"), ["300 met"], "each leader crashes");
+    let configured = UnstableLeadership::builder().with_open(3, Duration::from_mins(15));
+    assert_eq!(play_instances(configured, rolling), ["180 met"]);
 }

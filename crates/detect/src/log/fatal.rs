@@ -4,6 +4,7 @@ use chrono::{DateTime, Utc};
 use tidegate_event::{LogLevel, LogRecord, Severity, Signal};
 
 use super::outage::{Outages, Problem, Settings, outage_detector};
+use super::shutdown::Shutdowns;
 use crate::{DetectError, Detector, Finding};
 
 /// The start of the line that a node logs when it ends, before its exit code.
@@ -21,6 +22,7 @@ const EXIT: &str = "Exiting with exit code: ";
 #[derive(Debug)]
 pub struct NodeFatal {
     outages: Outages,
+    shutdowns: Shutdowns,
 }
 
 /// The settings of a [`NodeFatal`] detector.
@@ -30,7 +32,7 @@ pub struct NodeFatalBuilder {
     settings: Settings,
 }
 
-outage_detector!(NodeFatal, NodeFatalBuilder, "fatal error", problem);
+outage_detector!(NodeFatal, NodeFatalBuilder, "fatal error", problem, shutdowns);
 
 impl NodeFatal {
     /// The kind of issue.
@@ -49,14 +51,16 @@ impl NodeFatal {
     }
 }
 
-fn problem(record: &LogRecord) -> Option<Problem> {
+fn problem(record: &LogRecord, shutdowns: &mut Shutdowns) -> Option<Problem> {
+    shutdowns.observe(record);
     let exits = record.message.strip_prefix(EXIT).is_some_and(|code| !code.starts_with('0'));
-    if !exits && record.level != Some(LogLevel::Fatal) {
+    let is_fatal = exits || record.level == Some(LogLevel::Fatal);
+    if !is_fatal || shutdowns.explains(record) {
         return None;
     }
     let severity = Severity::Critical;
     let summary = "Fatal error";
-    Some(Problem { severity, summary, cause: explain(record), remedy: None, repeats: exits, may_follow_shutdown: true })
+    Some(Problem { severity, summary, cause: explain(record), remedy: None, repeats: exits })
 }
 
 /// Explains the errors that are common and hard to understand.

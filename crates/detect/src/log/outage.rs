@@ -4,7 +4,6 @@ use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::figure::{span, time};
 use tidegate_event::{ClusterViews, Event, LogRecord, Resource, Severity, Signal, View};
 
-use super::shutdown::Shutdowns;
 use super::{Clock, LoggedIssue, MAX_NODES, is_from_database, quote};
 use crate::clock::to_ms;
 use crate::common::Common;
@@ -14,8 +13,9 @@ use crate::resources::Resources;
 use crate::{Condition, DetectError, DetectErrorKind, Finding, Inputs, IssueDetails};
 
 /// Implements the builder and the detector of a kind of outage, which differ only in the lines that open an issue.
+/// `$problem` receives each line, and the field `$state` if there is one.
 macro_rules! outage_detector {
-    ($detector:ident, $builder:ident, $subject:literal, $problem:path) => {
+    ($detector:ident, $builder:ident, $subject:literal, $problem:path $(, $state:ident)?) => {
         impl $builder {
             /// Sets the time without another such line after which the issue of a running node closes. Default: 10 minutes.
             pub fn with_quiet(mut self, quiet: Duration) -> Self {
@@ -35,7 +35,7 @@ macro_rules! outage_detector {
             /// # Errors
             /// If a duration is zero.
             pub fn build(self) -> Result<$detector, DetectError> {
-                Ok($detector { outages: self.settings.build($detector::KIND, $subject)? })
+                Ok($detector { outages: self.settings.build($detector::KIND, $subject)? $(, $state: Default::default())? })
             }
         }
 
@@ -50,7 +50,7 @@ macro_rules! outage_detector {
 
             #[inline]
             fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
-                self.outages.observe(signal, $problem, findings);
+                self.outages.observe(signal, |record| $problem(record $(, &mut self.$state)?), findings);
             }
 
             fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>) {
@@ -80,7 +80,6 @@ pub(super) struct Outages {
     /// What the lines report, such as `fatal error`.
     subject: &'static str,
     pub(super) nodes: Resources<LoggedIssue>,
-    shutdowns: Shutdowns,
 }
 
 #[derive(Debug, Clone)]
@@ -102,8 +101,6 @@ pub(super) struct Problem {
     pub(super) remedy: Option<&'static str>,
     /// Whether the line only repeats an earlier one.
     pub(super) repeats: bool,
-    /// Whether an orderly shutdown can cause the line.
-    pub(super) may_follow_shutdown: bool,
 }
 
 impl Settings {
@@ -122,7 +119,7 @@ impl Settings {
         }
         self.common.check()?;
         let nodes = Resources::new(kind, self.common.stale_after, MAX_NODES);
-        Ok(Outages { settings: self, subject, nodes, shutdowns: Shutdowns::default() })
+        Ok(Outages { settings: self, subject, nodes })
     }
 }
 
@@ -138,9 +135,6 @@ impl Outages {
         problem: impl FnOnce(&LogRecord) -> Option<Problem>,
         findings: &mut Vec<Finding>,
     ) {
-        if let Signal::Event(Event::Log(record)) = signal {
-            self.shutdowns.observe(record);
-        }
         match signal {
             // `is_from_database` parses the fields, so it runs only for the few lines that can change an issue.
             Signal::Event(Event::Log(record)) => match problem(record) {
@@ -161,9 +155,6 @@ impl Outages {
     }
 
     fn open(&mut self, record: &LogRecord, problem: Problem, findings: &mut Vec<Finding>) {
-        if problem.may_follow_shutdown && self.shutdowns.explains(record) {
-            return;
-        }
         let Common { severity, remedy, .. } = &self.settings.common;
         let own_remedy = problem.remedy.filter(|_| matches!(remedy, Remedy::Command { .. }));
         let line = quote(record);

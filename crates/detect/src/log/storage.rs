@@ -94,5 +94,5 @@ fn failed_read(record: &LogRecord) -> Option<Problem> {
 
 fn error(summary: &'static str, cause: &'static str, remedy: Option<&'static str>) -> Problem {
     // Each failed request logs a line.
-    Problem { severity: Severity::Error, summary, cause, remedy, repeats: true, may_follow_shutdown: false }
+    Problem { severity: Severity::Error, summary, cause, remedy, repeats: true }
 }

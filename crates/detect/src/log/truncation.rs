@@ -60,12 +60,5 @@ fn problem(record: &LogRecord) -> Option<Problem> {
     } else {
         return None;
     };
-    Some(Problem {
-        severity,
-        summary,
-        cause,
-        remedy: None,
-        repeats: severity == Severity::Error,
-        may_follow_shutdown: false,
-    })
+    Some(Problem { severity, summary, cause, remedy: None, repeats: severity == Severity::Error })
 }

@@ -42,7 +42,7 @@ struct Down;
 
 impl Wording for Down {
     fn summary(&self, figures: &Figures<'_>) -> String {
-        let cluster = Resource { part: None, ..figures.resource.clone() };
+        let cluster = figures.resource.without_part();
         format!("The projections of {cluster} do not run")
     }
 

@@ -97,3 +97,25 @@ impl Wording for SlowScavenge {
         measured(limit)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use tidegate_event::Sample;
+
+    use super::*;
+    use crate::test_util::{at, node, observe};
+
+    #[test]
+    fn ages_of_a_scavenge_add_up_only_over_a_short_interruption() {
+        let opens = |pause: i64| {
+            let mut detector = Threshold::scavenge_slow().build().unwrap();
+            [(0, DAY - 10.0), (pause, 1.0), (pause + 15, 16.0)].into_iter().any(|(second, age)| {
+                let sample = Sample::new(MAINTENANCE, node("a"), age, "s", at(second)).unwrap();
+                let sample = sample.with_labels([("task", "scavenge")].into_iter().collect());
+                !observe(&mut detector, &sample.into()).is_empty()
+            })
+        };
+        assert!(opens(300));
+        assert!(!opens(900));
+    }
+}

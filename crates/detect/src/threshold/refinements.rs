@@ -2,6 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
+/// The interruption up to which two ages belong to one task, in milliseconds.
+const SAME_TASK: i64 = 10 * 60_000;
+
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Refinements {
     /// The metric with which a source marks the next value as harmless. A configured rule for opening removes it.
@@ -23,11 +26,13 @@ pub(super) struct History {
     /// The last reported age, and the sum of those before interruptions.
     last_age: f64,
     earlier_ages: f64,
+    /// The time of the last age, in milliseconds.
+    age_at: Option<i64>,
 }
 
 impl Refinements {
     /// Records a value, and returns the one to compare with the limits.
-    pub(super) fn apply(self, value: f64, history: &mut Option<Box<History>>) -> f64 {
+    pub(super) fn apply(self, value: f64, at: i64, history: &mut Option<Box<History>>) -> f64 {
         if self.is_critical_only_after_growth {
             let lowest = &mut history.get_or_insert_default().lowest;
             *lowest = Some(lowest.map_or(value, |lowest| lowest.min(value)));
@@ -44,6 +49,7 @@ impl Refinements {
             history.earlier_ages += history.last_age;
         }
         history.last_age = value;
+        history.age_at = Some(at);
         history.earlier_ages + value
     }
 }
@@ -52,6 +58,11 @@ impl History {
     /// Returns the history of an issue that was open before a restart, from its last value.
     pub(super) fn resumed(value: f64, was_critical: bool) -> Self {
         Self { lowest: Some(if was_critical { 0.0 } else { value }), earlier_ages: value, ..Self::default() }
+    }
+
+    /// Returns whether the task of the last age may have ended unseen.
+    pub(super) fn may_be_other_task(&self, at: i64) -> bool {
+        self.age_at.is_some_and(|last| at - last > SAME_TASK)
     }
 
     pub(super) fn has_age(&self) -> bool {

@@ -263,7 +263,7 @@ impl Subject for Node {
     }
 
     fn affected_by(gap: &Resource) -> Option<Resource> {
-        (gap.part.as_deref() == Some(LOGS_PART)).then(|| Resource { part: None, ..gap.clone() })
+        (gap.part.as_deref() == Some(LOGS_PART)).then(|| gap.without_part())
     }
 
     /// The ledger has ignored the findings while the node was retired.

@@ -5,7 +5,7 @@ use std::ops::Range;
 use tidegate_base::Random;
 use tidegate_simulated::Scenario;
 
-use crate::routines::{ANY_HOUR, INCIDENTAL, OFFICE_HOURS, ROUTINES, Script};
+use crate::routines::{ANY_HOUR, INCIDENTAL, ROUTINES, Script};
 
 pub(crate) const MINUTE: u32 = 60;
 pub(crate) const HOUR: u32 = 60 * MINUTE;
@@ -51,7 +51,7 @@ pub(crate) fn month(random: &mut Random) -> Vec<Stretch> {
         let name = fault.name();
         let hours = match name {
             // A consumer without work cannot stall.
-            "projection-stalled" | "subscription-stalled" => OFFICE_HOURS,
+            "projection-stalled" | "subscription-stalled" => 7..21,
             // While other clients come or go, a leak needs more time than its scenario has.
             "client-leak" => 22..24,
             _ => ANY_HOUR,

@@ -12,7 +12,7 @@ use crate::day::{BILLING, ENCODER, MAILER, PRICER, REPORTER};
 use crate::plan::{MINUTE, pick};
 
 pub(crate) const ANY_HOUR: Range<u32> = 0..24;
-pub(crate) const OFFICE_HOURS: Range<u32> = 9..17;
+const OFFICE_HOURS: Range<u32> = 9..17;
 
 /// The name, the number in a month, the hours in which it starts, the minutes observed, and the script.
 type Routine = (&'static str, u32, Range<u32>, u32, fn(&mut Script));

@@ -6,6 +6,6 @@ mod maintenance;
 mod pauses;
 
 pub(crate) use blocked_queues::BlockedQueues;
-pub(crate) use failed_calls::FailedCalls;
+pub(crate) use failed_calls::{FailedCalls, count_appends};
 pub(crate) use maintenance::Maintenance;
 pub(crate) use pauses::Pauses;

@@ -72,7 +72,7 @@ fn covers(choice: &MuteMatcher, issue: &IssueEvent, deliveries: &Deliveries) -> 
 
 /// Returns the named issues, then all issues of their node, and of their cluster.
 fn choices(kind: Option<Name>, resource: Resource) -> Vec<MuteMatcher> {
-    let node = Resource { part: None, ..resource.clone() };
+    let node = resource.without_part();
     let cluster = Resource { node: None, ..node.clone() };
     let mut choices = vec![MuteMatcher::new().with_resource(resource)];
     choices[0].kind = kind;
@@ -143,7 +143,7 @@ impl<'a> Muted<'a> {
 
     fn of_resource(mutes: &'a [Mute], resource: Resource) -> Self {
         let names_it = |mute: &&Mute| {
-            let named = Resource { part: None, ..mute.matcher.resource.clone() };
+            let named = mute.matcher.resource.without_part();
             mute.matcher.episodes.is_empty()
                 && named.node == resource.node
                 && !named.is_empty()

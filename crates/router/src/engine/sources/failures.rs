@@ -9,6 +9,7 @@ use tidegate_event::{ClusterViews, Event, Resource, Sample, Signal};
 
 /// The time after which a log or volume that is no longer reported has ended.
 const SILENCE: TimeDelta = TimeDelta::minutes(5);
+const GOSSIP: &str = "gossip";
 const LOG: &str = "log";
 const VOLUME: &str = "volume";
 
@@ -73,12 +74,14 @@ impl Failures {
 
     fn gossip(&mut self, views: &ClusterViews, now: DateTime<Utc>) {
         let is_polled = |name| views.nodes.iter().any(|node| node.node == name);
-        self.0.retain(|(failing, _), _| {
-            failing.cluster != views.resource.cluster || failing.node.clone().is_none_or(is_polled)
-        });
+        // A node is down before it is removed. The address of a load balancer is in no round, but still has metrics.
+        let down = self.0.keys().filter(|(failing, request)| *request == GOSSIP && views.resource.covers(failing));
+        let removed = down.filter(|(failing, _)| !failing.node.clone().is_none_or(is_polled));
+        let removed: Vec<Resource> = removed.map(|(failing, _)| failing.clone()).collect();
+        self.0.retain(|(failing, _), _| !removed.iter().any(|node| node.covers(failing)));
         for node in &views.nodes {
             let reason = node.view.as_ref().err().map(|error| format!("cannot read /gossip: {error}"));
-            self.set(&views.resource.clone().with_node(node.node.clone()), "gossip", reason, now);
+            self.set(&views.resource.clone().with_node(node.node.clone()), GOSSIP, reason, now);
         }
     }
 
@@ -105,6 +108,8 @@ mod tests {
         let mut failures = Failures::default();
         failures.observe(&refused, at(0));
         assert_eq!(failures.oldest(), None);
+        let views = ClusterViews { resource: Resource::new(), at: at(5), expected: None, nodes: Vec::new() };
+        failures.observe(&[Signal::Views(views)], at(5));
         failures.observe(&refused, at(15));
         assert_eq!(failures.oldest(), Some((at(0), "a: cannot read the metrics: 401".to_owned())));
         failures.observe(&[sample(METRICS_MISSING).into()], at(30));

@@ -57,7 +57,7 @@ async fn samples_share_their_time_and_node() {
     for signal in host.measure().await.expect("readable") {
         let Signal::Event(Event::Metric(sample)) = signal else { panic!("a sample: {signal:?}") };
         assert_eq!(sample.at, DateTime::UNIX_EPOCH);
-        assert_eq!(Resource { part: None, ..sample.resource.clone() }, node);
+        assert_eq!(sample.resource.without_part(), node);
         let is_of_volume = sample.name.starts_with("system.filesystem.") && &*sample.name != "system.filesystem.count";
         assert_eq!(sample.resource.part.is_some(), is_of_volume, "{}", sample.name);
     }

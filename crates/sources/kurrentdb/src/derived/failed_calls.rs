@@ -54,24 +54,15 @@ impl FailedCalls {
 
 impl Counts {
     fn of(samples: &[Sample]) -> Self {
-        let mut counts = Self::default();
-        for sample in samples {
-            let label = |name| sample.labels.value(name).map_or("", |value| &**value);
-            match &*sample.name {
-                "kurrentdb.incoming_grpc_calls" => match label("kind") {
-                    "total" => counts.all = Some(sample.value()),
-                    "deadline-exceeded" => counts.timeouts = sample.value(),
-                    _ => {}
-                },
-                "kurrentdb.grpc_method_duration_seconds_count"
-                    if label("status") == "failed" && label("activity").ends_with("append") =>
-                {
-                    counts.failed_appends += sample.value();
-                }
-                _ => {}
-            }
+        let calls = |kind| {
+            let mut counters = samples.iter().filter(|sample| &*sample.name == "kurrentdb.incoming_grpc_calls");
+            counters.find(|sample| label(sample, "kind") == kind).map(Sample::value)
+        };
+        Self {
+            all: calls("total"),
+            timeouts: calls("deadline-exceeded").unwrap_or_default(),
+            failed_appends: count_appends(samples, "failed"),
         }
-        counts
     }
 
     /// Returns the more frequent kind of failure with its number and its share. One call can count for both kinds.
@@ -83,4 +74,15 @@ impl Counts {
         let all = (self.all? - first.all?).max(failed);
         Some((reason, failed, if failed > 0.0 { failed / all } else { 0.0 }))
     }
+}
+
+/// Returns the number of appends over gRPC that have ended with a status.
+pub(crate) fn count_appends(samples: &[Sample], status: &str) -> f64 {
+    let calls = samples.iter().filter(|sample| &*sample.name == "kurrentdb.grpc_method_duration_seconds_count");
+    let appends = calls.filter(|sample| label(sample, "activity").ends_with("append"));
+    appends.filter(|sample| label(sample, "status") == status).map(Sample::value).sum()
+}
+
+fn label<'a>(sample: &'a Sample, name: &str) -> &'a str {
+    sample.labels.value(name).map_or("", |value| value)
 }

@@ -4,6 +4,8 @@
 
 use tidegate_event::Sample;
 
+use crate::derived::count_appends;
+
 /// The figures of the last scrape that grow when a client writes.
 #[derive(Debug, Default)]
 pub(super) struct Writes(Option<Marks>);
@@ -29,7 +31,7 @@ impl Writes {
     ) -> Vec<&'a str> {
         positions.sort_by(|(_, one), (_, other)| other.total_cmp(one));
         let Some(&(_, front)) = positions.first() else { return Vec::new() };
-        let appends = samples.iter().filter(|sample| counts_writes(sample)).map(Sample::value).sum();
+        let appends = count_appends(samples, "successful");
         let Some(last) = self.0.replace(Marks { front, log_end, appends }) else { return Vec::new() };
         let has_write = has_new_events || front > last.front || (appends > last.appends && log_end > last.log_end);
         // Some projections also read links or deletions, so a few can stay ahead without a new write.
@@ -37,13 +39,6 @@ impl Writes {
         positions.retain(|(_, position)| *position <= last.front && (has_write || *position < middle));
         positions.into_iter().map(|(name, _)| name).collect()
     }
-}
-
-fn counts_writes(sample: &Sample) -> bool {
-    let label = |name| sample.labels.value(name).map_or("", |value| &**value);
-    &*sample.name == "kurrentdb.grpc_method_duration_seconds_count"
-        && label("activity").ends_with("append")
-        && label("status") == "successful"
 }
 
 #[cfg(test)]
