@@ -13,7 +13,9 @@ use aws_smithy_runtime_api::client::runtime_components::RuntimeComponents;
 use aws_smithy_types::body::SdkBody;
 use aws_smithy_types::byte_stream::ByteStream;
 use chrono::{DateTime, NaiveDateTime, TimeDelta, Utc};
-use tidegate_http::{HttpTransport, Transport as _, TransportError, TransportErrorKind, TransportReason};
+use tidegate_http::{
+    CutBody, HttpTransport, OptionalBody, Transport as _, TransportError, TransportErrorKind, TransportReason,
+};
 
 use crate::config::TIMEOUT;
 use crate::connection::SdkClock;
@@ -40,36 +42,59 @@ impl HttpClient for PooledClient {
             return pool.clone();
         }
         let connect_timeout = settings.connect_timeout().unwrap_or(TIMEOUT);
+        let read_timeout = settings.read_timeout().unwrap_or(TIMEOUT);
         let transport = HttpTransport::builder()
             .with_connect_timeout(connect_timeout)
-            .with_timeout(connect_timeout.saturating_add(settings.read_timeout().unwrap_or(TIMEOUT)))
+            .with_timeout(connect_timeout.saturating_add(read_timeout))
             .with_answer_limit(MAX_RESPONSE)
             // Metadata services use plain HTTP. The settings check `endpoint`.
             .with_http_allowed()
             .build();
-        let pool = SharedHttpConnector::new(Pool(transport));
+        let pool = SharedHttpConnector::new(Pool { transport, write_timeout: read_timeout / 20 * 19 });
         pools.push((timeouts, pool.clone()));
         pool
     }
 }
 
-/// The SDK accepts no error before the first request.
 #[derive(Debug)]
-struct Pool(Result<HttpTransport, TransportError>);
+struct Pool {
+    /// The SDK accepts no error before the first request.
+    transport: Result<HttpTransport, TransportError>,
+    /// Ends just before the SDK's time limit, which would discard the status of a response that stalls.
+    write_timeout: Duration,
+}
 
 impl HttpConnector for Pool {
     fn call(&self, request: HttpRequest) -> HttpConnectorFuture {
-        let transport = self.0.clone();
+        let transport = self.transport.clone();
+        let write_timeout = self.write_timeout;
         HttpConnectorFuture::new(async move {
-            let transport = transport.map_err(connector_error)?;
+            let mut transport = transport.map_err(connector_error)?;
             let (head, body) =
                 request.try_into_http1x().map_err(|error| ConnectorError::user(error.into()))?.into_parts();
             let body = ByteStream::new(body).collect().await.map_err(|error| ConnectorError::user(error.into()))?;
-            let response = transport.send(http::Request::from_parts(head, body.into_bytes())).await;
-            let response = response.map_err(connector_error)?.map(SdkBody::from);
+            let mut request = http::Request::from_parts(head, body.into_bytes());
+            if is_write(&request) {
+                request.extensions_mut().insert(OptionalBody);
+                transport = transport.limited_to(write_timeout, MAX_RESPONSE);
+            }
+            let mut response = transport.send(request).await.map_err(connector_error)?;
+            if response.status().is_success() && response.extensions().get::<CutBody>().is_some() {
+                // The SDK accepts an empty body, but not a part of one.
+                response.body_mut().clear();
+                response.headers_mut().remove(http::header::CONTENT_LENGTH);
+            }
+            let response = response.map(SdkBody::from);
             HttpResponse::try_from(response).map_err(|error| ConnectorError::io(error.into()))
         })
     }
+}
+
+/// Returns whether a request writes logs or metrics. The status and the request ID are sufficient to confirm it.
+fn is_write<B>(request: &http::Request<B>) -> bool {
+    let target = request.headers().get("x-amz-target").and_then(|target| target.to_str().ok());
+    let operation = target.unwrap_or(request.uri().path());
+    operation.ends_with("PutLogEvents") || operation.ends_with("PutMetricData")
 }
 
 fn connector_error(error: TransportError) -> ConnectorError {

@@ -16,6 +16,9 @@ pub trait Chat: Send + Sync + 'static {
     const FORMAT: Format;
     /// Whether the service can [edit](Self::edit) a message.
     const EDITS: bool = false;
+    /// Whether only the body of a 2xx confirms a request. If not, a 2xx with an incomplete or unexpected body is a delivery,
+    /// even if [`read`](Self::read) finds it unconfirmed, except for a web page. A chat that edits still needs the ID of a post.
+    const NEEDS_BODY: bool = true;
     /// The parameter in the query of the address that selects a channel or a thread. Another value is another destination.
     const CHANNEL_PARAMETER: Option<&'static str> = None;
 
@@ -80,6 +83,8 @@ pub enum Reply {
     Misconfigured(String),
     /// The request has failed.
     Failed(SinkErrorKind),
+    /// The service limits edits, but accepts new messages. Without a time, that of the header `Retry-After` applies.
+    EditsThrottled(Option<Duration>),
 }
 
 impl Reply {

@@ -126,6 +126,7 @@ impl<'a, C: Chat> Conversation<'a, C> {
             (Next::Shorten, Some(id)) => self.chat.edit(access, id, &message.replaced()),
             (Next::Shorten, None) => return Ok(Step::Done(Outcome::Accepted(Receipt::new(&progress).ok()))),
         };
+        let call = if C::NEEDS_BODY { call } else { call.with_optional_body() };
         Ok(Step::send(call.with_progress(Receipt::new(&progress).ok()).build()?))
     }
 }

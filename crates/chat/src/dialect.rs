@@ -3,13 +3,14 @@
 use std::fmt;
 use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use chrono::{DateTime, Utc};
-use http::{Response, StatusCode};
+use http::Response;
 use serde_json::Value;
 use tidegate_base::{Revealed, Secret};
-use tidegate_http::{Dialect, ProbeStep, Step, failure, rejection, reveal, url_secrets};
+use tidegate_http::{Dialect, ProbeStep, Step, failure, is_web_page, rejection, retry_after, reveal, url_secrets};
 use tidegate_sink::{Delivery, Listener, Outcome, Probe, Profile, Reason, SinkError, SinkErrorKind};
 
 use crate::conversation::{Answer, Conversation};
@@ -17,6 +18,10 @@ use crate::{Access, Chat, Reply};
 
 /// The name of a channel can be its only protection. Shorter names are often ordinary words.
 const SHORTEST_MASKED_CHANNEL: usize = 10;
+/// The longest limit on edits for which the whole integration waits. Beyond it, other issues continue.
+const LONGEST_SHARED_WAIT: Duration = Duration::from_secs(5);
+/// The longest limit on edits that is waited out. The next page of the same issue waits behind the edit.
+const LONGEST_EDIT_WAIT: Duration = Duration::from_mins(2);
 
 /// A [`Chat`] with its address, as a [`Dialect`]. [`ChatBuilder`](crate::ChatBuilder) creates it.
 #[derive(Clone)]
@@ -33,8 +38,20 @@ pub struct ChatDialect<C> {
 impl<C: UnwindSafe> UnwindSafe for ChatDialect<C> {}
 impl<C: RefUnwindSafe> RefUnwindSafe for ChatDialect<C> {}
 
-/// [`Chat::read`] or [`Chat::read_probe`].
-type Reader<C> = fn(&C, StatusCode, &Value) -> Reply;
+/// [`read_delivery`] or [`read_probe`].
+type Reader<C> = fn(&C, &Response<Bytes>, &Value) -> Reply;
+
+fn read_delivery<C: Chat>(chat: &C, response: &Response<Bytes>, body: &Value) -> Reply {
+    let is_confirmed = !C::NEEDS_BODY && response.status().is_success() && !is_web_page(response);
+    match chat.read(response.status(), body) {
+        Reply::Failed(SinkErrorKind::Unconfirmed) if is_confirmed => Reply::Accepted(None),
+        reply => reply,
+    }
+}
+
+fn read_probe<C: Chat>(chat: &C, response: &Response<Bytes>, body: &Value) -> Reply {
+    chat.read_probe(response.status(), body)
+}
 
 /// A secret with the name of its setting.
 #[derive(Clone)]
@@ -75,12 +92,20 @@ impl<C: Chat> ChatDialect<C> {
         let failed = |kind| failure(kind, C::NAME, response, &masked, now);
         let reason = || rejection(format!("{} returned {}", C::NAME, response.status()), response, &masked);
         let body = serde_json::from_slice(response.body()).unwrap_or_default();
-        match reader(&self.chat, response.status(), &body) {
+        match reader(&self.chat, response, &body) {
             Reply::Accepted(id) => Ok(Answer::Accepted(id)),
             Reply::NotEditable => Ok(Answer::NotEditable(reason())),
             Reply::Rejected => Ok(Answer::Rejected(reason())),
             Reply::Throttled(None) => Err(failed(SinkErrorKind::Throttled)),
             Reply::Throttled(Some(wait)) => Err(failed(SinkErrorKind::Throttled).with_retry_after(wait)),
+            Reply::EditsThrottled(wait) => match wait.or_else(|| retry_after(response, now)) {
+                Some(wait) if wait <= LONGEST_SHARED_WAIT => {
+                    Err(failed(SinkErrorKind::Throttled).with_retry_after(wait))
+                }
+                Some(wait) if wait > LONGEST_EDIT_WAIT => Ok(Answer::NotEditable(reason())),
+                // `Throttled` has no backoff for a single event.
+                _ => Err(failed(SinkErrorKind::Unavailable).of_item()),
+            },
             Reply::Misconfigured(advice) => Err(failed(SinkErrorKind::Misconfigured).with_advice(&advice)),
             Reply::Failed(kind) => Err(self.with_advice(failed(kind))),
         }
@@ -109,7 +134,7 @@ impl<C: Chat> Dialect for ChatDialect<C> {
         };
         let secrets = self.secrets()?;
         for response in responses {
-            if let Some(reason) = conversation.handle(self.read(C::read, response, &secrets, now)?)? {
+            if let Some(reason) = conversation.handle(self.read(read_delivery, response, &secrets, now)?)? {
                 return Ok(Step::Done(Outcome::Rejected(reason)));
             }
         }
@@ -129,7 +154,7 @@ impl<C: Chat> Dialect for ChatDialect<C> {
                 None => Ok(ProbeStep::Done(probe.blind_to_credentials())),
             };
         };
-        Ok(ProbeStep::Done(match self.read(C::read_probe, response, &secrets, now)? {
+        Ok(ProbeStep::Done(match self.read(read_probe, response, &secrets, now)? {
             Answer::Accepted(_) => probe.with_proven(format!("{} accepts the address and the credentials", C::NAME)),
             // A service may check the message before the credentials.
             Answer::NotEditable(_) | Answer::Rejected(_) => {

@@ -130,7 +130,8 @@ impl Forwarder {
         }
         let token = reveal(&self.token, "the token of the central agent")?;
         let call = Call::post(url, PATH).with_bearer(&token).with_header(CONTENT_TYPE, "application/json");
-        let response = self.transport.send(call.with_body(body).build()?).await?;
+        let request = call.with_body(body).with_optional_body().build()?;
+        let response = self.transport.send(request).await?;
         let kind = match (response.status(), Verdict::of(response.status())) {
             (StatusCode::ACCEPTED, _) => return Ok(Outcome::Accepted(None)),
             (StatusCode::UNPROCESSABLE_ENTITY, _) => {

@@ -6,7 +6,7 @@ use http::{HeaderMap, HeaderName, HeaderValue, Method, Request, Uri};
 use serde::Serialize;
 use tidegate_sink::{Receipt, SinkError, SinkErrorKind};
 
-use crate::{Harmless, Progress};
+use crate::{Harmless, OptionalBody, Progress};
 
 /// The number of headers of a usual request, with those that the client adds.
 const HEADERS: usize = 12;
@@ -32,6 +32,7 @@ pub struct Call {
     headers: HeaderMap,
     body: Bytes,
     harmless: bool,
+    has_optional_body: bool,
     progress: Option<Receipt>,
     fault: Option<String>,
 }
@@ -51,6 +52,7 @@ impl Call {
             headers: HeaderMap::with_capacity(HEADERS),
             body: Bytes::new(),
             harmless: false,
+            has_optional_body: false,
             progress: None,
             fault: None,
         }
@@ -111,6 +113,12 @@ impl Call {
         self
     }
 
+    /// Accepts a 2xx response whose body is incomplete. See [`OptionalBody`].
+    pub fn with_optional_body(mut self) -> Self {
+        self.has_optional_body = true;
+        self
+    }
+
     /// Sets the [`Progress`] that the request stands for, if there is any.
     pub fn with_progress(mut self, receipt: Option<Receipt>) -> Self {
         self.progress = receipt;
@@ -138,6 +146,9 @@ impl Call {
         *request.headers_mut() = self.headers;
         if self.harmless {
             request.extensions_mut().insert(Harmless);
+        }
+        if self.has_optional_body {
+            request.extensions_mut().insert(OptionalBody);
         }
         if let Some(receipt) = self.progress {
             request.extensions_mut().insert(Progress(receipt));

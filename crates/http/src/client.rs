@@ -27,12 +27,13 @@ use tokio::time::Instant;
 pub use self::builder::HttpTransportBuilder;
 use self::connector::Settings;
 use self::cookies::Cookies;
+use self::exchange::Received;
 use self::failure::{Failure, Route};
 use self::pool::Pool;
 pub use self::proxy::check_proxy;
 use self::redirect::{MAX_PAGE_REDIRECTS, MAX_REDIRECTS};
 use crate::tls::Hints;
-use crate::{Transport, TransportError, TransportErrorKind, TransportReason};
+use crate::{CutBody, OptionalBody, Transport, TransportError, TransportErrorKind, TransportReason};
 
 /// A [`Transport`] over the network: HTTP/1.1, and TLS with the certificate authorities that this machine trusts. Clones
 /// share their connections.
@@ -51,6 +52,8 @@ use crate::{Transport, TransportError, TransportErrorKind, TransportReason};
 /// request fails with [`TooLarge`]; any other body is cut, because the status alone decides the outcome. A user name and
 /// password in the URL are sent as basic authentication. The `user-agent` is `tidegate/<version>` unless the request sets
 /// one.
+///
+/// A request with an [`OptionalBody`] accepts a 2xx with any part of its body.
 ///
 /// Each new connection looks up its host. If DNS is unavailable or takes more than 1 s, it uses the last addresses.
 ///
@@ -167,17 +170,22 @@ impl HttpTransport {
         if let Some(credentials) = forwarder.and_then(|proxy| proxy.credentials.clone()) {
             request.headers_mut().entry(PROXY_AUTHORIZATION).or_insert(credentials);
         }
-        let response = tokio::time::timeout(timeout, self.exchange(&address, request)).await;
-        let response = response.unwrap_or(Err(Failure::Timeout)).map_err(|failure| route.error(&failure))?;
+        let is_body_optional = request.extensions().get::<OptionalBody>().is_some();
+        let mut received = Received::default();
+        let result = tokio::time::timeout(timeout, self.exchange(&address, request, &mut received)).await;
+        let result = result.unwrap_or(Err(Failure::Timeout));
+        let result = result.or_else(|failure| received.recover(failure, is_body_optional));
+        let mut response = result.map_err(|failure| route.error(&failure))?;
         let status = response.status();
         if forwarder.is_some() && status == StatusCode::PROXY_AUTHENTICATION_REQUIRED {
             Err(route.refusal(status))
         } else if response.body().len() <= self.answer_limit {
             Ok(response)
-        } else if status.is_success() && !self.reads_pages {
+        } else if status.is_success() && !self.reads_pages && !is_body_optional {
             let context = format!("{} returned {status} with more than {} bytes", peer(&address), self.answer_limit);
             Err(TransportError::new(TransportErrorKind::TooLarge, context))
         } else {
+            response.extensions_mut().insert(CutBody);
             Ok(response.map(|body| body.slice(..self.answer_limit)))
         }
     }

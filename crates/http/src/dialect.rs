@@ -18,8 +18,8 @@ pub trait Dialect: Send + Sync {
     /// Returns the next step of a delivery.
     ///
     /// `responses` are those to this delivery's requests so far, in order, and empty at first. The body of a failure may
-    /// be cut at 64 KiB; all others are complete. `now` is the time of the machine's clock, for signatures and
-    /// for [`retry_after`](crate::retry_after).
+    /// be cut at 64 KiB; all others are complete, unless they are [optional](crate::OptionalBody). `now` is the time of
+    /// the machine's clock, for signatures and for [`retry_after`](crate::retry_after).
     ///
     /// [`Rejected`](Outcome::Rejected) means that the service applied nothing of the delivery. If an earlier request was
     /// applied and a later one can never succeed, return [`Accepted`](Outcome::Accepted).

@@ -69,10 +69,13 @@
 //! | a 2xx response over 64 KiB | `TooLarge` | `Unconfirmed` |
 //! | any of these after a request that may have been applied | | `Unconfirmed` |
 //!
+//! A request with an [`OptionalBody`] does not fail because of the body of a 2xx.
+//!
 //! TLS is rustls with ring, so a build needs a C compiler and no other tools; [`tls`] configures it for other clients
 //! too. `Debug` output and errors show the host at most, never a path, header or body.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
+mod body;
 mod call;
 mod client;
 mod dialect;
@@ -85,6 +88,7 @@ pub mod tls;
 mod transport;
 mod verdict;
 
+pub use body::{CutBody, OptionalBody, is_web_page};
 pub use call::Call;
 pub use client::{HttpTransport, HttpTransportBuilder, check_proxy, has_invalid_port, is_loopback};
 pub use dialect::{Dialect, Harmless, ProbeStep, Progress, Step};

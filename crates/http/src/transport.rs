@@ -10,6 +10,7 @@ use crate::TransportError;
 #[async_trait]
 pub trait Transport: Send + Sync {
     /// Sends `request`, whose URL is absolute, and returns the complete response, whatever its status.
+    /// An [optional body](crate::OptionalBody) may be incomplete.
     ///
     /// An implementation follows no redirects by default, never repeats a request that may have been applied, and has a
     /// timeout of its own. The caller may drop the future at any await; the service may then have received the request or not.

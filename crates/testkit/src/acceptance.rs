@@ -65,7 +65,7 @@ pub use self::mock::{Endpoint, HttpMock, Mock, serve};
 #[doc(hidden)]
 pub use self::network::{ClosedPort, assert_faults, assert_unreachable};
 use crate::conformance::{Report, Shown};
-use crate::server::{Fault, Server};
+use crate::server::{Fault, Point, Server};
 
 /// A fault, the kind of error that it must cause, and the time of the retry in seconds.
 pub type Expected = (Fault, Option<SinkErrorKind>, Option<u64>);
@@ -104,6 +104,11 @@ impl<S: Sink + Debug + 'static, M: HttpMock> SinkTests<S, M> {
     pub fn with_expected(mut self, expected: impl IntoIterator<Item = Expected>) -> Self {
         self.expected.extend(expected);
         self
+    }
+
+    /// Requires that a 2xx is a delivery even if its body is cut off.
+    pub fn with_optional_body(self) -> Self {
+        self.with_expected([(Fault::Close(Point::HalfBody), None, None)])
     }
 
     /// Adds faults that must fail a delivery in any way, such as responses that repeat a secret.

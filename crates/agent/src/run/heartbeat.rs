@@ -102,7 +102,7 @@ impl Heartbeat {
 
     async fn send(&self) -> Result<(), String> {
         let url = self.settings.url().reveal().map_err(|error| describe(&error))?;
-        let request = Call::get(&url, "").build().map_err(|error| describe(&error))?;
+        let request = Call::get(&url, "").with_optional_body().build().map_err(|error| describe(&error))?;
         let response = self.transport.send(request).await.map_err(|error| describe(&error))?;
         let status = response.status();
         if status.is_success() { Ok(()) } else { Err(format!("the heartbeat URL returned {status}")) }

@@ -19,6 +19,7 @@ use tokio::time::timeout;
 use super::HttpTransport;
 use super::connector::{ConnectError, Stream};
 use super::failure::Failure;
+use crate::body::{CutBody, is_whole_json};
 
 type Outgoing = Request<Full<Bytes>>;
 
@@ -29,9 +30,35 @@ enum Attempt {
     Unsent(Outgoing, hyper::Error),
 }
 
+/// The part of a response that has arrived. It outlasts an exchange that fails or times out.
+#[derive(Default)]
+pub(super) struct Received(Option<Response<BytesMut>>);
+
+impl Received {
+    /// Returns the response if it is usable in spite of `failure`.
+    pub(super) fn recover(self, failure: Failure, is_body_optional: bool) -> Result<Response<Bytes>, Failure> {
+        let Some(response) = self.0 else { return Err(failure) };
+        let mut response = response.map(BytesMut::freeze);
+        let is_closed = matches!(failure, Failure::Http(_));
+        if is_closed && is_whole_json(&response) {
+            return Ok(response);
+        }
+        if is_body_optional && response.status().is_success() {
+            response.extensions_mut().insert(CutBody);
+            return Ok(response);
+        }
+        Err(failure)
+    }
+}
+
 impl HttpTransport {
     /// Sends a request. Reads the response past the limit, so that the caller sees whether the body exceeds it.
-    pub(super) async fn exchange(&self, address: &Uri, request: Request<Bytes>) -> Result<Response<Bytes>, Failure> {
+    pub(super) async fn exchange(
+        &self,
+        address: &Uri,
+        request: Request<Bytes>,
+        received: &mut Received,
+    ) -> Result<Response<Bytes>, Failure> {
         let mut request = request.map(Full::new);
         if let Some(host) = host_header(address) {
             request.headers_mut().entry(HOST).or_insert(host);
@@ -41,7 +68,7 @@ impl HttpTransport {
                 Some(stream) => (stream, false),
                 None => self.connect(address).await?,
             };
-            match self.attempt(address, stream, request).await? {
+            match self.attempt(address, stream, request, received).await? {
                 Attempt::Answered(response) => return Ok(response),
                 Attempt::Unsent(_, error) if is_new => return Err(error.into()),
                 Attempt::Unsent(unsent, _) => request = unsent,
@@ -64,7 +91,13 @@ impl HttpTransport {
         }
     }
 
-    async fn attempt(&self, address: &Uri, stream: Stream, mut request: Outgoing) -> hyper::Result<Attempt> {
+    async fn attempt(
+        &self,
+        address: &Uri,
+        stream: Stream,
+        mut request: Outgoing,
+        received: &mut Received,
+    ) -> hyper::Result<Attempt> {
         if !stream.is_forwarded {
             *request.uri_mut() = address.path_and_query().cloned().map(Uri::from).unwrap_or_default();
         }
@@ -75,7 +108,7 @@ impl HttpTransport {
         let needs_data = AtomicBool::new(false);
         let attempt = async {
             match response.await {
-                Ok(response) => self.read(response, &needs_data).await.map(Attempt::Answered),
+                Ok(response) => self.read(response, &needs_data, received).await.map(Attempt::Answered),
                 Err(mut error) => match error.take_message() {
                     Some(unsent) => Ok(Attempt::Unsent(unsent, error.into_error())),
                     None => Err(error.into_error()),
@@ -99,16 +132,22 @@ impl HttpTransport {
     }
 
     /// Reads the body. Sets `needs_data` each time that it begins to wait for the next part.
-    async fn read(&self, response: Response<Incoming>, needs_data: &AtomicBool) -> hyper::Result<Response<Bytes>> {
+    async fn read(
+        &self,
+        response: Response<Incoming>,
+        needs_data: &AtomicBool,
+        received: &mut Received,
+    ) -> hyper::Result<Response<Bytes>> {
         let (head, mut incoming) = response.into_parts();
         let announced = usize::try_from(incoming.size_hint().lower()).unwrap_or(usize::MAX);
-        let mut body = BytesMut::with_capacity(announced.min(self.answer_limit));
-        while body.len() <= self.answer_limit {
+        let body = BytesMut::with_capacity(announced.min(self.answer_limit));
+        let response = received.0.insert(Response::from_parts(head, body));
+        while response.body().len() <= self.answer_limit {
             needs_data.store(true, Ordering::Relaxed);
             let Some(frame) = incoming.frame().await else { break };
-            body.extend_from_slice(&frame?.into_data().unwrap_or_default());
+            response.body_mut().extend_from_slice(&frame?.into_data().unwrap_or_default());
         }
-        Ok(Response::from_parts(head, body.freeze()))
+        Ok(std::mem::take(response).map(BytesMut::freeze))
     }
 }
 

@@ -24,6 +24,7 @@ impl Chat for Discord {
     const FORMAT: Format = Format::new(4_096).with_link(600).with_escape(escape_markdown);
     const EDITS: bool = true;
     const CHANNEL_PARAMETER: Option<&'static str> = Some("thread_id");
+    const NEEDS_BODY: bool = false;
 
     fn post(&self, access: &Access<'_>, message: &Message) -> Call {
         let mut body = body(message);
@@ -46,6 +47,8 @@ impl Chat for Discord {
         let wait = body["retry_after"].as_f64().and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
         match body["code"].as_u64() {
             _ if status.is_success() => Reply::Accepted(body["id"].as_str().map(str::to_owned)),
+            // Messages older than an hour have their own rate limit.
+            Some(30_046) if wait.is_some() || status == StatusCode::TOO_MANY_REQUESTS => Reply::EditsThrottled(wait),
             // The message is unknown, edited too often, or in an archived thread.
             Some(10_008 | 30_046 | 50_083) => Reply::NotEditable,
             _ if status == StatusCode::TOO_MANY_REQUESTS => Reply::Throttled(wait),

@@ -65,7 +65,8 @@ impl GcpLoggingSink {
     }
 
     async fn post(&self, body: &(impl Serialize + Sync), token: &Token) -> Result<Response<Bytes>, SinkError> {
-        let request = Call::post(&self.endpoint, PATH).with_bearer(&token.value).with_json(body).build()?;
+        let call = Call::post(&self.endpoint, PATH).with_bearer(&token.value).with_json(body);
+        let request = call.with_optional_body().build()?;
         Ok(self.transport.send(request).await?)
     }
 

@@ -22,6 +22,7 @@ impl Chat for GoogleChat {
     /// A message holds 32,000 bytes, and an escaped character takes up to five. The text and the card are escaped in
     /// different ways, so the format escapes nothing.
     const FORMAT: Format = Format::new(4_096);
+    const NEEDS_BODY: bool = false;
 
     fn post(&self, access: &Access<'_>, message: &Message) -> Call {
         // `<users/all>` would be a mention and `<url|label>` a link. The text has no escape for them.

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use http::header::CONTENT_TYPE;
 use http::{Response, StatusCode};
-use tidegate_http::{Verdict, excerpt, failure, rejection};
+use tidegate_http::{Verdict, excerpt, failure, is_web_page, rejection};
 use tidegate_sink::{Reason, SinkError, SinkErrorKind};
 
 use crate::payload::Signal;
@@ -59,7 +59,7 @@ impl Reply {
             Verdict::Accepted if is_protobuf && (rejected > 0 || !response.body().is_empty()) => {
                 Self::Partial { rejected, message: excerpt(&response, secrets) }
             }
-            Verdict::Accepted if response.body().trim_ascii_start().starts_with(b"<") => {
+            Verdict::Accepted if is_web_page(&response) => {
                 let context = format!("{SERVICE} returned a web page; check `endpoint`");
                 Self::Failed(SinkError::new(SinkErrorKind::Unconfirmed, context))
             }

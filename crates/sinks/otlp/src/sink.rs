@@ -67,7 +67,7 @@ impl OtlpSink {
             call = call.with_authorization("Basic", &credentials);
             secrets.extend([credentials, (*password).to_owned()]);
         }
-        let response = self.transport.send(call.build()?).await?;
+        let response = self.transport.send(call.with_optional_body().build()?).await?;
         let secrets: Vec<&str> = secrets.iter().map(String::as_str).collect();
         Ok(Reply::read(response, signal, &secrets, self.clock.system_time()))
     }

@@ -13,7 +13,7 @@ use tidegate_sink::{Delivery, FieldValues, Outcome, Reason, Receipt, SinkError};
 
 use crate::payload::{self, Detail, KEY_HASH, dedup_key, key_hash};
 use crate::receipt::{Acknowledged, Incident};
-use crate::response::{Reply, interpret};
+use crate::response::{Reply, interpret_event};
 use crate::rest::{Incidents, RestApi};
 use crate::{PagerDuty, fields};
 
@@ -195,8 +195,8 @@ impl<'a> Conversation<'a> {
 
     fn send(&mut self, body: Map<String, Value>, progress: Option<Incident>) -> Result<Reply, Stop> {
         let call = self.dialect.call(body, &self.key).with_progress(progress.and_then(Incident::receipt));
-        let response = self.response(call.build()?)?;
-        Ok(interpret(response, &self.key, self.now))
+        let response = self.response(call.with_optional_body().build()?)?;
+        Ok(interpret_event(response, &self.key, self.now))
     }
 
     /// Returns the next response, or stops with its request.

@@ -49,13 +49,13 @@
 //!
 //! | PagerDuty's response | result |
 //! |---|---|
-//! | 202 with the `status` `success` | accepted |
+//! | 202, or another 2xx whose `status` is `success` or missing | accepted |
 //! | 400 with an error about the routing key; 401, 402, 403 | [`Unauthorized`](tidegate_sink::SinkErrorKind::Unauthorized): the integration pauses until it is fixed |
 //! | 3xx, 404, 405, 407, 410, 421 | [`Misconfigured`](tidegate_sink::SinkErrorKind::Misconfigured), wrong address or proxy: the same |
 //! | 413 | sent again once without details and links, then rejected |
 //! | 429 | [`Throttled`](tidegate_sink::SinkErrorKind::Throttled) for the time in `Retry-After`, by default 30 s |
 //! | 408, 5xx | [`Unavailable`](tidegate_sink::SinkErrorKind::Unavailable): retried |
-//! | any other 2xx | [`Unconfirmed`](tidegate_sink::SinkErrorKind::Unconfirmed): retried |
+//! | any other 2xx, or a web page | [`Unconfirmed`](tidegate_sink::SinkErrorKind::Unconfirmed): retried |
 //! | any other 4xx | rejected, with PagerDuty's message |
 //!
 //! # Limits

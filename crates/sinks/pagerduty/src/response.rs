@@ -6,7 +6,7 @@ use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use http::{Response, StatusCode};
 use serde_json::Value;
-use tidegate_http::{Verdict, excerpt, failure, rejection};
+use tidegate_http::{Verdict, excerpt, failure, is_web_page, rejection};
 use tidegate_sink::{Reason, SinkError, SinkErrorKind};
 
 /// The wait after a 429 without `Retry-After`, as recommended in PagerDuty's documentation of rate limits.
@@ -56,7 +56,17 @@ impl Body {
     }
 }
 
-/// Interprets `response`. Masks the routing key in messages.
+/// Interprets the response to an event. A 202 needs no body, and another 2xx must not report a failure.
+pub(crate) fn interpret_event(response: &Response<Bytes>, key: &str, now: DateTime<Utc>) -> Reply {
+    let is_success = response.status().is_success() && !is_web_page(response);
+    let is_queued = response.status() == StatusCode::ACCEPTED;
+    if is_success && (is_queued || Body::parse(response).status.is_empty()) {
+        return Reply::Accepted;
+    }
+    interpret(response, key, now)
+}
+
+/// Interprets `response`, and accepts only PagerDuty's own confirmation. Masks the routing key in messages.
 pub(crate) fn interpret(response: &Response<Bytes>, key: &str, now: DateTime<Utc>) -> Reply {
     let (status, body) = (response.status(), Body::parse(response));
     let failed = |kind| failure(kind, "PagerDuty", response, &[key], now);

@@ -7,7 +7,7 @@ use chrono::{DateTime, Utc};
 use http::{Response, StatusCode};
 use serde::Deserialize;
 use serde_json::Value;
-use tidegate_http::{Verdict, excerpt, failure, masked, rejection, url_secrets};
+use tidegate_http::{Verdict, excerpt, failure, is_web_page, masked, rejection, url_secrets};
 use tidegate_sink::{Reason, SinkError, SinkErrorKind};
 
 use crate::error_code::{Class, classify, webhook_advice};
@@ -189,8 +189,11 @@ pub(crate) fn interpret_webhook(response: &Response<Bytes>, url: &str, now: Date
         return Reply::Failed(SinkError::new(SinkErrorKind::Misconfigured, context));
     }
     match Verdict::of(response.status()) {
-        Verdict::Accepted if response.body().trim_ascii() == b"ok" => Reply::Ok(Box::default()),
-        Verdict::Accepted => Reply::Failed(failed(SinkErrorKind::Unconfirmed)),
+        // The address may be that of the Web API, which reports errors with the status 200.
+        Verdict::Accepted if is_web_page(response) || Body::parse(response).ok == Some(false) => {
+            Reply::Failed(failed(SinkErrorKind::Unconfirmed))
+        }
+        Verdict::Accepted => Reply::Ok(Box::default()),
         Verdict::Failed(kind) => Reply::Failed(failed(kind)),
         Verdict::Rejected => {
             let reason = rejection(format!("{service} returned {}", response.status()), response, &secrets);

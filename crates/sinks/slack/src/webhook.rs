@@ -95,7 +95,7 @@ pub(crate) fn step(
         body.insert("channel".to_owned(), channel.into());
     }
     let counted = Counted { method: Method::Post, further: !responses.is_empty() };
-    Ok(Step::send(counted.on(Call::post(url, "").with_json(&body).harmless().build()?)))
+    Ok(Step::send(counted.on(Call::post(url, "").with_json(&body).with_optional_body().harmless().build()?)))
 }
 
 /// Returns the channel that needs a last message, because the issue continues in `selected`.
@@ -113,7 +113,7 @@ fn leave(url: &str, delivery: &Delivery, old: &str, selected: Option<&str>) -> R
         body.insert("channel".to_owned(), old.into());
     }
     let counted = Counted { method: Method::Post, further: true };
-    Ok(Step::send(counted.on(Call::post(url, "").with_json(&body).harmless().build()?)))
+    Ok(Step::send(counted.on(Call::post(url, "").with_json(&body).with_optional_body().harmless().build()?)))
 }
 
 /// Returns whether a message only reports that someone works on the issue. It must not wake the others.

@@ -18,6 +18,7 @@ impl Chat for Teams {
     const NAME: &'static str = "Microsoft Teams";
     /// A message holds about 28 KB. A larger one is accepted and never posted.
     const FORMAT: Format = Format::new(4_096);
+    const NEEDS_BODY: bool = false;
 
     fn post(&self, access: &Access<'_>, message: &Message) -> Call {
         let content_type = "application/vnd.microsoft.card.adaptive";

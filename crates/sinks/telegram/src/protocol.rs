@@ -24,6 +24,7 @@ impl Chat for Telegram {
     /// A message holds 4,096 characters, including the addresses of up to three links.
     const FORMAT: Format = Format::new(2_500).with_link(500);
     const EDITS: bool = true;
+    const NEEDS_BODY: bool = false;
 
     fn post(&self, access: &Access<'_>, message: &Message) -> Call {
         let mut body = self.body(message);

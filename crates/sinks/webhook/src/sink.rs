@@ -5,7 +5,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use chrono::TimeDelta;
 use tidegate_base::{Clock, SystemClock};
-use tidegate_http::{HttpTransport, Transport, TransportErrorKind};
+use tidegate_http::{HttpTransport, OptionalBody, Transport, TransportErrorKind};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
 
 use crate::Webhook;
@@ -42,13 +42,14 @@ impl<T: Transport> WebhookSink<T> {
     }
 
     async fn post(&self, payload: &Payload) -> Reply {
-        let (request, masks) = match self.webhook.request(payload, self.clock.system_time()) {
+        let (mut request, masks) = match self.webhook.request(payload, self.clock.system_time()) {
             Ok(prepared) => prepared,
             Err(error) => return Reply::Failed(error),
         };
+        request.extensions_mut().insert(OptionalBody);
         match self.transport.send(request).await {
             Ok(response) => self.webhook.interpret(&response, &masks, self.clock.system_time()),
-            // The status was 2xx, and the body has no meaning.
+            // The status was 2xx. A custom transport may ignore `OptionalBody`.
             Err(error) if error.kind() == TransportErrorKind::TooLarge => Reply::Accepted,
             Err(error) => Reply::Failed(error.into()),
         }

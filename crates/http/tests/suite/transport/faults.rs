@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use tidegate_http::{Transport as _, TransportErrorKind};
+use tidegate_http::{CutBody, OptionalBody, Transport as _, TransportErrorKind};
 use tidegate_sink::{SinkError, SinkErrorKind};
 use tidegate_testkit::server::{Fault, Point, RetryAfter, Server, text};
 use tokio::net::{TcpSocket, TcpStream};
@@ -111,6 +111,22 @@ async fn long_responses_fail_if_successful_and_are_cut_otherwise() {
 
     let refused = send(&transport(), &format!("{}/refuse", server.url())).await.expect("a response");
     assert_eq!((refused.status().as_u16(), refused.body().len()), (403, 64 * 1024));
+}
+
+#[tokio::test]
+async fn an_optional_body_may_break_off_stall_or_be_too_large() {
+    let server = Server::start(|_| text(200, "abcdefgh")).await;
+    let transport = transport().limited_to(Duration::from_secs(1), 6);
+    let table =
+        [(Fault::Close(Point::HalfBody), "abcd"), (Fault::Hang(Point::HalfBody), "abcd"), (Fault::None, "abcdef")];
+    for (fault, part) in table {
+        server.script([fault]);
+        let mut request = post_to(&server.url(), "");
+        request.extensions_mut().insert(OptionalBody);
+        let response = transport.send(request).await.expect("a response");
+        assert_eq!(response.body(), part);
+        assert!(response.extensions().get::<CutBody>().is_some());
+    }
 }
 
 #[tokio::test]

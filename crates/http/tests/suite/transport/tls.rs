@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use http::HeaderValue;
 use rcgen::{BasicConstraints, CertificateParams, IsCa, KeyPair, date_time_ymd};
-use tidegate_http::TransportErrorKind;
+use tidegate_http::{Call, Transport as _, TransportErrorKind};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinHandle;
@@ -44,6 +44,12 @@ async fn service_with(params: &CertificateParams) -> (SocketAddr, String) {
                 let byte = stream.read_u8().await.expect("a byte");
                 let _ = stream.write_u8(byte).await;
                 let _ = stream.shutdown().await;
+                continue;
+            }
+            // Returns the text between two bars, and closes without `close_notify`.
+            if let Some(response) = request.split(|byte| *byte == b'|').nth(1) {
+                let _ = stream.write_all(response).await;
+                let _ = stream.flush().await;
                 continue;
             }
             let _ = stream.write_all(b"HTTP/1.1 204 No Content\r\n\r\n").await;
@@ -166,4 +172,26 @@ async fn verifies_the_service_behind_a_proxy() {
 
     let (proxy, _) = tunnel(service).await;
     failed(send(&through(proxy).expect("a transport"), "https://other.invalid").await, TransportErrorKind::Certificate);
+}
+
+#[tokio::test]
+async fn only_whole_json_and_optional_bodies_need_no_close_notify() {
+    let (address, pem) = service_for("localhost").await;
+    let transport = builder().with_certificates(pem).build().expect("a transport");
+    let url = format!("https://localhost:{}", address.port());
+    for (response, is_optional, is_usable) in [
+        ("200 OK\r\n\r\n", true, true),
+        ("400 Bad Request\r\n\r\n{", true, false),
+        ("200 OK\r\n\r\nup 1\n", false, false),
+        ("200 OK\r\n\r\n12", false, false),
+        ("200 OK\r\n\r\n{", false, false),
+        ("200 OK\r\ncontent-length: 9\r\n\r\n{}", false, false),
+        ("200 OK\r\n\r\n{}", false, true),
+        ("404 Not Found\r\n\r\n{}", false, true),
+    ] {
+        let call = Call::post(&url, "").with_body(format!("|HTTP/1.0 {response}|"));
+        let call = if is_optional { call.with_optional_body() } else { call };
+        let result = transport.send(call.build().expect("a request")).await;
+        assert_eq!(result.is_ok(), is_usable, "{response:?}: {result:?}");
+    }
 }

@@ -21,6 +21,7 @@ async fn passes_the_tests_of_every_sink() {
     let tests = sink_tests(|| logs().with_refused("unspeakable"), sink_for)
         .with_expected(expected)
         .with_rejected(sample::log("unspeakable"))
+        .with_optional_body()
         .with_rotation(|mock| mock.set_key(KEY, "another"), |mock| mock.set_key(KEY, SECRET));
     tests.run().await;
 }

@@ -17,6 +17,7 @@ async fn passes_the_tests_of_every_sink() {
         .with_error_responses(errors.map(Fault::Instead))
         .with_failing([other_key])
         .with_rejected(sample::metric("odd", 1.0))
+        .with_optional_body()
         .with_rotation(|mock| mock.set_key("AKIDOTHER", "other"), |mock| mock.set_key(KEY, SECRET));
     tests.run().await;
 }

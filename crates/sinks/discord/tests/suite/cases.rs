@@ -80,11 +80,37 @@ async fn only_a_post_that_may_have_arrived_causes_the_duplicate_note() {
     assert_eq!(is_marked(messages(sample::issue(), faults).await), [false, true]);
 }
 
+fn edit_limit(seconds: u64) -> Fault {
+    Fault::Instead(server::json(429, &json!({ "code": 30_046, "retry_after": seconds })))
+}
+
 #[tokio::test]
-async fn a_message_with_too_many_edits_is_followed_by_a_new_one() {
+async fn a_limit_on_edits_is_waited_out() {
     let channel = discord();
     let server = serve(&channel).await;
-    server.script([Fault::None, Fault::Instead(error(429, 30_046))]);
+    server.script([Fault::None, edit_limit(120), edit_limit(3), Fault::Close(Point::HalfBody)]);
+    let sink = sink(&server.url());
+    let disk = Episode::new("disk-usage");
+    let receipt = deliver_until_accepted(&sink, disk.open(), None).await;
+    deliver_until_accepted(&sink, disk.close(), receipt).await;
+    assert_eq!(channel.messages().len(), 1, "{channel:?}");
+    assert!(channel.messages()[0].starts_with("**Resolved**"), "{channel:?}");
+    assert_eq!(server.received().len(), 4, "an edit needs no body");
+}
+
+#[tokio::test]
+async fn only_a_short_limit_on_edits_delays_other_issues() {
+    let short = failure(edit_limit(5)).await;
+    assert_eq!((short.kind(), short.retry_after()), (Throttled, Some(Duration::from_secs(5))));
+    let long = failure(edit_limit(6)).await;
+    assert!(long.is_of_item() && long.kind().backs_off(), "{long:?}");
+}
+
+#[tokio::test]
+async fn a_long_limit_on_edits_causes_a_new_message() {
+    let channel = discord();
+    let server = serve(&channel).await;
+    server.script([Fault::None, edit_limit(121)]);
     let sink = sink(&server.url());
     let disk = Episode::new("disk-usage");
     let receipt = deliver_until_accepted(&sink, disk.open(), None).await;

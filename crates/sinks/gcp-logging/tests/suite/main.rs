@@ -31,6 +31,7 @@ async fn passes_the_tests_of_every_sink() {
     let tests = SinkTests::http(Google::default, sink)
         .with_secrets([TOKEN, ASSERTION_START, &private_key()[100..120]])
         .with_rejected(sample::log(INVALID))
+        .with_optional_body()
         .with_rotation(|mock| mock.state().is_revoked = true, |mock| mock.state().is_revoked = false);
     tests.run().await;
 }

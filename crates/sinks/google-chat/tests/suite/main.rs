@@ -24,6 +24,7 @@ async fn passes_the_tests_of_every_sink() {
     }
     let tests = SinkTests::http(mock::channel, sink)
         .with_secrets([mock::TOKEN])
+        .with_optional_body()
         .with_rotation(|channel| channel.set_revoked(true), |channel| channel.set_revoked(false));
     tests.run().await;
 }

@@ -39,8 +39,8 @@ async fn passes_the_tests_of_every_sink() {
         (Fault::throttled(RetryAfter::None), Some(Throttled), Some(30)),
         (Fault::Instead(text(403, "<html>a proxy</html>")), Some(Unauthorized), None),
         (Fault::status(302), Some(Misconfigured), None),
-        (Fault::Close(Point::HalfBody), Some(Unconfirmed), None),
-        (Fault::After(text(200, "not PagerDuty")), Some(Unconfirmed), None),
+        (Fault::Close(Point::HalfBody), None, None),
+        (Fault::After(text(200, "<html>Please log in.</html>")), Some(Unconfirmed), None),
     ];
     let tests = SinkTests::http(|| service().with_refused(REJECTED), sink)
         .with_secrets([KEY, "s3cret"])

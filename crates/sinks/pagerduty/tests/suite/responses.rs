@@ -48,7 +48,6 @@ fn each_status_has_its_outcome() {
         (vec![401, 402, 403], Some(Unauthorized)),
         (vec![425, 429], Some(Throttled)),
         (vec![408, 500, 501, 502, 503, 504, 520, 599], Some(Unavailable)),
-        (vec![200, 201, 202, 204], Some(Unconfirmed)),
         (vec![400, 406, 409, 411, 413, 415, 422, 451], None),
     ];
     for (statuses, expected) in table {
@@ -63,11 +62,15 @@ fn each_status_has_its_outcome() {
 }
 
 #[test]
-fn accepts_only_a_2xx_with_the_status_success() {
+fn accepts_a_2xx_unless_it_is_a_web_page_or_reports_a_failure() {
+    for status in [200, 201, 202, 204] {
+        assert!(matches!(outcome_of(&response(status, &json!(""))), Outcome::Accepted(_)), "{status}");
+        assert_eq!(kind(&outcome_of(&response(status, &json!("<html>")))), Some(Unconfirmed), "{status}");
+    }
     let success = json!({ "status": "success" });
     assert!(matches!(outcome_of(&response(202, &success)), Outcome::Accepted(_)));
     assert!(matches!(outcome_of(&response(200, &success)), Outcome::Accepted(_)), "from a mock");
-    assert_eq!(kind(&outcome_of(&response(202, &json!({ "status": "queued" })))), Some(Unconfirmed));
+    assert_eq!(kind(&outcome_of(&response(200, &json!({ "status": "invalid event" })))), Some(Unconfirmed));
     assert_eq!(kind(&outcome_of(&response(500, &success))), Some(Unavailable));
 }
 
@@ -140,7 +143,7 @@ fn errors_quote_pagerduty_and_say_how_to_fix_the_problem() {
 #[test]
 fn errors_hide_the_routing_key() {
     let echo = format!("no such routing_key:\n {KEY}");
-    for status in [200, 302, 400, 403, 404, 413, 422, 429, 500] {
+    for status in [302, 400, 403, 404, 413, 422, 429, 500] {
         for body in [json!(echo), json!({ "status": KEY, "message": echo, "errors": [KEY] }), json!(KEY.repeat(99))] {
             let outcome = outcome_of(&response(status, &body));
             let message = message(&outcome);

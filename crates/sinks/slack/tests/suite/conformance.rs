@@ -82,6 +82,7 @@ async fn webhook_passes() {
     }
     let tests = SinkTests::http(service, webhook)
         .with_secrets(["s3cretHook"])
+        .with_optional_body()
         .with_view(SlackService::shown_at_webhook)
         .with_error_responses(errors())
         .with_rotation(|mock| mock.set_token_good(false), |mock| mock.set_token_good(true));

@@ -297,7 +297,7 @@ fn webhook_probes_recognise_slack_by_its_error_codes() {
         assert_eq!((probe.proven(), probe.unproven().len()), (&["the webhook exists".into()][..], 1), "{code}");
     }
     for (status, body) in
-        [(400, "<html>Bad Request"), (400, ""), (400, "too_many_attachments"), (200, "ok"), (422, "no_text")]
+        [(400, "<html>Bad Request"), (400, ""), (400, "too_many_attachments"), (200, "ok"), (200, ""), (422, "no_text")]
     {
         let probe = probe(status, body).expect("an unknown service");
         let unproven = probe.unproven().join("; ");
@@ -311,7 +311,6 @@ fn webhook_probes_recognise_slack_by_its_error_codes() {
         (403, "invalid_token", Misconfigured, true),
         (302, "", Misconfigured, true),
         (200, "<html>Please log in", Unconfirmed, false),
-        (200, "", Unconfirmed, false),
         (429, "", Throttled, false),
         (500, "no_text", Unavailable, false),
     ] {

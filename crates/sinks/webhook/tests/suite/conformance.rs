@@ -2,12 +2,13 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use http::{Request, Response};
 use tidegate_http::{HttpTransport, Transport, TransportError};
+use tidegate_sink::Outcome;
 use tidegate_sink::SinkErrorKind::{Gone, Throttled, Unavailable, Unconfirmed};
 use tidegate_sink_webhook::WebhookSink;
-use tidegate_testkit::acceptance::SinkTests;
+use tidegate_testkit::acceptance::{SinkTests, deliver};
 use tidegate_testkit::model::WebhookReceiver;
 use tidegate_testkit::sample;
-use tidegate_testkit::server::{Fault, RetryAfter};
+use tidegate_testkit::server::{Fault, Point, RetryAfter, Server, text};
 
 use crate::common::{SECRET, URL, clock, receiver, webhook};
 
@@ -57,4 +58,12 @@ async fn passes_the_tests_of_every_sink() {
         .with_rejected(sample::log(&"x".repeat(LIMIT)))
         .with_check_after_faults(assert_each_event_once_and_in_order);
     tests.run().await;
+}
+
+#[tokio::test]
+async fn a_200_with_half_of_its_body_is_a_delivery() {
+    let receiver = Server::start(|_| text(200, "received")).await;
+    receiver.script([Fault::Close(Point::HalfBody)]);
+    let outcome = deliver(&sink(&receiver.url()), &sample::delivery(sample::issue())).await;
+    assert!(matches!(outcome, Outcome::Accepted(_)), "{outcome:?}");
 }

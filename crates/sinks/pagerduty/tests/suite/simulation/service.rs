@@ -104,7 +104,7 @@ impl Service for ObservedService {
             3 => server::text(504, "upstream"),
             4 => server::text(408, ""),
             // A truncated response, or a login page from a proxy.
-            5 => server::text(202, "{\"status\":\"succ"),
+            5 => server::text(500, "{\"status\":\"err"),
             _ => server::text(200, "<html>Please log in.</html>"),
         }
     }

@@ -42,8 +42,8 @@ impl Service for ObservedService {
         match random.below(14) {
             0..6 => server::text([500, 502, 503, 504][pick(random, 4)], "upstream"),
             6..9 => error(request, ["internal_error", "fatal_error"][pick(random, 2)]),
-            // A truncated response, or a login page from a proxy.
-            9..12 => server::text(200, "{\"ok\":true,\"chan"),
+            // A truncated response of the Web API, or a login page from a proxy.
+            9..12 if !request.uri().path().starts_with("/services/") => server::text(200, "{\"ok\":true,\"chan"),
             _ => server::text(200, "<html>Please log in.</html>"),
         }
     }
