@@ -21,6 +21,7 @@ mod stores;
 #[cfg(unix)]
 mod systemd;
 mod threads;
+mod unusable;
 
 use std::future::pending;
 
@@ -43,6 +44,7 @@ pub(crate) async fn monitor(
     loop {
         let (handle, heartbeat, mut next) = (session.router.handle(), session.heartbeat.take(), None);
         let integrations = reloader.report_integrations(handle.clone());
+        let settings = std::mem::take(&mut session.unusable);
         let task = async {
             let status = status_line::show(&handle, screen, || None);
             let status = async { if has_status_line { status.await } else { pending().await } };
@@ -56,6 +58,7 @@ pub(crate) async fn monitor(
                 reason = status => reason,
                 reason = beat => reason,
                 reason = integrations => reason,
+                reason = unusable::report::<&str>(&settings, &handle) => reason,
                 found = reloader.next(&handle) => {
                     next = Some(found);
                     RELOAD

@@ -20,7 +20,7 @@ use crate::tree::{Node, Span, Table, Value};
 use crate::unread::limit_to_sources;
 use crate::{
     ConfigErrorKind, ConfigErrors, ConfiguredSource, DurationConfig, Plan, PlannedIntegration, Registry, Section,
-    SharedState, Storage,
+    SharedState, Storage, unreadable,
 };
 
 mod alerts;
@@ -98,6 +98,7 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
     let sources = builder.node_agents(sources, &integrations);
     let mutes = builder.mutes();
     let inhibit_rules = builder.inhibit_rules();
+    let unreadable = report.unreadable.take();
     let warnings = report.finish(root)?;
     let configured = match root.get("detector").map(|node| &node.value) {
         Some(Value::Table(table)) => table.entries.iter().map(|(key, _)| key.name.clone()).collect(),
@@ -127,6 +128,7 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
         shared_state,
         storage,
         warnings,
+        unreadable,
     })
 }
 
@@ -342,6 +344,7 @@ impl<'a> Builder<'a> {
             return None;
         };
         kind.clone_into(&mut section.kind);
+        unreadable::skip_ca_file(&mut section);
         let source = factory(&section).ok();
         section.finish();
         source

@@ -58,6 +58,15 @@ impl Config {
         build(Report::new(&self.document), &self.root, registry)
     }
 
+    /// Like [`build`](Self::build), but most unreadable secrets and authorities are warnings: see [`Plan::unreadable`].
+    ///
+    /// # Errors
+    /// All other errors in the file.
+    #[doc(hidden)]
+    pub fn build_degraded(&self, registry: &Registry) -> Result<Plan, ConfigErrors> {
+        build(Report::new(&self.document).with_unreadable_allowed(), &self.root, registry)
+    }
+
     /// Returns the settings of the state folder. The rest of the file is not checked, and no secrets are read.
     ///
     /// # Errors

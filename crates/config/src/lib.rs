@@ -203,16 +203,19 @@ mod tail;
 mod tree;
 mod units;
 mod unread;
+mod unreadable;
 
 pub use config::Config;
 pub use config_types::{SecretConfig, SecretsConfig};
 pub use difference::{ChangedSection, Difference};
 pub use error::{ConfigError, ConfigErrorKind, ConfigErrors};
 pub use plan::{Heartbeat, Plan, PlannedIntegration, Storage};
-pub use registry::{Registry, TEST_FAILED};
+pub use registry::{Registry, SETTING_UNUSABLE, TEST_FAILED};
 pub use report::Refused;
 pub use section::Section;
 pub use shared_state::SharedState;
 pub use source::ConfiguredSource;
 pub use tidegate_base::setting::{DurationConfig, PathConfig, SizeConfig};
 pub use units::RateConfig;
+#[doc(hidden)]
+pub use unreadable::UnreadableSetting;

@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use tidegate_base::Secret;
 use tidegate_detect::Detector;
-use tidegate_event::Guide;
 use tidegate_event::internal::Kind;
+use tidegate_event::{EventKind, Guide};
 use tidegate_router::{AlertSettings, InhibitRule, Integration, MuteWindow, Router, RouterBuilder};
 
-use crate::{ConfigError, ConfiguredSource, SharedState};
+use crate::{ConfigError, ConfiguredSource, SharedState, UnreadableSetting};
 
 /// The components of a valid configuration, built but not running yet.
 pub struct Plan {
@@ -40,6 +40,7 @@ pub struct Plan {
     pub(crate) shared_state: Option<SharedState>,
     pub(crate) storage: Storage,
     pub(crate) warnings: Vec<ConfigError>,
+    pub(crate) unreadable: Vec<UnreadableSetting>,
 }
 
 /// A URL to request regularly while everything works, `[heartbeat]`.
@@ -95,6 +96,19 @@ impl Plan {
     /// Returns the values that are valid but probably not intended, such as `"${NAME}"`, in the order of the file.
     pub fn warnings(&self) -> &[ConfigError] {
         &self.warnings
+    }
+
+    /// Returns the settings that [`Config::build_degraded`](crate::Config::build_degraded) could not read.
+    #[doc(hidden)]
+    pub fn unreadable(&self) -> &[UnreadableSetting] {
+        &self.unreadable
+    }
+
+    /// Returns whether an integration for alerts has its secrets and files. If none is for alerts, any integration counts.
+    #[doc(hidden)]
+    pub fn can_send(&self) -> bool {
+        let has_alerts = self.integrations.iter().any(PlannedIntegration::sends_alerts);
+        self.integrations.iter().any(|one| one.can_send && (one.sends_alerts() || !has_alerts))
     }
 
     /// Returns the sources, in the order of the file.
@@ -305,6 +319,8 @@ pub struct PlannedIntegration {
     pub(crate) test_every: Option<Duration>,
     pub(crate) settings: BTreeMap<String, String>,
     pub(crate) secrets: Vec<Secret>,
+    /// Whether the secrets and files for its deliveries are readable.
+    pub(crate) can_send: bool,
 }
 
 impl PlannedIntegration {
@@ -338,5 +354,10 @@ impl PlannedIntegration {
     /// The items of a list are joined with commas.
     pub fn settings(&self) -> &BTreeMap<String, String> {
         &self.settings
+    }
+
+    fn sends_alerts(&self) -> bool {
+        let subscription = self.integration.subscription();
+        !subscription.is_muted() && subscription.kinds().contains(EventKind::Issue)
     }
 }

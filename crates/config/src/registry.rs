@@ -12,6 +12,9 @@ use crate::{ConfiguredSource, Refused, Section, earlier_defaults};
 
 /// The kind of issue for a failed [test message](crate::PlannedIntegration::test_every).
 pub const TEST_FAILED: &str = "test-failed";
+/// The kind of the issue for settings that the agent runs without.
+#[doc(hidden)]
+pub const SETTING_UNUSABLE: &str = "setting-unusable";
 
 /// The type of the source. It is not in the registry, because the HTTP server receives its alerts.
 pub(crate) const ALERTMANAGER: &str = "alertmanager";
@@ -154,7 +157,7 @@ impl Registry {
             .keys()
             .map(String::as_str)
             .chain(OWN_KINDS)
-            .chain([API_INTEGRATIONS_FAILING, MONITORING_DOWN, STANDBY_MISSING, TEST_FAILED])
+            .chain([API_INTEGRATIONS_FAILING, MONITORING_DOWN, SETTING_UNUSABLE, STANDBY_MISSING, TEST_FAILED])
             .collect()
     }
 

@@ -10,7 +10,7 @@ use crate::error::MAX_COLLECTED;
 use crate::recorder::Recorder;
 use crate::redact::{holds_secret, redact};
 use crate::tree::{Span, Table, Value};
-use crate::{ConfigError, ConfigErrorKind, ConfigErrors};
+use crate::{ConfigError, ConfigErrorKind, ConfigErrors, UnreadableSetting};
 
 /// Proof that an error was recorded: a factory returns it if it cannot build its component.
 ///
@@ -67,6 +67,9 @@ pub(crate) struct Report<'a> {
     pub(crate) secrets: RefCell<Vec<Secret>>,
     /// Whether secrets are read and checked.
     pub(crate) reads_secrets: bool,
+    /// Whether an unreadable secret or file is a warning instead of an error.
+    pub(crate) allows_unreadable: bool,
+    pub(crate) unreadable: RefCell<Vec<UnreadableSetting>>,
     /// Records the types of the values that are read.
     pub(crate) recorder: Option<&'a Recorder>,
 }
@@ -81,12 +84,19 @@ impl<'a> Report<'a> {
             public: RefCell::default(),
             secrets: RefCell::default(),
             reads_secrets: true,
+            allows_unreadable: false,
+            unreadable: RefCell::default(),
             recorder: None,
         }
     }
 
     pub(crate) fn without_secrets(mut self) -> Self {
         self.reads_secrets = false;
+        self
+    }
+
+    pub(crate) fn with_unreadable_allowed(mut self) -> Self {
+        self.allows_unreadable = true;
         self
     }
 
@@ -107,6 +117,16 @@ impl<'a> Report<'a> {
     pub(crate) fn warn(&self, problem: Problem) {
         if self.is_new(&problem) {
             self.warnings.borrow_mut().push(problem);
+        }
+    }
+
+    /// Records an unreadable setting with a warning; duplicates are ignored.
+    pub(crate) fn add_unreadable(&self, span: &Span, setting: UnreadableSetting) {
+        let kind = if setting.is_secret() { ConfigErrorKind::Secret } else { ConfigErrorKind::InvalidValue };
+        let problem = Problem::new(kind, span, format!("{}: {}", setting.name(), setting.cause));
+        if self.is_new(&problem) {
+            self.warnings.borrow_mut().push(problem);
+            self.unreadable.borrow_mut().push(setting);
         }
     }
 

@@ -90,6 +90,7 @@ const KINDS: &[Kind] = &[
         .only_with_source()
         .unrelated_to_maintenance(),
     Kind::new("scavenge-slow", "Long scavenge on").needs(&[Need::ScavengeStatus]).unrelated_to_maintenance(),
+    Kind::new("setting-unusable", "Unusable setting of"),
     Kind::reserved("sink-unavailable", "Failed deliveries to integration"),
     Kind::reserved("source-unavailable", "Failure of source"),
     Kind::reserved("standby-missing", "Missing standby of shard"),

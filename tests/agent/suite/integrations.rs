@@ -69,10 +69,10 @@ async fn created_integration_delivers_until_it_is_deleted() {
     let file = site.path("tidegate.toml");
     let text = std::fs::read_to_string(&file).expect("readable");
     site.write("tidegate.toml", format!("{text}[[integration]]\n"));
-    std::fs::remove_file(site.path("intake-token")).expect("a file");
+    site.write("intake-token", "two words");
     let change = json!({ "description": "Team b", "data": { "sink": "slack", "source": "" } });
     call(&agent, 200, &format!("PUT {one}"), change).await;
-    wait_until("the missing secret is logged", || agent.output().contains("was not reloaded")).await;
+    wait_until("the invalid secret is logged", || agent.output().contains("was not reloaded")).await;
     site.write("intake-token", "t0ken");
     wait_until("the change is applied", || agent.output().contains(&format!("integration {id} changed"))).await;
     call(&agent, 200, &format!("POST {one}/test"), Value::Null).await;

@@ -39,3 +39,4 @@ mod status;
 mod stored;
 mod test_messages;
 mod tls;
+mod unusable;

@@ -98,10 +98,11 @@ fn each_kind_of_issue_in_the_guide_has_a_scenario() {
     let kinds: Vec<&str> =
         include_str!("../../../docs/issues.md").lines().filter_map(|line| line.strip_prefix("## ")).collect();
     assert!(kinds.len() > 25, "{kinds:?}");
-    // The simulated cluster has no targets of the source `prometheus`, and a simulation has only one agent.
+    // The simulated cluster has no targets of the source `prometheus`, and a simulation has only one agent, whose
+    // settings are all usable.
     let is_exempt = |kind: &str| {
         kind.starts_with("target-")
-            || ["api-integrations-failing", "monitoring-down", "standby-missing"].contains(&kind)
+            || ["api-integrations-failing", "monitoring-down", "setting-unusable", "standby-missing"].contains(&kind)
     };
     assert!(kinds.iter().all(|kind| names.contains(kind) || is_exempt(kind)), "{kinds:?}: {stderr}");
 }

@@ -16,7 +16,7 @@ const CONFIG: &str = "[status]\nlisten = \"127.0.0.1:0\"\n\
     [[source]]\ntype = \"alertmanager\"\n[[integration]]\nname = \"print\"\nsink = \"console\"\n";
 
 /// Writes a new key, and a certificate for `localhost` that expires at the start of `year`.
-fn issue(site: &Site, year: i32) -> CertificateDer<'static> {
+pub(crate) fn issue(site: &Site, year: i32) -> CertificateDer<'static> {
     let key = KeyPair::generate().expect("a key");
     let mut params = CertificateParams::new(["localhost".to_owned()]).expect("a valid name");
     params.not_after = date_time_ymd(year, 1, 1);

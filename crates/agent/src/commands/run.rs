@@ -20,7 +20,7 @@ pub(crate) async fn run(args: RunArgs, context: &Context) -> Result<String, Fail
         return Err(Failure::Usage(message));
     }
     let configuration = match args.file() {
-        Some(path) => Configuration::read(path, &context.registry)?,
+        Some(path) => Configuration::read_for_start(path, &context.registry)?,
         None => Configuration::from_flags(&args, &context.registry)?,
     };
     if let Some((settings, dir)) = configuration.plan.shared_state().zip(configuration.plan.storage().dir()) {

@@ -207,6 +207,7 @@ fn session(router: RouterBuilder, counter: &Counter) -> Result<Session, Failure>
         heartbeat: None,
         tools: None,
         deleted: Vec::new(),
+        unusable: Vec::new(),
     })
 }
 

@@ -6,11 +6,22 @@ use tidegate::sinks::console::escape;
 use tidegate::status::Tls;
 
 use crate::failure::{Failure, chain};
+use crate::run::unusable::Unusable;
 
 /// Reads the configured certificate and its key.
 pub(crate) fn read(plan: &Plan) -> Result<Option<Tls>, Failure> {
-    let tls = plan.status_tls().map(|(certificate, key)| Tls::from_files(certificate, key));
-    tls.transpose().map_err(|error| Failure::Failed(format!("`[status]`: {}", escape(&chain(&error)))))
+    load(plan).map_err(|unusable| Failure::Failed(format!("`[status]`: {}", escape(unusable.cause()))))
+}
+
+/// Like [`read`], for an agent that can run without its server.
+pub(crate) fn load(plan: &Plan) -> Result<Option<Tls>, Unusable> {
+    let Some((certificate, key)) = plan.status_tls() else { return Ok(None) };
+    match Tls::from_files(certificate, key) {
+        Ok(tls) => Ok(Some(tls)),
+        Err(error) => {
+            Err(Unusable::Certificate { certificate: certificate.into(), key: key.into(), cause: chain(&error) })
+        }
+    }
 }
 
 /// Fails if the certificate has expired.

@@ -6,13 +6,15 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use tidegate::config::{ChangedSection, Config, ConfiguredSource, Plan, PlannedIntegration, Registry};
+use tidegate::config::{
+    ChangedSection, Config, ConfiguredSource, Plan, PlannedIntegration, Registry, UnreadableSetting,
+};
 use tidegate::event::{Guide, Name};
 use tidegate::forward::SubmitError;
 use tidegate::http::{TransportError, check_proxy};
 use tidegate::router::Integration;
 use tidegate::sinks::console::escape;
-use tidegate::status::{Notifications, Status, StatusError, StatusErrorKind, StatusPage, Tls};
+use tidegate::status::{Bound, Notifications, Status, StatusError, StatusErrorKind, StatusPage, Tls};
 use tokio::sync::mpsc;
 
 use crate::args::{DEFAULT_FILE, RunArgs};
@@ -29,6 +31,7 @@ use crate::run::requests::Tools;
 use crate::run::scheduled_tests::{ScheduledTests, schedule};
 use crate::run::session::Session;
 use crate::run::stores::Stores;
+use crate::run::unusable::Unusable;
 use crate::run::{certificate, changes, flags, threads};
 
 pub(crate) struct Configuration {
@@ -44,6 +47,7 @@ pub(crate) struct ConfigFile {
     pub(crate) integrations: Vec<PlannedIntegration>,
     /// The integrations in the state folder, which are part of the plan too.
     pub(crate) created: Created,
+    pub(crate) unreadable: Vec<UnreadableSetting>,
 }
 
 impl ConfigFile {
@@ -62,6 +66,21 @@ impl ConfigFile {
         self.address_hashes().into_iter().filter(is_new).map(|(name, _)| name).collect()
     }
 
+    /// Fails if a setting is unreadable, unless the agent that runs with `before` cannot use it either.
+    pub(crate) fn check_unreadable_since(&self, before: &Self, registry: &Registry) -> Result<(), Failure> {
+        if self.unreadable.is_empty() {
+            return Ok(());
+        }
+        let mut known = before.unreadable.clone();
+        // A secret may have been deleted since `before` was built.
+        if let Ok(present) = before.config.build_degraded(registry) {
+            known.extend(present.unreadable().iter().filter(|setting| setting.is_secret()).cloned());
+        }
+        let added = self.unreadable.iter().filter(|setting| !known.iter().any(|other| other.is_same(setting)));
+        let errors: Vec<_> = added.map(|setting| format!("{}: {}", setting.name(), setting.cause)).collect();
+        if errors.is_empty() { Ok(()) } else { Err(Failure::Failed(escape(&errors.join("; ")).into_owned())) }
+    }
+
     fn address_hashes(&self) -> BTreeMap<&Name, Option<u32>> {
         let all = self.integrations.iter().chain(&self.created.integrations).map(PlannedIntegration::integration);
         all.map(|one| (one.name(), one.sink().profile().address_hash())).collect()
@@ -78,12 +97,35 @@ impl ConfigFile {
 impl Configuration {
     /// Reads a configuration file.
     pub(crate) fn read(path: &Path, registry: &Registry) -> Result<Self, Failure> {
-        Self::build(path, Config::read(path).map_err(Failure::Config)?, registry)
+        let config = Config::read(path).map_err(Failure::Config)?;
+        Self::build(path, config, registry)
     }
 
-    /// Builds the configuration of a file, with the integrations in its state folder.
-    pub(crate) fn build(path: &Path, config: Config, registry: &Registry) -> Result<Self, Failure> {
+    /// Reads the configuration file of an agent that starts.
+    pub(crate) fn read_for_start(path: &Path, registry: &Registry) -> Result<Self, Failure> {
+        let config = Config::read(path).map_err(Failure::Config)?;
+        Self::build_for_start(path, config, registry)
+    }
+
+    /// Builds a configuration whose unreadable settings are errors only if no integration could send.
+    pub(crate) fn build_for_start(path: &Path, config: Config, registry: &Registry) -> Result<Self, Failure> {
+        let degraded = Self::build_degraded(path, config.clone(), registry)?;
+        if degraded.plan.can_send() { Ok(degraded) } else { Self::build(path, config, registry) }
+    }
+
+    /// Builds a configuration whose unreadable settings are warnings.
+    pub(crate) fn build_degraded(path: &Path, config: Config, registry: &Registry) -> Result<Self, Failure> {
+        let plan = config.build_degraded(registry).map_err(Failure::Config)?;
+        Self::new(path, config, plan, registry)
+    }
+
+    fn build(path: &Path, config: Config, registry: &Registry) -> Result<Self, Failure> {
         let plan = config.build(registry).map_err(Failure::Config)?;
+        Self::new(path, config, plan, registry)
+    }
+
+    /// Adds the integrations in the state folder to the plan of a file.
+    fn new(path: &Path, config: Config, plan: Plan, registry: &Registry) -> Result<Self, Failure> {
         let integrations = plan.integrations().to_vec();
         let created = Created::read(plan.storage().dir(), registry)?;
         let mut names = created.integrations.iter().map(|created| created.integration().name());
@@ -93,7 +135,8 @@ impl Configuration {
             return Err(Failure::Failed(message));
         }
         let plan = plan.with_integrations(created.integrations.clone()).with_default_guide(default_guide());
-        let file = ConfigFile { path: path.to_owned(), config, integrations, created };
+        let unreadable = plan.unreadable().to_vec();
+        let file = ConfigFile { path: path.to_owned(), config, integrations, created, unreadable };
         Ok(Self { file: Some(file), plan })
     }
 
@@ -156,7 +199,11 @@ impl Configuration {
         summary::detectors_and_integrations(&mut text, &self.plan, false);
         let components = summary::components(&self.plan, true);
         let warnings = summary::warnings(&self.plan);
-        let tls = certificate::read(&self.plan)?;
+        let tls = match certificate::read(&self.plan) {
+            // A single agent runs without its server, and its session reports the cause.
+            Err(_) if self.plan.shared_state().is_none() => None,
+            tls => tls?,
+        };
         // An expired certificate must not stop the alerts.
         if let Err(failure) = certificate::check_expiry(tls.as_ref()) {
             tracing::warn!("{failure}");
@@ -222,7 +269,19 @@ fn with_node_agents(notifications: Notifications, plan: &Plan) -> Notifications 
 pub(crate) struct Socket<'a> {
     /// The listener of the present server, which is reused if the address is the same.
     pub(crate) former: Option<&'a Listener>,
+    /// The certificate, if it has been read.
     pub(crate) tls: Option<Tls>,
+    /// Whether the session runs without a server if the certificate or the address is unusable.
+    pub(crate) is_optional: bool,
+}
+
+/// Listens at `address`, with the `former` listener if it has this address.
+async fn bind(status: Status, address: SocketAddr, former: Option<&Listener>) -> Result<Bound, Unusable> {
+    let bound = match former.filter(|(former, _)| *former == address) {
+        Some((_, listener)) => status.with_listener(Arc::clone(listener)),
+        None => status.bind(address).await,
+    };
+    bound.map_err(|error| Unusable::Address { address, cause: bind_failure(&error, address, former).to_string() })
 }
 
 /// Describes why a server cannot listen at `address`. A reload keeps the `former` listener until the new server starts.
@@ -238,13 +297,16 @@ pub(crate) fn bind_failure(error: &StatusError, address: SocketAddr, former: Opt
 pub(crate) async fn build(
     plan: Plan,
     stores: &Stores,
-    Socket { former, tls }: Socket<'_>,
+    Socket { former, tls, is_optional }: Socket<'_>,
     tests: &ScheduledTests,
     managed: &Integrations,
     reloads: mpsc::Sender<reload::Request>,
     readings: Option<Readings>,
 ) -> Result<Session, Failure> {
     let (address, token) = (plan.status(), plan.intake_token().cloned());
+    let mut unusable: Vec<_> = plan.unreadable().iter().cloned().map(Unusable::Unreadable).collect();
+    // A server with a configured certificate must never use plain HTTP.
+    let tls = if tls.is_some() { Ok(tls) } else { certificate::load(&plan) };
     let page = status_page(&plan);
     let notes: Vec<_> = plan.sources().iter().flat_map(ConfiguredSource::notes).cloned().collect();
     let integrations = plan.integrations().iter().map(|planned| planned.integration().clone()).collect();
@@ -274,15 +336,20 @@ pub(crate) async fn build(
         let page = page.with_reload(move || reload::request_over_http(reloads.clone()));
         let status = Status::new(router.handle()).with_notifications(notifications).with_page(page).with_notes(notes);
         let status = if accepts_alerts { status.with_alerts() } else { status };
-        let status = tls.clone().into_iter().fold(status, Status::with_tls);
         let status = stores.member().map(|member| member.peers.clone()).into_iter().fold(status, Status::with_peers);
-        let bound = match former.filter(|(former, _)| *former == address) {
-            Some((_, listener)) => status.with_listener(Arc::clone(listener)),
-            None => status.bind(address).await,
+        let bound = match tls.clone() {
+            Ok(Some(tls)) => bind(status.with_tls(tls), address, former).await,
+            Ok(None) => bind(status, address, former).await,
+            Err(setting) => Err(setting),
         };
-        let bound = bound.map_err(|error| bind_failure(&error, address, former))?;
-        listener = Some((address, bound.listener()));
-        server = Some(bound);
+        match bound {
+            Ok(bound) => {
+                listener = Some((address, bound.listener()));
+                server = Some(bound);
+            }
+            Err(setting) if is_optional => unusable.push(setting),
+            Err(setting) => return Err(Failure::Failed(setting.cause().to_owned())),
+        }
     }
     let tools = match stores {
         Stores::Disk(_, state) | Stores::Shared(_, state, _) => Some(Arc::new(Tools {
@@ -296,7 +363,8 @@ pub(crate) async fn build(
         })),
         Stores::Memory(..) => None,
     };
-    Ok(Session { router, gaps, server, listener, tls, heartbeat, tools, deleted: Vec::new() })
+    let tls = tls.unwrap_or_default();
+    Ok(Session { router, gaps, server, listener, tls, heartbeat, tools, deleted: Vec::new(), unusable })
 }
 
 /// Returns the access to the status page, and its address.

@@ -9,7 +9,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tidegate::config::{ChangedSection, Difference, Plan, Storage};
+use tidegate::config::{ChangedSection, Config, Difference, Plan, Storage};
 use tidegate::router::{Handle, RouterError};
 use tidegate::sinks::console::escape;
 use tidegate::status::Tls;
@@ -35,6 +35,7 @@ use crate::run::session::Session;
 use crate::run::shard::Term;
 use crate::run::stop::Stop;
 use crate::run::stores::Stores;
+use crate::run::unusable::{self, Unusable};
 use crate::run::{certificate, changes};
 
 /// The time until a change by the integrations API is applied. Clients send several changes and then read them, which a new
@@ -42,6 +43,10 @@ use crate::run::{certificate, changes};
 const API_DELAY: Duration = Duration::from_secs(1);
 /// The longest delay after repeated errors.
 const MAX_API_DELAY: Duration = Duration::from_mins(1);
+/// The time between two checks of the unusable settings.
+const RECOVERY_INTERVAL: Duration = Duration::from_secs(5);
+/// The same after a failed recovery, whose errors would otherwise fill the log.
+const SLOW_RECOVERY_INTERVAL: Duration = Duration::from_mins(1);
 
 /// A request to reload the configuration, and the recipient of the result.
 #[derive(Debug, Default)]
@@ -74,6 +79,17 @@ enum Cause {
     File,
     /// A client of the integrations API has changed the integrations in the state folder.
     Api,
+    /// An unusable setting is usable again.
+    Recovery,
+    /// This agent has acquired the lease of its shard.
+    Takeover,
+}
+
+impl Cause {
+    /// Returns whether the file and the certificate are read again. They may have changes that are not finished.
+    fn reads_files(self) -> bool {
+        matches!(self, Self::Request | Self::File)
+    }
 }
 
 /// Requests a reload and returns its result.
@@ -108,6 +124,10 @@ pub(crate) struct Reloader {
     listener: Option<Listener>,
     /// The certificate in use.
     tls: Option<Tls>,
+    /// The settings that the present session runs without.
+    unusable: Vec<Unusable>,
+    /// Whether the next session may run without its HTTP server: a reload must not stop a working one.
+    is_server_optional: bool,
     /// Answers requests on the control socket.
     responder: watch::Sender<Responder>,
     /// `None` for a single agent.
@@ -144,6 +164,8 @@ impl Reloader {
             integrations,
             listener: None,
             tls,
+            unusable: Vec::new(),
+            is_server_optional: false,
             responder: watch::Sender::new(Responder::Starting),
             membership: None,
             term: None,
@@ -154,6 +176,7 @@ impl Reloader {
 
     /// Builds the session at the start of a single agent.
     pub(crate) async fn first_session(&mut self, plan: Plan, readings: Option<Readings>) -> Result<Session, Failure> {
+        self.is_server_optional = self.file.is_some();
         self.session(plan, self.tls.clone(), readings).await
     }
 
@@ -191,11 +214,13 @@ impl Reloader {
     /// Handles requests. Returns when a new configuration needs another session.
     pub(crate) async fn next(&mut self, handle: &Handle) -> Reloaded {
         let mut api_delay = None; // if changes by the integrations API are pending
+        let mut interval = RECOVERY_INTERVAL;
         loop {
             let (request, cause) = tokio::select! {
                 Some(request) = self.requests.receiver.recv() => (request, Cause::Request),
                 () = file_changed(self.file_watch.as_mut()) => (Request::default(), Cause::File),
                 () = sleep(api_delay.unwrap_or_default()), if api_delay.is_some() => (Request::default(), Cause::Api),
+                () = unusable::recovery(&self.unusable, interval) => (Request::default(), Cause::Recovery),
                 () = self.integrations.changed() => {
                     api_delay = Some(API_DELAY);
                     continue;
@@ -210,6 +235,10 @@ impl Reloader {
                 Ok((None, text)) => {
                     api_delay = None;
                     self.report(text, request);
+                }
+                Err(failure) if cause == Cause::Recovery => {
+                    refuse(&failure, request);
+                    interval = SLOW_RECOVERY_INTERVAL;
                 }
                 Err(failure) => {
                     refuse(&failure, request);
@@ -231,11 +260,17 @@ impl Reloader {
         let (file, plan) = self.read(cause)?;
         let before = self.file.as_ref().unwrap_or(&file);
         let (changed, deleted) = (file.changes_since(before), file.deleted_since(before));
-        if changed.is_empty() && cause != Cause::Request {
+        if changed.is_empty() && !matches!(cause, Cause::Request | Cause::Recovery) {
             return Ok((None, String::new())); // an earlier reload has applied the change, or only a comment was changed
         }
-        // The files of the certificate may have unfinished changes too.
-        let tls = if cause == Cause::Api { self.tls.clone() } else { certificate::read(&plan)? };
+        let has_same_faults = file.unreadable == before.unreadable;
+        let tls = if self.is_server_optional {
+            None // the next session reads the certificate
+        } else if cause.reads_files() {
+            certificate::read(&plan)?
+        } else {
+            self.tls.clone()
+        };
         let is_renewed = tls != self.tls;
         if is_renewed {
             certificate::check_expiry(tls.as_ref())?;
@@ -244,13 +279,13 @@ impl Reloader {
         let schedule = schedule(&plan);
         check_stores(handle, self.term.as_ref()).await?;
         let mut applied = Vec::new();
-        let ends_takeover = self.term.is_some() && cause != Cause::Api;
+        let ends_takeover = self.term.is_some() && cause.reads_files();
         if let Some(term) = self.term.as_mut().filter(|_| ends_takeover) {
             term.is_takeover = false;
         }
         // Only a new router sends the open issues to a new address.
         let new_addresses = file.new_addresses_since(self.file.as_ref().unwrap_or(&file));
-        let stays = is_live(&changed) && !is_renewed && new_addresses.is_empty();
+        let stays = is_live(&changed) && !is_renewed && new_addresses.is_empty() && has_same_faults;
         let session = if stays && self.apply(handle, &plan, &changed, &mut applied).await {
             if ends_takeover {
                 handle.end_takeover().await.map_err(|error| Failure::failed(&error))?;
@@ -269,7 +304,10 @@ impl Reloader {
         self.tests.replace(schedule);
         let title = match cause {
             Cause::Api => "Applied changes of the integrations API".to_owned(),
-            Cause::Request | Cause::File => format!("Reloaded {}", escape(&file.path.display().to_string())),
+            Cause::Recovery => "Reloaded because a file or address is available again".to_owned(),
+            Cause::Request | Cause::File | Cause::Takeover => {
+                format!("Reloaded {}", escape(&file.path.display().to_string()))
+            }
         };
         let mut text = changes::describe(title, &changed, self.stores.dir(), &components);
         for name in new_addresses {
@@ -288,14 +326,23 @@ impl Reloader {
         let Some(before) = &self.file else {
             return Err(Failure::Failed(format!("{PROGRAM} runs without a configuration file")));
         };
-        let configuration = match cause {
-            Cause::Request | Cause::File => Configuration::read(&before.path, &self.context.registry)?,
-            // The file may have changes that are not finished.
-            Cause::Api => Configuration::build(&before.path, before.config.clone(), &self.context.registry)?,
+        let registry = &self.context.registry;
+        let config = if cause.reads_files() {
+            Config::read(&before.path).map_err(Failure::Config)?
+        } else {
+            before.config.clone()
+        };
+        let configuration = if cause == Cause::Takeover {
+            Configuration::build_for_start(&before.path, config, registry)?
+        } else {
+            Configuration::build_degraded(&before.path, config, registry)?
         };
         let Configuration { file: Some(file), plan } = configuration else {
             return Err(Failure::Failed("there is no configuration file".to_owned()));
         };
+        if cause != Cause::Takeover {
+            file.check_unreadable_since(before, registry)?;
+        }
         self.check_storage(plan.storage())?;
         if file.changes_since(before).iter().any(|section| section.key == "shared_state") {
             return Err(Failure::Failed(format!("`[shared_state]` has changed; restart {PROGRAM} to apply it")));
@@ -338,12 +385,15 @@ impl Reloader {
 
     /// Builds a session that continues with the same stores, and with the same listener if its address is the same.
     async fn session(&mut self, plan: Plan, tls: Option<Tls>, readings: Option<Readings>) -> Result<Session, Failure> {
-        let (stores, socket) = (self.stores.during(self.term.as_ref()), Socket { former: self.listener.as_ref(), tls });
+        let stores = self.stores.during(self.term.as_ref());
+        let socket = Socket { former: self.listener.as_ref(), tls, is_optional: self.is_server_optional };
         let membership = self.membership_for(&plan);
         let session = build(plan, &stores, socket, &self.tests, &self.integrations, self.requests(), readings).await?;
         self.set_membership(membership);
         self.listener.clone_from(&session.listener);
         self.tls.clone_from(&session.tls);
+        self.unusable.clone_from(&session.unusable);
+        self.is_server_optional = self.unusable.iter().any(Unusable::stops_server);
         if let Some(tools) = &session.tools {
             self.responder.send_replace(Responder::Router(Arc::clone(tools)));
         }
@@ -438,8 +488,6 @@ async fn apply<'a>(
 
 #[cfg(test)]
 mod tests {
-    use tidegate::config::Config;
-
     use super::*;
 
     #[test]

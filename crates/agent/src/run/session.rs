@@ -25,6 +25,7 @@ use crate::run::requests::close::close_deleted;
 use crate::run::stop::Stop;
 #[cfg(unix)]
 use crate::run::systemd;
+use crate::run::unusable::Unusable;
 
 /// The timeout for printing the last message.
 const LAST_MESSAGE: Duration = Duration::from_millis(500);
@@ -52,6 +53,8 @@ pub(crate) struct Session {
     pub(crate) tools: Option<Arc<Tools>>,
     /// The integrations that clients have deleted. Their alerts are closed before the router starts.
     pub(crate) deleted: Vec<Integration>,
+    /// The settings that the session runs without.
+    pub(crate) unusable: Vec<Unusable>,
 }
 
 impl Session {

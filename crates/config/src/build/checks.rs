@@ -2,7 +2,7 @@
 
 use super::Builder;
 use super::named::NamedDetectors;
-use crate::{ConfiguredSource, Section};
+use crate::{ConfiguredSource, Section, unreadable};
 
 /// The keys that checks share with rules.
 const CHECK: &[&str] = &["name", "severity", "summary", "remedy", "labels"];
@@ -10,7 +10,8 @@ const CHECK: &[&str] = &["name", "severity", "summary", "remedy", "labels"];
 impl Builder<'_> {
     pub(super) fn checks(&self, sources: &mut Vec<ConfiguredSource>, named: &mut NamedDetectors) {
         for node in self.tables("check").into_iter().take_while(|_| !self.report.is_full()) {
-            let section = self.named_section("check", node, CHECK, named);
+            let mut section = self.named_section("check", node, CHECK, named);
+            unreadable::skip_ca_file(&mut section);
             if section.has("heartbeat") && self.root.get("status").is_none() {
                 let problem = "`heartbeat` needs an address; add `[status]` with `listen`, such as \"127.0.0.1:2115\"";
                 section.refuse_at("heartbeat", problem);

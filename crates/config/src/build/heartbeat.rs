@@ -29,7 +29,7 @@ impl Builder<'_> {
             rest.is_some_and(|rest| !rest.is_empty() && rest.bytes().all(|byte| byte.is_ascii_graphic()))
         };
         // An unreadable secret is already recorded.
-        if !url.reveal().is_ok_and(|url| is_url(&url)) {
+        if url.reveal().is_ok_and(|url| !is_url(&url)) {
             section.refuse_at("url", "`url` is not a URL; it must look like https://hc-ping.com/your-uuid");
         }
         if interval < MIN_INTERVAL {

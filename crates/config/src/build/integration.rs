@@ -18,7 +18,7 @@ use crate::read::text_of;
 use crate::report::Problem;
 use crate::suggestion::suggestion;
 use crate::tree::{Node, Span, Value};
-use crate::{ConfigErrorKind, DurationConfig, PlannedIntegration, RateConfig, Section};
+use crate::{ConfigErrorKind, DurationConfig, PlannedIntegration, RateConfig, Section, unreadable};
 
 /// The shortest interval of test messages.
 const MIN_TEST_INTERVAL: Duration = Duration::from_hours(1);
@@ -93,11 +93,14 @@ impl Builder<'_> {
         if storm_limit > 0 {
             policy = policy.with_new_issues_per_minute(storm_limit.into());
         }
+        unreadable::skip_ca_file(&mut section);
         self.report.secrets.borrow_mut().clear();
         let sink = (entry.build)(&section);
         let secrets = self.report.secrets.take();
         credential::check(&section, &entry.metadata.credentials, self.registry);
         section.finish();
+        // Chats other than Slack derive their destination from the URL. With another one, they lose their open alerts.
+        unreadable::refuse(&section, |key| key == "webhook_url" && kind != "slack").ok()?;
         let mut sink = sink.ok()?;
         let kinds = accepted_kinds(&section, selected.as_deref(), sink.profile().kinds());
         if let Some(templates) = templates {
@@ -114,7 +117,16 @@ impl Builder<'_> {
             integration = integration.with_audiences(move |issue| fields.audience(issue));
         }
         let settings = section.public_texts();
-        Some(PlannedIntegration { integration, kind: section.kind, description, test_every, settings, secrets })
+        let can_send = unreadable::can_send(&section);
+        Some(PlannedIntegration {
+            integration,
+            kind: section.kind,
+            description,
+            test_every,
+            settings,
+            secrets,
+            can_send,
+        })
     }
 }
 

@@ -197,7 +197,7 @@ fn guide_at(section: &Section<'_>, url: &str) -> Result<Guide, Refused> {
 /// Rejects a token that cannot be part of an HTTP header. An unreadable one is already recorded.
 pub(crate) fn checked(section: &Section<'_>, key: &str, token: SecretConfig) -> Secret {
     let token: Secret = token.into();
-    if !token.reveal().is_ok_and(|token| token.bytes().all(|byte| byte.is_ascii_graphic())) {
+    if token.reveal().is_ok_and(|token| !token.bytes().all(|byte| byte.is_ascii_graphic())) {
         section.refuse_at(key, format!("`{key}` is invalid; use ASCII letters, digits and symbols, without spaces"));
     }
     token

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use super::server::{Status, checked, is_same};
 use super::{Builder, MAX_NAME, is_of_name};
 use crate::report::Problem;
-use crate::{ConfigErrorKind, DurationConfig, PathConfig, SecretConfig, Section, SharedState, Storage};
+use crate::{ConfigErrorKind, DurationConfig, PathConfig, SecretConfig, Section, SharedState, Storage, unreadable};
 
 const KEY: &str = "shared_state";
 const LEASE: Duration = Duration::from_secs(10);
@@ -39,7 +39,8 @@ impl Builder<'_> {
     pub(super) fn shared_state(&self) -> Option<SharedState> {
         let section = self.shared_state_section()?;
         let keys: SharedStateKeys = section.parse().ok()?;
-        // An unreadable value is already recorded.
+        // Without them, the agent could not join its shard.
+        unreadable::refuse(&section, |_| true).ok()?;
         let advertise = keys.advertise.get().reveal().ok()?;
         let advertise = advertise.trim().trim_end_matches('/');
         let (scheme, authority) = split_url(advertise).unwrap_or_else(|problem| {

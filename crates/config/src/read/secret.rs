@@ -12,6 +12,7 @@ use super::{ReadError, Reader};
 use crate::ConfigErrorKind;
 use crate::suggestion::suggestion;
 use crate::tree::{Key, Node, Value};
+use crate::unreadable::{Origin, UnreadableSetting};
 
 /// Control characters are invalid in HTTP headers. Usually the secret was copied with a second line.
 const CONTROL: &str = "contains a line break or another control character; it must be a single line";
@@ -89,22 +90,33 @@ fn read_external<'a, V: Visitor<'a>>(
         }
     };
     reader.scope.report.mark_public(&node.span);
-    let revealed = reader.scope.report.reads_secrets.then(|| secret.reveal());
-    let problem = revealed.and_then(|revealed| match revealed {
-        Ok(text) if text.contains(char::is_control) => Some(format!("the secret from {secret} {CONTROL}")),
-        Ok(_) => None,
-        Err(error) => {
-            // The cause of a missing secret adds nothing.
-            let cause = std::error::Error::source(&error).filter(|_| error.kind() != SecretErrorKind::Missing);
-            let cause = cause.map(|cause| format!(": {}", tidegate_base::error::describe(cause)));
-            Some(format!("{error}{}", cause.unwrap_or_default()))
-        }
-    });
-    if let Some(problem) = problem {
+    if reader.scope.report.reads_secrets
+        && let Err(problem) = check(reader, &secret)
+    {
         return Err(reader.inner(node, None).locate(ReadError::new(ConfigErrorKind::Secret, problem)));
     }
     reader.scope.report.secrets.borrow_mut().push(secret);
     visitor.visit_map(MapDeserializer::new(std::iter::once((word, value))))
+}
+
+/// Checks the content of an external secret. If the report allows it, an unreadable one is only recorded.
+fn check(reader: Reader<'_>, secret: &Secret) -> Result<(), String> {
+    let error = match secret.reveal() {
+        Ok(text) if text.contains(char::is_control) => return Err(format!("the secret from {secret} {CONTROL}")),
+        Ok(_) => return Ok(()),
+        Err(error) => error,
+    };
+    // The cause of a missing secret adds nothing.
+    let cause = std::error::Error::source(&error).filter(|_| error.kind() != SecretErrorKind::Missing);
+    let cause = cause.map(|cause| format!(": {}", tidegate_base::error::describe(cause)));
+    let problem = format!("{error}{}", cause.unwrap_or_default());
+    if !reader.scope.report.allows_unreadable {
+        return Err(problem);
+    }
+    let key = reader.key.unwrap_or_default();
+    let setting = UnreadableSetting::new(reader.scope.label, key, &problem, Origin::Secret(secret.clone()));
+    reader.scope.report.add_unreadable(&reader.node.span, setting);
+    Ok(())
 }
 
 pub(super) fn read_path<'a, V: Visitor<'a>>(reader: Reader<'a>, visitor: V) -> Result<V::Value, ReadError> {

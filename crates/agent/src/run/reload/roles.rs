@@ -61,7 +61,7 @@ impl Reloader {
     pub(crate) async fn take_over(&mut self, term: Term) -> Result<Session, Failure> {
         self.tests.share(Arc::clone(&term.state) as _).await.map_err(|error| Failure::failed(&error))?;
         self.integrations.share(Arc::clone(&term.state) as _, term.member.settings.token()).await?;
-        let (file, plan) = self.read(Cause::Api)?;
+        let (file, plan) = self.read(Cause::Takeover)?;
         self.term = Some(term);
         self.tests.replace(schedule(&plan));
         let session = self.session(plan, self.tls.clone(), None).await?;

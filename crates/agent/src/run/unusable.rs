@@ -1,0 +1,120 @@
+//! The settings that the agent runs without, and their issue `setting-unusable`.
+
+use std::fmt;
+use std::future::pending;
+use std::net::{SocketAddr, TcpListener};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use tidegate::config::{SETTING_UNUSABLE, UnreadableSetting};
+use tidegate::detect::IssueDetails;
+use tidegate::event::{IssueKey, Resource, Severity};
+use tidegate::router::Handle;
+use tidegate::status::Tls;
+use tokio::time::sleep;
+
+use crate::program::PROGRAM;
+
+/// A valid setting that the environment does not support at present.
+#[derive(Clone)]
+pub(crate) enum Unusable {
+    Unreadable(UnreadableSetting),
+    Certificate { certificate: PathBuf, key: PathBuf, cause: String },
+    Address { address: SocketAddr, cause: String },
+}
+
+impl Unusable {
+    /// Returns whether the HTTP server is off because of it.
+    pub(crate) fn stops_server(&self) -> bool {
+        !matches!(self, Self::Unreadable(_))
+    }
+
+    pub(crate) fn cause(&self) -> &str {
+        match self {
+            Self::Unreadable(setting) => &setting.cause,
+            Self::Certificate { cause, .. } | Self::Address { cause, .. } => cause,
+        }
+    }
+
+    fn name(&self) -> String {
+        match self {
+            Self::Unreadable(setting) => setting.name(),
+            Self::Certificate { .. } => "`tls_certificate` or `tls_key` of `status`".to_owned(),
+            Self::Address { .. } => "`listen` of `status`".to_owned(),
+        }
+    }
+
+    /// Returns the severity, which is critical if posted alerts are refused.
+    fn severity(&self) -> Severity {
+        let Self::Unreadable(setting) = self else { return Severity::Critical };
+        match setting.section.as_str() {
+            "`status`" => Severity::Warning,
+            "`intake`" => Severity::Critical,
+            _ => Severity::Error,
+        }
+    }
+
+    fn remedy(&self) -> &'static str {
+        match self {
+            Self::Unreadable(_) => "Restore the file, or set the variable and restart the agent.",
+            Self::Certificate { .. } => "Restore the certificate and its key. The HTTP server is off until then.",
+            Self::Address { .. } => "Make the address available. The HTTP server is off until then.",
+        }
+    }
+
+    fn has_recovered(&self) -> bool {
+        match self {
+            Self::Unreadable(setting) => setting.has_recovered(),
+            Self::Certificate { certificate, key, .. } => Tls::from_files(certificate, key).is_ok(),
+            Self::Address { address, .. } => TcpListener::bind(address).is_ok(),
+        }
+    }
+}
+
+impl fmt::Display for Unusable {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.name(), self.cause())
+    }
+}
+
+/// Completes when one of the settings is usable again.
+pub(crate) async fn recovery(settings: &[Unusable], interval: Duration) {
+    if settings.is_empty() {
+        return pending().await;
+    }
+    loop {
+        sleep(interval).await;
+        if settings.iter().any(Unusable::has_recovered) {
+            return;
+        }
+    }
+}
+
+/// Logs the settings and opens their issue, or closes it if there are none. It does not return.
+pub(crate) async fn report<T>(settings: &[Unusable], handle: &Handle) -> T {
+    for setting in settings {
+        tracing::warn!(setting = setting.name(), cause = setting.cause(), "running without an unusable setting");
+    }
+    let key = IssueKey::new(SETTING_UNUSABLE, Resource::new());
+    // This fails only if the router has ended, or if a rule has the name of the kind.
+    let _ = match details(settings) {
+        Some(details) => handle.raise(key, details).await,
+        None => handle.clear(key, "All settings are usable.").await,
+    };
+    pending().await
+}
+
+/// Describes all settings in one issue, because one missing folder can hold many secrets.
+fn details(settings: &[Unusable]) -> Option<IssueDetails> {
+    let worst = settings.iter().max_by_key(|setting| setting.severity())?;
+    let others = if settings.len() > 1 { format!(" and {} more", settings.len() - 1) } else { String::new() };
+    let causes: Vec<_> = settings.iter().map(|setting| format!("{setting}.")).collect();
+    Some(IssueDetails {
+        severity: worst.severity(),
+        summary: format!("The agent cannot use the setting {}{others}", worst.name()),
+        cause: causes.join(" "),
+        remedy: format!("{} If the setting is out of date, change it and run `{PROGRAM} reload`.", worst.remedy())
+            .into(),
+        evidence: Vec::new(),
+    })
+}

@@ -1,0 +1,109 @@
+//! The secrets and files that cannot be read, and that a program can start without.
+//!
+//! A component reads its secrets at each use, so it is built as usual and fails until they are readable.
+
+use std::fs::File;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use tidegate_base::Secret;
+use tidegate_base::error::describe;
+
+use crate::redact::redact;
+use crate::report::Problem;
+use crate::{ConfigErrorKind, PathConfig, Refused, Section};
+
+const CA_FILE: &str = "ca_file";
+/// The types whose `ca_file` adds to the authorities of the machine. Another type might trust more servers without it.
+const WITH_EXTRA_AUTHORITIES: [&str; 7] = ["check", "email", "kurrentdb", "otlp", "prometheus", "tidegate", "webhook"];
+/// The sinks with a secret that only their listener needs, and its key.
+const LISTENER_SECRETS: [(&str, &str); 2] = [("pagerduty", "api_key"), ("slack", "app_token")];
+
+/// A setting whose secret or file cannot be read.
+#[doc(hidden)]
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct UnreadableSetting {
+    /// The section in words: ``integration `ops` ``.
+    pub section: String,
+    pub key: String,
+    pub cause: String,
+    origin: Origin,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Origin {
+    Secret(Secret),
+    File(PathBuf),
+}
+
+impl UnreadableSetting {
+    pub(crate) fn new(section: &str, key: &str, cause: &str, origin: Origin) -> Self {
+        Self { section: section.to_owned(), key: key.to_owned(), cause: redact(cause), origin }
+    }
+
+    /// Returns the key and its section in words.
+    pub fn name(&self) -> String {
+        format!("`{}` of {}", self.key, self.section)
+    }
+
+    /// Returns whether it is a secret. Other files are read only once, so a running component outlives their loss.
+    pub fn is_secret(&self) -> bool {
+        matches!(self.origin, Origin::Secret(_))
+    }
+
+    /// Returns whether both are the same setting with the same file or variable. Their causes may differ.
+    pub fn is_same(&self, other: &Self) -> bool {
+        self.name() == other.name() && self.origin == other.origin
+    }
+
+    /// Returns whether it can be read now.
+    pub fn has_recovered(&self) -> bool {
+        match &self.origin {
+            Origin::Secret(secret) => secret.reveal().is_ok(),
+            Origin::File(path) => open(path).is_ok(),
+        }
+    }
+}
+
+/// Hides an unreadable `ca_file` from the factory. Connections that need its authorities then fail.
+pub(crate) fn skip_ca_file(section: &mut Section<'_>) {
+    if !section.report.allows_unreadable || !WITH_EXTRA_AUTHORITIES.contains(&section.kind()) {
+        return;
+    }
+    let Some(path) = section.common::<PathConfig>(CA_FILE).map(PathBuf::from) else { return };
+    let Err(error) = open(&path) else { return };
+    let cause = format!("cannot read {}: {}", path.display(), describe(&error));
+    let setting = UnreadableSetting::new(&section.label, CA_FILE, &cause, Origin::File(path));
+    section.report.add_unreadable(section.span_of(CA_FILE), setting);
+    section.common.push(CA_FILE);
+}
+
+/// Records an error for each unreadable setting of a section whose key is required.
+pub(crate) fn refuse(section: &Section<'_>, is_required: impl Fn(&str) -> bool) -> Result<(), Refused> {
+    let mut result = Ok(());
+    for setting in of_section(section).iter().filter(|setting| is_required(&setting.key)) {
+        let message = format!("{} is required: {}", setting.name(), setting.cause);
+        let problem = Problem::new(ConfigErrorKind::Secret, section.span_of(&setting.key), message);
+        let help = "restore the file, or set the variable".to_owned();
+        result = Err(section.report.record(problem.with_help(help)));
+    }
+    result
+}
+
+/// Returns whether the sink of a section has all secrets and files for its deliveries.
+pub(crate) fn can_send(section: &Section<'_>) -> bool {
+    of_section(section).iter().all(|setting| LISTENER_SECRETS.contains(&(section.kind(), setting.key.as_str())))
+}
+
+fn of_section(section: &Section<'_>) -> Vec<UnreadableSetting> {
+    let all = section.report.unreadable.borrow();
+    all.iter().filter(|setting| setting.section == section.label).cloned().collect()
+}
+
+fn open(path: &Path) -> io::Result<File> {
+    // Opening a named pipe would block.
+    if !path.metadata()?.is_file() {
+        return Err(io::Error::other("it is not a regular file"));
+    }
+    File::open(path)
+}

@@ -1,0 +1,134 @@
+//! The agent starts although a secret, a file or its address is unavailable.
+
+use std::net::{TcpListener, TcpStream};
+
+use serde_json::{Value, json};
+use tidegate_testkit::server::{self, Server};
+
+use crate::common::http::{get, send};
+use crate::common::site::Site;
+use crate::common::{assert_contains, wait_until};
+use crate::paging::{SOURCE, post, start};
+
+const KIND: &str = "setting-unusable";
+const CONSOLE: &str = "[[integration]]\nname = \"print\"\nsink = \"console\"\n";
+
+async fn receiver() -> Server {
+    Server::start(|_| server::text(200, "")).await
+}
+
+fn webhook(receiver: &Server) -> String {
+    format!("[[integration]]\nname = \"hook\"\nsink = \"webhook\"\nurl = \"{}\"\n", receiver.url())
+}
+
+fn messages(receiver: &Server, event: &str, kind: &str) -> Vec<Value> {
+    let received = receiver.received().into_iter();
+    let all = received.map(|one| serde_json::from_slice::<Value>(one.request.body()).expect("JSON"));
+    all.filter(|message| message["type"] == event && message["data"]["key"]["kind"] == kind).collect()
+}
+
+async fn wait_for(receiver: &Server, event: &str, kind: &str) -> String {
+    wait_until(event, || !messages(receiver, event, kind).is_empty()).await;
+    messages(receiver, event, kind)[0].to_string()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn missing_tokens_keep_access_closed_and_open_an_issue_until_they_return() {
+    let receiver = receiver().await;
+    let site = Site::new(&format!(
+        "{SOURCE}{}[status.users]\nben = {{ file = \"ben\" }}\n[intake]\ntoken = {{ file = \"intake\" }}\n",
+        webhook(&receiver)
+    ));
+    site.write("intake", "");
+    assert_eq!(site.run(&["check"]).code, Some(2));
+    let agent = start(&site).await;
+    let opened = wait_for(&receiver, "issue.opened", KIND).await;
+    assert_contains(&opened, &["`ben` of `status`", "`token` of `intake`", "critical", "Restore the file"]);
+    assert_eq!(get(&agent.address(), "/api/v1/issues").await.status, 401);
+    assert_eq!(send(&agent.address(), "POST /api/v2/alerts", "[]").await.expect("a response").status, 503);
+
+    site.write("ben", "token-of-ben");
+    site.write("intake", "token-of-intake");
+    wait_for(&receiver, "issue.closed", KIND).await;
+    assert_contains(&agent.stop().await, &["running without an unusable setting"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn integration_without_its_secret_keeps_its_alerts() {
+    let receiver = receiver().await;
+    let site = Site::new(&format!("{SOURCE}{CONSOLE}{}bearer_token = {{ file = \"token\" }}\n", webhook(&receiver)));
+    let token = site.write("token", "t0ken");
+    let agent = start(&site).await;
+    post(&agent, [json!({ "alertname": "Before" })]).await;
+    wait_for(&receiver, "issue.opened", "Before").await;
+    agent.stop().await;
+
+    std::fs::remove_file(token).expect("removed");
+    let agent = start(&site).await;
+    post(&agent, [json!({ "alertname": "During" })]).await;
+    wait_until("the other integration", || agent.output().contains("During")).await;
+    site.write("token", "t0ken");
+    wait_for(&receiver, "issue.opened", "During").await;
+    agent.stop().await;
+    assert_eq!(messages(&receiver, "issue.opened", "Before").len(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn reload_accepts_only_the_faults_that_exist_already() {
+    let receiver = receiver().await;
+    let config = |file: &str| {
+        format!(
+            "state_dir = \"state\"\n{SOURCE}{CONSOLE}{}ca_file = \"missing.pem\"\n\
+             [status.users]\nben = {{ file = \"{file}\" }}\n",
+            webhook(&receiver)
+        )
+    };
+    let site = Site::new("");
+    let token = site.write("ben", "token-of-ben");
+    site.write("tidegate.toml", config("ben"));
+    let agent = start(&site).await;
+    assert_contains(&wait_for(&receiver, "issue.opened", KIND).await, &["`ca_file` of integration `hook`"]);
+    site.write("tidegate.toml", config("typo"));
+    assert_contains(&site.fail(&["reload"]), &["not reloaded", "`ben` of `status`"]);
+
+    site.write("tidegate.toml", config("ben"));
+    std::fs::remove_file(token).expect("removed");
+    assert_contains(&site.succeed(&["reload"]), &["warning: ", "`ben` of `status`"]);
+    agent.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn server_is_off_until_its_certificate_and_its_port_are_available() {
+    let receiver = receiver().await;
+    // The ports of other tests are on 127.0.0.1.
+    let bind = || TcpListener::bind("127.0.0.76:0").expect("a port");
+    let address = bind().local_addr().expect("an address");
+    let site = Site::new(&format!(
+        "[status]\nlisten = \"{address}\"\ntls_certificate = \"tls.crt\"\ntls_key = \"tls.key\"\n{}",
+        webhook(&receiver)
+    ));
+    let agent = start(&site).await;
+    assert_contains(&wait_for(&receiver, "issue.opened", KIND).await, &["`tls_certificate`", "tls.crt"]);
+    site.succeed(&["reload"]);
+    let other_program = TcpListener::bind(address).expect("the agent does not serve plain HTTP");
+
+    crate::tls::issue(&site, 2100);
+    wait_until("the next cause", || agent.output().contains("the port is in use")).await;
+    drop(other_program);
+    wait_for(&receiver, "issue.closed", KIND).await;
+    TcpStream::connect(address).expect("the server listens");
+    agent.stop().await;
+}
+
+#[tokio::test]
+async fn start_fails_without_a_required_secret() {
+    let chat =
+        |sink| format!("[[integration]]\nname = \"chat\"\nsink = \"{sink}\"\nwebhook_url = {{ file = \"lost\" }}\n");
+    let shard = "[shared_state]\npostgres = { file = \"lost\" }\nadvertise = { file = \"lost\" }\ntoken = { file = \"lost\" }\n";
+    for rest in [format!("muted = true\n{}", chat("slack")), chat("discord"), shard.to_owned()] {
+        let site = Site::new(&format!("{SOURCE}{CONSOLE}{rest}"));
+        let (code, output) = site.start().wait().await;
+        assert_eq!(code, Some(2), "{output}");
+        assert_contains(&output, &["cannot read the secret"]);
+    }
+}
