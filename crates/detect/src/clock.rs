@@ -7,6 +7,8 @@ use serde::{Deserialize, Serialize};
 /// The time of a series that waits for the first tick.
 pub const NEXT_TICK: i64 = i64::MAX;
 
+/// A measurement that is older than the last one by more than this shows that the clock was set back.
+pub(crate) const LONGEST_DELAY: i64 = 600_000;
 /// The longest pause of the router after which the time beyond a limit continues to count.
 const LONGEST_PAUSE: u32 = 3_600_000;
 
@@ -53,7 +55,7 @@ impl Order {
     #[inline]
     pub(crate) fn between(last: Option<i64>, at: i64, stale_after: i64) -> Self {
         match last.map(|last| at - last) {
-            Some(step) if step.abs() > stale_after => Self::Reset,
+            Some(step) if step.abs() > stale_after || step < -LONGEST_DELAY => Self::Reset,
             Some(step) if step <= 0 => Self::Old,
             None | Some(_) => Self::Next,
         }

@@ -330,7 +330,7 @@ impl History {
         for (node, fault) in &mut check.node_faults {
             if let Some(&(starts, at)) = self.starts.get(node)
                 && starts >= CRASH_LOOP
-                && now - at <= LONGEST_CRASH
+                && (now - at).abs() <= LONGEST_CRASH
             {
                 *fault = NodeFault::Restarting { starts };
             }

@@ -116,9 +116,9 @@ impl Tracked<Leadership> {
         let within = to_ms(settings.within);
         let was_unknown = self.clear_unknown();
         let state = &mut self.state;
-        state.changes.retain(|(change, _)| at - change < within);
+        state.changes.retain(|(change, _)| (at - change).abs() < within);
         // After a long gap, the change may be older than `within`.
-        let recent = state.leader.replace((leader.clone(), at)).filter(|(_, seen)| at - seen < within);
+        let recent = state.leader.replace((leader.clone(), at)).filter(|(_, seen)| (at - seen).abs() < within);
         let former = recent.map(|(former, _)| former).filter(|former| former != leader);
         let has_changed = former.is_some();
         if let Some(former) = former {

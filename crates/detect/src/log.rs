@@ -4,6 +4,7 @@ use chrono::{DateTime, Utc};
 use tidegate_event::internal::{saved, with_reason};
 use tidegate_event::{IssueEvent, LogRecord, Name, Reading, Resource, figure, text};
 
+use crate::clock::LONGEST_DELAY;
 use crate::ledger::content::without_notes;
 use crate::resources::{Resources, State};
 use crate::{Condition, Finding, IssueDetails};
@@ -99,7 +100,10 @@ impl LoggedIssue {
 
     /// Returns the time without another such line, in milliseconds.
     fn quiet(&mut self, clock: Clock, at: i64) -> i64 {
-        at - *self.quiet_since[clock as usize].get_or_insert(at)
+        let since = &mut self.quiet_since[clock as usize];
+        // The agent's clock may have been set back. A much older log line may only be late.
+        since.take_if(|since| matches!(clock, Clock::Agent) && *since - at > LONGEST_DELAY);
+        at - *since.get_or_insert(at)
     }
 
     fn repeats(&self, at: i64) -> bool {

@@ -123,7 +123,7 @@ impl Source for Agents {
         let next = |(agents, mut state, mut ticks): (Self, State, Interval)| async move {
             let intake = tokio::select! {
                 biased;
-                _ = ticks.tick() => Intake::new(state.nodes.samples(agents.clock.now())),
+                _ = ticks.tick() => Intake::new(state.nodes.samples(agents.clock.system_time())),
                 Some((batch, ack)) = async { agents.batches.lock().await.recv().await } => {
                     state.intake(batch, ack, &agents)
                 }
@@ -160,7 +160,7 @@ impl State {
     }
 
     fn accept(&mut self, Batch { sent_at, mut items }: Batch, agents: &Agents) -> Vec<Signal> {
-        let now = agents.clock.now();
+        let now = agents.clock.system_time();
         self.positions.keep_new(&mut items, now);
         let mut signals = Vec::with_capacity(items.len());
         for Item { mut event, position } in items {

@@ -88,7 +88,7 @@ impl NodeReporter {
 
     /// Sends one pulse for each node. The returned copies travel with the log lines, and show how late those are.
     fn pulses(&self) -> Intake {
-        let (at, period) = (self.clock.now(), self.period());
+        let (at, period) = (self.clock.system_time(), self.period());
         let mut pulses: Vec<Pulse> = Vec::new();
         for source in &self.sources {
             let (node, interval, problem) = (source.node.clone(), source.interval, source.problem());
@@ -162,7 +162,7 @@ impl<S: Source> Source for Watched<S> {
             let mut intake = result.inspect_err(|error| state.set_error(Some(error)))?;
             send_samples(&live, &intake.signals);
             intake.signals.retain(|signal| has_local_samples || !matches!(signal, Signal::Event(Event::Metric(_))));
-            let now = clock.now();
+            let now = clock.system_time();
             // The order matters: a later line or sample ends a gap.
             let signals = intake.signals.into_iter().flat_map(|signal| [gap_sample(&signal, now), Some(signal)]);
             intake.signals = signals.flatten().collect();

@@ -141,7 +141,7 @@ impl Forwarder {
             // The response comes from another server, such as a proxy. The events must stay.
             _ => SinkErrorKind::Misconfigured,
         };
-        let error = failure(kind, "the central agent", &response, &[&token], self.clock.now());
+        let error = failure(kind, "the central agent", &response, &[&token], self.clock.system_time());
         Err(match kind {
             SinkErrorKind::Misconfigured => error.with_advice("check `urls`, and that the agent has a source `agents`"),
             _ => error,
@@ -151,7 +151,7 @@ impl Forwarder {
     fn body(&self, batch: &[Delivery]) -> Result<Bytes, SinkError> {
         let items = batch.iter().map(|one| Item { position: log_position(one), event: &*one.event });
         let items = items.filter(|item| item.position.is_none() || !is_measurement(item.event)).collect();
-        let body = serde_json::to_vec(&Batch { sent_at: self.clock.now(), items });
+        let body = serde_json::to_vec(&Batch { sent_at: self.clock.system_time(), items });
         let invalid = |error| SinkError::new(SinkErrorKind::Misconfigured, "cannot write the batch").with_source(error);
         body.map(Bytes::from).map_err(invalid)
     }

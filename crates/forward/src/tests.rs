@@ -156,6 +156,15 @@ async fn old_lines_count_but_old_samples_and_pulses_do_not() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn samples_follow_a_central_clock_that_was_set_back() {
+    let mut central = Central::start(agents()).await;
+    central.clock.set_system_back(Duration::from_hours(2));
+    let load = |at| Event::from(Sample::new("system.load.1m", node("a"), 9.0, "1", at).expect("finite"));
+    let (sent, corrected) = (load(central.clock.now()), load(central.clock.system_time()));
+    assert_eq!(events(central.send(1, 0, vec![sent]).await), [corrected]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn silent_nodes_are_missing_across_restarts_until_they_are_removed() {
     let mut central = Central::start(agents().with_nodes([node("listed")])).await;
     central.send(1, 0, vec![central.pulse("a", None)]).await;

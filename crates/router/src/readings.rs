@@ -20,6 +20,8 @@ const MAX_NODES: usize = 10_000;
 const MAX_SERIES: usize = 16;
 /// How long a node without new data is listed, unless the last round of gossip had it.
 const KEEP: TimeDelta = TimeDelta::hours(1);
+/// Data that is older than the last of its kind by more than this shows that the clock was set back.
+const LONGEST_DELAY: TimeDelta = TimeDelta::minutes(1);
 /// How often new data causes a search for expired entries.
 const SWEEP: TimeDelta = TimeDelta::minutes(1);
 
@@ -208,7 +210,12 @@ impl State {
         node.at = node.at.max(sample.at);
         let key = (metric, sample.resource.part.clone());
         if let Some(series) = node.series.get_mut(&key) {
-            series.add(sample);
+            if series.last.at - sample.at > LONGEST_DELAY {
+                **series = Series::new(sample);
+                node.at = sample.at;
+            } else {
+                series.add(sample);
+            }
         } else if node.series.len() < MAX_SERIES {
             node.series.insert(key, Box::new(Series::new(sample)));
         }
@@ -237,6 +244,9 @@ impl State {
             }
             if let Some(last) = node.gossip.as_ref().filter(|last| last.at < round.at) {
                 node.pauses.add(round.at - last.at);
+            }
+            if node.gossip.as_ref().is_some_and(|last| last.at - round.at > LONGEST_DELAY) {
+                node.at = node.at.min(round.at);
             }
             node.gossip.get_or_insert_default().add(polled, round, &leaders);
             if polled.view.is_ok() {

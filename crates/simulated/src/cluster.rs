@@ -83,7 +83,7 @@ impl Cluster {
         let inner = Inner {
             cluster: Resource::new().with_cluster(cluster),
             names: story.names(&addresses),
-            scale: Scale::new(clock.now(), speed, story.duration()),
+            scale: Scale::new(clock.system_time(), speed, story.duration()),
             story,
             clock,
             random,
@@ -169,7 +169,7 @@ impl Inner {
         let Position { started, elapsed } = *self.position();
         let elapsed = TimeDelta::from_std(self.scale.to_real(elapsed)).ok();
         let now = started.zip(elapsed).and_then(|(started, elapsed)| started.checked_add_signed(elapsed));
-        time::truncate(now.unwrap_or_else(|| self.clock.now()))
+        time::truncate(now.unwrap_or_else(|| self.clock.system_time()))
     }
 
     /// Creates the real source, with its default intervals in simulated time.
@@ -191,11 +191,11 @@ impl Inner {
 
     /// Moves the simulated time until the end of the story.
     async fn run(self: Arc<Self>, mut nodes: Box<dyn Play>, intakes: mpsc::UnboundedSender<Intake>) {
-        let mut last = self.clock.now();
+        let mut last = self.clock.steady_time();
         let interval = self.scale.to_real(SIMULATED_STEP).max(STEP);
         while nodes.elapsed() < self.story.duration() {
             tokio::time::sleep(interval).await;
-            let now = self.clock.now();
+            let now = self.clock.steady_time();
             let step = (now - last).to_std().unwrap_or_default().min(interval * MAX_STEP);
             last = now;
             nodes.advance(self.scale.to_simulated(step));
@@ -273,8 +273,11 @@ impl Source for Cluster {
     ) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError> {
         let inner = &self.inner;
         let fail = |context: &str| SourceError::new(SourceErrorKind::Misconfigured, context);
-        let nodes =
-            inner.story.start(inner.scale.simulated_time(inner.clock.now()), inner.scale.speed, inner.random.clone());
+        let nodes = inner.story.start(
+            inner.scale.simulated_time(inner.clock.system_time()),
+            inner.scale.speed,
+            inner.random.clone(),
+        );
         let cluster = nodes.cluster().clone();
         (inner.setup)(&cluster);
         let listening = inner
@@ -282,7 +285,7 @@ impl Source for Cluster {
             .await
             .map_err(|error| fail("the simulated nodes cannot listen").with_source(error))?;
         let source = inner.source().map_err(|error| fail("cannot monitor the simulated nodes").with_source(error))?;
-        let started = Some(time::truncate(inner.clock.now()));
+        let started = Some(time::truncate(inner.clock.system_time()));
         *inner.position() = Position { started, elapsed: Duration::ZERO };
         let intakes = source.open(None).await?;
         let (sender, notifications) = mpsc::unbounded();

@@ -79,7 +79,7 @@ impl Intake {
     async fn accept(&self, request: Request) -> Result<Response, Refusal> {
         let (body, _permit) = self.gate.read(request, body::MAX_MIB).await?;
         tree::check_size(&body)?;
-        let parsed = ParsedBody::parse(&body, self.notifications.clock.now());
+        let parsed = ParsedBody::parse(&body, self.notifications.clock.system_time());
         let (response, all) = match parsed.map_err(|reasons| Refusal::with_reasons(StatusCode::BAD_REQUEST, reasons))? {
             ParsedBody::One(one) => {
                 (ResponseBody::taken(one.notification.id.clone(), one.notification.revision), vec![one])

@@ -108,7 +108,7 @@ impl Monitor {
     }
 
     pub(crate) fn now(&self) -> DateTime<Utc> {
-        self.clock.now()
+        self.clock.system_time()
     }
 
     /// Checks the token or session of a request, or without a token that it comes from this machine. Rejects changes by

@@ -69,7 +69,7 @@ impl Readings {
     }
 
     fn sample(&mut self, signal: &Signal, sample: &Sample) {
-        self.measured_at = self.measured_at.max(Some(sample.at));
+        self.measured_at = Some(sample.at);
         self.ratios.observe(signal, &mut self.completed);
         for ratio in self.completed.drain(..) {
             let figure = match (&*ratio.name, &ratio.resource.part) {

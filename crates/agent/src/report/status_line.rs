@@ -16,7 +16,7 @@ pub(crate) async fn show(handle: &Handle, screen: &Screen, progress: impl Fn() -
     while screen.shows_status() {
         interval.tick().await;
         if let Ok(snapshot) = handle.snapshot().await {
-            let time = clock.now().format("%H:%M:%S UTC").to_string();
+            let time = clock.system_time().format("%H:%M:%S UTC").to_string();
             let parts = [time].into_iter().chain(progress()).chain(parts(&snapshot));
             screen.set_status(Some(parts.collect::<Vec<_>>().join(" │ ")));
         }

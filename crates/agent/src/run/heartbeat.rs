@@ -44,7 +44,7 @@ impl Heartbeat {
     /// Requests the URL at each interval while the router works.
     pub(crate) async fn run(&self, handle: &Handle) -> Infallible {
         let clock = SystemClock::new();
-        let started_at = clock.now();
+        let start = Instant::now();
         // Not at once: an agent that crashes after each start must not send heartbeats.
         let period = self.settings.interval();
         let mut interval = interval_at(Instant::now() + period, period);
@@ -55,7 +55,8 @@ impl Heartbeat {
             let state = async { tokio::try_join!(handle.snapshot(), handle.integrations()) };
             let sent = match timeout(TIMEOUT, state).await {
                 Ok(Ok((snapshot, integrations))) => {
-                    match self.problem(&snapshot, &integrations, started_at, clock.now()) {
+                    let now = clock.system_time();
+                    match self.problem(&snapshot, &integrations, now - start.elapsed(), now) {
                         None => self.send().await,
                         Some(problem) => Err(problem),
                     }

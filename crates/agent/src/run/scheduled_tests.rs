@@ -133,12 +133,12 @@ impl ScheduledTests {
         loop {
             self.save_in_shard(&mut saved).await;
             tokio::time::sleep(POLL).await;
-            let Some(integration) = self.lock().due(clock.now()) else { continue };
+            let Some(integration) = self.lock().due(clock.system_time()) else { continue };
             let mut error = None;
             let passed = send_test(&integration, None, |_, result| error = error.take().or(result.err())).await;
             // A repeated request may have succeeded after an error.
             let result = if passed { Ok(()) } else { Err(error.map(|error| error.message).unwrap_or_default()) };
-            self.lock().record(integration.name(), result, clock.now());
+            self.lock().record(integration.name(), result, clock.system_time());
         }
     }
 
@@ -153,7 +153,11 @@ impl ScheduledTests {
 }
 
 impl Shared {
-    fn due(&self, now: DateTime<Utc>) -> Option<Integration> {
+    fn due(&mut self, now: DateTime<Utc>) -> Option<Integration> {
+        // The clock may have been set back.
+        for last in self.last.values_mut() {
+            last.at = last.at.min(now);
+        }
         let is_due = |(integration, interval): &&(Integration, TimeDelta)| {
             self.last.get(&**integration.name()).is_some_and(|last| last.due_at(*interval) <= now)
         };

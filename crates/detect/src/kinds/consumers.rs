@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::{Name, Resource, Sample};
 
+use crate::clock::LONGEST_DELAY;
 use crate::list;
 
 /// The limit for the memory: about 15 MB.
@@ -90,7 +91,7 @@ impl Consumers {
             stream: stream.clone(),
             ..ConsumerStatus::default()
         });
-        if sample.at >= consumer.at {
+        if sample.at >= consumer.at || (consumer.at - sample.at).num_milliseconds() > LONGEST_DELAY {
             consumer.at = sample.at;
             consumer.node.clone_from(&sample.resource.node);
             set(consumer, sample);

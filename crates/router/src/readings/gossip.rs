@@ -54,7 +54,7 @@ impl Gossip {
         let view = match &polled.view {
             Ok(view) => view,
             Err(error) => {
-                let since = self.failure.as_ref().map_or(round.at, |(since, _)| *since);
+                let since = self.failure.as_ref().map_or(round.at, |(since, _)| round.at.min(*since));
                 self.failure = Some((since, error.message.clone()));
                 self.view.clear();
                 return;

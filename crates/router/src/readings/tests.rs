@@ -43,6 +43,15 @@ fn nodes_without_new_data_and_retired_ones_are_left_out() {
 }
 
 #[test]
+fn readings_continue_after_the_clock_was_set_back() {
+    let readings = Readings::default();
+    readings.add(&disk(node("a"), 0.9, 7_200));
+    readings.add(&disk(node("a"), 0.5, 15));
+    let status = readings.node(&node("a")).expect("a node");
+    assert_eq!((status.data_at, status.samples), (at(15), vec![disk(node("a"), 0.5, 15)]));
+}
+
+#[test]
 fn number_of_nodes_is_limited() {
     let readings = Readings::default();
     for number in 0..=MAX_NODES {

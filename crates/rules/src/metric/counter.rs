@@ -7,6 +7,8 @@ use super::settings::Settings;
 
 /// About the most steps that a counter keeps. Shorter ones are merged.
 const STEPS: i64 = 32;
+/// The longest time for which samples are ignored after the clock was set back, in milliseconds.
+const LONGEST_DELAY: i64 = 600_000;
 
 /// A value to compare with a limit.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
@@ -56,7 +58,7 @@ impl Counter {
 
     /// Returns whether a sample is not newer than the last one. A much older one means that the clock was set back.
     pub(super) fn is_old(&self, settings: &Settings, at: i64) -> bool {
-        self.at().is_some_and(|last| (0..=settings.stale_after).contains(&(last - at)))
+        self.at().is_some_and(|last| (0..=settings.stale_after.min(LONGEST_DELAY)).contains(&(last - at)))
     }
 
     /// Leaves the time until the next sample out of the rate.

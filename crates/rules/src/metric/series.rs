@@ -136,8 +136,7 @@ impl Series {
     pub(super) fn restore(&mut self, settings: &Settings, saved: Self, was_open: bool, pause: Duration) {
         *self = Self { issue: self.issue.take(), ..saved };
         self.pause.extend(pause);
-        self.received = self.received.saturating_add(to_ms(pause));
-        self.measured = self.measured.saturating_add(to_ms(pause));
+        self.skip_silence(to_ms(pause));
         if was_open != self.is_open() || self.pause.is_too_long() {
             self.sequence.end();
         }
@@ -149,6 +148,12 @@ impl Series {
                 Input::Ratio(ratio) => ratio.skip_step(),
             }
         }
+    }
+
+    /// Leaves a time out of the silence since the last sample.
+    pub(super) fn skip_silence(&mut self, time: i64) {
+        self.received = self.received.saturating_add(time);
+        self.measured = self.measured.saturating_add(time);
     }
 
     /// Records that the target has responded without a series of it. A rate and a sum still have a value then.

@@ -240,6 +240,13 @@ fn reports_a_metric_that_never_appeared_and_a_series_that_vanished() {
 }
 
 #[test]
+fn a_step_forward_does_not_count_as_absence() {
+    let mut run = Run::new(absent()).values(&[1.0]);
+    run.second += 7_200;
+    assert_eq!(run.silence(4).story(), "open 7261");
+}
+
+#[test]
 fn the_series_of_a_failing_target_are_not_absent() {
     assert_eq!(Run::new(absent()).values(&[1.0]).gaps(20).silence(4).story(), "open 360");
 }

@@ -226,7 +226,7 @@ impl CloudWatchLogs {
 impl Progress<'_> {
     /// Returns an error if no more requests may be sent.
     fn check(&self) -> Result<(), PutError> {
-        let stopped = self.failed.load(Ordering::Relaxed) || self.clock.now() > self.deadline;
+        let stopped = self.failed.load(Ordering::Relaxed) || self.clock.steady_time() > self.deadline;
         if stopped { Err(PutError::Stopped) } else { Ok(()) }
     }
 
@@ -277,7 +277,7 @@ impl Sink for CloudWatchLogs {
         let progress = Progress {
             options: Options { now: aws.now(), limit, oversize: config.oversize.unwrap_or_default() },
             clock,
-            deadline: clock.now() + MAX_DELIVERY,
+            deadline: clock.steady_time() + MAX_DELIVERY,
             failed: AtomicBool::new(false),
             unfinished: AtomicBool::new(false),
             refusals: self.streak.delivery(),

@@ -129,7 +129,7 @@ impl Sink for CloudWatchMetrics {
 
     async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
         let client = self.client().await?;
-        let deadline = self.aws().clock().now() + MAX_DELIVERY;
+        let deadline = self.aws().clock().steady_time() + MAX_DELIVERY;
         let unconfirmed = |delivery: &Delivery| self.unconfirmed.contains(delivery.id);
         // Alarms only evaluate recent minutes, by the clock of AWS.
         let now = self.aws().now();
@@ -146,7 +146,7 @@ impl Sink for CloudWatchMetrics {
         while let Some(request) = progress.next() {
             let result = self.send(client, &request, batch, &mut accepted).await;
             progress.record(request, result);
-            if self.aws().clock().now() > deadline {
+            if self.aws().clock().steady_time() > deadline {
                 break;
             }
         }

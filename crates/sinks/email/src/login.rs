@@ -2,8 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use chrono::{DateTime, Utc};
-use tidegate_base::Secret;
+use tidegate_base::{Clock, Secret};
 use tidegate_http::reveal;
 use tidegate_sink::{SinkError, SinkErrorKind};
 
@@ -32,7 +31,7 @@ impl Login {
         &self,
         connection: &mut Connection,
         extensions: &Reply,
-        now: DateTime<Utc>,
+        clock: &dyn Clock,
     ) -> Result<(), SinkError> {
         let (reply, advice) = match &self.credential {
             Credential::Password(password) => {
@@ -40,7 +39,7 @@ impl Login {
                 (self.send_password(connection, extensions, &password).await?, "check `username` and `password`")
             }
             Credential::OAuth(oauth) => {
-                let reply = self.send_token(connection, &oauth.token(now).await?).await?;
+                let reply = self.send_token(connection, &oauth.token(clock).await?).await?;
                 if !reply.is_success() {
                     oauth.discard_token().await;
                 }

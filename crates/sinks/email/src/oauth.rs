@@ -3,7 +3,7 @@
 use chrono::{DateTime, TimeDelta, Utc};
 use http::header::CONTENT_TYPE;
 use serde_json::Value;
-use tidegate_base::Secret;
+use tidegate_base::{Clock, Secret};
 use tidegate_http::{Call, HttpTransport, Transport as _, Verdict, failure, reveal, url_encoded};
 use tidegate_sink::{SinkError, SinkErrorKind};
 use tokio::sync::Mutex;
@@ -28,11 +28,11 @@ pub(crate) struct Token {
 
 impl OAuth {
     /// Returns the saved token, or requests a new one.
-    pub(crate) async fn token(&self, now: DateTime<Utc>) -> Result<String, SinkError> {
+    pub(crate) async fn token(&self, clock: &dyn Clock) -> Result<String, SinkError> {
         let mut saved = self.token.lock().await;
         let token = match saved.take() {
-            Some(token) if now < token.renew_at => token,
-            _ => self.request(now).await?,
+            Some(token) if clock.steady_time() < token.renew_at => token,
+            _ => self.request(clock).await?,
         };
         Ok(saved.insert(token).text.clone())
     }
@@ -45,7 +45,8 @@ impl OAuth {
         *self.token.lock().await = None;
     }
 
-    async fn request(&self, now: DateTime<Utc>) -> Result<Token, SinkError> {
+    async fn request(&self, clock: &dyn Clock) -> Result<Token, SinkError> {
+        let requested_at = clock.steady_time();
         let secret = reveal(&self.client_secret, "`oauth_client_secret`")?;
         let form = format!(
             "grant_type=client_credentials&client_id={}&client_secret={}&scope={}",
@@ -59,7 +60,7 @@ impl OAuth {
             let kind = Some(error.kind().sink_kind()).filter(|kind| !kind.may_have_applied());
             SinkError::new(kind.unwrap_or(SinkErrorKind::Unreachable), "cannot get an access token").with_source(error)
         })?;
-        let failed = |kind| failure(kind, SERVICE, &response, &[&secret], now);
+        let failed = |kind| failure(kind, SERVICE, &response, &[&secret], clock.system_time());
         match Verdict::of(response.status()) {
             Verdict::Accepted => {}
             Verdict::Failed(kind @ (SinkErrorKind::Throttled | SinkErrorKind::Unavailable)) => {
@@ -76,6 +77,6 @@ impl OAuth {
             SinkError::new(SinkErrorKind::Misconfigured, context)
         })?;
         let lifetime = TimeDelta::seconds(body["expires_in"].as_i64().unwrap_or_default().clamp(0, 86_400));
-        Ok(Token { text: text.to_owned(), renew_at: now + lifetime - MARGIN })
+        Ok(Token { text: text.to_owned(), renew_at: requested_at + lifetime - MARGIN })
     }
 }

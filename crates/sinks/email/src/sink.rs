@@ -82,7 +82,7 @@ impl EmailSink {
         let Some(login) = &self.login else { return Ok(self.server.open().await?.0) };
         let attempt = || async {
             let (mut connection, extensions) = self.server.open().await?;
-            login.run(&mut connection, &extensions, self.clock.now()).await?;
+            login.run(&mut connection, &extensions, &*self.clock).await?;
             Ok::<_, SinkError>(connection)
         };
         let had_token = login.has_token().await;
@@ -164,7 +164,7 @@ impl EmailSink {
                 Err(error) => return Err(error),
             }
         }
-        if let Some(error) = self.deferrals.record(&recipients, self.clock.now()) {
+        if let Some(error) = self.deferrals.record(&recipients, self.clock.steady_time()) {
             reached.extend(recipients.accepted);
             return Err(Progress { partial: Some((id, reached)), ..progress }.attach_to(error));
         }

@@ -50,7 +50,7 @@ impl GcpLoggingSink {
         let resource = json!({ "type": "global" });
         let body = Write { log_name: &self.log_name, resource, partial_success: true, dry_run, entries };
         let key = reveal(&self.key, "`service_account_key`")?;
-        let cached = self.cached_token().clone().filter(|token| token.is_current(&key, self.clock.now()));
+        let cached = self.cached_token().clone().filter(|token| token.is_current(&key, self.clock.steady_time()));
         if let Some(token) = cached {
             let response = self.post(&body, &token).await?;
             // A token can be revoked before it expires.

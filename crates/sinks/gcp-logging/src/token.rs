@@ -83,7 +83,7 @@ impl Token {
         let call = Call::post(&key.token_uri, "")
             .with_header(CONTENT_TYPE, "application/x-www-form-urlencoded")
             .with_body(format!("grant_type={}&assertion={assertion}", url_encoded(GRANT_TYPE)));
-        let requested_at = clock.now();
+        let requested_at = clock.steady_time();
         let response = transport.send(call.build()?).await?;
         let error = |kind| failure(kind, SERVICE, &response, &[&assertion], clock.system_time());
         match Verdict::of(response.status()) {

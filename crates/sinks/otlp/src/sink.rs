@@ -90,7 +90,7 @@ impl OtlpSink {
     }
 
     fn warn(&self, rejected: u64, response: &str) {
-        let now = self.clock.now();
+        let now = self.clock.steady_time();
         let mut partial = self.partial.lock().unwrap_or_else(PoisonError::into_inner);
         partial.rejected = partial.rejected.saturating_add(rejected);
         if partial.next_warning.is_none_or(|next| next <= now) {
@@ -116,7 +116,7 @@ impl Sink for OtlpSink {
         let indices_of = |signal| (0..batch.len()).filter(|index| Signal::of(&batch[*index].event) == signal).collect();
         let mut requests: VecDeque<(Signal, Vec<usize>)> = Signal::ALL.map(|one| (one, indices_of(one))).into();
         requests.retain(|(_, indices)| !indices.is_empty());
-        let start = self.clock.now();
+        let start = self.clock.steady_time();
         while let Some((signal, mut indices)) = requests.pop_front() {
             let body = encode(indices.iter().map(|index| &batch[*index]).collect(), &self.resource_attributes);
             let reply = self.export(signal, body).await.unwrap_or_else(Reply::Failed);
@@ -129,7 +129,7 @@ impl Sink for OtlpSink {
             for index in indices {
                 outcomes[index] = outcome.clone();
             }
-            if matches!(outcome, Outcome::Failed(_)) || self.clock.now() - start > CALL_TIME {
+            if matches!(outcome, Outcome::Failed(_)) || self.clock.steady_time() - start > CALL_TIME {
                 break;
             }
         }

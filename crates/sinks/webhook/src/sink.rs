@@ -65,7 +65,7 @@ impl<T: Transport> Sink for WebhookSink<T> {
     async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
         let mut outcomes = vec![Outcome::Untouched; batch.len()];
         let mut steps: VecDeque<BatchStep> = self.webhook.steps(batch)?.into();
-        let start = self.clock.now();
+        let start = self.clock.steady_time();
         while let Some(step) = steps.pop_front() {
             let payload = match step {
                 BatchStep::Post(payload) => payload,
@@ -91,7 +91,7 @@ impl<T: Transport> Sink for WebhookSink<T> {
             for index in payload.indices() {
                 outcomes[index] = outcome.clone();
             }
-            if stop || self.clock.now() - start > CALL_TIME {
+            if stop || self.clock.steady_time() - start > CALL_TIME {
                 break;
             }
         }

@@ -25,8 +25,10 @@ use crate::{CheckConfig, Reporter};
 const SUCCESS: &str = "tidegate.check.success";
 const INTERVAL: Duration = Duration::from_secs(30);
 const CERTIFICATE_INTERVAL: Duration = Duration::from_mins(5);
-/// The time between two tests for a clock that was set back.
+/// The time between two tests for a step of the clock.
 const CLOCK_INTERVAL: Duration = Duration::from_secs(1);
+/// A smaller difference between the clocks may come from reading them one after the other.
+const SMALLEST_STEP: TimeDelta = TimeDelta::seconds(1);
 /// The longest name, so that the name of the source has at most 128 characters.
 const MAX_NAME: usize = 122;
 
@@ -48,8 +50,8 @@ enum Target {
     Heartbeat(Arc<Heartbeat>),
 }
 
-/// The state of the stream of a heartbeat check. The time is the last system time.
-type Reports = (Check, Arc<Heartbeat>, Interval, LastReport, DateTime<Utc>);
+/// The state of the stream of a heartbeat check. The last value is the clock's offset for the time of the report.
+type Reports = (Check, Arc<Heartbeat>, Interval, LastReport, TimeDelta);
 
 impl Check {
     /// Creates a check whose issue has the name, severity, labels and texts of `alert`. Reads the certificate files.
@@ -127,7 +129,7 @@ impl Check {
     pub async fn inspect(&self) -> Inspection {
         let mut inspection = Inspection::default();
         if let Target::Probe(probe) = &self.target {
-            let Outcome { failure, cause, .. } = probe.run(self.clock.now()).await;
+            let Outcome { failure, cause, .. } = probe.run(self.clock.system_time()).await;
             inspection.failures.extend(failure.map(|_| cause));
         }
         inspection
@@ -150,8 +152,8 @@ impl Check {
         let next = |(check, probe, mut ticks): (Self, Arc<Probe>, Interval)| async move {
             ticks.tick().await;
             let start = Instant::now();
-            let outcome = probe.run(check.clock.now()).await;
-            let (duration, at) = (Reading::new(DURATION, seconds(start.elapsed()), "s"), check.clock.now());
+            let outcome = probe.run(check.clock.system_time()).await;
+            let (duration, at) = (Reading::new(DURATION, seconds(start.elapsed()), "s"), check.clock.system_time());
             let other = outcome.reading.clone().filter(|reading| reading.name != duration.name);
             let intake = check.samples(&outcome, other.into_iter().chain([duration]), at);
             check.updates.push(Update::Attempt(outcome, at));
@@ -162,7 +164,7 @@ impl Check {
 
     /// Returns the reports and the samples in separate intakes. The router saves a cursor without samples in its state.
     ///
-    /// Heartbeats use the system time, because `Clock::now` runs at half speed after the clock was set back.
+    /// The time of the last report moves with each step of the clock, so that its age stays right.
     fn reports(&self, heartbeat: Arc<Heartbeat>, from: Option<&Cursor>) -> BoxStream<'static, Intake> {
         let start = self.clock.system_time();
         let mut last =
@@ -171,33 +173,43 @@ impl Check {
         let update = if last.at > start { Update::Correction } else { Update::Report };
         last.at = last.at.min(start);
         let first = self.record(update, &last);
-        let next = |(check, heartbeat, mut ticks, mut last, mut seen): Reports| async move {
+        let next = |(check, heartbeat, mut ticks, mut last, mut offset): Reports| async move {
             let intake = tokio::select! {
                 Some((report, ack)) = async { heartbeat.reports.lock().await.recv().await } => {
-                    seen = check.clock.system_time();
-                    last = LastReport { at: seen, report };
+                    offset = check.clock_offset();
+                    last = LastReport { at: check.clock.system_time(), report };
                     check.record(Update::Report, &last).with_ack(ack)
                 }
-                step = check.wait_for_step_back(&mut seen) => {
-                    last.at = last.at.checked_sub_signed(step).unwrap_or(seen);
+                step = check.wait_for_step(offset) => {
+                    offset += step;
+                    last.at = last.at.checked_add_signed(step).unwrap_or(last.at);
                     check.record(Update::Correction, &last)
                 }
                 _ = ticks.tick() => {
-                    let outcome = last.outcome(heartbeat.period, check.clock.system_time());
-                    check.samples(&outcome, outcome.reading.clone(), check.clock.now())
+                    // The clock may have stepped since the last correction.
+                    let outcome = last.outcome(heartbeat.period, check.clock.steady_time() + offset);
+                    check.samples(&outcome, outcome.reading.clone(), check.clock.system_time())
                 }
             };
-            Some((intake, (check, heartbeat, ticks, last, seen)))
+            Some((intake, (check, heartbeat, ticks, last, offset)))
         };
-        stream::iter([first]).chain(stream::unfold((self.clone(), heartbeat, self.ticks(), last, start), next)).boxed()
+        let reports = (self.clone(), heartbeat, self.ticks(), last, self.clock_offset());
+        stream::iter([first]).chain(stream::unfold(reports, next)).boxed()
     }
 
-    /// Waits until the system time is set back, and returns by how much. `seen` is its last value.
-    async fn wait_for_step_back(&self, seen: &mut DateTime<Utc>) -> TimeDelta {
+    /// Returns how far the system time is ahead of the steady time.
+    fn clock_offset(&self) -> TimeDelta {
+        // In this order, a freeze between the two readings cannot make a heartbeat overdue.
+        let steady = self.clock.steady_time();
+        self.clock.system_time() - steady
+    }
+
+    /// Waits until the system time is set, and returns the step. `offset` is the clock's offset before it.
+    async fn wait_for_step(&self, offset: TimeDelta) -> TimeDelta {
         loop {
-            let before = std::mem::replace(seen, self.clock.system_time());
-            if *seen < before {
-                return before - *seen;
+            let step = self.clock_offset() - offset;
+            if step.abs() >= SMALLEST_STEP {
+                return step;
             }
             sleep(CLOCK_INTERVAL).await;
         }

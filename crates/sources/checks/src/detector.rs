@@ -100,7 +100,7 @@ impl CheckDetector {
             && !matches!(last.report, Report::Failure(_))
         {
             let length = outage.grace(last.at + period, period);
-            self.grace = length.map(|length| Grace::new(report, length, self.clock.now()));
+            self.grace = length.map(|length| Grace::new(report, length, self.clock.steady_time()));
         }
         self.last_report = Some(last);
     }
@@ -112,7 +112,7 @@ impl CheckDetector {
             (last.outcome(self.period?, self.clock.system_time()), last.report != Report::Start);
         self.reading = outcome.reading.clone().map(|reading| (reading, now));
         let is_overdue = outcome.failure.is_some() && self.state != SeriesState::Open;
-        if is_overdue && self.grace.is_some_and(|grace| !grace.is_over(self.clock.now())) {
+        if is_overdue && self.grace.is_some_and(|grace| !grace.is_over(self.clock.steady_time())) {
             self.state = SeriesState::Pending;
             return None;
         }
@@ -186,7 +186,7 @@ impl Detector for CheckDetector {
         if self.period.is_none() && self.attempts == Attempts::default() {
             return None;
         }
-        let grace = self.grace.map(|grace| grace.at(self.clock.now()));
+        let grace = self.grace.map(|grace| grace.at(self.clock.steady_time()));
         serde_json::to_string(&Progress { rule: self.rule.clone(), attempts: self.attempts.clone(), grace }).ok()
     }
 
@@ -196,7 +196,7 @@ impl Detector for CheckDetector {
             let length = delta(pause);
             let since = self.clock.system_time().checked_sub_signed(length);
             self.outage = Some(since.map_or(Outage::UNKNOWN, |since| Outage { since, length }));
-            self.grace = saved.grace.map(|grace| grace.resume(period, self.clock.now()));
+            self.grace = saved.grace.map(|grace| grace.resume(period, self.clock.steady_time()));
         } else if saved.rule == self.rule && pause <= MAX_PAUSE {
             self.attempts = saved.attempts;
         }

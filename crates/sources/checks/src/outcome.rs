@@ -47,7 +47,7 @@ impl Outcome {
 pub(crate) enum Update {
     Attempt(Outcome, DateTime<Utc>),
     Report(LastReport),
-    /// The last report with an earlier time, because the clock was set back.
+    /// The last report with another time, because the clock was set.
     Correction(LastReport),
 }
 

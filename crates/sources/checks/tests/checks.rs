@@ -59,7 +59,7 @@ impl Running {
     /// Returns the findings as text.
     fn tick(&mut self) -> String {
         let mut findings = Vec::new();
-        self.detector.tick(self.clock.now(), &mut findings);
+        self.detector.tick(self.clock.system_time(), &mut findings);
         let describe = |condition| match condition {
             Condition::Met(details) => format!("open: {}", details.cause),
             Condition::Cleared { cause, .. } => format!("closed: {cause}"),
@@ -315,6 +315,22 @@ async fn a_clock_that_is_set_back_does_not_postpone_the_deadline() {
 
     clock.set_system_back(Duration::from_hours(1000));
     assert_eq!(running.tick(), "", "only a heartbeat closes the issue");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_clock_that_is_set_forward_does_not_shorten_the_period() {
+    let clock = ManualClock::new();
+    let mut running = Running::start(json!({ "heartbeat": "1h" }), &clock, None).await;
+    running.report(None).await;
+    running.tick();
+    clock.set_system_forward(Duration::from_hours(2));
+    // A sample may precede the correction.
+    running.intake().await;
+    running.intake().await;
+    clock.advance(Duration::from_mins(59));
+    assert!(!running.tick().contains("open"));
+    clock.advance(Duration::from_mins(2));
+    assert!(running.tick().starts_with("open"));
 }
 
 #[test]

@@ -38,7 +38,7 @@ impl Meter {
     }
 
     pub(crate) async fn measure(&mut self) -> Result<Vec<Signal>, SourceError> {
-        let at = self.host.clock.now();
+        let at = self.host.clock.system_time();
         let values = read_kernel_values(&self.host).await?;
         if matches!(values.cores, Ok(Cores::Logical(_))) {
             self.host.warn_of_logical_cores();

@@ -111,7 +111,7 @@ impl Client {
         Ok(Response {
             status: response.status(),
             content_type: content_type.to_owned(),
-            retry_after: tidegate_http::retry_after(&response, clock.now()),
+            retry_after: tidegate_http::retry_after(&response, clock.system_time()),
             date: tidegate_http::date(&response),
             body: response.into_body(),
         })

@@ -98,7 +98,7 @@ impl GossipPoller {
     async fn poll(&mut self) -> GossipRound {
         let unread = self.take_unread_certificates();
         let began = Instant::now();
-        let at = self.client.clock.now();
+        let (at, steady) = (self.client.clock.system_time(), self.client.clock.steady_time());
         let client = &*self.client;
         let certificates = join_all(unread.iter().map(|node| client.certificate_expiry(node)));
         let (responses, certificates) = join(self.targets.poll(client, &mut self.assembler), certificates).await;
@@ -106,7 +106,7 @@ impl GossipPoller {
         let round = self.assembler.assemble(at, responses);
         self.positions.leader_has_failures =
             leader(&round.check).is_some_and(|node| self.last_gossip.of(node).has_failures);
-        let progress = self.positions.of_round(&round.entries, leader(&round.check), round.views.expected, at);
+        let progress = self.positions.of_round(&round.entries, leader(&round.check), round.views.expected, steady);
         let was_frequent = self.schedule.is_rechecking();
         self.schedule.finish_round(began, outcome(&round.check, &progress));
         let is_frequent = was_frequent || self.schedule.is_rechecking();
@@ -116,7 +116,7 @@ impl GossipPoller {
         let nodes = self.targets.nodes();
         let mut signals = if is_frequent { self.timing(at) } else { Vec::new() };
         signals.extend(self.position_samples(progress, is_frequent, at));
-        signals.extend(self.recent_starts(&round.views));
+        signals.extend(self.recent_starts(&round.views, steady));
         signals.extend(self.missing_certificates(&nodes, &round.views));
         signals.push(Signal::Views(round.views));
         let dates = unread.iter().zip(certificates).filter(|(node, _)| nodes.contains(node));
@@ -184,12 +184,12 @@ impl GossipPoller {
     }
 
     /// Returns the samples for the issue `node-restarting`.
-    fn recent_starts(&mut self, views: &ClusterViews) -> Vec<Signal> {
+    fn recent_starts(&mut self, views: &ClusterViews, steady: DateTime<Utc>) -> Vec<Signal> {
         let sample = |(node, starts): (Name, usize)| {
             let resource = self.cluster.clone().with_node(node);
             Sample::new("kurrentdb.recent_starts", resource, starts as f64, "{start}", views.at).ok()
         };
-        self.starts.of_round(views).into_iter().filter_map(sample).map(Signal::from).collect()
+        self.starts.of_round(views, steady).into_iter().filter_map(sample).map(Signal::from).collect()
     }
 }
 

@@ -157,7 +157,7 @@ impl MetricsPoller {
     /// Waits for the next request and converts the response.
     pub(crate) async fn next(&mut self) -> Vec<Signal> {
         sleep_until(self.next).await;
-        let at = self.client.clock.now();
+        let at = self.client.clock.system_time();
         self.has_responded = false;
         // Boxed, so that the task is small while it waits.
         let result = Box::pin(self.measure(at)).await;
@@ -166,7 +166,8 @@ impl MetricsPoller {
             Ok((signals, supplies)) => self.finish(signals, &supplies, None, at),
             Err(reason) => self.fail(reason, at),
         };
-        self.failed_at = has_failed.then(|| self.failed_at.unwrap_or(at));
+        // The clock may have been set back.
+        self.failed_at = has_failed.then(|| self.failed_at.unwrap_or(at).min(at));
         self.has_paused = has_failed || self.leader.is_none();
         let now = Instant::now();
         while self.following <= now {

@@ -43,7 +43,8 @@ enum Polled {
 
 impl Poller {
     pub(crate) fn start(inner: &Arc<Inner>, from: Option<&Cursor>) -> Self {
-        let report = |(need, supply): (Need, Supply)| supply.report(need, &inner.cluster, inner.client.clock.now());
+        let report =
+            |(need, supply): (Need, Supply)| supply.report(need, &inner.cluster, inner.client.clock.system_time());
         let mut poller = Self {
             learned: from.and_then(|cursor| Learned::parse(cursor, inner.nodes_hash())).unwrap_or_default(),
             inner: Arc::clone(inner),

@@ -58,7 +58,7 @@ async fn check_node(inner: &Inner, node: &Node, gossip: Result<&Gossip, &ViewErr
     let Some(settings) = &inner.metrics else { return Ok(Vec::new()) };
     let mut poller = MetricsPoller::new(settings, node.clone(), Arc::clone(&inner.client), last_gossip, 0.0);
     poller.nodes = inner.nodes.as_slice().into();
-    match Box::pin(poller.measure(inner.client.clock.now())).await {
+    match Box::pin(poller.measure(inner.client.clock.system_time())).await {
         Ok((_, supplies)) => Ok(supplies::notes(&supplies)),
         Err(reason) => Err(format!("cannot read /metrics: {reason}")),
     }

@@ -30,8 +30,8 @@ impl Starts {
     }
 
     /// Returns the members that have started recently, with the number of their starts, and once those for
-    /// which it is 0 for a whole window. Without a response, the numbers are unknown.
-    pub(crate) fn of_round(&mut self, views: &ClusterViews) -> Vec<(Name, usize)> {
+    /// which it is 0 for a whole window. Without a response, the numbers are unknown. `now`: a steady time.
+    pub(crate) fn of_round(&mut self, views: &ClusterViews, now: DateTime<Utc>) -> Vec<(Name, usize)> {
         let responded: Vec<&View> = views.nodes.iter().filter_map(|node| node.view.as_ref().ok()).collect();
         if responded.is_empty() {
             return Vec::new();
@@ -41,23 +41,23 @@ impl Starts {
             let Some(instance) = member.detail("instance") else { continue };
             if !self.members.contains_key(&member.node) {
                 // The first instance may have started long ago.
-                let first = (views.at - self.window, instance.clone());
+                let first = (now - self.window, instance.clone());
                 let known = self.take_former(member).unwrap_or_else(|| vec![first]);
                 self.members.insert(member.node.clone(), known);
-                self.new.insert(member.node.clone(), views.at);
+                self.new.insert(member.node.clone(), now);
             }
             let Some(known) = self.members.get_mut(&member.node) else { continue };
             if !known.iter().any(|(_, known)| known == instance) {
-                known.push((views.at, instance.clone()));
+                known.push((now, instance.clone()));
             }
             if known.len() > INSTANCES {
                 known.remove(0);
             }
         }
-        let observed = self.new.extract_if(.., |_, since| views.at - *since >= self.window);
+        let observed = self.new.extract_if(.., |_, since| now - *since >= self.window);
         self.reported.extend(observed.map(|(member, _)| member));
         let starts = |instances: &[(DateTime<Utc>, Name)]| {
-            instances.iter().filter(|(since, _)| views.at - *since < self.window).count()
+            instances.iter().filter(|(since, _)| now - *since < self.window).count()
         };
         let counts = self.members.iter().map(|(member, instances)| (member.clone(), starts(instances)));
         let counts: Vec<(Name, usize)> =
@@ -99,6 +99,10 @@ mod tests {
         }
     }
 
+    fn count(starts: &mut Starts, views: &ClusterViews) -> Vec<(Name, usize)> {
+        starts.of_round(views, views.at)
+    }
+
     #[test]
     fn counts_new_instances_for_fifteen_minutes() {
         let mut starts = Starts::new(Duration::from_mins(15));
@@ -106,7 +110,7 @@ mod tests {
         let rounds =
             [(0, "1"), (30, "1"), (60, "2"), (90, "1"), (120, "3"), (959, "3"), (960, "3"), (1_050, "3"), (1_080, "3")];
         let counts = rounds.map(|(second, instance)| {
-            starts.of_round(&round(second, "a", instance, true)).first().map(|(_, starts)| *starts)
+            count(&mut starts, &round(second, "a", instance, true)).first().map(|(_, starts)| *starts)
         });
         assert_eq!(counts, [None, None, Some(1), Some(1), Some(2), Some(2), Some(1), Some(0), None]);
     }
@@ -114,16 +118,16 @@ mod tests {
     #[test]
     fn reports_no_starts_once_after_the_first_fifteen_minutes() {
         let mut starts = Starts::new(Duration::from_mins(15));
-        let counts = [0, 870, 900, 930].map(|second| starts.of_round(&round(second, "a", "1", true)));
+        let counts = [0, 870, 900, 930].map(|second| count(&mut starts, &round(second, "a", "1", true)));
         assert_eq!(counts, [vec![], vec![], vec![("a".into(), 0)], vec![]]);
     }
 
     #[test]
     fn counts_starts_of_a_node_that_never_responds_or_gets_its_name_later() {
         let mut starts = Starts::new(Duration::from_mins(15));
-        assert_eq!(starts.of_round(&round(0, "10.0.0.1:2113", "1", true)), []);
-        assert_eq!(starts.of_round(&round(30, "10.0.0.1:2113", "2", false)), [("10.0.0.1:2113".into(), 1)]);
-        assert_eq!(starts.of_round(&round(60, "a", "3", true)), [("10.0.0.1:2113".into(), 0), ("a".into(), 2)]);
-        assert_eq!(starts.of_round(&round(90, "a", "3", false)), [("a".into(), 2)]);
+        assert_eq!(count(&mut starts, &round(0, "10.0.0.1:2113", "1", true)), []);
+        assert_eq!(count(&mut starts, &round(30, "10.0.0.1:2113", "2", false)), [("10.0.0.1:2113".into(), 1)]);
+        assert_eq!(count(&mut starts, &round(60, "a", "3", true)), [("10.0.0.1:2113".into(), 0), ("a".into(), 2)]);
+        assert_eq!(count(&mut starts, &round(90, "a", "3", false)), [("a".into(), 2)]);
     }
 }

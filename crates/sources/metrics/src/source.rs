@@ -57,7 +57,12 @@ impl MetricsBuilder {
             return Err(MetricsError::new(MetricsErrorKind::OutOfRange, "max_series is 0; it must be at least 1"));
         }
         let registry = Arc::new(Registry::new(self.resource.clone(), self.max_series));
-        Ok(Metrics { registry, sampled_at: self.clock.now(), settings: self })
+        Ok(Metrics {
+            registry,
+            sampled_at: self.clock.system_time(),
+            interval_start: self.clock.steady_time(),
+            settings: self,
+        })
     }
 }
 
@@ -74,6 +79,8 @@ pub struct Metrics {
     settings: MetricsBuilder,
     registry: Arc<Registry>,
     sampled_at: DateTime<Utc>,
+    /// The steady time of the last samples, for rates.
+    interval_start: DateTime<Utc>,
 }
 
 impl Metrics {
@@ -113,9 +120,11 @@ impl Metrics {
     async fn publish(&mut self, router: &Handle, has_rates: bool) {
         // Detectors ignore a second sample in the same millisecond.
         let earliest = self.sampled_at.checked_add_signed(TimeDelta::milliseconds(1)).unwrap_or(self.sampled_at);
-        let at: DateTime<Utc> = self.settings.clock.now().max(earliest);
-        let seconds: f64 = (at - self.sampled_at).as_seconds_f64();
-        self.sampled_at = at;
+        let (now, steady) = (self.settings.clock.system_time(), self.settings.clock.steady_time());
+        let is_set_back: bool = earliest - now > TimeDelta::seconds(1);
+        let at: DateTime<Utc> = if is_set_back { now } else { now.max(earliest) };
+        let seconds: f64 = (steady - self.interval_start).max(TimeDelta::milliseconds(1)).as_seconds_f64();
+        (self.sampled_at, self.interval_start) = (at, steady);
         let samples: Vec<Sample> = self.registry.sample(at, has_rates.then_some(seconds));
         let count: usize = samples.len();
         if count == 0 {

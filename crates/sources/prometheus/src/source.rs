@@ -91,7 +91,7 @@ impl Prometheus {
     /// Requests each target once, and returns the failures and the series that are left out.
     pub async fn inspect(&self) -> Inspection {
         let request = |target: Target| async move {
-            let result = self.scrape(&target, self.clock.now(), &mut SeriesTracker::default(), None).await;
+            let result = self.scrape(&target, self.clock.system_time(), &mut SeriesTracker::default(), None).await;
             (target.resource, result)
         };
         let mut results = stream::iter(self.shared.targets.clone()).map(request).buffered(INSPECTIONS);
@@ -140,7 +140,7 @@ impl Prometheus {
         let mut tracker = SeriesTracker::default();
         while !output.is_closed() {
             ticks.tick().await;
-            let at = self.clock.now();
+            let at = self.clock.system_time();
             let result = self.scrape(&target, at, &mut tracker, Some(&output)).await;
             if result.is_ok() {
                 for ended in tracker.finish(at).chunks(BATCH) {

@@ -164,14 +164,14 @@ impl Reader {
     fn take_report(&mut self) -> Option<Intake> {
         let now = Instant::now();
         *self.next_report.as_mut().filter(|due| **due <= now)? = now + REPORT_INTERVAL;
-        Some(Intake::new(self.follower.as_mut()?.supplies(self.settings.clock.now())))
+        Some(Intake::new(self.follower.as_mut()?.supplies(self.settings.clock.system_time())))
     }
 
     /// Reads a batch on a thread for blocking work.
     async fn read_batch(&mut self) -> Result<Batch, SourceError> {
         let failed = || SourceError::new(SourceErrorKind::Unreachable, "reading log files (a bug in tidegate)");
         let Some(mut follower) = self.follower.take() else { return Err(failed()) };
-        let now = Now { at: self.settings.clock.now(), since_start: self.started.elapsed() };
+        let now = Now { at: self.settings.clock.system_time(), since_start: self.started.elapsed() };
         let read = tokio::task::spawn_blocking(move || {
             let batch = follower.read_batch(now);
             (follower, batch)

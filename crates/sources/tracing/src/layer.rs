@@ -50,7 +50,7 @@ impl<S: Subscriber> Layer<S> for QueueLayer {
         }
         fields.insert(TARGET_FIELD.into(), target.into());
         let message: String = fields.remove("message").map(into_text).unwrap_or_default();
-        let mut record = LogRecord::new(resource.clone(), message, clock.now())
+        let mut record = LogRecord::new(resource.clone(), message, clock.system_time())
             .with_level(log_level(*event.metadata().level()))
             .with_fields(fields);
         record.flags.extend(is_truncated.then_some(LogFlag::Truncated));

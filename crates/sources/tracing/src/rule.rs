@@ -139,6 +139,8 @@ impl Detector for RuleDetector {
 
     fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>) {
         self.open.retain(|key, since| {
+            // The clock may have been set back.
+            since.take_if(|since| *since > now);
             let quiet = now - *since.get_or_insert(now);
             let is_resolved: bool = quiet.to_std().is_ok_and(|quiet| quiet >= self.rule.quiet_period);
             if is_resolved {

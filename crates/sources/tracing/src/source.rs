@@ -153,6 +153,10 @@ impl Tracing {
         tracing::warn!(dropped, "{message}");
         let fields = Fields::from_iter([(TARGET_FIELD, Value::from(OWN_TARGET)), ("dropped", Value::from(dropped))]);
         let TracingBuilder { resource, clock, .. } = &*self.layer.settings;
-        Some(LogRecord::new(resource.clone(), message, clock.now()).with_level(LogLevel::Error).with_fields(fields))
+        Some(
+            LogRecord::new(resource.clone(), message, clock.system_time())
+                .with_level(LogLevel::Error)
+                .with_fields(fields),
+        )
     }
 }

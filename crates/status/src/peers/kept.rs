@@ -5,7 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use axum::http::StatusCode;
-use tidegate_base::{Clock as _, SystemClock};
+use tidegate_base::SystemClock;
 use tidegate_router::Alert;
 use tokio::sync::{Notify, oneshot};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
@@ -69,11 +69,11 @@ impl KeptAlerts {
         }
         let (sender, result) = oneshot::channel();
         let (left_out, failure) = {
-            let now = self.clock.now();
             let mut state = self.state();
             state.waiting.retain(|waiting| !waiting.is_closed());
             state.waiting.push(sender);
-            let left_out = alerts.into_iter().map(|alert| state.buffer.add(alert, now)).filter(|is_kept| !is_kept);
+            let left_out =
+                alerts.into_iter().map(|alert| state.buffer.add(alert, &self.clock)).filter(|is_kept| !is_kept);
             (left_out.count(), state.failure.clone())
         };
         self.added.notify_one();
@@ -130,7 +130,7 @@ impl KeptAlerts {
     {
         let (batches, waiting) = {
             let mut state = self.state();
-            (state.buffer.batches(self.clock.now()), std::mem::take(&mut state.waiting))
+            (state.buffer.batches(&self.clock), std::mem::take(&mut state.waiting))
         };
         let mut result = Ok(());
         for Batch { alerts, last_number, .. } in batches {

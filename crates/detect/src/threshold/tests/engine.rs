@@ -153,6 +153,14 @@ fn silence_counts_again_after_the_clock_was_set_back() {
 }
 
 #[test]
+fn a_step_forward_is_no_silence() {
+    let steps = [Tick(0), Ratio(0, 3.0), Ratio(7_250, 3.0), Tick(7_260), Tick(7_311)];
+    let mut verdicts = CORE_LOAD.verdicts(&steps);
+    verdicts.retain(|verdict| verdict.ends_with("unknown"));
+    assert_eq!(verdicts, ["7311 unknown"]);
+}
+
+#[test]
 fn compares_a_single_metric() {
     let mut detector =
         Threshold::builder("queue-length", Measure::value("queue.length", "{item}"), Rule::at_once(10.0))

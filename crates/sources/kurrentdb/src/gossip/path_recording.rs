@@ -76,7 +76,7 @@ struct Polling {
 
 impl Polling {
     async fn next(&mut self) -> Vec<PathResponse> {
-        let (now, at) = (self.timer.tick().await, self.client.clock.now());
+        let (now, at) = (self.timer.tick().await, self.client.clock.system_time());
         let metrics = self.request(&METRICS, at).await;
         let endpoints: &[&Endpoint] = match &metrics.body {
             Err(error) => {

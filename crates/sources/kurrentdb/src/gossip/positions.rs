@@ -87,6 +87,7 @@ impl Positions {
     }
 
     /// Evaluates a round. `leader`: the leader of the cluster, if it has exactly one. `voters`: the size of the cluster.
+    /// `at`: the steady time of the round.
     pub(crate) fn of_round(
         &mut self,
         entries: &Entries,

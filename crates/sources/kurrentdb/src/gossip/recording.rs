@@ -159,7 +159,7 @@ struct Polling {
 impl Polling {
     async fn next(&mut self) -> GossipResponse {
         self.timer.tick().await;
-        let (at, now, node) = (self.client.clock.now(), Instant::now(), self.node.node.clone());
+        let (at, now, node) = (self.client.clock.system_time(), Instant::now(), self.node.node.clone());
         let is_due = now >= self.next_certificate;
         if is_due {
             self.next_certificate = now + CERTIFICATE_INTERVAL;

@@ -25,9 +25,9 @@ pub(super) struct ClockOffset {
 impl Info {
     /// Sends the request without credentials, which it does not require. Returns `None` if it fails.
     pub(super) async fn request(client: &NodeClient, node: &Node) -> Option<Self> {
-        let sent = client.clock.now();
+        let sent = client.clock.system_time();
         let response = client.get(node, &INFO, false).await.ok()?;
-        let received = client.clock.now();
+        let received = client.clock.system_time();
         if response.status != StatusCode::OK {
             return None;
         }

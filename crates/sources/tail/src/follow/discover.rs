@@ -19,6 +19,8 @@ impl Follower {
         let is_first = self.last_search.is_none();
         self.last_search = Some(now.since_start);
         self.denied = None;
+        // After the clock was set back, new files would count as older than the first start.
+        self.first_start = self.first_start.map(|at| at.min(now.at));
         self.forget_old_problems(now.since_start);
         let result = self.settings.search_path.search();
         self.watch.update(&result.folders, result.has_links);

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_base::Clock;
 use tidegate_event::{Labels, Link, Name};
 use tidegate_router::Alert;
 
@@ -48,6 +49,7 @@ struct Key {
 struct Report {
     key: Key,
     alert: Alert,
+    /// A steady time.
     received_at: DateTime<Utc>,
 }
 
@@ -95,8 +97,8 @@ impl Buffer {
     }
 
     /// Returns `false` if there is no room.
-    pub(super) fn add(&mut self, alert: Alert, now: DateTime<Utc>) -> bool {
-        let is_resolved = alert.ends_at.is_some_and(|end| end <= now + SKEW);
+    pub(super) fn add(&mut self, alert: Alert, clock: &impl Clock) -> bool {
+        let is_resolved = alert.ends_at.is_some_and(|end| end <= clock.system_time() + SKEW);
         let sender = alert.annotations.value(Link::SOURCE).cloned();
         let key = Key { labels: alert.labels.clone(), sender, is_resolved };
         // The router reports an unknown alert from a resolve with a start. The firing one could reopen a known alert.
@@ -114,7 +116,7 @@ impl Buffer {
         self.last_number += 1;
         self.bytes += size(&alert);
         self.numbers.insert(key.clone(), self.last_number);
-        self.reports.insert(self.last_number, Report { key, alert, received_at: now });
+        self.reports.insert(self.last_number, Report { key, alert, received_at: clock.steady_time() });
         true
     }
 
@@ -140,8 +142,9 @@ impl Buffer {
     }
 
     /// Returns the reports that the router has not accepted yet.
-    pub(super) fn batches(&mut self, now: DateTime<Utc>) -> Vec<Batch> {
-        let dropped = self.remove_while(|_, report| now - report.received_at > MAX_AGE);
+    pub(super) fn batches(&mut self, clock: &impl Clock) -> Vec<Batch> {
+        let (now, steady) = (clock.system_time(), clock.steady_time());
+        let dropped = self.remove_while(|_, report| steady - report.received_at > MAX_AGE);
         if dropped > 0 {
             tracing::error!(dropped, "dropped alerts that no active agent has saved within an hour");
         }
@@ -172,12 +175,20 @@ fn size(alert: &Alert) -> usize {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
+    use tidegate_base::ManualClock;
+
     use super::*;
 
     type Times = (Option<i64>, Option<i64>);
 
     fn at(minute: i64) -> DateTime<Utc> {
         DateTime::UNIX_EPOCH + TimeDelta::minutes(minute)
+    }
+
+    fn clock_at(minute: i64) -> ManualClock {
+        ManualClock::starting_at(at(minute))
     }
 
     fn alert(name: &str, (start, end): Times) -> Alert {
@@ -192,9 +203,9 @@ mod tests {
     fn check(reports: &[(i64, Times)], now: i64, expected: &[Times]) {
         let mut buffer = Buffer::default();
         for (minute, times) in reports {
-            assert!(buffer.add(alert("a", *times), at(*minute)));
+            assert!(buffer.add(alert("a", *times), &clock_at(*minute)));
         }
-        let found: Vec<_> = buffer.batches(at(now)).into_iter().flat_map(|batch| batch.alerts).collect();
+        let found: Vec<_> = buffer.batches(&clock_at(now)).into_iter().flat_map(|batch| batch.alerts).collect();
         assert_eq!(found, expected.iter().map(|times| alert("a", *times)).collect::<Vec<_>>());
     }
 
@@ -215,12 +226,13 @@ mod tests {
     fn only_the_next_router_receives_accepted_alerts_that_are_open_and_unsaved() {
         let (open, ended, new) =
             (alert("open", (None, None)), alert("ended", (None, None)), alert("new", (None, None)));
-        let due =
-            |buffer: &mut Buffer| buffer.batches(at(0)).into_iter().flat_map(|batch| batch.alerts).collect::<Vec<_>>();
+        let due = |buffer: &mut Buffer| {
+            buffer.batches(&clock_at(0)).into_iter().flat_map(|batch| batch.alerts).collect::<Vec<_>>()
+        };
         let unsaved = |epoch| Progress { epoch, open: Some([open.labels.fingerprint()].into()) };
         let mut buffer = Buffer::default();
         for alert in [&open, &ended, &new] {
-            assert!(buffer.add(alert.clone(), at(0)));
+            assert!(buffer.add(alert.clone(), &clock_at(0)));
         }
         assert!(buffer.accept(1, 2));
         buffer.apply(&unsaved(1));
@@ -236,11 +248,20 @@ mod tests {
     }
 
     #[test]
+    fn a_step_of_the_clock_neither_resolves_nor_drops_an_alert() {
+        let (mut buffer, clock) = (Buffer::default(), clock_at(120));
+        clock.set_system_back(Duration::from_hours(2));
+        assert!(buffer.add(alert("a", (Some(0), Some(4))), &clock));
+        clock.set_system_forward(Duration::from_hours(4));
+        assert_eq!(buffer.batches(&clock)[0].alerts, [alert("a", (Some(0), None))]);
+    }
+
+    #[test]
     fn a_full_buffer_only_replaces_its_alerts() {
         let mut buffer = Buffer::default();
-        assert!(buffer.add(alert("a", (None, None)), at(0)));
+        assert!(buffer.add(alert("a", (None, None)), &clock_at(0)));
         buffer.bytes = MAX_BYTES;
-        assert!(!buffer.add(alert("b", (None, None)), at(0)));
-        assert!(buffer.add(alert("a", (None, Some(4))), at(0)));
+        assert!(!buffer.add(alert("b", (None, None)), &clock_at(0)));
+        assert!(buffer.add(alert("a", (None, Some(4))), &clock_at(0)));
     }
 }
