@@ -9,9 +9,14 @@ pub trait Clock: Send + Sync {
     /// Returns the current time in UTC. It never runs backwards.
     fn now(&self) -> DateTime<Utc>;
 
-    /// Returns the time of the machine's clock, which can be set back. Services compare it with their own clock, in
-    /// signatures and expiry dates. Use [`now`](Self::now) for the order of events and for intervals. Default: `now`.
+    /// Returns the time of the machine's clock, which can be set in both directions. Use it for timestamps, and to compare
+    /// with times from outside, such as expiry dates. Default: `now`.
     fn system_time(&self) -> DateTime<Utc> {
+        self.now()
+    }
+
+    /// Returns a time that never steps, for durations. After the machine's clock was set, it is no valid date. Default: `now`.
+    fn steady_time(&self) -> DateTime<Utc> {
         self.now()
     }
 }
@@ -25,6 +30,10 @@ impl<T: Clock + ?Sized> Clock for Arc<T> {
     fn system_time(&self) -> DateTime<Utc> {
         (**self).system_time()
     }
+
+    fn steady_time(&self) -> DateTime<Utc> {
+        (**self).steady_time()
+    }
 }
 
 #[deny(clippy::missing_trait_methods)]
@@ -36,6 +45,10 @@ impl<T: Clock + ?Sized> Clock for Box<T> {
     fn system_time(&self) -> DateTime<Utc> {
         (**self).system_time()
     }
+
+    fn steady_time(&self) -> DateTime<Utc> {
+        (**self).steady_time()
+    }
 }
 
 /// The system clock, except that it never runs backwards.
@@ -45,6 +58,7 @@ impl<T: Clock + ?Sized> Clock for Box<T> {
 /// at once.
 #[derive(Clone)]
 pub struct SystemClock {
+    first: Reading,
     last: Arc<Mutex<Reading>>,
 }
 
@@ -58,7 +72,8 @@ impl SystemClock {
     /// Creates a clock that starts at the system time.
     #[allow(clippy::disallowed_methods)] // the only code that reads the system clock
     pub fn new() -> Self {
-        Self { last: Arc::new(Mutex::new(Reading { time: Utc::now(), at: Instant::now() })) }
+        let first = Reading { at: Instant::now(), time: Utc::now() };
+        Self { first, last: Arc::new(Mutex::new(first)) }
     }
 }
 
@@ -87,6 +102,10 @@ impl Clock for SystemClock {
     #[allow(clippy::disallowed_methods)] // the only code that reads the system clock
     fn system_time(&self) -> DateTime<Utc> {
         Utc::now()
+    }
+
+    fn steady_time(&self) -> DateTime<Utc> {
+        self.first.time + self.first.at.elapsed()
     }
 }
 

@@ -47,6 +47,11 @@ impl ManualClock {
         *lock(&self.behind) += TimeDelta::from_std(duration).unwrap_or(TimeDelta::MAX);
     }
 
+    /// Sets the machine's clock forward: only [`system_time`](Clock::system_time) changes.
+    pub fn set_system_forward(&self, duration: Duration) {
+        *lock(&self.behind) -= TimeDelta::from_std(duration).unwrap_or(TimeDelta::MAX);
+    }
+
     /// Sets the clock back, which a [`Clock`] must never do: for tests of code that receives times from other machines.
     pub fn set_back(&self, duration: Duration) {
         let mut now = lock(&self.now);

@@ -1,5 +1,6 @@
 //! The content of a message, in any chat.
 
+use tidegate_event::internal::{Problem, saved};
 use tidegate_event::{
     Acknowledgement, EpisodeId, Event, IssueEvent, Link, Notification, Reading, Resource, Severity, figure, text,
 };
@@ -27,7 +28,7 @@ const GREY: u32 = 0x99_9999;
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Message {
-    /// The severity, such as `Critical` or `Reminder · Critical`, or `Acknowledged` or `Resolved`.
+    /// The severity, such as `Critical` or `Reminder · Critical`, or `Acknowledged`, `Recovered` or `Resolved`.
     pub status: String,
     /// The severity of the event.
     pub severity: Severity,
@@ -147,7 +148,7 @@ impl Message {
 
     fn of_issue(issue: &IssueEvent, format: &Format) -> Self {
         let kind = format.line(issue.key.kind(), NAME);
-        let mut message = Self::with_title(issue.severity, [format.line(&issue.summary, format.title), kind.clone()]);
+        let mut message = Self::with_title(issue.severity, [format.line(issue.title(), format.title), kind.clone()]);
         message.thread = issue.episode.to_string();
         message.links = issue.links();
         message.links.retain(|link| link.url.len() <= format.link);
@@ -161,7 +162,7 @@ impl Message {
             message.color = GREEN;
             let duration = figure::span(issue.at - issue.opened_at);
             message.add_field("Duration", format!("{duration}, from {}", figure::time(issue.opened_at)));
-            format!("was {} · resolved {changed_at}", issue.severity)
+            format!("was {} · resolved {changed_at}", problem(issue).map_or(issue.severity, |worst| worst.severity))
         } else {
             message.open_episode = Some(issue.episode);
             message.add_field("Since", figure::since(issue.opened_at, issue.at));
@@ -170,6 +171,10 @@ impl Message {
         message.footer = format!("{kind} · {change} · event {} · episode {}", issue.sequence, issue.episode);
         if let Some(acknowledgement) = issue.acknowledgement() {
             message.add_acknowledgement(acknowledgement, format);
+        }
+        if issue.is_recovered() {
+            "Recovered".clone_into(&mut message.status);
+            message.color = GREEN;
         }
         message.add_texts(issue, format);
         message
@@ -193,10 +198,15 @@ impl Message {
 
     /// Adds the texts of an issue. Each leaves room for those that follow it.
     fn add_texts(&mut self, issue: &IssueEvent, format: &Format) {
-        let remedy = if issue.is_closed() { "" } else { &issue.remedy };
+        let remedy = if issue.is_closed() || issue.is_recovered() { "" } else { &issue.remedy };
+        let mut title = "Cause";
+        if let Some(worst) = problem(issue).filter(|worst| !worst.cause.is_empty()) {
+            self.add_problem(worst, format);
+            title = if issue.is_closed() { "How it ended" } else { "Now" };
+        }
         let room = self.room(format);
         let for_remedy = format.cut(remedy, room / 3).encode_utf16().count();
-        self.add_text("Cause", format.cut(&issue.cause, format.text.min(room.saturating_sub(for_remedy))));
+        self.add_text(title, format.cut(&issue.cause, format.text.min(room.saturating_sub(for_remedy))));
         if issue.stale && !issue.is_closed() {
             self.add_text("No recent data", IssueEvent::STALE_NOTE.to_owned());
         }
@@ -205,7 +215,15 @@ impl Message {
             format!("• {}: {}", format.line(&reading.name, NAME), format.line(&figure::reading(reading), NAME))
         };
         let limit = format.list.min(self.room(format));
-        self.add_text("Measured", text::list(issue.evidence.iter().map(shown), MAX_READINGS, limit));
+        self.add_text("Measured", text::list(issue.shown_evidence().iter().map(shown), MAX_READINGS, limit));
+    }
+
+    /// Adds the worst state of an issue whose problem has ended.
+    fn add_problem(&mut self, worst: &Problem, format: &Format) {
+        // The title of a resolved message is that summary.
+        let summary = if self.is_resolved { "" } else { &worst.summary };
+        let text = format!("{summary}\n{}", worst.cause);
+        self.add_text("At its worst", format.cut(text.trim(), format.text.min(self.room(format) / 2)));
     }
 
     fn of_notification(notification: &Notification, format: &Format) -> Self {
@@ -283,6 +301,10 @@ impl Part {
         let separator = if self.text.contains('\n') { '\n' } else { ' ' };
         format!("{}:{separator}{}", self.title, self.text)
     }
+}
+
+fn problem(issue: &IssueEvent) -> Option<&Problem> {
+    saved(&issue.key).problem.as_deref().filter(|_| issue.is_closed() || issue.is_recovered())
 }
 
 fn resource(resource: &Resource, format: &Format) -> String {

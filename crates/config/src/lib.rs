@@ -210,7 +210,7 @@ pub use config_types::{SecretConfig, SecretsConfig};
 pub use difference::{ChangedSection, Difference};
 pub use error::{ConfigError, ConfigErrorKind, ConfigErrors};
 pub use plan::{Heartbeat, Plan, PlannedIntegration, Storage};
-pub use registry::{Registry, SETTING_UNUSABLE, TEST_FAILED};
+pub use registry::{Registry, TEST_FAILED};
 pub use report::Refused;
 pub use section::Section;
 pub use shared_state::SharedState;

@@ -4,6 +4,7 @@ use std::fmt;
 use serde::de::DeserializeOwned;
 use tidegate_detect::Detector;
 use tidegate_event::internal::API_INTEGRATIONS_FAILING;
+use tidegate_event::internal::SETTING_UNUSABLE;
 use tidegate_router::{MONITORING_DOWN, OWN_KINDS, STANDBY_MISSING};
 use tidegate_sink::{Metadata, Registration, Setup, Sink};
 
@@ -12,9 +13,6 @@ use crate::{ConfiguredSource, Refused, Section, earlier_defaults};
 
 /// The kind of issue for a failed [test message](crate::PlannedIntegration::test_every).
 pub const TEST_FAILED: &str = "test-failed";
-/// The kind of the issue for settings that the agent runs without.
-#[doc(hidden)]
-pub const SETTING_UNUSABLE: &str = "setting-unusable";
 
 /// The type of the source. It is not in the registry, because the HTTP server receives its alerts.
 pub(crate) const ALERTMANAGER: &str = "alertmanager";

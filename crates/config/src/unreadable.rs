@@ -78,16 +78,21 @@ pub(crate) fn skip_ca_file(section: &mut Section<'_>) {
     section.common.push(CA_FILE);
 }
 
-/// Records an error for each unreadable setting of a section whose key is required.
-pub(crate) fn refuse(section: &Section<'_>, is_required: impl Fn(&str) -> bool) -> Result<(), Refused> {
+/// Records an error for each unreadable setting of a section.
+pub(crate) fn refuse(section: &Section<'_>) -> Result<(), Refused> {
     let mut result = Ok(());
-    for setting in of_section(section).iter().filter(|setting| is_required(&setting.key)) {
+    for setting in of_section(section) {
         let message = format!("{} is required: {}", setting.name(), setting.cause);
         let problem = Problem::new(ConfigErrorKind::Secret, section.span_of(&setting.key), message);
         let help = "restore the file, or set the variable".to_owned();
         result = Err(section.report.record(problem.with_help(help)));
     }
     result
+}
+
+/// Returns whether a key of a section is unreadable.
+pub(crate) fn has(section: &Section<'_>, key: &str) -> bool {
+    of_section(section).iter().any(|setting| setting.key == key)
 }
 
 /// Returns whether the sink of a section has all secrets and files for its deliveries.

@@ -1,6 +1,7 @@
 use std::collections::BTreeSet;
 
 use tidegate_event::internal::API_INTEGRATIONS_FAILING;
+use tidegate_event::internal::SETTING_UNUSABLE;
 use tidegate_event::{Event, EventKind, IssueEvent, Labels, LogLevel, LogRecord, Name, Origin, Resource, Severity};
 use tidegate_sink::EventKinds;
 
@@ -189,6 +190,7 @@ impl Subscription {
             | LISTENER_UNAVAILABLE
             | MONITORING_DOWN
             | SINK_UNAVAILABLE
+            | SETTING_UNUSABLE
             | STANDBY_MISSING
             | STORE_FAILING => self.refuse_alert(issue.severity),
             _ => self.refuse_alert(issue.severity).or_else(|| self.refuse_cluster(resource)),

@@ -84,13 +84,14 @@ impl DiskFullSoon {
 
     #[cold]
     fn report(&mut self, verdict: &Verdict, sample: &Sample, findings: &mut Vec<Finding>) {
+        let is_within_limit = matches!(verdict, Verdict::Met(estimate) if estimate.recovering);
         let condition = match verdict {
             Verdict::Same => return,
             Verdict::Met(estimate) => alert::met(&self.settings, &sample.resource, estimate),
             Verdict::NoTrend => alert::no_trend(),
             Verdict::Cleared(estimate) => alert::cleared(&self.settings, estimate),
         };
-        findings.push(self.volumes.finding(&sample.resource, condition, sample.at));
+        findings.push(self.volumes.measured(&sample.resource, condition, is_within_limit, sample.at));
     }
 }
 

@@ -3,7 +3,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
-use tidegate_event::internal::{self, Kind};
+use tidegate_event::internal::{self, Kind, SteadyTimes, set_steady_times, steady_times};
 use tidegate_event::{
     Acknowledgement, EpisodeId, IssueEvent, IssueKey, Name, Origin, Resource, Sample, Stability, time,
 };
@@ -67,6 +67,8 @@ pub struct Ledger {
     /// When issues closed in the last hour.
     closed_at: BTreeMap<IssueKey, DateTime<Utc>>,
     notes: Notes,
+    /// The sum of the steps of the machine's clock; `None` before the first.
+    clock_offset: Option<TimeDelta>,
 }
 
 impl Ledger {
@@ -93,6 +95,7 @@ impl Ledger {
             closed: Closed::default(),
             closed_at: BTreeMap::new(),
             notes: Notes::default(),
+            clock_offset: None,
         }
     }
 
@@ -120,6 +123,18 @@ impl Ledger {
     pub fn restore_close(&mut self, closed: &IssueEvent) {
         let at = self.closed_at.entry(closed.key.clone()).or_insert(closed.at);
         *at = closed.at.max(*at);
+    }
+
+    /// Lets the next finding of each own issue be an event. After a restore, its destinations may have closed it.
+    pub fn repeat_open(&mut self) {
+        self.open.values_mut().for_each(|entry| entry.must_repeat = entry.last.key.origin() == Origin::Own);
+    }
+
+    /// Moves the times of the open issues with a step of the machine's clock, so that their durations stay right.
+    pub fn step_clock(&mut self, step: TimeDelta) {
+        *self.clock_offset.get_or_insert_default() += step;
+        self.open.values_mut().for_each(|entry| entry.shift(step));
+        self.closed_at.values_mut().for_each(|at| *at += step);
     }
 
     /// Applies an event of the journal. Events must be applied in order; older ones than the current state are ignored.
@@ -360,13 +375,12 @@ impl Ledger {
     fn update(&mut self, key: &IssueKey, content: Content, at_once: bool, at: DateTime<Utc>) -> Option<IssueEvent> {
         let interval = self.update_interval;
         let entry = self.open.get_mut(key)?;
-        if content.equals(&entry.last) {
+        let must_repeat = std::mem::take(&mut entry.must_repeat);
+        if content.equals(&entry.last) && !must_repeat {
             entry.pending = None;
             return None;
         }
-        let at_once = at_once || content.severity != entry.last.severity || content.stale != entry.last.stale;
-        // Routes and mutes depend on the labels.
-        let at_once = at_once || content.saved.extra_labels != *entry.last.key.extra_labels();
+        let at_once = at_once || must_repeat || entry.is_urgent(&content);
         entry.pending = Some(content);
         if at_once || entry.is_due(at, interval) { self.emit_pending(key, at) } else { None }
     }
@@ -379,7 +393,12 @@ impl Ledger {
     }
 
     /// Records `event` as the last of its episode.
-    fn record(&mut self, event: IssueEvent, emitted_at: DateTime<Utc>) -> IssueEvent {
+    fn record(&mut self, mut event: IssueEvent, emitted_at: DateTime<Utc>) -> IssueEvent {
+        if let Some(offset) = self.clock_offset {
+            let at = event.at - offset;
+            let received_at = self.open.get(&event.key).map_or(at, |entry| steady_times(&entry.last).received_at);
+            set_steady_times(&mut event, SteadyTimes { received_at, at });
+        }
         if event.is_closed() {
             self.open.remove(&event.key);
             self.waiting.remove(&event.key);
@@ -392,6 +411,7 @@ impl Ledger {
             entry.lower = None;
         }
         entry.last = event.clone();
+        entry.has_recovered |= event.is_recovered();
         entry.emitted_at = emitted_at;
         entry.pending = None;
         if entry.is_waiting() {

@@ -102,7 +102,8 @@ impl ReplicationLag {
             Some(Verdict::Met(behind)) => Condition::Met(nodes.met(&self.settings, lag, behind)),
             Some(Verdict::Cleared) => nodes.cleared(&self.settings, lag),
         };
-        findings.push(self.nodes.finding(resource, condition, at));
+        let has_caught_up = lag.leads || lag.bytes() < self.settings.close().limit();
+        findings.push(self.nodes.measured(resource, condition, has_caught_up, at));
     }
 }
 

@@ -4,6 +4,7 @@ use std::cell::LazyCell;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
+use tidegate_event::internal::set_within_limit;
 use tidegate_event::{IssueEvent, IssueKey, Name, Resource, Signal};
 
 use crate::clock::{NEXT_TICK, Order, Pause, to_ms};
@@ -192,6 +193,19 @@ impl<T: State> Resources<T> {
         finding(&self.kind, resource, condition, at)
     }
 
+    /// Creates a finding about a value. `is_within_limit`: the issue only waits to close.
+    pub(crate) fn measured(
+        &self,
+        resource: &Resource,
+        condition: Condition,
+        is_within_limit: bool,
+        at: DateTime<Utc>,
+    ) -> Finding {
+        let mut finding = self.finding(resource, condition, at);
+        set_within_limit(&mut finding.key, is_within_limit);
+        finding
+    }
+
     /// Processes the signals that have the same meaning for all detectors.
     pub(crate) fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
         self.tracker.observe(signal, &self.kind, findings);
@@ -202,8 +216,15 @@ impl<T: State> Resources<T> {
         let now = at.timestamp_millis();
         self.left_out.expire(now);
         let why = LazyCell::new(why);
+        let last_tick = self.tracker.now();
         self.tracker.tick(at, findings, |resource, tracked, _, findings| {
             self.is_full = false;
+            // After a step forward, measurements with the new time arrive before the first tick with it.
+            if last_tick == Some(tracked.received_at)
+                && let Some(last) = tracked.last.filter(|last| *last <= now)
+            {
+                tracked.received_at = tracked.received_at.max(last);
+            }
             // The clock may have been set back: silence then counts from now.
             tracked.received_at = tracked.received_at.min(now);
             let stale_at = tracked.received_at + self.stale_after + 1;

@@ -75,3 +75,10 @@ impl Sequence {
         (self.count > 0).then_some(self.since)
     }
 }
+
+impl Rules {
+    /// Returns whether a value counts towards the close. A number of things is never below zero.
+    pub(crate) fn closes(&self, value: f64) -> bool {
+        value < self.close.limit || (value == 0.0 && self.close.limit == 0.0)
+    }
+}

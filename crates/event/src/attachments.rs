@@ -4,9 +4,10 @@
 
 use std::sync::Arc;
 
-use serde::Serialize;
+use chrono::{DateTime, Utc};
+use serde::{Deserialize, Serialize};
 
-use crate::{Acknowledgement, GroupContent, Guide, IssueEvent, Labels, Name, Notice, Stability};
+use crate::{Acknowledgement, GroupContent, Guide, IssueEvent, Labels, Name, Notice, Severity, Stability};
 
 /// The attachments that are in the JSON form, and so survive a restart.
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
@@ -30,6 +31,32 @@ pub struct Saved {
     /// A short form of the cause, for the issues that this one explains.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<Name>,
+    /// Whether the value is back within its limit, but not for long enough to close the issue.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub within_limit: bool,
+    /// The worst state of an own issue that has recovered or closed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub problem: Option<Arc<Problem>>,
+}
+
+/// The worst state of an episode. A text is empty if a template replaces it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Problem {
+    /// Its severity.
+    pub severity: Severity,
+    /// Its summary.
+    pub summary: String,
+    /// Its cause.
+    pub cause: String,
+}
+
+/// The times of an event by the router's steady clock.
+#[derive(Debug, Clone, Copy)]
+pub struct SteadyTimes {
+    /// When tidegate opened the episode. An alert can have begun long before.
+    pub received_at: DateTime<Utc>,
+    /// When the event occurred.
+    pub at: DateTime<Utc>,
 }
 
 /// The attachments that are set again for each finding or delivery.
@@ -43,6 +70,10 @@ pub(crate) struct Transient {
     pub(crate) nodes: Option<Arc<[Name]>>,
     /// The event that a plain one stands for.
     pub(crate) full: Option<Arc<IssueEvent>>,
+    /// `None` until the machine's clock is set.
+    pub(crate) steady: Option<Box<SteadyTimes>>,
+    /// The hash of the router's name, for the ID in a pager.
+    pub(crate) agent: Option<u32>,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]

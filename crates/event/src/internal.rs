@@ -1,7 +1,9 @@
 //! Items for the other crates of tidegate. They can change in any version.
 
-pub use crate::attachments::Saved;
-pub use crate::kind::{API_INTEGRATIONS_FAILING, Incident, Kind, Machine, Metric, NOT_MEASURED, Need, Request, TITLE};
+pub use crate::attachments::{Problem, Saved, SteadyTimes};
+pub use crate::kind::{
+    API_INTEGRATIONS_FAILING, Incident, Kind, Machine, Metric, NOT_MEASURED, Need, Request, SETTING_UNUSABLE, TITLE,
+};
 pub use crate::level_names::{parse_level, parse_level_number};
 pub use crate::plain::{full, to_plain};
 pub use crate::signal::{LOGS_PART, LOGS_READABLE, METRICS_PART};
@@ -35,6 +37,42 @@ pub fn with_saved(mut key: IssueKey, saved: Saved) -> IssueKey {
 pub fn with_reason(mut key: IssueKey, reason: &str) -> IssueKey {
     key.saved_mut().reason = Some(reason.into());
     key
+}
+
+/// The start of the summary of an issue that [has recovered](IssueEvent::is_recovered).
+pub const RECOVERED: &str = "Recovered: ";
+
+/// Sets whether the value of a finding is [back within its limit](Saved::within_limit).
+pub fn set_within_limit(key: &mut IssueKey, is_within: bool) {
+    if key.saved().within_limit != is_within {
+        key.saved_mut().within_limit = is_within;
+    }
+}
+
+/// Sets the [worst state](Saved::problem) of an episode.
+pub fn set_problem(issue: &mut IssueEvent, problem: Option<Problem>) {
+    if issue.key.saved().problem.as_deref() != problem.as_ref() {
+        issue.key.saved_mut().problem = problem.map(Into::into);
+    }
+}
+
+/// Returns a key with the hash for its [ID in a pager](IssueKey::pager_id).
+pub fn with_agent(mut key: IssueKey, agent: Option<u32>) -> IssueKey {
+    if key.transient().agent != agent {
+        key.transient_mut().agent = agent;
+    }
+    key
+}
+
+/// Returns the times from which durations count.
+pub fn steady_times(issue: &IssueEvent) -> SteadyTimes {
+    let own = || SteadyTimes { received_at: issue.episode.opened_at().unwrap_or(issue.opened_at), at: issue.at };
+    issue.key.transient().steady.as_deref().copied().unwrap_or_else(own)
+}
+
+/// Sets the [`steady_times`].
+pub fn set_steady_times(issue: &mut IssueEvent, times: SteadyTimes) {
+    issue.key.transient_mut().steady = Some(Box::new(times));
 }
 
 /// Returns the key of an issue of a whole cluster, with the nodes that it is about. They are not part of the identity.

@@ -1,6 +1,7 @@
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
+use crate::kind::Kind;
 use crate::{EpisodeId, IssueKey, Name, Severity, time};
 
 /// A change of an issue. An episode has one or more [`Open`](IssueState::Open) events, then one
@@ -111,6 +112,13 @@ impl IssueEvent {
     /// Returns whether this is the last event of its episode.
     pub fn is_closed(&self) -> bool {
         self.state == IssueState::Closed
+    }
+
+    /// Returns the readings that a message for people lists. Those of built-in detectors and checks have internal names, and
+    /// the cause has their values.
+    pub fn shown_evidence(&self) -> &[Reading] {
+        let is_internal = |reading: &Reading| reading.name.starts_with("tidegate.");
+        if Kind::of(&self.key).is_some() || self.evidence.iter().any(is_internal) { &[] } else { &self.evidence }
     }
 
     pub(crate) fn text_bytes(&self) -> usize {

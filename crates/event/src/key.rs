@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::attachments::{Saved, Transient};
+use crate::attachments::{Problem, Saved, Transient};
 use crate::{Acknowledgement, GroupContent, Labels, Name, Resource, Stability};
 
 /// The maximum length of an id: PagerDuty's `dedup_key` is the shortest field that holds it (255, Events API v2).
@@ -140,6 +140,14 @@ impl IssueKey {
         if id.len() > LONGEST { shorten(&id) } else { id }
     }
 
+    /// Returns the ID for a pager: the [id](Self::id), followed by `_a.` and a hash of the router's name if another router can
+    /// have a different issue with the same id. It has the same limits, and never changes within an episode.
+    pub fn pager_id(&self) -> String {
+        let Some(agent) = self.transient().agent else { return self.id() };
+        let id = format!("{}_a.{agent:08x}", self.id());
+        if id.len() > LONGEST { shorten(&id) } else { id }
+    }
+
     /// Returns the bytes of its names, without regard to sharing.
     pub(crate) fn text_bytes(&self) -> usize {
         let Inner { kind, resource, labels, saved, .. } = &*self.inner;
@@ -264,6 +272,10 @@ struct Wire {
     notes: Option<Name>,
     #[serde(default)]
     reason: Option<Name>,
+    #[serde(default)]
+    within_limit: bool,
+    #[serde(default)]
+    problem: Option<Problem>,
 }
 
 #[derive(Serialize)]
@@ -298,6 +310,8 @@ impl<'de> Deserialize<'de> for IssueKey {
             stability: wire.stability,
             notes: wire.notes,
             reason: wire.reason,
+            within_limit: wire.within_limit,
+            problem: wire.problem.map(Arc::new),
         };
         Ok(key)
     }

@@ -14,6 +14,8 @@ use crate::{IssueKey, LogLevel, Origin, Resource};
 
 /// The kind of the issue for a shard whose active agent cannot load the integrations of the API.
 pub const API_INTEGRATIONS_FAILING: &str = "api-integrations-failing";
+/// The kind of the issue for settings that the agent runs without.
+pub const SETTING_UNUSABLE: &str = "setting-unusable";
 /// The kind of the issue for missing data.
 pub const NOT_MEASURED: &str = "not-measured";
 /// The annotation with the title of the issue of a rule or check.
@@ -90,7 +92,7 @@ const KINDS: &[Kind] = &[
         .only_with_source()
         .unrelated_to_maintenance(),
     Kind::new("scavenge-slow", "Long scavenge on").needs(&[Need::ScavengeStatus]).unrelated_to_maintenance(),
-    Kind::new("setting-unusable", "Unusable setting of"),
+    Kind::new(SETTING_UNUSABLE, "Unusable setting of"),
     Kind::reserved("sink-unavailable", "Failed deliveries to integration"),
     Kind::reserved("source-unavailable", "Failure of source"),
     Kind::reserved("standby-missing", "Missing standby of shard"),

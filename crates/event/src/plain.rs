@@ -75,7 +75,10 @@ fn plain_key(full: &IssueEvent) -> IssueKey {
         stability: saved.stability,
         notes: None,
         reason: None,
+        within_limit: saved.within_limit,
+        problem: None,
     };
+    key.transient_mut().agent = full.key.transient().agent;
     key.transient_mut().notice = full.notice();
     key.transient_mut().full = Some(Arc::new(full.clone()));
     key

@@ -76,7 +76,11 @@ impl Resource {
 impl fmt::Display for Resource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut joint = "";
-        if let Some(part) = &self.part {
+        // The part of a subscription is in the IDs of issues, so only its text can name the stream as such.
+        if let Some(part) = self.part.as_ref().filter(|part| part.starts_with("subscription ")) {
+            f.write_str(&part.replacen(" on ", " on stream ", 1))?;
+            joint = " in ";
+        } else if let Some(part) = &self.part {
             write!(f, "{part}")?;
             joint = " on ";
         }

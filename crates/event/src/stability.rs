@@ -1,6 +1,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::IssueEvent;
+use crate::internal::RECOVERED;
 
 /// Whether the problem of an open issue comes and goes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -23,6 +24,20 @@ impl IssueEvent {
             self.key.saved_mut().stability = stability;
         }
         self
+    }
+
+    /// Returns whether the problem of an open issue is gone, so that the issue only waits to close.
+    pub fn is_recovered(&self) -> bool {
+        self.stability() == Stability::Recovering || (self.key.saved().within_limit && !self.is_closed() && !self.stale)
+    }
+
+    /// Returns the line that follows a status such as `Resolved`. For a closed issue, that is the summary at its worst.
+    pub fn title(&self) -> &str {
+        match &self.key.saved().problem {
+            Some(problem) if self.is_closed() && !problem.summary.is_empty() => &problem.summary,
+            _ if self.is_recovered() => self.summary.strip_prefix(RECOVERED).unwrap_or(&self.summary),
+            _ => &self.summary,
+        }
     }
 
     /// Returns whether the problem comes and goes.

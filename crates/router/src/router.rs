@@ -72,6 +72,7 @@ pub struct RouterBuilder {
     pub(crate) sink_runtime: Option<runtime::Handle>,
     pub(crate) lease: LeaseWatch,
     pub(crate) shard: Option<Name>,
+    pub(crate) agent: Option<Name>,
     pub(crate) is_takeover: bool,
 }
 
@@ -102,6 +103,7 @@ impl Default for RouterBuilder {
             sink_runtime: None,
             lease: LeaseWatch::default(),
             shard: None,
+            agent: None,
             is_takeover: false,
         }
     }
@@ -237,6 +239,15 @@ impl RouterBuilder {
     /// `DiskLogOptions::with_least_end`.
     pub fn with_journal(mut self, journal: impl EventLog + 'static) -> Self {
         self.journal = Some(Arc::new(journal));
+        self
+    }
+
+    /// Sets a name that no other router has, so that two routers with the same pager do not close each other's alerts.
+    ///
+    /// It becomes a part of the [ID in a pager](tidegate_event::IssueKey::pager_id) of own issues and groups without a cluster
+    /// or node. An open alert keeps its ID when the name changes. The routers of a shard need none.
+    pub fn with_unique_name(mut self, name: impl Into<Name>) -> Self {
+        self.agent = Some(name.into());
         self
     }
 

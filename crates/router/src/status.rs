@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::{EpisodeId, IssueEvent, Name, Resource, Severity};
 
 use crate::{Calls, Coverage, Health, Holds, Inhibitions, Mute, MuteWindow, ResponseTimes, Silence};
@@ -151,6 +151,19 @@ pub struct IntegrationStatus {
 }
 
 impl IntegrationStatus {
+    /// Converts its times from the steady clock to that of the machine.
+    pub(crate) fn shifted(mut self, offset: TimeDelta) -> Self {
+        let since = match &mut self.health {
+            Health::Working => None,
+            Health::Failing { since, .. } | Health::Paused { since, .. } | Health::Stopped { since, .. } => Some(since),
+        };
+        let failed_at = self.last_error.as_mut().map(|(at, _)| at);
+        for at in self.escalations.values_mut().chain(since).chain(failed_at).chain(&mut self.last_success) {
+            *at = at.checked_add_signed(offset).unwrap_or(*at);
+        }
+        self
+    }
+
     /// Returns the health for people. It is `working` only once the service has accepted an event.
     pub fn label(&self) -> &'static str {
         match self.health {

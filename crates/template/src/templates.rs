@@ -1,6 +1,7 @@
 mod text;
 
 use minijinja::{Environment, Error, ErrorKind, UndefinedBehavior};
+use tidegate_event::internal::{Problem, saved, set_problem};
 use tidegate_event::{IssueEvent, IssueState, Severity};
 use tidegate_sink::Sink;
 
@@ -98,13 +99,17 @@ impl Templates {
         };
         let [summary, cause, remedy] = texts.map(|text| text?.inspect_err(log).ok());
         let mut rendered = issue.clone();
+        let mut problem = saved(&issue.key).problem.as_deref().cloned();
         // An empty line would be no alert.
         if let Some(summary) = summary.filter(|text| !text.trim().is_empty()) {
             rendered.summary = summary.replace(['\r', '\n'], " ");
+            problem = problem.map(|problem| Problem { summary: String::new(), ..problem });
         }
         if let Some(cause) = cause {
             rendered.cause = cause;
+            problem = problem.map(|problem| Problem { cause: String::new(), ..problem });
         }
+        set_problem(&mut rendered, problem);
         if let Some(remedy) = remedy {
             rendered.remedy = remedy.into();
         }

@@ -125,7 +125,7 @@ async fn lead(
     stop: &mut Stop,
     context: &Context,
 ) -> Result<String, Failure> {
-    let session = match or_stopped(reloader.take_over(term.clone()), stop.signal()).await {
+    let session = match Box::pin(or_stopped(reloader.take_over(term.clone()), stop.signal())).await {
         Ok(session) => session.map_err(|failure| Failure::Router(failure.to_string()))?,
         Err(signal) => return Ok(format!("Stopped by {signal} during a takeover.\n")),
     };

@@ -100,9 +100,19 @@ impl Stores {
     /// Makes `router` use these stores.
     pub(crate) fn attach(&self, router: RouterBuilder) -> RouterBuilder {
         match self {
-            Self::Disk(_, state) => state.attach(router),
+            Self::Disk(dir, state) => state.attach(router).with_unique_name(unique_name(dir)),
             Self::Shared(_, state, term) => term.attach(state.attach(router)),
-            Self::Memory(bulk, state) => router.with_storage(Arc::clone(bulk), Arc::clone(state)),
+            Self::Memory(bulk, state) => {
+                router.with_storage(Arc::clone(bulk), Arc::clone(state)).with_unique_name(unique_name(Path::new(".")))
+            }
         }
     }
+}
+
+/// Returns a name for the agent with this folder. Pods in two clusters can differ only in the time of its creation.
+fn unique_name(dir: &Path) -> String {
+    let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+    let path = dir.canonicalize().unwrap_or_default();
+    let created = dir.metadata().and_then(|metadata| metadata.created()).ok();
+    format!("{host} {} {created:?}", path.display())
 }

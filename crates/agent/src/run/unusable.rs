@@ -6,8 +6,9 @@ use std::net::{SocketAddr, TcpListener};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use tidegate::config::{SETTING_UNUSABLE, UnreadableSetting};
+use tidegate::config::UnreadableSetting;
 use tidegate::detect::IssueDetails;
+use tidegate::event::internal::SETTING_UNUSABLE;
 use tidegate::event::{IssueKey, Resource, Severity};
 use tidegate::router::Handle;
 use tidegate::status::Tls;

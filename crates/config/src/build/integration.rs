@@ -99,8 +99,10 @@ impl Builder<'_> {
         let secrets = self.report.secrets.take();
         credential::check(&section, &entry.metadata.credentials, self.registry);
         section.finish();
-        // Chats other than Slack derive their destination from the URL. With another one, they lose their open alerts.
-        unreadable::refuse(&section, |key| key == "webhook_url" && kind != "slack").ok()?;
+        // Chats other than Slack derive their destination from the URL. The router keeps the alerts of an omitted integration.
+        if kind != "slack" && unreadable::has(&section, "webhook_url") {
+            return None;
+        }
         let mut sink = sink.ok()?;
         let kinds = accepted_kinds(&section, selected.as_deref(), sink.profile().kinds());
         if let Some(templates) = templates {

@@ -40,7 +40,7 @@ impl Builder<'_> {
         let section = self.shared_state_section()?;
         let keys: SharedStateKeys = section.parse().ok()?;
         // Without them, the agent could not join its shard.
-        unreadable::refuse(&section, |_| true).ok()?;
+        unreadable::refuse(&section).ok()?;
         let advertise = keys.advertise.get().reveal().ok()?;
         let advertise = advertise.trim().trim_end_matches('/');
         let (scheme, authority) = split_url(advertise).unwrap_or_else(|problem| {

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_event::{EpisodeId, IssueEvent, Name, Origin, Reading, Severity, Stability, time};
+use tidegate_event::{EpisodeId, IssueEvent, Name, Origin, Reading, Severity, time};
 use tidegate_store::{Space, StateStore, StoreError};
 
 use crate::error::store_error;
@@ -132,7 +132,7 @@ impl Worst {
         if let Some(group) = issue.key.group() {
             return group.firing > self.firing;
         }
-        let is_measured = !issue.stale && issue.stability() != Stability::Recovering;
+        let is_measured = !issue.stale && !issue.is_recovered();
         let readings = self.evidence.first().zip(issue.evidence.first());
         let Some((worst, next)) = readings.filter(|(worst, next)| is_measured && worst.name == next.name) else {
             return false;

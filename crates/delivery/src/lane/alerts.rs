@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::{EpisodeId, Event, IssueKey, Name, Severity};
 use tidegate_sink::{OpenAlert, Outcome, Profile, SinkError};
 use tidegate_store::{Change, Position, StoreError};
@@ -83,6 +83,18 @@ impl AlertLane {
         let profile = integration.sink().profile();
         self.outbox.configure(profile, integration.policy());
         self.subscription = integration.subscription().clone().limited_to(profile.kinds());
+    }
+
+    /// Sets how far the machine's clock is ahead of the times that the lane gets. Its events and history have the machine's time.
+    #[doc(hidden)]
+    pub fn set_clock_offset(&mut self, offset: TimeDelta) {
+        self.outbox.clock_offset = offset;
+    }
+
+    /// Sets the unique name of the router, for the IDs of new alerts in a pager.
+    #[doc(hidden)]
+    pub fn set_agent(&mut self, name: Option<&str>) {
+        self.outbox.set_agent(name);
     }
 
     /// Returns the destination.

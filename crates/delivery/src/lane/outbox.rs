@@ -3,9 +3,11 @@
 //! The outbox sends an event once it is saved, has a [`Plan`] and is not held. It repeats the event until the service accepts
 //! it, or rejects it for good. The pipeline sets plans and holds; notifications and replays need neither.
 
+mod agent;
 mod delivered;
 mod entry;
 mod overflow;
+mod overtaking;
 mod plan;
 mod progress;
 mod put;
@@ -20,7 +22,7 @@ mod storm;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 use slab::Slab;
 use tidegate_event::{EpisodeId, IssueKey, Name};
 use tidegate_sink::{DeliveryId, DeliveryNamespace, Profile};
@@ -66,6 +68,10 @@ pub(crate) struct Outbox {
     saving: Saving,
     /// The issues and groups whose [`Progress`] has changed without the pipeline, such as by the end of a call.
     progressed: Vec<IssueKey>,
+    /// The hash of the router's name, if the destination is a pager.
+    agent: Option<u32>,
+    /// How far the machine's clock is ahead of `now`.
+    pub(crate) clock_offset: TimeDelta,
     given_up: u64,
     /// The number of events that became dead letters after a rejection.
     pub(super) rejected: u64,
@@ -91,6 +97,8 @@ impl Outbox {
             storm: Storm::default(),
             saving: Saving::default(),
             progressed: Vec::new(),
+            agent: None,
+            clock_offset: TimeDelta::zero(),
             given_up: 0,
             rejected: 0,
         }
@@ -155,7 +163,8 @@ impl Outbox {
 
     /// Returns the entry of a subject, and adds one if there is none.
     fn entry_of(&mut self, subject: Subject) -> usize {
-        *self.index.entry(subject).or_insert_with_key(|subject| self.entries.insert(Entry::new(subject.clone())))
+        let new = |subject: &Subject| Entry::new(subject.clone(), agent::of(subject, self.agent));
+        *self.index.entry(subject).or_insert_with_key(|subject| self.entries.insert(new(subject)))
     }
 
     /// Reports an entry to the pipeline, unless it is a notification.
@@ -175,6 +184,7 @@ impl Outbox {
     /// Puts an entry at its place in the queue.
     fn schedule(&mut self, id: usize, now: DateTime<Utc>) {
         let entry = &mut self.entries[id];
+        entry.check_overtaking(now);
         let before = entry.turn.take();
         if let Some(turn) = &before {
             self.queue.remove(turn);

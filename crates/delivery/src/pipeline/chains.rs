@@ -14,7 +14,7 @@ use tidegate_detect::Ledger;
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Labels, Origin, Severity, time};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
-use super::decide::received_at;
+use super::decide::{closed_at, received_at};
 use super::escalations::{Step, StepHold};
 use super::timers::Timers;
 use crate::later;
@@ -120,16 +120,18 @@ impl Chain {
         let open = self.open_of(closed);
         let received_at = received_at(closed);
         let is_continued = open.restarted_at.is_none() && !open.is_held;
-        self.periods.retain(|period| is_continued && closed.at < period.expires_at);
+        self.periods.retain(|period| is_continued && closed_at(closed) < period.expires_at);
         let legacy = self.legacy.take().filter(|legacy| is_continued && received_at < legacy.until);
         let start = open.restarted_at.or(legacy.map(|legacy| legacy.since)).unwrap_or(received_at);
-        let end = closed.acknowledgement().map_or(closed.at, |given| given.at.min(closed.at));
+        let acknowledged_for = closed.acknowledgement().map(|given| closed.at - given.at.min(closed.at));
+        let end = closed_at(closed) - acknowledged_for.unwrap_or_default();
         self.open = None;
         self.was_inhibited = open.was_inhibited;
         if open.is_held || end <= start {
             return;
         }
-        let period = Period { milliseconds: (end - start).num_milliseconds(), expires_at: later(closed.at, window) };
+        let period =
+            Period { milliseconds: (end - start).num_milliseconds(), expires_at: later(closed_at(closed), window) };
         match self.periods.last_mut() {
             // This limits the size of the record.
             Some(last) if period.expires_at - last.expires_at < TimeDelta::minutes(1) => {

@@ -4,7 +4,7 @@ use chrono::{DateTime, Utc};
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey};
 use tidegate_sink::{Keeps, Profile};
 
-use super::decide::{returns_in_time, was_due};
+use super::decide::{closed_at, returns_in_time, was_due};
 use crate::Timing;
 use crate::lane::{Outbox, Progress};
 
@@ -46,6 +46,7 @@ fn is_needless(progress: Progress<'_>, timing: &Timing, profile: &Profile, now: 
     let Some(closed) = progress.pending_close() else { return false };
     let delivered = progress.delivered();
     let was_brief = progress.is_unseen() && delivered.attempts == 0 && !was_due(closed, timing);
-    let may_return = progress.is_only() && delivered.accepted.is_some() && returns_in_time(closed.at, now, timing);
+    let may_return =
+        progress.is_only() && delivered.accepted.is_some() && returns_in_time(closed_at(closed), now, timing);
     was_brief || !(is_allowed(progress, timing, profile) || may_return)
 }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_event::internal::steady_times;
 use tidegate_event::{IssueEvent, Severity};
 
 use crate::lane::{Fingerprint, Outbox, Purpose, Received};
@@ -25,6 +26,8 @@ pub(super) enum Situation {
         acknowledgement: Option<Fingerprint>,
         /// Whether it is a single issue whose problem has ended.
         is_recovering: bool,
+        /// Whether its message shows a recovery.
+        is_recovered: bool,
     },
     /// All its members are held.
     Held { acknowledgement: Option<Fingerprint>, mute: Option<Fingerprint> },
@@ -61,10 +64,12 @@ pub(super) struct Decision {
 }
 
 impl Limits {
-    pub(super) fn of(outbox: &Outbox) -> Self {
+    pub(super) fn of(outbox: &Outbox, timing: &Timing, is_group: bool) -> Self {
         let profile = outbox.profile();
         let update_interval = outbox.policy().update_interval.unwrap_or(profile.update_interval());
-        Self { update_interval, can_edit: profile.can_edit() }
+        // The end of a member is an update for such a service. Alertmanager collects those for `group_interval`.
+        let collects = timing.group_interval.filter(|_| is_group && profile.has_whole_groups());
+        Self { update_interval: update_interval.max(collects.unwrap_or_default()), can_edit: profile.can_edit() }
     }
 }
 
@@ -98,8 +103,9 @@ pub(super) fn decide(
             let at = if acknowledgement == received.acknowledgement { at } else { now };
             due(purpose, reminder_due(received, situation, timing, now).map_or(at, |reminder| reminder.min(at)))
         }
-        (Some(received), Situation::Open { news: None, has_changed, acknowledgement, .. }) => {
-            let edit = (has_changed && limits.can_edit).then(|| after(received.at, limits.update_interval, now));
+        (Some(received), Situation::Open { news: None, has_changed, acknowledgement, is_recovered, .. }) => {
+            let interval = if is_recovered == received.is_recovered { limits.update_interval } else { Duration::ZERO };
+            let edit = (has_changed && limits.can_edit).then(|| after(received.at, interval, now));
             let is_urgent = acknowledgement != received.acknowledgement || received.mute.is_some();
             let edit = if is_urgent && (limits.can_edit || acknowledgement.is_some()) { Some(now) } else { edit };
             match (reminder_due(received, situation, timing, now), edit) {
@@ -149,7 +155,12 @@ fn after(start: DateTime<Utc>, interval: Duration, now: DateTime<Utc>) -> DateTi
 
 /// Returns when tidegate received an issue. An alert can have begun long before.
 pub(super) fn received_at(issue: &IssueEvent) -> DateTime<Utc> {
-    issue.episode.opened_at().unwrap_or(issue.opened_at)
+    steady_times(issue).received_at
+}
+
+/// Returns the time of a close, by the clock of the pipeline.
+pub(super) fn closed_at(closed: &IssueEvent) -> DateTime<Utc> {
+    steady_times(closed).at
 }
 
 /// Returns when the first message about an issue is due.
@@ -170,7 +181,7 @@ pub(super) fn returns_in_time(ended_at: DateTime<Utc>, returned_at: DateTime<Utc
 /// Returns whether a closed issue has lasted until its first message was due.
 pub(super) fn was_due(closed: &IssueEvent, timing: &Timing) -> bool {
     // Only the end has arrived, so tidegate or the network was down while it fired.
-    let was_missed = closed.at - received_at(closed) <= TimeDelta::milliseconds(1);
-    let start = if was_missed { closed.opened_at } else { received_at(closed) };
-    timing.group_wait.is_zero() || later(start, timing.group_wait) <= closed.at
+    let was_missed = closed_at(closed) - received_at(closed) <= TimeDelta::milliseconds(1);
+    let start = if was_missed { closed_at(closed) - (closed.at - closed.opened_at) } else { received_at(closed) };
+    timing.group_wait.is_zero() || later(start, timing.group_wait) <= closed_at(closed)
 }

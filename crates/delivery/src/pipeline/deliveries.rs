@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 use foldhash::fast::FixedState;
 use tidegate_event::{EpisodeId, Severity};
 
@@ -84,6 +84,17 @@ impl OpenDeliveries {
     /// Sets the [error](Self::error).
     pub fn with_error(self, error: Option<String>) -> Self {
         Self { error, ..self }
+    }
+
+    /// Converts its times from the clock of the pipeline to that of the machine.
+    pub fn shifted(mut self, offset: TimeDelta) -> Self {
+        for delivery in self.all.values_mut() {
+            let due = delivery.due.as_mut().map(|(Due::First(at) | Due::Next(at))| at);
+            for at in delivery.escalates_at.iter_mut().chain(due) {
+                *at = at.checked_add_signed(offset).unwrap_or(*at);
+            }
+        }
+        self
     }
 
     pub(super) fn with_capacity(capacity: usize) -> Self {

@@ -3,12 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
+use tidegate_event::internal::set_within_limit;
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, IssueState, Severity, time};
 use tidegate_sink::Keeps;
 
-use super::decide::{Decision, News, Situation, by_deadline, first_due, received_at, returns_in_time, was_due};
+use super::decide::{
+    Decision, News, Situation, by_deadline, closed_at, first_due, received_at, returns_in_time, was_due,
+};
 use super::ends::Ends;
 use super::group_text::Capacity;
 use super::listings::Listings;
@@ -39,6 +42,8 @@ pub(super) struct Group {
     has_changed: bool,
     /// When a firing member has ended in this run.
     ended_at: Option<DateTime<Utc>>,
+    /// How far the machine's clock is ahead of that of the pipeline.
+    clock_offset: TimeDelta,
 }
 
 impl Group {
@@ -56,6 +61,7 @@ impl Group {
             first_due: None,
             has_changed: false,
             ended_at: None,
+            clock_offset: TimeDelta::zero(),
         }
     }
 
@@ -110,18 +116,18 @@ impl Group {
         self.leave(&issue.key);
         let listing = self.listings.get_mut(&issue.key);
         let is_listed = listing.as_ref().is_some_and(|listing| listing.until.is_none());
-        let is_restored = listing.and_then(|listing| listing.ended_at.replace(issue.at)).is_some();
+        let is_restored = listing.and_then(|listing| listing.ended_at.replace(closed_at(issue))).is_some();
         if is_restored && self.ends.has_record {
             return;
         }
         let mut last_at = self.ends.last_at();
         if !is_held {
-            self.ended_at = self.ended_at.max(Some(issue.at));
+            self.ended_at = self.ended_at.max(Some(closed_at(issue)));
         }
         if self.members.firing_count() == 0 && !is_held {
-            last_at = last_at.max(Some(issue.at));
+            last_at = last_at.max(Some(closed_at(issue)));
         } else if self.members.is_empty() {
-            last_at.get_or_insert(issue.at);
+            last_at.get_or_insert(closed_at(issue));
         }
         let is_due = is_listed || (!is_held && was_due(issue, &self.timing));
         let is_shown = is_due && (self.timing.send_resolved || !self.is_whole);
@@ -162,7 +168,17 @@ impl Group {
         if !self.is_pending(outbox) && !self.is_rejected(outbox) {
             self.listings.confirm(&mut effects.changes);
         }
+        self.follow_clock(outbox.clock_offset);
         advance(&mut GroupThread { group: self, random, effects }, outbox, now)
+    }
+
+    /// Moves the times of its last event with the machine's clock.
+    fn follow_clock(&mut self, offset: TimeDelta) {
+        let step = offset - std::mem::replace(&mut self.clock_offset, offset);
+        if let Some(last) = &mut self.last {
+            last.at = time::truncate(last.at + step);
+            last.opened_at = time::truncate(last.opened_at + step);
+        }
     }
 
     /// Returns the progress of its last event.
@@ -230,6 +246,7 @@ impl Group {
             has_changed: self.has_changed || self.is_pending(outbox),
             acknowledgement: self.members.acknowledgement().map(Fingerprint::of),
             is_recovering: false,
+            is_recovered: self.members.are_recovered(),
         }
     }
 
@@ -257,7 +274,7 @@ impl Group {
         if let Some(last) = self.last.take_if(|last| last.acknowledgement() != acknowledgement.as_ref()) {
             let mut next = last.with_acknowledgement(acknowledgement);
             next.sequence = next.sequence.saturating_add(1);
-            next.at = next.at.max(time::truncate(now));
+            next.at = next.at.max(time::truncate(now + self.clock_offset));
             effects.events.push(next.clone());
             self.last = Some(next);
         }
@@ -268,6 +285,13 @@ impl Group {
     /// Recomputes the times, because the settings may have changed.
     pub(super) fn reset_times(&mut self) {
         self.first_due = None;
+    }
+
+    /// Returns whether a member has joined or risen since the last event.
+    fn has_unlisted_news(&self) -> bool {
+        let latest = self.last.as_ref().map_or(0, |last| last.sequence);
+        self.listings.new_members(&self.members, latest).next().is_some()
+            || self.listings.has_rise(&self.members, latest)
     }
 
     /// Creates the next event, unless the last one has the same content. Returns whether there is a new one.
@@ -282,10 +306,7 @@ impl Group {
                 && last.key.group().is_none_or(|content| Some(content) == event.key.group())
         };
         // A member can join or rise beyond the end of the list.
-        let latest = self.last.as_ref().map_or(0, |last| last.sequence);
-        let has_news = self.listings.new_members(&self.members, latest).next().is_some()
-            || self.listings.has_rise(&self.members, latest);
-        if self.last.as_ref().is_some_and(is_same) && !has_news {
+        if self.last.as_ref().is_some_and(is_same) && !self.has_unlisted_news() {
             return false;
         }
         self.listings.list(&self.members, event.episode, event.sequence, accepted, &mut effects.changes);
@@ -295,7 +316,7 @@ impl Group {
     }
 
     fn next_event(&mut self, random: &mut Random, now: DateTime<Utc>) -> IssueEvent {
-        let now = time::truncate(now);
+        let now = time::truncate(now + self.clock_offset);
         let capacity = Capacity::new(self.is_whole);
         let content = group_text::describe(&self.key, &self.members, self.ends.alerts.make_contiguous(), capacity);
         let episode = self.last.as_ref().map_or_else(|| EpisodeId::new(now, random.bytes()), |last| last.episode);
@@ -303,6 +324,7 @@ impl Group {
         let mut event = event.with_acknowledgement(self.members.acknowledgement().cloned());
         event.cause = content.cause;
         event.remedy = content.remedy;
+        set_within_limit(&mut event.key, self.members.are_recovered());
         if let Some(last) = &self.last {
             event.sequence = last.sequence.saturating_add(1);
             event.opened_at = last.opened_at;
@@ -388,6 +410,9 @@ impl Thread for GroupThread<'_> {
         if decision.purpose == Purpose::ShowResponse {
             group.show_response(outbox, now, effects);
             return Sending::Planned;
+        }
+        if group.has_unlisted_news() {
+            outbox.retry_soon(&group.key, now);
         }
         let is_delivered = group.is_delivered(outbox);
         let follows_rejection = group.is_rejected(outbox) && !group.is_pending(outbox);

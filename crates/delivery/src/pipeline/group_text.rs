@@ -54,6 +54,7 @@ pub(super) fn group_labels(group: &IssueKey) -> Labels {
 /// Converts a member that has closed.
 pub(super) fn ended(member: &IssueEvent) -> GroupedAlert {
     let mut alert = GroupedAlert::from(member);
+    member.title().clone_into(&mut alert.summary);
     alert.expired = member.key.origin() == Origin::Alert && member.stale;
     alert
 }
@@ -64,7 +65,7 @@ pub(super) fn describe(key: &IssueKey, members: &Members, ended: &[GroupedAlert]
     let first = firing.first().or(ended.first());
     let severity = first.map_or(Severity::Info, |alert| alert.severity);
     if is_digest(key) {
-        return describe_digest(key, members, severity);
+        return describe_digest(key, members, ended, severity);
     }
     let is_shared = |of: fn(&GroupedAlert) -> &Labels, name: &Name, value: &Name| {
         ended.iter().all(|alert| of(alert).value(name) == Some(value))
@@ -125,7 +126,7 @@ fn cause(members: &Members, ended: &[GroupedAlert], labels: &Labels, annotations
     };
     let shared = description(annotations);
     let firing_line = |member: &IssueEvent| {
-        let line = line(member.severity.as_str(), &member.label_view(), &member.summary);
+        let line = line(state(member), &member.label_view(), member.title());
         let own =
             if member.key.origin() == Origin::Own { &member.cause } else { description(member.key.annotations()) };
         if own.is_empty() || own == shared { line } else { format!("{line}\n  {}", text::line(own, DESCRIPTION)) }
@@ -152,10 +153,15 @@ fn cause(members: &Members, ended: &[GroupedAlert], labels: &Labels, annotations
     parts.collect::<Vec<_>>().join("\n")
 }
 
-fn describe_digest(key: &IssueKey, members: &Members, severity: Severity) -> Content {
-    let line = |member: &IssueEvent| text::line(&format!("- {}: {}", member.severity, member.summary), LINE);
+fn describe_digest(key: &IssueKey, members: &Members, ended: &[GroupedAlert], severity: Severity) -> Content {
+    let line = |member: &IssueEvent| text::line(&format!("- {}: {}", state(member), member.title()), LINE);
     let count = members.firing_count();
-    let list = lines(members.firing().map(line), count, FIRING + CLOSED);
+    let list = if count == 0 && !ended.is_empty() {
+        let closed_line = |alert: &GroupedAlert| text::line(&format!("- {}", alert.summary), LINE);
+        format!(" The last to close:\n{}", text::list(ended.iter().map(closed_line), LINES, FIRING + CLOSED))
+    } else {
+        lines(members.firing().map(line), count, FIRING + CLOSED)
+    };
     let (summary, cause) = match count {
         0 if members.held_count() > 0 => {
             ("Only muted issues are left".to_owned(), "The other issues of the list are closed.")
@@ -169,6 +175,11 @@ fn describe_digest(key: &IssueKey, members: &Members, severity: Severity) -> Con
     };
     let remedy = "Look for a common cause first, such as the network or a shared disk.".into();
     Content { key: key.clone(), severity, summary, cause: format!("{cause}{list}"), remedy }
+}
+
+/// Returns the word before an open member in a list.
+fn state(member: &IssueEvent) -> &'static str {
+    if member.is_recovered() { "recovered" } else { member.severity.as_str() }
 }
 
 /// Joins the first of `count` lines, up to `limit` characters, and adds the number of the others.

@@ -42,6 +42,11 @@ pub(super) struct Response {
 struct Counts(HashMap<(Name, Name), usize, FixedState>);
 
 impl Members {
+    /// Returns whether members fire, and all of those only wait to close.
+    pub(super) fn are_recovered(&self) -> bool {
+        self.firing_count() > 0 && self.firing().all(IssueEvent::is_recovered)
+    }
+
     /// Adds a member that is not known yet.
     pub(super) fn insert(&mut self, event: &Arc<Event>, placement: &Placement) {
         let Some(issue) = as_issue(event) else { return };

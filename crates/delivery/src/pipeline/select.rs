@@ -5,7 +5,7 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tidegate_event::{Event, EventKind, IssueEvent, IssueKey, Labels, Name, Origin, Resource};
 
-use super::decide::{first_due, received_at, was_due};
+use super::decide::{first_due, was_due};
 use super::is_group;
 use crate::lane::hash;
 use crate::mute::is_about_tidegate;
@@ -31,7 +31,7 @@ impl Selection {
     ///
     /// It counts from the start of this episode. An issue that flaps can escalate earlier.
     pub fn escalates_at(&self, issue: &IssueEvent) -> Option<DateTime<Utc>> {
-        self.escalates_from(received_at(issue))
+        self.escalates_from(issue.episode.opened_at().unwrap_or(issue.opened_at))
     }
 
     /// Returns the end of `escalate_after` if it counts from `start`; `None` without it.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tidegate_event::{Event, IssueEvent, Stability};
 
-use super::decide::{Decision, Situation, by_deadline, first_due};
+use super::decide::{Decision, Situation, by_deadline, closed_at, first_due};
 use super::duplicates::Duplicate;
 use super::thread::{Placement, Sending, Thread, advance};
 use super::{as_issue, closes};
@@ -81,7 +81,7 @@ impl Thread for Single {
     fn situation(&mut self, outbox: &Outbox, now: DateTime<Utc>) -> Situation {
         let acknowledgement = self.last().and_then(IssueEvent::acknowledgement).map(Fingerprint::of);
         match self.last().zip(self.progress(outbox)) {
-            Some((issue, _)) if issue.is_closed() => Situation::Ended(issue.at),
+            Some((issue, _)) if issue.is_closed() => Situation::Ended(closed_at(issue)),
             Some((issue, progress)) if !progress.is_held() => Situation::Open {
                 severity: issue.severity,
                 first_due: by_deadline(first_due(issue, &self.timing(), now), self.placement.deadline),
@@ -89,6 +89,7 @@ impl Thread for Single {
                 has_changed: progress.pending().is_some(),
                 acknowledgement,
                 is_recovering: self.is_recovering(),
+                is_recovered: issue.is_recovered(),
             },
             _ => Situation::Held { acknowledgement, mute: self.mute() },
         }

@@ -7,7 +7,7 @@ use chrono::{DateTime, Utc};
 use foldhash::fast::FixedState;
 use tidegate_event::{Event, IssueEvent, IssueKey};
 
-use super::decide::returns_in_time;
+use super::decide::{closed_at, returns_in_time};
 use super::duplicates::{Duplicate, open_alert};
 use super::incidents::find_cover;
 use super::single::Single;
@@ -189,7 +189,7 @@ fn continued<'a>(issue: &IssueEvent, timing: &Timing, outbox: &'a Outbox, now: D
     let delivered = earlier.delivered();
     let is_open_at_destination = delivered.accepted.is_some() && delivered.order < u64::from(closed.sequence);
     let has_returned = !issue.is_closed() && issue.episode != closed.episode;
-    (is_open_at_destination && has_returned && returns_in_time(closed.at, now, timing)).then_some(earlier)
+    (is_open_at_destination && has_returned && returns_in_time(closed_at(closed), now, timing)).then_some(earlier)
 }
 
 /// Returns whether an issue returns with the severity and texts that the destination had when the `earlier` episode closed.

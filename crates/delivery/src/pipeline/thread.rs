@@ -47,7 +47,8 @@ pub(super) fn advance(thread: &mut impl Thread, outbox: &mut Outbox, now: DateTi
     let received = thread.last().and_then(|last| outbox.progress(last)?.received(last));
     let situation = thread.situation(outbox, now);
     let timing = thread.timing();
-    let decision = decide(received, situation, &timing, Limits::of(outbox), now);
+    let is_group = thread.last().is_some_and(|last| last.key.group().is_some());
+    let decision = decide(received, situation, &timing, Limits::of(outbox, &timing, is_group), now);
     let Some(due) = decision.filter(|decision| decision.at <= now) else {
         thread.wait(decision, outbox, now);
         return decision.map(|decision| decision.at);

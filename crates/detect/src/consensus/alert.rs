@@ -21,24 +21,32 @@ impl Alerts<'_> {
     /// Returns the alert of `cluster-unavailable`.
     pub(super) fn of_outage(&self) -> IssueDetails {
         if let Some(stop) = self.check.commits.stop() {
-            return self.details(&self.state(), stop.cause(), &stop.remedy());
+            return self.details(&self.state(), stop.cause(), &stop.remedy(self.check.is_single_node()));
         }
         let availability = &self.check.availability;
         let faults = self.check.node_faults.iter();
         let rebuilds: Vec<_> = faults.filter(|(_, fault)| matches!(fault, NodeFault::Rebuilding { .. })).collect();
         let Some((first, rebuild)) = rebuilds.first() else {
-            return self.details(&self.state(), availability.cause(), &availability.remedy());
+            return self.details(
+                &self.state(),
+                availability.cause(),
+                &availability.remedy(self.check.is_single_node()),
+            );
         };
         let summary = format!("{}; {}", self.state(), rebuild.headline(first));
         let progress = rebuilds.iter().map(|(node, rebuild)| rebuild.cause(node));
         let cause: Vec<String> = std::iter::once(availability.cause()).chain(progress).collect();
         let remedy = "Do not restart a node that rebuilds its index: it would repeat a part of the work.";
-        self.details(&summary, cause.join(" "), &format!("{remedy} {}", availability.remedy()))
+        self.details(
+            &summary,
+            cause.join(" "),
+            &format!("{remedy} {}", availability.remedy(self.check.is_single_node())),
+        )
     }
 
     pub(super) fn of_node(&self, node: &Name, fault: &NodeFault) -> IssueDetails {
         let summary = format!("{}; {}", fault.headline(node), self.state());
-        self.details(&summary, fault.cause(node), &fault.remedy(node))
+        self.details(&summary, fault.cause(node), &fault.remedy(node, self.check.is_single_node()))
     }
 
     /// Returns the alert about a fault that belongs to no node.

@@ -126,7 +126,7 @@ impl Availability {
     }
 
     /// Returns the next step if the cluster is unavailable.
-    pub(super) fn remedy(&self) -> String {
+    pub(super) fn remedy(&self, is_single_node: bool) -> String {
         let failed = match self {
             Self::Unknown(failed) | Self::NoLeader(NoLeader { failed, .. }) => failed.as_slice(),
             Self::Leader(_) | Self::Leaders(_) => &[],
@@ -139,6 +139,7 @@ impl Availability {
         match failed.first() {
             Some(_) if !silent.is_empty() => failure_remedy(ViewErrorKind::Refused, &silent),
             Some((_, first)) => failure_remedy(first.kind, &nodes_with(&|kind| kind == first.kind)),
+            None if is_single_node => "Check the ClusterSize of the node, and the errors in its log.".to_owned(),
             None => "Check that more than half of the voting members run, and the network between them.".to_owned(),
         }
     }

@@ -66,6 +66,10 @@ impl ConsensusCheck {
         }
     }
 
+    pub(super) fn is_single_node(&self) -> bool {
+        self.states.len() == 1 && self.queried == 1 && !self.lacks_members
+    }
+
     /// Returns whether there is a problem. A single bad round does not open an issue; see
     /// [`with_open_rounds`](crate::ClusterConsensusBuilder::with_open_rounds).
     pub fn is_bad(&self) -> bool {

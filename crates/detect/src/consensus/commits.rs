@@ -78,13 +78,12 @@ impl Stop {
     }
 
     /// Returns the next step.
-    pub(super) fn remedy(&self) -> String {
+    pub(super) fn remedy(&self, is_single_node: bool) -> String {
         let disks = check_disks(&self.nodes);
         match self.cause {
+            _ if is_single_node => format!("{disks} If it does not recover, restart KurrentDB."),
             StopCause::LeaderWriter | StopCause::Leader => {
-                format!(
-                    "{disks} If it does not recover, stop KurrentDB there, so that another node leads. Restart a single node."
-                )
+                format!("{disks} If it does not recover, stop KurrentDB there, so that another node leads.")
             }
             StopCause::FollowerWriters => format!("{disks} Writes continue when a majority of the nodes can flush."),
             StopCause::Replication => format!("{disks} Then check the replication port (1112) of the leader."),

@@ -150,7 +150,8 @@ impl NodeFault {
     }
 
     /// Returns the next step.
-    pub(super) fn remedy(&self, node: &Name) -> String {
+    pub(super) fn remedy(&self, node: &Name, is_single_node: bool) -> String {
+        let keep_others = if is_single_node { "" } else { " Keep the other nodes running." };
         let machine = host(node);
         match self {
             Self::Unreadable { error, .. } => failure_remedy(error.kind, std::slice::from_ref(node)),
@@ -167,10 +168,10 @@ impl NodeFault {
             }
             Self::Rebuilding { .. } => format!(
                 "Do not restart {node}: it would repeat a part of the work. A large database needs hours, and the progress \
-                 pauses during index merges. Keep the other nodes running."
+                 pauses during index merges.{keep_others}"
             ),
             Self::BlockedWriter { .. } => {
-                format!("{} Keep the other nodes running.", check_disks(std::slice::from_ref(node)))
+                format!("{}{keep_others}", check_disks(std::slice::from_ref(node)))
             }
             Self::Unsettled { .. } | Self::Leaderless { .. } | Self::FalseLeader | Self::Restarting { .. } => {
                 format!("Read the errors on {machine}: journalctl -u kurrentdb -p err -n 50")

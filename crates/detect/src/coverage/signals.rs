@@ -60,7 +60,7 @@ impl CoverageTracker {
             }
             TARGET_FAILING => self.set(resource, Need::Target, Supply::Available),
             METRICS_MISSING_REASON if resource.part.is_some() => {
-                self.failing_agent(&resource.without_part(), reason(sample))
+                self.failing_agent(&resource.without_part(), reason(sample));
             }
             SUPPLY => Supply::read(sample).into_iter().for_each(|(need, supply)| self.set(resource, need, supply)),
             _ => {}

@@ -1,14 +1,13 @@
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::{Saved, saved, with_saved};
+use tidegate_event::internal::{RECOVERED, Saved, saved, with_saved};
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Reading, Severity, Stability};
 
 use crate::IssueDetails;
 use crate::kinds::title;
 use crate::ledger::entry::Entry;
 
-/// The ends of the causes of unstable issues.
-pub(crate) const UNSTABLE: &str =
-    " The issue opened again within an hour, so it closes after 15 minutes without the problem.";
+/// The end of the cause of an unstable issue.
+pub const UNSTABLE: &str = " The issue opened again within an hour, so it closes after 15 minutes without the problem.";
 pub(crate) const GONE: &str = " The issue closes in 15 minutes unless the problem returns.";
 
 /// The part of an issue event that can change within an episode.
@@ -20,7 +19,7 @@ pub(super) struct Content {
     pub(super) remedy: Name,
     pub(super) evidence: Vec<Reading>,
     pub(super) stale: bool,
-    /// Without the acknowledgement, which belongs to the episode and not to a finding.
+    /// Without the acknowledgement and the worst state, which belong to the episode and not to a finding.
     pub(super) saved: Saved,
 }
 
@@ -28,8 +27,10 @@ impl Content {
     /// Creates the content of a finding. `notes` follow its cause.
     pub(super) fn of(key: &IssueKey, details: IssueDetails, mut notes: String, is_unstable: bool) -> Self {
         let IssueDetails { severity, summary, cause, remedy, evidence } = details;
-        let mut saved = without_acknowledgement(key);
+        let mut saved = of_finding(key);
         saved.stability = if is_unstable { Stability::Unstable } else { Stability::Steady };
+        let title = saved.within_limit.then(|| title::of(key)).flatten();
+        let summary = title.map_or(summary, |title| format!("{RECOVERED}{title}"));
         if is_unstable {
             notes.push_str(UNSTABLE);
         }
@@ -48,7 +49,7 @@ impl Content {
     pub(super) fn latest(entry: &Entry) -> Self {
         entry.pending.clone().unwrap_or_else(|| {
             let IssueEvent { key, severity, summary, cause, remedy, evidence, stale, .. } = entry.last.clone();
-            Self { severity, summary, cause, remedy, evidence, stale, saved: without_acknowledgement(&key) }
+            Self { severity, summary, cause, remedy, evidence, stale, saved: of_finding(&key) }
         })
     }
 
@@ -56,13 +57,15 @@ impl Content {
     pub(super) fn gone(entry: &Entry, cause: &str) -> Self {
         let mut latest = Self::latest(entry).with_cause(cause.to_owned(), GONE);
         latest.saved.stability = Stability::Recovering;
-        let summary = title::of(&entry.last.key).map_or(latest.summary, |title| format!("Recovered: {title}"));
+        let summary = title::of(&entry.last.key).map_or(latest.summary, |title| format!("{RECOVERED}{title}"));
         Self { summary, stale: false, ..latest }
     }
 
     /// Returns the latest content, marked as stale.
     pub(super) fn stale(entry: &Entry, why: String) -> Self {
-        Self { stale: true, ..Self::latest(entry).with_cause(why, "") }
+        let latest = Self::latest(entry).with_cause(why, "");
+        let summary = latest.summary.strip_prefix(RECOVERED).unwrap_or(&latest.summary).to_owned();
+        Self { stale: true, summary, ..latest }
     }
 
     pub(super) fn equals(&self, event: &IssueEvent) -> bool {
@@ -72,7 +75,7 @@ impl Content {
             && self.cause == event.cause
             && self.remedy == event.remedy
             && self.evidence == event.evidence
-            && self.saved == without_acknowledgement(&event.key)
+            && self.saved == of_finding(&event.key)
     }
 
     /// Creates the first event of an episode.
@@ -93,9 +96,10 @@ impl Content {
     }
 }
 
-fn without_acknowledgement(key: &IssueKey) -> Saved {
+fn of_finding(key: &IssueKey) -> Saved {
     let mut saved = saved(key).clone();
     saved.acknowledgement = None;
+    saved.problem = None;
     saved
 }
 

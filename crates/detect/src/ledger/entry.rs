@@ -1,5 +1,6 @@
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_event::{IssueEvent, IssueState, Severity, Stability};
+use tidegate_event::internal::saved;
+use tidegate_event::{IssueEvent, IssueState, Origin, Severity, Stability, time};
 
 use crate::kinds::title;
 use crate::ledger::content::{self, Content};
@@ -24,6 +25,10 @@ pub(super) struct Entry {
     pub(super) is_unstable: bool,
     /// Since when the problem of an unstable issue is gone, with the cause of the close.
     pub(super) gone: Option<(DateTime<Utc>, String)>,
+    /// Whether an event has shown a recovery. Later ones wait up to 30 s, because the value may be near its limit.
+    pub(super) has_recovered: bool,
+    /// Whether the next finding is an event even if nothing has changed.
+    pub(super) must_repeat: bool,
 }
 
 impl Entry {
@@ -31,7 +36,41 @@ impl Entry {
         let is_unstable = last.stability() != Stability::Steady;
         let gone =
             (last.stability() == Stability::Recovering).then(|| (last.at, content::without_notes(&last).to_owned()));
-        Self { last, emitted_at, pending: None, lower: None, is_unstable, gone }
+        Self {
+            last,
+            emitted_at,
+            pending: None,
+            lower: None,
+            is_unstable,
+            gone,
+            has_recovered: false,
+            must_repeat: false,
+        }
+    }
+
+    /// Moves its times with the machine's clock.
+    pub(super) fn shift(&mut self, step: TimeDelta) {
+        self.emitted_at += step;
+        self.last.at = time::truncate(self.last.at + step);
+        // The start of an alert is by the clock of its sender.
+        let own_step = if self.last.key.origin() == Origin::Own { step } else { TimeDelta::zero() };
+        self.last.opened_at = time::truncate(self.last.opened_at + own_step).min(self.last.at);
+        self.lower.iter_mut().for_each(|(_, since)| *since += step);
+        self.gone.iter_mut().for_each(|(since, _)| *since += step);
+    }
+
+    /// Returns whether a change must not wait for the update interval.
+    pub(super) fn is_urgent(&self, content: &Content) -> bool {
+        let was_within_limit = saved(&self.last.key).within_limit;
+        let shows_recovery = content.saved.within_limit && !self.has_recovered;
+        let has_returned = was_within_limit && !content.saved.within_limit;
+        // Routes and mutes depend on the labels.
+        let has_other_labels = content.saved.extra_labels != *self.last.key.extra_labels();
+        content.severity != self.last.severity
+            || content.stale != self.last.stale
+            || shows_recovery
+            || has_returned
+            || has_other_labels
     }
 
     /// Keeps the severity of the issue until that of the findings has been lower for some time.
@@ -76,7 +115,8 @@ impl Entry {
 
     /// Returns whether the delayed update describes another problem than the last event.
     fn is_reworded(&self) -> bool {
-        let Some(pending) = self.pending.as_ref().filter(|_| title::is_known(&self.last.key)) else { return false };
+        let is_comparable = |pending: &&Content| title::is_known(&self.last.key) || pending.saved.within_limit;
+        let Some(pending) = self.pending.as_ref().filter(is_comparable) else { return false };
         let old = self.last.summary.chars().filter(|letter| letter.is_alphabetic());
         let new = pending.summary.chars().filter(|letter| letter.is_alphabetic());
         !old.eq(new)
@@ -86,6 +126,7 @@ impl Entry {
         let mut latest = Content::latest(self).with_cause(cause, "");
         latest.saved.stability = Stability::Steady;
         latest.saved.reason = None;
+        latest.saved.within_limit = false;
         let summary = title::of(&self.last.key).unwrap_or(latest.summary);
         let content = Content { summary, stale: false, ..latest };
         IssueEvent { state: IssueState::Closed, ..content.into_next(&self.last, at) }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tidegate_event::{Resource, Severity};
+use tidegate_event::Severity;
 
 use super::StalledBuilder;
 use crate::kinds::metrics::{SUBSYSTEM_DOWN, SUBSYSTEM_DOWN_REASON};

@@ -126,8 +126,7 @@ impl Tracked<Series> {
     }
 
     fn measure_while_open(&mut self, rules: &Rules, quotient: Quotient, at: i64, was_unknown: bool) -> Verdict {
-        // A number of things is never below zero.
-        let is_below = quotient.value < rules.close.limit || (quotient.value == 0.0 && rules.close.limit == 0.0);
+        let is_below = rules.closes(quotient.value);
         if !is_below && !self.state.is_exempt(at) {
             self.state.sequence.end();
         } else if is_below && self.state.sequence.extend(at, rules.close.span) {

@@ -11,7 +11,7 @@ mod state;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
 use tidegate_delivery::{
     BatchLane, Events, Inhibitions, Integration, Mute, OpenDeliveries, Pipeline, Recipient, RemovedIntegrations,
@@ -54,6 +54,10 @@ pub(super) struct Integrations {
     lease: LeaseWatch,
     /// The node that stands for the shard in the keys of groups.
     shard: Option<Name>,
+    /// The name that distinguishes its alerts in a pager from those of other routers.
+    agent: Option<Name>,
+    /// How far the machine's clock is ahead of the steady one.
+    clock_offset: TimeDelta,
     random: Random,
     /// The number of the last settings of an integration.
     settings: u64,
@@ -88,6 +92,8 @@ impl Integrations {
             sink_runtime: parts.sink_runtime.clone(),
             lease: parts.lease.clone(),
             shard,
+            agent: parts.agent.take(),
+            clock_offset: TimeDelta::zero(),
             random: parts.random.fork(),
             settings: 0,
             removed: removed.map_err(|error| failed("cannot read old integrations", error))?,
@@ -122,6 +128,11 @@ impl Integrations {
     /// Adds an event of an issue for the next run of the pipeline.
     pub(super) fn observe(&mut self, event: IssueEvent) {
         self.pipeline.observe(event);
+    }
+
+    pub(super) fn step_clock(&mut self, step: TimeDelta) {
+        self.clock_offset += step;
+        self.all.values_mut().for_each(|state| state.alerts.set_clock_offset(self.clock_offset));
     }
 
     /// Sets the mutes in effect, with the earliest end first.
@@ -251,7 +262,7 @@ impl Integrations {
 
     /// Opens and closes the issues of unavailable integrations.
     pub(super) fn check(&mut self, now: DateTime<Utc>) -> Effects {
-        Effects::of_reports(self.all.values_mut().filter_map(|state| sink_issue::check(state, now)))
+        Effects::of_reports(self.all.values_mut().filter_map(|state| sink_issue::check(state, now, self.clock_offset)))
     }
 
     /// Limits the memory of the lanes. Returns the changes of dead letters and history.
@@ -304,7 +315,9 @@ impl Integrations {
     }
 
     pub(super) fn deliveries(&self) -> BTreeMap<Name, OpenDeliveries> {
-        let deliveries = |state: &IntegrationState| state.pipeline.deliveries(&state.alerts).with_error(state.error());
+        let deliveries = |state: &IntegrationState| {
+            state.pipeline.deliveries(&state.alerts).with_error(state.error()).shifted(self.clock_offset)
+        };
         self.all.iter().map(|(name, state)| (name.clone(), deliveries(state))).collect()
     }
 
@@ -322,7 +335,7 @@ impl Integrations {
     }
 
     pub(super) fn status(&self) -> Vec<IntegrationStatus> {
-        self.all.values().map(IntegrationState::status).collect()
+        self.all.values().map(|state| state.status().shifted(self.clock_offset)).collect()
     }
 
     /// Starts no more deliveries. Returns whether the running ones have ended.

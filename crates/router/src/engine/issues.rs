@@ -20,7 +20,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Clock;
 use tidegate_delivery::{
     Notifications, OpenDeliveries, Record, RouterError, SavedEvents, Standing, is_group, issue_changed,
@@ -28,7 +28,7 @@ use tidegate_delivery::{
 };
 use tidegate_detect::internal::CoverageTracker;
 use tidegate_detect::{Condition, Detector, Finding, IssueDetails, Ledger, Ratios, RuleStatus};
-use tidegate_event::internal::SUPPLY;
+use tidegate_event::internal::{SUPPLY, set_problem};
 use tidegate_event::{
     EpisodeId, Event, IssueEvent, IssueKey, Name, Notification, Origin, Resource, Sample, Severity, Signal,
 };
@@ -119,6 +119,9 @@ impl Issues {
             ledger.restore_close(issue);
         }
         ledger.restore(issues.filter(|issue| !issue.is_closed() && !is_group(&issue.key)).cloned());
+        if progress.is_old() {
+            ledger.repeat_open();
+        }
         Ok(Self {
             clock: Arc::clone(&parts.clock),
             shard: Shard::new(parts.shard.as_deref(), &ledger),
@@ -307,6 +310,17 @@ impl Issues {
         self.apply_findings(&mut effects);
         effects.events.extend(self.ledger.tick(now));
         effects
+    }
+
+    pub(super) fn step_clock(&mut self, step: TimeDelta) {
+        self.ledger.step_clock(step);
+    }
+
+    /// Adds the worst state of its episode to each event that reports a recovery.
+    pub(super) fn add_problems(&self, events: &mut [IssueEvent]) {
+        for event in events.iter_mut().filter(|event| event.is_closed() || event.is_recovered()) {
+            set_problem(event, self.recaps.problem(event.episode));
+        }
     }
 
     /// Closes the alerts that were not sent again, and the issue for refused ones.

@@ -6,6 +6,7 @@
 //!
 //! Each part of the engine owns its state, and returns [`Effects`]. Only the engine passes them on.
 
+mod clocks;
 mod effects;
 mod error_text;
 mod freezes;
@@ -22,7 +23,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_base::Clock;
 use tidegate_delivery::{later, sooner};
 use tidegate_event::internal::is_only_for_detectors;
 use tidegate_event::{Event, Name, Signal};
@@ -30,6 +30,7 @@ use tidegate_source::Intake;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, MissedTickBehavior};
 
+use self::clocks::Clocks;
 use self::effects::Effects;
 use self::freezes::Freezes;
 use self::integrations::{Finished, Integrations};
@@ -52,7 +53,7 @@ pub(crate) struct Engine {
     integrations: Integrations,
     listeners: Listeners,
     storage: Storage,
-    clock: Arc<dyn Clock>,
+    clocks: Clocks,
     lease: LeaseWatch,
     freezes: Freezes,
     /// Whether it keeps the issues that its configuration does not cover.
@@ -137,12 +138,12 @@ impl Engine {
         self.save_progress(true);
         self.storage.add(self.issues.take_review());
         let mut end = self.storage.end_of_bulk().await;
-        let deadline = later(self.clock.now(), grace);
+        let deadline = later(self.clocks.steady.now(), grace);
         self.integrations.begin_stop();
         let mut delivered_at = None;
         loop {
             let wake = self.act();
-            let now = self.clock.now();
+            let now = self.clocks.steady.now();
             end = end.map(|end| end.max(self.storage.written_to()));
             if now >= deadline || self.integrations.is_flushed(end, now) {
                 let is_written = self.storage.is_saved() && !self.storage.has_unwritten_lines();
@@ -162,7 +163,7 @@ impl Engine {
             let context = "the router was stopped while a store failed; unacknowledged events are not saved";
             return Err(self.stop_error(RouterErrorKind::Store, context));
         }
-        Ok(self.integrations.leftover(end, self.clock.now()))
+        Ok(self.integrations.leftover(end, self.clocks.steady.now()))
     }
 
     fn stop_error(&self, kind: RouterErrorKind, context: &str) -> RouterError {
@@ -175,6 +176,7 @@ impl Engine {
             return;
         }
         self.issues.take_reports(&mut effects);
+        self.issues.add_problems(&mut effects.events);
         self.storage.add(effects.changes);
         for event in effects.events.iter().chain(&effects.group_events) {
             self.storage.add(self.issues.record(event, self.integrations.standings_at_close(event)));
@@ -205,14 +207,14 @@ impl Engine {
     fn act(&mut self) -> Instant {
         // Before the write, so that its results are saved with the issues that have caused them.
         let (effects, next_run) =
-            self.integrations.decide(self.issues.ledger(), self.storage.saves().durable, self.clock.now());
+            self.integrations.decide(self.issues.ledger(), self.storage.saves().durable, self.clocks.steady.now());
         self.apply(effects);
         self.storage.write(|number, changes| {
             self.integrations.take_changes(number, changes);
             // The positions are last: a store that applies changes one by one then repeats events instead of losing them.
             changes.extend(self.sources.take_positions());
         });
-        let now = self.clock.now();
+        let now = self.clocks.steady.now();
         self.storage.complete_paced(now, |name| self.integrations.read_to(name, now));
         let wake = sooner(next_run, self.send(now)).map(|at| Instant::now() + (at - now).to_std().unwrap_or_default());
         let hour = Instant::now() + Duration::from_hours(1);
@@ -235,7 +237,7 @@ impl Engine {
             Settled::Saved => {
                 self.confirm_saved_requests();
                 // The saved events go out before the pipeline replaces them by later ones.
-                self.send(self.clock.now());
+                self.send(self.clocks.steady.now());
             }
             Settled::NotSaved => self.refuse_unsaved_requests(),
             Settled::Appended(marks) => self.step(|engine| engine.sources.share_positions(marks)),
@@ -243,9 +245,11 @@ impl Engine {
     }
 
     fn tick(&mut self) {
-        let now = self.clock.now();
+        self.follow_clock();
+        let now = self.clocks.steady.now();
+        let date = self.clocks.machine.now();
         // First, so that the pipeline has seen each close while its mute was in effect.
-        self.mutes.end_resolved(self.issues.ledger(), now);
+        self.mutes.end_resolved(self.issues.ledger(), date);
         if self.lease.is_required()
             && let Some(frozen_at) = self.freezes.tick(now)
         {
@@ -253,14 +257,15 @@ impl Engine {
         }
         self.storage.merge_unsaved(now);
         if self.storage.has_room() {
-            self.step(|engine| engine.issues.tick(engine.freezes.is_catching_up(), now));
-            self.step(|engine| engine.sources.check(now));
+            let is_catching_up = self.freezes.is_catching_up() || self.clocks.is_catching_up();
+            self.step(|engine| engine.issues.tick(is_catching_up, date));
+            self.step(|engine| engine.sources.check(date));
             self.step(|engine| engine.integrations.check(now));
             self.step(|engine| engine.listeners.check());
-            self.step(|engine| engine.issues.check_alerts(now));
+            self.step(|engine| engine.issues.check_alerts(date));
             self.save_progress(false);
         } else {
-            self.issues.postpone_alerts(now);
+            self.issues.postpone_alerts(date);
         }
         if self.lease.is_valid() {
             let has_issue = self.issues.has_own(store_issue::key());
@@ -270,9 +275,19 @@ impl Engine {
         self.check_mutes();
         self.storage.add_later(self.integrations.clean_up(now));
         self.storage.add_later(self.issues.take_review());
-        self.storage.add_later(self.issues.expire(|issue, episode| self.integrations.needs(issue, episode), now));
+        self.storage.add_later(self.issues.expire(|issue, episode| self.integrations.needs(issue, episode), date));
         self.storage.delete_lines(self.integrations.delivered_to());
         self.storage.probe_state(now);
+    }
+
+    /// Passes a step of the machine's clock to the components.
+    fn follow_clock(&mut self) {
+        let Some(step) = self.clocks.take_step() else { return };
+        tracing::warn!(seconds = step.num_seconds(), "the machine's clock was set, or the machine was suspended");
+        self.issues.step_clock(step);
+        self.sources.step_clock(step);
+        self.integrations.step_clock(step);
+        self.storage.add_later(self.mutes.step_clock(step));
     }
 
     /// Saves the progress of the detectors. Not while the state fails, because the reserve is for issues.
@@ -284,7 +299,7 @@ impl Engine {
 
     /// Removes the mutes that have ended. If others are active than before, updates the pipeline.
     fn check_mutes(&mut self) {
-        let now = self.clock.now();
+        let now = self.clocks.machine.now();
         let is_changing = |id: &Name| self.storage.unsaved_mute_changes().any(|change| change.id() == id);
         let checked = self.mutes.check(now, is_changing);
         self.storage.add_later(checked.changes);
@@ -317,6 +332,7 @@ impl Engine {
 impl Engine {
     /// Processes an input. Its effects are saved together.
     fn take(&mut self, input: Input) {
+        self.follow_clock();
         let mut lines = Lines::default();
         match input {
             Input::Intake { source, intake, room } => {
@@ -329,7 +345,7 @@ impl Engine {
             }
             Input::Alerts { alerts, refused, ack, room: _room } => {
                 let (effects, refusal) = self.issues.take_alerts(&alerts);
-                self.sources.note_alerts(self.clock.now());
+                self.sources.note_alerts(self.clocks.machine.now());
                 self.apply(effects);
                 // The caller may not wait any more.
                 let _ = refused.send(refusal);
@@ -338,12 +354,12 @@ impl Engine {
             Input::Closed { source, error, resume } => {
                 if let Some(error) = error {
                     self.issues.coverage_tracker().set_unavailable(&self.sources.name(Some(source)));
-                    self.step(|engine| engine.sources.failed(source, &error, engine.clock.now()));
+                    self.step(|engine| engine.sources.failed(source, &error, engine.clocks.machine.now()));
                 }
                 // The source task may have ended.
                 let _ = resume.send(self.sources.cursor(source));
             }
-            Input::Up { source } => self.sources.opened(source, self.clock.now()),
+            Input::Up { source } => self.sources.opened(source, self.clocks.machine.now()),
             Input::Ended { source } => self.step(|engine| engine.sources.ended(source)),
         }
         self.storage.add_lines(lines);
@@ -352,7 +368,7 @@ impl Engine {
     fn take_intake(&mut self, source: Option<usize>, intake: Intake, lines: &mut Lines) {
         let subscribers = self.integrations.pace_setters(&intake);
         if let Some(source) = source {
-            self.sources.note_failures(source, &intake.signals, self.clock.now());
+            self.sources.note_failures(source, &intake.signals, self.clocks.machine.now());
         }
         self.issues.coverage_tracker().observe(&self.sources.name(source), &intake.signals);
         for signal in intake.signals {
@@ -363,7 +379,7 @@ impl Engine {
             lines.events.clear();
         }
         if let Some(source) = source {
-            self.sources.note_intake(source, lines, is_tracked, self.clock.now());
+            self.sources.note_intake(source, lines, is_tracked, self.clocks.machine.now());
         }
         if let Some((source, cursor)) = source.zip(intake.cursor) {
             self.step(|engine| engine.sources.advance(source, cursor, lines, engine.storage.has_unwritten_lines()));
@@ -392,7 +408,7 @@ impl Engine {
                 let Some((changes, forgotten)) = self.issues.take_notification(&notification) else { return };
                 self.storage.add(changes);
                 let notification = Arc::new(Event::Notification(notification));
-                self.storage.add_later(self.integrations.offer(&notification, forgotten, self.clock.now()));
+                self.storage.add_later(self.integrations.offer(&notification, forgotten, self.clocks.steady.now()));
             }
             Signal::Retired { .. } | Signal::Restored { .. } => {
                 self.step(|engine| engine.sources.update_resting(engine.issues.ledger()));

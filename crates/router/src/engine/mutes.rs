@@ -186,6 +186,23 @@ impl Mutes {
         }
     }
 
+    /// Moves the mutes that began at their creation back with the machine's clock. Returns the changes to save.
+    ///
+    /// The end of a silence is a date from outside. A step forward may be a suspend, which must not prolong a mute.
+    pub(super) fn step_clock(&mut self, step: TimeDelta) -> Vec<Change> {
+        let began_at_once = |mute: &&mut Mute| mute.start <= mute.created_at;
+        let mut changes = Vec::new();
+        for mute in self.saved.values_mut().filter(|_| step < TimeDelta::zero()).filter(began_at_once) {
+            mute.start += step;
+            mute.created_at += step;
+            if !mute.is_silence() {
+                mute.end += step;
+            }
+            changes.push(mute.save());
+        }
+        changes
+    }
+
     pub(super) fn windows(&self) -> &[MuteWindow] {
         &self.windows
     }

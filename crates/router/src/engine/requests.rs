@@ -109,7 +109,7 @@ impl Engine {
     }
 
     fn change_mute(&mut self, change: MuteChange) -> Result<Requested, RouterError> {
-        self.mutes.validate(&change, self.storage.unsaved_mute_changes(), self.clock.now())?;
+        self.mutes.validate(&change, self.storage.unsaved_mute_changes(), self.clocks.machine.now())?;
         self.storage.check_state(MUTES_STAY)?;
         self.storage.add([change.record()]);
         Ok(Requested::Mute(change))
@@ -118,13 +118,13 @@ impl Engine {
     fn mute_episode(&mut self, request: &EpisodeMute) -> Result<Requested, RouterError> {
         let ledger = self.issues.ledger();
         let firing = self.integrations.issues_of(request.episode, request.scope, ledger);
-        let change = self.mutes.of_episode(request, firing, ledger, self.clock.now())?;
+        let change = self.mutes.of_episode(request, firing, ledger, self.clocks.machine.now())?;
         self.change_mute(change)
     }
 
     fn acknowledge(&mut self, episodes: &Episodes, change: &AcknowledgementChange) -> Result<Requested, RouterError> {
         let mut issues = self.integrations.select(episodes, change.origin(), self.issues.ledger())?;
-        change.validate(self.clock.now())?;
+        change.validate(self.clocks.machine.now())?;
         self.storage.check_state(ACKNOWLEDGEMENT_STAYS)?;
         self.step(|engine| engine.issues.acknowledge(&mut issues, change));
         Ok(Requested::Acknowledgement(issues))
@@ -146,7 +146,7 @@ impl Engine {
         let mut replies = Vec::new();
         while let Some((requested, reply)) = self.storage.pop_saved_request() {
             if let Requested::Mute(change) = requested {
-                self.storage.add(self.mutes.apply(change, self.clock.now()));
+                self.storage.add(self.mutes.apply(change, self.clocks.machine.now()));
             }
             replies.push(reply);
         }
@@ -181,7 +181,7 @@ impl Engine {
             coverage: self.issues.coverage(),
             sources: self.sources.status(),
             integrations: self.integrations.status(),
-            mutes: self.mutes.list(self.clock.now()),
+            mutes: self.mutes.list(self.clocks.machine.now()),
             windows: self.mutes.windows().to_vec(),
             expired_silences: self.mutes.expired(),
             inhibitions: self.integrations.inhibitions().clone(),

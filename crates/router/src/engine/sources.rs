@@ -345,6 +345,14 @@ impl Sources {
         }
     }
 
+    /// Moves the times of the last data with the machine's clock, so that the step is no silence.
+    pub(super) fn step_clock(&mut self, step: TimeDelta) {
+        let of_alerts = self.alerts.iter_mut().map(|alerts| &mut alerts.last_data_at);
+        for at in self.all.iter_mut().map(|source| &mut source.last_data_at).chain(of_alerts).flatten() {
+            *at += step;
+        }
+    }
+
     fn named(&mut self, name: &str) -> Option<&mut SourceState> {
         self.all.iter_mut().find(|source| *source.name == *name)
     }

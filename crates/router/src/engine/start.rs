@@ -2,10 +2,12 @@
 
 use std::sync::Arc;
 
+use tidegate_base::Clock;
 use tidegate_delivery::{Events, Integration, RouterError, SavedEvents, migrate, store_error as failed};
 use tidegate_event::Name;
 
 use super::Engine;
+use super::clocks::Clocks;
 use super::freezes::Freezes;
 use super::integrations::Integrations;
 use super::issues::Issues;
@@ -22,7 +24,9 @@ impl Engine {
     /// # Errors
     /// When the state cannot be read.
     pub(crate) async fn start(mut parts: RouterBuilder, handle: Handle) -> Result<Self, RouterError> {
-        let stores = open_stores(&mut parts).await?;
+        let clocks = Clocks::new(&parts.clock);
+        parts.clock = Arc::clone(&clocks.machine);
+        let stores = open_stores(&mut parts, Arc::clone(&clocks.steady)).await?;
         let unreadable = |error| failed("cannot read the open issues", error);
         let mut saved = SavedEvents::load(&*stores.state).await.map_err(unreadable)?;
         let issues = Issues::load(&mut parts, Arc::clone(&handle.detected), &mut saved).await?;
@@ -50,7 +54,7 @@ impl Engine {
                 parts.random,
             ),
             storage,
-            clock: parts.clock,
+            clocks,
             lease: parts.lease,
             freezes: Freezes::default(),
             is_takeover: parts.is_takeover,
@@ -104,8 +108,8 @@ impl Engine {
 }
 
 /// Identifies the bulk log, and converts a state of format 1.
-async fn open_stores(parts: &mut RouterBuilder) -> Result<Stores, RouterError> {
-    let (bulk, state, clock) = (Arc::clone(&parts.bulk), Arc::clone(&parts.state), Arc::clone(&parts.clock));
+async fn open_stores(parts: &mut RouterBuilder, clock: Arc<dyn Clock>) -> Result<Stores, RouterError> {
+    let (bulk, state) = (Arc::clone(&parts.bulk), Arc::clone(&parts.state));
     let bulk_number = number_of(&*bulk, &parts.random, &*clock).await;
     let bulk_number = bulk_number.map_err(|error| failed("cannot read the log of logs and metrics", error))?;
     if let Some(journal) = parts.journal.take() {

@@ -17,7 +17,9 @@ use std::fmt::Debug;
 use std::sync::Mutex;
 use std::thread;
 
-use self::schedule::{Round, Schedule};
+use tidegate_base::Random;
+
+use self::schedule::{Extra, Round, Schedule, Step, pick};
 
 /// The number of seeds, unless `TIDEGATE_SEEDS` sets another one.
 const SEEDS: u64 = 300;
@@ -51,6 +53,27 @@ enum Action {
 fn router_sends_the_messages_of_the_model() {
     if let Some(seed) = first_failing_seed(|seed| agrees(&Schedule::random(seed))) {
         panic!("seed {seed}\n{}", report(&minimise(Schedule::random(seed), agrees)));
+    }
+}
+
+#[test]
+fn steps_of_the_clock_change_no_message() {
+    let with_steps = |seed: u64| {
+        let mut random = Random::seeded(!seed);
+        Schedule::random(seed).without_dates(|| Step::Extra(Extra::SetClock(pick(&mut random, &[-24, -1, 1, 24]))))
+    };
+    let without_steps = |schedule: &Schedule| {
+        let steps = schedule.steps.iter().map(|step| if matches!(step, Step::Extra(_)) { Step::Wait } else { *step });
+        driver::run(&Schedule { steps: steps.collect(), ..schedule.clone() })
+    };
+    let passes = |schedule: &Schedule| driver::run(schedule) == without_steps(schedule);
+    if let Some(seed) = first_failing_seed(|seed| passes(&with_steps(seed))) {
+        let schedule = minimise(with_steps(seed), passes);
+        panic!(
+            "seed {seed}\n{schedule}right:\n{}router:\n{}",
+            lines(without_steps(&schedule)),
+            lines(driver::run(&schedule))
+        );
     }
 }
 

@@ -2,12 +2,13 @@
 
 use chrono::TimeDelta;
 use tidegate_event::{Event, EventKind, LogRecord, Signal};
-use tidegate_router::{Integration, Policy, Subscription};
-use tidegate_sink::Profile;
+use tidegate_router::{Integration, Policy, Route, RouteSettings, Subscription};
+use tidegate_sink::{Keeps, Profile};
 use tidegate_store::Space;
 
+use crate::alerts::{alert, submit};
 use crate::mock_sink::{MockSink, Response};
-use crate::world::{Running, World, integration, resource, run, wait};
+use crate::world::{Running, World, integration, issues_and_notifications, resource, run, wait};
 
 async fn start() -> (World, MockSink, Running) {
     let (world, sink) = (World::new(), MockSink::new("ops"));
@@ -182,4 +183,35 @@ async fn a_large_backlog_of_old_invalid_lines_does_not_block_new_ones() {
     assert_eq!(sink.accepted(), good);
     wait(1_000).await;
     assert!(!is_reported(&router).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_close_and_the_next_episode_arrive_in_order_whenever_the_rejections_end() {
+    for rejections in 1..12 {
+        let (world, sink) = (World::new(), MockSink::with(Profile::new("pager").with_keeps(Keeps::Alerts)));
+        let router = run(world.router().with_steady_issues(false).with_integration(integration("ops", &sink))).await;
+        sink.next([Response::Accept]).next(vec![Response::Reject; rejections]);
+        for level in [0.9, 0.1, 0.9] {
+            router.publish(world.level("a", level)).await;
+            wait(1).await;
+        }
+        wait(120).await;
+        let accepted = sink.accepted();
+        assert_eq!(accepted[accepted.len() - 2..], ["level a closed", "level a open"], "{rejections}");
+        assert_eq!(letters(&world), 0, "{rejections}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_new_member_does_not_wait_for_the_retry_of_its_group() {
+    let (world, sink) = (World::new(), MockSink::new("ops"));
+    let route = Route::default().with_settings(RouteSettings::new().with_group_by(["alertname"]));
+    let grouped = Integration::new("ops", sink.clone(), issues_and_notifications().with_route(route));
+    let router = run(world.router().with_integration(grouped)).await;
+    sink.always(Response::Reject);
+    submit(&router, &[&alert(&world, "Down", "a", "")]).await;
+    wait(165).await;
+    let before = sink.calls().len();
+    submit(&router, &[&alert(&world, "Down", "b", "")]).await;
+    assert_eq!(sink.calls().len(), before + 2, "the full and the plain text");
 }

@@ -2,6 +2,7 @@
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_detect::{Condition, Finding, IssueDetails, Ledger};
+use tidegate_event::internal::set_within_limit;
 use tidegate_event::{Labels, Reading, Resource, Sample, Severity, figure};
 
 use super::Limit;
@@ -108,7 +109,10 @@ impl Settings {
         let severity = if is_critical { Severity::Critical } else { self.alert.severity() };
         let remedy = format!("Find out why the value has changed. If it is normal, adjust rule {name}.");
         let details = IssueDetails::new(severity, summary).with_cause(cause).with_remedy(remedy);
-        self.open(resource, &series.labels, details.with_evidence([reading]), began, at)
+        let mut finding = self.open(resource, &series.labels, details.with_evidence([reading]), began, at);
+        let closes = matches!(self.trigger, Trigger::Limit { close, .. } if close.is_met(value.number));
+        set_within_limit(&mut finding.key, closes && !value.is_partial);
+        finding
     }
 
     pub(super) fn cleared(&self, series: &Series, value: Value, at: i64) -> Finding {

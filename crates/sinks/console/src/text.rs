@@ -40,12 +40,13 @@ impl Text {
         let severity = self.palette.severity(issue.severity);
         let (state, style) = match (issue.is_closed(), issue.stale) {
             (true, _) => ("CLOSED", self.palette.closed()),
+            (false, _) if is_update && issue.is_recovered() => ("UPDATED", self.palette.closed()),
             (false, _) if issue.notice() == Some(Notice::Reminder) => ("REMINDER", severity),
             (false, _) if is_update && issue.acknowledgement().is_some() => ("ACKED", self.palette.headline()),
             (false, true) => ("STALE", severity),
             (false, false) => (if is_update { "UPDATED" } else { "OPEN" }, severity),
         };
-        let severity = if issue.is_closed() { Style::new() } else { severity };
+        let severity = if issue.is_closed() || issue.is_recovered() { Style::new() } else { severity };
         head(issue.at, (state, style), (issue.severity.as_str(), severity), out);
         let (summary, headline) = (escape(&issue.summary), self.palette.headline());
         // Writing to a String cannot fail.
@@ -68,7 +69,7 @@ impl Text {
         if issue.stale && !issue.is_closed() {
             self.field("stale", IssueEvent::STALE_NOTE, out);
         }
-        if !issue.remedy.is_empty() && !issue.is_closed() {
+        if !issue.remedy.is_empty() && !issue.is_closed() && !issue.is_recovered() {
             self.field("remedy", &issue.remedy, out);
         }
         if let Some(command) = issue.guide_command().filter(|_| !issue.is_closed()) {
@@ -97,9 +98,9 @@ impl Text {
     }
 
     fn evidence(self, issue: &IssueEvent, out: &mut String) {
-        let names: Vec<_> = issue.evidence.iter().map(|reading| escape(&reading.name)).collect();
+        let names: Vec<_> = issue.shown_evidence().iter().map(|reading| escape(&reading.name)).collect();
         let widest = names.iter().map(|name| name.chars().count()).max().unwrap_or(0);
-        for (line, (name, reading)) in names.iter().zip(&issue.evidence).enumerate() {
+        for (line, (name, reading)) in names.iter().zip(issue.shown_evidence()).enumerate() {
             let label = if line == 0 { "measured" } else { "" };
             self.label(label, out);
             let _ = writeln!(out, "{name:widest$}  {}", escape(&figure::reading(reading)));

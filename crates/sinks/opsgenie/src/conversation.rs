@@ -150,7 +150,7 @@ impl<'a> Conversation<'a> {
     /// Starts a conversation. Returns `None` for an event that is not an issue.
     pub(crate) fn new(delivery: &'a Delivery, fields: &'a FieldValues, context: Context<'a>) -> Option<Self> {
         let Event::Issue(issue) = &*delivery.event else { return None };
-        let alias = issue.key.id();
+        let alias = issue.key.pager_id();
         let receipt = delivery.prior.as_ref().and_then(|receipt| receipt.read::<AlertReceipt>().ok());
         let prior = receipt.filter(|receipt| receipt.alias == alias);
         let has_other_key =

@@ -32,7 +32,7 @@ const READINGS: usize = 20;
 pub(crate) fn create(issue: &IssueEvent, fields: &FieldValues) -> Value {
     let mut body = json!({
         "message": message(issue),
-        "alias": issue.key.id(),
+        "alias": issue.key.pager_id(),
         "description": description(issue),
         "priority": fields::priority(issue, fields),
         "tags": tags(issue, fields),
@@ -152,7 +152,7 @@ fn paragraphs<const N: usize>(texts: [String; N]) -> String {
 fn measurements(issue: &IssueEvent) -> String {
     let shown =
         |reading: &Reading| format!("- {}: {}", line(&reading.name, NAME), line(&figure::reading(reading), NAME));
-    text::list(issue.evidence.iter().map(shown), READINGS, MEASUREMENTS)
+    text::list(issue.shown_evidence().iter().map(shown), READINGS, MEASUREMENTS)
 }
 
 fn footer(issue: &IssueEvent) -> String {

@@ -78,7 +78,7 @@ fn resolve_key(dedup_key: String) -> Map<String, Value> {
 /// Returns the issue's ID. An issue without kind and resource has an empty ID, which PagerDuty rejects, so it gets a fixed
 /// key.
 pub(crate) fn dedup_key(key: &IssueKey) -> String {
-    first([key.id(), "tidegate:nameless".to_owned()])
+    first([key.pager_id(), "tidegate:nameless".to_owned()])
 }
 
 /// Returns a hash that distinguishes the alerts of two routing keys. It must never change, and is too short to reveal the key.
@@ -147,7 +147,7 @@ fn first<const N: usize>(texts: [String; N]) -> String {
 fn readings(issue: &IssueEvent) -> String {
     let shown =
         |reading: &Reading| line(&format!("{}: {}", line(&reading.name, NAME), figure::reading(reading)), 2 * NAME);
-    list(issue.evidence.iter().map(shown), MAX_READINGS, LONG)
+    list(issue.shown_evidence().iter().map(shown), MAX_READINGS, LONG)
 }
 
 #[cfg(test)]

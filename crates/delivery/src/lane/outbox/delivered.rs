@@ -13,6 +13,15 @@ use crate::lane::hash;
 pub(crate) struct Delivered {
     /// A delivery was accepted, or may have been applied.
     pub(crate) is_seen: bool,
+    /// The destination may have something else than the last accepted event.
+    #[serde(skip)]
+    pub(crate) is_in_doubt: bool,
+    /// The last accepted event shows a recovery.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_recovered: bool,
+    /// The hash of the router's name in the ID of the alert.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) agent: Option<u32>,
     /// The order of the last event that was passed to the sink.
     pub(crate) order: u64,
     /// The severity and time of the last accepted event.
@@ -73,6 +82,7 @@ pub(crate) struct Received {
     pub(crate) raised_at: Option<DateTime<Utc>>,
     pub(crate) acknowledgement: Option<Fingerprint>,
     pub(crate) mute: Option<Fingerprint>,
+    pub(crate) is_recovered: bool,
 }
 
 /// The hash of an acknowledgement or a mute, to detect a change.
@@ -88,8 +98,8 @@ impl Delivered {
     pub(super) fn received(&self) -> Option<Received> {
         let (_, at) = self.accepted?;
         let notified_at = self.notified_at.unwrap_or(at);
-        let Self { raised_at, acknowledgement, mute, .. } = *self;
-        Some(Received { severity: self.severity(), at, notified_at, raised_at, acknowledgement, mute })
+        let Self { raised_at, acknowledgement, mute, is_recovered, .. } = *self;
+        Some(Received { severity: self.severity(), at, notified_at, raised_at, acknowledgement, mute, is_recovered })
     }
 }
 
@@ -97,7 +107,15 @@ impl Received {
     /// Returns the state after a notification with this event.
     pub(super) fn of(issue: &IssueEvent, at: DateTime<Utc>) -> Self {
         let acknowledgement = issue.acknowledgement().map(Fingerprint::of);
-        Self { severity: Some(issue.severity), at, notified_at: at, raised_at: None, acknowledgement, mute: None }
+        Self {
+            severity: Some(issue.severity),
+            at,
+            notified_at: at,
+            raised_at: None,
+            acknowledgement,
+            mute: None,
+            is_recovered: issue.is_recovered(),
+        }
     }
 }
 

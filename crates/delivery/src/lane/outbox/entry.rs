@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use tidegate_event::{Acknowledgement, EpisodeId, Event, IssueEvent, IssueKey, Name};
 use tidegate_store::{Change, Space, StoreError};
 
+use super::overtaking::Overtaking;
 use super::queue::{Turn, rank};
 use super::{Delivered, Fingerprint, Plan, Purpose};
 use crate::lane::{Stamp, Subject};
@@ -77,6 +78,9 @@ pub(super) struct Entry {
     /// The end of the backoff.
     pub(super) not_before: Option<DateTime<Utc>>,
     pub(super) turn: Option<Turn>,
+    pub(super) overtaking: Overtaking,
+    /// The [`Delivered::agent`] of new episodes.
+    pub(super) agent: Option<u32>,
 }
 
 impl Waiting {
@@ -134,7 +138,7 @@ impl Episode {
 }
 
 impl Entry {
-    pub(super) fn new(subject: Subject) -> Self {
+    pub(super) fn new(subject: Subject, agent: Option<u32>) -> Self {
         Self {
             subject,
             episodes: Vec::new(),
@@ -147,6 +151,8 @@ impl Entry {
             failures: 0,
             not_before: None,
             turn: None,
+            overtaking: Overtaking::No,
+            agent,
         }
     }
 
@@ -170,19 +176,21 @@ impl Entry {
         let index = self.episodes.iter().position(|episode| episode.id == id).unwrap_or_else(|| {
             // Nearly all entries have one.
             self.episodes.reserve_exact(1);
-            self.episodes.push(Episode { id, pending: None, delivered: Delivered::default(), rejected_at: None });
+            let delivered = Delivered { agent: self.agent, ..Delivered::default() };
+            self.episodes.push(Episode { id, pending: None, delivered, rejected_at: None });
             self.episodes.len() - 1
         });
         &mut self.episodes[index]
     }
 
-    /// Returns the oldest episode with an event to send.
+    /// Returns the oldest episode with an event to send, unless it is overtaken.
     pub(super) fn head(&self) -> Option<(&Episode, &Waiting)> {
-        self.episodes.iter().find_map(|episode| Some((episode, episode.pending.as_ref()?)))
+        self.episodes.iter().skip(self.overtaken()).find_map(|episode| Some((episode, episode.pending.as_ref()?)))
     }
 
     pub(super) fn head_mut(&mut self) -> Option<&mut Episode> {
-        self.episodes.iter_mut().find(|episode| episode.pending.is_some())
+        let overtaken = self.overtaken();
+        self.episodes.iter_mut().skip(overtaken).find(|episode| episode.pending.is_some())
     }
 
     /// Returns the event in flight, if it belongs to this episode.
@@ -273,7 +281,8 @@ pub(crate) fn read_episode(
     event: &Arc<Event>,
 ) -> Result<(Delivered, Option<Waiting>), StoreError> {
     let EpisodeRecord { waits, muted, acknowledges, mut delivered } = EpisodeRecord::<Delivered>::read(key, bytes)?;
-    delivered.is_seen |= waits.is_some() && !muted;
+    delivered.is_in_doubt = waits.is_some() && !muted;
+    delivered.is_seen |= delivered.is_in_doubt;
     delivered.may_be_acknowledged |= acknowledges;
     Ok((delivered, waits.map(|salt| Waiting::new(Arc::clone(event), salt))))
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
+use tidegate_event::internal::with_agent;
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey};
 use tidegate_sink::OpenAlert;
 
@@ -67,7 +68,8 @@ impl Outbox {
         if progress.is_unseen() || only.is_some_and(|only| only != sent_as) {
             return None;
         }
-        let mut alert = OpenAlert::new(self.profile.destination().clone(), progress.key()?.clone(), sent_as);
+        let key = with_agent(progress.key()?.clone(), delivered.agent);
+        let mut alert = OpenAlert::new(self.profile.destination().clone(), key, sent_as);
         alert.receipt.clone_from(&delivered.receipt);
         Some(alert)
     }

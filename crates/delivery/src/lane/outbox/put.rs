@@ -10,8 +10,8 @@ use tidegate_store::Change;
 use super::delivered::Continued;
 use super::entry::{Entry, Episode};
 use super::queue::rank;
-use super::{Fingerprint, Outbox, Plan, Purpose, Waiting};
-use crate::lane::{DeadLetter, Stamp, Subject};
+use super::{Fingerprint, Outbox, Plan, Purpose, Waiting, rejections};
+use crate::lane::{DeadLetter, Stamp, Subject, later};
 
 impl Outbox {
     /// Makes an event the one that waits in its episode. It needs a save and a [plan](Self::plan).
@@ -51,6 +51,15 @@ impl Outbox {
             self.saving.is_requested = true;
             self.changed(id, now);
         }
+    }
+
+    /// Shortens the wait of a rejected group that has news. Another rejection lets its new members escalate.
+    pub(crate) fn retry_soon(&mut self, group: &IssueKey, now: DateTime<Utc>) {
+        let Some(id) = self.find(group).filter(|id| self.rejections.is_waiting(*id)) else { return };
+        let entry = &mut self.entries[id];
+        let rejected_at = entry.episodes.iter().filter_map(|episode| episode.rejected_at).max();
+        entry.not_before = entry.not_before.min(rejected_at.map(|at| later(at, rejections::WAIT)));
+        self.schedule(id, now);
     }
 
     /// Sets the note about the mute of an issue or a group.
@@ -122,6 +131,7 @@ impl Outbox {
         self.storm.digest.remove(&stamp.episode);
         let delivered = &mut self.entries[id].episode_or_new(stamp.episode).delivered;
         delivered.is_seen |= !is_delayed;
+        delivered.is_in_doubt = true;
         delivered.in_digest = false;
         self.put_directly(event, salt, now);
     }
@@ -164,6 +174,7 @@ impl Outbox {
         let id = self.entry_of(subject);
         let delivered = &mut self.entries[id].episode_or_new(Stamp::of(&letter.event).episode).delivered;
         delivered.is_seen = true;
+        delivered.is_in_doubt = true;
         delivered.receipt = delivered.receipt.take().or(letter.prior.filter(|_| is_same_destination));
         self.put_directly(&letter.event, salt, now);
         None

@@ -11,7 +11,7 @@ use std::time::Duration;
 use tidegate_sink::DeliveryId;
 
 /// The wait grows by this time with each event that waits, and with each attempt, so that the service gets few requests.
-const WAIT: Duration = Duration::from_secs(10);
+pub(super) const WAIT: Duration = Duration::from_secs(10);
 const LONGEST_WAIT: Duration = Duration::from_mins(1);
 /// The wait of a page that is a dead letter grows in steps of `LONGEST_WAIT`, up to this time.
 const LONGEST_PAGE_WAIT: Duration = Duration::from_mins(15);

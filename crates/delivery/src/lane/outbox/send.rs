@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::to_plain;
+use tidegate_event::internal::{to_plain, with_agent};
 use tidegate_event::{Event, IssueEvent, Notice};
 use tidegate_sink::Delivery;
 
@@ -74,7 +74,7 @@ impl Outbox {
 
     /// Returns a delivery as the sink gets it.
     fn for_sink(&self, id: usize, delivery: &Delivery) -> Delivery {
-        let mut delivery = in_first_episode(&self.entries[id], delivery);
+        let mut delivery = as_alert(&self.entries[id], delivery);
         if self.rejections.is_next_plain(id) {
             delivery.event = Arc::new(to_plain(&delivery.event, self.profile.has_whole_groups()));
         }
@@ -111,11 +111,13 @@ impl Outbox {
         delivered.order = delivered.order.max(waiting.stamp().order);
         delivered.attempts = delivered.attempts.wrapping_add(1);
         let changed = waiting.issue().and_then(|issue| for_purpose(issue, purpose, note.as_deref(), delivered));
+        // A sink without edits repeats its request if in doubt, which rings.
+        let is_certain = self.profile.has_separate_updates() && delivered.receipt.is_some() && !delivered.is_in_doubt;
         let delivery = Delivery {
             id: self.ids.of(identity(&waiting, purpose, delivered)),
             event: changed.map_or_else(|| Arc::clone(&waiting.event), |issue| Arc::new(issue.into())),
             prior: delivered.receipt.clone(),
-            maybe_applied: delivered.is_seen,
+            maybe_applied: delivered.is_seen && !is_certain,
         };
         entry.in_flight = Some(waiting);
         entry.was_held = false;
@@ -152,15 +154,19 @@ fn identity(waiting: &Waiting, purpose: Purpose, delivered: &Delivered) -> Strin
     }
 }
 
-/// For the sink, an alert that continues is still in its first episode.
-fn in_first_episode(entry: &Entry, delivery: &Delivery) -> Delivery {
+/// Returns a delivery with the identity that its alert has at the destination. An alert that continues is in its first episode.
+fn as_alert(entry: &Entry, delivery: &Delivery) -> Delivery {
     let Event::Issue(issue) = &*delivery.event else { return delivery.clone() };
-    let Some(first) = entry.episode(issue.episode).and_then(|episode| episode.delivered.continues.as_ref()) else {
+    let delivered = entry.episode(issue.episode).map(|episode| &episode.delivered);
+    let Some(delivered) = delivered.filter(|it| it.continues.is_some() || it.agent.is_some()) else {
         return delivery.clone();
     };
     let mut issue = IssueEvent::clone(issue);
-    issue.episode = first.episode;
-    issue.opened_at = first.opened_at;
-    issue.sequence = issue.sequence.saturating_add(first.sequence);
+    issue.key = with_agent(issue.key, delivered.agent);
+    if let Some(first) = &delivered.continues {
+        issue.episode = first.episode;
+        issue.opened_at = first.opened_at;
+        issue.sequence = issue.sequence.saturating_add(first.sequence);
+    }
     Delivery { event: Arc::new(issue.into()), ..delivery.clone() }
 }

@@ -1,11 +1,14 @@
 //! Records the outcome of each delivery.
 
+use std::time::Duration;
+
 use chrono::{DateTime, Utc};
-use tidegate_event::{Event, Notice, time};
+use tidegate_event::{Event, IssueEvent, Notice, time};
 use tidegate_sink::{Delivery, Keeps, Outcome, Reason, Receipt, SinkError};
 use tidegate_store::Change;
 
 use super::entry::{Entry, Episode};
+use super::overtaking::Overtaking;
 use super::rejections::Verdict;
 use super::send::Call;
 use super::{Fingerprint, Outbox, Purpose, Waiting};
@@ -17,7 +20,8 @@ use crate::lane::outcomes::{Outcomes, count_accepted};
 use crate::lane::{DeadLetter, Gate, Ticket, later};
 
 /// A delivery that has ended.
-struct Ended {
+#[derive(Debug)]
+pub(super) struct Ended {
     /// Its entry.
     id: usize,
     /// The queued event, without the notice that `delivery` may have.
@@ -55,6 +59,7 @@ impl Outbox {
             changes.extend(self.attempt_record(&ended, &outcome, postponement.as_deref()));
             let is_response = ended.purpose() == Some(Purpose::ShowResponse);
             match outcome {
+                Outcome::Accepted(receipt) if self.entries[id].overtaken() > 0 => self.passed(ended, receipt),
                 Outcome::Accepted(receipt) if is_response => self.responded(ended, receipt),
                 Outcome::Accepted(receipt) => changes.extend(self.accepted(&ended, receipt)),
                 Outcome::Rejected(reason) => changes.extend(self.rejected(ended, reason, earlier, gate)),
@@ -83,7 +88,7 @@ impl Outbox {
     fn attempt_record(&self, ended: &Ended, outcome: &Outcome, postponement: Option<&str>) -> Option<Change> {
         let entry = &self.entries[ended.id];
         let episode = entry.episode(ended.waiting.stamp().episode)?;
-        let mut attempt = Attempt::new(&ended.delivery.event, outcome, ended.at)?;
+        let mut attempt = Attempt::new(&ended.delivery.event, outcome, ended.at + self.clock_offset)?;
         attempt.purpose = ended.purpose().and_then(StoryKind::of_delivery);
         if matches!(outcome, Outcome::Untouched) {
             attempt.words = postponement.map(str::to_owned);
@@ -105,7 +110,11 @@ impl Outbox {
         if let Event::Issue(issue) = &*ended.delivery.event
             && (stamp.closes || delivered.severity() < Some(stamp.severity))
         {
-            issue_log::delivered(&self.integration, issue, (ended.at - issue.at).to_std().unwrap_or_default());
+            issue_log::delivered(
+                &self.integration,
+                issue,
+                (ended.at + self.clock_offset - issue.at).to_std().unwrap_or_default(),
+            );
         }
         let is_edit = ended.purpose() == Some(Purpose::Edit);
         delivered.notified_at = delivered.received().filter(|_| is_edit).map(|received| received.notified_at);
@@ -114,15 +123,42 @@ impl Outbox {
         }
         delivered.mute = None;
         delivered.is_seen = true;
+        delivered.is_in_doubt = false;
+        delivered.is_recovered = ended.waiting.issue().is_some_and(IssueEvent::is_recovered);
         delivered.accepted = Some((stamp.severity, time::truncate(ended.at)));
         delivered.accepted_order = stamp.order;
         delivered.acknowledgement = ended.waiting.acknowledgement().map(Fingerprint::of);
         delivered.may_be_acknowledged = false;
         delivered.may_be_closed = false;
         delivered.receipt = receipt.or(delivered.receipt.take());
+        // An accepted close may resolve an episode that has overtaken it.
+        self.entries[ended.id].overtaking = Overtaking::No;
         let letter = self.again.settled(ended.delivery.id).or(self.rejections.letter(ended.id));
         self.finish(ended);
         letter.map(|letter| DeadLetter::deletion(&self.integration, letter))
+    }
+
+    /// Records that an episode has overtaken a close. Its event stays, to follow that close.
+    fn passed(&mut self, ended: Ended, receipt: Option<Receipt>) {
+        let has_own_message = self.profile.keeps() == Keeps::Messages && !self.profile.has_separate_updates();
+        self.finish(&ended);
+        let entry = &mut self.entries[ended.id];
+        let Episode { delivered, pending, .. } = entry.episode_or_new(ended.waiting.stamp().episode);
+        delivered.is_seen = true;
+        delivered.receipt = receipt.clone().filter(|_| has_own_message);
+        pending.get_or_insert_with(|| ended.waiting.clone());
+        entry.overtaking = Overtaking::Passed(Box::new((ended, receipt)));
+    }
+
+    /// Counts an episode that has overtaken as delivered, once the closes before it were given up.
+    fn keep_passed(&mut self, id: usize) {
+        let entry = &mut self.entries[id];
+        let [episode] = entry.episodes.as_mut_slice() else { return };
+        let Overtaking::Passed(passed) = std::mem::take(&mut entry.overtaking) else { return };
+        let (ended, receipt) = *passed;
+        if episode.pending.take_if(|pending| pending.identity() == ended.waiting.identity()).is_some() {
+            self.accepted(&ended, receipt);
+        }
     }
 
     /// Records that a held alert shows a response. Its event waits for the end of the hold, with all other changes.
@@ -138,10 +174,7 @@ impl Outbox {
 
     /// Returns the dead letter, if the rejection is final. `earlier`: the events that were accepted or under way before this one.
     fn rejected(&mut self, ended: Ended, reason: Reason, earlier: u64, gate: &mut Gate) -> Option<Change> {
-        let verdict = match gate.checks_rejections().then(|| self.rejections.add(ended.id, earlier, gate.accepted())) {
-            Some(Verdict::Wait(_)) if self.cannot_wait(&ended) => Verdict::DeadLetter,
-            verdict => verdict.unwrap_or(Verdict::DeadLetter),
-        };
+        let verdict = if gate.checks_rejections() { self.judge(&ended, earlier, gate) } else { Verdict::DeadLetter };
         let is_response = ended.purpose() == Some(Purpose::ShowResponse);
         let entry = &mut self.entries[ended.id];
         let episode = ended.waiting.stamp().episode;
@@ -162,15 +195,26 @@ impl Outbox {
         None
     }
 
-    /// Returns whether a rejected event becomes a dead letter although no other event has passed.
-    fn cannot_wait(&self, ended: &Ended) -> bool {
-        let entry = &self.entries[ended.id];
+    /// Returns the consequence of a rejection, and selects the episode for the next attempt.
+    fn judge(&mut self, ended: &Ended, earlier: u64, gate: &Gate) -> Verdict {
+        let verdict = self.rejections.add(ended.id, earlier, gate.accepted());
+        let entry = &mut self.entries[ended.id];
         let is_letter = self.again.has(ended.delivery.id) || self.rejections.letter(ended.id).is_some();
+        let delays_next_episode = ended.waiting.stamp().closes && entry.episodes.len() > 1;
         // Without the close, a pager would add the next episode to its acknowledged incident.
         let is_acknowledged = entry.episodes.first().is_some_and(|episode| episode.delivered.acknowledgement.is_some());
         let needs_close = is_acknowledged && self.profile.keeps() == Keeps::Alerts;
-        let delays_next_episode = ended.waiting.stamp().closes && entry.episodes.len() > 1;
-        is_letter || (delays_next_episode && !needs_close)
+        if verdict != Verdict::SendPlain {
+            entry.stop_overtaking();
+        }
+        match verdict {
+            Verdict::Wait(_) if matches!(entry.overtaking, Overtaking::Passed(_)) => Verdict::DeadLetter,
+            Verdict::Wait(_) if delays_next_episode && !needs_close && entry.overtake(ended.at) => {
+                Verdict::Wait(Duration::ZERO)
+            }
+            Verdict::Wait(_) if is_letter && entry.episodes.len() == 1 => Verdict::DeadLetter,
+            other => other,
+        }
     }
 
     /// Returns the dead letter of a rejected event. `keeps_pages`: an event that notifies people is still retried.
@@ -178,15 +222,23 @@ impl Outbox {
         let earlier = self.rejections.letter(ended.id);
         self.rejected += u64::from(earlier.is_none());
         let before = self.again.settled(ended.delivery.id).or(earlier);
-        let letter = DeadLetter::new(&ended.delivery, before, self.profile.destination(), reason, ended.at);
+        let letter =
+            DeadLetter::new(&ended.delivery, before, self.profile.destination(), reason, ended.at + self.clock_offset);
+        // An incident that stays open would swallow the next page.
+        let closes_incident = ended.waiting.stamp().closes
+            && self.profile.keeps() == Keeps::Alerts
+            && self.entries[ended.id].episodes.len() == 1;
         match ended.purpose() {
             Some(Purpose::ShowResponse) => self.responded(ended, None),
-            Some(purpose) if keeps_pages && purpose.notifies() => {
+            Some(purpose) if keeps_pages && (purpose.notifies() || closes_incident) => {
                 let entry = &mut self.entries[ended.id];
                 entry.not_before = Some(later(ended.at, self.rejections.keep_page(ended.id, letter.id)));
                 entry.episode_or_new(ended.waiting.stamp().episode).pending.get_or_insert(ended.waiting);
             }
-            _ => self.finish(&ended),
+            _ => {
+                self.finish(&ended);
+                self.keep_passed(ended.id);
+            }
         }
         letter.change(&self.integration)
     }
@@ -198,9 +250,15 @@ impl Outbox {
             let wait = gate.event_wait(entry.failures, error, Payload::Alerts, ended.at);
             entry.not_before = Some(later(ended.at, wait));
         }
+        entry.stop_overtaking();
+        // A chat can refuse the edit of an old message, and accept a new one.
+        if ended.waiting.stamp().closes && error.is_of_item() && self.profile.keeps() == Keeps::Messages {
+            entry.overtake(ended.at);
+        }
         let episode = entry.episode_or_new(ended.waiting.stamp().episode);
         let delivered = &mut episode.delivered;
         delivered.is_seen |= error.kind().may_have_applied();
+        delivered.is_in_doubt |= error.kind().may_have_applied();
         if let Some(receipt) = error.receipt() {
             delivered.receipt = Some(receipt.clone());
             // The receipt has the progress of the new page, which the retry must not repeat.

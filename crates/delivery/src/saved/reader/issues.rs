@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
 use serde::Deserialize;
+use tidegate_event::internal::with_agent;
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueState, Name, Notification};
 use tidegate_sink::{Delivery, DeliveryId};
 use tidegate_store::{Change, EventLog, Position, Space};
@@ -96,6 +97,7 @@ impl Records {
             }
             let id = DeliveryId::new(integration, &format!("close/{}", issue.episode));
             let mut closing = IssueEvent { state: IssueState::Closed, stale: false, ..(**issue).clone() };
+            closing.key = with_agent(closing.key, delivered.agent);
             if !issue.is_closed() {
                 "Closed by hand: tidegate no longer reports this issue here. It may persist."
                     .clone_into(&mut closing.cause);

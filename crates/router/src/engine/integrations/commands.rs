@@ -90,6 +90,8 @@ impl Integrations {
         )
         .await?;
         let SavedLanes { mut alerts, retention, letters, is_known, is_moved } = saved;
+        alerts.set_clock_offset(self.clock_offset);
+        alerts.set_agent(self.agent.as_deref());
         let batch = BatchLane::load(state, self.stores.numbered_bulk(), &integration, now, changes).await?;
         if let Some(before) = self.all.get(&name) {
             alerts.take_waiting(&before.alerts, now);

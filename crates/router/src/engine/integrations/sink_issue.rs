@@ -1,6 +1,6 @@
 //! The issue for an integration that is unavailable.
 
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_detect::{Condition, IssueDetails};
 use tidegate_event::{IssueKey, Name, Resource, Severity};
 
@@ -8,7 +8,11 @@ use super::state::IntegrationState;
 use crate::{Health, SINK_UNAVAILABLE};
 
 /// Returns the condition of the issue of an integration, if its health has changed.
-pub(super) fn check(state: &mut IntegrationState, now: DateTime<Utc>) -> Option<(IssueKey, Condition)> {
+pub(super) fn check(
+    state: &mut IntegrationState,
+    now: DateTime<Utc>,
+    clock_offset: TimeDelta,
+) -> Option<(IssueKey, Condition)> {
     let name = state.integration.name();
     let health = state.gate.health();
     let is_unavailable = state.gate.is_unavailable(now);
@@ -18,7 +22,7 @@ pub(super) fn check(state: &mut IntegrationState, now: DateTime<Utc>) -> Option<
         return None;
     }
     let condition = if is_unavailable {
-        Condition::Met(unavailable(name, &health, state.gate.is_rejecting()))
+        Condition::Met(unavailable(name, &health, state.gate.is_rejecting(), clock_offset))
     } else if state.has_accepted {
         Condition::cleared(format!("Integration {name} works again."))
     } else {
@@ -33,8 +37,8 @@ pub(crate) fn issue_key(name: &Name) -> IssueKey {
     IssueKey::new(SINK_UNAVAILABLE, Resource::new().with_part(name.clone()))
 }
 
-fn unavailable(name: &Name, health: &Health, is_rejecting: bool) -> IssueDetails {
-    let minute = |at: &DateTime<Utc>| at.format("%Y-%m-%d %H:%M UTC").to_string();
+fn unavailable(name: &Name, health: &Health, is_rejecting: bool, clock_offset: TimeDelta) -> IssueDetails {
+    let minute = |at: &DateTime<Utc>| (*at + clock_offset).format("%Y-%m-%d %H:%M UTC").to_string();
     let (cause, remedy) = match health {
         Health::Working => (format!("Integration {name} is unavailable."), "Check its service."),
         Health::Failing { since, why } if is_rejecting => (

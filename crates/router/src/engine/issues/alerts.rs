@@ -67,6 +67,15 @@ struct OpenAlert {
     resolved_by_one: Option<DateTime<Utc>>,
 }
 
+/// The reason for a close.
+#[derive(Clone, Copy)]
+enum End {
+    /// A sender has reported this end.
+    Resolved(DateTime<Utc>),
+    Expired,
+    Replaced,
+}
+
 /// A time in which the process did not run.
 #[derive(Clone, Copy)]
 struct Freeze {
@@ -122,9 +131,8 @@ impl Alerts {
                 self.add_open(OpenAlert::new(issue.key.clone(), record));
             }
         }
-        self.ends = self.ended.iter().map(|(id, record)| (record.ends_at, id.clone())).collect();
         self.forgotten = now - REMEMBERED;
-        self.postpone(now);
+        self.rewind(now);
         Ok(())
     }
 
@@ -197,8 +205,8 @@ impl Alerts {
                 open.check_at = open.record.ends_at;
                 self.checks.insert((open.check_at, key));
             } else {
-                let resolved_at = open.resolved_by_one;
-                self.close(&key, resolved_at, ledger, now, &mut effects);
+                let end = open.resolved_by_one.map_or(End::Expired, End::Resolved);
+                self.close(&key, end, ledger, now, &mut effects);
             }
         }
         // Near the limit, ended alerts make room for new ones.
@@ -215,7 +223,27 @@ impl Alerts {
         self.open.len() + self.ended.len()
     }
 
+    /// Corrects the records from before the machine's clock was set back. They would make each new report look outdated.
+    fn rewind(&mut self, now: DateTime<Utc>) {
+        for record in self.open.values_mut().map(|open| &mut open.record).chain(self.ended.values_mut()) {
+            if record.updated_at > now + SKEW {
+                record.rewind(now);
+            }
+        }
+        self.postpone(now);
+        self.checks.clear();
+        for open in self.open.values_mut() {
+            open.check_at = open.record.ends_at;
+            self.checks.insert((open.check_at, open.key.clone()));
+        }
+        self.ends = self.ended.iter().map(|(id, record)| (record.ends_at, id.clone())).collect();
+    }
+
+    /// Detects a freeze of the process, or a step of the clock.
     fn detect_freeze(&mut self, now: DateTime<Utc>) {
+        if now < self.called_at - SKEW {
+            self.rewind(now);
+        }
         if now - self.called_at > LONGEST_GAP {
             self.freeze = Some(Freeze { from: self.called_at, until: now });
             self.postpone(now);
@@ -231,6 +259,12 @@ impl Alerts {
             return true;
         }
         let has_ended = open.is_ended_by(report);
+        if !has_ended && open.may_have_ended_before(report) {
+            // With the present time, the next episode would continue this alert without a page.
+            let last_seen = open.record.updated_at;
+            self.close(report.key, End::Replaced, ledger, last_seen, effects);
+            return false;
+        }
         if has_ended && open.may_be_repeated_by(report) {
             return true;
         }
@@ -242,7 +276,7 @@ impl Alerts {
         let Some(ends_at) = open.record.senders.end() else {
             open.render(key, &self.settings, ledger, report.now, effects);
             self.bytes = bytes_of_others + size(&open.key);
-            self.close(report.key, Some(report.ends_at), ledger, report.now, effects);
+            self.close(report.key, End::Resolved(report.ends_at), ledger, report.now, effects);
             return true;
         };
         open.record.ends_at = ends_at;
@@ -297,7 +331,7 @@ impl Alerts {
         open.render(key, &self.settings, ledger, now, effects);
         self.add_open(open);
         if has_ended {
-            self.close(key, Some(ends_at), ledger, now, effects);
+            self.close(key, End::Resolved(ends_at), ledger, now, effects);
         }
         Ok(())
     }
@@ -320,31 +354,24 @@ impl Alerts {
         self.open.insert(open.key.clone(), open);
     }
 
-    /// Closes an alert that a sender has resolved with the end `resolved_at`, or else that has expired.
-    fn close(
-        &mut self,
-        key: &IssueKey,
-        resolved_at: Option<DateTime<Utc>>,
-        ledger: &mut Ledger,
-        now: DateTime<Utc>,
-        effects: &mut Effects,
-    ) {
+    fn close(&mut self, key: &IssueKey, end: End, ledger: &mut Ledger, now: DateTime<Utc>, effects: &mut Effects) {
         let Some(OpenAlert { key, mut record, check_at, .. }) = self.open.remove(key) else { return };
         self.bytes -= size(&key);
         self.checks.remove(&(check_at, key.clone()));
         record.senders = Senders::default();
-        record.ends_at = resolved_at.unwrap_or(record.ends_at);
-        record.resolved_at = resolved_at.or(record.resolved_at);
-        let reason = match resolved_at {
-            Some(end) => {
+        let reason = match end {
+            End::Resolved(end) => {
+                record.ends_at = end;
+                record.resolved_at = Some(end);
                 let duration = figure::span(end - record.starts_at);
                 format!("The alert is resolved. It fired for {duration}, from {}.", figure::time(record.starts_at))
             }
-            None => EXPIRED.to_owned(),
+            End::Expired => EXPIRED.to_owned(),
+            End::Replaced => "The alert fires with a new start, so a new alert replaces this one.".to_owned(),
         };
         // The close can be the only message about an alert, so it repeats the description.
         let event = ledger.close(&key, format!("{reason}\n{}", cause(&key)).trim_end(), now);
-        effects.events.extend(event.map(|event| IssueEvent { stale: resolved_at.is_none(), ..event }));
+        effects.events.extend(event.map(|event| IssueEvent { stale: matches!(end, End::Expired), ..event }));
         let id = key.id();
         effects.changes.push(record.save(&id));
         self.ends.insert((record.ends_at, id.clone()));
@@ -366,6 +393,13 @@ impl Report<'_> {
 impl OpenAlert {
     fn new(key: IssueKey, record: AlertRecord) -> Self {
         Self { key, check_at: record.ends_at, record, is_rendered: false, resolved_by_one: None }
+    }
+
+    /// Returns whether the first report after a start has a new start. The state may be from a backup, which lacks the close.
+    fn may_have_ended_before(&self, report: Report<'_>) -> bool {
+        !self.is_rendered
+            && report.starts_at > self.record.updated_at
+            && self.record.senders.has_new_start(report.sender)
     }
 
     fn is_ended_by(&self, report: Report<'_>) -> bool {

@@ -107,6 +107,12 @@ impl Progress {
         Ok(progress)
     }
 
+    /// Returns whether the state may be from a backup, because it was last saved long before the start.
+    pub(super) fn is_old(&self) -> bool {
+        let saved_at = self.loaded.values().map(|(at, _)| *at).max();
+        saved_at.is_some_and(|at| self.started_at - at > LONGEST_INTERVAL)
+    }
+
     /// Returns the deletions for the kinds that no detector has any more.
     pub(super) fn remove_unknown(&mut self, is_known: impl Fn(&Name) -> bool) -> Vec<Change> {
         let unknown = self.saves.extract_if(.., |kind, _| **kind != *COVERAGE && !is_known(kind));
@@ -123,7 +129,7 @@ impl Progress {
         let size = text.as_ref().map_or(0, String::len);
         save.checked_at = now;
         // The saves are closer after a start, in case the router crashes often. That would cost too much for a large text.
-        let uptime = now - self.started_at;
+        let uptime = (now - self.started_at).abs();
         let interval = if size < LARGE { interval(size).min(uptime) } else { LONGEST_INTERVAL };
         save.interval = interval.max(SHORTEST_INTERVAL);
         if size > LARGEST && !std::mem::replace(&mut save.is_too_large, true) {

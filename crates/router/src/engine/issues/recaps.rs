@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use chrono::{DateTime, Utc};
 use foldhash::HashMap;
 use tidegate_delivery::{OpenDeliveries, Recap, ReviewLog, SavedEvents, Stage, Standing, is_group, save_issue_with};
+use tidegate_detect::internal::UNSTABLE;
+use tidegate_event::internal::Problem;
 use tidegate_event::{EpisodeId, Event, IssueEvent, Name, Origin};
 use tidegate_store::{Change, StateStore, StoreError};
 
@@ -44,6 +46,13 @@ impl Recaps {
     /// Returns an event with the content of the worst one of its episode.
     pub(super) fn at_worst(&self, last: &IssueEvent) -> IssueEvent {
         self.open.get(&last.episode).map_or_else(|| last.clone(), |recap| recap.at_worst(last.clone()))
+    }
+
+    /// Returns the texts of the worst event of an open episode.
+    pub(super) fn problem(&self, episode: EpisodeId) -> Option<Problem> {
+        let worst = self.open.get(&episode)?.worst.as_ref()?;
+        let cause = worst.cause.strip_suffix(UNSTABLE).unwrap_or(&worst.cause);
+        Some(Problem { severity: worst.severity, summary: worst.summary.clone(), cause: cause.to_owned() })
     }
 
     /// Records that an integration has received an open issue. Returns the change, if that is new.

@@ -4,10 +4,10 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::atomic::{AtomicI32, AtomicU32, Ordering};
 use std::time::Duration;
 
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::{Clock, Random};
 use tidegate_detect::IssueDetails;
 use tidegate_event::{Acknowledgement, EpisodeId, Event, IssueEvent, IssueKey, IssueState, Labels, Notice, Severity};
@@ -31,11 +31,20 @@ const ROUND: Duration = Duration::from_mins(5);
 const SAVES: Duration = Duration::from_millis(350);
 
 #[derive(Debug, Clone, Default)]
-struct RoundClock(Arc<AtomicU32>);
+struct RoundClock {
+    round: Arc<AtomicU32>,
+    /// The rounds by which the machine's clock is ahead.
+    ahead: Arc<AtomicI32>,
+}
 
 impl Clock for RoundClock {
     fn now(&self) -> DateTime<Utc> {
-        DateTime::from_timestamp(1_795_489_200, 0).expect("24 November 2026") + ROUND * self.0.load(Ordering::Relaxed)
+        DateTime::from_timestamp(1_795_489_200, 0).expect("24 November 2026")
+            + ROUND * self.round.load(Ordering::Relaxed)
+    }
+
+    fn system_time(&self) -> DateTime<Utc> {
+        self.now() + TimeDelta::from_std(ROUND).expect("a short time") * self.ahead.load(Ordering::Relaxed)
     }
 }
 
@@ -61,7 +70,7 @@ impl Driver<'_> {
             .with_clock(self.clock.clone())
             .with_random(Random::seeded(self.starts))
             .with_steady_issues(false)
-            .with_alert_settings(AlertSettings::new().with_resolve_timeout(Duration::from_hours(24)))
+            .with_alert_settings(AlertSettings::new().with_resolve_timeout(Duration::from_hours(240)))
             .with_inhibit_rules([rule]);
         world::run(self.integrations().fold(builder, RouterBuilder::with_integration)).await
     }
@@ -104,13 +113,13 @@ impl Driver<'_> {
                 sink.always(Response::Accept);
             }
         }
-        self.clock.0.store(round, Ordering::Relaxed);
+        self.clock.round.store(round, Ordering::Relaxed);
         tokio::time::advance(Duration::from_secs(1)).await;
         settle().await;
     }
 
     async fn apply(&mut self, mut router: Running, step: Step, round: Round) -> Running {
-        let now = self.clock.now();
+        let now = self.clock.system_time();
         if !matches!(step, Step::Crash | Step::Wait) {
             sleep(SAVES).await;
         }
@@ -182,13 +191,15 @@ impl Driver<'_> {
     }
 
     async fn apply_extra(&mut self, handle: &Handle, extra: Extra, round: Round) {
-        let now = self.clock.now();
+        let now = self.clock.system_time();
         match extra {
             Extra::Storm => {
                 for id in ["own-b", "own-c", "own-d"] {
                     raise(handle, id, Severity::Warning, round).await;
                 }
             }
+            Extra::SetClock(rounds) => _ = self.clock.ahead.fetch_add(rounds, Ordering::Relaxed),
+            Extra::Reject(index, _) if index >= self.sinks.len() => {}
             Extra::Reject(index, rounds) => {
                 self.outages_until[index] = round + rounds;
                 self.sinks[index].always(Response::Reject);
@@ -253,6 +264,7 @@ async fn drive(schedule: &Schedule) -> Trace {
         let profile = Profile::new(format!("destination-{index}"));
         MockSink::with(match destination.service {
             Service::Chat => profile,
+            Service::Gateway => profile.with_separate_updates(),
             Service::ChatWithoutEdits => profile.without_edits(),
             Service::Pager => profile.with_keeps(Keeps::Alerts),
         })
@@ -291,7 +303,9 @@ async fn drive(schedule: &Schedule) -> Trace {
                 moment,
                 destination,
                 alert: event.episode,
+                key: event.key.clone(),
                 is_accepted: call.accepted,
+                may_be_retry: call.batch[0].maybe_applied,
                 listed: if event.is_closed() { BTreeMap::new() } else { firing(event) },
                 message: (call.accepted && !is_repeated).then(|| message(call, &calls, round, destination)),
             });

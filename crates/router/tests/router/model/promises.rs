@@ -5,9 +5,9 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use super::schedule::{Extra, Schedule, Service, Step, issue};
+use super::schedule::{Extra, GroupBy, Route, Schedule, Service, Step, issue};
 use super::trace::{Moment, Request, Run, moments};
-use super::{driver, first_failing_seed, lines, minimise};
+use super::{Action, driver, first_failing_seed, lines, minimise};
 
 /// The moments of an hour.
 const HOUR: Moment = 24;
@@ -22,7 +22,7 @@ struct Case {
 
 type Check = fn(&Run<'_>) -> Vec<Case>;
 
-const CHECKS: [(&str, Check); 11] = [
+const CHECKS: [(&str, Check); 15] = [
     ("1: every rise rings", every_rise_rings),
     ("2: a click covers only what was shown", click_covers_what_was_shown),
     ("3: a rejected page escalates", rejected_page_escalates),
@@ -34,6 +34,10 @@ const CHECKS: [(&str, Check); 11] = [
     ("6: a group closes if the others are held", group_closes_if_the_others_are_held),
     ("7: a returning problem escalates", returning_problem_escalates),
     ("7: a closed issue pages nobody", closed_issue_pages_nobody),
+    ("8: each episode rings", each_episode_rings),
+    ("8: each close arrives", each_close_arrives),
+    ("8: a new member of a rejected group is tried", new_member_is_tried),
+    ("9: only news rings", only_news_rings),
 ];
 
 /// `TIDEGATE_PROMISE=4` selects the checks whose name starts with this text.
@@ -127,7 +131,7 @@ fn click_covers_what_was_shown(run: &Run<'_>) -> Vec<Case> {
 
 fn rejected_page_escalates(run: &Run<'_>) -> Vec<Case> {
     let mut cases = Vec::new();
-    let has_outage = run.steps().any(|(_, step)| matches!(step, Step::Outage(..)));
+    let has_outage = run.steps().any(|(_, step)| matches!(step, Step::Outage(..) | Step::Extra(Extra::Reject(1.., _))));
     let rejected = run.trace.requests.iter().filter(|request| request.destination == 0 && !request.is_accepted);
     for request in rejected.filter(|_| !has_outage && steps(run).count() > 1) {
         let end = request.moment + run.longest_wait();
@@ -279,4 +283,86 @@ fn closed_issue_pages_nobody(run: &Run<'_>) -> Vec<Case> {
     let is_open = |id, at: Moment| run.issue(id, at).or(run.issue(id, at / 2 * 2)).is_some();
     let check = |(at, destination, id)| case(is_open(id, at), at, destination, id);
     escalations(run).into_iter().map(check).collect()
+}
+
+/// A pager opens an incident only if it has none with the same key, so the episode before must be closed first.
+fn each_episode_rings(run: &Run<'_>) -> Vec<Case> {
+    let mut cases = Vec::new();
+    for (at, id, _) in run.issues() {
+        let end = at + run.longest_wait();
+        if !run.is_steady(id, at..=end) || !run.works(0, at..=end) {
+            continue;
+        }
+        let is_shown_by = |request: &Request| {
+            let last = run.accepted(0, 0..=end).rfind(|last| last.alert == request.alert);
+            last.is_some_and(|last| last.listed.contains_key(id))
+        };
+        let rang = run
+            .accepted(0, 0..=end)
+            .any(|request| request.listed.contains_key(id) && request.rings() && is_shown_by(request));
+        let is_single = matches!(
+            run.schedule.route(issue(id)),
+            Route { group_by: GroupBy::NoGroups, group_interval: None, omits_resolved: false, .. }
+        ) && !run.schedule.has_digest;
+        let is_swallowed = |request: &Request| request.moment < run.start(id, at) && is_shown_by(request);
+        cases.push(case(rang && !(is_single && run.accepted(0, 0..=end).any(is_swallowed)), at, 0, id));
+    }
+    cases
+}
+
+fn each_close_arrives(run: &Run<'_>) -> Vec<Case> {
+    let mut cases = Vec::new();
+    let end = run.trace.moments.len() - 1;
+    let last_moments = end - run.longest_wait() - 2..=end;
+    let sends_closes = run.schedule.routes.iter().all(|route| !route.omits_resolved);
+    for (destination, _) in steps(run).filter(|(index, _)| sends_closes && run.works(*index, last_moments.clone())) {
+        let last: BTreeMap<_, _> = run.accepted(destination, 0..=end).map(|request| (request.alert, request)).collect();
+        for request in last.values() {
+            let is_replaced = |other: &&Request| {
+                other.key == request.key && other.moment > request.moment && !other.listed.is_empty()
+            };
+            let is_over = run.trace.moments[end].is_empty() || last.values().any(is_replaced);
+            cases.extend(is_over.then(|| case(request.listed.is_empty(), request.moment, destination, "")));
+        }
+    }
+    cases
+}
+
+/// Only the attempt lets the member escalate. The time of a round stands still, so that can be in the next one.
+fn new_member_is_tried(run: &Run<'_>) -> Vec<Case> {
+    let mut cases = Vec::new();
+    let has_outage = run.steps().any(|(_, step)| matches!(step, Step::Outage(..)));
+    for (at, id, _) in run.issues().filter(|(at, id, _)| !has_outage && run.start(id, *at) == *at) {
+        let end = at + run.longest_wait();
+        if !run.works(0, at..=at) && run.is_steady(id, at..=end) && !run.lists(0, id, at) {
+            let is_attempt = |request: &Request| request.destination == 0 && (at..=end).contains(&request.moment);
+            let is_tried =
+                run.trace.requests.iter().any(|request| is_attempt(request) && request.listed.contains_key(id));
+            let has_escalated = run.lists(1, id, end);
+            // The close of an acknowledged incident is not overtaken.
+            let waits_for_close = run.schedule.destinations[0].service == Service::Pager
+                && run.issues().any(|(_, _, open)| open.is_acknowledged);
+            cases.push(case(is_tried || has_escalated || waits_for_close, at, 0, id));
+        }
+    }
+    cases
+}
+
+fn only_news_rings(run: &Run<'_>) -> Vec<Case> {
+    let mut cases = Vec::new();
+    for request in &run.trace.requests {
+        let Some(message) = &request.message else { continue };
+        let Request { moment, destination, .. } = *request;
+        let has_restarted = run.steps().any(|(at, step)| at <= moment && matches!(step, Step::Crash | Step::Rename));
+        let is_certain = !has_restarted && run.works(destination, 0..=moment);
+        let wants_end = |id: &&str| !run.schedule.route(issue(id)).omits_resolved;
+        let is_news = match (run.schedule.destinations[destination].service, message.action) {
+            (Service::ChatWithoutEdits, Action::Edit) => message.is_acknowledged,
+            (Service::Gateway, Action::Edit) if is_certain => !request.may_be_retry,
+            (Service::ChatWithoutEdits | Service::Gateway, Action::Close) => message.issues.iter().any(wants_end),
+            _ => continue,
+        };
+        cases.push(case(is_news, moment, destination, ""));
+    }
+    cases
 }

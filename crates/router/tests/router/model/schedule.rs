@@ -51,6 +51,8 @@ pub(super) enum Service {
     Chat,
     ChatWithoutEdits,
     Pager,
+    /// It gets all updates, and rings for one that may be a retry, as in Alertmanager's format. The model has no rules for it.
+    Gateway,
 }
 
 /// An integration. All have the same routes.
@@ -114,6 +116,8 @@ pub(super) enum Extra {
     Button(&'static str),
     /// One request resolves this alert, and fires the inhibitor `down-a`.
     Together(&'static str),
+    /// The machine's clock is set forward by some rounds, or back.
+    SetClock(i32),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -161,11 +165,15 @@ impl Schedule {
         schedule.groups_own_issues = random.one_in(2);
         schedule.has_digest = random.one_in(2);
         let has_own_issues = random.one_in(2);
+        let last = schedule.destinations.len() - 1;
+        if random.one_in(5) {
+            schedule.destinations[0].service = Service::Gateway;
+        }
         for step in &mut schedule.steps {
             let own = pick(random, &["own-b", "own-c", "own-d"]);
             let alert = pick(random, &["slow-a", "slow-b", "slow-c"]);
             *step = match (random.below(30), has_own_issues) {
-                (0, _) => Step::Extra(Extra::Reject(0, pick(random, &[1, 3, 6]))),
+                (0, _) => Step::Extra(Extra::Reject(pick(random, &[0, last]), pick(random, &[1, 3, 6]))),
                 (1..3, true) => Step::Extra(Extra::Storm),
                 (3..8, true) => Step::Fire(own, pick(random, &[Severity::Error, Severity::Critical])),
                 (8..10, true) => Step::Extra(Extra::Button(own)),
@@ -181,6 +189,16 @@ impl Schedule {
             schedule.steps.splice(..opening.len(), opening);
         }
         schedule
+    }
+
+    /// Returns the schedule with `other` in place of the restarts, and of the steps that end at a date.
+    pub(super) fn without_dates(mut self, mut other: impl FnMut() -> Step) -> Self {
+        for step in &mut self.steps {
+            if matches!(step, Step::Mute(..) | Step::Acknowledge(_, Some(_)) | Step::Crash | Step::Rename) {
+                *step = other();
+            }
+        }
+        self
     }
 
     /// Returns the route of an issue.
@@ -274,7 +292,8 @@ impl fmt::Display for Schedule {
 fn opening(random: &mut Random) -> Vec<Step> {
     let [a, b] = ["slow-a", "slow-b"].map(|id| Step::Fire(id, Severity::Warning));
     let [own_c, own_d] = ["own-c", "own-d"].map(|id| Step::Fire(id, Severity::Critical));
-    let openings: [&[Step]; 8] = [
+    let openings: [&[Step]; 9] = [
+        &[a, Step::Extra(Extra::Reject(0, 12)), Step::Resolve("slow-a"), a],
         &[Step::Extra(Extra::Storm), own_c, own_d],
         &[Step::Extra(Extra::Storm), own_c, Step::Outage(0, 6), own_d, Step::Extra(Extra::Button("own-d"))],
         &[Step::Extra(Extra::Reject(0, 12)), a],
@@ -293,6 +312,6 @@ fn opening(random: &mut Random) -> Vec<Step> {
     steps
 }
 
-fn pick<T: Copy>(random: &mut Random, values: &[T]) -> T {
+pub(super) fn pick<T: Copy>(random: &mut Random, values: &[T]) -> T {
     values[usize::try_from(random.below(values.len() as u64)).expect("an index")]
 }

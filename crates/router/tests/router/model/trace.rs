@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use tidegate_event::{EpisodeId, Severity};
+use tidegate_event::{EpisodeId, IssueKey, Severity};
 
 use super::schedule::{Extra, Round, Schedule, Step, issue};
 use super::{Action, Message};
@@ -32,7 +32,10 @@ pub(super) struct Request {
     pub(super) destination: usize,
     /// The same for all requests about one message or incident.
     pub(super) alert: EpisodeId,
+    /// The same for all episodes of its issue or group.
+    pub(super) key: IssueKey,
     pub(super) is_accepted: bool,
+    pub(super) may_be_retry: bool,
     /// The issues that it lists as firing; none in a close.
     pub(super) listed: BTreeMap<&'static str, Severity>,
     /// `None` if it has failed, or is only repeated after a crash.

@@ -47,6 +47,12 @@ impl AlertRecord {
         Change::delete(Self::SPACE, format!("{ALERTS}{id}"))
     }
 
+    /// Moves a record whose last report is in the future, so that this report is at `now`.
+    pub(super) fn rewind(&mut self, now: DateTime<Utc>) {
+        let step = now - self.updated_at;
+        *self = Self { ends_at: self.ends_at + step, ..Self::new(self.starts_at + step, now) };
+    }
+
     /// Returns whether an alert with these times belongs to an earlier occurrence.
     pub(super) fn supersedes(&self, starts_at: DateTime<Utc>, ends_at: DateTime<Utc>) -> bool {
         let is_resolved = self.resolved_at.is_some_and(|resolved| starts_at < resolved && ends_at <= resolved);

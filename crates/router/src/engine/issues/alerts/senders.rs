@@ -85,6 +85,13 @@ impl Senders {
         self.firing().any(|sender| sender.starts_at > Some(time))
     }
 
+    /// Returns whether a host has had one start, and now reports another. A script may send a new one each time.
+    pub(super) fn has_new_start(&self, id: SenderId<'_>) -> bool {
+        let mut of_host = self.0.iter().filter(|sender| *sender.host == *id.host);
+        let only = of_host.next().filter(|_| of_host.next().is_none());
+        only.is_some_and(|only| only.starts_at.is_some() && only.starts_at < id.starts_at)
+    }
+
     /// Records that a sender reports the alert. Returns whether more than its times have changed.
     pub(super) fn fire(&mut self, id: SenderId<'_>, ends_at: DateTime<Utc>, expires_at: DateTime<Utc>) -> bool {
         if let Some(sender) = self.0.iter_mut().find(|sender| sender.is(id)) {

@@ -1,0 +1,26 @@
+//! Keeps the alerts of two routers apart in one pager. Both can have an integration `chat`, or a group of the alerts `DiskFull`.
+
+use tidegate_event::{Origin, Resource};
+use tidegate_sink::Keeps;
+
+use super::Outbox;
+use crate::lane::{Subject, hash};
+
+impl Outbox {
+    /// Sets the name of the router for new episodes. The open ones keep their IDs.
+    pub(in crate::lane) fn set_agent(&mut self, name: Option<&str>) {
+        let name = name.filter(|_| self.profile.keeps() == Keeps::Alerts);
+        self.agent = name.and_then(|name| u32::try_from(hash(name) >> 96).ok());
+        for (_, entry) in &mut self.entries {
+            entry.agent = of(&entry.subject, self.agent);
+        }
+    }
+}
+
+/// Returns `agent` if another router can have a different issue with the same key.
+pub(super) fn of(subject: &Subject, agent: Option<u32>) -> Option<u32> {
+    let Subject::Issue(key) = subject else { return None };
+    let Resource { cluster, node, .. } = key.resource();
+    let is_local = |node: &str| ["localhost", "127.", "[::1]"].iter().any(|start| node.starts_with(start));
+    agent.filter(|_| key.origin() != Origin::Alert && cluster.is_none() && node.as_deref().is_none_or(is_local))
+}

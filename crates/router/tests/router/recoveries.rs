@@ -1,0 +1,53 @@
+//! The messages about a problem that has ended, and the start with an outdated state.
+
+use std::time::Duration;
+
+use tidegate_detect::{Measure, Rule, Threshold};
+use tidegate_router::{Policy, RouterBuilder};
+
+use crate::alerts::{alert, last, submit};
+use crate::mock_sink::MockSink;
+use crate::world::{LEVEL, Running, World, integration, run, wait};
+
+fn builder(world: &World, sink: &MockSink) -> RouterBuilder {
+    let detector = Threshold::builder("core-load", Measure::value(LEVEL, "1"), Rule::at_once(2.0));
+    let detector = detector.with_close(Rule::consistently(2.0, Duration::from_secs(30))).with_critical(5.0);
+    let chat = integration("ops", sink).with_policy(Policy::new().with_update_interval(Duration::from_mins(5)));
+    world.router_without_detector().with_detector(detector.build().expect("valid")).with_integration(chat)
+}
+
+async fn measure(world: &World, router: &Running, values: &[f64]) {
+    for value in values {
+        router.publish(world.level("a", *value)).await;
+        wait(10).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn recovery_and_relapse_show_at_once_and_the_close_keeps_the_worst() {
+    let (world, sink) = (World::new(), MockSink::new("ops"));
+    let router = run(builder(&world, &sink)).await;
+    measure(&world, &router, &[3.0, 9.0, 1.0]).await;
+    assert!(last(&sink).is_recovered());
+    assert!(last(&sink).title().starts_with("High load on node a"), "{}", last(&sink).title());
+    measure(&world, &router, &[3.0]).await;
+    assert!(!last(&sink).is_recovered());
+    router.crash().await;
+    measure(&world, &run(builder(&world, &sink)).await, &[1.0; 5]).await;
+    assert!(last(&sink).is_closed());
+    assert!(last(&sink).title().ends_with("is 9.0 (limit 2.0)"), "{}", last(&sink).title());
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_the_first_new_start_after_a_restart_is_a_new_episode() {
+    let (world, sink) = (World::new(), MockSink::new("ops"));
+    for _ in 0..3 {
+        let router = run(builder(&world, &sink)).await;
+        let repeats = if sink.calls().is_empty() { 1 } else { 3 };
+        for _ in 0..repeats {
+            submit(&router, &[&alert(&world, "Down", "a", "")]).await;
+        }
+        router.crash().await;
+    }
+    assert_eq!(sink.accepted(), ["Down a open", "Down a closed", "Down a open"]);
+}
