@@ -17,6 +17,7 @@ struct KurrentDbKeys {
     cluster: String,
     nodes: Addresses,
     credentials: Option<CredentialsKeys>,
+    bearer_token: Option<SecretConfig>,
     ca_file: Option<PathConfig>,
     client_certificate: Option<PathConfig>,
     client_key: Option<PathConfig>,
@@ -117,9 +118,16 @@ fn builder(section: &Section<'_>, keys: KurrentDbKeys) -> Result<KurrentDbBuilde
         .with_discover(keys.discover)
         .with_include(keys.include)
         .with_exclude(keys.exclude);
-    if let Some(credentials) = keys.credentials {
-        builder = builder.with_credentials(credentials.username, credentials.password);
-    }
+    builder = match (keys.credentials, keys.bearer_token) {
+        (None, None) => builder,
+        (Some(credentials), None) => builder.with_credentials(credentials.username, credentials.password),
+        (None, Some(token)) => builder.with_bearer_token(token),
+        (Some(_), Some(_)) => {
+            let user = if section.has("credentials") { "`credentials`" } else { "a user in `nodes`" };
+            let problem = format!("{user} and `bearer_token` are both set; remove one");
+            return Err(section.refuse_at("bearer_token", problem));
+        }
+    };
     if let Some(path) = keys.ca_file {
         builder = builder.with_ca_file(path);
     }

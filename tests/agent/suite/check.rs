@@ -1,6 +1,7 @@
 //! `tidegate check`, and how all commands report an invalid file.
 
 use tidegate_testkit::kurrentdb::{Cluster, Version};
+use tidegate_testkit::server::{Server, text};
 
 use crate::common::site::Site;
 use crate::common::{Ended, assert_contains, run};
@@ -78,6 +79,21 @@ async fn probe_prints_advice_and_succeeds() {
     ));
     let report = site.succeed(&["check", "--probe"]);
     assert_contains(&report, &["\n  advice       cluster orders runs a version without support: 25.0.1 on "]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn probe_sends_the_bearer_token_of_a_cluster() {
+    let node = Server::start(|_| text(401, "")).await;
+    let site = Site::new(&format!(
+        "[[source]]\ntype = \"kurrentdb\"\ncluster = \"orders\"\nnodes = [\"{}\"]\n\
+         bearer_token = {{ file = \"token\" }}\n\n[[integration]]\nname = \"ops\"\nsink = \"console\"\n",
+        node.url()
+    ));
+    site.write("token", "s3cret\n");
+    assert_contains(&site.run(&["check", "--probe"]).stdout, &["the `bearer_token` has expired"]);
+    let received = node.received();
+    let header = received.iter().find_map(|one| one.request.headers().get("authorization"));
+    assert_eq!(header.expect("a token"), "Bearer s3cret");
 }
 
 #[test]

@@ -5,6 +5,7 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use serde_json::{Value, json};
 use tempfile::TempDir;
 use tidegate_testkit::kurrentdb::Cluster;
 use tidegate_testkit::model::PagerDutyService;
@@ -35,6 +36,14 @@ fn save_secret(line: &str, folder: &Path) {
     assert!(child.wait().expect("ended").success(), "{line}");
 }
 
+/// Checks the body that the command for the database user pipes to `curl`. The simulated cluster cannot create users.
+fn check_new_user(line: &str, folder: &Path) {
+    let (command, _) = line.split_once("| curl ").expect("a request");
+    let output = Command::new("sh").args(["-c", command]).current_dir(folder).output().expect("started");
+    let user: Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    assert_eq!(user, json!({ "loginName": "tidegate", "fullName": "tidegate", "password": PASSWORD, "groups": [] }));
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn commands_of_start_lead_to_a_monitored_cluster() {
     let cluster = Cluster::builder().with_credentials("tidegate", PASSWORD).build();
@@ -61,12 +70,14 @@ async fn commands_of_start_lead_to_a_monitored_cluster() {
 
     let mut output = String::new();
     let mut agent = None;
-    for line in blocks(START, "sh").flat_map(str::lines) {
+    let joined = START.replace("\\\n", "");
+    for line in blocks(&joined, "sh").flat_map(str::lines) {
         let words: Vec<&str> = line.split_whitespace().take_while(|word| *word != "#").collect();
         match words.as_slice() {
             // Cargo has built that package for this test.
             ["cargo", "install", "--locked", "--path", path] => assert!(env!("CARGO_MANIFEST_DIR").ends_with(path)),
             ["install", ..] => save_secret(line, folder.path()),
+            ["printf", ..] => check_new_user(line, folder.path()),
             ["tidegate", "run"] => {
                 let child = tidegate(&["run"]).current_dir(folder.path()).spawn().expect("started");
                 agent.insert(Process::of(child)).read_log_until("Press Ctrl-C to stop.");

@@ -93,7 +93,16 @@ impl KurrentDbBuilder {
     /// Sets a user of the database. Metrics usually require one, gossip only if anonymous access is disabled. The user
     /// needs no permissions. Default: none.
     pub fn with_credentials(mut self, username: impl Into<String>, password: impl Into<Secret>) -> Self {
-        self.credentials = Some(Credentials { username: username.into(), password: password.into() });
+        self.credentials = Some(Credentials::Basic { username: username.into(), password: password.into() });
+        self
+    }
+
+    /// Sets the access token for a cluster with OAuth. Default: none.
+    ///
+    /// The source reads it for each request, so another program can renew its file. This method and
+    /// [`with_credentials`](Self::with_credentials) replace each other's value.
+    pub fn with_bearer_token(mut self, token: impl Into<Secret>) -> Self {
+        self.credentials = Some(Credentials::Bearer(token.into()));
         self
     }
 
@@ -227,7 +236,8 @@ impl KurrentDbBuilder {
         let (credentials, allow_http) = (self.credentials, self.allow_http);
         let pace = self.pace;
         let timeout_pace = if self.has_paced_timeouts { pace } else { 1.0 };
-        let client = NodeClient { client, credentials, allow_http, clock: self.clock, pace: timeout_pace };
+        let client =
+            NodeClient { client, credentials, allow_http, clock: self.clock, pace: timeout_pace, uses_oauth: false };
         let client = Arc::new(client);
         let cluster = Resource::new().with_cluster(Name::from(self.cluster));
         let paced = |interval: Duration| Duration::try_from_secs_f64(interval.as_secs_f64() / pace).unwrap_or(interval);
@@ -264,7 +274,7 @@ impl KurrentDbBuilder {
             (KurrentDbErrorKind::Missing, "name", "name is empty; set one, such as `kurrentdb`")
         } else if self.cluster.is_empty() {
             (KurrentDbErrorKind::Missing, "cluster", "cluster is empty; set a name, such as `orders`")
-        } else if self.credentials.as_ref().is_some_and(|credentials| is_invalid(&credentials.username)) {
+        } else if matches!(&self.credentials, Some(Credentials::Basic { username, .. }) if is_invalid(username)) {
             let message = "the username is empty or contains a colon or a control character; set a valid one";
             (KurrentDbErrorKind::Missing, "credentials.username", message)
         } else if self.gossip_interval.is_none() && self.metrics_interval.is_none() {

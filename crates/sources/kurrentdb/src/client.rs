@@ -42,9 +42,9 @@ pub(crate) struct Client {
 }
 
 #[derive(Debug, Clone)]
-pub(crate) struct Credentials {
-    pub(crate) username: String,
-    pub(crate) password: Secret,
+pub(crate) enum Credentials {
+    Basic { username: String, password: Secret },
+    Bearer(Secret),
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -99,7 +99,7 @@ impl Client {
         let timeout = timeout.unwrap_or(request.timeout);
         let mut builder = http::Request::get(request.url).header(ACCEPT, request.accept);
         if let Some(credentials) = request.credentials {
-            builder = builder.header(AUTHORIZATION, basic_auth(credentials)?);
+            builder = builder.header(AUTHORIZATION, authorization(credentials)?);
         }
         let invalid = |error| RequestError::new(RequestErrorKind::Connection, format!("invalid request: {error}"));
         let get = builder.body(Bytes::new()).map_err(invalid)?;
@@ -118,12 +118,19 @@ impl Client {
     }
 }
 
-fn basic_auth(credentials: &Credentials) -> Result<HeaderValue, RequestError> {
+/// Reads the secret for each request, because another program may have renewed it.
+fn authorization(credentials: &Credentials) -> Result<HeaderValue, RequestError> {
     let error = |message: String| RequestError::new(RequestErrorKind::Secret, message);
-    let password = credentials.password.reveal().map_err(|secret| error(secret.to_string()))?;
-    let pair = Zeroizing::new(format!("{}:{}", credentials.username, &*password));
-    let text = Zeroizing::new(format!("Basic {}", STANDARD.encode(pair.as_bytes())));
-    let mut value = HeaderValue::from_str(&text).map_err(|_| error("the credentials cannot be sent".to_owned()))?;
+    let reveal = |secret: &Secret| secret.reveal().map_err(|cause| error(cause.to_string()));
+    let text = Zeroizing::new(match credentials {
+        Credentials::Basic { username, password } => {
+            let pair = Zeroizing::new(format!("{username}:{}", &*reveal(password)?));
+            format!("Basic {}", STANDARD.encode(pair.as_bytes()))
+        }
+        Credentials::Bearer(token) => format!("Bearer {}", &*reveal(token)?),
+    });
+    let invalid = "the `bearer_token` contains a line break or another control character; it must be a single line";
+    let mut value = HeaderValue::from_str(&text).map_err(|_| error(invalid.to_owned()))?;
     value.set_sensitive(true);
     Ok(value)
 }

@@ -35,6 +35,7 @@ pub(crate) const INFO: Endpoint = Endpoint {
 };
 
 /// Sends requests to the nodes of a cluster.
+#[derive(Clone)]
 pub(crate) struct NodeClient {
     pub(crate) client: Arc<Client>,
     pub(crate) credentials: Option<Credentials>,
@@ -43,6 +44,8 @@ pub(crate) struct NodeClient {
     pub(crate) clock: Arc<dyn Clock>,
     /// Divides the time limits of requests.
     pub(crate) pace: f64,
+    /// Whether `/info` has reported OAuth. Only the probe sets it, to explain a 401.
+    pub(crate) uses_oauth: bool,
 }
 
 impl NodeClient {
@@ -102,8 +105,18 @@ impl NodeClient {
         authenticated: bool,
     ) -> String {
         let Endpoint { path, not_found, .. } = endpoint;
+        let has_token = matches!(self.credentials, Some(Credentials::Bearer(_)));
         let cause = match response.status.as_u16() {
             300..=399 => "redirects are not followed; use the node's own address".to_owned(),
+            401 if has_token && authenticated => {
+                "the `bearer_token` has expired or is invalid, or the node does not use OAuth".to_owned()
+            }
+            401 if has_token && self.withholds_credentials(node) => {
+                "the `bearer_token` is not sent over plain HTTP; enable TLS on the node or set `allow_http`".to_owned()
+            }
+            401 if self.uses_oauth => {
+                "the node uses OAuth and accepts only tokens; set `bearer_token` instead of `credentials`".to_owned()
+            }
             // KurrentDB does not distinguish the two with 403.
             401 if authenticated => format!("the `credentials` are wrong, or their user may not read {path}"),
             401 if self.withholds_credentials(node) => {
@@ -112,6 +125,8 @@ impl NodeClient {
             401 => "the node requires authentication; set `credentials`".to_owned(),
             404 => format!("{not_found}, or this is not a KurrentDB node"),
             408 => "the node is starting, or its main queue is blocked".to_owned(),
+            // The OAuth plugin treats a token that it cannot parse as an internal error.
+            500 if has_token && authenticated => "the `bearer_token` may not be a JWT".to_owned(),
             503 if authenticated => {
                 "the node cannot check credentials yet: it is starting, or has no leader to read the users from"
                     .to_owned()

@@ -8,7 +8,7 @@ mod review;
 use std::sync::Arc;
 
 use futures::future::{join, join_all};
-use tidegate_event::ViewError;
+use tidegate_event::{ViewError, ViewErrorKind};
 use tidegate_source::Inspection;
 
 use self::info::Info;
@@ -39,8 +39,16 @@ pub(crate) async fn inspect(inner: &Inner) -> Inspection {
 
 async fn inspect_node(inner: &Inner, node: &Node) -> (Responses, Result<Vec<String>, String>) {
     let mut polled = PolledNode::new(node.clone());
-    let (gossip, info) = join(polled.poll(&inner.client), Info::request(&inner.client, node)).await;
-    let result = check_node(inner, node, gossip.as_ref()).await;
+    let (mut gossip, info) = join(polled.poll(&inner.client), Info::request(&inner.client, node)).await;
+    let mut inner = inner.clone();
+    if info.as_ref().is_some_and(|info| info.uses_oauth) {
+        Arc::make_mut(&mut inner.client).uses_oauth = true;
+        // The first error names the wrong cause. Waiting for `/info` instead would double the time for a hung node.
+        if matches!(gossip, Err(ViewError { kind: ViewErrorKind::Unauthorized, .. })) {
+            gossip = polled.poll(&inner.client).await;
+        }
+    }
+    let result = check_node(&inner, node, gossip.as_ref()).await;
     (Responses { node: node.name.clone(), gossip: gossip.ok(), info }, result)
 }
 

@@ -22,7 +22,7 @@ pub(crate) enum RequestErrorKind {
     /// The TLS handshake failed, often because of a certificate.
     Tls,
     TooLarge,
-    /// The password cannot be read.
+    /// The password or token cannot be read.
     Secret,
 }
 

@@ -12,6 +12,7 @@ use crate::version::Version;
 pub(super) struct Info {
     pub(super) version: Option<Version>,
     pub(super) is_insecure: bool,
+    pub(super) uses_oauth: bool,
     pub(super) clock: Option<ClockOffset>,
 }
 
@@ -32,9 +33,12 @@ impl Info {
             return None;
         }
         let body: Value = serde_json::from_slice(&response.body).ok()?;
+        let authentication = body["authentication"]["type"].as_str().unwrap_or_default();
         Some(Self {
             version: body["esVersion"].as_str().and_then(Version::parse),
-            is_insecure: body["authentication"]["type"] == "insecure",
+            is_insecure: authentication == "insecure",
+            // The server derives the name from a class of the plugin: `OAuthAuthentication`.
+            uses_oauth: authentication.to_ascii_lowercase().starts_with("oauth"),
             // Not the `timeStamp` of the gossip, whose age depends on `GossipIntervalMs` and on the main queue.
             clock: response.date.map(|date| ClockOffset { least: date - received, most: date - sent }),
         })

@@ -31,9 +31,9 @@ pub(super) const FLAWS: [Flaw; 5] = [
         remedy: "Upgrade if TCP clients have written such transactions; 22.10.6 and 23.10.2 have the fix",
     },
     Flaw {
-        versions: &[Version(22, 10, 0)..Version(24, 10, 14)],
+        versions: &[Version(22, 10, 0)..Version(24, 10, 14), Version(25, 0, 0)..Version(26, 0, 3)],
         problem: "that can store a wrong checkpoint for a pinned persistent subscription",
-        remedy: "Upgrade if you use a pinned consumer strategy; 24.10.14 has the fix",
+        remedy: "Upgrade if you use a pinned consumer strategy; 24.10.14, 26.0.3 and 26.1.0 have the fix",
     },
     Flaw {
         versions: &[Version(25, 1, 0)..Version(25, 1, 1)],

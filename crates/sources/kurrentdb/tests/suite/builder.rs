@@ -123,3 +123,9 @@ fn pace_divides_the_intervals() {
     let source = builder().with_pace(24.0).build().expect("a source");
     assert_eq!(source.gossip_interval(), Some(Duration::from_millis(1_250)));
 }
+
+#[test]
+fn rejects_a_token_over_plain_http() {
+    let plain = builder().with_nodes(["http://10.0.0.1:2113"]).with_bearer_token(Secret::literal("s3cret"));
+    assert_eq!(plain.build().expect_err("exposed").kind(), Kind::PlainHttp);
+}

@@ -262,7 +262,7 @@ async fn receive_credentials(builder: KurrentDbBuilder) -> Vec<bool> {
     nodes.pages[0].set("/gossip", json(gossip.into()));
     nodes.set_all("/metrics", &text(401, ""));
     let builder = builder.with_nodes([nodes.servers[0].url()]).with_discover(true);
-    let mut intakes = Intakes::open(builder.with_credentials("ops", Secret::literal("s3cret"))).await;
+    let mut intakes = Intakes::open(builder).await;
     let (start, mut signals) = (Instant::now(), String::new());
     while start.elapsed().as_secs() < 90 {
         signals += &lines(&intakes.next().await.signals, &nodes.servers[0]).concat();
@@ -274,14 +274,16 @@ async fn receive_credentials(builder: KurrentDbBuilder) -> Vec<bool> {
         received.iter().any(|received| received.request.headers().contains_key("authorization"))
     };
     let received: Vec<bool> = nodes.servers.iter().map(has_received).collect();
-    let is_explained = signals.contains("the `credentials` are not sent over plain HTTP");
+    let is_explained = signals.contains("not sent over plain HTTP");
     assert_eq!(is_explained, received.contains(&false), "{signals}");
     received
 }
 
 #[tokio::test(start_paused = true)]
 async fn discovered_nodes_receive_credentials_over_plain_http_only_if_allowed() {
-    let builder = || KurrentDb::builder("orders");
+    let token = KurrentDb::builder("orders").with_bearer_token(Secret::literal("s3cret"));
+    assert_eq!(receive_credentials(token).await, [true, false, false]);
+    let builder = || KurrentDb::builder("orders").with_credentials("ops", Secret::literal("s3cret"));
     assert_eq!(receive_credentials(builder()).await, [true, false, false]);
     assert_eq!(receive_credentials(builder().with_http_allowed()).await, [true, true, true]);
 }

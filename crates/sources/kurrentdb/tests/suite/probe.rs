@@ -148,10 +148,12 @@ async fn advises_once_on_each_flaw_of_a_version() {
         ("24.10.0", &[pinned]),
         ("24.10.13", &[pinned]),
         ("24.10.14", &[]),
-        ("25.0.1", &[support]),
-        ("25.1.0", &[support, append]),
-        ("25.1.1", &[support]),
-        ("26.0.0", &[]),
+        ("25.0.0", &[support, pinned]),
+        ("25.1.0", &[support, pinned, append]),
+        ("25.1.1", &[support, pinned]),
+        ("26.0.2", &[pinned]),
+        ("26.0.3", &[]),
+        ("26.1.0", &[]),
         ("99.1.0", &[]),
         ("0.0.0-prerelease", &[]),
         ("unknown_version", &[]),
@@ -173,6 +175,8 @@ async fn one_node_without_info_shows_mixed_versions() {
          change with each election, so upgrade all nodes to the same version.",
         "cluster orders runs a version without support: 25.1.4 on node1. It gets no more fixes, so upgrade to a \
          supported version.",
+        "cluster orders runs a version that can store a wrong checkpoint for a pinned persistent subscription: 25.1.4 on \
+         node1. Upgrade if you use a pinned consumer strategy; 24.10.14, 26.0.3 and 26.1.0 have the fix.",
     ];
     assert_eq!(advice(&[node(&fixture("mixed-versions.node1"), text(404, "")).await]).await, expected);
 }
@@ -257,4 +261,53 @@ fn kind_with_one_of_its_metrics_keeps_its_open_issues() {
     let source = builder.with_exclude(["*.kestrel_*", "*.projection_state_size"]).build().expect("valid");
     assert_eq!(source.missing_figures().len(), 2);
     assert_eq!(source.unmeasured_kinds(), ["projection-state-size"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn rejected_request_names_the_cause_for_the_type_of_authentication() {
+    for path in ["/gossip", "/metrics"] {
+        let (server, pages) = leader("26.1.0", "v26.1-leader", &[]).await;
+        pages.set(path, text(401, ""));
+        let anonymous = || KurrentDb::builder("orders").with_nodes([server.url()]);
+        let user = || anonymous().with_credentials("ops", Secret::literal("s3cret"));
+        let token = anonymous().with_bearer_token(Secret::literal("s3cret"));
+        for (builder, authentication, cause) in [
+            (anonymous(), "OAuthAuthentication", "the node uses OAuth"),
+            (user(), "OAuthAuthentication", "the node uses OAuth"),
+            (user(), "internal", "the `credentials` are wrong"),
+            (token, "OAuthAuthentication", "the `bearer_token` has expired"),
+        ] {
+            pages.set("/info", info("26.1.0", authentication, 0));
+            let failure = builder.build().expect("valid").inspect().await.failures.concat();
+            assert!(failure.starts_with(&format!("cannot read {path}: 401 Unauthorized ({cause}")), "{failure}");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn token_is_read_for_each_request_and_never_shown() {
+    let (_leader, pages) = leader("26.1.0", "v26.1-leader", &[]).await;
+    let server = Server::start(move |request| {
+        match request.headers().get("authorization").and_then(|value| value.to_str().ok()) {
+            Some("Bearer s3cret-new") => pages.get(request),
+            Some("Bearer s3cret-opaque") => text(500, ""),
+            _ => text(401, ""),
+        }
+    });
+    let server = server.await;
+    let file = tempfile::NamedTempFile::new().expect("created");
+    let builder = KurrentDb::builder("orders").with_nodes([server.url()]);
+    let source = builder.with_bearer_token(Secret::from_file(file.path())).build().expect("valid");
+    for (token, cause) in [
+        ("s3cret-old", "has expired"),
+        ("s3cret-opaque", "may not be a JWT"),
+        ("s3cret\ns3cret", "a single line"),
+        ("", "cannot read the secret"),
+    ] {
+        std::fs::write(file.path(), token).expect("written");
+        let failure = source.inspect().await.failures.concat();
+        assert!(failure.contains(cause) && !failure.contains("s3cret"), "{failure}");
+    }
+    std::fs::write(file.path(), "s3cret-new\n").expect("written");
+    assert_eq!(source.inspect().await.failures, [""; 0]);
 }
