@@ -5,10 +5,11 @@ use tidegate_event::figure::{bytes, number};
 
 use crate::clock::to_ms;
 use crate::figure::{decimal, disk, distinct, distinct_percent, elapsed, on, percent};
+use crate::kinds::metrics::INODE_USAGE;
 use crate::list;
 use crate::log::StateSize;
 use crate::not_measured::NotMeasured;
-use crate::threshold::limits;
+use crate::threshold::{Refinements, limits};
 use crate::{
     ClientLeak, ClusterConsensus, DetectError, Detector, DiskFullSoon, Figures, LogTruncation, Measure, ReplicationLag,
     Rule, Stalled, StorageErrors, Threshold, ThresholdBuilder, UnstableLeadership, Wording,
@@ -77,13 +78,17 @@ impl Threshold {
 
     /// Returns the settings of `disk-usage`: the used share of each volume. Opens after 2 minutes and at least 4
     /// samples above 80 %, closes at once below 80 %. Severity: warning, critical from 90 %.
+    ///
+    /// The same limits apply to the inodes of the volume, if its source reports them.
     pub fn disk_usage() -> ThresholdBuilder {
-        let measure = Measure::ratio("tidegate.disk_usage", "system.filesystem.used", "system.filesystem.size", "By");
+        let measure = Measure::ratio("tidegate.disk_usage", "system.filesystem.used", "system.filesystem.size", "By")
+            .with_second_share(INODE_USAGE);
         Self::builder("disk-usage", measure, Rule::consistently(0.80, Duration::from_mins(2)).with_samples(4))
             .with_close(Rule::at_once(0.80))
             .with_critical(0.90)
             .with_wording(Usage { subject: disk, state: "full" })
             .with_list(&list::VOLUMES)
+            .with_refinements(Refinements { remedies: &[(INODE_USAGE, volume::free_inodes)], ..Refinements::default() })
             .with_command(|target| {
                 format!(
                     "Run du -xhd1 {} on the node to find what grows. Delete what is not needed, or start a scavenge (POST \
@@ -147,6 +152,9 @@ impl Wording for Usage {
         let share = distinct_percent(figures.value, &figures.limits());
         let subject = (self.subject)(figures.resource);
         let limit = self.limit(figures.open);
+        if figures.reason == Some(INODE_USAGE) {
+            return format!("{subject} has used {share} of its inodes (limit {limit})");
+        }
         format!("{subject} is {share} {} (limit {limit})", self.state)
     }
 
@@ -154,6 +162,9 @@ impl Wording for Usage {
         let used = bytes(figures.numerator);
         let size = bytes(figures.denominator);
         let share = distinct_percent(figures.value, &figures.limits());
+        if figures.reason == Some(INODE_USAGE) {
+            return format!("{share} of the inodes used ({}); each new file needs one.", limits(self, figures));
+        }
         format!("{used} of {size} used ({share}, {}).", limits(self, figures))
     }
 

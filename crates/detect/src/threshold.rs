@@ -117,6 +117,9 @@ impl Threshold {
             if matches!(part, Part::Reason | Part::Date) {
                 series.state.explain(self.measure.reason(sample));
             }
+            if part == Part::SecondShare {
+                series.state.set_second_share(sample.value(), at);
+            }
             if resource.node.is_none() {
                 series.state.set_reporter(sample.resource.node.as_ref());
             }
@@ -127,12 +130,15 @@ impl Threshold {
                 series.state.history.take_if(|history| history.may_be_other_task(at));
             }
             let value = self.refinements.apply(sample.value(), at, &mut series.state.history);
-            let quotient = part.complete(&mut series.state.pair, value, at, times.stale_after)?;
+            let mut quotient = part.complete(&mut series.state.pair, value, at, times.stale_after)?;
             if !series.advance(times) {
                 return None;
             }
             if self.measure.has_replacement() {
                 series.state.explain((part == Part::Replacement).then(|| sample.name.clone()));
+            }
+            if let Some(name) = self.measure.second_share() {
+                quotient = series.state.select_share(quotient, name, &self.rules, times);
             }
             Some((series.measure(&self.rules, quotient, at), quotient))
         });
@@ -187,12 +193,15 @@ impl Threshold {
             cause = format!("The limit was raised from {from} to {to}: {cause}");
         }
         cause.push_str(&note);
-        let evidence = self.measure.evidence(quotient, figures.open);
+        let evidence = self.measure.evidence(quotient, figures.open, figures.reason);
         let condition = if verdict == Verdict::Cleared {
             Condition::Cleared { cause, evidence }
         } else {
             let summary = self.wording.summary(&figures);
-            let remedy = self.remedy.text(sample);
+            let remedy = match figures.reason.and_then(|reason| self.refinements.remedy(reason)) {
+                Some(write) => self.remedy.text_with(write, sample),
+                None => self.remedy.text(sample),
+            };
             Condition::Met(IssueDetails { severity: figures.severity, summary, cause, remedy, evidence })
         };
         findings.push(self.series.measured(resource, condition, self.rules.closes(figures.value), sample.at));

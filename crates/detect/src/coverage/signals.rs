@@ -12,7 +12,7 @@ use super::part::{Entry, LASTING, Role};
 use super::result::scope_of;
 use super::scope::SILENCE;
 use super::tracker::CoverageTracker;
-use crate::kinds::metrics::{METRICS_MISSING_REASON, TARGET_FAILING};
+use crate::kinds::metrics::{METRICS_MISSING_REASON, TARGET_FAILING, VOLUME_NOT_RESPONDING, VOLUME_READ_ONLY};
 use crate::log::is_from_database;
 
 const VOLUMES: Need = Need::Machine(Machine::Volumes);
@@ -49,9 +49,7 @@ impl CoverageTracker {
             }
             "system.filesystem.listed" | "system.filesystem.count" => self.listed(resource),
             "system.filesystem.missing" => self.set(resource, Need::NamedVolumes, Supply::Available),
-            "system.filesystem.missing_reason" => {
-                self.set(resource, VOLUMES, Shortage::Interrupted.because(reason(sample), "mount the volume"));
-            }
+            "system.filesystem.missing_reason" => self.unusable_volume(resource, reason(sample)),
             "kurrentdb.certificate.not_after" => self.set(resource, Need::Tls, Supply::Available),
             "kurrentdb.certificate.count" => {
                 // The source sends it only once, so it must outlast a retired node.
@@ -65,6 +63,16 @@ impl CoverageTracker {
             SUPPLY => Supply::read(sample).into_iter().for_each(|(need, supply)| self.set(resource, need, supply)),
             _ => {}
         }
+    }
+
+    fn unusable_volume(&mut self, volume: &Resource, reason: &str) {
+        // The source still measures a read-only volume.
+        if reason.starts_with(VOLUME_READ_ONLY) {
+            return;
+        }
+        let is_mounted = reason.starts_with(VOLUME_NOT_RESPONDING);
+        let fix = if is_mounted { "check the disk or the file server" } else { "mount the volume" };
+        self.set(volume, VOLUMES, Shortage::Interrupted.because(reason, fix));
     }
 
     /// Processes an entry or the end of a list of volumes.

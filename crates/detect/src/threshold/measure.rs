@@ -25,6 +25,8 @@ pub struct Measure {
     reason: Option<(Name, Name)>,
     /// The metric that replaces the value of the same time if it comes first.
     replacement: Option<Name>,
+    /// The metric of a second share, which has the same limits as the ratio.
+    second_share: Option<Name>,
     /// The label of the denominator that a cluster has in common, with its value.
     common: Option<(Name, Name)>,
     scope: Scope,
@@ -49,6 +51,7 @@ impl Measure {
             label: None,
             reason: None,
             replacement: None,
+            second_share: None,
             common: None,
             scope: Scope::default(),
         }
@@ -113,6 +116,17 @@ impl Measure {
         self
     }
 
+    /// Lets the share `name` replace a ratio while it is higher and not within the limit. Its sample must come first. The
+    /// [reason](crate::Figures::reason) is then `name`.
+    pub(crate) fn with_second_share(mut self, name: &str) -> Self {
+        self.second_share = Some(name.into());
+        self
+    }
+
+    pub(super) fn second_share(&self) -> Option<&Name> {
+        self.second_share.as_ref()
+    }
+
     pub(super) fn has_replacement(&self) -> bool {
         self.replacement.is_some()
     }
@@ -133,7 +147,9 @@ impl Measure {
                 let reason = self.reason.iter().map(|(name, _)| name).filter(|name| **name != self.name);
                 std::iter::once(&self.name).chain(reason).chain(&self.replacement).cloned().collect()
             }
-            Some(ratio) => vec![ratio.numerator.clone(), ratio.denominator.clone()],
+            Some(ratio) => {
+                [&ratio.numerator, &ratio.denominator].into_iter().chain(&self.second_share).cloned().collect()
+            }
         }
     }
 
@@ -149,7 +165,7 @@ impl Measure {
                 None => Some(Part::Denominator),
                 label => has(sample, label.as_ref()).then_some(Part::Common),
             },
-            Some(_) => None,
+            Some(_) => (self.second_share() == Some(&sample.name)).then_some(Part::SecondShare),
         }
     }
 
@@ -168,7 +184,12 @@ impl Measure {
         self.reason.as_ref().and_then(|(_, label)| sample.labels.value(label)).cloned()
     }
 
-    pub(super) fn evidence(&self, quotient: Quotient, limit: f64) -> Vec<Reading> {
+    pub(super) fn evidence(&self, quotient: Quotient, limit: f64, reason: Option<&str>) -> Vec<Reading> {
+        if let Some(name) = &self.second_share
+            && reason.is_some()
+        {
+            return vec![Reading::new(name.clone(), quotient.value, self.unit.clone()).with_limit(limit)];
+        }
         if self.reason.is_some() && !self.is_date {
             return Vec::new();
         }
@@ -197,6 +218,7 @@ fn has(sample: &Sample, label: Option<&(Name, Name)>) -> bool {
 pub(super) enum Part {
     Whole,
     Replacement,
+    SecondShare,
     Date,
     Numerator,
     Denominator,
@@ -214,7 +236,7 @@ impl Part {
             Self::Date => Some(Quotient { value: at as f64 / 1_000.0 - value, numerator: value, denominator: 1.0 }),
             Self::Numerator => pair.numerator(value, at, keep),
             Self::Denominator => pair.denominator(value, at),
-            Self::Common | Self::Reason => None,
+            Self::Common | Self::Reason | Self::SecondShare => None,
         }
     }
 }

@@ -2,6 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::remedy::Target;
+
+/// A function that writes a remedy.
+type Command = fn(&Target<'_>) -> String;
+
 /// The interruption up to which two ages belong to one task, in milliseconds.
 const SAME_TASK: i64 = 10 * 60_000;
 
@@ -15,6 +20,8 @@ pub(crate) struct Refinements {
     pub(crate) is_critical_only_after_growth: bool,
     /// Whether the value is an age. Its source counts it again after each interruption, and reports 0 at the end.
     pub(crate) is_age: bool,
+    /// The causes with a remedy of their own, by the start of their reason.
+    pub(crate) remedies: &'static [(&'static str, Command)],
 }
 
 /// The earlier values of a series that the refinements need.
@@ -31,6 +38,11 @@ pub(super) struct History {
 }
 
 impl Refinements {
+    /// Returns the remedy for `reason`, if it has its own.
+    pub(super) fn remedy(self, reason: &str) -> Option<Command> {
+        self.remedies.iter().find(|(start, _)| reason.starts_with(*start)).map(|(_, write)| *write)
+    }
+
     /// Records a value, and returns the one to compare with the limits.
     pub(super) fn apply(self, value: f64, at: i64, history: &mut Option<Box<History>>) -> f64 {
         if self.is_critical_only_after_growth {

@@ -3,7 +3,7 @@ use tidegate_event::{IssueEvent, Name, Severity};
 
 use super::refinements::History;
 use crate::pair::{Pair, Quotient};
-use crate::resources::{State, Tracked};
+use crate::resources::{State, Times, Tracked};
 use crate::sequence::{Rules, Sequence};
 
 /// The state of a series. It stores no samples, only the start of the current sequence.
@@ -31,9 +31,12 @@ pub(super) struct Details {
     pub(super) reporter: Option<Name>,
     /// The limit before the restart, for an issue that was open then.
     pub(super) former_limit: Option<f64>,
+    /// The last second share of the measure, and its time in milliseconds.
+    second_share: Option<(f64, i64)>,
 }
 
-static NO_DETAILS: Details = Details { reported: None, reason: None, reporter: None, former_limit: None };
+static NO_DETAILS: Details =
+    Details { reported: None, reason: None, reporter: None, former_limit: None, second_share: None };
 
 impl Series {
     pub(super) fn details(&self) -> &Details {
@@ -54,6 +57,20 @@ impl Series {
             self.details_mut().reason = reason;
             self.details_mut().reported = None;
         }
+    }
+
+    pub(super) fn set_second_share(&mut self, share: f64, at: i64) {
+        self.details_mut().second_share = Some((share, at));
+    }
+
+    /// Returns the value to compare with the limits: `ratio`, or the second share, whose `name` is then the reason.
+    pub(super) fn select_share(&mut self, ratio: Quotient, name: &Name, rules: &Rules, times: Times) -> Quotient {
+        let recent = self.details().second_share.filter(|(_, at)| (times.at - at).abs() <= times.stale_after);
+        // An issue closes with the figures of the share that has kept it open.
+        let stays_selected = self.details().reason.is_some() && rules.closes(ratio.value);
+        let selected = recent.filter(|&(share, _)| stays_selected || (share > ratio.value && !rules.closes(share)));
+        self.explain(selected.map(|_| name.clone()));
+        selected.map_or(ratio, |(value, _)| Quotient { value, numerator: value, denominator: 1.0 })
     }
 
     /// Sets the node that reports the value. A new one updates an open issue, because the remedy names it.

@@ -39,6 +39,11 @@ pub trait Filesystems: Send + Sync {
     /// Those of the operating system.
     fn space(&self, mount_point: &Path) -> io::Result<Space>;
 
+    /// Returns the used share of the inodes, from 0 to 1; `None` if the filesystem does not count them. Default: `None`.
+    fn inode_usage(&self, _mount_point: &Path) -> Option<f64> {
+        None
+    }
+
     /// Returns whether `path` is a folder. Containers have single files mounted, which are not volumes.
     fn is_folder(&self, path: &Path) -> bool;
 
@@ -62,6 +67,12 @@ impl Filesystems for LocalFilesystems {
         Err(io::ErrorKind::Unsupported.into())
     }
 
+    #[cfg(target_os = "linux")]
+    fn inode_usage(&self, mount_point: &Path) -> Option<f64> {
+        let stat = rustix::fs::statvfs(mount_point).ok()?;
+        used_share(stat.f_files, stat.f_ffree)
+    }
+
     fn is_folder(&self, path: &Path) -> bool {
         path.is_dir()
     }
@@ -69,6 +80,13 @@ impl Filesystems for LocalFilesystems {
     fn target(&self, path: &Path) -> Option<PathBuf> {
         path.canonicalize().ok().filter(|target| target != path)
     }
+}
+
+/// Returns the used share of the inodes. Filesystems without a count report a total of 0, or more free inodes than that.
+#[cfg(any(target_os = "linux", test))]
+fn used_share(total: u64, free: u64) -> Option<f64> {
+    let used = total.checked_sub(free)?;
+    (total > 0).then_some(used as f64 / total as f64)
 }
 
 #[cfg(test)]
@@ -89,6 +107,14 @@ mod tests {
             let space = Space { block_bytes: 4096, blocks: 1_000, free: 20, available };
             assert_eq!((space.used(), space.size()), (980 * 4096, 980 * 4096));
         }
+    }
+
+    #[test]
+    fn inode_usage_requires_a_valid_count() {
+        assert_eq!(used_share(256, 64), Some(0.75));
+        assert_eq!(used_share(256, 0), Some(1.0));
+        assert_eq!(used_share(0, 0), None);
+        assert_eq!(used_share(1_000, u64::MAX), None);
     }
 
     #[test]

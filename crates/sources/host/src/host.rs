@@ -15,12 +15,13 @@ use crate::kernel_files::{KernelFiles, Measured};
 use crate::measurement::{Meter, spawn_blocking};
 use crate::mounts::Mount;
 use crate::volume_selection::{self, MonitoredVolume};
-use crate::volumes::FilesystemQueries;
-use crate::{Basis, HostBuilder, Space, Volume, mounts};
+use crate::volumes::{FilesystemQueries, VolumeReading};
+use crate::{Basis, HostBuilder, Volume, mounts};
 
 /// A source that measures load, memory and disk space of this machine. Cheap to clone.
 ///
-/// It has no cursor and ignores acks: a lost measurement is replaced by the next one.
+/// It ignores acks: a lost measurement is replaced by the next one. Its cursor lists the configured volumes that have
+/// been writable.
 #[derive(Clone)]
 pub struct Host {
     inner: Arc<Inner>,
@@ -93,7 +94,7 @@ impl Host {
     /// be read.
     pub async fn measure(&self) -> Result<Vec<Signal>, SourceError> {
         check_system(std::env::consts::OS)?;
-        Meter::new(Arc::clone(&self.inner)).measure().await
+        Meter::new(Arc::clone(&self.inner), None).measure().await
     }
 
     /// Returns whether cores and memory are measured in an unusual way. Values that cannot be read count as usual.
@@ -112,7 +113,7 @@ impl Inner {
     pub(crate) async fn measure_volumes(
         &self,
         mounts: Measured<Vec<Mount>>,
-    ) -> Measured<Vec<(MonitoredVolume, Measured<Space>)>> {
+    ) -> Measured<Vec<(MonitoredVolume, VolumeReading)>> {
         let volumes = match mounts {
             mounts if self.volumes.is_empty() => self.queries.local_volumes(&mounts?).await,
             Ok(mounts) => self.queries.configured_volumes(&mounts, &self.volumes).await,
@@ -122,8 +123,8 @@ impl Inner {
                 self.volumes.iter().map(unknown).collect()
             }
         };
-        let spaces = self.queries.spaces(&volumes).await;
-        let mut volumes = volumes.into_iter().zip(spaces).collect();
+        let readings = self.queries.readings(&volumes).await;
+        let mut volumes = volumes.into_iter().zip(readings).collect();
         if self.volumes.is_empty() {
             volume_selection::remove_volumes_on_root_disk(&mut volumes);
         }
@@ -153,21 +154,22 @@ impl Source for Host {
         &self.inner.name
     }
 
-    async fn open(
-        &self,
-        _from: Option<Cursor>,
-    ) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError> {
+    async fn open(&self, from: Option<Cursor>) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError> {
         check_system(std::env::consts::OS)?;
         self.inner.files.check_readable()?;
         let mut interval = tokio::time::interval(self.inner.interval);
         // Catching up on missed ticks would measure the same moment several times.
         interval.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let meter = Meter::new(Arc::clone(&self.inner));
+        let meter = Meter::new(Arc::clone(&self.inner), from.as_ref());
         let next = |state: Option<_>| async move {
             let (mut interval, mut meter): (tokio::time::Interval, Meter) = state?;
             interval.tick().await;
             match meter.measure().await {
-                Ok(signals) => Some((Ok(Intake::new(signals)), Some((interval, meter)))),
+                Ok(signals) => {
+                    let mut intake = Intake::new(signals);
+                    intake.cursor = meter.take_cursor();
+                    Some((Ok(intake), Some((interval, meter))))
+                }
                 Err(error) => Some((Err(error), None)),
             }
         };

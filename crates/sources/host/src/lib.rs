@@ -35,7 +35,8 @@
 //! | `system.memory.used`, `.total`, `.available` | `By` | `/proc/meminfo`, or the limit of the control group |
 //! | `system.paging.used`, `.total` | `By` | `/proc/meminfo`, if the machine has swap space |
 //! | `system.filesystem.used`, `.size` of each volume | `By` | `/proc/self/mountinfo` and `statvfs` |
-//! | `system.filesystem.missing` of each configured volume: 1 if it is not mounted, else 0 | `1` | `/proc/self/mountinfo` |
+//! | `system.filesystem.inode_usage` of each volume that counts its inodes | `1` | `statvfs` |
+//! | `system.filesystem.missing` of each configured volume: 1 if it is unusable, else 0 | `1` | `/proc/self/mountinfo` and `statvfs` |
 //!
 //! - **Cores** are the physical cores that are online. Many virtual machines do not expose them; each logical core
 //!   counts there. [`Host::basis`] reports this, and the source logs one warning.
@@ -56,9 +57,11 @@
 //! # Failures
 //! A value that cannot be read becomes a [`Gap`](tidegate_event::Signal::Gap) with the reason; the other samples are
 //! sent. The resource of a gap is the volume, or the part `load`, `cpu`, `memory` or `filesystems` of the node. A gap
-//! of the node itself would cover all of them. A volume that is not mounted is a gap once. If it is configured,
-//! `system.filesystem.missing_reason` has the label `reason` until it is mounted. If nothing can be read, the stream ends
-//! with an error.
+//! of the node itself would cover all of them. A volume that is not mounted is a gap once. If nothing can be read, the
+//! stream ends with an error.
+//!
+//! A configured volume is unusable if it is not mounted, has turned read-only, or does not respond. It is then a gap at
+//! most once, and `system.filesystem.missing_reason` has the label `reason` until it recovers.
 //!
 //! A volume that does not respond within 5 s (or the interval, if shorter) is a gap, and is queried again only after
 //! the first query has returned. The query blocks a thread of the runtime. To exit while a volume hangs, end the
@@ -72,6 +75,7 @@ mod builder;
 mod cgroup;
 mod cpu;
 mod error;
+mod faults;
 mod filesystems;
 mod host;
 mod kernel_files;

@@ -4,25 +4,27 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{Name, Resource, Sample, Signal};
+use tidegate_event::{Cursor, Name, Resource, Sample, Signal};
 use tidegate_source::{SourceError, SourceErrorKind};
 
 use crate::cpu::{self, Cores};
-use crate::filesystems::Space;
+use crate::faults::Faults;
 use crate::host::Inner;
 use crate::kernel_files::Measured;
 use crate::memory::{self, Memory};
 use crate::mounts::{self, Mount};
-use crate::volume_selection::read_only_points;
+use crate::volume_selection::{MonitoredVolume, read_only_points};
+use crate::volumes::{Usage, VolumeReading};
 
 /// Measures repeatedly, and reports volumes that have disappeared since the measurement before.
 pub(crate) struct Meter {
     host: Arc<Inner>,
     known_volumes: BTreeSet<Name>,
-    /// The configured volumes that were not mounted at the measurement before.
+    /// The configured volumes that were not mounted or not responding at the measurement before.
     missing_volumes: BTreeSet<Name>,
     /// The list of volumes that was sent last.
     listed_volumes: Option<BTreeSet<Name>>,
+    faults: Faults,
 }
 
 struct KernelValues {
@@ -33,8 +35,14 @@ struct KernelValues {
 }
 
 impl Meter {
-    pub(crate) fn new(host: Arc<Inner>) -> Self {
-        Self { host, known_volumes: BTreeSet::new(), missing_volumes: BTreeSet::new(), listed_volumes: None }
+    pub(crate) fn new(host: Arc<Inner>, cursor: Option<&Cursor>) -> Self {
+        let faults = Faults::new(&host.volumes, cursor);
+        Self { host, known_volumes: BTreeSet::new(), missing_volumes: BTreeSet::new(), listed_volumes: None, faults }
+    }
+
+    /// Returns the cursor of the source if it has changed.
+    pub(crate) fn take_cursor(&mut self) -> Option<Cursor> {
+        self.faults.take_cursor()
     }
 
     pub(crate) async fn measure(&mut self) -> Result<Vec<Signal>, SourceError> {
@@ -46,42 +54,29 @@ impl Meter {
         if values.memory.as_ref().is_ok_and(|memory| memory.is_shared) {
             self.host.warn_of_shared_limit();
         }
-        let mut signals = Signals { node: &self.host.node, at, list: Vec::new() };
+        let node = self.host.node.clone();
+        let mut signals = Signals { node: &node, at, list: Vec::new() };
         signals.add_cores(values.cores);
         signals.add_load(values.load);
         signals.add_memory(values.memory);
         // The kernel makes a volume read-only after an error. That is no recovery, so it stays in the list.
         let mounts = values.mounts.as_ref().ok().filter(|_| self.host.volumes.is_empty());
         let read_only = mounts.map(|mounts| read_only_points(mounts)).unwrap_or_default();
-        match self.host.measure_volumes(values.mounts).await {
+        let volumes = self.host.measure_volumes(values.mounts).await;
+        match volumes {
             Ok(volumes) => {
                 let mounted = volumes.iter().filter(|(volume, _)| volume.is_mounted != Some(false));
                 let listed = mounted.map(|(volume, _)| volume.name.clone()).chain(read_only.iter().cloned()).collect();
                 let names: BTreeSet<Name> = volumes.iter().map(|(volume, _)| volume.name.clone()).collect();
                 for name in self.known_volumes.difference(&names) {
-                    signals.add_gap(name.clone(), format!("{name} is no longer mounted, or read-only"));
+                    let state = if read_only.contains(name) { "read-only" } else { "no longer mounted" };
+                    signals.add_gap(name.clone(), format!("{name} is {state}"));
                 }
                 // The gap of a volume that has turned read-only is repeated, so that its coverage stays lost.
                 self.known_volumes.retain(|name| read_only.contains(name));
                 self.known_volumes.extend(names);
-                let missing_before = std::mem::take(&mut self.missing_volumes);
-                for (volume, space) in volumes {
-                    match (volume.is_mounted, space) {
-                        (Some(false), Err(reason)) => {
-                            // Detectors start again after a gap, so there is only one.
-                            if !missing_before.contains(&volume.name) {
-                                signals.add_gap(volume.name.clone(), reason.clone());
-                            }
-                            signals.add_missing(&volume.name, Some(reason));
-                            self.missing_volumes.insert(volume.name);
-                        }
-                        (is_mounted, space) => {
-                            if is_mounted.is_some() {
-                                signals.add_missing(&volume.name, None);
-                            }
-                            signals.add_space(&volume.name, space);
-                        }
-                    }
+                for (volume, reading) in volumes {
+                    self.report_volume(&volume, reading, &mut signals);
                 }
                 if self.listed_volumes.as_ref() != Some(&listed) {
                     signals.add_list(&listed);
@@ -96,6 +91,34 @@ impl Meter {
             }
         }
         Ok(signals.list)
+    }
+
+    fn report_volume(&mut self, volume: &MonitoredVolume, reading: VolumeReading, signals: &mut Signals<'_>) {
+        let name = &volume.name;
+        let is_checked = volume.is_mounted.is_some();
+        let fault = if is_checked { self.faults.check(volume, &reading) } else { None };
+        let was_missing = self.missing_volumes.remove(name);
+        if fault.is_some() && reading.is_err() {
+            self.missing_volumes.insert(name.clone());
+        }
+        if is_checked && fault.is_none() {
+            signals.add_missing(name, None);
+        }
+        match reading {
+            Ok(mut usage) => {
+                // A volume that is meant to be read-only needs no free inodes, and an image has none.
+                if fault.is_none() && volume.mount.as_ref().is_ok_and(|mount| mount.read_only) {
+                    usage.inodes = None;
+                }
+                signals.add_usage(name, &usage);
+            }
+            // Detectors start again after a gap, so a fault has only one.
+            Err(_) if was_missing && fault.is_some() => {}
+            Err(failure) => signals.add_gap(name.clone(), failure.into_reason()),
+        }
+        if fault.is_some() {
+            signals.add_missing(name, fault);
+        }
     }
 }
 
@@ -163,14 +186,13 @@ impl Signals<'_> {
         }
     }
 
-    fn add_space(&mut self, volume: &Name, space: Measured<Space>) {
-        match space {
-            Ok(space) => {
-                self.add_bytes("system.filesystem.size", Some(volume), space.size());
-                self.add_bytes("system.filesystem.used", Some(volume), space.used());
-            }
-            Err(reason) => self.add_gap(volume.clone(), reason),
+    fn add_usage(&mut self, volume: &Name, usage: &Usage) {
+        // The inodes come first, because `disk-usage` decides when it receives the bytes.
+        if let Some(share) = usage.inodes {
+            self.add_sample("system.filesystem.inode_usage", Some(volume), share, "1");
         }
+        self.add_bytes("system.filesystem.size", Some(volume), usage.space.size());
+        self.add_bytes("system.filesystem.used", Some(volume), usage.space.used());
     }
 
     /// Reports which volumes exist, so that the issues of the others close.
@@ -181,7 +203,7 @@ impl Signals<'_> {
         self.add_sample("system.filesystem.count", None, volumes.len() as f64, "1");
     }
 
-    /// Reports whether a configured volume is missing, and the reason.
+    /// Reports whether a configured volume is unusable, and the reason.
     fn add_missing(&mut self, volume: &Name, reason: Option<String>) {
         let value = if reason.is_some() { 1.0 } else { 0.0 };
         if let Some(reason) = reason {

@@ -20,6 +20,8 @@ pub(crate) struct Mount {
     pub(crate) source: String,
     /// Nobody can write to the filesystem, not even through another mount.
     pub(crate) read_only: bool,
+    /// The kernel has marked the filesystem as read-only after an error. Its options still include `rw`.
+    pub(crate) has_failed: bool,
 }
 
 /// Returns all mounts that are reachable by a path.
@@ -45,9 +47,11 @@ fn parse(line: &[u8]) -> Option<Mount> {
     let kind = text(fields.next()?);
     // Empty or missing if the mount has no device.
     let source = text(fields.next().unwrap_or_default());
-    let mut options = fields.next().unwrap_or_default().split(|byte| *byte == b',');
-    let read_only = options.any(|option| option == b"ro");
-    point.is_absolute().then_some(Mount { id, parent, device, point, kind, source, read_only })
+    let options = text(fields.next().unwrap_or_default());
+    let has_option = |name: &str| options.split(',').any(|option| option == name);
+    let has_failed = has_option("emergency_ro");
+    let read_only = has_failed || has_option("ro");
+    point.is_absolute().then_some(Mount { id, parent, device, point, kind, source, read_only, has_failed })
 }
 
 fn text(field: &[u8]) -> String {
@@ -126,6 +130,7 @@ mod tests {
             kind: "ext3".to_owned(),
             source: "/dev/my root".to_owned(),
             read_only: false,
+            has_failed: false,
         };
         for optional in ["", "master:1 ", "shared:2 master:1 propagate_from:3 "] {
             let line =

@@ -8,6 +8,7 @@ use tidegate_event::Name;
 use crate::Space;
 use crate::kernel_files::Measured;
 use crate::mounts::Mount;
+use crate::volumes::VolumeReading;
 
 /// Filesystems that store data on this machine.
 const LOCAL: [&str; 22] = [
@@ -80,17 +81,19 @@ pub(crate) fn local_devices(mounts: &[Mount]) -> Vec<Vec<&Mount>> {
 
 /// Removes the volumes on the same disk as the root of a container. The root has a device number of its own, but reports
 /// the space of the disk below it.
-pub(crate) fn remove_volumes_on_root_disk(volumes: &mut Vec<(MonitoredVolume, Measured<Space>)>) {
+pub(crate) fn remove_volumes_on_root_disk(volumes: &mut Vec<(MonitoredVolume, VolumeReading)>) {
     let is_root = |(volume, _): &&(MonitoredVolume, _)| {
         volume.mount.as_ref().is_ok_and(|mount| mount.point == Path::new("/") && !LOCAL.contains(&&*mount.kind))
     };
-    let Some(Ok(root)) = volumes.iter().find(is_root).map(|(_, space)| space.clone()) else { return };
+    let Some((_, Ok(root))) = volumes.iter().find(is_root) else { return };
+    let root = root.space;
     // Other programs write between the two queries.
     let is_same = |space: &Space| {
         let has_same_size = (space.block_bytes, space.blocks) == (root.block_bytes, root.blocks);
         has_same_size && space.free.abs_diff(root.free) <= root.blocks / 1_000
     };
-    volumes.retain(|(volume, space)| &*volume.name == "/" || !space.as_ref().is_ok_and(is_same));
+    volumes
+        .retain(|(volume, reading)| &*volume.name == "/" || !reading.as_ref().is_ok_and(|usage| is_same(&usage.space)));
 }
 
 /// Returns the mount points that would be monitored if they were not read-only.
@@ -119,7 +122,7 @@ mod tests {
 
     fn is_monitored(point: &str, kind: &str, source: &str) -> bool {
         let (device, point, kind, source) = ("0:1".to_owned(), point.into(), kind.to_owned(), source.to_owned());
-        is_local(&Mount { id: 1, parent: 0, device, point, kind, source, read_only: false })
+        is_local(&Mount { id: 1, parent: 0, device, point, kind, source, read_only: false, has_failed: false })
     }
 
     #[test]

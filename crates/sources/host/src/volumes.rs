@@ -1,5 +1,5 @@
 use std::collections::HashMap;
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -10,7 +10,6 @@ use tokio::task::AbortHandle;
 use tokio::time::{Instant, timeout_at};
 
 use crate::filesystems::{Filesystems, Space};
-use crate::kernel_files::Measured;
 use crate::mounts::Mount;
 use crate::volume_selection::{self, MonitoredVolume};
 
@@ -25,6 +24,32 @@ pub struct Volume {
     pub resource: Resource,
     /// The filesystem type, such as `ext4`, or the reason why the volume cannot be measured.
     pub filesystem: Result<Name, String>,
+}
+
+/// The result of measuring a volume.
+pub(crate) type VolumeReading = Result<Usage, Failure>;
+
+/// The space of a volume, and the used share of its inodes.
+pub(crate) struct Usage {
+    pub(crate) space: Space,
+    pub(crate) inodes: Option<f64>,
+}
+
+/// The reason why a volume has no [`Usage`].
+pub(crate) enum Failure {
+    TimedOut(String),
+    /// The filesystem has returned an error, as a share does without its server.
+    Filesystem(String),
+    /// No sign of a failing filesystem, such as a missing permission.
+    Other(String),
+}
+
+impl Failure {
+    pub(crate) fn into_reason(self) -> String {
+        match self {
+            Self::TimedOut(reason) | Self::Filesystem(reason) | Self::Other(reason) => reason,
+        }
+    }
 }
 
 /// Queries filesystems with a timeout. A filesystem that hangs blocks one thread and delays no other query.
@@ -57,7 +82,9 @@ impl FilesystemQueries {
             match self.query(&mount.point, deadline, |filesystems, point| filesystems.is_folder(point)).await {
                 Ok(true) => return Some(MonitoredVolume { name, mount: Ok(mount.clone()), is_mounted: None }),
                 Ok(false) => {}
-                Err(reason) => return Some(MonitoredVolume { name, mount: Err(reason), is_mounted: None }),
+                Err(failure) => {
+                    return Some(MonitoredVolume { name, mount: Err(failure.into_reason()), is_mounted: None });
+                }
             }
         }
         let mount = *mounts.first()?;
@@ -82,22 +109,29 @@ impl FilesystemQueries {
         join_all(points.iter().map(find)).await
     }
 
-    /// Returns the space of each of `volumes`, in the same order.
-    pub(crate) async fn spaces(&self, volumes: &[MonitoredVolume]) -> Vec<Measured<Space>> {
+    /// Returns the usage of each of `volumes`, in the same order.
+    pub(crate) async fn readings(&self, volumes: &[MonitoredVolume]) -> Vec<VolumeReading> {
         let deadline = Instant::now() + self.timeout;
-        join_all(volumes.iter().map(|volume| self.space(volume, deadline))).await
+        join_all(volumes.iter().map(|volume| self.reading(volume, deadline))).await
     }
 
-    async fn space(&self, volume: &MonitoredVolume, deadline: Instant) -> Measured<Space> {
-        let mount = volume.mount.as_ref().map_err(Clone::clone)?;
+    async fn reading(&self, volume: &MonitoredVolume, deadline: Instant) -> VolumeReading {
+        let mount = volume.mount.as_ref().map_err(|reason| Failure::Other(reason.clone()))?;
         let point = mount.point.display();
-        match self.query(&mount.point, deadline, |filesystems, point| filesystems.space(point)).await? {
-            Ok(space) if space.size() == 0 => {
-                Err(format!("the {} filesystem at {point} reports a size of 0", mount.kind))
+        match self.query(&mount.point, deadline, read_usage).await? {
+            Ok(usage) if usage.space.size() == 0 => {
+                Err(Failure::Other(format!("the {} filesystem at {point} reports a size of 0", mount.kind)))
             }
-            Ok(space) => Ok(space),
+            Ok(usage) => Ok(usage),
             Err(error) => {
-                Err(format!("cannot read the disk space of {point}: {}", tidegate_base::error::describe(&error)))
+                let reason =
+                    format!("cannot read the disk space of {point}: {}", tidegate_base::error::describe(&error));
+                match error.kind() {
+                    ErrorKind::PermissionDenied | ErrorKind::NotFound | ErrorKind::Unsupported => {
+                        Err(Failure::Other(reason))
+                    }
+                    _ => Err(Failure::Filesystem(reason)),
+                }
             }
         }
     }
@@ -108,18 +142,19 @@ impl FilesystemQueries {
         point: &Path,
         deadline: Instant,
         query: impl FnOnce(&dyn Filesystems, &Path) -> T + Send + 'static,
-    ) -> Measured<T> {
+    ) -> Result<T, Failure> {
         if self.is_blocked(point) {
-            return Err(format!("the filesystem at {} is still not responding", point.display()));
+            return Err(Failure::TimedOut(format!("the filesystem at {} is still not responding", point.display())));
         }
         let (filesystems, path) = (Arc::clone(&self.filesystems), point.to_owned());
         let mut task = tokio::task::spawn_blocking(move || query(&*filesystems, &path));
         let Ok(result) = timeout_at(deadline, &mut task).await else {
             let mut timed_out = self.timed_out.lock().unwrap_or_else(PoisonError::into_inner);
             timed_out.insert(point.to_owned(), task.abort_handle());
-            return Err(format!("the filesystem at {} did not respond within {:?}", point.display(), self.timeout));
+            let reason = format!("the filesystem at {} did not respond within {:?}", point.display(), self.timeout);
+            return Err(Failure::TimedOut(reason));
         };
-        result.map_err(|error| format!("cannot query the filesystem at {}: {error}", point.display()))
+        result.map_err(|error| Failure::Other(format!("cannot query the filesystem at {}: {error}", point.display())))
     }
 
     fn is_blocked(&self, point: &Path) -> bool {
@@ -127,4 +162,9 @@ impl FilesystemQueries {
         timed_out.retain(|_, task| !task.is_finished());
         timed_out.contains_key(point)
     }
+}
+
+fn read_usage(filesystems: &dyn Filesystems, point: &Path) -> io::Result<Usage> {
+    let space = filesystems.space(point)?;
+    Ok(Usage { space, inodes: filesystems.inode_usage(point) })
 }

@@ -5,6 +5,7 @@ mod samples;
 mod stream;
 #[cfg(target_os = "linux")]
 mod this_machine;
+mod unusable;
 mod volumes;
 
 use std::collections::{BTreeMap, HashMap};
@@ -78,6 +79,7 @@ struct Disks {
     /// Mount points at which `is_folder` hangs until the sender is dropped.
     hanging: Arc<Mutex<HashMap<PathBuf, mpsc::Receiver<()>>>>,
     links: Arc<Mutex<HashMap<PathBuf, PathBuf>>>,
+    inode_usage: Option<f64>,
 }
 
 /// 1,000 blocks of 4 KiB, 400 of them in use and 100 reserved for root.
@@ -98,6 +100,10 @@ impl Filesystems for Disks {
         let space = query();
         self.spaces.lock().expect("no panic").entry(mount_point.to_owned()).or_insert(query);
         space
+    }
+
+    fn inode_usage(&self, _mount_point: &Path) -> Option<f64> {
+        self.inode_usage
     }
 
     /// As in a container, where the mounts in `/etc` are single files.

@@ -110,7 +110,7 @@ async fn unmounted_volume_is_a_gap_once() {
     let fewer: Vec<&str> = lines.lines().filter(|line| !line.contains("cold")).collect();
     fs::write(&mountinfo, fewer.join("\n")).expect("written");
     let unmounted = next().await;
-    assert_eq!(unmounted.gap("/mnt/cold storage"), "/mnt/cold storage is no longer mounted, or read-only");
+    assert_eq!(unmounted.gap("/mnt/cold storage"), "/mnt/cold storage is no longer mounted");
     assert_eq!(unmounted.gaps.len(), 1);
     assert!(next().await.gaps.is_empty());
 
@@ -175,6 +175,21 @@ async fn hanging_volume_delays_nothing_and_is_not_queried_again_until_it_respond
     drop(release);
     assert!(measure_until(&host, 0).await.volumes().contains(&"/srv/index"));
     assert_eq!(queries(), 2, "a late result is not used");
+}
+
+#[tokio::test(start_paused = true)]
+async fn configured_volume_that_hangs_is_missing() {
+    let disks = Disks::default();
+    let (release, hanging) = mpsc::channel::<()>();
+    disks.set("/srv/index", move || {
+        let _ = hanging.recv();
+        Ok(SPACE)
+    });
+    let host = host_with_disks(&fixture("bare"), disks.clone()).with_volumes(["/srv/index"]).build().expect("valid");
+    let is_hanging = || !disks.queried.lock().expect("no panic").is_empty();
+    let measured = run_while_hanging(async move { measure(&host).await }, is_hanging).await;
+    drop(release);
+    assert_eq!(measured.value("system.filesystem.missing /srv/index"), Some(1.0));
 }
 
 /// A hanging mount blocks the first query, which is whether it is a folder.
