@@ -24,7 +24,8 @@ pub(crate) fn render(world: &World, index: usize, format: Format) -> String {
     let is_old = node.version.major() < 25;
     let mut page = Page { is_old, format, figures, text: String::with_capacity(64 * 1024) };
     let is_enabled = |family: &&Family| !world.settings.disabled_metrics.iter().any(|name| name == family.name);
-    let shown: Vec<&Family> = families().iter().filter(|family| is_shown(family, node)).filter(is_enabled).collect();
+    let shown: Vec<&Family> =
+        families().iter().filter(|family| is_shown(family, node, world.settings.secure)).filter(is_enabled).collect();
     if format == Format::Open {
         page.header(&shown, &node.instance.to_string());
     }
@@ -36,10 +37,10 @@ pub(crate) fn render(world: &World, index: usize, format: Format) -> String {
     page.text
 }
 
-fn is_shown(family: &Family, node: &Node) -> bool {
+fn is_shown(family: &Family, node: &Node, is_secure: bool) -> bool {
     let major = node.version.major();
     let has_led = node.state == State::Leader || !node.reported.is_empty();
-    (family.since..=family.until).contains(&major) && (!family.leader || has_led)
+    (family.since..=family.until).contains(&major) && (!family.leader || has_led) && (!family.tls || is_secure)
 }
 
 struct Page {

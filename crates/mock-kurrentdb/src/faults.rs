@@ -70,9 +70,19 @@ impl Cluster {
     }
 
     /// Gives a node a scavenge that began `elapsed` ago, and runs until it [recovers](Self::recover).
+    ///
+    /// The old status `Idle` shows that start in all versions. A real 26.1 omits it, so a test would have to wait.
     pub fn hang_scavenge(&self, node: usize, elapsed: Duration) {
         let start = self.now() - elapsed;
         self.with(node, |node| node.faults.scavenging_since = Some(start));
+    }
+
+    /// Logs the `exception` that ends auto-scavenge on a node. An orderly stop can cause one too.
+    pub fn end_auto_scavenge(&self, node: usize, exception: &str) {
+        self.with(node, |_| ());
+        let source = "KurrentDB.AutoScavenge.AutoScavengeService";
+        let properties = json!({ "@l": "Error", "@x": exception, "SourceContext": source });
+        self.world().log(node - 1, "Unexpected exception in auto-scavenge plugin", properties);
     }
 
     /// Lets the leader resign, as an operator can request.
@@ -218,7 +228,7 @@ impl Cluster {
     }
 
     /// Returns the lines that a node has written to its log file, in the server's format. The simulation logs only
-    /// truncations.
+    /// truncations and the faults of plugins.
     pub fn log(&self, node: usize) -> Vec<String> {
         self.with(node, |node| node.log.clone())
     }

@@ -2,11 +2,11 @@
 
 use chrono::{DateTime, Utc};
 
-use super::State;
 use super::json::LAST_COMMIT;
 use super::node::Node;
 use super::table::Value;
 use super::world::World;
+use super::{State, Version, secondary_index};
 
 /// The distance of the replicated position from the end of the log in bytes.
 const REPLICATED: i64 = 370;
@@ -43,6 +43,7 @@ impl Figures {
             ("@scheme", if world.settings.secure { "https" } else { "http" }.to_owned()),
         ];
         let mut measured = measured(node, uptime);
+        measured.extend(secondary_index::measured(world, node));
         measured.extend(match node.state {
             State::Leader => world.consumers.measured(node.writer),
             _ => node.reported.clone(),
@@ -132,12 +133,25 @@ fn statuses(node: &Node, now: DateTime<Utc>) -> Vec<Status> {
                 add("Scavenge", name, now.min(start + last));
             }
             if (start + first..=start + last).contains(&now) {
-                idle = start;
+                idle = start - 1;
             }
         }
     }
     add("Scavenge", "Idle", idle);
+    if node.version >= Version::V26_1 {
+        statuses.retain(|status| is_current(status, node, now));
+    }
     statuses
+}
+
+/// Returns whether a server from 26.0.3 on reports a status. It has one series for each component.
+fn is_current(status: &Status, node: &Node, now: i64) -> bool {
+    match status.component {
+        "Node" => status.name == node.state.status(),
+        "Index" => status.name == "Idle",
+        // See `Cluster::hang_scavenge`.
+        _ => status.at == now || node.faults.scavenging_since.is_some(),
+    }
 }
 
 /// Formats a number like .NET, with exponents below 1E-04 and from 1E+15 on: `2.14E-05`.

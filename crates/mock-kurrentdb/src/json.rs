@@ -138,7 +138,7 @@ pub(crate) fn info(node: &Node) -> String {
   }},
   "authentication": {{
     "type": "internal",
-    "properties": null
+    "properties": []
   }}
 }}"#
     )

@@ -2,8 +2,9 @@
 //! `tidegate-testkit` re-exports it as `kurrentdb`.
 //!
 //! A test moves the time with [`advance`](Cluster::advance) and sends [requests](Cluster::ask) to the nodes: `/gossip`,
-//! `/metrics`, `/info`, `/license`, `/projections/any` and `/health/live`, in the formats and with the permissions of the
-//! versions 23.10, 24.10, 25.0 and 26.1. Simulated time takes no real time, and the same seed gives the same results.
+//! `/metrics`, `/info`, `/license`, `/projections/any`, `/connectors` and `/health/live`, in the formats and with the
+//! permissions of the versions 23.10, 24.10, 25.0 and 26.1. Simulated time takes no real time, and the same seed
+//! gives the same results.
 //!
 //! ```
 //! use std::time::Duration;
@@ -34,8 +35,11 @@
 //! | responses | [`slow`](Cluster::slow), [`hang`](Cluster::hang), [`block`](Cluster::block), [`unavailable`](Cluster::unavailable), [`forbid`](Cluster::forbid), [`recover`](Cluster::recover) |
 //! | clocks, logs | [`skew`](Cluster::skew), [`stall`](Cluster::stall), [`fall_behind`](Cluster::fall_behind), [`set_write_rate`](Cluster::set_write_rate), [`diverge`](Cluster::diverge), [`log`](Cluster::log) |
 //! | projections, subscriptions | [`fault_projection`](Cluster::fault_projection), [`stall_projection`](Cluster::stall_projection), [`set_projection_state`](Cluster::set_projection_state), [`park_messages`](Cluster::park_messages), [`stall_subscription`](Cluster::stall_subscription), [`recover_consumers`](Cluster::recover_consumers) |
+//! | plugins | [`fail_connector`](Cluster::fail_connector), [`refuse_upload`](Cluster::refuse_upload), [`fail_secondary_index`](Cluster::fail_secondary_index), [`end_auto_scavenge`](Cluster::end_auto_scavenge) |
 //! | expiry dates | `Cluster::set_certificate_expiry`, [`set_license_expiry`](Cluster::set_license_expiry) |
 //! | machines | [`set_load`](Cluster::set_load), [`set_tasks`](Cluster::set_tasks), [`set_cpu`](Cluster::set_cpu), [`set_gc_pause`](Cluster::set_gc_pause), [`set_queue_delay`](Cluster::set_queue_delay), [`set_memory`](Cluster::set_memory), [`set_disk`](Cluster::set_disk), [`set_mount`](Cluster::set_mount) |
+//!
+//! The signals of the plugins follow the server's source. No recording has them.
 //!
 //! # Sockets
 //! With [`Cluster::serve`], each node listens on 127.0.0.1 while its process runs. The test still moves the time:
@@ -68,8 +72,10 @@
 //!   resigns after 3 s. When a follower returns that was cut off, the same leader is elected five to eight times more.
 //! - **Restarts**: a node is unavailable for 4 to 11 s.
 
+mod archive;
 mod builder;
 mod cluster;
+mod connectors;
 mod consumers;
 mod elections;
 mod entry;
@@ -86,6 +92,7 @@ mod projections;
 mod recorded;
 mod response;
 mod roles;
+mod secondary_index;
 mod serve;
 mod state;
 mod table;

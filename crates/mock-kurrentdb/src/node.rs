@@ -3,11 +3,13 @@ use std::time::Duration;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
 
+use super::archive::Upload;
 use super::cluster::Diversion;
 use super::entry::{Entry, Epoch, Guid};
 use super::host::Host;
 use super::log::Truncation;
 use super::recorded::Replayed;
+use super::secondary_index::SecondaryIndex;
 use super::workload::Series;
 use super::{State, Version};
 
@@ -129,6 +131,8 @@ pub(crate) struct Node {
     /// The records of the workload before its start.
     pub(crate) earlier_records: u32,
     pub(crate) truncation: Truncation,
+    pub(crate) secondary_index: SecondaryIndex,
+    pub(crate) upload: Option<Upload>,
     /// The start of the last scavenge.
     pub(crate) scavenged_at: Option<DateTime<Utc>>,
     /// The expiry date of its certificate for new connections.
@@ -172,6 +176,8 @@ impl Node {
             reported_series: Vec::new(),
             earlier_records: 0,
             truncation: Truncation::default(),
+            secondary_index: SecondaryIndex::default(),
+            upload: None,
             scavenged_at: None,
             #[cfg(feature = "tls")]
             certificate_expiry: None,

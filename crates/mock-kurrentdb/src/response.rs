@@ -10,7 +10,7 @@ use http::{Method, Request, Response};
 use super::exposition::{self, Format};
 use super::node::{HttpFault, Process};
 use super::world::World;
-use super::{Version, consumers, json, license, projections};
+use super::{Version, connectors, consumers, json, license, projections};
 use crate::wire::{header, with_header};
 
 /// The time after which a node gives up a gossip request that it cannot process.
@@ -104,6 +104,7 @@ fn route(world: &World, index: usize, request: &Request<Bytes>, is_known: bool) 
     }
     match path {
         "/gossip" | "/metrics" | "/info" | "/health/live" | "/license" | "/projections/any" | "/subscriptions" => {}
+        "/connectors" if node.version >= Version::V24_10 && !world.connectors.is_empty() => {}
         _ => return empty(404),
     }
     if method != Method::GET && !(method == Method::HEAD && path == "/health/live") {
@@ -111,12 +112,16 @@ fn route(world: &World, index: usize, request: &Request<Bytes>, is_known: bool) 
     }
     match path {
         "/health/live" => empty(if node.process == Process::Running { 204 } else { 503 }),
-        "/metrics" | "/license" | "/projections/any" | "/subscriptions" if !is_known => empty(401),
+        "/metrics" | "/license" | "/projections/any" | "/subscriptions" | "/connectors" if !is_known => empty(401),
         "/metrics" => metrics(world, index, request),
         _ if !accepts(request, &["application/json", "application/*", "*/*"]) => empty(406),
         "/gossip" => body("application/json; charset=utf-8", json::gossip(world, index)),
         "/projections/any" => body("application/json; charset=utf-8", projections::any(world)),
         "/subscriptions" => body("application/json; charset=utf-8", consumers::SUBSCRIPTIONS.to_owned()),
+        "/connectors" => match connectors::page(&world.connectors, node.version, request) {
+            Some(page) => body("application/json; charset=utf-8", page),
+            None => empty(400),
+        },
         "/license" => world.license.map_or_else(
             || empty(404),
             |expiry| body("application/json; charset=utf-8", license::license(expiry, world.now)),

@@ -1,7 +1,8 @@
 //! All metrics, from `metrics.txt`.
 //!
 //! A family is a line `family <kind> <name>`, followed by any of `unit=`, `scope=`, `since=` and `until=` (the first
-//! and last major version), `leader` (only the leader has it), `once=` (its kind before 25.0) and, at the end, `help=`.
+//! and last major version), `leader` (only the leader has it), `tls` (only secure nodes have it), `once=` (its kind
+//! before 25.0) and, at the end, `help=`.
 //! Names get the prefix of the version, unless they start with `/`. The lines of its series contain, separated by tabs,
 //! the labels, the value and the buckets of a histogram with their counts. A value with `+` grows by that much per
 //! second, and one with `@` is measured by the node.
@@ -20,6 +21,7 @@ pub(crate) struct Family {
     pub(crate) since: u32,
     pub(crate) until: u32,
     pub(crate) leader: bool,
+    pub(crate) tls: bool,
     pub(crate) help: Option<&'static str>,
     pub(crate) series: Vec<Series>,
 }
@@ -46,12 +48,16 @@ pub(crate) struct Scope {
     pub(crate) version: &'static str,
 }
 
-pub(crate) static SCOPES: [Scope; 5] = [
+pub(crate) static SCOPES: [Scope; 9] = [
     Scope { key: "hosting", name: "Microsoft.AspNetCore.Hosting", version: "" },
     Scope { key: "kestrel", name: "Microsoft.AspNetCore.Server.Kestrel", version: "" },
     Scope { key: "core", name: "KurrentDB.Core", version: ",otel_scope_version=\"1.0.0\"" },
     Scope { key: "projections", name: "KurrentDB.Projections.Core", version: ",otel_scope_version=\"1.0.0\"" },
     Scope { key: "indexes", name: "KurrentDB.SecondaryIndexes", version: ",otel_scope_version=\"1.0.0\"" },
+    Scope { key: "pool", name: "Microsoft.AspNetCore.MemoryPool", version: "" },
+    Scope { key: "routing", name: "Microsoft.AspNetCore.Routing", version: "" },
+    Scope { key: "authentication", name: "Microsoft.AspNetCore.Authentication", version: "" },
+    Scope { key: "authorization", name: "Microsoft.AspNetCore.Authorization", version: "" },
 ];
 
 pub(crate) fn families() -> &'static [Family] {
@@ -88,6 +94,7 @@ fn family(line: &'static str) -> Family {
         since: major("since", 0),
         until: major("until", u32::MAX),
         leader: words.contains(&"leader"),
+        tls: words.contains(&"tls"),
         help,
         series: Vec::new(),
     }

@@ -10,7 +10,7 @@ pub enum Version {
     V24_10,
     /// 25.0: metrics are named `kurrentdb_…` and have scopes, and OpenMetrics is available.
     V25_0,
-    /// 26.1: adds the metrics of ASP.NET, and reports 60 % of the memory as its total. The default.
+    /// 26.1: adds the metrics of ASP.NET, omits old statuses, and reports 60 % of the memory as its total. The default.
     #[default]
     V26_1,
 }

@@ -21,7 +21,7 @@ const RECORD_BYTES: i64 = 180;
 /// Each of three nodes writes its statistics every 30 s.
 const STATISTICS_RATE: f64 = 0.1;
 const STATISTICS_BYTES: i64 = 22_714;
-const CHUNK_BYTES: i64 = 256 << 20;
+pub(crate) const CHUNK_BYTES: i64 = 256 << 20;
 
 /// The work of a cluster.
 #[derive(Debug)]
@@ -69,15 +69,16 @@ impl Workload {
         self.projections[0].reset(time);
     }
 
-    /// Does the work of `time`, and appends its records to a log of `writer` bytes.
-    pub(crate) fn advance(&mut self, time: Duration, faults: &Consumers, writer: &mut i64) {
+    /// Does the work of `time`, and appends its records to a log of `writer` bytes. Returns the bytes of the clients.
+    pub(crate) fn advance(&mut self, time: Duration, faults: &Consumers, writer: &mut i64) -> i64 {
         let seconds = time.as_secs_f64();
         if std::mem::take(&mut self.completes_chunk) {
             *writer += CHUNK_BYTES - *writer % CHUNK_BYTES;
         }
         let events: u32 = self.groups.iter_mut().map(|group| group.append(seconds)).sum();
+        let appended = self.write(events * RECORDS, RECORD_BYTES);
         if events > 0 {
-            *writer += self.write(events * RECORDS, RECORD_BYTES);
+            *writer += appended;
             self.events += events;
             self.position = *writer;
         }
@@ -90,6 +91,7 @@ impl Workload {
         *writer += self.write(own, RECORD_BYTES);
         let statistics = self.statistics.add(STATISTICS_RATE * seconds);
         *writer += self.write(statistics, STATISTICS_BYTES);
+        appended
     }
 
     /// Counts the records, and returns their size.

@@ -5,6 +5,7 @@ use tidegate_base::Random;
 
 use super::State;
 use super::builder::Settings;
+use super::connectors::Connectors;
 use super::consumers::Consumers;
 use super::elections::{Election, Repetitions};
 use super::entry::{Entry, Guid};
@@ -12,6 +13,7 @@ use super::gossip::Pending;
 use super::log::Truncation;
 use super::node::{Endpoint, Node, Process};
 use super::roles::{CATCH_UP_RATE, CAUGHT_UP};
+use super::secondary_index::{LastEvents, SecondaryIndex};
 use super::workload::Workload;
 
 /// The duration of a step of the simulation.
@@ -38,6 +40,8 @@ pub(crate) struct World {
     /// Gossip exchanges without a response.
     pub(crate) pending: Vec<Pending>,
     pub(crate) consumers: Consumers,
+    pub(crate) connectors: Connectors,
+    pub(crate) last_events: LastEvents,
     pub(crate) workload: Option<Workload>,
     /// The former addresses of nodes, each with its dead entry.
     pub(crate) former: Vec<(Endpoint, Entry)>,
@@ -58,6 +62,8 @@ impl World {
             repetitions: None,
             pending: Vec::new(),
             consumers: Consumers::new(),
+            connectors: Connectors::new(),
+            last_events: LastEvents::new(now),
             workload: None,
             former: Vec::new(),
             license: None,
@@ -89,6 +95,7 @@ impl World {
             if self.nodes[index].is_up() {
                 self.check_connections(index);
                 self.update_state(index);
+                self.upload(index);
             }
         }
         self.hold_elections();
@@ -122,6 +129,10 @@ impl World {
         node.statuses.clear();
         node.reported.clear();
         node.scavenged_at = None;
+        node.secondary_index = SecondaryIndex::Live;
+        if let Some(upload) = &mut node.upload {
+            upload.attempt = 0;
+        }
     }
 
     /// Ends the process of a node after `time`, and starts it again if `again`.
@@ -191,8 +202,10 @@ impl World {
         let mut has_leader = false;
         for node in self.nodes.iter_mut().filter(|node| node.is_up() && node.state == State::Leader) {
             node.writer += bytes;
+            self.last_events.append(bytes, self.now);
             if let Some(workload) = &mut self.workload {
-                workload.advance(step, &self.consumers, &mut node.writer);
+                let appended = workload.advance(step, &self.consumers, &mut node.writer);
+                self.last_events.append(appended, self.now);
             }
             has_leader = true;
         }

@@ -13,6 +13,7 @@ mod injection;
 mod issues;
 mod machines;
 mod overview;
+mod plugins;
 mod signals;
 
 pub(crate) use signals::log_signal;
@@ -83,7 +84,7 @@ impl Scenario {
 
     /// Returns all scenarios. The overview is the first.
     pub fn all() -> impl Iterator<Item = Self> {
-        std::iter::once(Self::overview()).chain(issues::ISSUES).chain(machines::MACHINES)
+        std::iter::once(Self::overview()).chain(issues::ISSUES).chain(machines::MACHINES).chain(plugins::PLUGINS)
     }
 
     /// Returns the name: `overview`, or the kind of the issue, such as `gc-pause`.

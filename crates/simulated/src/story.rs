@@ -17,13 +17,14 @@ use crate::scenario::{METRICS_INTERVAL, Report};
 use crate::{Recording, Scenario, Scene};
 
 /// The metrics of KurrentDB that the standard detectors use besides their needs. Others would flood metric services.
-const METRICS: [&str; 7] = [
+const METRICS: [&str; 8] = [
     "kurrentdb.projection_*",
     "kurrentdb.persistent_sub_*",
     "kurrentdb.proc_up_time_seconds",
     "kurrentdb.checkpoints",
     "kurrentdb.elections_count",
     "kurrentdb.grpc_method_duration_seconds_count",
+    "kurrentdb.indexes_secondary_lag_seconds",
     "kurrentdb.queue_busy_seconds",
 ];
 

@@ -12,6 +12,9 @@ pub(crate) const MEMORY: u64 = 16 << 30;
 const DISK: u64 = 500 << 30;
 const CHUNK: u64 = 256 << 20;
 
+/// The connector that exists all month.
+pub(crate) const CONNECTOR: &str = "mails-to-http";
+
 /// The indexes of the groups.
 pub(crate) const BILLING: usize = 0;
 pub(crate) const MAILER: usize = 1;

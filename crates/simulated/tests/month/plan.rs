@@ -50,8 +50,8 @@ pub(crate) fn month(random: &mut Random) -> Vec<Stretch> {
     for fault in Scenario::all().filter(|fault| !matches!(fault.name(), "overview" | "issue-digest")) {
         let name = fault.name();
         let hours = match name {
-            // A consumer without work cannot stall.
-            "projection-stalled" | "subscription-stalled" => 7..21,
+            // A consumer or an index without work cannot stall.
+            "projection-stalled" | "subscription-stalled" | "secondary-index-stalled" => 7..21,
             // While other clients come or go, a leak needs more time than its scenario has.
             "client-leak" => 22..24,
             _ => ANY_HOUR,

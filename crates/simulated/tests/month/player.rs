@@ -25,7 +25,8 @@ const STEPS_PER_SECOND: u32 = 4;
 const LEAD: u32 = 2 * MINUTE;
 /// The starts of the names of the metrics that detectors read.
 const METRICS: &str = "statuses checkpoints queue_ projection_ persistent_sub_ gc_pause proc_up_time proc_mem sys_ \
-    io_events elections_count current_incoming_grpc_calls incoming_grpc_calls kestrel_connections";
+    io_events elections_count current_incoming_grpc_calls incoming_grpc_calls kestrel_connections indexes_secondary_gap \
+    indexes_secondary_lag";
 
 /// The course of a month. Times are seconds since its start.
 #[derive(Default)]
@@ -52,6 +53,7 @@ impl Player {
         let cluster = Cluster::builder().insecure().with_write_rate(0.0).with_random(random.fork());
         let cluster = cluster.with_clock(ManualClock::starting_at(START)).build();
         cluster.workload(day::add_groups);
+        cluster.start_connector(day::CONNECTOR);
         cluster.keep_metrics(&METRICS.split(' ').collect::<Vec<_>>());
         // No group reads `$all`.
         cluster.disable_metric("persistent_sub_last_known_event_commit_position");

@@ -8,7 +8,7 @@ use tidegate_base::Random;
 use tidegate_mock_kurrentdb::Cluster;
 use tidegate_mock_kurrentdb::workload::Group;
 
-use crate::day::{BILLING, ENCODER, MAILER, PRICER, REPORTER};
+use crate::day::{BILLING, CONNECTOR, ENCODER, MAILER, PRICER, REPORTER};
 use crate::plan::{MINUTE, pick};
 
 pub(crate) const ANY_HOUR: Range<u32> = 0..24;
@@ -18,9 +18,9 @@ const OFFICE_HOURS: Range<u32> = 9..17;
 type Routine = (&'static str, u32, Range<u32>, u32, fn(&mut Script));
 
 pub(crate) const ROUTINES: [Routine; 14] = [
-    ("morning", 1, 6..7, 300, |_| {}),
+    ("morning", 1, 6..7, 300, morning),
     ("evening", 1, 22..24, 30, |_| {}),
-    ("night", 1, 0..5, 30, |_| {}),
+    ("night", 1, 0..5, 30, unindexed_event),
     ("import", 1, ANY_HOUR, 40, import),
     ("scavenge", 2, 0..5, 20, scavenge),
     ("replay", 1, OFFICE_HOURS, 30, replay),
@@ -84,6 +84,37 @@ impl Script {
     }
 }
 
+/// The plugins use this stretch, so that they add no observed time. No recording has them.
+fn morning(script: &mut Script) {
+    for routine in [stopped_connector, retried_upload, index_rebuild] {
+        script.wait(10 * MINUTE..30 * MINUTE);
+        routine(script);
+    }
+}
+
+fn stopped_connector(script: &mut Script) {
+    script.cluster(|cluster| cluster.stop_connector(CONNECTOR));
+    script.wait(15 * MINUTE..30 * MINUTE);
+    script.cluster(|cluster| cluster.start_connector(CONNECTOR));
+}
+
+fn retried_upload(script: &mut Script) {
+    script.node(1, |cluster, node| cluster.refuse_upload(node, "Please reduce your request rate."));
+    script.wait(5..2 * MINUTE);
+    script.node(1, Cluster::accept_upload);
+}
+
+fn index_rebuild(script: &mut Script) {
+    let time = Duration::from_mins(script.pick(20..60).into());
+    script.node(2, move |cluster, node| cluster.rebuild_secondary_index(node, time));
+}
+
+/// No client writes at night, so the gap of the secondary index stays, with the time since midnight as its lag.
+fn unindexed_event(script: &mut Script) {
+    script.wait(6 * MINUTE..10 * MINUTE);
+    script.cluster(Cluster::append_unindexed_event);
+}
+
 /// The consumer needs 6 s for each batch, and so keeps up.
 fn import(script: &mut Script) {
     for _ in 0..script.pick(100..200) {
@@ -133,9 +164,12 @@ fn rare_timeouts(script: &mut Script) {
     script.node(3, |cluster, node| cluster.set_timeout_rate(node, 0.0));
 }
 
+/// Each orderly stop cancels auto-scavenge, which logs an error.
 fn rolling_restart(script: &mut Script) {
+    let exception = "System.OperationCanceledException: The operation was canceled.";
     for place in 1..=3 {
         script.node(place, Cluster::restart);
+        script.node(place, move |cluster, node| cluster.end_auto_scavenge(node, exception));
         script.wait(MINUTE..3 * MINUTE);
     }
 }

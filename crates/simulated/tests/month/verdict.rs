@@ -10,12 +10,15 @@ use crate::plan::{DAY, GAP, MINUTE, Stretch};
 use crate::player::{Record, START};
 
 /// The words by which the alert of each fault names its cause.
-const CAUSES: [(&str, &str); 27] = [
+const CAUSES: [(&str, &str); 31] = [
+    ("archive-failing", "Access Denied"),
+    ("auto-scavenge-failed", "Sequence contains no elements"),
     ("calls-failing", "deadline"),
     ("certificate-expiry", "expires in 6 days"),
     ("client-leak", "open calls"),
     ("cluster-consensus", "3:2113 is down"),
     ("cluster-unavailable", "1 voting member is alive, 2 needed"),
+    ("connector-failed", "Topic authorization failed"),
     ("core-load", "4 physical cores"),
     ("disk-full-soon", "will be full"),
     ("disk-usage", "of 500.0 GiB used"),
@@ -33,6 +36,7 @@ const CAUSES: [(&str, &str); 27] = [
     ("replication-lag", "behind leader"),
     ("scavenge-failed", "No space left"),
     ("scavenge-slow", "has not finished"),
+    ("secondary-index-stalled", "behind the log"),
     ("storage-errors", "chunk-000041"),
     ("subscription-parked", "7 parked"),
     ("subscription-stalled", "acknowledge"),

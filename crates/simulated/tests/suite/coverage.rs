@@ -101,8 +101,9 @@ async fn without_a_need_the_issue_opens_or_the_kind_is_not_watched() {
     for kind in kinds() {
         for &need in kind.needs {
             let (has_opened, state) = play(kind, kind.fallback.into_iter().chain([need]).collect()).await;
-            // Without a certificate or a named volume, the problem cannot occur.
-            let is_subject = matches!(need, Need::Tls | Need::NamedVolumes);
+            // Without a certificate, a named volume or an optional part, the problem cannot occur.
+            let is_optional = matches!(need, Need::Metric(metric) if metric.optional_part.is_some());
+            let is_subject = is_optional || matches!(need, Need::Tls | Need::NamedVolumes);
             let expected = if is_subject { CoverageState::NotApplicable } else { CoverageState::NotWatched };
             assert!(has_opened || state == Some(expected), "{} without {need}: {state:?}", kind.name);
         }

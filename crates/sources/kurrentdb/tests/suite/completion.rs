@@ -112,6 +112,21 @@ async fn reports_the_expiry_date_of_the_licence_every_hour() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn rejected_licence_key_expires_at_once_and_has_the_reason() {
+    let node = Server::start(|request| match request.uri().path() {
+        "/metrics" => text(200, "kurrentdb_elections_count_total 3\n"),
+        "/license" => text(404, r#""The license is suspended""#),
+        _ => text(404, ""),
+    });
+    let node = node.await;
+    let found = samples(open(&node, ManualClock::new()).await.next().await.signals);
+    let date = found.iter().find(|sample| &*sample.name == "kurrentdb.license.not_after").expect("a date");
+    let rejection = date.labels.value("rejection").expect("a reason");
+    assert_eq!(&**rejection, "The license is suspended");
+    assert_eq!(date.value().to_string(), date.at.timestamp().to_string());
+}
+
+#[tokio::test(start_paused = true)]
 async fn statistics_add_the_position_and_the_waiting_events() {
     let progress = |name: &str| format!("kurrentdb_projection_progress{{projection=\"{name}\"}} 1\n");
     let statistics = r#"{"projections":[

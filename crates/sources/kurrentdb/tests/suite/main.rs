@@ -3,6 +3,7 @@
 mod addresses;
 mod builder;
 mod completion;
+mod connectors;
 mod deletion;
 mod failures;
 mod gossip_polling;

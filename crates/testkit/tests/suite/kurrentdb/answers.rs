@@ -3,7 +3,7 @@
 use chrono::TimeDelta;
 use http::Request;
 use http::header::AUTHORIZATION;
-use tidegate_testkit::kurrentdb::{Cluster, basic};
+use tidegate_testkit::kurrentdb::{Cluster, Version, basic};
 
 use super::SECOND;
 use super::view::TIMEOUT;
@@ -82,8 +82,35 @@ fn metrics_show_the_machine() {
 }
 
 #[test]
-fn the_last_status_is_the_state_of_the_node() {
+fn version_26_reports_only_the_current_statuses() {
     let cluster = Cluster::builder().insecure().build();
+    cluster.elect();
+    cluster.scavenge(1);
+    cluster.advance(SECOND * 20);
+    let page = metrics(&cluster, 1);
+    assert_eq!(page.matches("kurrentdb_statuses{").count(), 3);
+    assert!(page.contains("status=\"Follower\"") && page.contains("status=\"Accumulation\""));
+}
+
+#[test]
+fn only_old_versions_keep_the_error_of_a_connector() {
+    for (version, keeps_error) in [(Version::V25_0, true), (Version::V26_1, false)] {
+        let cluster = Cluster::builder().insecure().with_version(version).build();
+        cluster.fail_connector("sink", "a bug");
+        cluster.start_connector("sink");
+        cluster.stop_connector("sink");
+        let request = Request::get("/connectors").header("content-type", "application/json");
+        let request = request.body(bytes::Bytes::from("{}")).expect("a request");
+        let response = cluster.ask(1, &request).within(TIMEOUT).expect("a response");
+        let body: serde_json::Value = serde_json::from_slice(response.body()).expect("JSON");
+        assert_eq!(body["items"][0]["state"], "CONNECTOR_STATE_STOPPED");
+        assert_eq!(body["items"][0]["errorDetails"].is_object(), keeps_error, "{version}");
+    }
+}
+
+#[test]
+fn the_last_status_is_the_state_of_the_node() {
+    let cluster = Cluster::builder().insecure().with_version(Version::V25_0).build();
     cluster.elect();
     cluster.advance(SECOND * 20);
     let page = cluster.get(1, "/metrics").within(TIMEOUT).expect("a response");

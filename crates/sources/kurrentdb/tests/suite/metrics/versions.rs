@@ -33,7 +33,7 @@ const LEADER: Row = Row {
     disk: Some(("/var/lib/kurrentdb", 412_316_860_416.0, 536_870_912_000.0)),
     missing: &[Cores, MemoryTotal],
     role: "Leader",
-    others: 155,
+    others: 162,
 };
 
 const EVENTSTORE: Option<(&str, f64, f64)> = Some(("/var/lib/eventstore", 412_316_860_416.0, 536_870_912_000.0));
@@ -74,23 +74,23 @@ const ROWS: [Row; 12] = [
         load: [0.31, 0.4, 0.52],
         free: 52_613_349_376.0,
         role: "Follower",
-        others: 100,
+        others: 105,
         ..LEADER
     },
-    Row { file: "v26.1-legacy-names.prom", others: 141, ..LEADER },
+    Row { file: "v26.1-legacy-names.prom", others: 132, ..LEADER },
     Row {
         file: "v26.1-disk-92.prom",
         disk: Some(("/var/lib/kurrentdb", 493_921_239_040.0, 536_870_912_000.0)),
-        others: 148,
+        others: 140,
         ..LEADER
     },
-    Row { file: "v26.1-load-high.prom", load: [18.75, 17.9, 12.02], others: 148, ..LEADER },
-    Row { file: "v26.1-memory-free-exceeds-total.prom", free: 59_055_800_320.0, others: 148, ..LEADER },
+    Row { file: "v26.1-load-high.prom", load: [18.75, 17.9, 12.02], others: 140, ..LEADER },
+    Row { file: "v26.1-memory-free-exceeds-total.prom", free: 59_055_800_320.0, others: 140, ..LEADER },
     Row {
         file: "v26.1-drive-unknown.prom",
         disk: None,
         missing: &[Cores, MemoryTotal, Filesystem],
-        others: 148,
+        others: 140,
         ..LEADER
     },
 ];
@@ -155,7 +155,7 @@ fn both_formats_have_the_same_content() {
     let [text, openmetrics] = ["v26.1-leader.prom", "v26.1-leader.openmetrics.prom"]
         .map(|file| read_fixture(file, options().with_include(["*", "*_bucket"])));
     assert_eq!(text, openmetrics);
-    assert_eq!(others(&text).count(), 155 + 132, "with buckets");
+    assert_eq!(others(&text).count(), 162 + 177, "with buckets");
 }
 
 /// Returns the unit and kind of each metric.
