@@ -1,6 +1,6 @@
 //! The content of a message, in any chat.
 
-use tidegate_event::internal::{Problem, saved};
+use tidegate_event::internal::{WorstState, saved};
 use tidegate_event::{
     Acknowledgement, EpisodeId, Event, IssueEvent, Link, Notification, Reading, Resource, Severity, figure, text,
 };
@@ -27,6 +27,7 @@ const GREY: u32 = 0x99_9999;
 /// A message about an issue, a group or a notification. Its texts are cut and escaped by a [`Format`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub struct Message {
     /// The severity, such as `Critical` or `Reminder · Critical`, or `Acknowledged`, `Recovered` or `Resolved`.
     pub status: String,
@@ -34,6 +35,8 @@ pub struct Message {
     pub severity: Severity,
     /// Whether the issue has ended.
     pub is_resolved: bool,
+    /// Whether the problem is gone, and the issue only waits to close.
+    pub is_recovered: bool,
     /// Whether the issue is open and acknowledged.
     pub is_acknowledged: bool,
     /// Whether a new message should make no sound, because it only follows up on an acknowledged alert.
@@ -174,6 +177,7 @@ impl Message {
         }
         if issue.is_recovered() {
             "Recovered".clone_into(&mut message.status);
+            message.is_recovered = true;
             message.color = GREEN;
         }
         message.add_texts(issue, format);
@@ -219,7 +223,7 @@ impl Message {
     }
 
     /// Adds the worst state of an issue whose problem has ended.
-    fn add_problem(&mut self, worst: &Problem, format: &Format) {
+    fn add_problem(&mut self, worst: &WorstState, format: &Format) {
         // The title of a resolved message is that summary.
         let summary = if self.is_resolved { "" } else { &worst.summary };
         let text = format!("{summary}\n{}", worst.cause);
@@ -260,6 +264,7 @@ impl Message {
             status: status.to_owned(),
             severity,
             is_resolved: false,
+            is_recovered: false,
             is_acknowledged: false,
             is_quiet: false,
             open_episode: None,
@@ -303,7 +308,7 @@ impl Part {
     }
 }
 
-fn problem(issue: &IssueEvent) -> Option<&Problem> {
+fn problem(issue: &IssueEvent) -> Option<&WorstState> {
     saved(&issue.key).problem.as_deref().filter(|_| issue.is_closed() || issue.is_recovered())
 }
 

@@ -122,6 +122,8 @@ pub(crate) fn register(registry: Registry) -> Registry {
         .with_default_detector(ReplicationLag::KIND, replication::replication_lag)
         .with_default_detector(LogTruncation::KIND, log::log_truncation)
         .with_default_detector(StorageErrors::KIND, log::storage_errors)
+        .with_default_detector("archive-failing", log::archive_failing)
+        .with_default_detector("auto-scavenge-failed", log::auto_scavenge_failed)
         // Only for the logs of KurrentDB: other programs also write Fatal lines.
         .with_detector(NodeFatal::KIND, log::node_fatal)
         .with_detector(ScavengeFailed::KIND, log::scavenge_failed)

@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use tidegate_base::Revealed;
 use tidegate_event::{Name, Resource};
-use tidegate_source_kurrentdb::{Connections, KurrentDb, KurrentDbBuilder};
+use tidegate_source_kurrentdb::{Connections, KurrentDb, KurrentDbBuilder, Platform};
 
 use crate::service::refuse;
 use crate::{ConfiguredSource, DurationConfig, PathConfig, Refused, Registry, SecretConfig, Section, SizeConfig};
@@ -37,6 +37,7 @@ struct KurrentDbKeys {
     exclude: Vec<String>,
     physical_cores: Option<u32>,
     physical_memory: Option<SizeConfig>,
+    runs_on: Option<Platform>,
 }
 
 #[derive(Deserialize)]
@@ -149,6 +150,9 @@ fn builder(section: &Section<'_>, keys: KurrentDbKeys) -> Result<KurrentDbBuilde
     }
     if let Some(cores) = keys.physical_cores {
         builder = builder.with_physical_cores(cores);
+    }
+    if let Some(platform) = keys.runs_on {
+        builder = builder.with_platform(platform);
     }
     if let Some(memory) = keys.physical_memory {
         builder = builder.with_physical_memory(memory.bytes());

@@ -63,6 +63,8 @@ struct Leadership {
     /// The instance of the leader, and of each former one before its first recent change. A restart changes it.
     #[serde(default)]
     instances: BTreeMap<Name, Name>,
+    /// The last change in the period before the recent ones. Restarts that go on for so long are crashes.
+    earlier_change: Option<i64>,
     /// The last change, or the first round after missing data.
     quiet_since: Option<i64>,
 }
@@ -100,7 +102,8 @@ impl Leadership {
 
     /// Returns the number of recent changes that count towards the limit.
     fn counted_changes(&self, views: &ClusterViews, settings: &UnstableLeadershipBuilder) -> usize {
-        let mut excused = if settings.allows_restarts { self.restarted(views) } else { BTreeSet::new() };
+        let may_be_rolling = settings.allows_restarts && self.earlier_change.is_none();
+        let mut excused = if may_be_rolling { self.restarted(views) } else { BTreeSet::new() };
         let counted = self.changes.iter().filter(|(_, former)| !excused.remove(former));
         let mut times: Vec<i64> = counted.map(|(at, _)| *at).collect();
         times.dedup_by(|at, counted| *at - *counted < settings.apart());
@@ -116,7 +119,9 @@ impl Tracked<Leadership> {
         let within = to_ms(settings.within);
         let was_unknown = self.clear_unknown();
         let state = &mut self.state;
-        state.changes.retain(|(change, _)| (at - change).abs() < within);
+        let old = state.changes.extract_if(.., |(change, _)| (at - *change).abs() >= within);
+        state.earlier_change = old.last().map(|(change, _)| change).or(state.earlier_change);
+        state.earlier_change.take_if(|change| (at - *change).abs() >= 2 * within);
         // After a long gap, the change may be older than `within`.
         let recent = state.leader.replace((leader.clone(), at)).filter(|(_, seen)| (at - seen).abs() < within);
         let former = recent.map(|(former, _)| former).filter(|former| former != leader);

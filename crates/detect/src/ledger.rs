@@ -5,9 +5,10 @@ use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
 use tidegate_event::internal::{self, Kind, SteadyTimes, set_steady_times, steady_times};
 use tidegate_event::{
-    Acknowledgement, EpisodeId, IssueEvent, IssueKey, Name, Origin, Resource, Sample, Stability, time,
+    Acknowledgement, ClusterViews, EpisodeId, IssueEvent, IssueKey, Name, Origin, Resource, Sample, Stability, time,
 };
 
+use crate::kinds::commands::Platforms;
 use crate::kinds::notes::Notes;
 use crate::ledger::content::Content;
 use crate::ledger::entry::Entry;
@@ -67,6 +68,7 @@ pub struct Ledger {
     /// When issues closed in the last hour.
     closed_at: BTreeMap<IssueKey, DateTime<Utc>>,
     notes: Notes,
+    platforms: Platforms,
     /// The sum of the steps of the machine's clock; `None` before the first.
     clock_offset: Option<TimeDelta>,
 }
@@ -95,6 +97,7 @@ impl Ledger {
             closed: Closed::default(),
             closed_at: BTreeMap::new(),
             notes: Notes::default(),
+            platforms: Platforms::default(),
             clock_offset: None,
         }
     }
@@ -180,10 +183,16 @@ impl Ledger {
         issue.stability() == Stability::Recovering
     }
 
-    /// Records the index merges and scavenges that a sample reports. Ignores other samples.
+    /// Records the index merges, scavenges and platforms that a sample reports. Ignores other samples.
     #[inline]
     pub fn observe(&mut self, sample: &Sample) {
         self.notes.observe(sample);
+        self.platforms.observe(sample);
+    }
+
+    /// Records the versions of a cluster, which select the name of its service in remedies.
+    pub fn observe_gossip(&mut self, views: &ClusterViews) {
+        self.platforms.observe_gossip(views);
     }
 
     /// Processes a finding. Returns the resulting event, if there is one now.
@@ -202,7 +211,12 @@ impl Ledger {
         if !is_open && self.has_open_cause(&finding.key) {
             return None;
         }
-        let Finding { key, condition, at } = finding;
+        let Finding { key, mut condition, at } = finding;
+        if let Condition::Met(details) = &mut condition
+            && let Some(remedy) = self.platforms.adapt(&key, &details.remedy)
+        {
+            details.remedy = remedy;
+        }
         if is_open {
             self.waiting.insert(key.clone());
         }

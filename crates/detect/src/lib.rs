@@ -10,7 +10,7 @@
 //!   usage](Threshold::memory_usage), with separate limits for opening and closing. [`Ratios`] exports these three values
 //!   as metrics.
 //! - [`ClusterConsensus`], [`ReplicationLag`], [`DiskFullSoon`], [`Stalled`], [`UnstableLeadership`], [`ClientLeak`],
-//!   [`LogTruncation`] and [`StorageErrors`].
+//!   [`LogTruncation`], [`StorageErrors`] and [`PluginFailure`].
 //!
 //! Two more read the logs of KurrentDB: [`ScavengeFailed`] and [`NodeFatal`].
 //!
@@ -99,7 +99,7 @@ pub use leadership::{UnstableLeadership, UnstableLeadershipBuilder};
 pub use leak::{ClientLeak, ClientLeakBuilder};
 pub use ledger::Ledger;
 pub use log::{
-    LogTruncation, LogTruncationBuilder, NodeFatal, NodeFatalBuilder, ScavengeFailed, StorageErrors,
+    LogTruncation, LogTruncationBuilder, NodeFatal, NodeFatalBuilder, PluginFailure, ScavengeFailed, StorageErrors,
     StorageErrorsBuilder,
 };
 pub use ratio::Ratios;

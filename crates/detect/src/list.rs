@@ -28,6 +28,7 @@ pub(crate) struct List {
 
 pub(crate) const PROJECTION: &str = "projection {projection}";
 pub(crate) const SUBSCRIPTION: &str = "subscription {group_name} on {event_stream_id}";
+pub(crate) const CONNECTOR: &str = "connector {connector}";
 pub(crate) const QUEUE: &str = "queue {name}";
 
 pub(crate) const VOLUMES: List = List {
@@ -63,6 +64,15 @@ pub(crate) const SUBSCRIPTIONS: List = List {
     part: Some(SUBSCRIPTION),
     is_cluster: true,
     cause: "The subscription was deleted.",
+    reasons: &[],
+};
+
+pub(crate) const CONNECTORS: List = List {
+    entry: Some("kurrentdb.connector_listed"),
+    count: "kurrentdb.connector_count",
+    part: Some(CONNECTOR),
+    is_cluster: true,
+    cause: "The connector was deleted.",
     reasons: &[],
 };
 

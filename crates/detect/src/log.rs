@@ -9,8 +9,11 @@ use crate::ledger::content::without_notes;
 use crate::resources::{Resources, State};
 use crate::{Condition, Finding, IssueDetails};
 
+mod archive;
+mod auto_scavenge;
 mod fatal;
 mod outage;
+mod plugin;
 mod scavenge;
 mod shutdown;
 mod state_size;
@@ -20,6 +23,7 @@ mod tests;
 mod truncation;
 
 pub use fatal::{NodeFatal, NodeFatalBuilder};
+pub use plugin::PluginFailure;
 pub use scavenge::ScavengeFailed;
 pub use state_size::StateSize;
 pub use storage::{StorageErrors, StorageErrorsBuilder};
@@ -60,6 +64,8 @@ struct LoggedIssue {
     quiet_since: [Option<i64>; 2],
     /// The time of the last line that reported the problem.
     last: Option<i64>,
+    /// When the issue opened, if that was before the start of the agent.
+    opened_before_start: Option<i64>,
     /// Whether the failed operation was started again.
     is_retried: bool,
 }
@@ -83,6 +89,7 @@ impl State for LoggedIssue {
             remedy: issue.remedy.clone(),
             evidence: issue.evidence.clone(),
         });
+        self.opened_before_start = Some(issue.opened_at.timestamp_millis());
         self.reason.clone_from(&saved(&issue.key).reason);
         self.lines = issue.evidence.first().map_or(1.0, |lines| lines.value);
     }
@@ -186,6 +193,8 @@ fn quote(record: &LogRecord) -> String {
 /// Returns whether a line reports an error that only shows that the work was interrupted.
 fn is_interrupted(record: &LogRecord) -> bool {
     let first_line = record.exception.as_ref().and_then(|exception| exception.lines().next());
+    // The timeout of an HTTP request is a cancellation too.
+    let first_line = first_line.filter(|line| !line.contains("HttpClient.Timeout"));
     first_line.is_some_and(|line| INTERRUPTED.iter().any(|exception| line.contains(exception)))
 }
 

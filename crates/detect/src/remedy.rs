@@ -11,6 +11,9 @@ const SEGMENT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'
 /// The most nodes without TLS that are remembered.
 const MAX_NODES: usize = 100_000;
 
+pub(crate) const NEW_LICENSE: &str =
+    "Request a new license key from Kurrent, and set it as LicenseKey under Licensing on each node.";
+
 /// The recommended action of a detector.
 #[derive(Debug, Clone)]
 pub(crate) enum Remedy {
@@ -132,7 +135,7 @@ impl<'a> Target<'a> {
 }
 
 /// Quotes `text` if a shell would interpret it.
-fn shell_word(text: &str) -> String {
+pub(crate) fn shell_word(text: &str) -> String {
     if text.chars().all(|letter| letter.is_ascii_alphanumeric() || "%-./:_".contains(letter)) {
         return text.to_owned();
     }

@@ -11,12 +11,13 @@ use crate::log::StateSize;
 use crate::not_measured::NotMeasured;
 use crate::threshold::{Refinements, limits};
 use crate::{
-    ClientLeak, ClusterConsensus, DetectError, Detector, DiskFullSoon, Figures, LogTruncation, Measure, ReplicationLag,
-    Rule, Stalled, StorageErrors, Threshold, ThresholdBuilder, UnstableLeadership, Wording,
+    ClientLeak, ClusterConsensus, DetectError, Detector, DiskFullSoon, Figures, LogTruncation, Measure, PluginFailure,
+    ReplicationLag, Rule, Stalled, StorageErrors, Threshold, ThresholdBuilder, UnstableLeadership, Wording,
 };
 
 mod kurrentdb;
 mod operations;
+mod plugins;
 mod row;
 #[cfg(test)]
 mod tests;
@@ -36,7 +37,10 @@ const THRESHOLDS: &[Standard] = &[
 
 /// Returns the standard detectors that are plain thresholds.
 pub fn thresholds() -> impl Iterator<Item = Standard> {
-    [THRESHOLDS, volume::THRESHOLDS, kurrentdb::THRESHOLDS, operations::THRESHOLDS].into_iter().flatten().copied()
+    [THRESHOLDS, volume::THRESHOLDS, kurrentdb::THRESHOLDS, operations::THRESHOLDS, plugins::THRESHOLDS]
+        .into_iter()
+        .flatten()
+        .copied()
 }
 
 /// Returns the standard detectors with their default settings: all that the manual lists, except `node-fatal` and
@@ -55,6 +59,8 @@ pub fn standard() -> Vec<Box<dyn Detector>> {
         boxed(LogTruncation::builder().build()),
         boxed(StorageErrors::builder().build()),
         boxed(ClientLeak::builder().build()),
+        boxed(Ok(PluginFailure::archive())),
+        boxed(Ok(PluginFailure::auto_scavenge())),
     ];
     thresholds().map(|row| boxed((row.builder)().build())).chain(others).flatten().collect()
 }

@@ -36,12 +36,12 @@ pub struct Saved {
     pub within_limit: bool,
     /// The worst state of an own issue that has recovered or closed.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub problem: Option<Arc<Problem>>,
+    pub problem: Option<Arc<WorstState>>,
 }
 
 /// The worst state of an episode. A text is empty if a template replaces it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Problem {
+pub struct WorstState {
     /// Its severity.
     pub severity: Severity,
     /// Its summary.

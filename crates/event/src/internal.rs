@@ -1,6 +1,6 @@
 //! Items for the other crates of tidegate. They can change in any version.
 
-pub use crate::attachments::{Problem, Saved, SteadyTimes};
+pub use crate::attachments::{Saved, SteadyTimes, WorstState};
 pub use crate::kind::{
     API_INTEGRATIONS_FAILING, Incident, Kind, Machine, Metric, NOT_MEASURED, Need, Request, SETTING_UNUSABLE, TITLE,
 };
@@ -50,7 +50,7 @@ pub fn set_within_limit(key: &mut IssueKey, is_within: bool) {
 }
 
 /// Sets the [worst state](Saved::problem) of an episode.
-pub fn set_problem(issue: &mut IssueEvent, problem: Option<Problem>) {
+pub fn set_problem(issue: &mut IssueEvent, problem: Option<WorstState>) {
     if issue.key.saved().problem.as_deref() != problem.as_ref() {
         issue.key.saved_mut().problem = problem.map(Into::into);
     }
@@ -92,6 +92,8 @@ pub fn nodes(key: &IssueKey) -> &[Name] {
 /// The metric that marks a series which the last response of its target had, and this one lacks. It has the resource and the
 /// labels of that series, and its metric in the label [`METRIC_LABEL`].
 pub const SERIES_ENDED: &str = "tidegate.series_ended";
+/// The metric whose labels `runs_on` and `authentication` select the commands in the remedies for a cluster.
+pub const PLATFORM: &str = "tidegate.platform";
 /// The label with the metric of a series that has [ended](SERIES_ENDED).
 pub const METRIC_LABEL: &str = "__name__";
 
@@ -105,7 +107,7 @@ pub fn desaturate(value: f64) -> f64 {
     if value.abs() >= f64::MAX { f64::INFINITY.copysign(value) } else { value }
 }
 
-/// Returns whether a sample is only for detectors: an infinity, a [`Supply`], or the end of a series or of a gap.
+/// Returns whether a sample is only for detectors: an infinity, a [`Supply`], a [`PLATFORM`], or the end of a series or of a gap.
 pub fn is_only_for_detectors(sample: &Sample) -> bool {
-    sample.value().abs() >= f64::MAX || matches!(&*sample.name, SERIES_ENDED | LOGS_READABLE | SUPPLY)
+    sample.value().abs() >= f64::MAX || matches!(&*sample.name, SERIES_ENDED | LOGS_READABLE | SUPPLY | PLATFORM)
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::attachments::{Problem, Saved, Transient};
+use crate::attachments::{Saved, Transient, WorstState};
 use crate::{Acknowledgement, GroupContent, Labels, Name, Resource, Stability};
 
 /// The maximum length of an id: PagerDuty's `dedup_key` is the shortest field that holds it (255, Events API v2).
@@ -275,7 +275,7 @@ struct Wire {
     #[serde(default)]
     within_limit: bool,
     #[serde(default)]
-    problem: Option<Problem>,
+    problem: Option<WorstState>,
 }
 
 #[derive(Serialize)]

@@ -27,6 +27,12 @@ const LOGGED_STOP: &[&str] = &["log-truncation", "node-fatal"];
 const KINDS: &[Kind] = &[
     Kind::reserved("alerts-refused", "Refusal of new"),
     Kind::reserved(API_INTEGRATIONS_FAILING, "Failure to load the integrations of the API in shard"),
+    Kind::new("archive-failing", "Archive failures on")
+        .needs(&[Need::Log(LogLevel::Warning)])
+        .unrelated_to_maintenance(),
+    Kind::new("auto-scavenge-failed", "Failed auto-scavenge on")
+        .needs(&[Need::Log(LogLevel::Error)])
+        .unrelated_to_maintenance(),
     Kind::new("calls-failing", "Failing calls on")
         .needs(&[Need::Metric(&Metric::new(&["kurrentdb.incoming_grpc_calls"], "IncomingGrpcCalls"))])
         .part_of(OVERLOAD),
@@ -43,6 +49,7 @@ const KINDS: &[Kind] = &[
         .symptom_of("cluster-unavailable")
         .part_of(NODE_DOWN),
     Kind::reserved("cluster-unavailable", "Outage of").needs(&[Need::Gossip]).explained_by(LOGGED_STOP),
+    Kind::new("connector-failed", "Failed").needs(&[Need::Request(Request::Connectors)]),
     Kind::reserved("core-load", "High load on").needs(&[Need::Machine(Machine::Cores), Need::Machine(Machine::Load)]),
     Kind::reserved("detector-failing", "Failure of detector"),
     Kind::reserved("disk-full-soon", "Fast growth of disk").needs(&[Need::Machine(Machine::Volumes)]).part_of(DISK),
@@ -92,6 +99,10 @@ const KINDS: &[Kind] = &[
         .only_with_source()
         .unrelated_to_maintenance(),
     Kind::new("scavenge-slow", "Long scavenge on").needs(&[Need::ScavengeStatus]).unrelated_to_maintenance(),
+    Kind::new("secondary-index-stalled", "Stalled secondary index on").needs(&[Need::Metric(
+        &Metric::of_optional_part(&["kurrentdb.indexes_secondary_gap_bytes"], "secondary index")
+            .with_occasional("kurrentdb.indexes_secondary_lag_seconds"),
+    )]),
     Kind::new(SETTING_UNUSABLE, "Unusable setting of"),
     Kind::reserved("sink-unavailable", "Failed deliveries to integration"),
     Kind::reserved("source-unavailable", "Failure of source"),
@@ -118,7 +129,7 @@ const KINDS: &[Kind] = &[
     Kind::reserved("target-unavailable", "Missing metrics of").needs(&[Need::Target]).only_with_source(),
     Kind::reserved("test-failed", "Failed test of integration"),
     Kind::reserved("unstable-leadership", "Frequent leader changes in").needs(&[Need::Gossip]),
-    Kind::reserved("volume-missing", "Missing volume").needs(&[Need::NamedVolumes]),
+    Kind::reserved("volume-missing", "Unusable volume").needs(&[Need::NamedVolumes]),
 ];
 
 /// A kind of issue of the detectors, the router or the agent.

@@ -106,7 +106,7 @@ impl<'a> Context<'a> {
             unit: &reading.unit,
         };
         Self {
-            summary: &issue.summary,
+            summary: if issue.is_closed() { issue.title() } else { &issue.summary },
             cause: &issue.cause,
             remedy: &issue.remedy,
             kind: issue.key.kind(),

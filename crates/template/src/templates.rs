@@ -1,7 +1,7 @@
 mod text;
 
 use minijinja::{Environment, Error, ErrorKind, UndefinedBehavior};
-use tidegate_event::internal::{Problem, saved, set_problem};
+use tidegate_event::internal::{WorstState, saved, set_problem};
 use tidegate_event::{IssueEvent, IssueState, Severity};
 use tidegate_sink::Sink;
 
@@ -103,11 +103,11 @@ impl Templates {
         // An empty line would be no alert.
         if let Some(summary) = summary.filter(|text| !text.trim().is_empty()) {
             rendered.summary = summary.replace(['\r', '\n'], " ");
-            problem = problem.map(|problem| Problem { summary: String::new(), ..problem });
+            problem = problem.map(|problem| WorstState { summary: String::new(), ..problem });
         }
         if let Some(cause) = cause {
             rendered.cause = cause;
-            problem = problem.map(|problem| Problem { cause: String::new(), ..problem });
+            problem = problem.map(|problem| WorstState { cause: String::new(), ..problem });
         }
         set_problem(&mut rendered, problem);
         if let Some(remedy) = remedy {

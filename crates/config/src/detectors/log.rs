@@ -1,14 +1,14 @@
-//! `scavenge-failed`, `node-fatal`, `log-truncation` and `storage-errors`, which read log lines.
+//! The detectors that read log lines.
 
 use serde::Deserialize;
-use tidegate_detect::{LogTruncation, NodeFatal, ScavengeFailed, StorageErrors};
+use tidegate_detect::{LogTruncation, NodeFatal, PluginFailure, ScavengeFailed, StorageErrors};
 use tidegate_event::Severity;
 
 use super::describe::duration;
 use crate::{DurationConfig, Refused, Section};
 
 #[derive(Deserialize)]
-struct ScavengeKeys {
+struct AlertKeys {
     severity: Option<Severity>,
     remedy: Option<String>,
 }
@@ -22,10 +22,28 @@ struct OutageKeys {
 }
 
 pub(super) fn scavenge_failed(section: &Section<'_>) -> Result<ScavengeFailed, Refused> {
-    let keys: ScavengeKeys = section.parse()?;
+    let keys: AlertKeys = section.parse()?;
     section.set_rule("opens when a scavenge fails, closes when one completes");
     let detector = keys.severity.into_iter().fold(ScavengeFailed::new(), ScavengeFailed::with_severity);
     Ok(keys.remedy.into_iter().fold(detector, ScavengeFailed::with_remedy))
+}
+
+pub(super) fn archive_failing(section: &Section<'_>) -> Result<PluginFailure, Refused> {
+    section.set_rule(
+        "opens when uploads to the archive fail for 5 min or a read fails, closes after an upload or 10 quiet min",
+    );
+    plugin(section, PluginFailure::archive())
+}
+
+pub(super) fn auto_scavenge_failed(section: &Section<'_>) -> Result<PluginFailure, Refused> {
+    section.set_rule("opens when an exception ends auto-scavenge, closes when the node has restarted");
+    plugin(section, PluginFailure::auto_scavenge())
+}
+
+fn plugin(section: &Section<'_>, detector: PluginFailure) -> Result<PluginFailure, Refused> {
+    let keys: AlertKeys = section.parse()?;
+    let detector = keys.severity.into_iter().fold(detector, PluginFailure::with_severity);
+    Ok(keys.remedy.into_iter().fold(detector, PluginFailure::with_remedy))
 }
 
 /// Builds a detector that closes after a quiet time. A macro, because each has its own builder type.

@@ -11,6 +11,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use foldhash::fast::FixedState;
 use serde::{Deserialize, Serialize};
 use tidegate_detect::Ledger;
+use tidegate_event::internal::steady_times;
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Labels, Origin, Severity, time};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
@@ -234,8 +235,11 @@ impl Chains {
         }
         if open != before {
             let mut chain = self.remove(&issue.key).unwrap_or_else(|| Chain::new(&issue.key));
-            chain.open = Some(open);
-            changes.push(self.save(chain));
+            // The record has the time of the machine's clock, with which the next router starts.
+            let clock_offset = issue.at - steady_times(issue).at;
+            chain.open = Some(OpenChain { restarted_at: open.restarted_at.map(|at| at + clock_offset), ..open });
+            changes.push(chain.put(Chain::name(&issue.key)));
+            self.insert(Chain { open: Some(open), ..chain });
         }
         if open.is_held { now } else { Chain::start(self.all.get(&issue.key), issue) }
     }

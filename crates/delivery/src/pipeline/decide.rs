@@ -24,8 +24,6 @@ pub(super) enum Situation {
         /// Whether its texts or values may differ from those of the destination.
         has_changed: bool,
         acknowledgement: Option<Fingerprint>,
-        /// Whether it is a single issue whose problem has ended.
-        is_recovering: bool,
         /// Whether its message shows a recovery.
         is_recovered: bool,
     },
@@ -103,6 +101,12 @@ pub(super) fn decide(
             let at = if acknowledgement == received.acknowledgement { at } else { now };
             due(purpose, reminder_due(received, situation, timing, now).map_or(at, |reminder| reminder.min(at)))
         }
+        // Its only message was sent in a moment in which the value was normal.
+        (Some(received), Situation::Open { is_recovered: false, acknowledgement: None, .. })
+            if received.is_recovered && !limits.can_edit =>
+        {
+            due(Purpose::Remind, now)
+        }
         (Some(received), Situation::Open { news: None, has_changed, acknowledgement, is_recovered, .. }) => {
             let interval = if is_recovered == received.is_recovered { limits.update_interval } else { Duration::ZERO };
             let edit = (has_changed && limits.can_edit).then(|| after(received.at, interval, now));
@@ -136,7 +140,7 @@ pub(super) fn reminder_due(
     timing: &Timing,
     now: DateTime<Utc>,
 ) -> Option<DateTime<Utc>> {
-    let Situation::Open { acknowledgement: None, is_recovering: false, .. } = situation else { return None };
+    let Situation::Open { acknowledgement: None, is_recovered: false, .. } = situation else { return None };
     if received.acknowledgement.is_some() {
         return Some(now);
     }

@@ -245,7 +245,6 @@ impl Group {
             news: self.news(received, deadline, outbox),
             has_changed: self.has_changed || self.is_pending(outbox),
             acknowledgement: self.members.acknowledgement().map(Fingerprint::of),
-            is_recovering: false,
             is_recovered: self.members.are_recovered(),
         }
     }

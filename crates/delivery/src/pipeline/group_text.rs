@@ -110,6 +110,7 @@ fn summary(key: &IssueKey, members: &Members, ended: &[GroupedAlert]) -> String 
         (0, _) if members.held_count() > 0 => "Only muted or inhibited alerts are left".to_owned(),
         (0, [only]) => return only.summary.clone(),
         (0, _) => "All alerts closed".to_owned(),
+        _ if members.are_recovered() => "No alert has a problem at present".to_owned(),
         (1, _) => "1 alert firing".to_owned(),
         (firing, _) => format!("{firing} alerts firing"),
     };

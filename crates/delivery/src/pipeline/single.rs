@@ -88,7 +88,6 @@ impl Thread for Single {
                 news: None,
                 has_changed: progress.pending().is_some(),
                 acknowledgement,
-                is_recovering: self.is_recovering(),
                 is_recovered: issue.is_recovered(),
             },
             _ => Situation::Held { acknowledgement, mute: self.mute() },

@@ -5,6 +5,7 @@ use tidegate_event::{Name, ViewError, ViewErrorKind};
 use super::commits::check_disks;
 use super::words::{host, list, with_verb};
 use crate::figure::elapsed;
+use crate::kinds::commands::{ERRORS, STATUS};
 
 /// The first state of a node. It lasts for minutes with a large database.
 const STARTING: &str = "Initializing";
@@ -174,7 +175,7 @@ impl NodeFault {
                 format!("{}{keep_others}", check_disks(std::slice::from_ref(node)))
             }
             Self::Unsettled { .. } | Self::Leaderless { .. } | Self::FalseLeader | Self::Restarting { .. } => {
-                format!("Read the errors on {machine}: journalctl -u kurrentdb -p err -n 50")
+                format!("Read the errors on {machine}: {ERRORS}")
             }
         }
     }
@@ -245,14 +246,14 @@ pub(super) fn failure_remedy(kind: ViewErrorKind, nodes: &[Name]) -> String {
     match kind {
         ViewErrorKind::Tls => format!("Check the certificate of {}, and `ca_file` of the source.", list(nodes)),
         ViewErrorKind::Unauthorized => {
-            "Correct `credentials` of the source, then run tidegate check --probe.".to_owned()
+            "Correct `credentials` or `bearer_token` of the source, then run tidegate check --probe.".to_owned()
         }
         ViewErrorKind::Malformed | ViewErrorKind::ForeignCluster => {
             format!("Check which program listens at {}, and correct `nodes` of the source.", list(nodes))
         }
-        ViewErrorKind::Unavailable => format!("Read the errors on {machines}: journalctl -u kurrentdb -p err -n 50"),
+        ViewErrorKind::Unavailable => format!("Read the errors on {machines}: {ERRORS}"),
         _ => {
-            format!("On {machines}, run systemctl status kurrentdb. Start it if it has stopped, or check the network.")
+            format!("Check the server on {machines}: {STATUS}. Start it if it has stopped, or check the network.")
         }
     }
 }

@@ -54,3 +54,11 @@ pub(crate) const INODE_USAGE: &str = "system.filesystem.inode_usage";
 pub(crate) const VOLUME_READ_ONLY: &str = "the filesystem is read-only";
 /// The start of that reason for a volume that hangs or returns errors.
 pub(crate) const VOLUME_NOT_RESPONDING: &str = "the filesystem is not responding";
+/// 1 if an error has stopped the connector in the label `connector`, and 0 if not.
+pub const CONNECTOR_FAILED: &str = "kurrentdb.connector_failed";
+/// The error of a failed connector, in the label `reason`.
+pub const CONNECTOR_FAULT: &str = "kurrentdb.connector_fault";
+/// The lag of a node's default secondary index while it makes no progress, and once 0 when it does.
+pub const INDEX_STALLED: &str = "kurrentdb.secondary_index_stalled_seconds";
+/// The status of an enabled projection that the leader does not run.
+pub const STOPPED_ENABLED: &str = "Stopped (Enabled)";

@@ -138,7 +138,7 @@ fn changes_in_quick_succession_count_once() {
 }
 
 /// Plays rounds that are a minute apart. Each lists the instances, such as `a1` of the node `a`, with the leader first.
-fn play_instances(settings: UnstableLeadershipBuilder, script: &'static str) -> Vec<String> {
+fn play_instances(settings: UnstableLeadershipBuilder, script: &str) -> Vec<String> {
     let member = |(place, instance): (usize, &str)| Member {
         role: if place == 0 { MemberRole::Leader } else { MemberRole::Follower },
         details: vec![Detail { name: INSTANCE.into(), value: instance.into() }],
@@ -146,7 +146,7 @@ fn play_instances(settings: UnstableLeadershipBuilder, script: &'static str) -> 
     };
     let mut detector = settings.build().expect("valid");
     let mut findings = Vec::new();
-    for (minute, instances) in rounds(0, script) {
+    for (minute, instances) in (0..).zip(script.split('|')) {
         let Signal::Views(mut views) = round(minute, &[]) else { panic!("a round") };
         views.nodes[0].view.as_mut().expect("a view").members = instances.split(' ').enumerate().map(member).collect();
         detector.observe(&Signal::Views(views), &mut findings);
@@ -156,12 +156,14 @@ fn play_instances(settings: UnstableLeadershipBuilder, script: &'static str) -> 
 
 #[test]
 fn each_leader_may_restart_once() {
-    let result = |script| play_instances(UnstableLeadership::builder(), script);
+    let result = |script: &str| play_instances(UnstableLeadership::builder(), script);
     let rolling = "a1 b1 c1|b1 a1 c1|c1 a2 b1|a2 b2 c1";
     assert_eq!(result(rolling), [""; 0]);
     assert_eq!(result("a1 b1 c1|b1 a1 c1|c1 d1 b1|d1 e1 c1"), [""; 0], "replaced pods");
     assert_eq!(result("a1 b1 c1|b1 a1 c1|c1 a1 b1|a1 b1 c1"), ["180 met"], "no restarts");
     assert_eq!(result("a1 b1|b1 a2|a2 b2|b2 a3|a3 b3|b3 a4"), ["300 met"], "each leader crashes");
+    let slow = ["a1 b1", "b1 a2", "a2 b2", "b2 a3", "a3 b3"].map(|round| [round; 4].join("|")).join("|");
+    assert_eq!(result(&slow), ["1140 met"], "a crash every 4 minutes");
     let configured = UnstableLeadership::builder().with_open(3, Duration::from_mins(15));
     assert_eq!(play_instances(configured, rolling), ["180 met"]);
 }

@@ -5,6 +5,8 @@ use tidegate_event::{LogLevel, LogRecord, Severity, Signal};
 
 use super::outage::{Outages, Problem, Settings, outage_detector};
 use super::shutdown::Shutdowns;
+use crate::kinds::commands::STATUS;
+use crate::remedy::NEW_LICENSE;
 use crate::{DetectError, Detector, Finding};
 
 /// The start of the line that a node logs when it ends, before its exit code.
@@ -43,7 +45,7 @@ impl NodeFatal {
         let settings = Settings::new(|target| {
             let node = target.node();
             format!(
-                "Check whether {node} is running again (systemctl status kurrentdb). Then read the exception and the log \
+                "Check whether {node} is running again ({STATUS}). Then read the exception and the log \
                  lines before it."
             )
         });
@@ -54,6 +56,15 @@ impl NodeFatal {
 fn problem(record: &LogRecord, shutdowns: &mut Shutdowns) -> Option<Problem> {
     shutdowns.observe(record);
     let exits = record.message.strip_prefix(EXIT).is_some_and(|code| !code.starts_with('0'));
+    if record.message.starts_with("Shutting down due to licensing error") {
+        return Some(Problem {
+            severity: Severity::Critical,
+            summary: "License error",
+            cause: "The node shut down because of its license",
+            remedy: Some(NEW_LICENSE),
+            repeats: false,
+        });
+    }
     let is_fatal = exits || record.level == Some(LogLevel::Fatal);
     if !is_fatal || shutdowns.explains(record) {
         return None;

@@ -70,7 +70,7 @@ macro_rules! outage_detector {
 pub(super) use outage_detector;
 
 /// A metric that every running node reports.
-const UP_TIME: &str = "kurrentdb.proc_up_time_seconds";
+pub(super) const UP_TIME: &str = "kurrentdb.proc_up_time_seconds";
 
 /// Issues that a log line opens because a node has stopped, or will. They close at a sign that the node is running,
 /// after some time without another such line.

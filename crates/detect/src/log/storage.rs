@@ -3,16 +3,14 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tidegate_event::{LogLevel, LogRecord, Severity, Signal};
 
-use super::is_interrupted;
 use super::outage::{Outages, Problem, Settings, outage_detector};
+use super::{archive, is_interrupted};
 use crate::{DetectError, Detector, Finding};
 
-const REBUILD: &str =
-    "Let the node rebuild its index, and do not restart it in that time. Keep the other nodes running.";
+const REBUILD: &str = "Let the node rebuild its index, and do not restart it in that time.";
 const CHECK_POSITION: &str =
     "Check the saved position of the client. If the same read works on another node, check the disk of this one.";
-const CHECK_READ: &str =
-    "Read the exception in the log of the node. If it names a file, check the disk: journalctl -k -p err";
+const CHECK_READ: &str = "Read the exception in the log of the node. If it names a file, check the disk: sudo dmesg -T";
 const RAISE_LIMIT: &str = "Raise HashCollisionReadLimit on each node, and restart them one by one.";
 
 /// The `storage-errors` detector: finds nodes that cannot read their database or their index, but keep running.
@@ -44,8 +42,8 @@ impl StorageErrors {
         let settings = Settings::new(|target| {
             let node = target.node();
             format!(
-                "Check the disk of {node}: journalctl -k -p err. A node with a damaged chunk does not start again, so restore it \
-                 from a backup or from another node. Keep the other nodes running."
+                "Check the disk of {node}: sudo dmesg -T. A node with a damaged chunk does not start again, so restore it \
+                 from a backup or from another node."
             )
         });
         StorageErrorsBuilder { settings }
@@ -73,11 +71,11 @@ fn problem(record: &LogRecord) -> Option<Problem> {
     Some(error(summary, cause, remedy))
 }
 
-/// Returns the problem of a failed read; `None` if the request was invalid.
+/// Returns the problem of a failed read; `None` if the request was invalid, or the archive has failed.
 fn failed_read(record: &LogRecord) -> Option<Problem> {
     let exception = record.exception.as_deref().and_then(|text| text.lines().next()).unwrap_or_default();
     let problem = |cause, remedy| error("Reads fail", cause, remedy);
-    if is_interrupted(record) || exception.contains("Read size too big") {
+    if is_interrupted(record) || archive::is_failed_read(record) || exception.contains("Read size too big") {
         None
     } else if record.message.contains("AllEvents")
         && ["InvalidReadException", "ArgumentOutOfRange"].iter().any(|name| exception.contains(name))

@@ -4,6 +4,7 @@ use chrono::{DateTime, Utc};
 use tidegate_event::{LogRecord, Severity, Signal};
 
 use super::outage::{Outages, Problem, Settings, outage_detector};
+use crate::kinds::commands::START;
 use crate::{DetectError, Detector, Finding};
 
 /// The `log-truncation` detector: finds nodes that must delete events which their leader does not have.
@@ -38,7 +39,7 @@ impl LogTruncation {
         let settings = Settings::new(|target| {
             let node = target.node();
             format!(
-                "Start {node} until it stays up (systemctl start kurrentdb): it truncates its log at the first start and \
+                "Start {node} until it stays up ({START}): it truncates its log at the first start and \
                  ends again. To keep the deleted events, copy its data folder before."
             )
         });

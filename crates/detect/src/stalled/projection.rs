@@ -8,6 +8,7 @@ use super::consumer::{Stall, Verdict, time};
 use super::metrics::Role;
 use super::round::Round;
 use crate::figure::distinct_percent;
+use crate::kinds::metrics::STOPPED_ENABLED;
 use crate::remedy::Target;
 use crate::sequence::{Sequence, Span};
 
@@ -124,6 +125,17 @@ impl Projection {
         let severity = Severity::Warning;
         let mut evidence = round.evidence();
         evidence.extend(self.hung_at.map(|position| Reading::new(HUNG_AT, position, "By")));
+        if self.transition.as_deref() == Some(STOPPED_ENABLED) {
+            let leader = round.leader.as_deref().unwrap_or("the leader");
+            let cause = format!("{cause}. Nobody has disabled it, but its status on {leader} is {STOPPED_ENABLED}.");
+            return Stall {
+                problem: "is enabled, but the leader does not run it".to_owned(),
+                severity,
+                cause,
+                remedy: run_all,
+                evidence,
+            };
+        }
         if let Some(status) = &self.transition {
             let cause = format!("{cause}. It is in status {status}, which usually lasts for seconds.");
             return Stall {
@@ -182,4 +194,8 @@ fn resign(target: &Target<'_>) -> String {
     format!(
         "Look for errors of the projection in the leader's log. Then let another node start it as the new leader: {resign}"
     )
+}
+
+fn run_all(target: &Target<'_>) -> String {
+    format!("Set RunProjections to All on the leader, {}, and restart it.", target.node())
 }

@@ -26,6 +26,9 @@ pub(super) struct Round {
     pub(super) known: Values,
     /// The status of [`Role::Transition`].
     pub(super) transition: Option<Name>,
+    /// The node that has reported that status.
+    #[serde(skip)]
+    pub(super) leader: Option<Name>,
 }
 
 impl Round {
@@ -37,6 +40,7 @@ impl Round {
         }
         if role == Role::Transition {
             self.transition = sample.labels.value("status").cloned();
+            self.leader.clone_from(&sample.resource.node);
         }
         let is_unknown = role == Role::End && sample.value() <= 0.0 && self.known.get(role).is_some();
         self.current.set(metric, Some(sample.value()).filter(|_| !is_unknown));

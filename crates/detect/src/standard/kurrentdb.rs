@@ -8,11 +8,13 @@ use tidegate_event::{Resource, Severity};
 
 use super::{CLOSE_AFTER, Standard, Unit, Usage, clause, measured};
 use crate::figure::{capitalized, decimal, distinct, on};
+use crate::kinds::commands::ERRORS;
 use crate::kinds::metrics::{
     GC_PAUSE, GC_PAUSE_BEFORE_ELECTION, LONG_GC_PAUSE, METRICS_MISSING, METRICS_MISSING_REASON, QUEUE_BLOCKED,
     SINGLE_GC_PAUSE,
 };
 use crate::list;
+use crate::remedy::NEW_LICENSE;
 use crate::threshold::{Refinements, limits};
 use crate::{Figures, Measure, Rule, Threshold, ThresholdBuilder, Wording};
 
@@ -53,13 +55,14 @@ impl Threshold {
             })
     }
 
-    /// Returns the settings of `license-expiry`, which are those of `certificate-expiry` for the license of a node.
+    /// Returns the settings of `license-expiry`, which are those of `certificate-expiry` for the license of a node. A rejected
+    /// key counts as expired.
     pub fn license_expiry() -> ThresholdBuilder {
-        expiry("license-expiry", Measure::since("kurrentdb.license.not_after"), LICENSE)
+        let metric = "kurrentdb.license.not_after";
+        expiry("license-expiry", Measure::since(metric).with_reason(metric, "rejection"), LICENSE)
+            .with_wording(License)
             .with_list(&list::LICENSE)
-            .with_remedy(
-                "Request a new license key from Kurrent, and set it as LicenseKey under Licensing on each node.",
-            )
+            .with_remedy(NEW_LICENSE)
     }
 
     /// Returns the settings of `not-measured`: the nodes that respond, but whose metrics cannot be read. Opens after 5
@@ -82,7 +85,7 @@ impl Threshold {
             .with_stale_after(Duration::from_secs(100))
             .with_wording(Restarting)
             .with_subject("number of starts")
-            .with_remedy("Read why it ends, on the node: journalctl -u kurrentdb -p err -n 50, or the last Fatal line of its log.")
+            .with_remedy(format!("Find out why it exits: {ERRORS}"))
     }
 
     /// Returns the settings of `projection-faulted`: the projections that an error has stopped. Opens and closes at once.
@@ -258,6 +261,30 @@ impl Wording for Expiry {
             "1" => "1 day".to_owned(),
             days => format!("{days} days"),
         }
+    }
+}
+
+/// The wording for a license. Its reason is that of a rejection.
+#[derive(Debug)]
+struct License;
+
+impl Wording for License {
+    fn summary(&self, figures: &Figures<'_>) -> String {
+        match figures.reason {
+            Some(_) => format!("License key{} was rejected", on(figures.resource)),
+            None => LICENSE.summary(figures),
+        }
+    }
+
+    fn cause(&self, figures: &Figures<'_>) -> String {
+        match figures.reason {
+            Some(reason) => format!("Licensed features such as auto-scavenge have stopped: {}.", clause(reason)),
+            None => LICENSE.cause(figures),
+        }
+    }
+
+    fn limit(&self, limit: f64) -> String {
+        LICENSE.limit(limit)
     }
 }
 

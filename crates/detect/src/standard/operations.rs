@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::{CLOSE_AFTER, Standard, Unit, measured};
 use crate::figure::{distinct_percent, on, percent};
+use crate::kinds::commands::ERRORS;
 use crate::kinds::metrics::{FAILED_CALLS, FAILED_CALLS_REASON, FEW_FAILED_CALLS, MAINTENANCE};
 use crate::threshold::{Refinements, limits};
 use crate::{Figures, Measure, Rule, Threshold, ThresholdBuilder, Wording};
@@ -25,12 +26,15 @@ impl Threshold {
         Self::builder("calls-failing", measure, Rule::consistently(0.01, Duration::from_mins(5)))
             .with_close(Rule::consistently(0.01, CLOSE_AFTER))
             .with_wording(FailedCalls)
-            .with_refinements(Refinements { exemption: Some(FEW_FAILED_CALLS), exempted: "occasional failures", ..Refinements::default() })
+            .with_refinements(Refinements {
+                exemption: Some(FEW_FAILED_CALLS),
+                exempted: "occasional failures",
+                ..Refinements::default()
+            })
             .with_subject("share of failed calls")
-            .with_remedy(
-                "Read the errors in the logs of the clients, and on the node: journalctl -u kurrentdb -p err -n 50. Then check \
-                 its disk: iostat -x 1 5",
-            )
+            .with_remedy(format!(
+                "Read the logs of the clients, and check the disk of the node (iostat -x 1 5) and its errors: {ERRORS}"
+            ))
     }
 
     /// Returns the settings of `scavenge-slow`: the seconds for which a node has been scavenging. Opens after a day, closes

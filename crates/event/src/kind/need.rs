@@ -36,6 +36,8 @@ pub enum Request {
     Projections,
     /// The leader's list of persistent subscriptions.
     Subscriptions,
+    /// The leader's list of connectors.
+    Connectors,
 }
 
 /// A figure of a machine.
@@ -64,6 +66,8 @@ pub struct Metric {
     pub option: &'static str,
     /// The list of its subjects, if only the leader reports it. A cluster with an empty list has no such metric.
     pub list: Option<Request>,
+    /// The part of the server that it is about, if a node without the metric has no such part.
+    pub optional_part: Option<&'static str>,
 }
 
 impl Need {
@@ -110,6 +114,7 @@ impl Request {
             Self::License => "/license",
             Self::Projections => "/projections/any",
             Self::Subscriptions => "/subscriptions",
+            Self::Connectors => "/connectors",
         }
     }
 }
@@ -117,21 +122,19 @@ impl Request {
 impl Metric {
     /// Creates a metric that each node has from 23.6 on, the first version with `/metrics`.
     pub(super) const fn new(names: &'static [&'static str], option: &'static str) -> Self {
-        Self { names, occasional: None, since: (23, 6), option, list: None }
+        Self { names, occasional: None, since: (23, 6), option, list: None, optional_part: None }
+    }
+
+    pub(super) const fn of_optional_part(names: &'static [&'static str], part: &'static str) -> Self {
+        Self { optional_part: Some(part), ..Self::new(names, "") }
     }
 
     pub(super) const fn of_projections(names: &'static [&'static str]) -> Self {
-        Self { names, occasional: None, since: (24, 6), option: "ProjectionStats", list: Some(Request::Projections) }
+        Self { list: Some(Request::Projections), ..Self::new(names, "ProjectionStats").since(24, 6) }
     }
 
     pub(super) const fn of_subscriptions(names: &'static [&'static str]) -> Self {
-        Self {
-            names,
-            occasional: None,
-            since: (24, 6),
-            option: "PersistentSubscriptionStats",
-            list: Some(Request::Subscriptions),
-        }
+        Self { list: Some(Request::Subscriptions), ..Self::new(names, "PersistentSubscriptionStats").since(24, 6) }
     }
 
     pub(super) const fn since(self, major: u32, minor: u32) -> Self {

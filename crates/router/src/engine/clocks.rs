@@ -13,7 +13,7 @@ const CATCH_UP: TimeDelta = TimeDelta::minutes(1);
 
 pub(super) struct Clocks {
     pub(super) machine: Arc<dyn Clock>,
-    /// It starts at the machine's time, so saved times are valid for both clocks.
+    /// It starts at the machine's time.
     pub(super) steady: Arc<dyn Clock>,
     /// The sum of the steps.
     offset: TimeDelta,

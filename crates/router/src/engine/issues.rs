@@ -28,7 +28,7 @@ use tidegate_delivery::{
 };
 use tidegate_detect::internal::CoverageTracker;
 use tidegate_detect::{Condition, Detector, Finding, IssueDetails, Ledger, Ratios, RuleStatus};
-use tidegate_event::internal::{SUPPLY, set_problem};
+use tidegate_event::internal::{PLATFORM, SUPPLY, set_problem};
 use tidegate_event::{
     EpisodeId, Event, IssueEvent, IssueKey, Name, Notification, Origin, Resource, Sample, Severity, Signal,
 };
@@ -200,6 +200,7 @@ impl Issues {
         let mut effects = Effects::default();
         match signal {
             Signal::Event(Event::Metric(sample)) if *sample.name == *SUPPLY => {}
+            Signal::Event(Event::Metric(sample)) if *sample.name == *PLATFORM => self.ledger.observe(sample),
             Signal::Event(Event::Issue(issue)) => {
                 self.refused += 1;
                 tracing::warn!(
@@ -218,6 +219,7 @@ impl Issues {
                 self.retire(resource, why, &mut effects);
             }
             Signal::Views(views) => {
+                self.ledger.observe_gossip(views);
                 self.observe(signal, ratios, &mut effects);
                 effects.changes.extend(self.stories.clusters.observe(views));
             }

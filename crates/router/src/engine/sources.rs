@@ -345,7 +345,7 @@ impl Sources {
         }
     }
 
-    /// Moves the times of the last data with the machine's clock, so that the step is no silence.
+    /// Moves the times of the last data with the machine's clock, so that the step does not count as missing data.
     pub(super) fn step_clock(&mut self, step: TimeDelta) {
         let of_alerts = self.alerts.iter_mut().map(|alerts| &mut alerts.last_data_at);
         for at in self.all.iter_mut().map(|source| &mut source.last_data_at).chain(of_alerts).flatten() {

@@ -60,7 +60,7 @@ impl Chat for Teams {
 /// Returns an Adaptive Card. All its texts are in a `TextRun`, the only element that does not render Markdown.
 fn card(message: &Message) -> Value {
     let color = match message.severity {
-        _ if message.is_resolved => "Good",
+        _ if message.is_resolved || message.is_recovered => "Good",
         _ if message.is_acknowledged => "Default",
         Severity::Info => "Accent",
         Severity::Warning => "Warning",

@@ -14,6 +14,7 @@ use crate::gossip_polling::GossipSettings;
 use crate::metrics_polling::{MetricsSettings, TIMEOUT};
 use crate::node::Node;
 use crate::node_client::{NodeClient, is_exposed};
+use crate::platform::Platform;
 use crate::source::Inner;
 use crate::{Connections, KurrentDb, KurrentDbError, KurrentDbErrorKind};
 
@@ -48,6 +49,7 @@ pub struct KurrentDbBuilder {
     exclude: Vec<String>,
     physical_cores: Option<u32>,
     physical_memory: Option<u64>,
+    platform: Platform,
     clock: Arc<dyn Clock>,
     connections: Connections,
 }
@@ -72,6 +74,7 @@ impl KurrentDbBuilder {
             exclude: Vec::new(),
             physical_cores: None,
             physical_memory: None,
+            platform: Platform::default(),
             clock: Arc::new(SystemClock::new()),
             connections: Connections::new(),
         }
@@ -94,6 +97,12 @@ impl KurrentDbBuilder {
     /// needs no permissions. Default: none.
     pub fn with_credentials(mut self, username: impl Into<String>, password: impl Into<Secret>) -> Self {
         self.credentials = Some(Credentials::Basic { username: username.into(), password: password.into() });
+        self
+    }
+
+    /// Sets the system that runs the nodes, for the commands in remedies. Default: systemd.
+    pub fn with_platform(mut self, platform: Platform) -> Self {
+        self.platform = platform;
         self
     }
 
@@ -265,7 +274,7 @@ impl KurrentDbBuilder {
             physical_memory: self.physical_memory,
             measured_elsewhere: BTreeSet::new(),
         });
-        Ok(KurrentDb::new(Inner { name: self.name, cluster, nodes, gossip, metrics, client }))
+        Ok(KurrentDb::new(Inner { name: self.name, cluster, nodes, gossip, metrics, client, platform: self.platform }))
     }
 
     fn check_names(&self) -> Result<(), KurrentDbError> {

@@ -51,6 +51,8 @@ pub(crate) enum Credentials {
 pub(crate) struct Request<'a> {
     pub(crate) url: &'a str,
     pub(crate) accept: &'static str,
+    /// JSON, or empty.
+    pub(crate) body: &'static str,
     pub(crate) credentials: Option<&'a Credentials>,
     /// The time limit up to the last byte of the response.
     pub(crate) timeout: Duration,
@@ -101,8 +103,11 @@ impl Client {
         if let Some(credentials) = request.credentials {
             builder = builder.header(AUTHORIZATION, authorization(credentials)?);
         }
+        if !request.body.is_empty() {
+            builder = builder.header(CONTENT_TYPE, "application/json");
+        }
         let invalid = |error| RequestError::new(RequestErrorKind::Connection, format!("invalid request: {error}"));
-        let get = builder.body(Bytes::new()).map_err(invalid)?;
+        let get = builder.body(Bytes::from(request.body)).map_err(invalid)?;
         let resolved = self.http.resolve(get.uri().host().unwrap_or_default(), 0, DNS_TIMEOUT).await;
         resolved.map_err(|error| RequestError::from_transport(&error, &request))?;
         let response = self.http.limited_to(timeout, request.limit).send(get).await;

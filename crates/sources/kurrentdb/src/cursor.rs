@@ -11,6 +11,8 @@ pub(crate) struct Learned {
     pub(crate) discovered: BTreeSet<Name>,
     /// The configured nodes whose place a new member has taken.
     pub(crate) replaced: BTreeSet<Name>,
+    /// The recent starts of nodes.
+    pub(crate) started: BTreeSet<Name>,
 }
 
 impl Learned {
@@ -18,6 +20,7 @@ impl Learned {
     /// hash is `nodes`, or if discovered nodes are part of it.
     pub(crate) fn parse(cursor: &Cursor, nodes: u64) -> Option<Self> {
         let (voters, rest) = cursor.as_str().strip_prefix("voters=")?.split_once(" nodes=")?;
+        let (rest, started) = rest.split_once(" started=").unwrap_or((rest, ""));
         let (rest, replaced) = rest.split_once(" replaced=").unwrap_or((rest, ""));
         let (hash, discovered) = rest.split_once(" discovered=").unwrap_or((rest, ""));
         let voters: u32 = voters.parse().ok()?;
@@ -25,13 +28,18 @@ impl Learned {
         Some(Self {
             voters: Some(voters).filter(|voters| *voters > 0 && (has_same_nodes || !discovered.is_empty())),
             discovered: discovered.split_terminator(',').map(Name::from).collect(),
+            started: started.split_terminator(',').map(Name::from).collect(),
             replaced: replaced.split_terminator(',').filter(|_| has_same_nodes).map(Name::from).collect(),
         })
     }
 
     pub(crate) fn to_cursor(&self, nodes: u64) -> Cursor {
         let size = format!("voters={} nodes={nodes:x}", self.voters.unwrap_or(0));
-        Cursor::new(size + &list("discovered", &self.discovered) + &list("replaced", &self.replaced))
+        Cursor::new(
+            size + &list("discovered", &self.discovered)
+                + &list("replaced", &self.replaced)
+                + &list("started", &self.started),
+        )
     }
 }
 
@@ -52,6 +60,7 @@ mod tests {
             voters: None,
             discovered: ["a:1".into(), "[::1]:2".into()].into(),
             replaced: ["b:1".into()].into(),
+            started: ["60/1f/a:1".into()].into(),
         };
         for learned in [size, discovered] {
             assert_eq!(Learned::parse(&learned.to_cursor(0xfeed), 0xfeed), Some(learned));

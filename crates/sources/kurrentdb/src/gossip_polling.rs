@@ -74,7 +74,7 @@ impl GossipPoller {
         let GossipSettings { cluster, nodes, intervals, expected_voters, discover, named } = settings;
         Self {
             assembler: ViewAssembler::new(cluster.clone(), expected_voters, learned.voters),
-            starts: Starts::new(intervals.real(START_WINDOW)),
+            starts: Starts::new(intervals.real(START_WINDOW)).with_saved(learned.started),
             positions: Positions::new(intervals.pace),
             targets: Targets::new(cluster.clone(), nodes, discover, learned.discovered, named)
                 .without_replaced(learned.replaced),
@@ -123,6 +123,7 @@ impl GossipPoller {
         signals.extend(dates.filter_map(|(node, expiry)| self.certificate_expiry(node, expiry?, at)));
         signals.extend(self.targets.take_signals());
         let learned = Learned {
+            started: self.starts.recent(steady),
             voters: self.assembler.learned_voters(),
             discovered: self.targets.discovered(),
             replaced: self.targets.replaced.clone(),

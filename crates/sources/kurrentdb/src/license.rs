@@ -6,12 +6,13 @@ use chrono::{DateTime, TimeDelta, Utc};
 use http::StatusCode;
 use serde_json::Value;
 use tidegate_event::internal::{Request, Shortage, Supply};
-use tidegate_event::{Sample, SampleKind};
+use tidegate_event::{Sample, SampleKind, text};
 use tokio::time::Instant;
 
 use crate::list::Origin;
 use crate::node::Node;
 use crate::node_client::{Endpoint, NodeClient};
+use crate::projections::REASON_LIMIT;
 use crate::supplies;
 
 const LICENSE: Endpoint = Endpoint {
@@ -51,15 +52,20 @@ impl LicensePoller {
             return None;
         }
         let license = request(client, node).await;
-        self.next = now + if license.is_ok() { self.interval } else { self.interval / RETRY_SPEED };
+        let is_settled = !matches!(license, Ok(License::Rejected(_)) | Err(_));
+        self.next = now + if is_settled { self.interval } else { self.interval / RETRY_SPEED };
         self.supply = match &license {
-            Ok(License::Expires(_)) => Supply::Available,
+            Ok(License::Expires(_) | License::Rejected(_)) => Supply::Available,
             Ok(License::Perpetual) => Shortage::NotApplicable.because("the license does not expire", ""),
             Ok(License::None) => Shortage::NotApplicable.because("the nodes have no license", ""),
             Err(lack) => lack.clone(),
         };
         match license.ok()? {
             License::Expires(remaining) => self.date(remaining, origin),
+            License::Rejected(reason) => {
+                let labels = [("rejection", text::line(&reason, REASON_LIMIT))].into_iter().collect();
+                Some(self.date(TimeDelta::zero(), origin)?.with_labels(labels))
+            }
             License::Perpetual => origin.gauge(EXPIRES, &[("reason", "perpetual")], 0.0),
             License::None => origin.gauge(EXPIRES, &[("reason", "none")], 0.0),
         }
@@ -82,6 +88,8 @@ enum License {
     /// It expires after this time.
     Expires(TimeDelta),
     Perpetual,
+    /// The license service has rejected the key, for this reason.
+    Rejected(String),
     /// The node has no key.
     None,
 }
@@ -96,11 +104,15 @@ async fn request(client: &NodeClient, node: &Node) -> Result<License, Supply> {
     })
 }
 
-/// Reads a response. Returns `None` for a key that is invalid or could not be validated, which is no recovery.
+/// Reads a response. Returns `None` for a key that could not be validated, which is no recovery.
 fn read(status: StatusCode, body: &[u8]) -> Option<License> {
     // If the node has a key, the body of a 404 has the error.
-    if status == StatusCode::NOT_FOUND && body.is_empty() {
-        return Some(License::None);
+    if status == StatusCode::NOT_FOUND {
+        return if body.is_empty() {
+            Some(License::None)
+        } else {
+            serde_json::from_slice(body).ok().map(License::Rejected)
+        };
     }
     let license: Value = serde_json::from_slice(body).ok().filter(|_| status == StatusCode::OK)?;
     let remaining = remaining(&license)?;

@@ -12,7 +12,8 @@ use tidegate_scrape::SeriesTracker;
 use tokio::time::{Instant, sleep_until};
 
 use crate::client::Response;
-use crate::derived::{BlockedQueues, FailedCalls, Maintenance, Pauses};
+use crate::connectors::Connectors;
+use crate::derived::{BlockedQueues, FailedCalls, Maintenance, Pauses, SecondaryIndex};
 use crate::last_gossip::LastGossip;
 use crate::license::LicensePoller;
 use crate::list::{self, List, Origin};
@@ -87,13 +88,14 @@ pub(crate) struct MetricsPoller {
     last_gossip: Arc<LastGossip>,
     license: LicensePoller,
     /// The consumers, while the node is the leader.
-    leader: Option<Box<(Projections, Subscriptions)>>,
+    leader: Option<Box<(Projections, Subscriptions, Connectors)>>,
     volumes: List,
     queues: List,
     blocked_queues: BlockedQueues,
     failed_calls: FailedCalls,
     maintenance: Maintenance,
     pauses: Pauses,
+    secondary_index: SecondaryIndex,
     series: SeriesTracker,
     /// Whether a request has failed, or the node had another role, since it last was the leader.
     has_paused: bool,
@@ -137,6 +139,7 @@ impl MetricsPoller {
             failed_calls: FailedCalls::default(),
             maintenance: Maintenance::default(),
             pauses: Pauses::default(),
+            secondary_index: SecondaryIndex::default(),
             series: SeriesTracker::default(),
             has_paused: true,
             node,
@@ -212,7 +215,7 @@ impl MetricsPoller {
         let scrape = self.scrape(at).await?;
         self.warn_of_skipped(&scrape);
         if self.is_leader(&scrape) {
-            self.leader.get_or_insert_with(|| Box::new((Projections::new(), Subscriptions::new())));
+            self.leader.get_or_insert_with(|| Box::new((Projections::new(), Subscriptions::new(), Connectors::new())));
         } else {
             self.leader = None;
         }
@@ -225,7 +228,7 @@ impl MetricsPoller {
             self.volumes.add_measured(&mut samples, origin);
             self.queues.add_measured(&mut samples, origin);
         }
-        if let Some((projections, subscriptions)) = self.leader.as_deref_mut() {
+        if let Some((projections, subscriptions, connectors)) = self.leader.as_deref_mut() {
             if self.has_paused {
                 subscriptions.start_loading(at);
             }
@@ -241,6 +244,8 @@ impl MetricsPoller {
             projections.complete(&mut samples, &self.reader, &leader, origin).await;
             projections.add_supplies(&mut supplies);
             subscriptions.add_supplies(&mut supplies);
+            samples.extend(connectors.poll(&self.client, &self.node, self.reader.version(), origin, self.pace).await);
+            supplies.push((Need::Request(Request::Connectors), connectors.supply.clone()));
         }
         samples.extend(self.license.poll(&self.client, &self.node, origin).await);
         supplies.push((Need::Request(Request::License), self.license.supply.clone()));
@@ -254,6 +259,7 @@ impl MetricsPoller {
         let has_failed_calls = failed.iter().any(|sample| *sample.name == *FAILED_CALLS_REASON);
         self.last_gossip.set_has_failures(self.node.name.clone(), has_failed_calls || !blocked.is_empty());
         samples.extend(failed);
+        samples.extend(self.secondary_index.measure(&samples, origin, self.pace));
         signals.reserve(samples.len() + supplies.len() + 2);
         for sample in tls.into_iter().chain(maintenance).chain(blocked).chain(pause).chain(samples) {
             self.series.add(&sample);

@@ -56,7 +56,19 @@ impl NodeClient {
         endpoint: &Endpoint<'_>,
         authenticate: bool,
     ) -> Result<Response, RequestError> {
+        self.get_with_body(node, endpoint, authenticate, "").await
+    }
+
+    /// Like [`get`](Self::get), with a JSON body unless that is empty.
+    pub(crate) async fn get_with_body(
+        &self,
+        node: &Node,
+        endpoint: &Endpoint<'_>,
+        authenticate: bool,
+        body: &'static str,
+    ) -> Result<Response, RequestError> {
         let request = Request {
+            body,
             url: &node.url(endpoint.path),
             accept: endpoint.accept,
             credentials: self.credentials_for(node).filter(|_| authenticate),

@@ -1,17 +1,20 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use tidegate_event::internal::{Need, Supply};
+use tidegate_event::internal::{Need, PLATFORM, Supply};
 use tidegate_event::{Cursor, Name, Signal};
 use tidegate_source::{Intake, SourceError, SourceErrorKind};
 use tokio::sync::Notify;
 use tokio::task::{AbortHandle, Id, JoinSet};
 
+use crate::client::Credentials;
 use crate::cursor::Learned;
 use crate::gossip_polling::{GossipPoller, GossipRound};
 use crate::last_gossip::LastGossip;
+use crate::list::Origin;
 use crate::metrics_polling::MetricsPoller;
 use crate::node::Node;
+use crate::platform::Platform;
 use crate::source::Inner;
 use crate::watchdog::Watchdog;
 
@@ -31,8 +34,8 @@ pub(crate) struct Poller {
     /// The task for each node's metrics. A node that is removed and discovered again gets a new task, and the result of
     /// the old one is ignored.
     metrics_tasks: BTreeMap<Name, AbortHandle>,
-    /// The reports of the needs that the settings leave out, until the first intake.
-    turned_off: Vec<Signal>,
+    /// The signals about the configuration, until they are sent.
+    settings: Vec<Signal>,
 }
 
 /// The result of a task.
@@ -53,7 +56,7 @@ impl Poller {
             last_gossip: Arc::default(),
             nodes: Arc::new([]),
             metrics_tasks: BTreeMap::new(),
-            turned_off: inner.turned_off().into_iter().filter_map(report).collect(),
+            settings: inner.turned_off().into_iter().filter_map(report).chain(platform(inner)).collect(),
         };
         if let Some(settings) = inner.gossip.clone() {
             let client = Arc::clone(&inner.client);
@@ -130,7 +133,7 @@ impl Poller {
     }
 
     fn intake(&mut self, mut signals: Vec<Signal>) -> Intake {
-        signals.append(&mut self.turned_off);
+        signals.append(&mut self.settings);
         Intake::new(signals)
     }
 
@@ -149,4 +152,16 @@ impl Poller {
         self.learned = round.learned;
         intake.with_cursor(self.learned.to_cursor(self.inner.nodes_hash()))
     }
+}
+
+/// Returns the sample that selects the commands in remedies, unless the usual ones apply.
+fn platform(inner: &Inner) -> Option<Signal> {
+    let has_token = matches!(inner.client.credentials, Some(Credentials::Bearer(_)));
+    if inner.platform == Platform::default() && !has_token {
+        return None;
+    }
+    let labels =
+        [("runs_on", inner.platform.as_str()), ("authentication", if has_token { "token" } else { "password" })];
+    let origin = Origin { resource: &inner.cluster, at: inner.client.clock.system_time() };
+    origin.gauge(PLATFORM, &labels, 1.0).map(Signal::from)
 }

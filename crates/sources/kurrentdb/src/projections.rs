@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde_json::Value;
-use tidegate_detect::internal::{MISSED_WRITE, SUBSYSTEM_DOWN, SUBSYSTEM_DOWN_REASON};
+use tidegate_detect::internal::{MISSED_WRITE, STOPPED_ENABLED, SUBSYSTEM_DOWN, SUBSYSTEM_DOWN_REASON};
 use tidegate_event::internal::{Need, Request, Shortage, Supply};
 use tidegate_event::{Name, Sample, text};
 
@@ -43,7 +43,8 @@ const NAMES: Names = Names {
 };
 
 /// The statuses that should last for seconds.
-const TRANSITIONS: [&str; 7] = ["Creating", "Loading", "Preparing", "Prepared", "Starting", "Stopping", "Aborting"];
+const TRANSITIONS: [&str; 8] =
+    ["Creating", "Loading", "Preparing", "Prepared", "Starting", "Stopping", "Aborting", STOPPED_ENABLED];
 
 /// The statistics of each projection, by name.
 type Statistics<'a> = BTreeMap<&'a str, &'a Value>;

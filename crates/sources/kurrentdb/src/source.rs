@@ -17,6 +17,7 @@ use crate::metrics::{Reader, why_unread};
 use crate::metrics_polling::MetricsSettings;
 use crate::node::Node;
 use crate::node_client::NodeClient;
+use crate::platform::Platform;
 use crate::poller::Poller;
 use crate::probe::inspect;
 use crate::supplies::{self, Supplies};
@@ -39,6 +40,7 @@ pub(crate) struct Inner {
     pub(crate) gossip: Option<GossipSettings>,
     pub(crate) metrics: Option<MetricsSettings>,
     pub(crate) client: Arc<NodeClient>,
+    pub(crate) platform: Platform,
 }
 
 impl KurrentDb {

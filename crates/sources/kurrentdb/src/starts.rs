@@ -21,12 +21,45 @@ pub(crate) struct Starts {
     /// The members that have been observed for less than the window, with the time of their first round. They may have an
     /// issue from before the source was opened.
     new: BTreeMap<Name, DateTime<Utc>>,
+    /// The [recent](Self::recent) starts from before the source was opened.
+    saved: BTreeSet<Name>,
 }
 
 impl Starts {
     pub(crate) fn new(window: Duration) -> Self {
         let window = TimeDelta::from_std(window).unwrap_or(TimeDelta::MAX);
-        Self { window, members: BTreeMap::new(), reported: BTreeSet::new(), new: BTreeMap::new() }
+        Self {
+            window,
+            members: BTreeMap::new(),
+            reported: BTreeSet::new(),
+            new: BTreeMap::new(),
+            saved: BTreeSet::new(),
+        }
+    }
+
+    pub(crate) fn with_saved(self, saved: BTreeSet<Name>) -> Self {
+        Self { saved, ..self }
+    }
+
+    /// Returns the starts that still count, as `SECONDS/INSTANCE/MEMBER`.
+    pub(crate) fn recent(&self, now: DateTime<Utc>) -> BTreeSet<Name> {
+        let mut recent = BTreeSet::new();
+        for (member, instances) in &self.members {
+            let counted = instances.iter().filter(|(since, _)| now - *since < self.window);
+            recent.extend(counted.map(|(since, instance)| format!("{}/{instance}/{member}", since.timestamp()).into()));
+        }
+        recent
+    }
+
+    /// Returns the saved starts of a member; `None` if none of them still counts.
+    fn restore(&self, member: &str, now: DateTime<Utc>) -> Option<Vec<(DateTime<Utc>, Name)>> {
+        let parse = |start: &Name| {
+            let (seconds, rest) = start.split_once('/')?;
+            let (instance, _) = rest.split_once('/').filter(|(_, name)| *name == member)?;
+            let since = DateTime::from_timestamp(seconds.parse().ok()?, 0)?;
+            (since <= now && now - since < self.window).then(|| (since, instance.into()))
+        };
+        Some(self.saved.iter().filter_map(parse).collect::<Vec<_>>()).filter(|starts| !starts.is_empty())
     }
 
     /// Returns the members that have started recently, with the number of their starts, and once those for
@@ -42,7 +75,8 @@ impl Starts {
             if !self.members.contains_key(&member.node) {
                 // The first instance may have started long ago.
                 let first = (now - self.window, instance.clone());
-                let known = self.take_former(member).unwrap_or_else(|| vec![first]);
+                let known =
+                    self.restore(&member.node, now).or_else(|| self.take_former(member)).unwrap_or_else(|| vec![first]);
                 self.members.insert(member.node.clone(), known);
                 self.new.insert(member.node.clone(), now);
             }
@@ -101,6 +135,18 @@ mod tests {
 
     fn count(starts: &mut Starts, views: &ClusterViews) -> Vec<(Name, usize)> {
         starts.of_round(views, views.at)
+    }
+
+    #[test]
+    fn starts_count_across_a_reload() {
+        let mut before = Starts::new(Duration::from_mins(15));
+        for (second, instance) in [(0, "1"), (60, "2"), (120, "3")] {
+            count(&mut before, &round(second, "a", instance, true));
+        }
+        let next = round(180, "a", "4", true);
+        let reloaded = || Starts::new(Duration::from_mins(15)).with_saved(before.recent(next.at));
+        assert_eq!(count(&mut reloaded(), &next), [("a".into(), 3)]);
+        assert_eq!(count(&mut reloaded(), &round(2_000, "a", "4", true)), []);
     }
 
     #[test]

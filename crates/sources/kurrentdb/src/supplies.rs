@@ -105,6 +105,8 @@ fn of_metric(metric: &Metric, scrape: &Scrape, reader: &Reader) -> Supply {
     let (major, minor) = metric.since;
     if (count == 0 || metric.occasional.is_some()) && reader.excludes(metric) {
         excluded(metric)
+    } else if let Some(part) = metric.optional_part.filter(|_| count == 0 && scrape.over == 0) {
+        Shortage::NotApplicable.because(&format!("the nodes report no {part}"), "")
     } else if count == 0 && reader.version().is_some_and(|version| version < Version(major, minor, 0)) {
         let reason = format!("the server is older than {major}.{minor}, the first version with {}", metric.name());
         Shortage::Missing.because(&reason, "upgrade the server")

@@ -10,7 +10,7 @@ impl Outbox {
     /// Sets the name of the router for new episodes. The open ones keep their IDs.
     pub(in crate::lane) fn set_agent(&mut self, name: Option<&str>) {
         let name = name.filter(|_| self.profile.keeps() == Keeps::Alerts);
-        self.agent = name.and_then(|name| u32::try_from(hash(name) >> 96).ok());
+        self.agent = name.map(short_hash);
         for (_, entry) in &mut self.entries {
             entry.agent = of(&entry.subject, self.agent);
         }
@@ -23,4 +23,8 @@ pub(super) fn of(subject: &Subject, agent: Option<u32>) -> Option<u32> {
     let Resource { cluster, node, .. } = key.resource();
     let is_local = |node: &str| ["localhost", "127.", "[::1]"].iter().any(|start| node.starts_with(start));
     agent.filter(|_| key.origin() != Origin::Alert && cluster.is_none() && node.as_deref().is_none_or(is_local))
+}
+
+pub(super) fn short_hash(text: &str) -> u32 {
+    u32::try_from(hash(text) >> 96).unwrap_or_default()
 }

@@ -1,6 +1,8 @@
 //! What a destination has.
 
-use chrono::{DateTime, Utc};
+use std::borrow::Cow;
+
+use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
 use tidegate_event::{Acknowledgement, EpisodeId, IssueEvent, Severity};
 use tidegate_sink::Receipt;
@@ -13,13 +15,13 @@ use crate::lane::hash;
 pub(crate) struct Delivered {
     /// A delivery was accepted, or may have been applied.
     pub(crate) is_seen: bool,
-    /// The destination may have something else than the last accepted event.
+    /// The destination may have something other than the last accepted event.
     #[serde(skip)]
     pub(crate) is_in_doubt: bool,
     /// The last accepted event shows a recovery.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_recovered: bool,
-    /// The hash of the router's name in the ID of the alert.
+    /// The hash in the ID of the alert: of the router's name, or of the episode after a lost close.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) agent: Option<u32>,
     /// The order of the last event that was passed to the sink.
@@ -93,6 +95,18 @@ impl Delivered {
     /// Returns the severity that the destination is known to show.
     pub(crate) fn severity(&self) -> Option<Severity> {
         self.accepted.filter(|_| !self.may_be_closed).map(|(severity, _)| severity)
+    }
+
+    /// Returns it with the times of the machine's clock, with which the next router starts.
+    pub(super) fn dated(&self, clock_offset: TimeDelta) -> Cow<'_, Self> {
+        let mut dated = Cow::Borrowed(self);
+        if !clock_offset.is_zero() {
+            let Self { accepted, notified_at, raised_at, .. } = dated.to_mut();
+            for at in accepted.iter_mut().map(|(_, at)| at).chain(notified_at).chain(raised_at) {
+                *at += clock_offset;
+            }
+        }
+        dated
     }
 
     pub(super) fn received(&self) -> Option<Received> {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
 use tidegate_event::{Acknowledgement, EpisodeId, Event, IssueEvent, IssueKey, Name};
 use tidegate_store::{Change, Space, StoreError};
@@ -260,7 +260,7 @@ impl Entry {
     }
 
     /// Returns the changes that save the episodes.
-    pub(super) fn records(&self, integration: &str) -> impl Iterator<Item = Change> {
+    pub(super) fn records(&self, integration: &str, clock_offset: TimeDelta) -> impl Iterator<Item = Change> {
         self.episodes.iter().map(move |episode| {
             // After a crash, the event in flight is sent again, unless there is a later one.
             let in_flight = self.in_flight_of(episode.id);
@@ -268,7 +268,7 @@ impl Entry {
             let waits = episode.pending.as_ref().or(in_flight).map(|waiting| waiting.salt);
             let is_new = |given: &Acknowledgement| episode.delivered.acknowledgement != Some(Fingerprint::of(given));
             let acknowledges = episode.pending.iter().chain(in_flight).filter_map(Waiting::acknowledgement).any(is_new);
-            let record = EpisodeRecord { waits, muted, acknowledges, delivered: &episode.delivered };
+            let record = EpisodeRecord { waits, muted, acknowledges, delivered: episode.delivered.dated(clock_offset) };
             record.put(format!("{integration}/{}", self.subject.record(episode.id)))
         })
     }

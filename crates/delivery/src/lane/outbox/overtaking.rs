@@ -22,7 +22,7 @@ pub(super) enum Overtaking {
 impl Entry {
     /// Gives the next attempt to the last episode, if that is due and has not had one. Returns whether it does.
     pub(super) fn overtake(&mut self, now: DateTime<Utc>) -> bool {
-        let overtakes = matches!(self.overtaking, Overtaking::No) && self.has_due_successor(now);
+        let overtakes = !self.has_passed() && self.has_due_successor(now);
         if overtakes {
             self.overtaking = Overtaking::Next;
             self.not_before = None;
@@ -47,6 +47,13 @@ impl Entry {
     /// Returns the number of episodes that the next attempt skips.
     pub(super) fn overtaken(&self) -> usize {
         if matches!(self.overtaking, Overtaking::Next) { self.episodes.len().saturating_sub(1) } else { 0 }
+    }
+
+    /// Returns whether the service has accepted the very event that waits in the last episode.
+    pub(super) fn has_passed(&self) -> bool {
+        let Overtaking::Passed(passed) = &self.overtaking else { return false };
+        let pending = self.episodes.last().and_then(|last| last.pending.as_ref());
+        pending.is_some_and(|pending| pending.identity() == passed.0.waiting.identity())
     }
 
     fn has_due_successor(&self, now: DateTime<Utc>) -> bool {

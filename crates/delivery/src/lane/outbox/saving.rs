@@ -59,7 +59,7 @@ impl Outbox {
             if !entry.is_held || entry.episodes.iter().any(|episode| episode.delivered.is_seen) {
                 entry.first_saved_with.get_or_insert(number);
             }
-            changes.extend(entry.records(&self.integration));
+            changes.extend(entry.records(&self.integration, self.clock_offset));
         }
     }
 

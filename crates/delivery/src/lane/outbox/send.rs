@@ -74,7 +74,7 @@ impl Outbox {
 
     /// Returns a delivery as the sink gets it.
     fn for_sink(&self, id: usize, delivery: &Delivery) -> Delivery {
-        let mut delivery = as_alert(&self.entries[id], delivery);
+        let mut delivery = with_alert_identity(&self.entries[id], delivery);
         if self.rejections.is_next_plain(id) {
             delivery.event = Arc::new(to_plain(&delivery.event, self.profile.has_whole_groups()));
         }
@@ -155,7 +155,7 @@ fn identity(waiting: &Waiting, purpose: Purpose, delivered: &Delivered) -> Strin
 }
 
 /// Returns a delivery with the identity that its alert has at the destination. An alert that continues is in its first episode.
-fn as_alert(entry: &Entry, delivery: &Delivery) -> Delivery {
+fn with_alert_identity(entry: &Entry, delivery: &Delivery) -> Delivery {
     let Event::Issue(issue) = &*delivery.event else { return delivery.clone() };
     let delivered = entry.episode(issue.episode).map(|episode| &episode.delivered);
     let Some(delivered) = delivered.filter(|it| it.continues.is_some() || it.agent.is_some()) else {

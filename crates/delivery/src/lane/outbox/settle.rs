@@ -11,7 +11,7 @@ use super::entry::{Entry, Episode};
 use super::overtaking::Overtaking;
 use super::rejections::Verdict;
 use super::send::Call;
-use super::{Fingerprint, Outbox, Purpose, Waiting};
+use super::{Fingerprint, Outbox, Purpose, Waiting, agent};
 use crate::StoryKind;
 use crate::history::Attempt;
 use crate::issue_log;
@@ -25,7 +25,7 @@ pub(super) struct Ended {
     /// Its entry.
     id: usize,
     /// The queued event, without the notice that `delivery` may have.
-    waiting: Waiting,
+    pub(super) waiting: Waiting,
     delivery: Delivery,
     at: DateTime<Utc>,
 }
@@ -150,14 +150,20 @@ impl Outbox {
         entry.overtaking = Overtaking::Passed(Box::new((ended, receipt)));
     }
 
-    /// Counts an episode that has overtaken as delivered, once the closes before it were given up.
-    fn keep_passed(&mut self, id: usize) {
+    /// Completes the next episode, once the closes before it were given up.
+    fn follow_lost_close(&mut self, id: usize) {
         let entry = &mut self.entries[id];
+        let has_passed = entry.has_passed();
         let [episode] = entry.episodes.as_mut_slice() else { return };
-        let Overtaking::Passed(passed) = std::mem::take(&mut entry.overtaking) else { return };
-        let (ended, receipt) = *passed;
-        if episode.pending.take_if(|pending| pending.identity() == ended.waiting.identity()).is_some() {
-            self.accepted(&ended, receipt);
+        if self.profile.keeps() == Keeps::Alerts {
+            // The former incident stays open, so only another ID pages.
+            entry.agent = Some(agent::short_hash(&episode.id.to_string()));
+            episode.delivered.agent = entry.agent;
+        } else if let Overtaking::Passed(passed) = std::mem::take(&mut entry.overtaking)
+            && has_passed
+        {
+            episode.pending = None;
+            self.accepted(&passed.0, passed.1);
         }
     }
 
@@ -235,10 +241,11 @@ impl Outbox {
                 entry.not_before = Some(later(ended.at, self.rejections.keep_page(ended.id, letter.id)));
                 entry.episode_or_new(ended.waiting.stamp().episode).pending.get_or_insert(ended.waiting);
             }
-            _ => {
+            Some(Purpose::Close) => {
                 self.finish(&ended);
-                self.keep_passed(ended.id);
+                self.follow_lost_close(ended.id);
             }
+            _ => self.finish(&ended),
         }
         letter.change(&self.integration)
     }

@@ -72,3 +72,50 @@ fn crash_loop_after_an_orderly_shutdown_opens() {
     let crash = |seconds| line(seconds, LogLevel::Fatal, "Exiting", SHUTDOWN);
     assert_eq!(node_fatal(&[Line(0, "========== [a:2113] IS SHUT DOWN."), crash(40), crash(80)]), ["80 met"]);
 }
+
+fn retry(seconds: i64, operation: &str, attempt: u32) -> Step {
+    let message = format!("Retrying ResilientArchiveStorage.{operation}. Attempt {attempt}/Infinite.");
+    let fields = Fields::from_iter([("ProcessId", 7), ("Attempt", attempt)]);
+    Step::Signal(
+        LogRecord::new(node("a"), message, at(seconds)).with_level(LogLevel::Warning).with_fields(fields).into(),
+    )
+}
+
+#[test]
+fn archive_fails_from_the_tenth_retry_until_a_chunk_is_archived() {
+    let steps = [
+        retry(0, "StoreChunk", 9),
+        retry(30, "ReadAsync", 10),
+        retry(60, "StoreChunk", 10),
+        retry(600, "StoreChunk", 0),
+        Line(700, "Another line"),
+        Line(800, "Setting archive checkpoint to 0x10000000"),
+    ];
+    assert_eq!(run(PluginFailure::archive(), &steps), ["60 met", "600 met", "800 cleared"]);
+}
+
+#[test]
+fn unreachable_archive_is_no_storage_error() {
+    let exception = "System.TimeoutException\n   at KurrentDB.Core.Services.Archive.Storage.ArchiveStorage.ReadAsync";
+    let steps = [line(0, LogLevel::Error, READ, exception), Line(600, "Another line")];
+    assert_eq!(run(StorageErrors::builder().build().expect("valid"), &steps), [""; 0]);
+    assert_eq!(run(PluginFailure::archive(), &steps), ["0 met", "600 cleared"]);
+}
+
+#[test]
+fn auto_scavenge_stays_failed_until_its_node_restarts() {
+    let ended = |exception| line(0, LogLevel::Error, "Unexpected exception in auto-scavenge plugin", exception);
+    let up = |seconds, up_time| {
+        let sample =
+            tidegate_event::Sample::new("kurrentdb.proc_up_time_seconds", node("a"), up_time, "s", at(seconds));
+        Step::Signal(sample.expect("finite").into())
+    };
+    let result = |steps: &[Step]| run(PluginFailure::auto_scavenge(), steps);
+    assert_eq!(result(&[ended("System.OperationCanceledException")]), [""; 0], "a shutdown");
+    assert_eq!(
+        result(&[ended("X"), Line(9_000, "Another line"), Line(9_100, "DB VERSION: 26.1.0")]),
+        ["0 met", "9100 cleared"]
+    );
+    let before = issue_from_before(PluginFailure::auto_scavenge(), ended("X"));
+    assert_eq!(result(&[before, up(9_000, 9_500.0), up(9_100, 20.0)]), ["9100 cleared"]);
+}

@@ -10,6 +10,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use foldhash::HashMap;
 use tidegate_delivery::{Record, later};
 use tidegate_detect::{Condition, Finding, Ledger};
+use tidegate_event::internal::{SteadyTimes, set_steady_times, steady_times};
 use tidegate_event::{IssueEvent, IssueKey, Labels, Link, Name, Origin, figure, text, time};
 use tidegate_store::{StateStore, StoreError};
 
@@ -65,6 +66,8 @@ struct OpenAlert {
     is_rendered: bool,
     /// The end with which one of several senders has resolved it, if no other has repeated it since.
     resolved_by_one: Option<DateTime<Utc>>,
+    /// The time of its last saved report, until a sender repeats it after the start.
+    unconfirmed_since: Option<DateTime<Utc>>,
 }
 
 /// The reason for a close.
@@ -128,7 +131,8 @@ impl Alerts {
         }
         for issue in ledger.open().filter(|issue| issue.key.origin() == Origin::Alert) {
             if let Some(record) = self.ended.remove(&issue.key.id()) {
-                self.add_open(OpenAlert::new(issue.key.clone(), record));
+                let unconfirmed_since = Some(record.updated_at);
+                self.add_open(OpenAlert { unconfirmed_since, ..OpenAlert::new(issue.key.clone(), record) });
             }
         }
         self.forgotten = now - REMEMBERED;
@@ -259,10 +263,8 @@ impl Alerts {
             return true;
         }
         let has_ended = open.is_ended_by(report);
-        if !has_ended && open.may_have_ended_before(report) {
-            // With the present time, the next episode would continue this alert without a page.
-            let last_seen = open.record.updated_at;
-            self.close(report.key, End::Replaced, ledger, last_seen, effects);
+        if !has_ended && open.has_started_again(report) {
+            self.close(report.key, End::Replaced, ledger, report.now, effects);
             return false;
         }
         if has_ended && open.may_be_repeated_by(report) {
@@ -367,10 +369,14 @@ impl Alerts {
                 format!("The alert is resolved. It fired for {duration}, from {}.", figure::time(record.starts_at))
             }
             End::Expired => EXPIRED.to_owned(),
-            End::Replaced => "The alert fires with a new start, so a new alert replaces this one.".to_owned(),
+            End::Replaced => "The alert has started again; see the new alert.".to_owned(),
         };
         // The close can be the only message about an alert, so it repeats the description.
-        let event = ledger.close(&key, format!("{reason}\n{}", cause(&key)).trim_end(), now);
+        let mut event = ledger.close(&key, format!("{reason}\n{}", cause(&key)).trim_end(), now);
+        if let (Some(event), End::Replaced) = (&mut event, end) {
+            // Its real end is unknown. After a recent one, the next episode would continue this alert without a page.
+            set_steady_times(event, SteadyTimes { at: DateTime::UNIX_EPOCH, ..steady_times(event) });
+        }
         effects.events.extend(event.map(|event| IssueEvent { stale: matches!(end, End::Expired), ..event }));
         let id = key.id();
         effects.changes.push(record.save(&id));
@@ -392,14 +398,20 @@ impl Report<'_> {
 
 impl OpenAlert {
     fn new(key: IssueKey, record: AlertRecord) -> Self {
-        Self { key, check_at: record.ends_at, record, is_rendered: false, resolved_by_one: None }
+        Self {
+            key,
+            check_at: record.ends_at,
+            record,
+            is_rendered: false,
+            resolved_by_one: None,
+            unconfirmed_since: None,
+        }
     }
 
-    /// Returns whether the first report after a start has a new start. The state may be from a backup, which lacks the close.
-    fn may_have_ended_before(&self, report: Report<'_>) -> bool {
-        !self.is_rendered
-            && report.starts_at > self.record.updated_at
-            && self.record.senders.has_new_start(report.sender)
+    /// Returns whether the alert has started again since the state was saved. That may be a backup, which lacks the close.
+    fn has_started_again(&mut self, report: Report<'_>) -> bool {
+        self.unconfirmed_since.take_if(|since| report.starts_at <= *since);
+        self.unconfirmed_since.is_some_and(|since| self.record.senders.all_start_after(since, report.sender))
     }
 
     fn is_ended_by(&self, report: Report<'_>) -> bool {

@@ -6,7 +6,7 @@ use chrono::{DateTime, Utc};
 use foldhash::HashMap;
 use tidegate_delivery::{OpenDeliveries, Recap, ReviewLog, SavedEvents, Stage, Standing, is_group, save_issue_with};
 use tidegate_detect::internal::UNSTABLE;
-use tidegate_event::internal::Problem;
+use tidegate_event::internal::WorstState;
 use tidegate_event::{EpisodeId, Event, IssueEvent, Name, Origin};
 use tidegate_store::{Change, StateStore, StoreError};
 
@@ -49,10 +49,10 @@ impl Recaps {
     }
 
     /// Returns the texts of the worst event of an open episode.
-    pub(super) fn problem(&self, episode: EpisodeId) -> Option<Problem> {
+    pub(super) fn problem(&self, episode: EpisodeId) -> Option<WorstState> {
         let worst = self.open.get(&episode)?.worst.as_ref()?;
         let cause = worst.cause.strip_suffix(UNSTABLE).unwrap_or(&worst.cause);
-        Some(Problem { severity: worst.severity, summary: worst.summary.clone(), cause: cause.to_owned() })
+        Some(WorstState { severity: worst.severity, summary: worst.summary.clone(), cause: cause.to_owned() })
     }
 
     /// Records that an integration has received an open issue. Returns the change, if that is new.

@@ -22,6 +22,7 @@ pub(super) struct Row {
     pub(super) issue: IssueEvent,
     pub(super) count: usize,
     pub(super) severity: Severity,
+    pub(super) is_recovered: bool,
     /// When the first member opened, or the last one closed.
     pub(super) at: DateTime<Utc>,
     pub(super) title: String,
@@ -53,6 +54,7 @@ impl Row {
             id: fold.map_or_else(|| first.episode.to_string(), |fold| format!("{fold:x}")),
             issue: first.clone(),
             count: issues.len(),
+            is_recovered: issues.iter().all(|issue| issue.is_recovered()),
             severity: issues.iter().map(|issue| issue.severity).max().unwrap_or(first.severity),
             at: opened_at.filter(|_| !first.is_closed()).unwrap_or(first.at),
             title: title(first, issues),

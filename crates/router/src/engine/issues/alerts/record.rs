@@ -47,10 +47,13 @@ impl AlertRecord {
         Change::delete(Self::SPACE, format!("{ALERTS}{id}"))
     }
 
-    /// Moves a record whose last report is in the future, so that this report is at `now`.
+    /// Corrects a record whose last report is in the future. Its past times stay, because the sender's clock may be right.
     pub(super) fn rewind(&mut self, now: DateTime<Utc>) {
-        let step = now - self.updated_at;
-        *self = Self { ends_at: self.ends_at + step, ..Self::new(self.starts_at + step, now) };
+        let step = now - std::mem::replace(&mut self.updated_at, now);
+        let own = [&mut self.starts_at, &mut self.ends_at].into_iter().chain(&mut self.resolved_at);
+        for at in own.chain(self.senders.ends_mut()).filter(|at| **at > now) {
+            *at += step;
+        }
     }
 
     /// Returns whether an alert with these times belongs to an earlier occurrence.

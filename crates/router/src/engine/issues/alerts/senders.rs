@@ -85,11 +85,16 @@ impl Senders {
         self.firing().any(|sender| sender.starts_at > Some(time))
     }
 
-    /// Returns whether a host has had one start, and now reports another. A script may send a new one each time.
-    pub(super) fn has_new_start(&self, id: SenderId<'_>) -> bool {
-        let mut of_host = self.0.iter().filter(|sender| *sender.host == *id.host);
-        let only = of_host.next().filter(|_| of_host.next().is_none());
-        only.is_some_and(|only| only.starts_at.is_some() && only.starts_at < id.starts_at)
+    /// Returns whether each host has a start after `time`, with the report of `id`.
+    pub(super) fn all_start_after(&self, time: DateTime<Utc>, id: SenderId<'_>) -> bool {
+        // A script may send another start each time.
+        let is_steady =
+            self.0.iter().filter(|sender| *sender.host == *id.host && sender.starts_at.is_some()).count() == 1;
+        let mut others = self.firing().filter(|sender| *sender.host != *id.host);
+        is_steady
+            && self.find(id).is_none()
+            && id.starts_at > Some(time)
+            && others.all(|sender| sender.starts_at > Some(time))
     }
 
     /// Records that a sender reports the alert. Returns whether more than its times have changed.
@@ -140,6 +145,10 @@ impl Senders {
         // Prometheus repeats a resolve, which must not be taken for that of another server of the host.
         self.0.retain(|sender| sender.state == State::Resolved || sender.expires_at > now);
         self.0.len() < before
+    }
+
+    pub(super) fn ends_mut(&mut self) -> impl Iterator<Item = &mut DateTime<Utc>> {
+        self.0.iter_mut().flat_map(|sender| [&mut sender.ends_at, &mut sender.expires_at])
     }
 
     /// Lets no report expire before `earliest`.

@@ -1,0 +1,165 @@
+//! The commands in remedies that depend on how a cluster runs.
+//!
+//! Detectors write the forms below, which fit systemd and each version. The ledger replaces them by those of the cluster.
+
+use std::collections::BTreeMap;
+
+use tidegate_event::internal::{Kind, PLATFORM, nodes};
+use tidegate_event::{ClusterViews, Detail, IssueKey, Name, Sample};
+
+use crate::consensus::host;
+use crate::remedy::shell_word;
+
+/// The server logs without a priority, so `journalctl -p err` would show nothing.
+pub(crate) const ERRORS: &str = "journalctl -u kurrentdb -u eventstore -n 5000 | grep -E 'ERR|FTL'";
+pub(crate) const STATUS: &str = "systemctl status kurrentdb eventstore";
+pub(crate) const START: &str = "systemctl start kurrentdb || systemctl start eventstore";
+/// The part of [`ERRORS`] that prints the log.
+const LOG: &str = "journalctl -u kurrentdb -u eventstore -n 5000";
+
+/// The platforms, by cluster.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Platforms(BTreeMap<Option<Name>, Platform>);
+
+#[derive(Debug, Clone, Default)]
+struct Platform {
+    runs_on: Option<Name>,
+    /// The name of the service, if all nodes have the same.
+    service: Option<&'static str>,
+    uses_token: bool,
+}
+
+impl Platforms {
+    #[inline]
+    pub(crate) fn observe(&mut self, sample: &Sample) {
+        if *sample.name == *PLATFORM {
+            let platform = self.0.entry(sample.resource.cluster.clone()).or_default();
+            platform.runs_on = sample.labels.value("runs_on").cloned();
+            platform.uses_token = sample.labels.value("authentication").is_some_and(|method| &**method == "token");
+        }
+    }
+
+    pub(crate) fn observe_gossip(&mut self, views: &ClusterViews) {
+        let members = views.nodes.iter().flat_map(|node| &node.view).flat_map(|view| &view.members);
+        let mut services = members.filter_map(|member| service(member.detail(Detail::VERSION)?));
+        if let Some(first) = services.next() {
+            self.0.entry(views.resource.cluster.clone()).or_default().service =
+                services.all(|other| other == first).then_some(first);
+        }
+    }
+
+    /// Returns the remedy of an issue with the commands of its cluster; `None` if it stays as it is.
+    pub(crate) fn adapt(&self, issue: &IssueKey, remedy: &str) -> Option<Name> {
+        let platform = self.0.get(&issue.resource().cluster).filter(|_| Kind::of(issue).is_some())?;
+        let mut text = remedy.to_owned();
+        for (general, own) in [LOG, STATUS, START].into_iter().zip(platform.commands(issue).into_iter().flatten()) {
+            text = text.replace(general, &own);
+        }
+        if platform.uses_token {
+            text = text.replace("curl -u admin", "curl --oauth2-bearer \"$ADMIN_TOKEN\"");
+        }
+        (text != remedy).then(|| text.into())
+    }
+}
+
+impl Platform {
+    /// Returns the commands that print the log, show the status, and start the node of an issue.
+    fn commands(&self, issue: &IssueKey) -> Option<[String; 3]> {
+        let host = match nodes(issue) {
+            [node] => Some(host(node)),
+            _ => None,
+        };
+        Some(match self.runs_on.as_deref() {
+            // The name of a container rarely follows from its address.
+            Some("docker") => {
+                ["docker logs -n 5000 CONTAINER 2>&1", "docker ps -a", "docker start CONTAINER"].map(str::to_owned)
+            }
+            Some("kubernetes") => {
+                let pod = host.and_then(pod).unwrap_or_else(|| "POD".to_owned());
+                // The error is in the log of the former container.
+                let previous = if **issue.kind() == *"node-restarting" { " --previous" } else { "" };
+                [
+                    format!("kubectl logs {pod}{previous} --tail 5000"),
+                    format!("kubectl describe pod {pod}"),
+                    format!("Kubernetes does so; follow it with kubectl get pod {pod} --watch"),
+                ]
+            }
+            _ => {
+                let service = self.service?;
+                [
+                    format!("journalctl -u {service} -n 5000"),
+                    format!("systemctl status {service}"),
+                    format!("systemctl start {service}"),
+                ]
+            }
+        })
+    }
+}
+
+/// Returns the arguments for the pod of a `StatefulSet`, whose host is `POD.SERVICE.NAMESPACE.svc` or a start of that.
+fn pod(host: &str) -> Option<String> {
+    let labels: Vec<&str> = host.split('.').collect();
+    // Unlike that of a Service, the name of such a pod ends with its number.
+    labels.first()?.rsplit_once('-')?.1.parse::<u32>().ok()?;
+    match labels[..] {
+        [pod, _, namespace, "svc", ..] => Some(format!("{} -n {}", shell_word(pod), shell_word(namespace))),
+        [pod] | [pod, _] => Some(shell_word(pod)),
+        _ => None,
+    }
+}
+
+fn service(version: &str) -> Option<&'static str> {
+    let major: u32 = version.split('.').next()?.parse().ok().filter(|major| *major > 0)?;
+    Some(if major < 25 { "eventstore" } else { "kurrentdb" })
+}
+
+#[cfg(test)]
+mod tests {
+    use tidegate_event::{Member, NodeView, View};
+
+    use super::*;
+    use crate::test_util::{at, cluster, leader, node};
+
+    fn adapted(runs_on: &str, versions: &[&str], address: &str, remedy: &str) -> String {
+        let mut platforms = Platforms::default();
+        let sample = Sample::new(PLATFORM, cluster(), 1.0, "1", at(0)).unwrap();
+        platforms.observe(&sample.with_labels([("runs_on", runs_on)].into_iter().collect()));
+        let member = |version: &&str| Member {
+            details: vec![Detail { name: Detail::VERSION.into(), value: (*version).into() }],
+            ..leader("a")
+        };
+        let view = Ok(View { digest: 0, own: None, seeds: 0, members: versions.iter().map(member).collect() });
+        platforms.observe_gossip(&ClusterViews {
+            resource: cluster(),
+            at: at(0),
+            expected: None,
+            nodes: vec![NodeView { node: "a".into(), view }],
+        });
+        platforms
+            .adapt(&IssueKey::new("node-restarting", node(address)), remedy)
+            .as_deref()
+            .unwrap_or(remedy)
+            .to_owned()
+    }
+
+    #[test]
+    fn service_follows_the_version() {
+        assert_eq!(
+            adapted("systemd", &["24.10.14"], "a", ERRORS),
+            "journalctl -u eventstore -n 5000 | grep -E 'ERR|FTL'"
+        );
+        assert_eq!(adapted("systemd", &["25.0.1", "26.1.0"], "a", START), "systemctl start kurrentdb");
+        assert_eq!(adapted("systemd", &["24.10.14", "26.1.0"], "a", STATUS), STATUS);
+    }
+
+    #[test]
+    fn containers_get_their_own_commands() {
+        assert_eq!(adapted("docker", &[], "a", ERRORS), "docker logs -n 5000 CONTAINER 2>&1 | grep -E 'ERR|FTL'");
+        assert_eq!(
+            adapted("kubernetes", &[], "db-1.db.shop.svc.cluster.local:2113", ERRORS),
+            "kubectl logs db-1 -n shop --previous --tail 5000 | grep -E 'ERR|FTL'"
+        );
+        assert_eq!(adapted("kubernetes", &[], "10.0.0.1:2113", STATUS), "kubectl describe pod POD");
+        assert_eq!(adapted("kubernetes", &[], "a;b-0:2113", STATUS), "kubectl describe pod 'a;b-0'");
+    }
+}

@@ -1,0 +1,138 @@
+use std::time::Duration;
+
+use chrono::{DateTime, Utc};
+use tidegate_event::{Event, IssueEvent, LogRecord, Name, Sample, Severity, Signal};
+
+use super::outage::UP_TIME;
+use super::{LoggedIssue, MAX_NODES, archive, auto_scavenge, is_from_database, quote};
+use crate::figure::on;
+use crate::resources::Resources;
+use crate::{BlindSpot, Detector, Finding, Inputs, IssueDetails};
+
+/// The detectors for parts of KurrentDB whose failure shows only in the log. Silence never closes their issues.
+#[derive(Debug)]
+pub struct PluginFailure {
+    plugin: &'static Plugin,
+    severity: Severity,
+    remedy: Name,
+    nodes: Resources<LoggedIssue>,
+}
+
+/// The signs of one part.
+#[derive(Debug)]
+pub(super) struct Plugin {
+    pub(super) kind: &'static str,
+    pub(super) severity: Severity,
+    pub(super) remedy: &'static str,
+    /// Returns the failure that a line reports. The flag is whether the issue is open.
+    pub(super) failure: fn(&LogRecord, bool) -> Option<Failure>,
+    /// Returns the cause of the close, if another sign of the node shows a recovery.
+    pub(super) recovery: fn(Sign<'_>, &mut LoggedIssue) -> Option<&'static str>,
+}
+
+/// The starts of the texts of an issue.
+pub(super) struct Failure {
+    pub(super) summary: &'static str,
+    pub(super) cause: &'static str,
+}
+
+#[derive(Clone, Copy)]
+pub(super) enum Sign<'a> {
+    Line(&'a LogRecord),
+    UpTime(&'a Sample),
+}
+
+impl PluginFailure {
+    /// Creates the detector `archive-failing`. It opens after ten retries of an upload, or when a read from the archive fails.
+    /// It closes when a chunk is archived, or after 10 minutes without a failure. Severity: error.
+    pub fn archive() -> Self {
+        Self::new(&archive::PLUGIN)
+    }
+
+    /// Creates the detector `auto-scavenge-failed`. It opens when an exception ends auto-scavenge, and closes when that node
+    /// has restarted. Severity: warning.
+    pub fn auto_scavenge() -> Self {
+        Self::new(&auto_scavenge::PLUGIN)
+    }
+
+    /// Sets the severity.
+    pub fn with_severity(mut self, severity: Severity) -> Self {
+        self.severity = severity;
+        self
+    }
+
+    /// Sets the recommended action, as a sentence.
+    pub fn with_remedy(mut self, remedy: impl Into<Name>) -> Self {
+        self.remedy = remedy.into();
+        self
+    }
+
+    fn new(plugin: &'static Plugin) -> Self {
+        let nodes = Resources::new(plugin.kind, Duration::MAX, MAX_NODES);
+        Self { plugin, severity: plugin.severity, remedy: plugin.remedy.into(), nodes }
+    }
+
+    fn line(&mut self, record: &LogRecord, findings: &mut Vec<Finding>) {
+        let is_open = !self.nodes.is_empty() && self.nodes.get(&record.resource).is_some();
+        match (self.plugin.failure)(record, is_open) {
+            Some(failure) if is_from_database(record) => {
+                let details = |evidence| IssueDetails {
+                    severity: self.severity,
+                    summary: format!("{}{}", failure.summary, on(&record.resource)),
+                    cause: format!("{} The node logged {}", failure.cause, quote(record)),
+                    remedy: self.remedy.clone(),
+                    evidence,
+                };
+                self.nodes.failure(record, true, None, details, findings);
+            }
+            None if is_open && is_from_database(record) => self.sign(Sign::Line(record), findings),
+            _ => {}
+        }
+    }
+
+    fn sign(&mut self, sign: Sign<'_>, findings: &mut Vec<Finding>) {
+        let (resource, at) = match sign {
+            Sign::Line(record) => (&record.resource, record.at),
+            Sign::UpTime(sample) => (&sample.resource, sample.at),
+        };
+        let resolved = |issue: &mut LoggedIssue| {
+            // Lines can arrive late.
+            let is_later = issue.last < Some(at.timestamp_millis());
+            is_later.then(|| (self.plugin.recovery)(sign, issue))?.map(str::to_owned)
+        };
+        self.nodes.other_sign(resource, at, resolved, findings);
+    }
+}
+
+impl Detector for PluginFailure {
+    fn kind(&self) -> &str {
+        self.plugin.kind
+    }
+
+    fn inputs(&self) -> Inputs {
+        Inputs::none().with_logs().with_metrics([UP_TIME])
+    }
+
+    #[inline]
+    fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
+        match signal {
+            Signal::Event(Event::Log(record)) => self.line(record, findings),
+            Signal::Event(Event::Metric(sample)) if *sample.name == *UP_TIME => {
+                self.sign(Sign::UpTime(sample), findings);
+            }
+            other => self.nodes.observe(other, findings),
+        }
+    }
+
+    fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>) {
+        self.nodes.tick(now, String::new, findings);
+    }
+
+    fn blind_spot(&self) -> Option<BlindSpot> {
+        self.nodes.blind_spot()
+    }
+
+    fn forget_issue(&mut self, issue: &IssueEvent) {
+        self.nodes.remove(issue.key.resource());
+    }
+}

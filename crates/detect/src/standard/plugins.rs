@@ -1,0 +1,96 @@
+//! Thresholds for the connectors and the secondary index of KurrentDB.
+
+use std::time::Duration;
+
+use tidegate_event::Severity;
+
+use super::{Standard, Unit, clause, measured};
+use crate::figure::{capitalized, on};
+use crate::kinds::commands::ERRORS;
+use crate::kinds::metrics::{CONNECTOR_FAILED, CONNECTOR_FAULT, INDEX_STALLED};
+use crate::threshold::limits;
+use crate::{Figures, Measure, Rule, Threshold, ThresholdBuilder, Wording, list};
+
+pub(super) const THRESHOLDS: &[Standard] = &[
+    Standard {
+        builder: Threshold::connector_failed,
+        unit: Unit::Fixed("opens when an error has stopped a connector, closes when it runs again"),
+    },
+    Standard { builder: Threshold::secondary_index_stalled, unit: Unit::Duration },
+];
+
+/// The thresholds for connectors and secondary indexes.
+impl Threshold {
+    /// Returns the settings of `connector-failed`: the connectors that an error has stopped. Opens and closes at once.
+    /// Severity: error.
+    pub fn connector_failed() -> ThresholdBuilder {
+        let measure = Measure::value(CONNECTOR_FAILED, "1")
+            .with_reason(CONNECTOR_FAULT, "reason")
+            .with_part(list::CONNECTOR)
+            .of_cluster();
+        Self::builder("connector-failed", measure, Rule::at_once(0.0))
+            .with_severity(Severity::Error)
+            .with_wording(FailedConnector)
+            .with_subject("state of the connector")
+            .with_list(&list::CONNECTORS)
+            .with_command(|target| {
+                let start = target.post("/connectors/{connector}/start");
+                format!(
+                    "Fix its settings or its destination, then start it: {start} -H 'Content-Type: application/json'"
+                )
+            })
+    }
+
+    /// Returns the settings of `secondary-index-stalled`: the lag of a node's default secondary index while it makes no
+    /// progress. Opens after 30 s above 5 minutes, closes at its next progress. Severity: warning.
+    pub fn secondary_index_stalled() -> ThresholdBuilder {
+        let open = Rule::consistently(300.0, Duration::from_secs(30));
+        Self::builder("secondary-index-stalled", Measure::value(INDEX_STALLED, "s"), open)
+            .with_wording(StalledIndex)
+            .with_subject("progress of the secondary index")
+            .with_remedy(format!(
+                "If the node has logged \"Error while processing event\", restart it to resume indexing. To check: {ERRORS}"
+            ))
+    }
+}
+
+#[derive(Debug)]
+struct FailedConnector;
+
+impl Wording for FailedConnector {
+    fn summary(&self, figures: &Figures<'_>) -> String {
+        format!("{} has failed", capitalized(&figures.resource.to_string()))
+    }
+
+    fn cause(&self, figures: &Figures<'_>) -> String {
+        if figures.value == 0.0 {
+            return "The connector no longer reports an error.".to_owned();
+        }
+        let reason = figures.reason.map(|reason| format!(": {}", clause(reason))).unwrap_or_default();
+        format!("An error has stopped the connector, so it passes on no events{reason}.")
+    }
+}
+
+#[derive(Debug)]
+struct StalledIndex;
+
+impl Wording for StalledIndex {
+    fn summary(&self, figures: &Figures<'_>) -> String {
+        format!("Secondary index{} no longer follows the log", on(figures.resource))
+    }
+
+    fn cause(&self, figures: &Figures<'_>) -> String {
+        if figures.value == 0.0 {
+            return "The secondary index makes progress again.".to_owned();
+        }
+        let lag = measured(figures.value);
+        format!(
+            "The default index is {lag} behind the log ({}), so its readers get no new events.",
+            limits(self, figures)
+        )
+    }
+
+    fn limit(&self, limit: f64) -> String {
+        measured(limit)
+    }
+}
