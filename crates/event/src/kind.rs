@@ -47,6 +47,7 @@ const KINDS: &[Kind] = &[
         .needs(&[Need::Gossip])
         .explained_by(LOGGED_STOP)
         .symptom_of("cluster-unavailable")
+        .caused_by_restart()
         .part_of(NODE_DOWN),
     Kind::reserved("cluster-unavailable", "Outage of").needs(&[Need::Gossip]).explained_by(LOGGED_STOP),
     Kind::new("connector-failed", "Failed").needs(&[Need::Request(Request::Connectors)]),
@@ -128,12 +129,13 @@ const KINDS: &[Kind] = &[
     Kind::reserved("target-incomplete", "Incomplete metrics of").needs(&[Need::Target]).only_with_source(),
     Kind::reserved("target-unavailable", "Missing metrics of").needs(&[Need::Target]).only_with_source(),
     Kind::reserved("test-failed", "Failed test of integration"),
-    Kind::reserved("unstable-leadership", "Frequent leader changes in").needs(&[Need::Gossip]),
+    Kind::reserved("unstable-leadership", "Frequent leader changes in").needs(&[Need::Gossip]).caused_by_restart(),
     Kind::reserved("volume-missing", "Unusable volume").needs(&[Need::NamedVolumes]),
 ];
 
 /// A kind of issue of the detectors, the router or the agent.
 #[derive(Debug, Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Kind {
     /// The name, such as `core-load`.
     pub name: &'static str,
@@ -151,6 +153,8 @@ pub struct Kind {
     pub symptom_of: Option<&'static str>,
     /// Whether its cause mentions an index merge or a scavenge on its node.
     pub mentions_maintenance: bool,
+    /// Whether an orderly restart of one node at a time can open it. The mute for a rolling restart covers these kinds.
+    pub is_caused_by_restart: bool,
     /// Whether its detector is off until a source for its needs is configured.
     pub is_only_with_source: bool,
     /// Whether a rule or check with its name is an error. Otherwise that replaces the detector.
@@ -169,6 +173,7 @@ impl Kind {
             explained_by: &[],
             symptom_of: None,
             mentions_maintenance: true,
+            is_caused_by_restart: false,
             is_only_with_source: false,
             is_reserved: false,
         }
@@ -201,6 +206,10 @@ impl Kind {
 
     const fn unrelated_to_maintenance(self) -> Self {
         Self { mentions_maintenance: false, ..self }
+    }
+
+    const fn caused_by_restart(self) -> Self {
+        Self { is_caused_by_restart: true, ..self }
     }
 
     const fn only_with_source(self) -> Self {

@@ -29,6 +29,7 @@ mod proxy;
 mod recipes;
 mod record;
 mod reload;
+mod rolling_restart;
 mod route;
 mod rule_commands;
 mod run;

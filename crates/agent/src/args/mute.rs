@@ -34,6 +34,9 @@ pub(crate) struct NewMuteArgs {
     /// Only issues of this cluster
     #[arg(long, value_name = "NAME", group = "criteria")]
     pub(crate) cluster: Option<String>,
+    /// Only issues that a restart of one node at a time causes; an outage still pages
+    #[arg(long, requires = "cluster", conflicts_with_all = ["issue", "all", "labels"])]
+    pub(crate) rolling_restart: bool,
     /// Only issues of this node, as the alerts name it
     #[arg(long, value_name = "NAME", group = "criteria")]
     pub(crate) node: Option<String>,

@@ -3,7 +3,7 @@
 use tidegate::base::{Clock, SystemClock};
 use tidegate::config::Config;
 use tidegate::event::text;
-use tidegate::router::{Mute, NewMute};
+use tidegate::router::{Mute, MuteMatcher, NewMute};
 
 use crate::args::{MuteArgs, MuteCommand, NewMuteArgs, StateArgs};
 use crate::context::{Context, login_name};
@@ -26,7 +26,7 @@ pub(crate) async fn run(args: MuteArgs, context: &Context) -> Result<String, Fai
                 None => context.registry.issue_kinds(),
             };
             let (words, all) = (args.new.issue.join(" "), args.new.all);
-            let request = new_mute(args.new);
+            let request = new_mute(args.new)?;
             if words.is_empty() || kinds.contains(&&*words) {
                 Request::Add(build(request, &kinds)?)
             } else {
@@ -57,15 +57,19 @@ async fn mute_open_issues(
     }
 }
 
-fn new_mute(args: NewMuteArgs) -> NewMute {
+fn new_mute(args: NewMuteArgs) -> Result<NewMute, Failure> {
     let mut request = NewMute::default();
     request.kind = (!args.issue.is_empty()).then(|| args.issue.join(" ").into());
     request.integration = args.integration.map(Into::into);
     (request.cluster, request.node) = (args.cluster.map(Into::into), args.node.map(Into::into));
     (request.duration, request.end) = (args.duration, args.until);
     (request.author, request.reason) = (Some(args.by.unwrap_or_else(login_name)), args.reason);
-    request.labels = args.labels;
-    request
+    request.labels = if args.rolling_restart {
+        Some(MuteMatcher::rolling_restart_labels().map_err(|error| Failure::Failed(error.to_string()))?)
+    } else {
+        args.labels
+    };
+    Ok(request)
 }
 
 fn build(request: NewMute, kinds: &[&str]) -> Result<Box<Mute>, Failure> {

@@ -23,7 +23,7 @@ mod changes;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct TimelineEntry {
-    /// When it happened. For a restart or a new leader, when tidegate noticed it.
+    /// When it happened. For a restart, a new version or a new leader, when tidegate noticed it.
     #[serde(with = "time")]
     pub at: DateTime<Utc>,
     /// The kind of entry.
@@ -65,6 +65,8 @@ pub enum TimelineKind {
     Resolved,
     /// A mute ended.
     Unmuted,
+    /// A node runs another version of the database.
+    VersionChanged,
 }
 
 impl TimelineEntry {

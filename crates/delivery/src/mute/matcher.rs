@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use tidegate_event::internal::API_INTEGRATIONS_FAILING;
+use tidegate_event::internal::{API_INTEGRATIONS_FAILING, Kind};
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Labels, Name, Origin, Resource};
 
 use crate::{
-    ALERTS_REFUSED, DETECTOR_FAILING, MONITORING_DOWN, Matcher, Matchers, SINK_UNAVAILABLE, STANDBY_MISSING,
-    STORE_FAILING, Selector,
+    ALERTS_REFUSED, DETECTOR_FAILING, MONITORING_DOWN, Matcher, MatcherError, Matchers, Operator, SINK_UNAVAILABLE,
+    STANDBY_MISSING, STORE_FAILING, Selector,
 };
 
 /// The approximate bytes of a label matcher, apart from its texts.
@@ -45,6 +45,18 @@ impl MuteMatcher {
     /// Creates a matcher without criteria.
     pub fn new() -> Self {
         Self::default()
+    }
+
+    /// Returns the label matchers for the issues that an orderly restart of one node at a time causes.
+    ///
+    /// They do not match an outage. Use them with a cluster and [own issues](Self::with_own_issues).
+    ///
+    /// # Errors
+    /// Without the feature `regex`, or when the regular expressions of the process are at their memory limit.
+    pub fn rolling_restart_labels() -> Result<Matchers, MatcherError> {
+        let kinds: Vec<_> = Kind::ALL.iter().filter(|kind| kind.is_caused_by_restart).map(|kind| kind.name).collect();
+        let matcher = Matcher::new("alertname", Operator::Matches, kinds.join("|"))?;
+        Ok(Matchers::from_iter([matcher]))
     }
 
     /// Sets the kind of issue.

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use tidegate_base::Random;
 use tidegate_event::{IssueEvent, Notice};
+use tidegate_router::RouterBuilder;
 use tidegate_simulated::Cluster;
 use tokio::time::{Instant, timeout};
 
@@ -32,7 +33,7 @@ impl Alert {
 /// Returns the alerts of an agent that starts `offset` seconds after the first second, up to the last line.
 pub(crate) fn replay(incident: &Incident, setup: &Setup, offset: f64) -> Vec<Alert> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
-    let events = runtime.expect("a runtime").block_on(run(incident, setup, 1.0 + offset));
+    let events = runtime.expect("a runtime").block_on(run(incident, setup, 1.0 + offset, |router| router));
     let mut alerts: BTreeMap<_, Alert> = BTreeMap::new();
     for event in events {
         let at = ((event.at - incident.started).num_milliseconds() + 500).div_euclid(1_000);
@@ -46,7 +47,13 @@ pub(crate) fn replay(incident: &Incident, setup: &Setup, offset: f64) -> Vec<Ale
     alerts.into_values().filter(|alert| !alert.texts.is_empty()).collect()
 }
 
-async fn run(incident: &Incident, setup: &Setup, start: f64) -> Vec<IssueEvent> {
+/// Returns the events that the console receives from the second `start` on. The time must be paused.
+pub(crate) async fn run(
+    incident: &Incident,
+    setup: &Setup,
+    start: f64,
+    configure: impl FnOnce(RouterBuilder) -> RouterBuilder,
+) -> Vec<IssueEvent> {
     let clock = ScriptedClock(incident.started + Duration::from_secs_f64(start) - BEFORE, Instant::now());
     let recording = incident.recording_from(start, &setup.network());
     let cluster = Cluster::builder().with_cluster("orders").with_recording(recording);
@@ -54,7 +61,7 @@ async fn run(incident: &Incident, setup: &Setup, start: f64) -> Vec<IssueEvent> 
     assert_eq!(cluster.scenes()[1].at, BEFORE);
     let events = Events::default();
     let router = router(clock, &events).with_source_watching(cluster.clone(), cluster.resources());
-    let router = router.with_random(Random::seeded(1)).build().expect("valid settings");
+    let router = configure(router).with_random(Random::seeded(1)).build().expect("valid settings");
     let ended = timeout(BEFORE + Duration::from_secs_f64(incident.end() - start), router.run()).await;
     assert!(ended.is_err(), "the router has stopped: {ended:?}");
     std::mem::take(&mut events.lock().expect("no panic"))

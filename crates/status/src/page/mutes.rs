@@ -6,7 +6,7 @@ use axum::extract::State;
 use axum::http::{StatusCode, Uri};
 use serde_json::{Map, Value};
 use tidegate_event::{IssueEvent, IssueKey, Name, Origin, Resource};
-use tidegate_router::{ISSUE_DIGEST, Mute, MuteMatcher, is_group};
+use tidegate_router::{ISSUE_DIGEST, Mute, MuteMatcher, Selector, is_group};
 
 use super::selection::Preview;
 use super::{Html, Layout, Shared, html, list, see};
@@ -39,10 +39,13 @@ pub(super) async fn form(State(monitor): Shared, uri: Uri) -> Html {
             _ => {}
         }
     }
-    let choices = choices(kind, resource);
+    let mut choices = choices(kind, resource);
     if choices.is_empty() {
         let reason = "the address names no issues; use the link next to an issue, a node or a cluster";
         return Err(Refusal::new(StatusCode::BAD_REQUEST, reason));
+    }
+    if let Some(restart) = choices.first().and_then(rolling_restart) {
+        choices.insert(0, restart);
     }
     let current = monitor.current().await?;
     let preview = move |choice: MuteMatcher| {
@@ -82,10 +85,38 @@ fn choices(kind: Option<Name>, resource: Resource) -> Vec<MuteMatcher> {
     choices
 }
 
-/// Returns the criteria as the query of an address, which [`form`] and [`add`] read.
+/// Narrows the choice of a whole cluster to the issues of a rolling restart. Returns `None` for other choices.
+fn rolling_restart(choice: &MuteMatcher) -> Option<MuteMatcher> {
+    if !is_whole_cluster(choice) {
+        return None;
+    }
+    let labels = MuteMatcher::rolling_restart_labels().ok()?;
+    Some(choice.clone().with_labels(Selector::new(labels)).with_own_issues(true))
+}
+
+fn is_whole_cluster(choice: &MuteMatcher) -> bool {
+    choice.kind.is_none() && matches!(choice.resource, Resource { cluster: Some(_), node: None, part: None })
+}
+
+/// Returns the text of a choice. Only that of a rolling restart has label matchers.
+fn label(choice: &MuteMatcher) -> String {
+    if !choice.labels.is_empty() {
+        format!(
+            "a rolling restart of {}: nodes that are down, and leader changes. An outage still pages",
+            choice.resource
+        )
+    } else if is_whole_cluster(choice) {
+        format!("{choice}. This also hides an outage")
+    } else {
+        choice.to_string()
+    }
+}
+
+/// Returns the criteria as the query of an address, which the forms and [`add`] read.
 pub(super) fn query(matcher: &MuteMatcher) -> String {
     let Resource { cluster, node, part } = &matcher.resource;
-    let criteria = [("kind", &matcher.kind), ("cluster", cluster), ("node", node), ("part", part)];
+    let labels = (!matcher.labels.matchers.is_empty()).then(|| Name::from(matcher.labels.matchers.to_string()));
+    let criteria = [("kind", &matcher.kind), ("cluster", cluster), ("node", node), ("part", part), ("labels", &labels)];
     let criteria = criteria.into_iter().filter_map(|(name, value)| Some((name, value.as_ref()?)));
     form_urlencoded::Serializer::new(String::new()).extend_pairs(criteria).finish()
 }

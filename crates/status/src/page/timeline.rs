@@ -73,7 +73,7 @@ fn rows(entries: Vec<TimelineEntry>) -> Vec<Row> {
             run.push((index, entry));
             continue;
         }
-        // Restarts, leaders and mutes have no name, and each has a row of its own.
+        // Restarts, versions, leaders and mutes have no name, and each has a row of its own.
         if entry.name.is_some() {
             latest.insert(likeness, runs.len());
         }
@@ -118,6 +118,7 @@ impl Row {
 fn label(entry: &TimelineEntry) -> &'static str {
     match entry.kind {
         TimelineKind::Restarted => "Restart",
+        TimelineKind::VersionChanged => "New version",
         TimelineKind::LeaderChanged => "New leader",
         TimelineKind::Notification => "Notification",
         TimelineKind::Opened => "Opened",
@@ -140,7 +141,7 @@ fn severity(entry: &TimelineEntry) -> Option<String> {
 fn class(entry: &TimelineEntry) -> String {
     match entry.kind {
         TimelineKind::Resolved => "closed".to_owned(),
-        TimelineKind::Restarted | TimelineKind::LeaderChanged => "change".to_owned(),
+        TimelineKind::Restarted | TimelineKind::VersionChanged | TimelineKind::LeaderChanged => "change".to_owned(),
         _ => severity(entry).unwrap_or_default(),
     }
 }

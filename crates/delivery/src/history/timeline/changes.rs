@@ -1,11 +1,11 @@
-//! Finds the restarts of nodes and the changes of the leader in the gossip, and saves them.
+//! Finds the restarts and new versions of nodes and the changes of the leader in the gossip, and saves them.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
 use tidegate_detect::ClusterConsensus;
-use tidegate_event::{ClusterViews, IssueKey, Member, Name, Resource, time};
+use tidegate_event::{ClusterViews, Detail, IssueKey, Member, Name, Resource, View, time};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
 use super::{TimelineEntry, TimelineKind};
@@ -23,7 +23,7 @@ const GAP: TimeDelta = TimeDelta::minutes(5);
 /// A cluster without gossip for this time makes room for another.
 const UNUSED: TimeDelta = TimeDelta::days(1);
 
-/// Writes the restarts and the changes of the leader for [`Records::timeline`](crate::Records::timeline).
+/// Writes the restarts, new versions and new leaders for [`Records::timeline`](crate::Records::timeline).
 #[derive(Debug)]
 pub struct ClusterLog {
     clusters: BTreeMap<Name, Cluster>,
@@ -41,6 +41,9 @@ struct Cluster {
     nodes: Recent,
     /// The IDs of the nodes' processes. Other nodes may list an old one for a while.
     instances: Recent,
+    /// The last version of each of `nodes`.
+    #[serde(default)]
+    versions: BTreeMap<Name, Name>,
     changes: VecDeque<ClusterChange>,
 }
 
@@ -60,8 +63,11 @@ struct ClusterChange {
     #[serde(with = "time")]
     at: DateTime<Utc>,
     node: Name,
-    /// `None` for a restart.
+    /// `None` for a restart or a new version.
     former_leader: Option<Name>,
+    /// The former and the new version.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    versions: Option<(Name, Name)>,
     is_after_gap: bool,
 }
 
@@ -106,10 +112,11 @@ impl Cluster {
             at: views.at,
             node: node.clone(),
             former_leader,
+            versions: None,
             is_after_gap,
         };
         let responses = views.nodes.iter().filter_map(|node| node.view.as_ref().ok());
-        let members: Vec<&Member> = responses.flat_map(|view| view.members.iter().take(MAX_MEMBERS)).collect();
+        let members: Vec<&Member> = responses.clone().flat_map(|view| view.members.iter().take(MAX_MEMBERS)).collect();
         if members.is_empty() {
             return false;
         }
@@ -128,6 +135,16 @@ impl Cluster {
         for member in &members {
             has_changed |= self.nodes.add(&member.node);
         }
+
+        for (node, version) in responses.filter_map(own_version) {
+            let former = self.versions.insert(node.clone(), version.clone());
+            has_changed |= former.as_ref() != Some(version);
+            if let Some(former) = former.filter(|former| former != version) {
+                self.changes
+                    .push_back(ClusterChange { versions: Some((former, version.clone())), ..change(node, None) });
+            }
+        }
+        self.versions.retain(|node, _| self.nodes.0.contains(node));
 
         if let [leader] = ClusterConsensus::leaders(views).as_slice()
             && let Some(member) = members.iter().find(|member| member.node == *leader)
@@ -157,6 +174,13 @@ impl Recent {
     }
 }
 
+/// Returns the name and version of the responding node. Other nodes may list its former version for a while.
+fn own_version(view: &View) -> Option<(&Name, &Name)> {
+    let own = view.own.as_ref()?;
+    let member = view.members.iter().take(MAX_MEMBERS).find(|member| member.node == *own)?;
+    Some((own, member.detail(Detail::VERSION)?))
+}
+
 /// Returns the name of a record. The ID of an issue has a limited length, unlike the name of a cluster.
 fn key(cluster: &str) -> String {
     format!("{CLUSTERS}{}", IssueKey::new("cluster", Resource::new().with_cluster(cluster)).id())
@@ -171,14 +195,56 @@ pub(super) async fn entries(state: &dyn StateStore, cluster: &str) -> Result<Vec
 }
 
 fn entry(change: ClusterChange) -> TimelineEntry {
-    let ClusterChange { at, node, former_leader, is_after_gap } = change;
-    let entry = match former_leader {
-        Some(former) => {
+    let ClusterChange { at, node, former_leader, versions, is_after_gap } = change;
+    let entry = match (former_leader, versions) {
+        (Some(former), _) => {
             TimelineEntry::new(TimelineKind::LeaderChanged, at, format!("{node} has replaced {former} as the leader"))
         }
-        None => TimelineEntry::new(TimelineKind::Restarted, at, format!("{node} has restarted")),
+        (None, Some((former, new))) => {
+            TimelineEntry::new(TimelineKind::VersionChanged, at, format!("{node} has changed from {former} to {new}"))
+        }
+        (None, None) => TimelineEntry::new(TimelineKind::Restarted, at, format!("{node} has restarted")),
     };
     let details =
         is_after_gap.then(|| "Noticed after a gap in the monitoring; it may have happened earlier.".to_owned());
     TimelineEntry { details, node: Some(node), ..entry }
+}
+
+#[cfg(test)]
+mod tests {
+    use tidegate_event::{MemberRole, NodeView};
+
+    use super::*;
+
+    /// Returns a round in which `reporter` lists the node `a` with this version.
+    fn gossip(reporter: &str, version: &str) -> ClusterViews {
+        let member = Member {
+            node: "a".into(),
+            state: "Follower".into(),
+            role: MemberRole::Follower,
+            alive: true,
+            read_only: false,
+            written: None,
+            details: vec![Detail { name: Detail::VERSION.into(), value: version.into() }],
+        };
+        let view = View { digest: 0, own: Some(reporter.into()), seeds: 0, members: vec![member] };
+        let nodes = vec![NodeView { node: reporter.into(), view: Ok(view) }];
+        ClusterViews { resource: Resource::new(), at: DateTime::UNIX_EPOCH, expected: None, nodes }
+    }
+
+    #[test]
+    fn a_record_without_versions_gets_each_new_version_once() {
+        let old = br#"{"version": 1, "name": "orders", "at": "2026-11-24T03:00:00Z", "leader": null,
+            "nodes": ["a"], "instances": [],
+            "changes": [{"at": "2026-11-24T03:00:00Z", "node": "a", "former_leader": null, "is_after_gap": false}]}"#;
+        let mut cluster = Cluster::read("old", old).expect("readable");
+        for (reporter, version, is_saved) in
+            [("a", "24.10.14", true), ("a", "26.1.0", true), ("b", "24.10.14", false), ("a", "26.1.0", false)]
+        {
+            assert_eq!(cluster.observe(&gossip(reporter, version)), is_saved, "{reporter}: {version}");
+            cluster = serde_json::from_slice(&serde_json::to_vec(&cluster).expect("JSON")).expect("readable");
+        }
+        let summaries: Vec<_> = cluster.changes.into_iter().map(|change| entry(change).summary).collect();
+        assert_eq!(summaries, ["a has restarted", "a has changed from 24.10.14 to 26.1.0"]);
+    }
 }

@@ -47,6 +47,28 @@ async fn an_issue_is_muted_with_a_form_and_sent_when_the_mute_is_ended() {
     site.wait_for("/api/v1/issues", |issues| issues["items"][0]["deliveries"][1]["state"] == "delivered").await;
 }
 
+#[tokio::test]
+async fn the_first_choice_for_a_cluster_is_a_rolling_restart() {
+    let site = Site::start().await;
+    let warning = "> all issues on cluster orders. This also hides an outage</label>";
+    let of_node = site.get("/mutes/new?cluster=orders&node=a").await.body;
+    assert!(of_node.contains(warning) && !of_node.contains("rolling restart"), "{of_node}");
+
+    let form = site.get("/mutes/new?cluster=orders").await.body;
+    assert!(form.contains(warning) && form.contains("checked> a rolling restart of cluster orders"), "{form}");
+    let (_, rest) = form.split_once("name=\"issues\" value=\"").expect("a choice");
+    let query = rest.split('"').next().expect("a value").replace("&#38;", "&");
+    let issues: String = form_urlencoded::byte_serialize(query.as_bytes()).collect();
+    assert_eq!(site.submit("/mutes", &format!("issues={issues}&duration=2h")).await.code, 303);
+    assert_eq!(site.submit("/mutes/plan", &format!("{query}&duration=3h")).await.code, 303);
+    let mutes = site.json("/api/v1/mutes").await;
+    assert_eq!(mutes["total"], 2);
+    for mute in mutes["items"].as_array().expect("mutes") {
+        assert_eq!(mute["cluster"], "orders");
+        assert!(mute["labels"].to_string().contains("cluster-consensus|unstable-leadership"), "{mute}");
+    }
+}
+
 async fn post(site: &Site, body: &Value) -> Response {
     request(site.address, "POST /api/v1/mutes", "host: localhost\r\n", &body.to_string()).await
 }
