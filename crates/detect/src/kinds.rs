@@ -3,9 +3,11 @@
 
 pub(crate) mod commands;
 mod consumers;
+mod figures;
 pub(crate) mod metrics;
 pub(crate) mod notes;
 pub(crate) mod title;
+mod trend;
 
 #[expect(deprecated, reason = "former names stay available")]
 pub use crate::deprecated::incidents::{Incident, incident, outlasts_incident};
@@ -14,6 +16,10 @@ pub use crate::deprecated::{GOSSIP_KINDS, MACHINE_KINDS, METRICS_KINDS, TARGET_K
 pub use consumers::ConsumerStatus;
 #[doc(hidden)]
 pub use consumers::Consumers;
+#[doc(hidden)]
+pub use figures::{FigureInput, skipped_bytes};
+#[doc(hidden)]
+pub use trend::Trend;
 
 /// The metrics that the standard detectors compare with a limit, for each node or volume.
 pub const NODE_METRICS: [&str; 5] = [

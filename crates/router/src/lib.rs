@@ -89,7 +89,7 @@ pub use alert::{Alert, AlertSettings};
 pub use calls::Calls;
 pub use handle::{Handle, LogLines};
 pub use lease::Lease;
-pub use readings::{NodeStatus, Readings};
+pub use readings::{ClusterFigures, DailyPoint, NodeStatus, Readings, VolumeFigures};
 pub use response_times::ResponseTimes;
 pub use router::{OWN_KINDS, Router, RouterBuilder};
 pub use sink_calls::is_in_sink_call;

@@ -4,13 +4,23 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_detect::ClusterConsensus;
-use tidegate_detect::kinds::{ConsumerStatus, Consumers, NODE_METRICS, REPLICATION_LAG};
+use tidegate_detect::kinds::{ConsumerStatus, Consumers, FigureInput, NODE_METRICS, REPLICATION_LAG};
+use tidegate_event::internal::ADVICE;
 use tidegate_event::{ClusterViews, Event, IssueEvent, Member, Name, Resource, Sample, Signal, time};
+use tidegate_store::{Change, Space, StateStore, StoreError};
 
+use clusters::Clusters;
+pub use figures::{ClusterFigures, DailyPoint, VolumeFigures};
 use gossip::{Gossip, Pauses};
 use series::Series;
 
+mod clusters;
+mod daily;
+mod days;
+mod figures;
 mod gossip;
+mod meters;
+mod record;
 mod series;
 #[cfg(test)]
 mod tests;
@@ -22,13 +32,16 @@ const MAX_SERIES: usize = 16;
 const KEEP: TimeDelta = TimeDelta::hours(1);
 /// Data that is older than the last of its kind by more than this shows that the clock was set back.
 const LONGEST_DELAY: TimeDelta = TimeDelta::minutes(1);
+/// How long a new router keeps the gossip of the one before. Without a round by then, it does not poll the cluster.
+const FIRST_ROUND: TimeDelta = TimeDelta::minutes(1);
 /// How often new data causes a search for expired entries.
 const SWEEP: TimeDelta = TimeDelta::minutes(1);
 
 /// The latest readings of each monitored node: load, memory, disks, pauses, queues, replication lag, and the state in its
 /// cluster. Cheap to clone.
 ///
-/// They are kept in memory, for at most 10,000 nodes and 50,000 projections and subscriptions.
+/// They are kept in memory, for at most 10,000 nodes and 50,000 projections and subscriptions. Only the daily history of the
+/// [figures](Self::figures) is saved.
 #[derive(Debug, Clone, Default)]
 pub struct Readings {
     state: Arc<Mutex<State>>,
@@ -88,6 +101,7 @@ impl NodeStatus {
 struct State {
     nodes: BTreeMap<Resource, Node>,
     consumers: Consumers,
+    clusters: Clusters,
     limits: BTreeMap<Name, f64>,
     swept_at: DateTime<Utc>,
 }
@@ -167,8 +181,56 @@ impl Readings {
         self.lock().consumers.of_cluster(cluster)
     }
 
+    /// Returns the write rate, volumes, dates and daily history of a cluster.
+    pub fn figures(&self, cluster: Option<&Name>, now: DateTime<Utc>) -> ClusterFigures {
+        self.lock().clusters.figures(cluster, now)
+    }
+
+    /// Passes the readings to a new router, whose sources have to renew the advice and the gossip.
+    pub(crate) fn inherit(&self, now: DateTime<Utc>) {
+        let mut state = self.lock();
+        state.clusters.clear_advice();
+        for gossip in state.nodes.values_mut().filter_map(|node| node.gossip.as_mut()) {
+            gossip.inherited_at = Some(now);
+        }
+    }
+
+    /// Reads the daily history. No alert depends on it, so an unreadable record does not prevent the start.
+    pub(crate) async fn load_daily(&self, store: &dyn StateStore) -> Result<(), StoreError> {
+        for (key, value) in store.load(Space::Catalog, record::PREFIX).await? {
+            if let Some((resource, history)) = record::read(&key, &value) {
+                self.lock().clusters.daily.restore(resource, history);
+            } else {
+                tracing::warn!(%key, "cannot read a daily history; it starts again");
+            }
+        }
+        Ok(())
+    }
+
+    pub(crate) fn expire_daily(&self, now: DateTime<Utc>) {
+        self.lock().clusters.daily.expire(now);
+    }
+
+    /// Returns up to `count` unsaved changes of the daily history.
+    pub(crate) fn take_changes(&self, count: usize) -> Vec<Change> {
+        self.lock().clusters.daily.take_changes(count)
+    }
+
+    /// Removes the readings and the history of a resource, except for those of the `kept` resources in it.
+    pub(crate) fn remove(&self, resource: &Resource, kept: &[&Resource]) {
+        let is_removed = |other: &Resource| resource.covers(other) && !kept.iter().any(|kept| kept.covers(other));
+        let mut state = self.lock();
+        state.nodes.retain(|node, _| !is_removed(node));
+        if let Some(node) = state.nodes.get_mut(&resource.without_part()) {
+            node.series.retain(|_, series| !is_removed(&series.last.resource));
+        }
+        state.consumers.retire(resource);
+        state.clusters.remove(is_removed);
+    }
+
     pub(crate) fn set_limits<'a>(&self, limits: impl IntoIterator<Item = (&'a str, f64)>) {
         let mut state = self.lock();
+        state.limits.clear();
         for (metric, limit) in limits {
             let lowest = state.limits.entry(metric.into()).or_insert(limit);
             *lowest = lowest.min(limit);
@@ -179,11 +241,7 @@ impl Readings {
         match signal {
             Signal::Event(Event::Metric(sample)) => self.add(sample),
             Signal::Views(views) => self.lock().add_round(views),
-            Signal::Retired { resource, .. } => {
-                let mut state = self.lock();
-                state.nodes.retain(|node, _| !resource.covers(node));
-                state.consumers.retire(resource);
-            }
+            Signal::Retired { resource, .. } => self.remove(resource, &[]),
             Signal::Event(_) | Signal::Restored { .. } | Signal::Gap { .. } => {}
         }
     }
@@ -195,6 +253,10 @@ impl Readings {
             self.lock().consumers.observe(sample);
         } else if &*sample.name == ClusterConsensus::INTERVAL_METRIC {
             self.lock().set_gossip_interval(sample);
+        } else if let Some(input) = FigureInput::of(sample) {
+            self.lock().clusters.add(input, sample);
+        } else if &*sample.name == ADVICE {
+            self.lock().clusters.set_advice(sample);
         }
     }
 
@@ -235,6 +297,7 @@ impl State {
             }
         }
         let leaders = ClusterConsensus::leaders(round);
+        self.clusters.add_round(round, &leaders);
         for polled in &round.nodes {
             let resource = round.resource.clone().with_node(polled.node.clone());
             let Some(node) = self.entry(resource, round.at) else { continue };
@@ -290,7 +353,11 @@ impl State {
 
     fn expire(&mut self, now: DateTime<Utc>) {
         self.swept_at = now;
-        self.nodes.retain(|_, node| node.gossip.is_some() || now - node.at <= KEEP);
+        self.nodes.retain(|_, node| {
+            node.gossip.take_if(|gossip| gossip.inherited_at.is_some_and(|at| now - at > FIRST_ROUND));
+            node.gossip.is_some() || now - node.at <= KEEP
+        });
+        self.clusters.expire(now, |node| self.nodes.contains_key(node));
         self.consumers.expire(now);
     }
 }

@@ -251,6 +251,14 @@ impl RouterBuilder {
         self
     }
 
+    /// Continues the [readings](Handle::readings) of a router with the same state, which must stop before this one runs.
+    ///
+    /// At the start, they get the limits of the new detectors, and lose the resources that no source names any more.
+    pub fn with_readings(mut self, readings: Readings) -> Self {
+        self.readings = readings;
+        self
+    }
+
     /// Sets the clock. Default: the system clock.
     pub fn with_clock(mut self, clock: impl Clock + 'static) -> Self {
         self.clock = Arc::new(clock);
@@ -337,7 +345,6 @@ impl RouterBuilder {
         let state = Arc::downgrade(&self.state);
         let bulk = Arc::downgrade(&self.bulk);
         let readings = self.readings.clone();
-        readings.set_limits(self.detectors.iter().filter_map(Detector::metric_limit));
         let started = Arc::default();
         let guide = self.guide.clone();
         let rules = Arc::new(rule_names(&self.detectors));

@@ -12,7 +12,7 @@ use tidegate::config::{
 use tidegate::event::{Guide, Name};
 use tidegate::forward::SubmitError;
 use tidegate::http::{TransportError, check_proxy};
-use tidegate::router::Integration;
+use tidegate::router::{Integration, RouterBuilder};
 use tidegate::sinks::console::escape;
 use tidegate::status::{Bound, Notifications, Status, StatusError, StatusErrorKind, StatusPage, Tls};
 use tokio::sync::mpsc;
@@ -21,7 +21,6 @@ use crate::args::{DEFAULT_FILE, RunArgs};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::program::PROGRAM;
-use crate::report::readings::Readings;
 use crate::report::summary;
 use crate::run::gaps::GapWatch;
 use crate::run::heartbeat::Heartbeat;
@@ -293,7 +292,7 @@ pub(crate) fn bind_failure(error: &StatusError, address: SocketAddr, former: Opt
     Failure::failed(error)
 }
 
-/// Builds the router with its HTTP server.
+/// Builds the router with its HTTP server. `extend` adds the parts that only this session has.
 pub(crate) async fn build(
     plan: Plan,
     stores: &Stores,
@@ -301,7 +300,7 @@ pub(crate) async fn build(
     tests: &ScheduledTests,
     managed: &Integrations,
     reloads: mpsc::Sender<reload::Request>,
-    readings: Option<Readings>,
+    extend: impl FnOnce(RouterBuilder) -> RouterBuilder,
 ) -> Result<Session, Failure> {
     let (address, token) = (plan.status(), plan.intake_token().cloned());
     let mut unusable: Vec<_> = plan.unreadable().iter().cloned().map(Unusable::Unreadable).collect();
@@ -320,13 +319,10 @@ pub(crate) async fn build(
     let kinds: BTreeSet<String> = registry.issue_kinds().into_iter().chain(plan.detectors()).map(Into::into).collect();
     let mut router =
         plan.into_router().with_detector(gap_watch).with_detector(tests.detector()).with_steady_issues(is_steady);
-    if let Some(readings) = readings {
-        router = router.with_detector(readings);
-    }
     if let Some(runtime) = threads::for_sinks() {
         router = router.with_sink_runtime(runtime);
     }
-    let router = stores.attach(router).build().map_err(|error| Failure::failed(&error))?;
+    let router = stores.attach(extend(router)).build().map_err(|error| Failure::failed(&error))?;
     let (mut server, mut listener) = (None, None);
     if let Some(address) = address {
         let notifications = token.into_iter().fold(notifications, Notifications::with_token);

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tidegate::config::{ChangedSection, Config, Difference, Plan, Storage};
-use tidegate::router::{Handle, RouterError};
+use tidegate::router::{Handle, RouterBuilder, RouterError};
 use tidegate::sinks::console::escape;
 use tidegate::status::Tls;
 use tidegate::store::{Space, StateStore as _};
@@ -68,6 +68,14 @@ impl Requests {
         let (sender, receiver) = mpsc::channel(1);
         Self { sender, receiver }
     }
+}
+
+/// A part of a router that is not in the configuration.
+enum Addition {
+    /// The detector that reports the readings of the first session.
+    Report(Box<Readings>),
+    /// The readings of the router before a reload.
+    Inherited(tidegate::router::Readings),
 }
 
 /// The cause of a reload.
@@ -177,7 +185,7 @@ impl Reloader {
     /// Builds the session at the start of a single agent.
     pub(crate) async fn first_session(&mut self, plan: Plan, readings: Option<Readings>) -> Result<Session, Failure> {
         self.is_server_optional = self.file.is_some();
-        self.session(plan, self.tls.clone(), readings).await
+        self.session(plan, self.tls.clone(), readings.map(|report| Addition::Report(Box::new(report)))).await
     }
 
     /// Returns the address at which the HTTP server listens.
@@ -296,7 +304,7 @@ impl Reloader {
             // `apply` may have failed because of a store.
             let session = async {
                 check_stores(handle, self.term.as_ref()).await?;
-                self.session(plan, tls, None).await
+                self.session(plan, tls, Some(Addition::Inherited(handle.readings().clone()))).await
             };
             let session = session.await.map_err(|failure| with_applied(failure, &applied))?;
             Some(Session { deleted, ..session })
@@ -384,11 +392,16 @@ impl Reloader {
     }
 
     /// Builds a session that continues with the same stores, and with the same listener if its address is the same.
-    async fn session(&mut self, plan: Plan, tls: Option<Tls>, readings: Option<Readings>) -> Result<Session, Failure> {
+    async fn session(&mut self, plan: Plan, tls: Option<Tls>, addition: Option<Addition>) -> Result<Session, Failure> {
         let stores = self.stores.during(self.term.as_ref());
         let socket = Socket { former: self.listener.as_ref(), tls, is_optional: self.is_server_optional };
         let membership = self.membership_for(&plan);
-        let session = build(plan, &stores, socket, &self.tests, &self.integrations, self.requests(), readings).await?;
+        let extend = move |router: RouterBuilder| match addition {
+            Some(Addition::Report(report)) => router.with_detector(*report),
+            Some(Addition::Inherited(readings)) => router.with_readings(readings),
+            None => router,
+        };
+        let session = build(plan, &stores, socket, &self.tests, &self.integrations, self.requests(), extend).await?;
         self.set_membership(membership);
         self.listener.clone_from(&session.listener);
         self.tls.clone_from(&session.tls);
@@ -423,7 +436,7 @@ async fn check_stores(handle: &Handle, term: Option<&Term>) -> Result<(), Failur
     // A router with nothing to save does not detect an outage, but the next one could not load the state.
     let Some(term) = term else { return Ok(()) };
     let unreadable = |error| Failure::Failed(format!("cannot read the shared state: {}", chain(&error)));
-    term.state.load(Space::Catalog, "").await.map(drop).map_err(unreadable)
+    term.state.load(Space::Catalog, "catalog").await.map(drop).map_err(unreadable)
 }
 
 /// Adds the changes that the running router has applied before the failure.

@@ -5,13 +5,17 @@ use std::collections::BTreeMap;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::{Name, Resource, Sample};
 
+use super::Trend;
 use crate::clock::LONGEST_DELAY;
 use crate::list;
+use crate::stalled::MIN_CHECKPOINT;
 
-/// The limit for the memory: about 15 MB.
+/// The limit for the memory: about 25 MB.
 const MAX_CONSUMERS: usize = 50_000;
 /// How long a consumer without new data is listed.
 const KEEP: TimeDelta = TimeDelta::hours(1);
+/// From this number on, the last event stands for the end of a stream that is hard-deleted.
+const DELETED: f64 = 9e18;
 
 /// The cluster, the stream of a subscription, and the name.
 type Key = (Option<Name>, Option<Name>, Name);
@@ -42,6 +46,18 @@ pub struct ConsumerStatus {
     pub connections: Option<f64>,
     /// The number of parked messages of a subscription.
     pub parked: Option<f64>,
+    /// The distance from the checkpoint of a subscription to its last known event; `None` if the positions do not show it.
+    ///
+    /// Up to 9 events can remain for ever, because a checkpoint needs 10. With a filter on `$all`, it can be too low.
+    pub backlog: Option<f64>,
+    /// Whether the backlog is in bytes of the log, as for `$all`, and not in events.
+    pub is_backlog_in_bytes: bool,
+    /// The change of the backlog per second, over the last two to four minutes. Needs two measurements.
+    pub backlog_change: Option<f64>,
+    /// The positions in the measurement of the time `at`.
+    checkpoint: Option<f64>,
+    last_known: Option<f64>,
+    trend: Trend<120>,
     /// The time of the last list that had it.
     listed_at: Option<DateTime<Utc>>,
 }
@@ -53,6 +69,25 @@ impl ConsumerStatus {
             Some(stream) => format!("subscription {} on {stream}", self.name),
             None => format!("projection {}", self.name),
         }
+    }
+
+    /// Computes the backlog once a measurement has both positions.
+    fn update_backlog(&mut self, sample: &Sample) {
+        let Some((checkpoint, end)) = self.checkpoint.zip(self.last_known) else { return };
+        self.is_backlog_in_bytes = sample.name.ends_with("_commit_position");
+        // The server reports 0 for an unknown position: a new leader has read no event, or there is no checkpoint yet.
+        let lacks_end = end == 0.0 && checkpoint > 0.0;
+        let lacks_start = self.is_backlog_in_bytes && checkpoint <= 0.0 && end > 0.0;
+        if lacks_end || lacks_start || end >= DELETED {
+            self.backlog = None;
+            self.trend = Trend::default();
+        } else {
+            let backlog = (end - checkpoint).max(0.0);
+            self.backlog = Some(backlog);
+            self.trend.add(sample.at, backlog);
+        }
+        let is_steady = self.trend.change().abs() < MIN_CHECKPOINT;
+        self.backlog_change = self.trend.per_second().map(|rate| if is_steady { 0.0 } else { rate });
     }
 }
 
@@ -80,6 +115,16 @@ impl Consumers {
             },
             "kurrentdb.persistent_sub_connections" => |consumer, sample| consumer.connections = Some(sample.value()),
             "kurrentdb.persistent_sub_parked_messages" => |consumer, sample| consumer.parked = Some(sample.value()),
+            "kurrentdb.persistent_sub_checkpointed_event_number"
+            | "kurrentdb.persistent_sub_checkpointed_event_commit_position" => |consumer, sample| {
+                consumer.checkpoint = Some(sample.value());
+                consumer.update_backlog(sample);
+            },
+            "kurrentdb.persistent_sub_last_known_event_number"
+            | "kurrentdb.persistent_sub_last_known_event_commit_position" => |consumer, sample| {
+                consumer.last_known = Some(sample.value());
+                consumer.update_backlog(sample);
+            },
             _ => return self.observe_list(sample),
         };
         let Some(key) = key(sample) else { return };
@@ -92,6 +137,9 @@ impl Consumers {
             ..ConsumerStatus::default()
         });
         if sample.at >= consumer.at || (consumer.at - sample.at).num_milliseconds() > LONGEST_DELAY {
+            if consumer.at != sample.at {
+                (consumer.checkpoint, consumer.last_known) = (None, None);
+            }
             consumer.at = sample.at;
             consumer.node.clone_from(&sample.resource.node);
             set(consumer, sample);
@@ -179,6 +227,39 @@ mod tests {
             assert_eq!(consumers.of_cluster(cluster().cluster.as_ref())[0].state.as_deref(), Some(current));
         }
         assert_eq!(consumers.of_cluster(None), []);
+    }
+
+    fn measure(consumers: &mut Consumers, unit: &str, checkpoint: f64, end: f64, second: i64) -> ConsumerStatus {
+        for (name, value) in [("last_known", end), ("checkpointed", checkpoint)] {
+            consumers.observe(&sample(&format!("persistent_sub_{name}_event_{unit}"), &GROUP, value, second));
+        }
+        consumers.of_cluster(cluster().cluster.as_ref()).remove(0)
+    }
+
+    #[test]
+    fn backlog_and_its_change_ignore_unknown_positions() {
+        let mut consumers = Consumers::default();
+        for (second, checkpoint, end, expected) in [
+            (0, 0.0, 100.0, (Some(100.0), None)),
+            (5, 50.0, 159.0, (Some(109.0), Some(0.0))),
+            (10, 100.0, 400.0, (Some(300.0), Some(20.0))),
+            (15, 100.0, 0.0, (None, None)),
+            (20, 200.0, 400.0, (Some(200.0), None)),
+            (25, 300.0, 400.0, (Some(100.0), Some(-20.0))),
+            (30, 300.0, 9.3e18, (None, None)),
+        ] {
+            let status = measure(&mut consumers, "number", checkpoint, end, second);
+            assert_eq!((status.backlog, status.backlog_change), expected, "at {second} s");
+            assert!(!status.is_backlog_in_bytes);
+        }
+    }
+
+    #[test]
+    fn backlog_of_all_is_in_bytes() {
+        for (checkpoint, end, expected) in [(100.0, 900.0, Some(800.0)), (100.0, -1.0, Some(0.0)), (0.0, 9e9, None)] {
+            let status = measure(&mut Consumers::default(), "commit_position", checkpoint, end, 0);
+            assert_eq!((status.backlog, status.is_backlog_in_bytes), (expected, true));
+        }
     }
 
     #[test]

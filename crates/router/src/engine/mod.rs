@@ -10,6 +10,7 @@ mod clocks;
 mod effects;
 mod error_text;
 mod freezes;
+mod history;
 mod integrations;
 mod issues;
 mod listeners;
@@ -33,6 +34,7 @@ use tokio::time::{Instant, MissedTickBehavior};
 use self::clocks::Clocks;
 use self::effects::Effects;
 use self::freezes::Freezes;
+use self::history::History;
 use self::integrations::{Finished, Integrations};
 pub(crate) use self::issues::{AcknowledgementChange, Episodes, Refusal, Scope, alert_size};
 use self::issues::{Configured, Issues};
@@ -49,6 +51,7 @@ use crate::{Leftover, RouterError, RouterErrorKind};
 pub(crate) struct Engine {
     sources: Sources,
     issues: Issues,
+    history: History,
     mutes: Mutes,
     integrations: Integrations,
     listeners: Listeners,
@@ -290,10 +293,11 @@ impl Engine {
         self.storage.add_later(self.mutes.step_clock(step));
     }
 
-    /// Saves the progress of the detectors. Not while the state fails, because the reserve is for issues.
+    /// Saves the progress of the detectors and the daily history. Not while the state fails, because the reserve is for issues.
     fn save_progress(&mut self, is_last: bool) {
         if !self.storage.is_state_failing() {
             self.step(|engine| engine.issues.save_progress(is_last));
+            self.storage.add_later(self.history.take_changes(is_last, self.clocks.machine.now()));
         }
     }
 
@@ -324,6 +328,7 @@ impl Engine {
         let of_integrations = self.integrations.all().map(|integration| integrations::issue_key(integration.name()));
         let keys = of_integrations.chain(self.sources.issue_keys()).collect();
         let configured = Configured { keys, resources: self.sources.resources() };
+        self.history.remove(&self.issues.dropped_resources(&configured.resources), &configured.resources);
         self.step(|engine| engine.issues.close_orphans(configured));
     }
 }

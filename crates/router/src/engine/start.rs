@@ -9,6 +9,7 @@ use tidegate_event::Name;
 use super::Engine;
 use super::clocks::Clocks;
 use super::freezes::Freezes;
+use super::history::History;
 use super::integrations::Integrations;
 use super::issues::Issues;
 use super::listeners::Listeners;
@@ -29,6 +30,8 @@ impl Engine {
         let stores = open_stores(&mut parts, Arc::clone(&clocks.steady)).await?;
         let unreadable = |error| failed("cannot read the open issues", error);
         let mut saved = SavedEvents::load(&*stores.state).await.map_err(unreadable)?;
+        let history =
+            History::load(&mut parts).await.map_err(|error| failed("cannot read the daily history", error))?;
         let issues = Issues::load(&mut parts, Arc::clone(&handle.detected), &mut saved).await?;
         let (integrations, deletions) =
             Integrations::restore(&mut parts, stores.clone(), &saved.events, issues.ledger(), issues.shard()).await?;
@@ -44,6 +47,7 @@ impl Engine {
         let mut engine = Self {
             sources,
             issues,
+            history,
             mutes: mutes.map_err(|error| failed("cannot read the mutes", error))?,
             integrations,
             listeners: Listeners::new(

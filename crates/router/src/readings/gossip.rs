@@ -24,6 +24,8 @@ pub(super) struct Gossip {
     pub(super) failure: Option<(DateTime<Utc>, String)>,
     /// When the node last listed each peer as dead although both responded.
     pub(super) lost: BTreeMap<Name, DateTime<Utc>>,
+    /// The start of a new router, until its first round.
+    pub(super) inherited_at: Option<DateTime<Utc>>,
 }
 
 /// The times between the last rounds. The longest one is the regular interval: other rounds come in between.
@@ -49,6 +51,7 @@ impl Pauses {
 impl Gossip {
     pub(super) fn add(&mut self, polled: &NodeView, round: &ClusterViews, leaders: &[Name]) {
         self.at = round.at;
+        self.inherited_at = None;
         self.leaders = leaders.iter().take(MAX_MEMBERS).cloned().collect();
         self.lost.retain(|_, at| (round.at - *at).abs() <= KEEP_LOST);
         let view = match &polled.view {
@@ -73,12 +76,16 @@ impl Gossip {
 
 /// Returns the replication lag of each node that has responded; none unless there is exactly one leader.
 pub(super) fn lags(round: &ClusterViews, leaders: &[Name]) -> impl Iterator<Item = Sample> {
-    let leader = own_entries(round).find(|(_, own)| matches!(leaders, [leader] if *leader == own.node));
-    let end = leader.and_then(|(_, leader)| leader.written);
+    let end = leader(round, leaders).and_then(|(_, leader)| leader.written);
     own_entries(round).filter_map(move |(node, own)| {
         let bytes = end?.saturating_sub(own.written?) as f64;
         Sample::new(REPLICATION_LAG, round.resource.clone().with_node(node.clone()), bytes, "By", round.at).ok()
     })
+}
+
+/// Returns the polled name and the own entry of the leader; `None` unless there is exactly one, and it has responded.
+pub(super) fn leader<'a>(round: &'a ClusterViews, leaders: &[Name]) -> Option<(&'a Name, &'a Member)> {
+    own_entries(round).find(|(_, own)| matches!(leaders, [leader] if *leader == own.node))
 }
 
 fn own_entries(round: &ClusterViews) -> impl Iterator<Item = (&Name, &Member)> {

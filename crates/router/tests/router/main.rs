@@ -32,6 +32,7 @@ mod paging;
 mod pipeline;
 mod progress;
 mod raised;
+mod readings;
 mod records;
 mod recoveries;
 mod rejections;

@@ -1,0 +1,155 @@
+//! Collects the figures of all clusters.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use chrono::{DateTime, Utc};
+use tidegate_detect::kinds::FigureInput;
+use tidegate_event::{ClusterViews, Name, Resource, Sample};
+
+use super::daily::Daily;
+use super::days::KEPT_DAYS;
+use super::meters::{LogMeter, NodeMeters, Timed, Volume};
+use super::{ClusterFigures, KEEP, MAX_NODES, VolumeFigures, gossip};
+
+#[derive(Debug, Default)]
+pub(super) struct Clusters {
+    all: BTreeMap<Resource, Cluster>,
+    /// Boxed, because half of the room in a map is unused.
+    nodes: BTreeMap<Resource, Box<NodeMeters>>,
+    pub(super) daily: Daily,
+}
+
+#[derive(Debug, Default)]
+struct Cluster {
+    at: DateTime<Utc>,
+    /// The only leader in the last round.
+    leader: Option<Resource>,
+    log: LogMeter,
+    advice: Name,
+}
+
+impl Clusters {
+    pub(super) fn add(&mut self, input: FigureInput, sample: &Sample) {
+        if let FigureInput::Scavenge(is_running) = input {
+            self.daily.add_scavenge(&key(sample.resource.cluster.as_ref()), sample.at, is_running);
+        } else if entry(&mut self.nodes, sample.resource.without_part()).is_some_and(|node| node.add(input, sample)) {
+            self.daily.add_used(&sample.resource, sample.at, sample.value());
+        }
+    }
+
+    pub(super) fn add_round(&mut self, round: &ClusterViews, leaders: &[Name]) {
+        let resource = key(round.resource.cluster.as_ref());
+        let Some(cluster) = entry(&mut self.all, resource.clone()) else { return };
+        cluster.at = round.at;
+        self.daily.watch(&resource, round.at);
+        let former = cluster.leader.take();
+        let Some((name, member)) = gossip::leader(round, leaders) else { return };
+        let leading = resource.clone().with_node(name.clone());
+        let has_changed = former.as_ref() != Some(&leading) && cluster.log.growth.current(round.at).is_some();
+        if has_changed && let Some(node) = self.nodes.get_mut(&leading) {
+            // Its count as a follower is not the rate of the clients, for example while it catches up.
+            node.events = Timed::default();
+        }
+        cluster.leader = Some(leading);
+        if let Some(position) = member.written {
+            let skipped = cluster.log.add(round.at, position);
+            self.daily.add_position(&resource, round.at, position, skipped);
+        }
+    }
+
+    pub(super) fn set_advice(&mut self, sample: &Sample) {
+        let Some(cluster) = entry(&mut self.all, key(sample.resource.cluster.as_ref())) else { return };
+        cluster.at = sample.at;
+        cluster.advice = sample.labels.value("text").cloned().unwrap_or_default();
+    }
+
+    pub(super) fn clear_advice(&mut self) {
+        for cluster in self.all.values_mut() {
+            cluster.advice = Name::default();
+        }
+    }
+
+    /// Removes clusters, nodes and volumes, with their history.
+    pub(super) fn remove(&mut self, is_removed: impl Fn(&Resource) -> bool) {
+        self.all.retain(|cluster, _| !is_removed(cluster));
+        self.nodes.retain(|resource, node| {
+            node.volumes.retain(|volume| !is_removed(&resource.clone().with_part(volume.name.clone())));
+            if is_removed(&key(resource.cluster.as_ref())) {
+                // Another source may still measure the machine, but it does not renew these.
+                (node.certificate, node.license) = (None, None);
+            }
+            !is_removed(resource)
+        });
+        self.daily.remove(|resource, _| is_removed(resource));
+    }
+
+    /// Removes the unlisted nodes and the empty clusters that have had no data for an hour. Their history stays.
+    pub(super) fn expire(&mut self, now: DateTime<Utc>, is_listed: impl Fn(&Resource) -> bool) {
+        self.nodes.retain(|resource, node| {
+            node.expire();
+            now - node.at <= KEEP || is_listed(resource)
+        });
+        self.all.retain(|resource, cluster| {
+            now - cluster.at <= KEEP
+                || self.nodes.range(resource.clone()..).next().is_some_and(|(node, _)| node.cluster == resource.cluster)
+        });
+    }
+
+    pub(super) fn figures(&self, name: Option<&Name>, now: DateTime<Utc>) -> ClusterFigures {
+        let resource = key(name);
+        let nodes = self.nodes.range(resource.clone()..).take_while(|(node, _)| node.cluster.as_ref() == name);
+        let mut figures = ClusterFigures {
+            certificate_expires_at: nodes.clone().filter_map(|(_, node)| node.certificate).min(),
+            license_expires_at: nodes.clone().filter_map(|(_, node)| node.license).min(),
+            cpu_usage: nodes.clone().filter_map(|(_, node)| node.cpu.current(now).copied()).reduce(f64::max),
+            ..ClusterFigures::default()
+        };
+        for (node, meters) in nodes {
+            figures.volumes.extend(meters.volumes.iter().filter_map(|volume| self.volume(node, volume, now)));
+        }
+        if let Some(cluster) = self.all.get(&resource) {
+            let leader = cluster.leader.as_ref().and_then(|leader| self.nodes.get(leader));
+            figures.events_per_second = leader.and_then(|leader| leader.events.current(now)?.per_second());
+            figures.stream_cache_hits = leader.and_then(|leader| leader.cache_hits(now));
+            figures.bytes_per_second =
+                cluster.leader.as_ref().and_then(|_| cluster.log.growth.current(now)?.per_second());
+            figures.advice = cluster.advice.lines().filter(|line| !line.is_empty()).map(str::to_owned).collect();
+        }
+        if let Some(history) = self.daily.get(&resource) {
+            figures.bytes_per_day = history.days.average(now.date_naive());
+            figures.days = history.days.recent(KEPT_DAYS, now.date_naive()).to_vec();
+            figures.last_scavenge_at = history.last_scavenge_at;
+            figures.watched_since = history.watched_since;
+        }
+        figures
+    }
+
+    fn volume(&self, node: &Resource, volume: &Volume, now: DateTime<Utc>) -> Option<VolumeFigures> {
+        let used = volume.used.value.filter(|_| volume.size > 0.0)?;
+        let free = (volume.size - used).max(0.0);
+        let days = self.daily.get(&node.clone().with_part(volume.name.clone())).map(|history| &history.days);
+        let bytes_per_day = days.and_then(|days| days.growth(now.date_naive()));
+        Some(VolumeFigures {
+            node: node.node.clone(),
+            name: volume.name.clone(),
+            size: volume.size,
+            free,
+            current: volume.used.current(now).is_some(),
+            bytes_per_day,
+            days_until_full: bytes_per_day.filter(|growth| *growth > 0.0).map(|growth| free / growth),
+            days: days.map(|days| days.recent(KEPT_DAYS, now.date_naive()).to_vec()).unwrap_or_default(),
+        })
+    }
+}
+
+fn key(cluster: Option<&Name>) -> Resource {
+    Resource { cluster: cluster.cloned(), ..Resource::new() }
+}
+
+/// Returns the entry of a resource; `None` if it is new and the map is full.
+fn entry<T: Default>(map: &mut BTreeMap<Resource, T>, resource: Resource) -> Option<&mut T> {
+    if map.len() < MAX_NODES { Some(map.entry(resource).or_default()) } else { map.get_mut(&resource) }
+}

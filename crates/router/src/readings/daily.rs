@@ -1,0 +1,115 @@
+//! The daily history of each cluster and volume, and its unsaved changes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use chrono::{DateTime, Utc};
+use tidegate_event::Resource;
+use tidegate_store::Change;
+
+use super::days::{Days, KEPT_DAYS};
+use super::record;
+
+/// The limit for the memory: about 80 MB. It has room for four volumes on each node that has readings.
+const MAX_HISTORIES: usize = 50_000;
+/// The time between two saves while a scavenge runs.
+const SCAVENGE_SAVE_SECONDS: i64 = 600;
+
+/// The writes of a cluster, or the used space of a volume. A volume has only `days`.
+#[derive(Debug, Default)]
+pub(super) struct History {
+    pub(super) days: Days,
+    /// The position in the log up to which the days count. The writes since the last save follow from it after a restart.
+    pub(super) position: Option<(DateTime<Utc>, u64)>,
+    pub(super) watched_since: Option<DateTime<Utc>>,
+    pub(super) last_scavenge_at: Option<DateTime<Utc>>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Daily {
+    histories: BTreeMap<Resource, History>,
+    /// The records to write, or to delete if they have no history.
+    unsaved: BTreeSet<Resource>,
+}
+
+impl Daily {
+    pub(super) fn get(&self, resource: &Resource) -> Option<&History> {
+        self.histories.get(resource)
+    }
+
+    pub(super) fn watch(&mut self, cluster: &Resource, at: DateTime<Utc>) {
+        self.update(cluster, |history| {
+            let is_new = history.watched_since.is_none();
+            history.watched_since = history.watched_since.or(Some(at));
+            is_new
+        });
+    }
+
+    /// Counts the growth of the log since the last position, without the `skipped` bytes.
+    pub(super) fn add_position(&mut self, cluster: &Resource, at: DateTime<Utc>, position: u64, skipped: u64) {
+        self.update(cluster, |history| {
+            let Some((since, before)) = history.position.replace((at, position)) else { return true };
+            history.days.spread(since, at, position.saturating_sub(before).saturating_sub(skipped) as f64);
+            since.date_naive() != at.date_naive() || position < before || skipped > 0
+        });
+    }
+
+    pub(super) fn add_scavenge(&mut self, cluster: &Resource, at: DateTime<Utc>, is_running: bool) {
+        let period = |time: DateTime<Utc>| time.timestamp() / SCAVENGE_SAVE_SECONDS;
+        self.watch(cluster, at);
+        self.update(cluster, |history| {
+            if is_running {
+                history.last_scavenge_at.replace(at).map(period) != Some(period(at))
+            } else {
+                history.last_scavenge_at.is_some_and(|last| (at - last).num_seconds() < SCAVENGE_SAVE_SECONDS)
+            }
+        });
+    }
+
+    /// Keeps the first measurement of each day.
+    pub(super) fn add_used(&mut self, volume: &Resource, at: DateTime<Utc>, bytes: f64) {
+        self.update(volume, |history| {
+            let is_first = history.days.recent(1, at.date_naive()).is_empty();
+            if is_first {
+                // Rounded like the record, so that a restart does not look like growth.
+                history.days.add(at.date_naive(), (bytes / record::MIB).round() * record::MIB);
+            }
+            is_first
+        });
+    }
+
+    /// Changes a history. `change` returns whether it needs a save.
+    fn update(&mut self, resource: &Resource, change: impl FnOnce(&mut History) -> bool) {
+        let has_room = self.histories.len() < MAX_HISTORIES || self.histories.contains_key(resource);
+        if has_room && change(self.histories.entry(resource.clone()).or_default()) {
+            self.unsaved.insert(resource.clone());
+        }
+    }
+
+    pub(super) fn remove(&mut self, is_removed: impl Fn(&Resource, &History) -> bool) {
+        let removed = self.histories.extract_if(.., |resource, history| is_removed(resource, history));
+        self.unsaved.extend(removed.map(|(resource, _)| resource));
+    }
+
+    /// Removes the histories without any data in the last 90 days.
+    pub(super) fn expire(&mut self, now: DateTime<Utc>) {
+        self.remove(|_, history| {
+            let noted = history.watched_since.max(history.last_scavenge_at).map(|at| at.date_naive());
+            let last = history.days.all().last().map(|point| point.date).max(noted);
+            last.is_none_or(|last| (now.date_naive() - last).num_days() >= i64::from(KEPT_DAYS))
+        });
+    }
+
+    /// Adds a saved history, unless the memory has a later state.
+    pub(super) fn restore(&mut self, resource: Resource, history: History) {
+        if !self.unsaved.contains(&resource) {
+            self.histories.entry(resource).or_insert(history);
+        }
+    }
+
+    /// Returns up to `count` changes of the state, and treats them as saved.
+    pub(super) fn take_changes(&mut self, count: usize) -> Vec<Change> {
+        let Self { histories, unsaved } = self;
+        let resources = std::iter::from_fn(|| unsaved.pop_first()).take(count);
+        resources.filter_map(|resource| record::change(&resource, histories.get(&resource))).collect()
+    }
+}
