@@ -144,6 +144,11 @@ pub(crate) fn info(node: &Node) -> String {
     )
 }
 
+/// Returns the body of `/info/options`. For a user outside `$ops` and `$admins`, a test forbids the path.
+pub(crate) fn options(world: &World) -> String {
+    format!(r#"[{{"name":"ClusterSize","value":"{}"}}]"#, world.voters().count())
+}
+
 pub(crate) fn to_text(value: &impl Serialize) -> String {
     // These types cannot fail to serialize.
     serde_json::to_string_pretty(value).unwrap_or_default()

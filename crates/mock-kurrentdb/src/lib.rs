@@ -2,9 +2,9 @@
 //! `tidegate-testkit` re-exports it as `kurrentdb`.
 //!
 //! A test moves the time with [`advance`](Cluster::advance) and sends [requests](Cluster::ask) to the nodes: `/gossip`,
-//! `/metrics`, `/info`, `/license`, `/projections/any`, `/connectors` and `/health/live`, in the formats and with the
-//! permissions of the versions 23.10, 24.10, 25.0 and 26.1. Simulated time takes no real time, and the same seed
-//! gives the same results.
+//! `/metrics`, `/info`, `/info/options`, `/license`, `/projections/any`, `/connectors` and `/health/live`, in the
+//! formats and with the permissions of the versions 23.10, 24.10, 25.0 and 26.1. Simulated time takes no real time, and
+//! the same seed gives the same results.
 //!
 //! ```
 //! use std::time::Duration;

@@ -103,7 +103,8 @@ fn route(world: &World, index: usize, request: &Request<Bytes>, is_known: bool) 
         return if is_known { body("application/json; charset=utf-8", page.to_string()) } else { empty(401) };
     }
     match path {
-        "/gossip" | "/metrics" | "/info" | "/health/live" | "/license" | "/projections/any" | "/subscriptions" => {}
+        "/gossip" | "/metrics" | "/info" | "/health/live" | "/license" | "/projections/any" | "/subscriptions"
+        | "/info/options" => {}
         "/connectors" if node.version >= Version::V24_10 && !world.connectors.is_empty() => {}
         _ => return empty(404),
     }
@@ -112,10 +113,15 @@ fn route(world: &World, index: usize, request: &Request<Bytes>, is_known: bool) 
     }
     match path {
         "/health/live" => empty(if node.process == Process::Running { 204 } else { 503 }),
-        "/metrics" | "/license" | "/projections/any" | "/subscriptions" | "/connectors" if !is_known => empty(401),
+        "/metrics" | "/license" | "/projections/any" | "/subscriptions" | "/connectors" | "/info/options"
+            if !is_known =>
+        {
+            empty(401)
+        }
         "/metrics" => metrics(world, index, request),
         _ if !accepts(request, &["application/json", "application/*", "*/*"]) => empty(406),
         "/gossip" => body("application/json; charset=utf-8", json::gossip(world, index)),
+        "/info/options" => body("application/json; charset=utf-8", json::options(world)),
         "/projections/any" => body("application/json; charset=utf-8", projections::any(world)),
         "/subscriptions" => body("application/json; charset=utf-8", consumers::SUBSCRIPTIONS.to_owned()),
         "/connectors" => match connectors::page(&world.connectors, node.version, request) {

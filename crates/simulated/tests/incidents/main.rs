@@ -17,6 +17,7 @@ mod alerts;
 mod console;
 mod expected;
 mod incident;
+mod ok_to_stop;
 mod rolling_restart;
 #[path = "../shared/service.rs"]
 mod service;

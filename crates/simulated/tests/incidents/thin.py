@@ -62,7 +62,10 @@ def thin(line: Line) -> Line | None:
         return line if line["log"].get("@l") in LEVELS or WORDS.search(compact(line["log"])) else None
     if "gossip" in line:
         members = line["gossip"]["members"]
-        members[:] = [{name: value for name, value in member.items() if name in MEMBER_FIELDS} for member in members]
+        # The times compress badly. They are needed only to recognise a replaced member.
+        is_replaced = sum(member["state"] != "Manager" for member in members) > 3
+        kept = MEMBER_FIELDS | {"timeStamp"} if is_replaced else MEMBER_FIELDS
+        members[:] = [{name: value for name, value in member.items() if name in kept} for member in members]
         members.sort(key=lambda member: (member["httpEndPointIp"], member["httpEndPointPort"]))
     elif path not in {None, "/metrics"} and not LISTS.fullmatch(path):
         return None

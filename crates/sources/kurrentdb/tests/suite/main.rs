@@ -12,6 +12,7 @@ mod metrics_polling;
 mod probe;
 mod scene;
 mod simulated_cluster;
+mod stop_check;
 mod tls;
 
 use std::collections::BTreeMap;
