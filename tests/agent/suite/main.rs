@@ -10,6 +10,7 @@ mod checks;
 mod common;
 mod coverage;
 mod guide;
+mod health;
 mod heartbeat;
 mod import;
 mod init;

@@ -1,0 +1,178 @@
+//! `tidegate health`. A report takes 11 s, so each test starts its processes before it waits for one.
+
+use std::process::Command;
+use std::time::Duration;
+
+use serde_json::Value;
+use tempfile::TempDir;
+use tidegate_testkit::kurrentdb::{Cluster, ClusterBuilder, Nodes};
+use tokio::time::sleep;
+
+use crate::common::site::Site;
+use crate::common::{ClosedPort, Ended, Process, assert_contains, tidegate};
+
+const HEALTHY: &str = "Cluster orders is healthy.\n";
+const UNKNOWN: &str = "The health of cluster orders is unknown";
+const VARIABLE: &str = "TIDEGATE_PASSWORD";
+const PASSWORD: &str = "s3cret-of-ops";
+const STEP: Duration = Duration::from_millis(200);
+
+/// Creates a cluster that runs in real time.
+fn running(builder: ClusterBuilder) -> Cluster {
+    let cluster = builder.build();
+    let moved = cluster.clone();
+    tokio::spawn(async move {
+        loop {
+            sleep(STEP).await;
+            moved.advance(STEP);
+        }
+    });
+    cluster
+}
+
+async fn serve(change: fn(&Cluster)) -> (Cluster, Nodes) {
+    let cluster = running(Cluster::builder().insecure());
+    let nodes = cluster.serve().await.expect("free ports");
+    change(&cluster);
+    cluster.advance(Duration::from_secs(30));
+    (cluster, nodes)
+}
+
+fn fill_disk(cluster: &Cluster) {
+    cluster.set_disk(2, 425 << 30, 500 << 30, 0.0);
+}
+
+fn health(address: &str, flags: &[&str]) -> Command {
+    let mut command = tidegate(&["health", address, "--cluster", "orders"]);
+    command.args(flags).env_remove(VARIABLE);
+    command
+}
+
+fn start(command: &mut Command) -> Process {
+    Process::of(command.spawn().expect("started"))
+}
+
+/// Waits for the end, checks the exit code and the start of the output, and returns the output.
+#[track_caller]
+fn output(process: Process, code: i32, beginning: &str) -> String {
+    let ended = process.wait();
+    assert!(ended.code == Some(code) && ended.stdout.starts_with(beginning), "{ended:?}");
+    assert!(!ended.stdout.contains(PASSWORD) && !ended.stderr.contains(PASSWORD), "{ended:?}");
+    ended.stdout
+}
+
+/// Creates a file with two clusters. The secret of its integration does not exist.
+fn two_clusters(orders: &[String], billing: &[String], pager: &ClosedPort) -> Site {
+    Site::new(&format!(
+        "[[source]]\ntype = 'kurrentdb'\nname = 'orders'\ncluster = 'orders'\nnodes = {orders:?}\n\
+         [[source]]\ntype = 'kurrentdb'\nname = 'billing'\ncluster = 'billing'\nnodes = {billing:?}\n\
+         [[integration]]\nname = 'pager'\nsink = 'pagerduty'\nendpoint = '{}'\nrouting_key = {{ file = 'key' }}\n",
+        pager.url()
+    ))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn one_address_is_enough_for_a_verdict() {
+    let (folder, port) = (TempDir::new().expect("created"), ClosedPort::new());
+    let clusters = [serve(|_| {}).await, serve(fill_disk).await, serve(|cluster| cluster.kill(3)).await];
+    let report = |url: &str, flags: &[&str]| start(health(url, flags).current_dir(&folder).env("HOME", folder.path()));
+    let [healthy, full, dead] = clusters.each_ref().map(|(_, nodes)| report(&nodes.urls()[0], &[]));
+    let (closed, json) = (report(&port.url(), &[]), report(&port.url(), &["--json"]));
+
+    let addresses = [1, 2, 3].map(|node| clusters[0].0.address(node));
+    assert_contains(&output(healthy, 0, HEALTHY), &addresses.each_ref().map(String::as_str));
+    assert_contains(&output(full, 1, "Cluster orders has 1 problem.\n"), &["pending", "85"]);
+    assert_contains(&output(dead, 1, "Cluster orders has "), &[&clusters[2].0.address(3)]);
+    output(closed, 1, UNKNOWN);
+    let json: Value = output(json, 1, "{").parse().expect("JSON");
+    assert_eq!(json["verdict"]["state"], "unknown");
+    assert_eq!(folder.path().read_dir().expect("a folder").count(), 0, "no file is created");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn the_password_comes_from_a_file_a_variable_or_a_connection_string() {
+    let nodes = running(Cluster::builder().with_credentials("ops", PASSWORD)).serve_tls().expect("free ports");
+    let site = Site::new("");
+    let (authority, file) = (site.write("ca.pem", nodes.ca_pem()), site.write("password", format!("{PASSWORD}\n")));
+    let report = |command: &mut Command| start(command.arg("--ca-file").arg(&authority));
+    let as_ops = || health(&nodes.urls()[0], &["--user", "ops"]);
+    let connection = |password: &str| health(&format!("kurrentdb://ops:{password}@{}", nodes.address(1)), &[]);
+    for (process, code, verdict) in [
+        (report(as_ops().arg("--password-file").arg(file)), 0, HEALTHY),
+        (report(as_ops().env(VARIABLE, PASSWORD)), 0, HEALTHY),
+        (report(&mut connection(PASSWORD)), 0, HEALTHY),
+        (report(&mut connection(&format!("not-{PASSWORD}"))), 1, UNKNOWN),
+        // Without the authority.
+        (start(&mut connection(PASSWORD)), 1, UNKNOWN),
+    ] {
+        output(process, code, verdict);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn each_cluster_of_the_file_has_a_report() {
+    let ((_, orders), (_, billing), pager) = (serve(|_| {}).await, serve(fill_disk).await, ClosedPort::new());
+    let site = two_clusters(&orders.urls(), &billing.urls(), &pager);
+    let report = |flags: &[&str]| start(site.command(&["health"]).args(flags));
+    let (both, one, json) = (report(&[]), report(&["--cluster", "orders"]), report(&["--json"]));
+
+    assert_contains(&output(both, 1, "Cluster billing has 1 problem.\n"), &[HEALTHY]);
+    assert!(!output(one, 0, HEALTHY).contains("Cluster billing"));
+    let lines: Vec<Value> = output(json, 1, "{").lines().map(|line| line.parse().expect("JSON")).collect();
+    assert_eq!(lines.len(), 2, "{lines:?}");
+    for (line, (state, problems)) in lines.iter().zip([("problem", 1), ("healthy", 0)]) {
+        let count = |field: &str| line[field].as_array().map(Vec::len);
+        assert_eq!(line["verdict"]["state"], state, "{line}");
+        assert_eq!((count("nodes"), count("problems")), (Some(3), Some(problems)), "{line}");
+        assert!(line["advice"].is_array() && line["not_watched"].is_array(), "{line}");
+    }
+    let problem = &lines[0]["problems"][0];
+    assert_eq!((problem["kind"].as_str(), problem["pending"].as_bool()), (Some("disk-usage"), Some(true)));
+    assert!(!site.path("state").exists());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn ok_to_stop_waits_until_the_dead_node_has_joined() {
+    let (cluster, nodes) = serve(|cluster| cluster.kill(3)).await;
+    let [alive, dead] = [2, 3].map(|node| cluster.address(node));
+    let check = |node: &str, flags: &[&str]| start(health(&nodes.urls()[0], flags).args(["--ok-to-stop", node]));
+    let (yes, no, json) = (check(&dead, &[]), check(&alive, &[]), check(&alive, &["--json", "--wait", "1s"]));
+    let mut waiting = check(&alive, &["--wait", "1m"]);
+
+    let reason = format!("Node {dead} is dead.");
+    output(yes, 0, &format!("Yes, {dead} may stop"));
+    assert_contains(&output(no, 1, &format!("No, do not stop {alive}.\n")), &[&reason]);
+    assert_contains(&output(json, 1, "{"), &["\"ok_to_stop\":false", &reason]);
+    assert_contains(&waiting.read_log_until("Waiting ("), &[&reason]);
+
+    cluster.start(3);
+    cluster.advance(Duration::from_secs(30));
+    let unknown = check("node9", &["--wait", "10m"]);
+    output(waiting, 0, &format!("Yes, {alive} may stop"));
+    assert_contains(&output(unknown, 1, "No, "), &["No member has this name."]);
+}
+
+#[test]
+fn invalid_arguments_have_the_exit_code_2() {
+    let [port, other, pager] = [(); 3].map(|()| ClosedPort::new());
+    let (site, empty) = (two_clusters(&[port.url()], &[other.url()], &pager), TempDir::new().expect("created"));
+    let (url, connection) =
+        (format!("https://{}", port.address()), format!("kurrentdb://ops:{PASSWORD}@{}", port.address()));
+    for (mut command, message) in [
+        (tidegate(&["health"]), "does not exist; name a node instead"),
+        (health(&format!("{url}/gossip"), &[]), "has more than a host and a port"),
+        (health(&url, &["--wait", "1m"]), "--ok-to-stop"),
+        (health(&url, &["--ok-to-stop", "a", "--wait", "soon"]), "soon"),
+        (health(&url, &["--user", "ops"]), "the password is missing"),
+        (health(&url, &["--password-file", "missing"]), "cannot use the password"),
+        (health(&url, &["--ca-file", "missing.pem"]), "missing.pem"),
+        (health(&connection, &["--user", "ops"]), "the address has a user and a password"),
+        (site.command(&["health", &url]), "cannot be used with"),
+        (site.command(&["health", "--cluster", "order"]), "unknown cluster \"order\""),
+        (site.command(&["health", "--ok-to-stop", "a"]), "--cluster: orders, billing"),
+    ] {
+        let Ended { code, stdout, stderr } = Ended::of(command.current_dir(&empty));
+        assert_eq!((code, stdout.as_str()), (Some(2), ""), "{message}: {stderr}");
+        assert!(stderr.contains(message) && !stderr.contains(PASSWORD), "{message}: {stderr}");
+    }
+}
