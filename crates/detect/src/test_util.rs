@@ -99,3 +99,10 @@ pub(crate) fn open_issue(kind: &str, resource: Resource, details: IssueDetails) 
     let finding = Finding { key: IssueKey::new(kind, resource), condition: Condition::Met(details), at: at(0) };
     Ledger::new(Random::seeded(1)).apply(finding).expect("opens")
 }
+
+/// Returns the resources with a pending issue in [`cluster`], and asserts that another cluster has none.
+#[track_caller]
+pub(crate) fn pending(detector: &impl Detector) -> Vec<Resource> {
+    assert_eq!(detector.pending(&Resource::new().with_cluster("billing")), []);
+    detector.pending(&cluster()).into_iter().map(|issue| issue.resource).collect()
+}

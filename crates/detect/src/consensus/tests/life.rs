@@ -1,6 +1,7 @@
 //! When the issue opens and closes, and when the state is unknown.
 
 use super::*;
+use crate::test_util::pending;
 
 /// A step of a test: a round, a tick, or any other signal.
 enum Step {
@@ -203,4 +204,15 @@ fn rejects_invalid_settings() {
         assert_eq!(builder.build().expect_err(text).to_string(), text);
     }
     assert!(builder().with_source_interval(Duration::from_secs(30)).build().is_ok());
+}
+
+#[test]
+fn fault_is_pending_after_its_first_round() {
+    for (end, step) in [("recovered", Clean(6)), ("opened", Bad(6)), ("a gap", cluster_gap()), ("silent", Tick(600))] {
+        let mut detector = detector();
+        play(&mut detector, vec![Tick(0), Bad(0)]);
+        assert_eq!(pending(&detector), [node("c")]);
+        play(&mut detector, vec![step]);
+        assert_eq!(pending(&detector), [], "{end}");
+    }
 }

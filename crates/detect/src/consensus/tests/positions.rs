@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::kinds::metrics::{COMMIT_WAIT, HAS_COMMITTED, INDEX_REBUILD, WRITER_BLOCKED};
-use crate::test_util::cause;
+use crate::test_util::{cause, pending};
 
 /// Observes a round after its samples, each with its node.
 fn play(
@@ -82,4 +82,19 @@ fn outage_names_the_nodes_that_rebuild_their_index() {
     assert!(details(&opened[0]).summary.ends_with("; node a is rebuilding its index (41 %)"), "{opened:?}");
     assert!(cause(&opened[0]).contains("b has indexed 10 % of its log"), "{opened:?}");
     assert!(details(&opened[0]).remedy.starts_with("Do not restart a node that rebuilds its index"));
+}
+
+#[test]
+fn wait_of_4_s_is_pending_until_it_ends_or_opens_an_issue() {
+    for (mut detector, resource, metric) in
+        [(availability(), cluster(), COMMIT_WAIT), (detector(), node("b"), WRITER_BLOCKED)]
+    {
+        for (second, waited, count) in [(0, 3.0, 0), (1, 4.0, 1), (2, 0.0, 0)] {
+            play(&mut detector, second, healthy(), &[(metric, "b", waited)]);
+            assert_eq!(pending(&detector), vec![resource.clone(); count], "{metric} is {waited}");
+        }
+        play(&mut detector, 32, healthy(), &[(metric, "b", 30.0)]);
+        assert_eq!(verdicts(&play(&mut detector, 62, healthy(), &[(metric, "b", 60.0)])), ["62 met"]);
+        assert_eq!(pending(&detector), [], "{metric} has opened an issue");
+    }
 }

@@ -1,6 +1,7 @@
 //! When the issue opens and closes, and when the state is unknown.
 
 use super::*;
+use crate::test_util::pending;
 
 fn check(rows: Vec<(&str, Vec<Step>, &[&str])>) {
     for (what, steps, expected) in rows {
@@ -253,4 +254,15 @@ fn fast_rounds_neither_open_nor_close_earlier() {
     let opens = |steps: Vec<Step>| changes(&play(&mut builder.clone().build().expect("valid"), &steps));
     assert_eq!(opens(each(0, 300, |second| Lag(second, 65))), ["60 met"]);
     assert_eq!(opens(fast(0, 300, 65)), ["45 met"]);
+}
+
+#[test]
+fn lag_is_pending_while_it_is_counted() {
+    for (end, steps) in [("recovered", vec![Lag(30, 1)]), ("opened", open()), ("silent", vec![Tick(600)])] {
+        let mut detector = detector();
+        play(&mut detector, &[Tick(0), Lag(0, 65)]);
+        assert_eq!(pending(&detector), [node("b")]);
+        play(&mut detector, &steps);
+        assert_eq!(pending(&detector), [], "{end}");
+    }
 }

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::kinds::metrics::{SUBSYSTEM_DOWN, SUBSYSTEM_DOWN_REASON};
+use crate::test_util::pending;
 
 fn at_the_end(position: f64, has_missed: bool) -> [(&'static str, f64); 7] {
     let mut round = [(if has_missed { "projection_missed_write" } else { "projection_log_end" }, 1.0); 7];
@@ -116,5 +117,28 @@ fn dead_subsystem_is_one_error_that_survives_a_restart() {
         let mut restarted = projection_detector();
         observe(&mut restarted, &issue.into());
         assert_eq!(verdicts(&subsystem(&mut restarted, 20, None)), ["1200 cleared"]);
+    }
+}
+
+#[test]
+fn projection_without_progress_is_pending_while_it_is_counted() {
+    fn stalled(minute: i64) -> Projection {
+        Projection(minute, 1.0, 0.5, 1.0)
+    }
+    type End = fn(&mut Stalled) -> Vec<Finding>;
+    let ends: [(&str, End); 3] = [
+        ("recovered", |detector| {
+            projection(detector, (3..6).map(|minute| Projection(minute, 1.0, 0.6, minute as f64)))
+        }),
+        ("opened", |detector| projection(detector, (3..12).map(stalled))),
+        ("silent", |detector| tick(detector, 600)),
+    ];
+    for (name, end) in ends {
+        let mut detector = projection_detector();
+        projection(&mut detector, (0..3).map(stalled));
+        tick(&mut detector, 120);
+        assert_eq!(pending(&detector), [cluster().with_part("projection totals")]);
+        end(&mut detector);
+        assert_eq!(pending(&detector), [], "{name}");
     }
 }

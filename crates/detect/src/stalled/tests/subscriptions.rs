@@ -3,6 +3,7 @@
 use tidegate_event::{Fields, LogRecord};
 
 use super::*;
+use crate::test_util::pending;
 
 #[derive(Debug, Clone, Copy)]
 struct Group {
@@ -254,5 +255,18 @@ fn consumer_of_all_opens_only_if_its_retries_explain_the_deliveries() {
             ]
         };
         assert_eq!(!play(&mut subscription_detector(), 0..30, parking).is_empty(), opens, "{max_retries}");
+    }
+}
+
+#[test]
+fn waiting_events_are_pending_sooner_without_a_consumer() {
+    for (group, after_a_minute) in
+        [(Group { end: 900.0, connections: 0.0, ..IDLE }, 1), (Group { end: 105.0, in_flight: 5.0, ..IDLE }, 0)]
+    {
+        let mut detector = subscription_detector();
+        for (minutes, count) in [(0..3, after_a_minute), (3..6, 1), (6..14, 0)] {
+            run(&mut detector, minutes.clone(), |_| group);
+            assert_eq!(pending(&detector).len(), count, "{group:?} in {minutes:?}");
+        }
     }
 }

@@ -4,6 +4,7 @@
 use tidegate_event::Reading;
 
 use super::*;
+use crate::test_util::pending;
 
 /// Returns a detector that needs consecutive samples for opening and closing.
 fn windows() -> Threshold {
@@ -186,4 +187,22 @@ fn names_a_limit_that_was_raised() {
     let closed = MEMORY_USAGE.play(&mut MEMORY_USAGE.detector(), &steps).pop().expect("a finding");
     let Condition::Cleared { cause, .. } = closed.condition else { panic!("not closed") };
     assert!(cause.starts_with("The limit was raised from 85 % to 90 %: "), "{cause}");
+}
+
+#[test]
+fn value_above_the_limit_is_pending_while_it_is_counted() {
+    for (end, steps) in [
+        ("recovered", vec![Ratio(20, 0.5)]),
+        ("opened", steady(20, 120, 10, 0.85)),
+        ("a gap", vec![Step::Signal(gap(node("a")))]),
+        ("silent", vec![Tick(600)]),
+    ] {
+        let mut detector = DISK_USAGE.detector();
+        DISK_USAGE.play(&mut detector, &[Tick(0), Ratio(0, 0.85), RatioOf("b", 0, 0.5), Ratio(10, 0.95)]);
+        assert_eq!(pending(&detector), [DISK_USAGE.resource("a")]);
+        let issue = detector.pending(&cluster()).remove(0);
+        assert!(issue.severity == Severity::Critical && issue.summary.contains("95"), "{issue:?}");
+        DISK_USAGE.play(&mut detector, &steps);
+        assert_eq!(pending(&detector), [], "{end}");
+    }
 }
