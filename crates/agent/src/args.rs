@@ -8,6 +8,7 @@ mod check;
 mod close;
 mod dead;
 mod explain;
+mod health;
 mod import;
 mod init;
 mod metrics;
@@ -36,6 +37,7 @@ pub(crate) use self::check::CheckArgs;
 pub(crate) use self::close::CloseArgs;
 pub(crate) use self::dead::{DeadArgs, DeadCommand, LetterArgs};
 pub(crate) use self::explain::ExplainArgs;
+pub(crate) use self::health::HealthArgs;
 pub(crate) use self::import::ImportArgs;
 pub(crate) use self::init::InitArgs;
 pub(crate) use self::metrics::MetricsArgs;
@@ -178,6 +180,15 @@ pub(crate) enum Command {
     ///
     /// Exit codes: 0 recorded, 1 failed, 2 invalid arguments or configuration.
     Record(RecordArgs),
+    /// Report whether a KurrentDB cluster is healthy, or whether a node may stop
+    ///
+    /// For example: {program} health https://node1:2113 --user ops
+    ///
+    /// Measures for 11 s and changes nothing. It needs no running agent, and with an address no configuration file. The
+    /// password comes from --password-file, the variable TIDEGATE_PASSWORD, or a prompt.
+    ///
+    /// Exit codes: 0 healthy, or the node may stop; 1 a problem, too little data, or the node must keep running; 2 invalid arguments or configuration.
+    Health(HealthArgs),
     /// Print the open issues and the state of sources and integrations
     ///
     /// For example: {program} status disk cluster=orders
@@ -295,6 +306,7 @@ impl Command {
             Self::State(_) => "state",
             Self::Init(_) => "init",
             Self::Import(_) => "import",
+            Self::Health(_) => "health",
             Self::Status(_) => "status",
             Self::Schema => "schema",
             Self::Completions { .. } => "completions",

@@ -9,6 +9,7 @@ mod completions;
 mod dead;
 mod explain;
 mod guide;
+mod health;
 mod import;
 mod init;
 mod metrics;
@@ -118,6 +119,7 @@ async fn dispatch(command: Command, context: &Context) -> Result<String, Failure
         Command::State(args) => Box::pin(state::run(args)).await,
         Command::Init(args) => init::run(args, context),
         Command::Import(args) => import::run(&args),
+        Command::Health(args) => Box::pin(health::run(args, context)).await,
         Command::Status(args) => status::run(args, context).await,
         Command::Schema => Ok(schema::run(&context.registry)),
         Command::Completions { shell } => {

@@ -22,6 +22,8 @@ pub(crate) enum Failure {
     Config(ConfigErrors),
     /// The router has ended, or could not start, although no stop was requested.
     Router(String),
+    /// A negative result that the command has already printed.
+    Reported,
     /// Any other error.
     Failed(String),
 }
@@ -31,6 +33,7 @@ impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Config(errors) => errors.fmt(f),
+            Self::Reported => Ok(()),
             Self::Usage(message) | Self::Variable(message) | Self::Router(message) | Self::Failed(message) => {
                 f.write_str(message)
             }
@@ -47,7 +50,7 @@ impl Failure {
     pub(crate) fn code(&self) -> ExitCode {
         match self {
             Self::Usage(_) | Self::Variable(_) | Self::Config(_) => ExitCode::from(2),
-            Self::Router(_) | Self::Failed(_) => ExitCode::FAILURE,
+            Self::Router(_) | Self::Reported | Self::Failed(_) => ExitCode::FAILURE,
         }
     }
 
@@ -55,6 +58,7 @@ impl Failure {
     pub(crate) fn message(&self, subcommand: &str) -> String {
         match self {
             Self::Usage(message) => usage(subcommand, message),
+            Self::Reported => String::new(),
             Self::Config(errors) => {
                 let advice = match subcommand {
                     "dead" | "explain" | "mute" | "repair" => {

@@ -25,6 +25,7 @@ mod limits;
 mod logging;
 mod measure;
 mod program;
+mod prompt;
 mod query;
 mod report;
 mod run;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_detect::internal::{COVERAGE_LOST, LINES, SUBSYSTEM_PART};
-use tidegate_detect::{BlindSpot, Condition, Detector, Finding, Inputs, RuleStatus};
+use tidegate_detect::{BlindSpot, Condition, Detector, Finding, Inputs, PendingIssue, RuleStatus};
 use tidegate_event::internal::{Kind, NOT_MEASURED, Need};
 use tidegate_event::{Event, IssueEvent, IssueKey, Resource, Signal};
 
@@ -111,6 +111,10 @@ impl Detector for Limited {
 
     fn status(&self) -> Option<RuleStatus> {
         self.detector.status()
+    }
+
+    fn pending(&self, cluster: &Resource) -> Vec<PendingIssue> {
+        self.detector.pending(cluster)
     }
 
     fn blind_spot(&self) -> Option<BlindSpot> {

@@ -9,7 +9,7 @@ use tidegate_event::{ClusterViews, Event, IssueEvent, IssueKey, Name, Resource, 
 use crate::figure::duration;
 use crate::resources::{Resources, State, Tracked};
 use crate::sequence::Span;
-use crate::{BlindSpot, Condition, Detector, Finding, Inputs, IssueDetails};
+use crate::{BlindSpot, Condition, Detector, Finding, Inputs, IssueDetails, PendingIssue};
 use alert::Alerts;
 use availability::Availability;
 pub use builder::ClusterConsensusBuilder;
@@ -89,6 +89,8 @@ struct History {
     timing: Timing,
     links: Links,
     positions: Positions,
+    /// The writes or writers that waited in the last round, each with a summary.
+    stalls: Vec<(Resource, String)>,
     /// The latest rounds in a row in which the cluster was unavailable.
     outage: Streak,
     /// The number of recent starts of each node that has any, and the time of the last one.
@@ -161,6 +163,11 @@ impl ClusterConsensus {
             tracked.clear_unknown();
             let history = &mut tracked.state;
             let mut check = ConsensusCheck::after(views, &mut history.links);
+            history.stalls = if self.settings.kind == Self::UNAVAILABLE {
+                positions.waiting_write(cluster).into_iter().collect()
+            } else {
+                positions.waiting_writers(cluster)
+            };
             positions.add_to(&mut check, history.timing.to_open(self.settings.open_rounds).milliseconds);
             history.name_crash_loops(&mut check, times.at);
             let is_new_outage = history.count_outage(&check, times.at, self.settings.open_rounds);
@@ -174,9 +181,9 @@ impl ClusterConsensus {
             if has_waited { Span { count: 1, milliseconds: 0 } } else { timing.to_open(self.settings.open_rounds) };
         for (subject, verdict) in self.verdicts(cluster, &check) {
             let condition = match verdict {
-                Verdict::Bad(details) => {
-                    self.add_bad(&subject, views.at, span, may_open).then_some(Condition::Met(details))
-                }
+                Verdict::Bad(details) => self
+                    .add_bad(&subject, &details.summary, views.at, span, may_open)
+                    .then_some(Condition::Met(details)),
                 Verdict::Good(cause) => {
                     let closes = self.add_good(&subject, views.at, timing);
                     closes.then(|| Condition::Cleared { cause, evidence: check.evidence() })
@@ -244,10 +251,11 @@ impl ClusterConsensus {
     }
 
     /// Counts a round with a fault, which must last for `span`. Returns whether the subject has an issue.
-    fn add_bad(&mut self, subject: &Resource, at: DateTime<Utc>, span: Span, may_open: bool) -> bool {
+    fn add_bad(&mut self, subject: &Resource, summary: &str, at: DateTime<Utc>, span: Span, may_open: bool) -> bool {
         let is_open = self.subjects.update(subject, at.timestamp_millis(), |tracked, times| {
             tracked.advance(times);
             tracked.clear_unknown();
+            tracked.state.summary = Some(summary.to_owned());
             if tracked.state.add_bad(times.at, span) && may_open && !tracked.is_open() {
                 tracked.open(times.at);
             }
@@ -375,6 +383,15 @@ impl Detector for ClusterConsensus {
         self.subjects.tick(now, why, findings);
         // The tick only removes old clusters. Their issues are among the subjects.
         self.clusters.tick(now, String::new, &mut Vec::new());
+    }
+
+    fn pending(&self, cluster: &Resource) -> Vec<PendingIssue> {
+        let faults = self.subjects.without_issue(cluster);
+        let mut found: Vec<_> =
+            faults.filter_map(|(subject, streak)| Some((subject.clone(), streak.summary.clone()?))).collect();
+        found.extend(self.clusters.without_issue(cluster).flat_map(|(_, history)| history.stalls.clone()));
+        let pending = |(subject, summary)| PendingIssue::new(subject, self.settings.common.severity, summary);
+        found.into_iter().map(pending).collect()
     }
 
     fn blind_spot(&self) -> Option<BlindSpot> {

@@ -1,9 +1,9 @@
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{IssueEvent, IssueKey, Name, Reading, Severity, Signal};
+use tidegate_event::{IssueEvent, IssueKey, Name, Reading, Resource, Severity, Signal};
 
-use crate::{BlindSpot, Inputs, RuleStatus};
+use crate::{BlindSpot, Inputs, PendingIssue, RuleStatus};
 
 /// Detects one kind of issue.
 ///
@@ -34,6 +34,13 @@ pub trait Detector: Send {
     /// Returns the present values of a rule or check, for the status page and the commands. Default: `None`.
     fn status(&self) -> Option<RuleStatus> {
         None
+    }
+
+    /// Returns the problems in the cluster of this resource that will open an issue if they last. They are part of the
+    /// health report, and are never sent. Default: none.
+    fn pending(&self, cluster: &Resource) -> Vec<PendingIssue> {
+        let _ = cluster;
+        Vec::new()
     }
 
     /// Returns why the detector has no matching data, or ignores some at a limit. The router calls it every few
@@ -77,6 +84,10 @@ impl<T: Detector + ?Sized> Detector for Box<T> {
 
     fn status(&self) -> Option<RuleStatus> {
         (**self).status()
+    }
+
+    fn pending(&self, cluster: &Resource) -> Vec<PendingIssue> {
+        (**self).pending(cluster)
     }
 
     fn blind_spot(&self) -> Option<BlindSpot> {

@@ -106,5 +106,5 @@ pub use ratio::Ratios;
 pub use replication::{ReplicationLag, ReplicationLagBuilder};
 pub use stalled::{Stalled, StalledBuilder};
 pub use standard::standard;
-pub use status::{BlindSpot, RuleStatus, SeriesState, SeriesStatus};
+pub use status::{BlindSpot, PendingIssue, RuleStatus, SeriesState, SeriesStatus};
 pub use threshold::{Figures, Measure, Rule, Threshold, ThresholdBuilder, Wording};

@@ -10,7 +10,7 @@ use tidegate_event::{Event, IssueEvent, Reading, Resource, Sample, Severity, Sig
 use crate::figure::on;
 use crate::resources::{Resources, State};
 use crate::sequence::Sequence;
-use crate::{BlindSpot, Condition, CoverageLine, Detector, Finding, Inputs, IssueDetails, Threshold};
+use crate::{BlindSpot, Condition, CoverageLine, Detector, Finding, Inputs, IssueDetails, PendingIssue, Threshold};
 
 /// The number of kinds that a cluster or machine has lost. The labels have the texts of its issue.
 pub const COVERAGE_LOST: &str = "tidegate.coverage_lost";
@@ -115,6 +115,10 @@ impl Detector for NotMeasured {
     fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>) {
         self.nodes.tick(now, findings);
         self.losses.tick(now, || "The source has not reported whether the data is back.".to_owned(), findings);
+    }
+
+    fn pending(&self, cluster: &Resource) -> Vec<PendingIssue> {
+        self.nodes.pending(cluster)
     }
 
     fn blind_spot(&self) -> Option<BlindSpot> {

@@ -2,14 +2,14 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{ClusterViews, IssueEvent, Member, MemberRole, Name, Signal};
+use tidegate_event::{ClusterViews, IssueEvent, Member, MemberRole, Name, Resource, Signal};
 
 use crate::clock::to_ms;
 use crate::figure::duration;
 use crate::kinds::REPLICATION_LAG;
 use crate::resources::{Resources, Times, Tracked};
 use crate::sequence::Rules;
-use crate::{BlindSpot, Condition, Detector, Finding, Inputs};
+use crate::{BlindSpot, Condition, Detector, Finding, Inputs, PendingIssue};
 use alert::Nodes;
 use follower::{Follower, Lag, Verdict};
 
@@ -140,6 +140,14 @@ impl Detector for ReplicationLag {
             )
         };
         self.nodes.tick(now, why, findings);
+    }
+
+    fn pending(&self, cluster: &Resource) -> Vec<PendingIssue> {
+        let pending = |(resource, follower): (&Resource, &Follower)| {
+            let summary = alert::summary(resource, &self.settings, follower.pending()?);
+            Some(PendingIssue::new(resource.clone(), self.settings.common.severity, summary))
+        };
+        self.nodes.without_issue(cluster).filter_map(pending).collect()
     }
 
     fn blind_spot(&self) -> Option<BlindSpot> {

@@ -112,6 +112,14 @@ impl<T: State> Resources<T> {
         self.tracker.of_cluster(resource)
     }
 
+    /// Returns the resources in a cluster that have current data and no open issue, with their states.
+    pub(crate) fn without_issue(&self, cluster: &Resource) -> impl Iterator<Item = (&Resource, &T)> {
+        self.of_cluster(cluster).into_iter().filter_map(|resource| {
+            let tracked = self.get(resource).filter(|tracked| tracked.is_active() && !tracked.is_open())?;
+            Some((resource, &tracked.state))
+        })
+    }
+
     pub(crate) fn get(&self, resource: &Resource) -> Option<&Tracked<T>> {
         self.tracker.get(resource)
     }

@@ -11,7 +11,10 @@ use crate::list::{self, List};
 use crate::remedy::{Remedy, Target};
 use crate::resources::Resources;
 use crate::scope::Scope;
-use crate::{BlindSpot, Condition, DetectError, DetectErrorKind, Detector, Finding, Inputs, IssueDetails, Threshold};
+use crate::{
+    BlindSpot, Condition, DetectError, DetectErrorKind, Detector, Finding, Inputs, IssueDetails, PendingIssue,
+    Threshold,
+};
 pub use acknowledgements::MIN_CHECKPOINT;
 use consumer::{Consumer, Kind, Stall, Verdict};
 pub use subsystem::PART as SUBSYSTEM_PART;
@@ -247,6 +250,16 @@ impl Detector for Stalled {
         if let Some(subsystem) = &mut self.subsystem {
             subsystem.tick(now, findings);
         }
+    }
+
+    fn pending(&self, cluster: &Resource) -> Vec<PendingIssue> {
+        let pending = |(resource, consumer): (&Resource, &Consumer)| {
+            let (problem, severity) = consumer.pending.as_ref()?;
+            let summary = format!("{} {problem}", capitalized(&resource.to_string()));
+            Some(PendingIssue::new(resource.clone(), self.settings.common.severity.unwrap_or(*severity), summary))
+        };
+        let subsystem = self.subsystem.iter().flat_map(|subsystem| subsystem.pending(cluster));
+        subsystem.chain(self.consumers.without_issue(cluster).filter_map(pending)).collect()
     }
 
     fn blind_spot(&self) -> Option<BlindSpot> {

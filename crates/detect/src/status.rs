@@ -1,7 +1,7 @@
-//! The present values of a rule or check, for the status page and the commands.
+//! The present values of a detector, for the status page and the commands.
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{Name, Reading, Resource};
+use tidegate_event::{Name, Reading, Resource, Severity};
 
 /// The present values of a [`Detector`](crate::Detector).
 #[derive(Debug, Clone, PartialEq)]
@@ -90,5 +90,24 @@ impl SeriesStatus {
     /// Sets the last value and its time.
     pub fn with_last(self, value: Reading, at: DateTime<Utc>) -> Self {
         Self { last: Some((value, at)), ..self }
+    }
+}
+
+/// A problem that exists now, but has not lasted for long enough to open an issue.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct PendingIssue {
+    /// The affected resource.
+    pub resource: Resource,
+    /// The severity that the issue would have.
+    pub severity: Severity,
+    /// One line that names the problem and the resource.
+    pub summary: String,
+}
+
+impl PendingIssue {
+    /// Creates a pending issue.
+    pub fn new(resource: Resource, severity: Severity, summary: impl Into<String>) -> Self {
+        Self { resource, severity, summary: summary.into() }
     }
 }

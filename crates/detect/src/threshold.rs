@@ -12,7 +12,7 @@ use crate::pair::Quotient;
 use crate::remedy::Remedy;
 use crate::resources::{Resources, Tracked};
 use crate::sequence::Rules;
-use crate::{BlindSpot, Condition, Detector, Finding, Inputs, IssueDetails};
+use crate::{BlindSpot, Condition, Detector, Finding, Inputs, IssueDetails, PendingIssue};
 use measure::Part;
 use series::{Details, Series, Verdict};
 
@@ -262,6 +262,14 @@ impl Detector for Threshold {
     fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>) {
         let why = || format!("The {} has not been measured for {}.", self.subject, duration(self.stale_after));
         self.series.tick(now, why, findings);
+    }
+
+    fn pending(&self, cluster: &Resource) -> Vec<PendingIssue> {
+        let pending = |(resource, series): (&Resource, &Series)| {
+            let figures = self.figures(resource, series.pending()?, Some(series.details()));
+            Some(PendingIssue::new(resource.clone(), figures.severity, self.wording.summary(&figures)))
+        };
+        self.series.without_issue(cluster).filter_map(pending).collect()
     }
 
     fn blind_spot(&self) -> Option<BlindSpot> {

@@ -94,6 +94,8 @@ pub fn nodes(key: &IssueKey) -> &[Name] {
 pub const SERIES_ENDED: &str = "tidegate.series_ended";
 /// The metric whose labels `runs_on` and `authentication` select the commands in the remedies for a cluster.
 pub const PLATFORM: &str = "tidegate.platform";
+/// The metric whose label `text` has the advice on the setup of a cluster, one piece in each line.
+pub const ADVICE: &str = "tidegate.advice";
 /// The label with the metric of a series that has [ended](SERIES_ENDED).
 pub const METRIC_LABEL: &str = "__name__";
 
@@ -107,7 +109,9 @@ pub fn desaturate(value: f64) -> f64 {
     if value.abs() >= f64::MAX { f64::INFINITY.copysign(value) } else { value }
 }
 
-/// Returns whether a sample is only for detectors: an infinity, a [`Supply`], a [`PLATFORM`], or the end of a series or of a gap.
+/// Returns whether a sample is only for detectors: an infinity, a [`Supply`], a [`PLATFORM`], [`ADVICE`], or the end of a
+/// series or of a gap.
 pub fn is_only_for_detectors(sample: &Sample) -> bool {
-    sample.value().abs() >= f64::MAX || matches!(&*sample.name, SERIES_ENDED | LOGS_READABLE | SUPPLY | PLATFORM)
+    sample.value().abs() >= f64::MAX
+        || matches!(&*sample.name, SERIES_ENDED | LOGS_READABLE | SUPPLY | PLATFORM | ADVICE)
 }

@@ -4,7 +4,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use tidegate_delivery::{LONGEST_AUTHOR, OpenDeliveries, load_notification, validate_name};
-use tidegate_detect::{Condition, IssueDetails, RuleStatus};
+use tidegate_detect::{Condition, IssueDetails, PendingIssue, RuleStatus};
 use tidegate_event::{EpisodeId, Event, Guide, IssueEvent, IssueKey, Name, Notification, Resource, Signal, text};
 use tidegate_source::{Ack, Intake};
 use tidegate_store::{EventLog, StateStore};
@@ -48,6 +48,7 @@ pub(crate) enum Request {
     },
     Snapshot(oneshot::Sender<Snapshot>),
     Alerts(oneshot::Sender<Vec<AlertStatus>>),
+    Pending(Resource, oneshot::Sender<Vec<(Name, PendingIssue)>>),
     Rules(oneshot::Sender<BTreeMap<Name, RuleStatus>>),
     Integrations(oneshot::Sender<Vec<Integration>>),
     /// Starts no more deliveries. The response is whether the running ones have ended.
@@ -333,6 +334,14 @@ impl Handle {
     /// When the router has stopped.
     pub async fn rules(&self) -> Result<BTreeMap<Name, RuleStatus>, RouterError> {
         self.ask(Request::Rules).await
+    }
+
+    /// Returns the [pending issues](tidegate_detect::Detector::pending) of a cluster, each with its kind.
+    ///
+    /// # Errors
+    /// When the router has stopped.
+    pub async fn pending_issues(&self, cluster: Resource) -> Result<Vec<(Name, PendingIssue)>, RouterError> {
+        self.ask(|reply| Request::Pending(cluster, reply)).await
     }
 
     /// Returns the names of the rules and checks, without a request to the router.

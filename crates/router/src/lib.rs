@@ -113,4 +113,6 @@ pub use tidegate_delivery::{
     is_group,
 };
 pub use tidegate_detect::kinds::ConsumerStatus;
-pub use tidegate_detect::{BlindSpot, Coverage, CoverageLine, CoverageState, RuleStatus, SeriesState, SeriesStatus};
+pub use tidegate_detect::{
+    BlindSpot, Coverage, CoverageLine, CoverageState, PendingIssue, RuleStatus, SeriesState, SeriesStatus,
+};

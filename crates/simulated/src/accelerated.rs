@@ -3,8 +3,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_detect::{BlindSpot, Detector, Finding, Inputs, RuleStatus};
-use tidegate_event::{Event, IssueEvent, Signal};
+use tidegate_detect::{BlindSpot, Detector, Finding, Inputs, PendingIssue, RuleStatus};
+use tidegate_event::{Event, IssueEvent, Resource, Signal};
 
 use crate::cluster::Inner;
 use crate::time::Scale;
@@ -91,6 +91,10 @@ impl<D: Detector> Detector for Accelerated<D> {
             *at = self.cluster.scale.real_time(*at);
         }
         Some(status)
+    }
+
+    fn pending(&self, cluster: &Resource) -> Vec<PendingIssue> {
+        self.detector.pending(cluster)
     }
 
     fn blind_spot(&self) -> Option<BlindSpot> {

@@ -134,6 +134,7 @@ mod notifications;
 mod page;
 mod peers;
 mod proxy;
+mod report;
 mod response;
 mod serve;
 mod standby;
@@ -150,6 +151,8 @@ pub use error::{StatusError, StatusErrorKind};
 pub use integration_store::{IntegrationError, IntegrationStore, StoredIntegration};
 pub use notifications::Notifications;
 pub use peers::{AgentRole, AgentStatus, PeerRole, Peers};
+#[doc(hidden)]
+pub use report::HealthReport;
 pub use serve::{Bound, Status};
 pub use standby::Standby;
 pub use status_page::StatusPage;

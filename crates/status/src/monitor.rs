@@ -8,10 +8,10 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode};
 use chrono::{DateTime, Utc};
 use tidegate_base::Clock;
-use tidegate_event::{EpisodeId, IssueEvent, Name};
+use tidegate_event::{EpisodeId, IssueEvent, Name, Resource};
 use tidegate_router::{
-    AlertStatus, Handle, Holds, Integration, Mute, OpenDeliveries, Recipients, Records, RouterError, RouterErrorKind,
-    RuleStatus, Snapshot,
+    AlertStatus, Handle, Holds, Integration, Mute, OpenDeliveries, PendingIssue, Recipients, Records, RouterError,
+    RouterErrorKind, RuleStatus, Snapshot,
 };
 use tokio::sync::{Mutex, OnceCell, Semaphore};
 use tokio::task::spawn_blocking;
@@ -205,6 +205,10 @@ impl Monitor {
             RouterErrorKind::InvalidAcknowledgement => Refusal::new(StatusCode::BAD_REQUEST, error.to_string()),
             _ => unavailable(&error),
         })
+    }
+
+    pub(crate) async fn pending_issues(&self, cluster: Option<Name>) -> Result<Vec<(Name, PendingIssue)>, Refusal> {
+        in_time(self.handle.pending_issues(Resource { cluster, ..Resource::new() })).await
     }
 
     pub(crate) async fn closed_issues(&self) -> Result<Vec<Arc<IssueEvent>>, Refusal> {

@@ -1,7 +1,6 @@
 //! `tidegate init`: writes a first configuration file.
 
 mod integration;
-mod prompt;
 mod questions;
 mod settings;
 

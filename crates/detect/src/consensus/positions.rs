@@ -2,16 +2,19 @@
 
 use std::collections::BTreeMap;
 
-use tidegate_event::{Name, Sample};
+use tidegate_event::{Name, Resource, Sample};
 
 use super::ConsensusCheck;
 use super::commits::{Commits, Stop, StopCause};
 use super::fault::NodeFault;
+use crate::figure::elapsed;
 use crate::kinds::metrics::{COMMIT_WAIT, HAS_COMMITTED, INDEX_REBUILD, WRITER_BLOCKED};
 
 pub(super) const METRICS: [&str; 4] = [COMMIT_WAIT, HAS_COMMITTED, INDEX_REBUILD, WRITER_BLOCKED];
 /// How long a write or a writer must wait, in milliseconds. A healthy disk can stall for several seconds.
 const LONGEST_STALL: i64 = 20_000;
+/// From this wait on, a write or a writer is a pending issue.
+const NOTABLE_STALL: i64 = 4_000;
 
 /// The samples of the next round, by node.
 #[derive(Debug, Default)]
@@ -54,6 +57,24 @@ impl Positions {
                 check.node_faults.insert(node, NodeFault::BlockedWriter { blocked });
             }
         }
+    }
+
+    /// Returns the cluster with a summary, if a write waits.
+    pub(super) fn waiting_write(&self, cluster: &Resource) -> Option<(Resource, String)> {
+        let waited = self.commit_waits.values().max().filter(|waited| **waited >= NOTABLE_STALL)?;
+        Some((
+            cluster.clone(),
+            format!("A write to {cluster} has waited for at least {}, without any commit", elapsed(*waited)),
+        ))
+    }
+
+    /// Returns the nodes whose writers wait, each with a summary.
+    pub(super) fn waiting_writers(&self, cluster: &Resource) -> Vec<(Resource, String)> {
+        let describe = |(node, waited): (&Name, &i64)| {
+            let summary = format!("Node {node} has flushed nothing to its disk for at least {}", elapsed(*waited));
+            (cluster.clone().with_node(node.clone()), summary)
+        };
+        self.blocked_writers.iter().filter(|(_, waited)| **waited >= NOTABLE_STALL).map(describe).collect()
     }
 
     fn commits(&self, leader: &Name, limit: i64) -> Commits {

@@ -10,6 +10,9 @@ use crate::sequence::{Sequence, Span};
 pub(super) struct Streak {
     bad: Sequence,
     good: Sequence,
+    /// The fault in the last round.
+    #[serde(skip)]
+    pub(super) summary: Option<String>,
 }
 
 impl State for Streak {
@@ -32,6 +35,7 @@ impl Streak {
 
     /// Adds a round without a fault. Returns whether there was none for `span`.
     pub(super) fn add_good(&mut self, at: i64, span: Span) -> bool {
+        self.summary = None;
         self.good.extend(at, span)
     }
 

@@ -11,7 +11,7 @@ use super::{LINES, MAX_NODES};
 use crate::figure::decimal;
 use crate::list::{Entries, PROJECTIONS};
 use crate::resources::LeftOut;
-use crate::{BlindSpot, Condition, Detector, Finding, Inputs, Threshold};
+use crate::{BlindSpot, Condition, Detector, Finding, Inputs, PendingIssue, Threshold};
 
 const WARNING: &str = "Checkpoint size for the Projection ";
 /// How long an issue stays open after its line. The server logs it once for each start of the projection.
@@ -126,6 +126,10 @@ impl Detector for StateSize {
         self.close(|_, logged_at| now - logged_at >= KEEP, cause, now, findings);
         self.left_out.expire(now.timestamp_millis());
         self.measured.tick(now, findings);
+    }
+
+    fn pending(&self, cluster: &Resource) -> Vec<PendingIssue> {
+        self.measured.pending(cluster)
     }
 
     fn blind_spot(&self) -> Option<BlindSpot> {

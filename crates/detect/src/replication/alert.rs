@@ -28,12 +28,6 @@ impl Nodes<'_> {
             None => settings.close().closes(&bytes(settings.close().limit()), "rounds"),
             Some(behind) => course(lag, behind),
         };
-        let node = capitalized(&self.resource.to_string());
-        let summary = if lag.leads {
-            format!("{node} has no replication lag: it is now the leader")
-        } else {
-            format!("{node} is {} behind its leader (limit {limit})", distinct_bytes(lag.bytes(), &limits(settings)))
-        };
         let cause = if lag.leads {
             format!("{LEADS}{course}")
         } else {
@@ -41,7 +35,7 @@ impl Nodes<'_> {
         };
         IssueDetails {
             severity: settings.common.severity,
-            summary,
+            summary: summary(self.resource, settings, lag),
             cause,
             remedy: settings.common.remedy.text_for(self.resource),
             evidence: evidence(lag, settings.open().limit()),
@@ -68,6 +62,15 @@ impl Nodes<'_> {
         };
         format!("The node is {state}{} behind leader {}", distinct_bytes(lag.bytes(), &limits(settings)), self.leader)
     }
+}
+
+pub(super) fn summary(resource: &Resource, settings: &ReplicationLagBuilder, lag: Lag) -> String {
+    let node = capitalized(&resource.to_string());
+    if lag.leads {
+        return format!("{node} has no replication lag: it is now the leader");
+    }
+    let limit = bytes(settings.open().limit());
+    format!("{node} is {} behind its leader (limit {limit})", distinct_bytes(lag.bytes(), &limits(settings)))
 }
 
 pub(super) fn remedy(target: &Target<'_>) -> String {

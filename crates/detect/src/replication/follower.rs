@@ -82,6 +82,13 @@ impl Over {
     }
 }
 
+impl Follower {
+    /// Returns the last lag of a node without an issue, if it is above the limit.
+    pub(super) fn pending(&self) -> Option<Lag> {
+        self.over.and(self.reported)
+    }
+}
+
 impl State for Follower {
     fn reset(&mut self) {
         self.over = None;
@@ -115,6 +122,7 @@ impl Tracked<Follower> {
         }
         if !self.is_open() {
             if !self.state.over.is_some_and(|over| over.is_met(at, &rules.open)) {
+                self.state.reported = Some(lag);
                 return Verdict::Same;
             }
             self.open(at);

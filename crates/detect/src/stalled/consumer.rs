@@ -11,6 +11,9 @@ use super::subscription::Subscription;
 use crate::remedy::Target;
 use crate::resources::{State, Tracked};
 
+/// After this time without progress, a consumer that certainly has work is a pending issue.
+pub(super) const PENDING_AFTER: i64 = 4_000;
+
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Consumer {
     round: Round,
@@ -23,6 +26,9 @@ pub(super) struct Consumer {
     projection: Projection,
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) subscription: Subscription,
+    /// The problem in the last round, as the summary after the name, with its default severity.
+    #[serde(skip)]
+    pub(super) pending: Option<(String, Severity)>,
 }
 
 /// The kinds of consumers.
@@ -68,6 +74,7 @@ impl State for Consumer {
     fn reset(&mut self) {
         self.round = Round { known: self.round.known, ..Round::default() };
         self.has_round = false;
+        self.pending = None;
         self.projection.reset();
         self.subscription.reset();
     }
@@ -113,12 +120,16 @@ impl Tracked<Consumer> {
 
     fn judge(&mut self, kind: Kind, open_after: i64) -> Verdict {
         let is_open = self.is_open();
-        let Consumer { round, was_unknown, projection, subscription, .. } = &mut self.state;
+        let Consumer { round, was_unknown, projection, subscription, pending, .. } = &mut self.state;
         let at = round.at;
         let is_new = std::mem::take(was_unknown) || round.has_changed();
         let verdict = match kind {
             Kind::Projection => projection.judge(round, is_open, open_after),
             Kind::Subscription => subscription.judge(round, is_open, open_after),
+        };
+        *pending = match kind {
+            Kind::Projection => projection.pending(round).map(|problem| (problem, Severity::Warning)),
+            Kind::Subscription => subscription.pending(round).map(|problem| (problem.to_owned(), Severity::Error)),
         };
         match verdict {
             Verdict::Met(_) if !is_open => self.open(at),

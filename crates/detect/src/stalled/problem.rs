@@ -46,7 +46,7 @@ impl Problem {
         Stall { problem: self.headline().to_owned(), severity, cause, remedy: self.remedy(), evidence }
     }
 
-    fn headline(self) -> &'static str {
+    pub(super) fn headline(self) -> &'static str {
         match self {
             Self::NoConsumer | Self::Hangs | Self::Retries | Self::NoDelivery => "has stopped making progress",
             Self::FallsBehind => "falls further and further behind",

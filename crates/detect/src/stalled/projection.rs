@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use tidegate_event::figure::number;
 use tidegate_event::{Name, Reading, Severity};
 
-use super::consumer::{Stall, Verdict, time};
+use super::consumer::{PENDING_AFTER, Stall, Verdict, time};
 use super::metrics::Role;
 use super::round::Round;
 use crate::figure::distinct_percent;
@@ -66,7 +66,7 @@ impl Projection {
             return Verdict::Same;
         }
         let since = *self.since.get_or_insert(round.at);
-        let is_behind = self.missed.is_some_and(|(count, _)| count >= ENOUGH_MISSED_ROUNDS);
+        let is_behind = self.is_behind();
         let opens = round.at - since >= open_after && (is_behind || self.has_work(round));
         if !is_open && !opens {
             return Verdict::Same;
@@ -75,6 +75,16 @@ impl Projection {
             self.hung_at = self.hung_at.or(round.latest(Role::Position));
         }
         Verdict::Met(self.stall(round, since))
+    }
+
+    /// Returns the problem that opens an issue if it lasts.
+    pub(super) fn pending(&self, round: &Round) -> Option<String> {
+        let since = self.since.filter(|since| round.at - since >= PENDING_AFTER)?;
+        (self.is_behind() || self.has_work(round)).then(|| self.stall(round, since).problem)
+    }
+
+    fn is_behind(&self) -> bool {
+        self.missed.is_some_and(|(count, _)| count >= ENOUGH_MISSED_ROUNDS)
     }
 
     fn add(&mut self, round: &Round, is_open: bool, open_after: i64) {

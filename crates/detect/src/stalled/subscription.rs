@@ -7,13 +7,16 @@ use tidegate_event::Reading;
 
 use super::acknowledgements::{Acknowledgements, MIN_CHECKPOINT, Sign};
 use super::backlog::{Backlog, Growth, Measurement};
-use super::consumer::Verdict;
+use super::consumer::{PENDING_AFTER, Verdict};
 use super::metrics::Role;
 use super::problem::{BACKLOG, Problem};
 use super::round::Round;
 
 /// [`MIN_CHECKPOINT`] for a subscription to `$all`, whose positions are in bytes.
 const MIN_CHECKPOINT_BYTES: f64 = (1 << 20) as f64;
+
+/// After this time without progress, a connected consumer is a pending issue. Until then, it may work on a message.
+const USUAL_JOB: i64 = 120_000;
 
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -72,6 +75,15 @@ impl Subscription {
             *problem = why_waiting(round);
         }
         Verdict::Met(problem.describe(round, *since.get_or_insert(round.at), round.backlog()))
+    }
+
+    /// Returns the problem that opens an issue if it lasts.
+    pub(super) fn pending(&self, round: &Round) -> Option<&'static str> {
+        match self.find_problem(round, PENDING_AFTER)?.0 {
+            Problem::NoConsumer => Some("has waiting events, but no consumer"),
+            Problem::StreamDeleted => Some(Problem::StreamDeleted.headline()),
+            _ => self.find_problem(round, USUAL_JOB).map(|(problem, _)| problem.headline()),
+        }
     }
 
     fn add(&mut self, round: &Round, sign: Sign) {

@@ -23,7 +23,7 @@ pub(super) struct Series {
 /// The facts for the texts of an issue.
 #[derive(Debug, Default)]
 pub(super) struct Details {
-    /// The last reported value of an open issue.
+    /// The last value above the limit, or the last reported one of an open issue.
     reported: Option<Quotient>,
     /// The reported reason for the value.
     pub(super) reason: Option<Name>,
@@ -41,6 +41,11 @@ static NO_DETAILS: Details =
 impl Series {
     pub(super) fn details(&self) -> &Details {
         self.details.as_deref().unwrap_or(&NO_DETAILS)
+    }
+
+    /// Returns the last value of a series without an issue, if it is above the limit.
+    pub(super) fn pending(&self) -> Option<Quotient> {
+        self.sequence.since().and(self.details().reported)
     }
 
     fn is_exempt(&self, at: i64) -> bool {
@@ -132,11 +137,11 @@ impl Tracked<Series> {
             self.state.explain(None);
             return Verdict::Same;
         }
+        self.state.details_mut().reported = Some(quotient);
         if !self.state.sequence.extend(at, rules.open.span) {
             return Verdict::Same;
         }
         self.state.sequence.end();
-        self.state.details_mut().reported = Some(quotient);
         self.state.details_mut().former_limit = None;
         self.open(at);
         Verdict::Met

@@ -27,7 +27,7 @@ use tidegate_delivery::{
     store_error as failed,
 };
 use tidegate_detect::internal::CoverageTracker;
-use tidegate_detect::{Condition, Detector, Finding, IssueDetails, Ledger, Ratios, RuleStatus};
+use tidegate_detect::{Condition, Detector, Finding, IssueDetails, Ledger, PendingIssue, Ratios, RuleStatus};
 use tidegate_event::internal::{PLATFORM, SUPPLY, set_problem};
 use tidegate_event::{
     EpisodeId, Event, IssueEvent, IssueKey, Name, Notification, Origin, Resource, Sample, Severity, Signal,
@@ -417,6 +417,14 @@ impl Issues {
             status.blind_spot = self.blind_spots.text(kind);
         }
         rules
+    }
+
+    pub(super) fn pending(&mut self, cluster: &Resource) -> Vec<(Name, PendingIssue)> {
+        let mut all = Vec::new();
+        self.call_detectors(None, |detector, _| {
+            all.extend(detector.pending(cluster).into_iter().map(|pending| (Name::from(detector.kind()), pending)));
+        });
+        all
     }
 
     pub(super) fn closed(&self) -> Vec<Arc<IssueEvent>> {

@@ -47,6 +47,10 @@ impl Engine {
             Request::Closed(reply) => drop(reply.send(self.issues.closed())),
             Request::Snapshot(reply) => drop(reply.send(self.snapshot())),
             Request::Alerts(reply) => drop(reply.send(self.issues.alerts())),
+            Request::Pending(cluster, reply) => {
+                drop(reply.send(self.issues.pending(&cluster)));
+                self.step(|engine| engine.issues.take_findings());
+            }
             Request::Rules(reply) => {
                 drop(reply.send(self.issues.rules()));
                 self.step(|engine| engine.issues.take_findings());

@@ -35,6 +35,7 @@ pub struct ClusterFigures {
     /// The highest CPU usage of a node over about a minute, from 0 to 1.
     pub cpu_usage: Option<f64>,
     /// The latest advice from the source of the cluster.
+    #[serde(skip)]
     pub advice: Vec<String>,
 }
 

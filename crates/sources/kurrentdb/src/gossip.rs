@@ -21,6 +21,6 @@ pub(crate) use positions::{Positions, Progress};
 pub(crate) use recording::responses;
 pub use recording::{GossipError, GossipErrorKind, GossipResponse};
 pub(crate) use request::PolledNode;
-pub(crate) use response::Gossip;
+pub(crate) use response::{Gossip, GossipMember};
 pub(crate) use schedule::{Intervals, Outcome, Schedule};
 pub(crate) use targets::{NODE_LIMIT, Targets};

@@ -8,21 +8,25 @@ use chrono::{DateTime, Utc};
 use futures::future::{join, join_all};
 use tidegate_detect::internal::{HAS_COMMITTED, has_link_report, leader};
 use tidegate_detect::{ClusterConsensus, ConsensusCheck};
+use tidegate_event::internal::ADVICE;
 use tidegate_event::{ClusterViews, Name, Resource, Sample, SampleKind, Signal};
 use tidegate_http::tls::Expiry;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use crate::cursor::Learned;
-use crate::gossip::{Intervals, Outcome, Positions, Progress, Schedule, Targets, ViewAssembler};
+use crate::gossip::{Intervals, NodeGossip, Outcome, Positions, Progress, Schedule, Targets, ViewAssembler};
 use crate::last_gossip::LastGossip;
 use crate::list::Origin;
 use crate::node::Node;
 use crate::node_client::NodeClient;
+use crate::probe::review_gossip;
 use crate::starts::Starts;
 
 /// How long the start of a node counts in the metric `kurrentdb.recent_starts`.
 const START_WINDOW: Duration = Duration::from_mins(15);
+/// The setup of the cluster is reviewed once in this number of rounds.
+const REVIEW_ROUNDS: u64 = 10;
 
 #[derive(Debug, Clone)]
 pub(crate) struct GossipSettings {
@@ -51,6 +55,9 @@ pub(crate) struct GossipPoller {
     read_certificates: Vec<Node>,
     /// The nodes that were reported to have no certificate.
     plain: BTreeSet<Name>,
+    rounds: u64,
+    /// Whether the last review had advice.
+    has_advice: bool,
 }
 
 /// The result of a round.
@@ -81,6 +88,8 @@ impl GossipPoller {
             schedule: Schedule::new(intervals, phase, trigger).with_ramp(&client.client.ramp),
             read_certificates: Vec::new(),
             plain: BTreeSet::new(),
+            rounds: 0,
+            has_advice: false,
             cluster,
             intervals,
             client,
@@ -99,10 +108,11 @@ impl GossipPoller {
         let unread = self.take_unread_certificates();
         let began = Instant::now();
         let (at, steady) = (self.client.clock.system_time(), self.client.clock.steady_time());
-        let client = &*self.client;
+        let client = &*Arc::clone(&self.client);
         let certificates = join_all(unread.iter().map(|node| client.certificate_expiry(node)));
         let (responses, certificates) = join(self.targets.poll(client, &mut self.assembler), certificates).await;
 
+        let advice = self.advice(&responses, at);
         let round = self.assembler.assemble(at, responses);
         self.positions.leader_has_failures =
             leader(&round.check).is_some_and(|node| self.last_gossip.of(node).has_failures);
@@ -121,6 +131,7 @@ impl GossipPoller {
         signals.push(Signal::Views(round.views));
         let dates = unread.iter().zip(certificates).filter(|(node, _)| nodes.contains(node));
         signals.extend(dates.filter_map(|(node, expiry)| self.certificate_expiry(node, expiry?, at)));
+        signals.extend(advice);
         signals.extend(self.targets.take_signals());
         let learned = Learned {
             started: self.starts.recent(steady),
@@ -129,6 +140,20 @@ impl GossipPoller {
             replaced: self.targets.replaced.clone(),
         };
         GossipRound { signals, learned, nodes }
+    }
+
+    /// Returns the sample with the advice, if a review is due. After the last piece of advice, it is empty once.
+    fn advice(&mut self, responses: &[NodeGossip], at: DateTime<Utc>) -> Option<Signal> {
+        let is_due = self.rounds.is_multiple_of(REVIEW_ROUNDS);
+        self.rounds += 1;
+        if !is_due {
+            return None;
+        }
+        let advice = review_gossip(&self.cluster, responses);
+        let had_advice = std::mem::replace(&mut self.has_advice, !advice.is_empty());
+        let sample = Sample::new(ADVICE, self.cluster.clone(), advice.len() as f64, "1", at).ok()?;
+        let labels = [("text", advice.join("\n"))].into_iter().collect();
+        (had_advice || self.has_advice).then(|| sample.with_labels(labels).into())
     }
 
     /// Returns the nodes whose certificates this round reads. Each needs a new connection, so frequent rounds skip them.

@@ -12,6 +12,7 @@ use tidegate_event::{ViewError, ViewErrorKind};
 use tidegate_source::Inspection;
 
 use self::info::Info;
+pub(crate) use self::review::review_gossip;
 use self::review::{Responses, review};
 use crate::gossip::{Gossip, PolledNode};
 use crate::last_gossip::LastGossip;

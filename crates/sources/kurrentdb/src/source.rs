@@ -6,11 +6,13 @@ use std::time::Duration;
 use async_trait::async_trait;
 use futures::StreamExt;
 use futures::stream::{self, BoxStream};
+use tidegate_base::Secret;
 use tidegate_event::internal::{Kind, NOT_MEASURED, Need, Shortage};
 use tidegate_event::{Cursor, Name, Resource};
 use tidegate_scrape::Filter;
 use tidegate_source::{Inspection, Intake, Source, SourceError};
 
+use crate::client::Credentials;
 use crate::gossip::{path_responses, responses};
 use crate::gossip_polling::GossipSettings;
 use crate::metrics::{Reader, why_unread};
@@ -20,8 +22,14 @@ use crate::node_client::NodeClient;
 use crate::platform::Platform;
 use crate::poller::Poller;
 use crate::probe::inspect;
+use crate::stop_check::{self, StopCheck};
 use crate::supplies::{self, Supplies};
 use crate::{GossipResponse, KurrentDbBuilder, PathResponse};
+
+/// The interval of a [short run](KurrentDb::for_short_run). Nodes exchange their gossip as often.
+const SHORT_INTERVAL: Duration = Duration::from_secs(2);
+/// Its time limit for the metrics.
+const SHORT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A source that polls the gossip and the metrics of a KurrentDB cluster. Cheap to clone.
 ///
@@ -88,6 +96,37 @@ impl KurrentDb {
             settings.measured_elsewhere.extend(nodes);
         }
         self
+    }
+
+    /// Returns a source for a run of some seconds without other sources: it polls every 2 s, and measures all nodes itself.
+    #[doc(hidden)]
+    pub fn for_short_run(mut self) -> Self {
+        let inner = Arc::make_mut(&mut self.inner);
+        if let Some(settings) = &mut inner.gossip {
+            settings.intervals.regular = SHORT_INTERVAL;
+        }
+        if let Some(settings) = &mut inner.metrics {
+            settings.interval = SHORT_INTERVAL;
+            settings.timeout = SHORT_TIMEOUT;
+            settings.measured_elsewhere.clear();
+        }
+        self
+    }
+
+    /// Replaces the credentials, such as by those from a prompt.
+    #[doc(hidden)]
+    pub fn with_login(mut self, username: String, password: Secret) -> Self {
+        let client = &mut Arc::make_mut(&mut self.inner).client;
+        Arc::make_mut(client).credentials = Some(Credentials::Basic { username, password });
+        self
+    }
+
+    /// Checks whether the cluster would keep a majority without `node`, which is a host with an optional scheme and port.
+    ///
+    /// A yes takes 6 s. In that time, all other voting nodes must be alive, follow the same leader, and flush its log to
+    /// their disks. If in doubt, the result is no.
+    pub async fn ok_to_stop(&self, node: &str) -> StopCheck {
+        stop_check::run(&self.inner, node).await
     }
 
     /// Returns a sentence for each figure that detectors need, but that is certain to be missing, such as the number of

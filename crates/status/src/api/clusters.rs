@@ -3,7 +3,7 @@ use std::collections::BTreeMap;
 use axum::http::StatusCode;
 use serde::Serialize;
 use tidegate_event::{IssueEvent, Name, Origin, Resource, Severity};
-use tidegate_router::Snapshot;
+use tidegate_router::{ClusterFigures, CoverageLine, CoverageState, Snapshot};
 
 use super::paging::{Page, Paging};
 use crate::intake::quoted;
@@ -11,12 +11,16 @@ use crate::monitor::Monitor;
 use crate::response::Refusal;
 pub(crate) use consumers::Consumer;
 pub(crate) use nodes::{Health, Latest, Node};
+pub(crate) use verdict::{Problem, State, Verdict};
 
+pub(crate) mod advice;
 mod consumers;
+pub(crate) mod facts;
 mod nodes;
+mod verdict;
 
-/// The most issues in [`Details`].
-const MAX_ISSUES: usize = 5;
+/// The most problems in [`Details`].
+const MAX_ISSUES: usize = 100;
 
 /// A cluster with its nodes.
 #[derive(Debug, Serialize)]
@@ -31,16 +35,19 @@ pub(crate) struct Cluster {
     pub(crate) nodes: Vec<Node>,
 }
 
-/// A cluster with its projections and persistent subscriptions.
+/// The health report of a cluster, for its page, the API and `tidegate health`.
 #[derive(Debug, Serialize)]
 pub(crate) struct Details {
+    pub(crate) verdict: Verdict,
     #[serde(flatten)]
     pub(crate) cluster: Cluster,
     pub(crate) projections: Vec<Consumer>,
     pub(crate) subscriptions: Vec<Consumer>,
-    /// The first open issues: tidegate's own before other alerts, then the highest severity first.
-    #[serde(skip)]
-    pub(crate) issues: Vec<IssueEvent>,
+    /// The first ones: open issues before pending ones, tidegate's own before other alerts, then by severity.
+    pub(crate) problems: Vec<Problem>,
+    pub(crate) figures: ClusterFigures,
+    pub(crate) advice: Vec<String>,
+    pub(crate) not_watched: Vec<CoverageLine>,
 }
 
 /// The nodes with readings and the open issues of a cluster.
@@ -76,9 +83,20 @@ pub(crate) async fn find(monitor: &Monitor, name: Option<Name>) -> Result<Detail
     parts.issues.sort_by_key(|issue| (issue.key.origin() != Origin::Own, rank(Some(issue.severity)), issue.opened_at));
     let cluster = parts.cluster(monitor, name);
     let consumers = consumers::list(monitor, &cluster, &parts.issues);
-    let (subscriptions, projections) = consumers.into_iter().partition(|consumer| consumer.stream.is_some());
-    let issues = parts.issues.into_iter().take(MAX_ISSUES).cloned().collect();
-    Ok(Details { cluster, projections, subscriptions, issues })
+    let (subscriptions, projections): (Vec<_>, Vec<_>) =
+        consumers.into_iter().partition(|consumer| consumer.stream.is_some());
+    let mut problems = Problem::list(&parts.issues, monitor.pending_issues(cluster.name.clone()).await?);
+    let verdict = Verdict::new(&cluster, &problems);
+    problems.truncate(MAX_ISSUES);
+    let figures = monitor.handle.readings().figures(cluster.name.as_ref(), monitor.now());
+    let advice = advice::list(&figures, &projections, monitor.now());
+    let not_watched = not_watched(&snapshot, &cluster);
+    Ok(Details { verdict, cluster, projections, subscriptions, problems, figures, advice, not_watched })
+}
+
+fn not_watched(snapshot: &Snapshot, cluster: &Cluster) -> Vec<CoverageLine> {
+    let own = snapshot.coverage.iter().filter(|one| cluster.name.is_some() && one.resource.cluster == cluster.name);
+    own.flat_map(|one| one.lines.iter()).filter(|line| line.state == CoverageState::NotWatched).cloned().collect()
 }
 
 /// Returns a digit that sorts the highest severity first.

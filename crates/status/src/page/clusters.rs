@@ -3,11 +3,12 @@
 use askama::Template;
 use axum::extract::State;
 use axum::http::Uri;
-use tidegate_event::{IssueEvent, Name, Reading, figure};
-use tidegate_router::{Coverage, Mute};
+use tidegate_event::{Name, figure};
+use tidegate_router::{Coverage, DailyPoint, Mute};
 
 use super::{Html, ITEMS, Layout, Muted, Shared, html, layout, mutes};
-use crate::api::clusters::{self, Cluster, Consumer, Health, Latest, Node, rank};
+use crate::api::clusters::facts::{self, Fact};
+use crate::api::clusters::{self, Cluster, Consumer, Details, Health, Latest, Node, rank};
 use crate::api::paging::{Page, Paging};
 use crate::api::{issues, sources};
 use crate::monitor::Monitor;
@@ -20,8 +21,10 @@ mod trend;
 
 /// The most nodes in a row of the list.
 const ROW_NODES: usize = 9;
-/// The most projections, and the most subscriptions, on the page of a cluster.
-const CONSUMERS: usize = 200;
+/// The most problems on the page of a cluster.
+const PROBLEMS: usize = 5;
+/// The most rows of a table on the page of a cluster.
+const ROWS: usize = 200;
 /// The metrics in the list, with the titles of their columns.
 const COLUMNS: [(&str, &str); 4] = [
     ("tidegate.replication_lag", "Lag"),
@@ -36,7 +39,7 @@ struct ListPage {
     layout: Layout,
     /// The text of the search box.
     search: String,
-    clusters: Page<Cluster>,
+    clusters: Page<(Cluster, Vec<Fact>)>,
     /// Those that do not work come first.
     sources: Page<sources::Source>,
     mutes: Vec<Mute>,
@@ -46,7 +49,8 @@ struct ListPage {
 #[template(path = "cluster.html")]
 struct ClusterPage<'a> {
     layout: Layout,
-    issues: &'a [IssueEvent],
+    details: &'a Details,
+    facts: Vec<Fact>,
     /// The tables of projections and subscriptions, with their titles.
     tables: [(&'static str, &'a [Consumer]); 2],
     cluster: &'a Cluster,
@@ -67,6 +71,10 @@ pub(super) async fn list(State(monitor): Shared, uri: Uri) -> Html {
     let paging = Paging::parse_with_name(&uri)?;
     let search = paging.cluster.clone().unwrap_or_default();
     let clusters = clusters::search(&monitor, &search, paging.with_limit(ITEMS)).await?;
+    let clusters = clusters.map(|cluster| {
+        let figures = monitor.handle.readings().figures(cluster.name.as_ref(), monitor.now());
+        (cluster, facts::list(&figures, monitor.now()))
+    });
     let mut sources = sources::list(&monitor, Paging::all()).await?;
     sources.items.sort_by_key(|source| (source.state != "unavailable", source.state == "working"));
     sources.items.truncate(ITEMS);
@@ -103,8 +111,9 @@ async fn show(monitor: &Monitor, name: Option<Name>, uri: &Uri) -> Html {
         coverage.resource.cluster == cluster.name && (cluster.name.is_some() || is_listed())
     };
     let coverages = snapshot.coverage.iter().filter(is_shown).collect();
+    let facts = facts::list(&details.figures, monitor.now());
     let drawing = Drawing::new(cluster);
-    Ok(html(&ClusterPage { layout, issues: &details.issues, tables, cluster, drawing, nodes, coverages, mutes }))
+    Ok(html(&ClusterPage { layout, details: &details, facts, tables, cluster, drawing, nodes, coverages, mutes }))
 }
 
 /// Returns a digit that sorts failing nodes first, then those with issues.
@@ -149,11 +158,23 @@ fn highest(cluster: &Cluster, metric: &str) -> Option<String> {
     highest.map(layout::value)
 }
 
-/// Returns the progress of a projection: `99.5 %`.
-fn progress(consumer: &Consumer) -> Option<String> {
-    // Rounds down, so that only a projection at the end of the log has 100 %.
-    let share = (consumer.progress? * 1_000.0).floor() / 1_000.0;
-    Some(figure::reading(&Reading::new("ratio", share, "1")))
+/// Returns the class that gives the verdict its colour.
+fn verdict_class(details: &Details) -> &'static str {
+    match details.problems.iter().map(|problem| problem.severity).max() {
+        Some(severity) => severity.as_str(),
+        None if details.verdict.state == clusters::State::Healthy => "healthy",
+        None => "warning",
+    }
+}
+
+/// Returns the bars of a chart of 90 days, as a path in a box of 90 × 20; `None` for fewer than two days.
+fn daily_bars(days: &[DailyPoint]) -> Option<String> {
+    let [_, .., last] = days else { return None };
+    let top = days.iter().map(|day| day.bytes).fold(1.0, f64::max);
+    let bar = |day: &DailyPoint| {
+        format!("M{}.5 20v-{:.1}", 89 - (last.date - day.date).num_days(), day.bytes.max(0.0) / top * 20.0)
+    };
+    Some(days.iter().map(bar).collect())
 }
 
 impl Mark {
@@ -163,16 +184,15 @@ impl Mark {
 
     /// Returns the state of a node in a word or two.
     fn of_node(node: &Node) -> Self {
-        let state = node.state.as_deref().unwrap_or("Up");
-        match node.health {
-            Health::Dead => Self::new("Dead", "down"),
-            Health::Unreachable => Self::new("Unreachable", "down"),
-            Health::NoData => Self::new("No data", "unsure"),
-            _ if node.is_leader => Self::new(state, "leader"),
-            _ if state == "Leader" => Self::new("No majority", "down"),
-            _ if node.state.is_none() || is_following(state) => Self::new(state, "fine"),
-            _ => Self::new(state, "unsure"),
-        }
+        let class = match (node.health, node.state.as_deref()) {
+            (Health::Dead | Health::Unreachable, _) => "down",
+            (Health::NoData, _) => "unsure",
+            _ if node.is_leader => "leader",
+            (_, Some("Leader")) => "down",
+            (_, state) if state.is_none_or(is_following) => "fine",
+            _ => "unsure",
+        };
+        Self::new(node.role(), class)
     }
 
     /// Returns who leads a cluster; `None` without gossip.

@@ -7,8 +7,8 @@ use tidegate::config::Registry;
 use tidegate::sinks::console::escape;
 
 use super::integration::{Integration, sink_names};
-use super::prompt;
 use super::settings::{PASSWORD_FILE, Settings};
+use crate::prompt;
 
 /// Asks for all settings.
 pub(super) fn ask(settings: &mut Settings, registry: &Registry) -> io::Result<()> {

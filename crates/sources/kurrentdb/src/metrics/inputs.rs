@@ -3,14 +3,17 @@
 use tidegate_event::internal::{Kind, Need};
 
 /// The beginnings of the names that tidegate calculates with, besides the needs in the catalogue.
-const CALCULATED: [&str; 7] = [
+const CALCULATED: [&str; 10] = [
+    "kurrentdb.cache_hits_misses",
     "kurrentdb.checkpoints",
     "kurrentdb.elections_count",
     "kurrentdb.grpc_method_duration_seconds_count",
+    "kurrentdb.io_events",
     "kurrentdb.persistent_sub_",
     "kurrentdb.proc_up_time_seconds",
     "kurrentdb.projection_",
     "kurrentdb.queue_busy_seconds",
+    "kurrentdb.sys_cpu",
 ];
 
 /// Returns whether an infinity in the metric `name` would become a false count or duration in an alert.

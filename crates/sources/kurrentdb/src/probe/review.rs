@@ -7,7 +7,7 @@ use tidegate_event::{MemberRole, Name, Resource};
 
 use super::info::Info;
 use super::releases::{FLAWS, Flaw};
-use crate::gossip::Gossip;
+use crate::gossip::{Gossip, NodeGossip};
 use crate::version::Version;
 
 /// The largest difference between two clocks that gets no advice. The `Date` header has whole seconds, and the server
@@ -31,6 +31,13 @@ pub(super) fn review(cluster: &Resource, nodes: &[Responses]) -> Vec<String> {
     findings.extend(FLAWS.iter().map(|flaw| flawed_versions(flaw, &versions)));
     findings.extend([insecure_mode(nodes), even_voters(nodes), different_clocks(nodes)]);
     findings.into_iter().flatten().map(|finding| format!("{cluster} {finding}.")).collect()
+}
+
+/// Returns the advice that needs only a round of gossip.
+pub(crate) fn review_gossip(cluster: &Resource, round: &[NodeGossip]) -> Vec<String> {
+    let responses =
+        |(node, gossip): &NodeGossip| Responses { node: node.clone(), gossip: gossip.clone().ok(), info: None };
+    review(cluster, &round.iter().map(responses).collect::<Vec<_>>())
 }
 
 /// Returns the known versions of the living members, also of those that are not configured.

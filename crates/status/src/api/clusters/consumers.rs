@@ -4,11 +4,14 @@ use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
 use serde::Serialize;
-use tidegate_event::{EpisodeId, IssueEvent, Name, Severity, time};
+use tidegate_event::{EpisodeId, IssueEvent, Name, Reading, Severity, figure, time};
 use tidegate_router::ConsumerStatus;
 
-use super::{Cluster, nodes, rank};
+use super::{Cluster, facts, nodes, rank};
 use crate::monitor::Monitor;
+
+/// A subscription saves a checkpoint after this number of events, so a smaller backlog can remain for ever.
+const CHECKPOINT_EVENTS: f64 = 10.0;
 
 /// The last reported state of a projection or a persistent subscription.
 #[derive(Debug, Serialize)]
@@ -20,6 +23,11 @@ pub(crate) struct Consumer {
     pub(crate) progress: Option<f64>,
     pub(crate) connections: Option<f64>,
     pub(crate) parked: Option<f64>,
+    /// The distance from the checkpoint of a subscription to its last event, in `backlog_unit`.
+    pub(crate) backlog: Option<f64>,
+    pub(crate) backlog_unit: Option<&'static str>,
+    /// Per second.
+    pub(crate) backlog_change: Option<f64>,
     #[serde(with = "time")]
     pub(crate) at: DateTime<Utc>,
     pub(crate) current: bool,
@@ -32,6 +40,30 @@ pub(crate) struct OpenIssue {
     pub(crate) episode: EpisodeId,
     pub(crate) kind: Name,
     pub(crate) severity: Severity,
+}
+
+impl Consumer {
+    /// Returns the progress of a projection: `99.5 %`.
+    pub(crate) fn progress_text(&self) -> Option<String> {
+        // Rounds down, so that only a projection at the end of the log has 100 %.
+        let share = (self.progress? * 1_000.0).floor() / 1_000.0;
+        Some(figure::reading(&Reading::new("ratio", share, "1")))
+    }
+
+    /// Returns the backlog of a subscription: `48,000 events, growing`.
+    pub(crate) fn backlog_text(&self) -> Option<String> {
+        let amount = match (self.backlog?, self.backlog_unit?) {
+            (..CHECKPOINT_EVENTS, _) => return Some("none".to_owned()),
+            (backlog, "bytes") => figure::bytes(backlog),
+            (backlog, unit) => format!("{} {unit}", facts::count(backlog)),
+        };
+        Some(match self.backlog_change {
+            None => amount,
+            Some(0.0) => format!("{amount}, steady"),
+            Some(..0.0) => format!("{amount}, shrinking"),
+            Some(_) => format!("{amount}, growing"),
+        })
+    }
 }
 
 /// Returns the consumers, those with an issue first. `issues` are sorted by severity.
@@ -55,6 +87,9 @@ pub(super) fn list(monitor: &Monitor, cluster: &Cluster, issues: &[&IssueEvent])
             progress: status.progress,
             connections: status.connections,
             parked: status.parked,
+            backlog: status.backlog,
+            backlog_unit: status.backlog.and(Some(if status.is_backlog_in_bytes { "bytes" } else { "events" })),
+            backlog_change: status.backlog_change,
             at: status.at,
         }
     };

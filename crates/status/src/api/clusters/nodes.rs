@@ -218,6 +218,17 @@ impl Node {
         }
     }
 
+    /// Returns its state in a word or two.
+    pub(crate) fn role(&self) -> &str {
+        match (self.health, self.state.as_deref()) {
+            (Health::Dead, _) => "Dead",
+            (Health::Unreachable, _) => "Unreachable",
+            (Health::NoData, _) => "No data",
+            (_, Some("Leader")) if !self.is_leader => "No majority",
+            (_, state) => state.unwrap_or("Up"),
+        }
+    }
+
     fn without_data(name: &Name, at: DateTime<Utc>) -> Self {
         Self { name: Some(name.clone()), at, ..Self::default() }
     }

@@ -6,7 +6,7 @@ use std::io::{self, BufRead, ErrorKind};
 const INTERRUPT: u8 = 3;
 
 /// Prints a question and reads a line. Fails with `UnexpectedEof` if the user cancels.
-pub(super) fn line(question: &str) -> io::Result<Vec<u8>> {
+pub(crate) fn line(question: &str) -> io::Result<Vec<u8>> {
     eprint!("{question}\n> ");
     let mut line = Vec::new();
     let mut input = io::stdin().lock();
@@ -24,7 +24,7 @@ pub(super) fn line(question: &str) -> io::Result<Vec<u8>> {
 
 /// Like [`line`], but the terminal does not show the answer.
 #[cfg(unix)]
-pub(super) fn hidden_line(question: &str) -> io::Result<Vec<u8>> {
+pub(crate) fn hidden_line(question: &str) -> io::Result<Vec<u8>> {
     use rustix::termios::{LocalModes, OptionalActions, SpecialCodeIndex, tcgetattr, tcsetattr};
 
     let before = tcgetattr(io::stdin())?;
@@ -41,6 +41,6 @@ pub(super) fn hidden_line(question: &str) -> io::Result<Vec<u8>> {
 
 /// Skips the question, because the terminal would show the answer.
 #[cfg(not(unix))]
-pub(super) fn hidden_line(_question: &str) -> io::Result<Vec<u8>> {
+pub(crate) fn hidden_line(_question: &str) -> io::Result<Vec<u8>> {
     Ok(Vec::new())
 }

@@ -1,0 +1,39 @@
+//! The arguments of `tidegate health`.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use tidegate::base::parse_duration;
+
+use super::DEFAULT_FILE;
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct HealthArgs {
+    /// A node, such as https://node1:2113, or a connection string [default: the clusters of the configuration file]
+    #[arg(value_name = "ADDRESS")]
+    pub(crate) addresses: Vec<String>,
+    /// The configuration file
+    #[arg(short, long, value_name = "FILE", default_value = DEFAULT_FILE, conflicts_with = "addresses")]
+    pub(crate) config: PathBuf,
+    /// Only this cluster of the file; with an address, the name in the report
+    #[arg(long, value_name = "NAME")]
+    pub(crate) cluster: Option<String>,
+    /// The database user [default: admin, if there is a password]
+    #[arg(short, long, value_name = "NAME", requires = "addresses")]
+    pub(crate) user: Option<String>,
+    /// The file with the password
+    #[arg(long, value_name = "FILE", requires = "addresses")]
+    pub(crate) password_file: Option<PathBuf>,
+    /// The authority of the nodes' certificates, as a PEM file
+    #[arg(long, value_name = "FILE", requires = "addresses")]
+    pub(crate) ca_file: Option<String>,
+    /// Check whether the cluster keeps its majority without this node
+    #[arg(long, value_name = "NODE")]
+    pub(crate) ok_to_stop: Option<String>,
+    /// Repeat that check until the node may stop, at most for this time, such as 10m
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration, requires = "ok_to_stop")]
+    pub(crate) wait: Option<Duration>,
+    /// Print JSON, one line for each cluster
+    #[arg(long)]
+    pub(crate) json: bool,
+}

@@ -1,0 +1,109 @@
+//! `tidegate health`: runs the detectors for some seconds, and prints the report of each cluster.
+
+mod address;
+mod ok_to_stop;
+
+use std::time::Duration;
+
+use futures::future::{join, join_all};
+use tidegate::config::{Config, Plan, Registry};
+use tidegate::router::{Handle, Router};
+use tidegate::sources::kurrentdb::KurrentDb;
+use tidegate::status::HealthReport;
+use tokio::time::{sleep, timeout};
+
+use crate::args::HealthArgs;
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::program::PROGRAM;
+use crate::report::print;
+
+/// Enough for two rounds of gossip, even if a node does not respond.
+const DURATION: Duration = Duration::from_secs(11);
+
+pub(crate) async fn run(args: HealthArgs, context: &Context) -> Result<String, Failure> {
+    let read = if args.addresses.is_empty() { read_file } else { address::read };
+    let (plan, clusters) = read(&args, &context.registry)?;
+    if let Some(node) = &args.ok_to_stop {
+        let [cluster] = clusters.as_slice() else {
+            return Err(Failure::Usage(format!("choose one of the clusters with --cluster: {}", names(&clusters))));
+        };
+        return ok_to_stop::run(cluster, node, &args, &context.screen).await;
+    }
+    if context.screen.is_message_terminal() {
+        context.screen.print(format!("Measuring for {} s…\n", DURATION.as_secs()));
+    }
+    let mut reports = measure(plan, &clusters).await?;
+    reports.sort_by_key(HealthReport::is_healthy);
+    print(&describe(&reports, &args)?)?;
+    if reports.iter().all(HealthReport::is_healthy) { Ok(String::new()) } else { Err(Failure::Reported) }
+}
+
+/// Returns the plan of the file, and the selected clusters.
+fn read_file(args: &HealthArgs, registry: &Registry) -> Result<(Plan, Vec<KurrentDb>), Failure> {
+    let file = args.config.display();
+    let advice = format!("name a node instead: {PROGRAM} health https://node1:2113");
+    if args.config.try_exists().is_ok_and(|exists| !exists) {
+        return Err(Failure::Usage(format!("{file} does not exist; {advice}")));
+    }
+    // The report needs no secret of an integration.
+    let plan =
+        Config::read(&args.config).and_then(|config| config.build_degraded(registry)).map_err(Failure::Config)?;
+    let mut clusters = clusters_of(&plan);
+    if clusters.is_empty() {
+        return Err(Failure::Usage(format!("{file} has no source of type kurrentdb; {advice}")));
+    }
+    if let Some(selected) = &args.cluster {
+        let all = names(&clusters);
+        clusters.retain(|cluster| name(cluster) == selected);
+        if clusters.is_empty() {
+            return Err(Failure::Usage(format!("unknown cluster {selected:?}; {file} has {all}")));
+        }
+    }
+    Ok((plan, clusters))
+}
+
+fn clusters_of(plan: &Plan) -> Vec<KurrentDb> {
+    plan.sources().iter().filter_map(|source| source.kurrentdb().cloned()).collect()
+}
+
+fn name(cluster: &KurrentDb) -> &str {
+    cluster.cluster().cluster.as_deref().unwrap_or_default()
+}
+
+fn names(clusters: &[KurrentDb]) -> String {
+    clusters.iter().map(name).collect::<Vec<_>>().join(", ")
+}
+
+/// Runs a router that has no integrations, and keeps its state in memory.
+async fn measure(mut plan: Plan, clusters: &[KurrentDb]) -> Result<Vec<HealthReport>, Failure> {
+    let mut router = Router::builder().with_enabled_kinds(plan.enabled_kinds()).with_detectors(plan.take_detectors());
+    for cluster in clusters {
+        router = router.with_polled_source(cluster.clone().for_short_run(), cluster.resources());
+    }
+    let router = router.build().map_err(|error| Failure::failed(&error))?;
+    let handle = router.handle();
+    let reports = async {
+        let reports = join_all(clusters.iter().map(|cluster| report(cluster, &handle))).await;
+        handle.stop();
+        reports
+    };
+    let (ended, reports) = join(router.run(), reports).await;
+    ended.map_err(|error| Failure::failed(&error))?;
+    reports.into_iter().collect()
+}
+
+async fn report(cluster: &KurrentDb, handle: &Handle) -> Result<HealthReport, Failure> {
+    let (inspection, ()) = join(timeout(DURATION, cluster.inspect()), sleep(DURATION)).await;
+    let advice = inspection.unwrap_or_default().advice;
+    HealthReport::read(handle.clone(), name(cluster), &advice).await.map_err(Failure::Failed)
+}
+
+fn describe(reports: &[HealthReport], args: &HealthArgs) -> Result<String, Failure> {
+    if args.json {
+        let lines = reports.iter().map(|report| serde_json::to_string(report).map(|line| line + "\n"));
+        return lines.collect::<Result<_, _>>().map_err(|error| Failure::failed(&error));
+    }
+    let text = reports.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n");
+    Ok(if args.addresses.is_empty() { text } else { address::with_flags(&text) })
+}

@@ -1,0 +1,120 @@
+//! The cluster at the addresses on the command line, with the default detectors.
+
+use std::io::{self, IsTerminal};
+
+use serde_json::json;
+use tidegate::base::Secret;
+use tidegate::config::{Config, ConfigErrors, Plan, Registry};
+use tidegate::sources::kurrentdb::KurrentDb;
+
+use crate::args::HealthArgs;
+use crate::failure::Failure;
+use crate::prompt;
+
+const PASSWORD_VARIABLE: &str = "TIDEGATE_PASSWORD";
+
+/// A URL or a connection string.
+struct Address<'a> {
+    scheme: &'a str,
+    /// The user, and after `:` the password.
+    login: Option<&'a str>,
+    rest: &'a str,
+}
+
+impl<'a> Address<'a> {
+    fn parse(text: &'a str) -> Self {
+        let (scheme, rest) = text.split_once("://").unwrap_or(("https", text));
+        let (login, rest) = rest.rsplit_once('@').map_or((None, rest), |(login, rest)| (Some(login), rest));
+        Self { scheme, login, rest }
+    }
+
+    fn has_password(&self) -> bool {
+        self.login.is_some_and(|login| login.contains(':'))
+    }
+
+    fn uses_tls(&self) -> bool {
+        !self.scheme.eq_ignore_ascii_case("http") && !self.rest.to_ascii_lowercase().contains("tls=false")
+    }
+
+    fn first_host(&self) -> &str {
+        self.rest.split([',', '/', '?']).next().unwrap_or_default()
+    }
+
+    /// Returns the value for `nodes`, which accepts no user without a password.
+    fn for_file(&self) -> String {
+        let login = self.login.filter(|_| self.has_password()).map(|login| format!("{login}@"));
+        format!("{}://{}{}", self.scheme, login.unwrap_or_default(), self.rest)
+    }
+}
+
+pub(super) fn read(args: &HealthArgs, registry: &Registry) -> Result<(Plan, Vec<KurrentDb>), Failure> {
+    let addresses: Vec<Address<'_>> = args.addresses.iter().map(|text| Address::parse(text)).collect();
+    let config = Config::parse("the command line", file(args, &addresses));
+    let plan = config.and_then(|config| config.build(registry)).map_err(|errors| usage(&errors))?;
+    let mut clusters = super::clusters_of(&plan);
+    if let Some((user, password)) = login(args, &addresses)? {
+        password.reveal().map_err(|error| Failure::Usage(format!("cannot use the password: {error}")))?;
+        clusters = clusters.into_iter().map(|cluster| cluster.with_login(user.clone(), password.clone())).collect();
+    }
+    Ok((plan, clusters))
+}
+
+/// Replaces the keys of the file in a text by their flags.
+pub(super) fn with_flags(text: &str) -> String {
+    text.replace("`ca_file`", "--ca-file")
+        .replace("set `credentials`", "set --user")
+        .replace("`credentials`", "credentials")
+}
+
+/// Returns the equivalent configuration file. A file needs an integration, which the command does not use.
+fn file(args: &HealthArgs, addresses: &[Address<'_>]) -> String {
+    let cluster = json!(args.cluster.as_deref().or(addresses.first().map(Address::first_host)));
+    let nodes = json!(addresses.iter().map(Address::for_file).collect::<Vec<_>>());
+    let authority = args.ca_file.as_ref().map(|file| format!("ca_file = {}", json!(file))).unwrap_or_default();
+    // Several addresses are the complete list, such as forwarded ports.
+    let discover = addresses.len() == 1;
+    format!(
+        "[[integration]]\nname = 'unused'\nsink = 'console'\n\
+         [[source]]\ntype = 'kurrentdb'\nname = 'kurrentdb'\ncluster = {cluster}\nnodes = {nodes}\ndiscover = {discover}\n{authority}"
+    )
+}
+
+fn usage(errors: &ConfigErrors) -> Failure {
+    let message = errors.iter().next().map_or("", |error| error.message());
+    // The message ends with the name of the table in parentheses.
+    Failure::Usage(with_flags(message.rsplit_once(" (").map_or(message, |(message, _)| message)))
+}
+
+/// Returns the user and the password, unless the address has both or none is needed.
+fn login(args: &HealthArgs, addresses: &[Address<'_>]) -> Result<Option<(String, Secret)>, Failure> {
+    if addresses.iter().any(Address::has_password) {
+        let has_flags = args.user.is_some() || args.password_file.is_some();
+        let conflict = "the address has a user and a password; remove them, or --user and --password-file";
+        return if has_flags { Err(Failure::Usage(conflict.to_owned())) } else { Ok(None) };
+    }
+    let user = args.user.clone().or_else(|| addresses.iter().find_map(|address| address.login).map(str::to_owned));
+    let variable = || std::env::var_os(PASSWORD_VARIABLE).map(|_| Secret::from_env(PASSWORD_VARIABLE));
+    if let Some(password) = args.password_file.as_ref().map(Secret::from_file).or_else(variable) {
+        return Ok(Some((user.unwrap_or_else(|| "admin".to_owned()), password)));
+    }
+    let user = match (user, io::stdin().is_terminal()) {
+        (Some(user), true) => user,
+        (Some(_), false) => {
+            return Err(Failure::Usage(format!(
+                "the password is missing; use --password-file or set {PASSWORD_VARIABLE}"
+            )));
+        }
+        (None, true) if addresses.iter().any(Address::uses_tls) => answer(prompt::line("Database user (empty: none)"))?,
+        (None, _) => String::new(),
+    };
+    if user.is_empty() {
+        return Ok(None);
+    }
+    let password = answer(prompt::hidden_line(&format!("Password of {user} (not shown)")))?;
+    Ok(Some((user, Secret::literal(password))))
+}
+
+fn answer(line: io::Result<Vec<u8>>) -> Result<String, Failure> {
+    let line = line.map_err(|_| Failure::Failed("cancelled".to_owned()))?;
+    Ok(String::from_utf8_lossy(&line).trim_end_matches(['\r', '\n']).to_owned())
+}

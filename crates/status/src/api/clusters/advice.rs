@@ -1,0 +1,84 @@
+//! Advice on a cluster. It opens no issue. The limits are those of Kurrent's best practices.
+
+use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_event::text;
+use tidegate_router::ClusterFigures;
+
+use super::Consumer;
+
+const HIGH_CPU: f64 = 0.8;
+const LOW_CACHE_HITS: f64 = 0.8;
+const SCAVENGE_INTERVAL: TimeDelta = TimeDelta::days(30);
+/// A volume gets advice this number of days before it is full.
+const FULL_WITHIN: f64 = 30.0;
+
+pub(super) fn list(figures: &ClusterFigures, projections: &[Consumer], now: DateTime<Utc>) -> Vec<String> {
+    let own = [filling_volume(figures), cpu(figures), cache(figures), scavenge(figures, now), stopped(projections)];
+    figures.advice.iter().map(|advice| sentence(advice)).chain(own.into_iter().flatten()).collect()
+}
+
+/// Capitalizes the advice of a source.
+pub(crate) fn sentence(advice: &str) -> String {
+    let mut letters = advice.chars();
+    letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
+}
+
+fn filling_volume(figures: &ClusterFigures) -> Option<String> {
+    let days = super::facts::days_until_full(figures).filter(|days| *days < FULL_WITHIN)?;
+    Some(format!("At its recent growth, a volume is full in {}. Enlarge it, or scavenge.", super::facts::days(days)))
+}
+
+fn cpu(figures: &ClusterFigures) -> Option<String> {
+    let percent = figures.cpu_usage.filter(|usage| *usage > HIGH_CPU)? * 100.0;
+    Some(format!("A node uses {percent:.0} % of its CPU. If it stays above 80 %, add cores."))
+}
+
+fn cache(figures: &ClusterFigures) -> Option<String> {
+    let percent = figures.stream_cache_hits.filter(|hits| *hits < LOW_CACHE_HITS)? * 100.0;
+    Some(format!(
+        "The leader's stream cache has {percent:.0} % hits. If it stays below 80 %, raise StreamInfoCacheCapacity."
+    ))
+}
+
+fn scavenge(figures: &ClusterFigures, now: DateTime<Utc>) -> Option<String> {
+    let age = now - figures.last_scavenge_at.or(figures.watched_since)?;
+    let remedy = "Deleted and expired events keep their space until one runs.";
+    (age > SCAVENGE_INTERVAL).then(|| format!("tidegate has seen no scavenge for {} days. {remedy}", age.num_days()))
+}
+
+/// The server's own projections are left out, because they are stopped by default.
+fn stopped(projections: &[Consumer]) -> Option<String> {
+    let stopped = projections.iter().filter(|one| one.current && one.state.as_deref() == Some("Stopped"));
+    let names: Vec<&str> = stopped.map(|one| &*one.name).filter(|name| !name.starts_with('$')).collect();
+    let list = text::line(&names.join(", "), 200);
+    (!names.is_empty())
+        .then(|| format!("Stopped projections: {list}. Enable them, or delete those that you do not need."))
+}
+
+#[cfg(test)]
+mod tests {
+    use tidegate_router::VolumeFigures;
+
+    use super::*;
+
+    fn advice(cpu: f64, hits: f64, days_until_full: f64, days_without_scavenge: i64) -> Vec<String> {
+        let mut volume = VolumeFigures::default();
+        volume.current = true;
+        volume.days_until_full = Some(days_until_full);
+        let mut figures = ClusterFigures::default();
+        figures.volumes = vec![volume];
+        figures.cpu_usage = Some(cpu);
+        figures.stream_cache_hits = Some(hits);
+        figures.watched_since = Some(DateTime::UNIX_EPOCH);
+        list(&figures, &[], DateTime::UNIX_EPOCH + TimeDelta::days(days_without_scavenge))
+    }
+
+    #[test]
+    fn each_figure_gets_advice_beyond_its_limit() {
+        assert_eq!(advice(0.8, 0.8, 30.0, 30), [""; 0]);
+        let all = advice(0.9, 0.7, 12.5, 31).join("\n");
+        for part in ["full in 12 days", "90 % of its CPU", "70 % hits", "no scavenge for 31 days"] {
+            assert!(all.contains(part), "{all}");
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! The figures of a cluster in words, for the list of clusters, the page of each, and `tidegate health`.
+
+use chrono::{DateTime, Utc};
+use tidegate_event::figure::bytes;
+use tidegate_router::ClusterFigures;
+
+/// A figure with its title.
+pub(crate) struct Fact {
+    pub(crate) title: &'static str,
+    pub(crate) text: String,
+}
+
+/// Returns the figures that are known.
+pub(crate) fn list(figures: &ClusterFigures, now: DateTime<Utc>) -> Vec<Fact> {
+    let all = [
+        ("Writes", writes(figures)),
+        ("Log growth", figures.bytes_per_day.map(growth)),
+        ("Least free space", free_space(figures)),
+        ("Certificate", figures.certificate_expires_at.map(|at| expiry(at, now))),
+        ("License", figures.license_expires_at.map(|at| expiry(at, now))),
+        ("Last scavenge", scavenge(figures, now)),
+    ];
+    all.into_iter().filter_map(|(title, text)| Some(Fact { title, text: text? })).collect()
+}
+
+/// Formats a whole number: `48,000`.
+pub(crate) fn count(value: f64) -> String {
+    let mut digits = format!("{:.0}", value.abs());
+    for position in (1..digits.len()).rev().skip(2).step_by(3) {
+        digits.insert(position, ',');
+    }
+    digits
+}
+
+/// Formats a number of days, rounded down.
+pub(crate) fn days(days: f64) -> String {
+    match days {
+        ..1.0 => "less than a day".to_owned(),
+        ..2.0 => "1 day".to_owned(),
+        ..3_650.0 => format!("{} days", count(days.floor())),
+        _ => "more than 10 years".to_owned(),
+    }
+}
+
+pub(crate) fn growth(bytes_per_day: f64) -> String {
+    format!("{}{} a day", if bytes_per_day < 0.0 { "−" } else { "" }, bytes(bytes_per_day.abs().round()))
+}
+
+/// Returns the days until the first volume is full.
+pub(super) fn days_until_full(figures: &ClusterFigures) -> Option<f64> {
+    figures.volumes.iter().filter(|volume| volume.current).filter_map(|volume| volume.days_until_full).reduce(f64::min)
+}
+
+fn writes(figures: &ClusterFigures) -> Option<String> {
+    let events = figures
+        .events_per_second
+        .map(|rate| if rate > 0.0 && rate < 10.0 { format!("{rate:.1}") } else { count(rate) });
+    let events = events.map(|rate| format!("{rate} events/s"));
+    let size = figures.bytes_per_second.map(|rate| format!("{}/s", bytes(rate.round())));
+    events.into_iter().chain(size).reduce(|events, size| format!("{events}, {size}"))
+}
+
+fn free_space(figures: &ClusterFigures) -> Option<String> {
+    let least = figures.volumes.iter().filter(|volume| volume.current).map(|volume| volume.free).reduce(f64::min)?;
+    let forecast = days_until_full(figures).map(|left| format!(", a volume is full in {}", days(left)));
+    Some(bytes(least) + &forecast.unwrap_or_default())
+}
+
+fn expiry(at: DateTime<Utc>, now: DateTime<Utc>) -> String {
+    if at <= now {
+        return format!("expired on {}", at.date_naive());
+    }
+    format!("until {} ({})", at.date_naive(), days((at - now).num_days() as f64))
+}
+
+fn scavenge(figures: &ClusterFigures, now: DateTime<Utc>) -> Option<String> {
+    if let Some(at) = figures.last_scavenge_at {
+        return Some(at.date_naive().to_string());
+    }
+    let since = figures.watched_since.filter(|since| (now - *since).num_minutes() >= 1)?;
+    Some(format!("none seen since {}", since.date_naive()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_are_grouped_and_days_are_rounded_down() {
+        assert_eq!([0.0, 999.0, 1e3, 48e3, 1_234_567.0].map(count), ["0", "999", "1,000", "48,000", "1,234,567"]);
+        assert_eq!([0.9, 1.9, 2.9, 1e9].map(days), ["less than a day", "1 day", "2 days", "more than 10 years"]);
+    }
+}

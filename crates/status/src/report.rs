@@ -1,0 +1,174 @@
+//! The health report as the text of `tidegate health`.
+
+use std::fmt::{self, Formatter};
+
+use chrono::{DateTime, Utc};
+use serde::Serialize;
+use tidegate_event::figure::{self, bytes};
+use tidegate_event::internal::Kind;
+use tidegate_event::{Name, Reading, text};
+use tidegate_router::Handle;
+
+use crate::StatusPage;
+use crate::api::clusters::{self, Consumer, Details, Node, Problem, State, advice, facts};
+use crate::monitor::Monitor;
+
+/// The most entries of a section, so that the report fits on a screen.
+const ENTRIES: usize = 5;
+const LINE_BYTES: usize = 1_000;
+const NO_LOGS: &str = "This command reads no logs.";
+const NO_HISTORY: &str =
+    "Trends and earlier events, such as a disk that fills or a restart. They need a running agent.";
+
+/// The report on a cluster that a router has polled for some seconds.
+#[derive(Debug, Serialize)]
+pub struct HealthReport {
+    #[serde(flatten)]
+    details: Details,
+    #[serde(skip)]
+    now: DateTime<Utc>,
+}
+
+impl HealthReport {
+    /// Reads the report, and adds the advice of an inspection.
+    ///
+    /// # Errors
+    /// If the router has stopped, or has no data of this cluster.
+    pub async fn read(handle: Handle, cluster: &str, further_advice: &[String]) -> Result<Self, String> {
+        let monitor = Monitor::new(handle, StatusPage::new(), None);
+        let found = clusters::find(&monitor, Some(cluster.into())).await;
+        let mut details = found.map_err(|_| format!("no data of cluster {cluster:?} has arrived in time"))?;
+        for sentence in further_advice.iter().map(|text| advice::sentence(text)) {
+            if !details.advice.contains(&sentence) {
+                details.advice.push(sentence);
+            }
+        }
+        let needs_log = |kind: &Name| Kind::named(kind).is_some_and(Kind::needs_log);
+        for line in details.not_watched.iter_mut().filter(|line| line.kinds.iter().all(needs_log)) {
+            NO_LOGS.clone_into(&mut line.reason);
+            line.fix.clear();
+        }
+        Ok(Self { details, now: monitor.now() })
+    }
+
+    /// Returns whether the cluster has no problem, and no data is missing.
+    pub fn is_healthy(&self) -> bool {
+        self.details.verdict.state == State::Healthy
+    }
+
+    fn write_problems(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let Details { verdict, problems, .. } = &self.details;
+        writeln!(f, "{}", line(&verdict.text))?;
+        for (number, Problem { severity, summary, pending, cause, remedy, .. }) in
+            problems.iter().take(ENTRIES).enumerate()
+        {
+            writeln!(f, "  {severity}{}: {}", if *pending { ", pending" } else { "" }, line(summary))?;
+            for detail in cause.as_deref().into_iter().chain(remedy.as_deref()).filter(|_| number == 0) {
+                writeln!(f, "    {}", line(detail))?;
+            }
+        }
+        write_rest(f, verdict.problems)?;
+        if problems.iter().take(ENTRIES).any(|problem| problem.pending) {
+            writeln!(f, "  A pending problem exists now, and opens an issue if it lasts.")?;
+        }
+        Ok(())
+    }
+
+    fn write_nodes(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let mut rows = vec![["Node", "Role", "Version", "Lag", "Memory", "Free space"].map(str::to_owned)];
+        rows.extend(self.details.cluster.nodes.iter().map(|node| self.row(node)));
+        let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or_default();
+        for row in &rows {
+            let cells: Vec<String> =
+                row.iter().enumerate().map(|(column, cell)| format!("{cell:0$}", width(column))).collect();
+            writeln!(f, "{}", cells.join("  ").trim_end())?;
+        }
+        Ok(())
+    }
+
+    fn row(&self, node: &Node) -> [String; 6] {
+        let reading = |metric: &str| {
+            let sample = &node.readings.iter().find(|latest| latest.current && *latest.sample.name == *metric)?.sample;
+            Some(figure::reading(&Reading::new(metric, sample.value(), sample.unit.clone())))
+        };
+        let volumes = self.details.figures.volumes.iter().filter(|volume| volume.current && volume.node == node.name);
+        let fullest = volumes.min_by(|a, b| (a.free / a.size).total_cmp(&(b.free / b.size)));
+        let cells = [
+            node.name.as_deref().map(str::to_owned),
+            Some(node.role().to_owned()),
+            node.version.as_deref().map(str::to_owned),
+            reading("tidegate.replication_lag"),
+            reading("tidegate.memory_usage"),
+            fullest.map(|volume| format!("{} of {}", bytes(volume.free), bytes(volume.size))),
+        ];
+        cells.map(|cell| line(cell.as_deref().unwrap_or("-")))
+    }
+}
+
+impl fmt::Display for HealthReport {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let Details { cluster, figures, projections, subscriptions, advice, not_watched, .. } = &self.details;
+        self.write_problems(f)?;
+        writeln!(f)?;
+        self.write_nodes(f)?;
+        writeln!(f)?;
+        for fact in facts::list(figures, self.now) {
+            writeln!(f, "{}: {}", fact.title, fact.text)?;
+        }
+        for (title, consumers) in [("Projections", projections), ("Subscriptions", subscriptions)] {
+            if !consumers.is_empty() {
+                writeln!(f, "{title}: {}", consumers.len())?;
+                write_entries(f, &consumers.iter().filter_map(attention).collect::<Vec<_>>())?;
+            }
+        }
+        if !advice.is_empty() {
+            writeln!(f, "Advice:")?;
+            write_entries(f, advice)?;
+        }
+        let errors =
+            cluster.nodes.iter().filter_map(|node| Some(format!("{}: {}", node.name.as_ref()?, node.error.as_ref()?)));
+        let kinds = not_watched.iter().map(|line| format!("{}. {} {}", line.subject(), line.reason, line.fix));
+        writeln!(f, "Not checked:")?;
+        write_entries(f, &errors.chain(kinds).collect::<Vec<_>>())?;
+        writeln!(f, "  {NO_HISTORY}")
+    }
+}
+
+/// Describes a consumer that needs attention.
+fn attention(consumer: &Consumer) -> Option<String> {
+    // By default, a busy subscription saves a checkpoint every 1,000 events.
+    let usual_backlog = if consumer.backlog_unit == Some("bytes") { 1e6 } else { 1e3 };
+    let is_running = consumer.state.as_deref() == Some("Running");
+    let findings = [
+        consumer.state.as_deref().filter(|state| *state == "Faulted").map(str::to_lowercase),
+        consumer
+            .progress_text()
+            .filter(|_| is_running && consumer.progress < Some(0.99))
+            .map(|share| format!("at {share}")),
+        consumer
+            .backlog_text()
+            .filter(|_| consumer.backlog > Some(usual_backlog))
+            .map(|backlog| format!("backlog {backlog}")),
+        (consumer.connections == Some(0.0)).then(|| "no consumer".to_owned()),
+        consumer.parked.filter(|parked| *parked > 0.0).map(|parked| format!("{} parked", facts::count(parked))),
+    ];
+    let findings: Vec<String> = findings.into_iter().flatten().collect();
+    let stream = consumer.stream.as_ref().map(|stream| format!(" on {stream}")).unwrap_or_default();
+    (!findings.is_empty()).then(|| format!("{}{stream}: {}", consumer.name, findings.join("; ")))
+}
+
+fn write_entries(f: &mut Formatter<'_>, entries: &[String]) -> fmt::Result {
+    for entry in entries.iter().take(ENTRIES) {
+        writeln!(f, "  {}", line(entry))?;
+    }
+    write_rest(f, entries.len())
+}
+
+fn write_rest(f: &mut Formatter<'_>, total: usize) -> fmt::Result {
+    if total > ENTRIES { writeln!(f, "  and {} more; see --json", total - ENTRIES) } else { Ok(()) }
+}
+
+/// Makes a text from a node safe for a terminal.
+fn line(words: &str) -> String {
+    text::line(words.trim_end(), LINE_BYTES)
+}
