@@ -140,7 +140,7 @@ impl<'a> Run<'a> {
             self.ratios.observe(&signal, &mut samples);
             match signal {
                 Signal::Event(Event::Metric(sample)) if !matches!(&*sample.name, ADVICE | PLATFORM | SUPPLY) => {
-                    samples.push(sample)
+                    samples.push(sample);
                 }
                 Signal::Views(_) => self.awaits_gossip = false,
                 Signal::Gap { resource, why } => {

@@ -76,7 +76,7 @@ fn expand_connections(section: &Section<'_>, keys: &mut KurrentDbKeys) -> Result
         keys.ca_file = keys.ca_file.take().or(files.0);
         keys.client_certificate = keys.client_certificate.take().or(files.1);
         keys.client_key = keys.client_key.take().or(files.2);
-        if connection.trusts_any_certificate() && keys.ca_file.is_none() {
+        if connection.trusts_any_certificate() && keys.ca_file.is_none() && !section.has("ca_file") {
             let problem = "`tlsVerifyCert=false` is not supported; set `ca_file` to the authority of the certificates";
             return Err(section.refuse_at("nodes", problem));
         }

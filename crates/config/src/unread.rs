@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_detect::internal::{COVERAGE_LOST, LINES, SUBSYSTEM_PART};
 use tidegate_detect::{BlindSpot, Condition, Detector, Finding, Inputs, PendingIssue, RuleStatus};
 use tidegate_event::internal::{Kind, NOT_MEASURED, Need};
@@ -115,6 +115,10 @@ impl Detector for Limited {
 
     fn pending(&self, cluster: &Resource) -> Vec<PendingIssue> {
         self.detector.pending(cluster)
+    }
+
+    fn step_clock(&mut self, step: TimeDelta) {
+        self.detector.step_clock(step);
     }
 
     fn blind_spot(&self) -> Option<BlindSpot> {

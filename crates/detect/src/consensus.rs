@@ -390,6 +390,7 @@ impl Detector for ClusterConsensus {
         let mut found: Vec<_> =
             faults.filter_map(|(subject, streak)| Some((subject.clone(), streak.summary.clone()?))).collect();
         found.extend(self.clusters.without_issue(cluster).flat_map(|(_, history)| history.stalls.clone()));
+        found.retain(|(subject, _)| !self.subjects.get(subject).is_some_and(Tracked::is_open));
         let pending = |(subject, summary)| PendingIssue::new(subject, self.settings.common.severity, summary);
         found.into_iter().map(pending).collect()
     }

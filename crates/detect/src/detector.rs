@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::{IssueEvent, IssueKey, Name, Reading, Resource, Severity, Signal};
 
 use crate::{BlindSpot, Inputs, PendingIssue, RuleStatus};
@@ -62,6 +62,12 @@ pub trait Detector: Send {
         let _ = (saved, pause);
     }
 
+    /// Processes a step of the machine's clock, before the first tick with the new time.
+    #[doc(hidden)]
+    fn step_clock(&mut self, step: TimeDelta) {
+        let _ = step;
+    }
+
     /// Drops the state of an issue that a person has closed, so that it opens again only if the problem is measured again.
     fn forget_issue(&mut self, issue: &IssueEvent) {
         let _ = issue;
@@ -88,6 +94,10 @@ impl<T: Detector + ?Sized> Detector for Box<T> {
 
     fn pending(&self, cluster: &Resource) -> Vec<PendingIssue> {
         (**self).pending(cluster)
+    }
+
+    fn step_clock(&mut self, step: TimeDelta) {
+        (**self).step_clock(step);
     }
 
     fn blind_spot(&self) -> Option<BlindSpot> {

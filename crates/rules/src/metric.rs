@@ -3,7 +3,7 @@
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_detect::internal::{Subject, Tracker, to_ms};
 use tidegate_detect::{BlindSpot, Detector, Finding, Inputs, RuleStatus, SeriesState, SeriesStatus};
 use tidegate_event::internal::{METRIC_LABEL, SERIES_ENDED};
@@ -41,8 +41,6 @@ pub use query::Query;
 /// The time for the rest of a response to arrive, in milliseconds.
 const SETTLE: i64 = 1_000;
 
-/// A tick that is later than expected by more than this many milliseconds follows a step of the clock or a freeze.
-const LATE_TICK: i64 = 60_000;
 /// The most vanished series in addition to `max_series`. Those with an issue stay until it closes.
 const MAX_VANISHED: usize = 100_000;
 
@@ -72,8 +70,6 @@ pub struct MetricRule {
     may_have_progress: AtomicBool,
     /// The time of the first tick.
     started_at: Option<i64>,
-    /// The time between the last two ticks. It grows while `test-rule` plays a long silence.
-    tick_interval: i64,
     /// The ratios that wait for more samples.
     waiting: Vec<u64>,
     /// The series that a rule for absent series has added since the last tick.
@@ -107,7 +103,6 @@ impl MetricRule {
             missing: Missing::default(),
             may_have_progress: AtomicBool::new(true),
             started_at: None,
-            tick_interval: 0,
             waiting: Vec::new(),
             new_series: Vec::new(),
         }
@@ -163,20 +158,6 @@ impl MetricRule {
         })?;
         self.series.check_at(received.saturating_add(self.settings.close_absent?));
         Some(())
-    }
-
-    /// Leaves the time before a late tick out of the silence, because a slow source has had no chance to send a sample.
-    fn skip_clock_step(&mut self, now: i64) {
-        let elapsed = self.series.now().map_or(0, |last| (now - last).max(0));
-        let expected = std::mem::replace(&mut self.tick_interval, elapsed);
-        if elapsed <= 2 * expected + LATE_TICK {
-            return;
-        }
-        self.missing.restore(self.missing.since().map(|since| since + elapsed));
-        let ids: Vec<u64> = self.series.iter().map(|(id, _)| *id).collect();
-        for id in ids {
-            self.series.update(&id, |series| series.skip_silence(elapsed));
-        }
     }
 
     /// Evaluates the ratios whose samples have had time to arrive.
@@ -236,10 +217,19 @@ impl Detector for MetricRule {
         self.series.close_uncovered(at, findings);
         self.settle(now, findings);
         self.remove_relabelled();
-        self.skip_clock_step(now);
         self.series.tick(at, findings, |_, series, _, findings| series.check(&self.settings, now, findings));
         findings.extend(self.missing.tick(&self.settings, !self.series.is_empty(), now));
         findings.extend(self.overflow.tick(&self.settings, now));
+    }
+
+    /// Leaves a step forward out of the silence, because a slow source has had no chance to send a sample.
+    fn step_clock(&mut self, step: TimeDelta) {
+        let skipped = step.num_milliseconds().max(0);
+        self.missing.restore(self.missing.since().map(|since| since + skipped));
+        let ids: Vec<u64> = self.series.iter().map(|(id, _)| *id).collect();
+        for id in ids {
+            self.series.update(&id, |series| series.skip_silence(skipped));
+        }
     }
 
     fn blind_spot(&self) -> Option<BlindSpot> {

@@ -97,6 +97,10 @@ impl<D: Detector> Detector for Accelerated<D> {
         self.detector.pending(cluster)
     }
 
+    fn step_clock(&mut self, step: TimeDelta) {
+        self.detector.step_clock(step);
+    }
+
     fn blind_spot(&self) -> Option<BlindSpot> {
         self.detector.blind_spot()
     }

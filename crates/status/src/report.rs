@@ -15,7 +15,7 @@ use crate::monitor::Monitor;
 
 /// The most entries of a section, so that the report fits on a screen.
 const ENTRIES: usize = 5;
-const LINE_BYTES: usize = 1_000;
+const LINE_LENGTH: usize = 1_000;
 const NO_LOGS: &str = "This command reads no logs.";
 const NO_HISTORY: &str =
     "Trends and earlier events, such as a disk that fills or a restart. They need a running agent.";
@@ -170,5 +170,5 @@ fn write_rest(f: &mut Formatter<'_>, total: usize) -> fmt::Result {
 
 /// Makes a text from a node safe for a terminal.
 fn line(words: &str) -> String {
-    text::line(words.trim_end(), LINE_BYTES)
+    text::line(words.trim_end(), LINE_LENGTH)
 }

@@ -42,7 +42,7 @@ async fn created_integration_delivers_until_it_is_deleted() {
     let site = Site::new(
         "[status]\nlisten = \"127.0.0.1:0\"\n[intake]\ntoken = { file = \"intake-token\" }\n\
          [[source]]\ntype = \"host\"\ninterval = \"1s\"\n\
-         [detector.memory-usage]\nopen = { above = 0.000001 }\ncritical = 1.0\n\
+         [detector.memory-usage]\nopen = { above = 0.000001 }\ncritical = 1.0\n[detector.core-load]\nenabled = false\n\
          [[integration]]\nname = \"print\"\nsink = \"console\"\n",
     );
     site.write("intake-token", "t0ken");

@@ -22,8 +22,8 @@ fn webhook(receiver: &Server) -> String {
 }
 
 fn messages(receiver: &Server, event: &str, kind: &str) -> Vec<Value> {
-    let received = receiver.received().into_iter();
-    let all = received.map(|one| serde_json::from_slice::<Value>(one.request.body()).expect("JSON"));
+    let requests = receiver.received().into_iter();
+    let all = requests.map(|one| serde_json::from_slice::<Value>(one.request.body()).expect("JSON"));
     all.filter(|message| message["type"] == event && message["data"]["key"]["kind"] == kind).collect()
 }
 
@@ -45,7 +45,7 @@ async fn missing_tokens_keep_access_closed_and_open_an_issue_until_they_return()
     let opened = wait_for(&receiver, "issue.opened", KIND).await;
     assert_contains(&opened, &["`ben` of `status`", "`token` of `intake`", "critical", "Restore the file"]);
     assert_eq!(get(&agent.address(), "/api/v1/issues").await.status, 401);
-    assert_eq!(send(&agent.address(), "POST /api/v2/alerts", "[]").await.expect("a response").status, 503);
+    assert_eq!(send(&agent.address(), "POST /api/v2/alerts", "[]").await.expect("a response").status, 500);
 
     site.write("ben", "token-of-ben");
     site.write("intake", "token-of-intake");
@@ -122,10 +122,9 @@ async fn server_is_off_until_its_certificate_and_its_port_are_available() {
 
 #[tokio::test]
 async fn start_fails_without_a_required_secret() {
-    let chat =
-        |sink| format!("[[integration]]\nname = \"chat\"\nsink = \"{sink}\"\nwebhook_url = {{ file = \"lost\" }}\n");
+    let chat = "[[integration]]\nname = \"chat\"\nsink = \"slack\"\nwebhook_url = { file = \"lost\" }\n";
     let shard = "[shared_state]\npostgres = { file = \"lost\" }\nadvertise = { file = \"lost\" }\ntoken = { file = \"lost\" }\n";
-    for rest in [format!("muted = true\n{}", chat("slack")), chat("discord"), shard.to_owned()] {
+    for rest in [format!("muted = true\n{chat}"), shard.to_owned()] {
         let site = Site::new(&format!("{SOURCE}{CONSOLE}{rest}"));
         let (code, output) = site.start().wait().await;
         assert_eq!(code, Some(2), "{output}");

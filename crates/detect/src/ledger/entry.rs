@@ -55,6 +55,10 @@ impl Entry {
         // The start of an alert is by the clock of its sender.
         let own_step = if self.last.key.origin() == Origin::Own { step } else { TimeDelta::zero() };
         self.last.opened_at = time::truncate(self.last.opened_at + own_step).min(self.last.at);
+        if let Some(mut given) = self.last.acknowledgement().cloned() {
+            given.at = time::truncate(given.at + step);
+            self.last = self.last.clone().with_acknowledgement(Some(given));
+        }
         self.lower.iter_mut().for_each(|(_, since)| *since += step);
         self.gone.iter_mut().for_each(|(since, _)| *since += step);
     }

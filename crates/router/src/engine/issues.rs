@@ -316,6 +316,7 @@ impl Issues {
 
     pub(super) fn step_clock(&mut self, step: TimeDelta) {
         self.ledger.step_clock(step);
+        self.call_detectors(None, |detector, _| detector.step_clock(step));
     }
 
     /// Adds the worst state of its episode to each event that reports a recovery.

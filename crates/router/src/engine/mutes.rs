@@ -195,7 +195,7 @@ impl Mutes {
         for mute in self.saved.values_mut().filter(|_| step < TimeDelta::zero()).filter(began_at_once) {
             mute.start += step;
             mute.created_at += step;
-            if !mute.is_silence() {
+            if !mute.is_silence() || mute.matcher.own_issues {
                 mute.end += step;
             }
             changes.push(mute.save());

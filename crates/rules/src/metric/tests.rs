@@ -243,7 +243,8 @@ fn reports_a_metric_that_never_appeared_and_a_series_that_vanished() {
 fn a_step_forward_does_not_count_as_absence() {
     let mut run = Run::new(absent()).values(&[1.0]);
     run.second += 7_200;
-    assert_eq!(run.silence(4).story(), "open 7261");
+    run.rule.step_clock(chrono::TimeDelta::hours(2));
+    assert_eq!(run.silence(4).story(), "open 7260");
 }
 
 #[test]

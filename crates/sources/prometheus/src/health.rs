@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_detect::internal::{TARGET_FAILING, TARGET_FAILING_REASON};
 use tidegate_detect::{
-    BlindSpot, Detector, Figures, Finding, Inputs, Measure, Rule, RuleStatus, Threshold, ThresholdBuilder, Wording,
+    BlindSpot, Detector, Figures, Finding, Inputs, Measure, PendingIssue, Rule, RuleStatus, Threshold,
+    ThresholdBuilder, Wording,
 };
 use tidegate_event::{Event, IssueEvent, Labels, Resource, Sample, SampleKind, Severity, Signal, text};
 
@@ -129,6 +130,14 @@ impl Detector for TargetDetector {
 
     fn status(&self) -> Option<RuleStatus> {
         self.0.status()
+    }
+
+    fn step_clock(&mut self, step: TimeDelta) {
+        self.0.step_clock(step);
+    }
+
+    fn pending(&self, cluster: &Resource) -> Vec<PendingIssue> {
+        self.0.pending(cluster)
     }
 
     fn blind_spot(&self) -> Option<BlindSpot> {

@@ -80,7 +80,9 @@ pub(crate) async fn search(monitor: &Monitor, text: &str, paging: Paging) -> Res
 pub(crate) async fn find(monitor: &Monitor, name: Option<Name>) -> Result<Details, Refusal> {
     let snapshot = monitor.snapshot().await?;
     let mut parts = all(monitor, &snapshot).remove(&name).ok_or_else(|| unknown(name.as_deref()))?;
-    parts.issues.sort_by_key(|issue| (issue.key.origin() != Origin::Own, rank(Some(issue.severity)), issue.opened_at));
+    parts.issues.sort_by_key(|issue| {
+        (issue.is_recovered(), issue.key.origin() != Origin::Own, rank(Some(issue.severity)), issue.opened_at)
+    });
     let cluster = parts.cluster(monitor, name);
     let consumers = consumers::list(monitor, &cluster, &parts.issues);
     let (subscriptions, projections): (Vec<_>, Vec<_>) =

@@ -160,7 +160,7 @@ fn highest(cluster: &Cluster, metric: &str) -> Option<String> {
 
 /// Returns the class that gives the verdict its colour.
 fn verdict_class(details: &Details) -> &'static str {
-    match details.problems.iter().map(|problem| problem.severity).max() {
+    match details.problems.iter().filter(|problem| !problem.recovered).map(|problem| problem.severity).max() {
         Some(severity) => severity.as_str(),
         None if details.verdict.state == clusters::State::Healthy => "healthy",
         None => "warning",

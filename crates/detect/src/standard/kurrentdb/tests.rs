@@ -123,7 +123,10 @@ fn parked_messages_open_after_ten_minutes_and_close_at_zero() {
     assert_eq!((0..20).flat_map(|minute| parked(0.0, minute)).collect::<Vec<_>>(), []);
     let opened: Vec<_> = (20..=30).flat_map(|minute| parked(7.0, minute)).collect();
     assert_eq!(verdicts(&opened), ["1800 met"]);
-    assert_eq!(details(&opened[0]).summary, "Subscription billing on orders on cluster orders has 7 parked messages");
+    assert_eq!(
+        details(&opened[0]).summary,
+        "Subscription billing on stream orders in cluster orders has 7 parked messages"
+    );
     assert_eq!(cause(&opened[0]), "Parked messages: 7 (limit 0). It began at 2023-11-14 22:33:20 UTC or earlier.");
     assert_eq!(details(&parked(100.0, 31)[0]).severity, Severity::Critical);
     assert_eq!(verdicts(&parked(1.0, 32)), ["1920 met"]);

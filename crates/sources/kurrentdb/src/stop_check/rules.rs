@@ -14,6 +14,8 @@ use crate::node::Node;
 const ELECTION: &str = "An election is running, or has just ended.";
 /// The seconds in which the gossip notices a death. A new pod can start before that.
 const NOTICE_TIME: f64 = 10.0;
+/// The uptime in seconds up to which a member can be a replacement. The gossip drops a dead one after 30 minutes.
+const NEW_MEMBER: f64 = 3_600.0;
 
 /// The responses of the polled addresses.
 pub(super) struct Round {
@@ -140,17 +142,17 @@ fn steady_leader<'a>(first: &'a Round, later: &[Round]) -> Result<View<'a>, Stri
 
 /// Returns the number of voting nodes by the gossip. Nearly all clusters have an odd size.
 ///
-/// A node that returns with another address leaves a dead member behind. So a dead member does not count if a live one has
-/// started since its death.
+/// A node that returns with another address leaves a dead member behind. So each new member can replace one that has died
+/// before the latest start. Its own start would not do, because an election renews the times of dead members.
 fn estimate_size(leader: View<'_>, setup: &Setup) -> usize {
     let (live, dead): (Vec<_>, Vec<_>) = leader.voters().partition(|member| member.alive);
-    let shortest_uptime = live.iter().filter_map(|member| setup.uptimes.get(&member.client).copied()).reduce(f64::min);
-    let is_replaced = |member: &GossipMember| {
-        Some((leader.own.stamp? - member.stamp?).as_seconds_f64() + NOTICE_TIME > shortest_uptime?)
-    };
-    let missing = dead.iter().filter(|member| is_replaced(member) != Some(true)).count();
-    let replicas = leader.members.iter().filter(|member| member.read_only && member.alive).count();
-    (live.len() + missing).max(setup.configured.saturating_sub(replicas)) | 1
+    let uptimes = live.iter().filter_map(|member| setup.uptimes.get(&member.client).copied());
+    let new: Vec<f64> = uptimes.filter(|uptime| *uptime < NEW_MEMBER).collect();
+    let times_dead = dead.iter().filter_map(|member| Some((leader.own.stamp? - member.stamp?).as_seconds_f64()));
+    let replaced =
+        times_dead.filter(|time| new.iter().any(|uptime| *uptime < time + NOTICE_TIME)).take(new.len()).count();
+    let replicas = leader.members.iter().filter(|member| member.read_only).count();
+    (live.len() + dead.len() - replaced).max(setup.configured.saturating_sub(replicas)) | 1
 }
 
 /// Returns the member with this address, host or first part of its host. A polled address counts too.
@@ -161,9 +163,8 @@ fn find<'a>(name: &str, leader: View<'a>, round: &Round) -> Result<&'a GossipMem
         let short = host.split('.').next().filter(|_| host.parse::<IpAddr>().is_err()).unwrap_or(host);
         [&*address.to_string(), host, short, &format!("{short}:{}", address.port())].contains(&&*wanted)
     };
-    let is_polled_as = |member: &GossipMember| {
-        round.views().any(|view| view.own.client == member.client && is_named(&view.node.address))
-    };
+    let polled = round.responding();
+    let is_polled_as = |member: &GossipMember| polled.get(&member.client).is_some_and(|node| is_named(&node.address));
     let mut found = leader.members.iter().filter(|member| is_named(&member.client) || is_polled_as(member));
     let problem = match (found.next(), found.next()) {
         (Some(member), None) => return Ok(member),
@@ -184,7 +185,7 @@ fn check_member(
     later: &[Round],
 ) -> Result<(), String> {
     let name = &member.client;
-    let mut last = member;
+    let (mut before, mut last) = (member, member);
     for round in std::iter::once(first).chain(later) {
         let View { own, members, .. } = round.view_of(name)?;
         if !matches!(own.role(), MemberRole::Leader | MemberRole::Follower) {
@@ -197,7 +198,10 @@ fn check_member(
         if let Some(other) = others.iter().find(|other| !is_reached(other)) {
             return Err(format!("Node {name} does not reach node {}.", other.client));
         }
-        last = own;
+        (before, last) = (last, own);
+    }
+    if last.flushed.is_some() && last.written > last.flushed && last.flushed == before.flushed {
+        return Err(format!("Node {name} has not flushed its last write to its disk."));
     }
     match (last.flushed, leader.written) {
         (Some(flushed), Some(end)) if flushed < end => {

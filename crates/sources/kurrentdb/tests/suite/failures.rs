@@ -155,5 +155,5 @@ async fn group_that_has_faulted_before_the_start_of_the_agent_opens() {
     let group = r#"{"eventStreamId":"orders","groupName":"x","status":"Behind, OutstandingPageRequest"}"#;
     scene.set_lists(SYSTEM, group);
     scene.run(11, |_| subscription("x", &[("items_processed", 0)])).await;
-    assert!(scene.texts()[0].starts_with("Subscription x on orders on cluster orders cannot read its stream"));
+    assert!(scene.texts()[0].starts_with("Subscription x on stream orders in cluster orders cannot read its stream"));
 }

@@ -102,6 +102,7 @@ async fn dead_members_count_after_they_have_left_the_gossip() {
 async fn a_restart_does_not_replace_two_dead_members() {
     let scene = Scene::start(5, 0).await;
     scene.cluster.forbid(OPTIONS);
+    scene.cluster.skip(seconds(3_600));
     scene.kill(4);
     scene.kill(5);
     scene.cluster.restart(3);

@@ -24,7 +24,7 @@ pub(crate) enum State {
 pub(crate) struct Verdict {
     pub(crate) state: State,
     pub(crate) text: String,
-    /// The number of open and pending issues.
+    /// The number of open and pending issues, without recovered ones.
     pub(crate) problems: usize,
 }
 
@@ -36,6 +36,8 @@ pub(crate) struct Problem {
     pub(crate) severity: Severity,
     pub(crate) summary: String,
     pub(crate) pending: bool,
+    /// Whether the problem is over, and its issue only waits to close.
+    pub(crate) recovered: bool,
     pub(crate) episode: Option<EpisodeId>,
     #[serde(serialize_with = "optional_time")]
     pub(crate) opened_at: Option<DateTime<Utc>>,
@@ -60,6 +62,7 @@ impl Problem {
             severity: issue.severity,
             summary: issue.summary.clone(),
             pending: false,
+            recovered: issue.is_recovered(),
             episode: Some(issue.episode),
             opened_at: Some(issue.opened_at),
             cause: Some(issue.cause.clone()),
@@ -75,6 +78,7 @@ impl Problem {
             severity,
             summary,
             pending: true,
+            recovered: false,
             episode: None,
             opened_at: None,
             cause: None,
@@ -85,6 +89,7 @@ impl Problem {
 
 impl Verdict {
     pub(super) fn new(cluster: &Cluster, problems: &[Problem]) -> Self {
+        let problems: Vec<&Problem> = problems.iter().filter(|problem| !problem.recovered).collect();
         let name = cluster.name.as_deref().unwrap_or_default();
         let unknown = |reason| (State::Unknown, format!("The health of cluster {name} is unknown: {reason}."));
         let has_node = |health| cluster.nodes.iter().any(|node| node.health == health);
