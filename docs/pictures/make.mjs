@@ -1,4 +1,4 @@
-// Lets an agent monitor two simulated clusters, and takes screenshots of its status page and of an e-mail that it sends.
+// Lets an agent monitor three simulated clusters, and takes screenshots of its status page and of an e-mail that it sends.
 import { fileURLToPath } from "node:url";
 
 import { post, storm } from "../../tests/agent/browser/alerts.mjs";
@@ -55,6 +55,7 @@ try {
     listen = "127.0.0.1:0"
     ${await simulate("orders", "cluster-consensus", 2)}
     ${await simulate("billing", "overview", 6)}
+    ${await simulate("payments", "subscription-parked", 1)}
     [[source]]
     type = "alertmanager"
 
@@ -80,6 +81,7 @@ try {
   const findEmail = async () => (await (await fetch(search)).json()).messages[0];
   const email = await programs.waitFor("the e-mail about the disk", findEmail, 120);
   await photograph("issues.png", agent, 1360);
+  await photograph("health.png", `${agent}/clusters/payments`, 1360);
   await photograph("email.png", `${mailpit.url}/view/${email.ID}.html`, 640);
 } finally {
   await browser.close();

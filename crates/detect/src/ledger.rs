@@ -290,6 +290,7 @@ impl Ledger {
         let mut event = entry.last.clone().with_acknowledgement(acknowledgement);
         event.sequence = event.sequence.saturating_add(1);
         event.at = time::truncate(at).max(event.at);
+        entry.acknowledgement_offset = TimeDelta::zero();
         // A delayed update keeps its time.
         entry.last = event.clone();
         if entry.is_waiting() {
@@ -414,7 +415,11 @@ impl Ledger {
             set_steady_times(&mut event, SteadyTimes { received_at, at });
         }
         if event.is_closed() {
-            self.open.remove(&event.key);
+            // The escalation needs the acknowledged time. In an update, the corrected date would look like a new acknowledgement.
+            if let Some((entry, mut given)) = self.open.remove(&event.key).zip(event.acknowledgement().cloned()) {
+                given.at = time::truncate(given.at + entry.acknowledgement_offset);
+                event = event.with_acknowledgement(Some(given));
+            }
             self.waiting.remove(&event.key);
             self.closed.insert(event.episode);
             return event;

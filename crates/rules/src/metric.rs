@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_detect::internal::{Subject, Tracker, to_ms};
-use tidegate_detect::{BlindSpot, Detector, Finding, Inputs, RuleStatus, SeriesState, SeriesStatus};
+use tidegate_detect::{BlindSpot, Detector, Finding, Inputs, PendingIssue, RuleStatus, SeriesState, SeriesStatus};
 use tidegate_event::internal::{METRIC_LABEL, SERIES_ENDED};
 use tidegate_event::{Event, IssueEvent, Name, Resource, Sample, Signal};
 
@@ -230,6 +230,11 @@ impl Detector for MetricRule {
         for id in ids {
             self.series.update(&id, |series| series.skip_silence(skipped));
         }
+    }
+
+    fn pending(&self, cluster: &Resource) -> Vec<PendingIssue> {
+        let own = self.series.iter().filter(|(id, series)| series.origin(id).cluster == cluster.cluster);
+        own.filter_map(|(_, series)| series.pending(&self.settings)).collect()
     }
 
     fn blind_spot(&self) -> Option<BlindSpot> {

@@ -28,7 +28,7 @@ mod clusters;
 mod coverage;
 mod history;
 mod issue;
-mod layout;
+pub(crate) mod layout;
 mod list;
 mod login;
 mod logs;

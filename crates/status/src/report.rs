@@ -4,27 +4,30 @@ use std::fmt::{self, Formatter};
 
 use chrono::{DateTime, Utc};
 use serde::Serialize;
-use tidegate_event::figure::{self, bytes};
+use tidegate_event::figure::bytes;
 use tidegate_event::internal::Kind;
-use tidegate_event::{Name, Reading, text};
-use tidegate_router::Handle;
+use tidegate_event::{Name, text};
+use tidegate_router::{CoverageLine, Handle};
 
 use crate::StatusPage;
 use crate::api::clusters::{self, Consumer, Details, Node, Problem, State, advice, facts};
 use crate::monitor::Monitor;
+use crate::page::layout;
 
 /// The most entries of a section, so that the report fits on a screen.
 const ENTRIES: usize = 5;
+const NAMED_KINDS: usize = 6;
 const LINE_LENGTH: usize = 1_000;
 const NO_LOGS: &str = "This command reads no logs.";
 const NO_HISTORY: &str =
-    "Trends and earlier events, such as a disk that fills or a restart. They need a running agent.";
+    "Problems that show only over minutes, such as a filling disk or a hung consumer. They need a running agent.";
 
 /// The report on a cluster that a router has polled for some seconds.
 #[derive(Debug, Serialize)]
 pub struct HealthReport {
     #[serde(flatten)]
     details: Details,
+    not_checked: &'static str,
     #[serde(skip)]
     now: DateTime<Utc>,
 }
@@ -33,11 +36,11 @@ impl HealthReport {
     /// Reads the report, and adds the advice of an inspection.
     ///
     /// # Errors
-    /// If the router has stopped, or has no data of this cluster.
+    /// If the router has stopped.
     pub async fn read(handle: Handle, cluster: &str, further_advice: &[String]) -> Result<Self, String> {
         let monitor = Monitor::new(handle, StatusPage::new(), None);
-        let found = clusters::find(&monitor, Some(cluster.into())).await;
-        let mut details = found.map_err(|_| format!("no data of cluster {cluster:?} has arrived in time"))?;
+        let found = clusters::read(&monitor, Some(cluster.into())).await;
+        let mut details = found.map_err(|_| "the detectors do not respond")?;
         for sentence in further_advice.iter().map(|text| advice::sentence(text)) {
             if !details.advice.contains(&sentence) {
                 details.advice.push(sentence);
@@ -48,7 +51,7 @@ impl HealthReport {
             NO_LOGS.clone_into(&mut line.reason);
             line.fix.clear();
         }
-        Ok(Self { details, now: monitor.now() })
+        Ok(Self { details, not_checked: NO_HISTORY, now: monitor.now() })
     }
 
     /// Returns whether the cluster has no problem, and no data is missing.
@@ -89,7 +92,7 @@ impl HealthReport {
     fn row(&self, node: &Node) -> [String; 6] {
         let reading = |metric: &str| {
             let sample = &node.readings.iter().find(|latest| latest.current && *latest.sample.name == *metric)?.sample;
-            Some(figure::reading(&Reading::new(metric, sample.value(), sample.unit.clone())))
+            Some(layout::value(sample))
         };
         let volumes = self.details.figures.volumes.iter().filter(|volume| volume.current && volume.node == node.name);
         let fullest = volumes.min_by(|a, b| (a.free / a.size).total_cmp(&(b.free / b.size)));
@@ -127,11 +130,19 @@ impl fmt::Display for HealthReport {
         }
         let errors =
             cluster.nodes.iter().filter_map(|node| Some(format!("{}: {}", node.name.as_ref()?, node.error.as_ref()?)));
-        let kinds = not_watched.iter().map(|line| format!("{}. {} {}", line.subject(), line.reason, line.fix));
+        let kinds = not_watched.iter().map(gap);
         writeln!(f, "Not checked:")?;
         write_entries(f, &errors.chain(kinds).collect::<Vec<_>>())?;
         writeln!(f, "  {NO_HISTORY}")
     }
+}
+
+fn gap(line: &CoverageLine) -> String {
+    let mut short = line.clone();
+    if line.kinds.len() > NAMED_KINDS {
+        short.kinds = vec![format!("{} kinds of issue", line.kinds.len()).into()];
+    }
+    format!("{}. {} {}", short.subject(), line.reason, line.fix)
 }
 
 /// Describes a consumer that needs attention.

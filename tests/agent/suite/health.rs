@@ -176,3 +176,26 @@ fn invalid_arguments_have_the_exit_code_2() {
         assert!(stderr.contains(message) && !stderr.contains(PASSWORD), "{message}: {stderr}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn two_dead_nodes_of_five_do_not_count_as_replaced() {
+    let cluster = running(Cluster::builder().insecure().with_nodes(5));
+    let nodes = cluster.serve().await.expect("free ports");
+    cluster.kill(4);
+    cluster.kill(5);
+    cluster.advance(Duration::from_secs(30));
+    let report = output(start(&mut health(&nodes.urls()[0], &[])), 1, "Cluster orders has 2 problems.");
+    assert_contains(&report, &[&cluster.address(4), &cluster.address(5)]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn a_rule_beyond_its_limit_is_pending() {
+    let (_cluster, nodes) = serve(fill_disk).await;
+    let site = Site::new(&format!(
+        "[[source]]\ntype = 'kurrentdb'\ncluster = 'orders'\nnodes = {:?}\n[detector.disk-usage]\nenabled = false\n\
+         [[rule]]\nname = 'full'\nmetric = 'tidegate.disk_usage'\nabove = 0.8\nfor = '5m'\n\
+         [[integration]]\nname = 'print'\nsink = 'console'\n",
+        nodes.urls()
+    ));
+    assert_contains(&site.run(&["health"]).stdout, &["Cluster orders has 1 problem.", "pending: full: 85"]);
+}

@@ -24,9 +24,18 @@ pub(crate) struct HealthArgs {
     /// The file with the password
     #[arg(long, value_name = "FILE", requires = "addresses")]
     pub(crate) password_file: Option<PathBuf>,
-    /// The authority of the nodes' certificates, as a PEM file
+    /// The CA certificate, as a PEM file
     #[arg(long, value_name = "FILE", requires = "addresses")]
     pub(crate) ca_file: Option<String>,
+    /// The number of voting nodes, if the user is not in $ops [default: estimated from the gossip]
+    #[arg(long, value_name = "NUMBER", requires = "addresses")]
+    pub(crate) expected_nodes: Option<u32>,
+    /// The physical cores of each node, to check the load
+    #[arg(long, value_name = "NUMBER", requires = "addresses")]
+    pub(crate) cores: Option<u32>,
+    /// The memory of each node, such as 16GiB, which servers from 25.1 on do not report
+    #[arg(long, value_name = "SIZE", requires = "addresses")]
+    pub(crate) memory: Option<String>,
     /// Check whether the cluster keeps its majority without this node
     #[arg(long, value_name = "NODE")]
     pub(crate) ok_to_stop: Option<String>,

@@ -35,7 +35,7 @@ pub(crate) async fn run(args: HealthArgs, context: &Context) -> Result<String, F
     }
     let mut reports = measure(plan, &clusters).await?;
     reports.sort_by_key(HealthReport::is_healthy);
-    print(&describe(&reports, &args)?)?;
+    print(&for_arguments(describe(&reports, args.json)?, &args))?;
     if reports.iter().all(HealthReport::is_healthy) { Ok(String::new()) } else { Err(Failure::Reported) }
 }
 
@@ -78,8 +78,9 @@ fn names(clusters: &[KurrentDb]) -> String {
 /// Runs a router that has no integrations, and keeps its state in memory.
 async fn measure(mut plan: Plan, clusters: &[KurrentDb]) -> Result<Vec<HealthReport>, Failure> {
     let mut router = Router::builder().with_enabled_kinds(plan.enabled_kinds()).with_detectors(plan.take_detectors());
-    for cluster in clusters {
-        router = router.with_polled_source(cluster.clone().for_short_run(), cluster.resources());
+    let clusters = join_all(clusters.iter().cloned().map(KurrentDb::for_short_run)).await;
+    for cluster in &clusters {
+        router = router.with_polled_source(cluster.clone(), cluster.resources());
     }
     let router = router.build().map_err(|error| Failure::failed(&error))?;
     let handle = router.handle();
@@ -99,11 +100,15 @@ async fn report(cluster: &KurrentDb, handle: &Handle) -> Result<HealthReport, Fa
     HealthReport::read(handle.clone(), name(cluster), &advice).await.map_err(Failure::Failed)
 }
 
-fn describe(reports: &[HealthReport], args: &HealthArgs) -> Result<String, Failure> {
-    if args.json {
+fn describe(reports: &[HealthReport], as_json: bool) -> Result<String, Failure> {
+    if as_json {
         let lines = reports.iter().map(|report| serde_json::to_string(report).map(|line| line + "\n"));
         return lines.collect::<Result<_, _>>().map_err(|error| Failure::failed(&error));
     }
-    let text = reports.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n");
-    Ok(if args.addresses.is_empty() { text } else { address::with_flags(&text) })
+    Ok(reports.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"))
+}
+
+/// Names flags instead of keys, if there is no file.
+fn for_arguments(text: String, args: &HealthArgs) -> String {
+    if args.addresses.is_empty() { text } else { address::with_flags(&text) }
 }

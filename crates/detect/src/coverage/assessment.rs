@@ -6,6 +6,7 @@ use tidegate_event::internal::{Kind, Need, Shortage, Supply};
 use tidegate_event::{Name, Resource};
 
 use super::part::{Entry, Part, Role};
+use super::result::NO_DATA_YET;
 use super::result::{CoverageLine, CoverageState};
 use super::scope::Scope;
 use crate::consensus::host;
@@ -94,9 +95,7 @@ fn supply(name: &Resource, scope: &Scope, resource: &Resource, need: Need) -> Su
         _ if scope.parts.get(resource).is_some_and(|part| part.role == Role::Unpolled) => {
             Shortage::Off.because("the source does not poll all nodes", POLL_ALL)
         }
-        _ if scope.has_nodes() || name.cluster.is_none() => {
-            Shortage::Interrupted.because("no data has arrived yet", "")
-        }
+        _ if scope.has_nodes() || name.cluster.is_none() => Shortage::Interrupted.because(NO_DATA_YET, ""),
         _ => Shortage::Interrupted.because("no source `kurrentdb` has sent data for this cluster", ""),
     }
 }

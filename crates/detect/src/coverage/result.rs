@@ -9,6 +9,7 @@ use crate::figure::capitalized;
 
 /// The most nodes that the text of a line names.
 const NAMED_NODES: usize = 5;
+pub(super) const NO_DATA_YET: &str = "No data has arrived yet.";
 
 /// The kinds of issue that are watched for a cluster, or for a machine without a cluster. Cheap to clone.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -83,6 +84,12 @@ impl CoverageLine {
     pub(super) fn new(state: CoverageState, kind: &str, reason: &str, fix: &str) -> Self {
         let kinds = vec![kind.into()];
         Self { state, kinds, nodes: Vec::new(), reason: sentence(reason), fix: sentence(fix), is_lost: false }
+    }
+
+    /// Returns whether the first measurement of a node is still missing.
+    #[doc(hidden)]
+    pub fn awaits_data(&self) -> bool {
+        self.reason == NO_DATA_YET
     }
 
     /// Returns the result in words, such as `no longer watched`.

@@ -29,6 +29,8 @@ pub(super) struct Entry {
     pub(super) has_recovered: bool,
     /// Whether the next finding is an event even if nothing has changed.
     pub(super) must_repeat: bool,
+    /// The steps of the clock since the acknowledgement.
+    pub(super) acknowledgement_offset: TimeDelta,
 }
 
 impl Entry {
@@ -45,6 +47,7 @@ impl Entry {
             gone,
             has_recovered: false,
             must_repeat: false,
+            acknowledgement_offset: TimeDelta::zero(),
         }
     }
 
@@ -55,10 +58,7 @@ impl Entry {
         // The start of an alert is by the clock of its sender.
         let own_step = if self.last.key.origin() == Origin::Own { step } else { TimeDelta::zero() };
         self.last.opened_at = time::truncate(self.last.opened_at + own_step).min(self.last.at);
-        if let Some(mut given) = self.last.acknowledgement().cloned() {
-            given.at = time::truncate(given.at + step);
-            self.last = self.last.clone().with_acknowledgement(Some(given));
-        }
+        self.acknowledgement_offset += step;
         self.lower.iter_mut().for_each(|(_, since)| *since += step);
         self.gone.iter_mut().for_each(|(since, _)| *since += step);
     }

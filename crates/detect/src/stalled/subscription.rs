@@ -16,7 +16,7 @@ use super::round::Round;
 const MIN_CHECKPOINT_BYTES: f64 = (1 << 20) as f64;
 
 /// After this time without progress, a connected consumer is a pending issue. Until then, it may work on a message.
-const USUAL_JOB: i64 = 120_000;
+const CONNECTED_PENDING_AFTER: i64 = 120_000;
 
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -82,7 +82,7 @@ impl Subscription {
         match self.find_problem(round, PENDING_AFTER)?.0 {
             Problem::NoConsumer => Some("has waiting events, but no consumer"),
             Problem::StreamDeleted => Some(Problem::StreamDeleted.headline()),
-            _ => self.find_problem(round, USUAL_JOB).map(|(problem, _)| problem.headline()),
+            _ => self.find_problem(round, CONNECTED_PENDING_AFTER).map(|(problem, _)| problem.headline()),
         }
     }
 

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tidegate_detect::internal::{Gap, NEXT_TICK, Pause, Sequence, Subject, to_ms};
-use tidegate_detect::{Finding, SeriesState, SeriesStatus};
+use tidegate_detect::{Finding, PendingIssue, SeriesState, SeriesStatus};
 use tidegate_event::internal::METRICS_PART;
-use tidegate_event::{IssueEvent, Labels, Resource, Sample, Severity};
+use tidegate_event::{IssueEvent, Labels, Resource, Sample, Severity, figure};
 
 use super::counter::{Counter, Value};
 use super::identity;
@@ -339,6 +339,13 @@ impl Series {
             (Trigger::Limit { open, .. }, Some(value)) => (state, -open.excess(value)),
             _ => (state, 0.0),
         }
+    }
+
+    pub(super) fn pending(&self, settings: &Settings) -> Option<PendingIssue> {
+        let value = self.last.filter(|_| self.rank(settings).0 == SeriesState::Pending)?;
+        let reading = figure::reading(&settings.reading(self.unit, value));
+        let summary = format!("{}: {reading} on {}", settings.alert.name(), self.resource());
+        Some(PendingIssue::new(self.resource(), settings.alert.severity(), summary))
     }
 
     pub(super) fn status(&self, settings: &Settings) -> SeriesStatus {

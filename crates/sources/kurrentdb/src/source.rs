@@ -11,6 +11,7 @@ use tidegate_event::internal::{Kind, NOT_MEASURED, Need, Shortage};
 use tidegate_event::{Cursor, Name, Resource};
 use tidegate_scrape::Filter;
 use tidegate_source::{Inspection, Intake, Source, SourceError};
+use tokio::time::timeout;
 
 use crate::client::Credentials;
 use crate::gossip::{path_responses, responses};
@@ -28,8 +29,8 @@ use crate::{GossipResponse, KurrentDbBuilder, PathResponse};
 
 /// The interval of a [short run](KurrentDb::for_short_run). Nodes exchange their gossip as often.
 const SHORT_INTERVAL: Duration = Duration::from_secs(2);
-/// Its time limit for the metrics.
-const SHORT_TIMEOUT: Duration = Duration::from_secs(3);
+/// Its time for finding the members.
+const DISCOVERY_TIME: Duration = Duration::from_millis(2_500);
 
 /// A source that polls the gossip and the metrics of a KurrentDB cluster. Cheap to clone.
 ///
@@ -100,14 +101,21 @@ impl KurrentDb {
 
     /// Returns a source for a run of some seconds without other sources: it polls every 2 s, and measures all nodes itself.
     #[doc(hidden)]
-    pub fn for_short_run(mut self) -> Self {
+    pub async fn for_short_run(mut self) -> Self {
         let inner = Arc::make_mut(&mut self.inner);
+        // A short run has not seen the complete cluster, so it would take dead members for replaced ones.
+        if inner.gossip.as_ref().is_some_and(|settings| settings.discover)
+            && let Ok(Some((nodes, size))) = timeout(DISCOVERY_TIME, stop_check::members(inner)).await
+            && let Some(settings) = &mut inner.gossip
+        {
+            settings.expected_voters = Some(size);
+            inner.nodes = nodes;
+        }
         if let Some(settings) = &mut inner.gossip {
             settings.intervals.regular = SHORT_INTERVAL;
         }
         if let Some(settings) = &mut inner.metrics {
             settings.interval = SHORT_INTERVAL;
-            settings.timeout = SHORT_TIMEOUT;
             settings.measured_elsewhere.clear();
         }
         self

@@ -49,6 +49,14 @@ pub(crate) async fn run(inner: &Inner, node: &str) -> StopCheck {
     rules::judge(node, &first, &later, &setup)
 }
 
+/// Returns the nodes that respond, and the number of voting nodes.
+pub(crate) async fn members(inner: &Inner) -> Option<(Vec<Node>, u32)> {
+    let round = first_round(inner).await;
+    let nodes = round.responding();
+    let size = rules::size(&round, &setup(inner, &nodes).await)?;
+    (!nodes.is_empty()).then_some((nodes.into_values().collect(), size.try_into().ok()?))
+}
+
 /// Polls the configured nodes, and with `discover` the other live members.
 async fn first_round(inner: &Inner) -> Round {
     let mut round = poll(inner, inner.nodes.iter()).await;

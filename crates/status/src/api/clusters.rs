@@ -79,7 +79,23 @@ pub(crate) async fn search(monitor: &Monitor, text: &str, paging: Paging) -> Res
 /// Returns a cluster, or for `None` the machines without one.
 pub(crate) async fn find(monitor: &Monitor, name: Option<Name>) -> Result<Details, Refusal> {
     let snapshot = monitor.snapshot().await?;
-    let mut parts = all(monitor, &snapshot).remove(&name).ok_or_else(|| unknown(name.as_deref()))?;
+    let parts = all(monitor, &snapshot).remove(&name).ok_or_else(|| unknown(name.as_deref()))?;
+    details(monitor, &snapshot, name, parts).await
+}
+
+/// Returns a cluster that is known to exist, even if it has no data.
+pub(crate) async fn read(monitor: &Monitor, name: Option<Name>) -> Result<Details, Refusal> {
+    let snapshot = monitor.snapshot().await?;
+    let parts = all(monitor, &snapshot).remove(&name).unwrap_or_default();
+    details(monitor, &snapshot, name, parts).await
+}
+
+async fn details(
+    monitor: &Monitor,
+    snapshot: &Snapshot,
+    name: Option<Name>,
+    mut parts: Parts<'_>,
+) -> Result<Details, Refusal> {
     parts.issues.sort_by_key(|issue| {
         (issue.is_recovered(), issue.key.origin() != Origin::Own, rank(Some(issue.severity)), issue.opened_at)
     });
@@ -88,11 +104,11 @@ pub(crate) async fn find(monitor: &Monitor, name: Option<Name>) -> Result<Detail
     let (subscriptions, projections): (Vec<_>, Vec<_>) =
         consumers.into_iter().partition(|consumer| consumer.stream.is_some());
     let mut problems = Problem::list(&parts.issues, monitor.pending_issues(cluster.name.clone()).await?);
-    let verdict = Verdict::new(&cluster, &problems);
+    let not_watched = not_watched(snapshot, &cluster);
+    let verdict = Verdict::new(&cluster, &problems, &not_watched);
     problems.truncate(MAX_ISSUES);
     let figures = monitor.handle.readings().figures(cluster.name.as_ref(), monitor.now());
     let advice = advice::list(&figures, &projections, monitor.now());
-    let not_watched = not_watched(&snapshot, &cluster);
     Ok(Details { verdict, cluster, projections, subscriptions, problems, figures, advice, not_watched })
 }
 

@@ -72,7 +72,7 @@ impl Layout {
 }
 
 /// Formats the value of a reading: `82.5 %`.
-pub(super) fn value(sample: &Sample) -> String {
+pub(crate) fn value(sample: &Sample) -> String {
     figure::reading(&Reading::new(sample.name.clone(), rounded(sample.value()), sample.unit.clone()))
 }
 

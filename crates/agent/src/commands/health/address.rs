@@ -61,21 +61,34 @@ pub(super) fn read(args: &HealthArgs, registry: &Registry) -> Result<(Plan, Vec<
 
 /// Replaces the keys of the file in a text by their flags.
 pub(super) fn with_flags(text: &str) -> String {
-    text.replace("`ca_file`", "--ca-file")
-        .replace("set `credentials`", "set --user")
-        .replace("`credentials`", "credentials")
+    let replacements = [
+        ("`ca_file`", "--ca-file"),
+        ("set `credentials`", "set --user"),
+        ("`credentials`", "credentials"),
+        ("`expected_nodes`", "--expected-nodes"),
+        ("physical_cores", "--cores"),
+        ("physical_memory", "--memory"),
+        ("Check `nodes`, or set `discover = true`", "List the addresses of all nodes"),
+    ];
+    replacements.into_iter().fold(text.to_owned(), |text, (key, flag)| text.replace(key, flag))
 }
 
 /// Returns the equivalent configuration file. A file needs an integration, which the command does not use.
 fn file(args: &HealthArgs, addresses: &[Address<'_>]) -> String {
-    let cluster = json!(args.cluster.as_deref().or(addresses.first().map(Address::first_host)));
-    let nodes = json!(addresses.iter().map(Address::for_file).collect::<Vec<_>>());
-    let authority = args.ca_file.as_ref().map(|file| format!("ca_file = {}", json!(file))).unwrap_or_default();
-    // Several addresses are the complete list, such as forwarded ports.
-    let discover = addresses.len() == 1;
+    let settings = [
+        ("cluster", json!(args.cluster.as_deref().or(addresses.first().map(Address::first_host)))),
+        ("nodes", addresses.iter().map(Address::for_file).collect()),
+        // Several addresses are the complete list, such as forwarded ports.
+        ("discover", json!(addresses.len() == 1)),
+        ("ca_file", json!(args.ca_file)),
+        ("expected_nodes", json!(args.expected_nodes)),
+        ("physical_cores", json!(args.cores)),
+        ("physical_memory", json!(args.memory)),
+    ];
+    let given = settings.iter().filter(|(_, value)| !value.is_null());
+    let keys = given.map(|(key, value)| format!("{key} = {value}")).collect::<Vec<_>>().join("\n");
     format!(
-        "[[integration]]\nname = 'unused'\nsink = 'console'\n\
-         [[source]]\ntype = 'kurrentdb'\nname = 'kurrentdb'\ncluster = {cluster}\nnodes = {nodes}\ndiscover = {discover}\n{authority}"
+        "[[integration]]\nname = 'unused'\nsink = 'console'\n[[source]]\ntype = 'kurrentdb'\nname = 'kurrentdb'\n{keys}"
     )
 }
 

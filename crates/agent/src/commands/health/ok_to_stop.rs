@@ -20,6 +20,8 @@ pub(super) async fn run(
     args: &HealthArgs,
     screen: &Screen,
 ) -> Result<String, Failure> {
+    // The text before `@` may be a password.
+    let node = node.rsplit('@').next().unwrap_or(node);
     let started = Instant::now();
     let mut check = cluster.ok_to_stop(node).await;
     while !check.is_ok() && !check.is_final && started.elapsed() < args.wait.unwrap_or_default() {
@@ -32,7 +34,7 @@ pub(super) async fn run(
     } else {
         describe(node, &check)
     };
-    print(&format!("{text}\n"))?;
+    print(&super::for_arguments(text + "\n", args))?;
     if check.is_ok() { Ok(String::new()) } else { Err(Failure::Reported) }
 }
 

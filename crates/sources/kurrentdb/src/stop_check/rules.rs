@@ -140,6 +140,11 @@ fn steady_leader<'a>(first: &'a Round, later: &[Round]) -> Result<View<'a>, Stri
     Ok(leader)
 }
 
+/// Returns the number of voting nodes; `None` if it is neither set nor can be estimated.
+pub(super) fn size(round: &Round, setup: &Setup) -> Option<usize> {
+    setup.size.or_else(|| Some(estimate_size(round.leader().ok()?, setup)))
+}
+
 /// Returns the number of voting nodes by the gossip. Nearly all clusters have an odd size.
 ///
 /// A node that returns with another address leaves a dead member behind. So each new member can replace one that has died
@@ -196,11 +201,12 @@ fn check_member(
         }
         let is_reached = |other: &GossipMember| members.iter().any(|seen| seen.alive && seen.client == other.client);
         if let Some(other) = others.iter().find(|other| !is_reached(other)) {
-            return Err(format!("Node {name} does not reach node {}.", other.client));
+            return Err(format!("Node {name} cannot reach node {}.", other.client));
         }
         (before, last) = (last, own);
     }
-    if last.flushed.is_some() && last.written > last.flushed && last.flushed == before.flushed {
+    // An entry that is only repeated shows nothing new.
+    if last != before && last.flushed.is_some() && last.written > last.flushed && last.flushed == before.flushed {
         return Err(format!("Node {name} has not flushed its last write to its disk."));
     }
     match (last.flushed, leader.written) {
@@ -214,15 +220,16 @@ fn check_member(
 }
 
 fn notes(target: &GossipMember, size: usize, setup: &Setup) -> Vec<String> {
+    let name = &target.client;
     let mut notes = Vec::new();
     if target.is_live_leader() {
-        notes.push("It is the leader, so a stop pauses the writes for an election.".to_owned());
+        notes.push(format!("Node {name} is the leader, so writes will pause for an election."));
     }
     if !target.alive {
-        notes.push("The leader already lists it as dead.".to_owned());
+        notes.push(format!("The leader already lists node {name} as dead."));
     }
     if setup.scavenging.contains(&target.client) {
-        notes.push("It runs a scavenge, which a stop interrupts.".to_owned());
+        notes.push(format!("Node {name} is running a scavenge, which would be interrupted."));
     }
     if setup.size.is_none() {
         notes.push(format!(

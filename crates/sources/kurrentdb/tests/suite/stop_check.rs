@@ -144,8 +144,8 @@ async fn the_name_must_be_that_of_one_member() {
 async fn notes_name_the_leader_a_scavenge_and_an_assumed_size() {
     let scene = Scene::start(3, 0).await;
     scene.cluster.scavenge(2);
-    assert_yes(&scene.check(1).await, &["It is the leader"]);
-    assert_yes(&scene.check(2).await, &["It runs a scavenge"]);
+    assert_yes(&scene.check(1).await, &["is the leader"]);
+    assert_yes(&scene.check(2).await, &["is running a scavenge"]);
     scene.cluster.forbid(OPTIONS);
     assert_yes(&scene.check(3).await, &["assumes 3 voting nodes"]);
 }

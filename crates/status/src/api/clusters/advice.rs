@@ -4,7 +4,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::text;
 use tidegate_router::ClusterFigures;
 
-use super::Consumer;
+use super::{Consumer, facts};
 
 const HIGH_CPU: f64 = 0.8;
 const LOW_CACHE_HITS: f64 = 0.8;
@@ -24,8 +24,14 @@ pub(crate) fn sentence(advice: &str) -> String {
 }
 
 fn filling_volume(figures: &ClusterFigures) -> Option<String> {
-    let days = super::facts::days_until_full(figures).filter(|days| *days < FULL_WITHIN)?;
-    Some(format!("At its recent growth, a volume is full in {}. Enlarge it, or scavenge.", super::facts::days(days)))
+    let days = facts::days_until_full(figures).filter(|days| *days < FULL_WITHIN)?;
+    let volume = figures.volumes.iter().find(|volume| volume.days_until_full == Some(days))?;
+    let node = volume.node.as_ref().map(|node| format!(" on {node}")).unwrap_or_default();
+    Some(format!(
+        "At its recent growth, {}{node} will be full in {}. Enlarge it, or scavenge.",
+        volume.name,
+        facts::days(days)
+    ))
 }
 
 fn cpu(figures: &ClusterFigures) -> Option<String> {
@@ -36,7 +42,7 @@ fn cpu(figures: &ClusterFigures) -> Option<String> {
 fn cache(figures: &ClusterFigures) -> Option<String> {
     let percent = figures.stream_cache_hits.filter(|hits| *hits < LOW_CACHE_HITS)? * 100.0;
     Some(format!(
-        "The leader's stream cache has {percent:.0} % hits. If it stays below 80 %, raise StreamInfoCacheCapacity."
+        "The hit rate of the stream cache is {percent:.0} %. If it stays below 80 %, raise StreamInfoCacheCapacity."
     ))
 }
 
@@ -77,7 +83,7 @@ mod tests {
     fn each_figure_gets_advice_beyond_its_limit() {
         assert_eq!(advice(0.8, 0.8, 30.0, 30), [""; 0]);
         let all = advice(0.9, 0.7, 12.5, 31).join("\n");
-        for part in ["full in 12 days", "90 % of its CPU", "70 % hits", "no scavenge for 31 days"] {
+        for part in ["full in 12 days", "90 % of its CPU", "cache is 70 %", "no scavenge for 31 days"] {
             assert!(all.contains(part), "{all}");
         }
     }

@@ -6,7 +6,7 @@ use chrono::{DateTime, Utc};
 use serde::Serialize;
 use tidegate_event::internal::NOT_MEASURED;
 use tidegate_event::{EpisodeId, IssueEvent, Name, Resource, Severity};
-use tidegate_router::PendingIssue;
+use tidegate_router::{CoverageLine, PendingIssue};
 
 use super::{Cluster, Health, rank};
 use crate::api::optional_time;
@@ -88,7 +88,7 @@ impl Problem {
 }
 
 impl Verdict {
-    pub(super) fn new(cluster: &Cluster, problems: &[Problem]) -> Self {
+    pub(super) fn new(cluster: &Cluster, problems: &[Problem], not_watched: &[CoverageLine]) -> Self {
         let problems: Vec<&Problem> = problems.iter().filter(|problem| !problem.recovered).collect();
         let name = cluster.name.as_deref().unwrap_or_default();
         let unknown = |reason| (State::Unknown, format!("The health of cluster {name} is unknown: {reason}."));
@@ -102,6 +102,8 @@ impl Verdict {
             unknown("some metrics cannot be read")
         } else if has_node(Health::NoData) || has_node(Health::Unreachable) || has_node(Health::Dead) {
             unknown("a node has no current data")
+        } else if not_watched.iter().any(CoverageLine::awaits_data) {
+            unknown("some metrics have not arrived yet")
         } else {
             (State::Healthy, format!("Cluster {name} is healthy."))
         };
