@@ -193,7 +193,7 @@ async fn a_rule_beyond_its_limit_is_pending() {
     let (_cluster, nodes) = serve(fill_disk).await;
     let site = Site::new(&format!(
         "[[source]]\ntype = 'kurrentdb'\ncluster = 'orders'\nnodes = {:?}\n[detector.disk-usage]\nenabled = false\n\
-         [[rule]]\nname = 'full'\nmetric = 'tidegate.disk_usage'\nabove = 0.8\nfor = '5m'\n\
+         [[rule]]\nname = 'full'\nmetric = 'tidegate.disk_usage'\nopen = {{ above = 0.8, for = '5m' }}\n\
          [[integration]]\nname = 'print'\nsink = 'console'\n",
         nodes.urls()
     ));

@@ -13,7 +13,7 @@ use tidegate_testkit::server::Server;
 
 use crate::common::services::ROUTING_KEY;
 use crate::common::slack::{CHANNEL, Slack, TOKEN};
-use crate::common::{Ended, Process, assert_contains, run, tidegate};
+use crate::common::{Ended, Process, assert_contains, run, tidegate, wait_until};
 
 pub(crate) const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
 const START: &str = include_str!("../../../docs/start.md");
@@ -81,6 +81,8 @@ async fn commands_of_start_lead_to_a_monitored_cluster() {
             ["tidegate", "run"] => {
                 let child = tidegate(&["run"]).current_dir(folder.path()).spawn().expect("started");
                 agent.insert(Process::of(child)).read_log_until("Press Ctrl-C to stop.");
+                let status = || Ended::of(tidegate(&["status"]).current_dir(folder.path())).stdout;
+                wait_until("the first data", || !status().contains("no data yet")).await;
             }
             ["tidegate", args @ ..] => {
                 let Ended { code, stdout, stderr } = Ended::of(tidegate(args).current_dir(folder.path()));

@@ -57,7 +57,7 @@ fn router_sends_the_messages_of_the_model() {
 }
 
 #[test]
-fn steps_of_the_clock_change_no_message() {
+fn steps_of_the_clock_cause_only_edits() {
     let with_steps = |seed: u64| {
         let mut random = Random::seeded(!seed);
         Schedule::random(seed).without_dates(|| Step::Extra(Extra::SetClock(pick(&mut random, &[-24, -1, 1, 24]))))
@@ -66,7 +66,9 @@ fn steps_of_the_clock_change_no_message() {
         let steps = schedule.steps.iter().map(|step| if matches!(step, Step::Extra(_)) { Step::Wait } else { *step });
         driver::run(&Schedule { steps: steps.collect(), ..schedule.clone() })
     };
-    let passes = |schedule: &Schedule| driver::run(schedule) == without_steps(schedule);
+    // A step changes the times that a group shows, which may need an edit.
+    let without_edits = |messages: Vec<Message>| messages.into_iter().filter(|message| message.action != Action::Edit);
+    let passes = |schedule: &Schedule| without_edits(driver::run(schedule)).eq(without_edits(without_steps(schedule)));
     if let Some(seed) = first_failing_seed(|seed| passes(&with_steps(seed))) {
         let schedule = minimise(with_steps(seed), passes);
         panic!(

@@ -77,7 +77,7 @@ async fn all_others_of_five_nodes_must_be_alive() {
     assert_yes(&scene.check(2).await, &[]);
     scene.kill(5);
     assert_no(&scene.check(2).await, &format!("Node {} is dead.", scene.cluster.address(5)));
-    assert_yes(&scene.check(5).await, &["lists it as dead"]);
+    assert_yes(&scene.check(5).await, &["already lists node"]);
     scene.kill(4);
     assert_no(&scene.check(2).await, "Only 2 of 5");
     scene.cluster.forbid(OPTIONS);
