@@ -38,8 +38,8 @@ impl Secret {
         Self { origin: Origin::Env(name.into()) }
     }
 
-    /// Creates a secret that is stored in a file. Blanks, line breaks and quotes around it are ignored, and so is the
-    /// `NAME=` of an environment file.
+    /// Creates a secret that is stored in a file. Blanks, line breaks and quotes around it are ignored, and so are the
+    /// `NAME=` and the comments of an environment file.
     pub fn from_file(path: impl Into<PathBuf>) -> Self {
         Self { origin: Origin::File(path.into().into()) }
     }
@@ -124,10 +124,23 @@ fn content(text: &str) -> &str {
 /// Returns the value of a line such as `export SLACK_TOKEN=xoxb-1`. A password can contain `=`, but does not begin like the
 /// name of a secret.
 fn assigned(text: &str) -> Option<&str> {
-    let (name, value) = text.strip_prefix("export ").unwrap_or(text).split_once('=')?;
+    let mut lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
+    let line = lines.next()?;
+    let (name, value) = line.strip_prefix("export ").unwrap_or(line).split_once('=')?;
     let is_name = name.bytes().all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit() || byte == b'_')
         && ["KEY", "PASSWORD", "SECRET", "TOKEN", "URL"].iter().any(|end| name.ends_with(end));
-    (is_name && !value.contains('\n')).then_some(value)
+    (is_name && lines.next().is_none()).then(|| without_comment(value))
+}
+
+/// Removes a comment, which starts at a `#` after a blank and outside of quotes, as in a shell.
+fn without_comment(value: &str) -> &str {
+    let is_in_quotes = |before: &str| {
+        ['"', '\'']
+            .into_iter()
+            .any(|quote| before.trim().strip_prefix(quote).is_some_and(|rest| !rest.ends_with(quote)))
+    };
+    let mut candidates = value.match_indices('#').filter_map(|(at, _)| value.get(..at));
+    candidates.find(|before| before.ends_with([' ', '\t']) && !is_in_quotes(before)).unwrap_or(value)
 }
 
 impl fmt::Display for Secret {
@@ -277,6 +290,23 @@ mod tests {
     #[cfg(target_os = "linux")]
     fn reads_a_file_that_is_longer_than_its_reported_size() {
         assert_eq!(&*Secret::from_file("/proc/sys/kernel/ostype").reveal().expect("readable"), "Linux");
+    }
+
+    #[test]
+    fn ignores_the_comments_of_an_environment_file() {
+        for (text, secret) in [
+            ("TOKEN=a # renewed # in May\n", "a"),
+            ("export TOKEN=\"a # b\"\t# the \"bot\"\r\n", "a # b"),
+            ("TOKEN='a # b'", "a # b"),
+            ("# Slack\r\n\r\nTOKEN=a\r\n# TOKEN=old\r\n", "a"),
+            ("TOKEN=#a#b", "#a#b"),
+            ("TOKEN= # missing", ""),
+            ("a # b", "a # b"),
+            ("#a", "#a"),
+            ("TOKEN=a\nKEY=b", "TOKEN=a\nKEY=b"),
+        ] {
+            assert_eq!(content(text), secret, "{text:?}");
+        }
     }
 
     #[test]

@@ -18,7 +18,7 @@ pub struct Database {
 impl Database {
     /// Parses `postgres://user:password@host:port,host:port/database?name=value` and reads the files that it names.
     ///
-    /// libpq's form `host=db user=tidegate` works too.
+    /// libpq's form `host=db user=tidegate` works too. The default user is `PGUSER`, or that of the process.
     ///
     /// Of several hosts, the one that accepts writes is used. Connections use TLS with a verified certificate, except on loopback and Unix sockets.
     ///
@@ -32,7 +32,7 @@ impl Database {
     /// | `host=/run/postgresql` | the folder of a Unix socket |
     /// | `hostaddr` | the IP address of each host, instead of a DNS query |
     /// | `connect_timeout` | the seconds for each host to complete the login; at least 2, which is the default |
-    /// | `passfile` | the password file, for a URL without a password. Default: `PGPASSFILE`, or `~/.pgpass` |
+    /// | `passfile` | the password file, if neither the URL nor `PGPASSWORD` has a password. Default: `PGPASSFILE`, or `~/.pgpass` |
     ///
     /// libpq's other parameters work too, or have no effect. One that requires a missing feature, such as `sslcrl`, is an error.
     ///

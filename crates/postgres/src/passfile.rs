@@ -9,17 +9,22 @@ use crate::url::invalid;
 
 /// Reads the file at `path`, or the default file if there is one.
 pub(crate) fn read(path: Option<&str>) -> Result<String, StoreError> {
+    // A comment in another encoding must not hide the passwords.
+    let decode = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).into_owned();
     if let Some(path) = path {
         let unreadable = |error| invalid(&format!("has `passfile={path}`, which cannot be read: {error}"));
-        return std::fs::read_to_string(path).map_err(unreadable);
+        return std::fs::read(path).map(decode).map_err(unreadable);
     }
-    let path = env::var_os("PGPASSFILE").map(PathBuf::from).or_else(|| Some(env::home_dir()?.join(".pgpass")));
-    Ok(path.and_then(|path| std::fs::read_to_string(path).ok()).unwrap_or_default())
+    let path = env::var_os("PGPASSFILE")
+        .filter(|path| !path.is_empty())
+        .map(PathBuf::from)
+        .or_else(|| Some(env::home_dir()?.join(".pgpass")));
+    Ok(path.and_then(|path| std::fs::read(path).ok()).map(decode).unwrap_or_default())
 }
 
 /// Returns the password of the first line that matches the host, port, database and user in `login`.
 pub(crate) fn find(text: &str, login: [&str; 4]) -> Option<String> {
-    text.lines().filter(|line| !line.starts_with('#')).find_map(|line| {
+    text.trim_start_matches('\u{feff}').lines().filter(|line| !line.starts_with('#')).find_map(|line| {
         let mut fields = split(line).into_iter();
         let matches = login.iter().all(|value| fields.next().is_some_and(|field| field == "*" || field == *value));
         fields.next().filter(|_| matches)
@@ -52,5 +57,6 @@ mod tests {
         assert_eq!(find(text, ["::1", "1", "d", "v"]).as_deref(), Some("six"));
         assert_eq!(find(text, ["db", "2", "d", "u"]).as_deref(), Some("any"));
         assert_eq!(find(text, ["#db", "1", "d", "v"]), None);
+        assert_eq!(find("\u{feff}db:*:*:*:a", ["db", "1", "d", "u"]).as_deref(), Some("a"));
     }
 }

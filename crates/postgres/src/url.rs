@@ -206,13 +206,7 @@ fn base_config(credentials: &str, path: &str, options: &Options) -> Result<Confi
         let cause = tokio_postgres::Error::source(&error).filter(|_| !has_password);
         invalid(&format!("has an invalid parameter{}", cause.map(|cause| format!(": {cause}")).unwrap_or_default()))
     })?;
-    let (user, password) = credentials.split_once(':').unwrap_or((credentials, ""));
-    if !user.is_empty() {
-        config.user(decode(user));
-    }
-    if !password.is_empty() {
-        config.password(percent_decode_str(password).collect::<Vec<_>>());
-    }
+    set_login(&mut config, credentials, |name| std::env::var(name).ok());
     if config.get_application_name().is_none() {
         config.application_name(options.fallback_name.as_deref().unwrap_or("tidegate"));
     }
@@ -220,6 +214,26 @@ fn base_config(credentials: &str, path: &str, options: &Options) -> Result<Confi
     config.keepalives_idle(config.get_keepalives_idle().min(Duration::from_mins(1)));
     config.target_session_attrs(TargetSessionAttrs::ReadWrite);
     Ok(config)
+}
+
+/// Sets the user and the password in libpq's order: the parameters, the part before the `@`, the environment.
+fn set_login(config: &mut Config, credentials: &str, environment: impl Fn(&str) -> Option<String>) {
+    let variable = |name: &str| environment(name).filter(|value| !value.is_empty());
+    let (user, password) = credentials.split_once(':').unwrap_or((credentials, ""));
+    if config.get_user().is_none() {
+        if !user.is_empty() {
+            config.user(decode(user));
+        } else if let Some(user) = variable("PGUSER").or_else(|| whoami::username().ok()) {
+            config.user(user);
+        }
+    }
+    if config.get_password().is_none() {
+        if !password.is_empty() {
+            config.password(percent_decode_str(password).collect::<Vec<_>>());
+        } else if let Some(password) = variable("PGPASSWORD") {
+            config.password(password);
+        }
+    }
 }
 
 fn split_address(address: &str) -> (String, Option<&str>) {
@@ -251,9 +265,9 @@ fn connect_timeout(text: &str) -> Result<Duration, StoreError> {
 }
 
 fn find_password(passwords: &str, config: &Config, host: &str, port: u16) -> Option<String> {
-    let user = config.get_user().map_or_else(|| std::env::var("USER").unwrap_or_default(), str::to_owned);
-    let database = config.get_dbname().unwrap_or(&user);
-    let find = |host| passfile::find(passwords, [host, &port.to_string(), database, &user]);
+    let user = config.get_user()?;
+    let database = config.get_dbname().unwrap_or(user);
+    let find = |host| passfile::find(passwords, [host, &port.to_string(), database, user]);
     // The file lists a Unix socket as `localhost`, or by its folder.
     find(host).or_else(|| find("localhost").filter(|_| host.starts_with('/')))
 }
@@ -302,6 +316,23 @@ mod tests {
             assert_eq!(config.get_password(), Some(&b"it's ://"[..]));
             assert_eq!((connect_limit.as_secs(), config.get_keepalives_retries()), (10, Some(3)));
         }
+    }
+
+    #[test]
+    fn the_login_follows_the_order_of_libpq() {
+        for (parameters, credentials, user, password) in [
+            ("user=a password=b", "c:d", "a", "b"),
+            ("", "c:d", "c", "d"),
+            ("", "c:", "c", "PGPASSWORD"),
+            ("", "", "PGUSER", "PGPASSWORD"),
+        ] {
+            let mut config: Config = parameters.parse().expect("valid");
+            set_login(&mut config, credentials, |name| Some(name.to_owned()));
+            assert_eq!((config.get_user(), config.get_password()), (Some(user), Some(password.as_bytes())));
+        }
+        let mut config = Config::new();
+        set_login(&mut config, "", |_| Some(String::new()));
+        assert_eq!((config.get_user(), config.get_password()), (whoami::username().ok().as_deref(), None));
     }
 
     #[test]

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use memchr::memmem::Finder;
 use regex_automata::Input;
 use regex_automata::meta::{BuildError, Cache, Regex};
+use regex_automata::util::syntax;
 use serde_json::Value;
 use tidegate_event::{LogLevel, LogRecord, Resource};
 use tidegate_matcher::Matchers;
@@ -70,7 +71,7 @@ impl Filter {
     /// Returns the part of a matching line for the alert.
     pub(super) fn quote(&mut self, record: &LogRecord) -> String {
         quote(record, |text| match &mut self.pattern {
-            Some(Pattern { regex, cache }) => Some(regex.search_with(cache, &Input::new(text))?.start()),
+            Some(Pattern { regex, cache, .. }) => Some(regex.search_with(cache, &Input::new(text))?.start()),
             None => self.fields.first()?.plain.find(text.as_bytes()),
         })
     }
@@ -81,17 +82,21 @@ impl Filter {
 struct Pattern {
     regex: Regex,
     cache: Box<Cache>,
+    /// Whether a match can depend on the start or end of a text.
+    may_have_anchor: bool,
 }
 
 impl Pattern {
     fn new(pattern: &str) -> Result<Self, RuleError> {
-        let regex = Regex::new(pattern).map_err(|error| invalid(&error))?;
+        let syntax = syntax::Config::new().multi_line(true);
+        let regex = Regex::builder().syntax(syntax).build(pattern).map_err(|error| invalid(&error))?;
         if regex.is_match("") && regex.is_match("\u{1}") {
             return Err(RuleError::new(
                 "`log` matches every line; check for an empty alternative, or use '.' to count all lines",
             ));
         }
-        Ok(Self { cache: Box::new(regex.create_cache()), regex })
+        let may_have_anchor = ["^", "$", r"\A", r"\z"].into_iter().any(|anchor| pattern.contains(anchor));
+        Ok(Self { cache: Box::new(regex.create_cache()), regex, may_have_anchor })
     }
 
     fn occurs_in(&mut self, record: &LogRecord) -> bool {
@@ -101,11 +106,16 @@ impl Pattern {
         };
         // The original counts too, because a pattern may contain the escapes.
         let mut is_seen = |text: &str| occurs(text) || matches!(visible(text), Cow::Owned(text) if occurs(&text));
-        if is_seen(&record.message) || record.exception.as_deref().is_some_and(is_seen) {
+        if is_seen(&record.message) || record.exception.as_deref().is_some_and(&mut is_seen) {
             return true;
         }
         // Searching the JSON is faster than parsing it, but the names of fields do not count.
-        let may_be_in_fields = !record.fields.is_empty() && occurs(record.fields.as_json());
+        let json = record.fields.as_json();
+        if self.may_have_anchor {
+            let may_be_in_fields = json.contains('\\') || json.split('"').skip(1).step_by(2).any(&mut is_seen);
+            return may_be_in_fields && record.fields.to_map().values().flat_map(fields::texts).any(is_seen);
+        }
+        let may_be_in_fields = !record.fields.is_empty() && occurs(json);
         may_be_in_fields && record.fields.to_map().values().flat_map(fields::texts).any(occurs)
     }
 }

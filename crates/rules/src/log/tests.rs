@@ -222,6 +222,30 @@ fn matches_and_quotes_the_visible_text() {
 }
 
 #[test]
+fn anchors_match_at_each_line() {
+    for (pattern, text, matches) in [
+        ("^Timeout$", "Timeout", true),
+        ("^Timeout$", "failed\nTimeout\n  at x", true),
+        ("^Timeout$", "failed\r\nTimeout\r\n  at x", true),
+        ("^Timeout$", "\x1b[31mTimeout\x1b[0m\r", true),
+        ("^Timeout", "failed\n  Timeout", false),
+        (r"\ATimeout", "failed\nTimeout", false),
+        ("^stack$", "failed", false),
+        ("^a.b", "a\rb", true),
+    ] {
+        let record = |message: &str| LogRecord::new(node("a"), message, at(0));
+        let mut with_exception = record("done");
+        with_exception.exception = Some(text.to_owned());
+        let fields: Fields = [("stack", text)].into_iter().collect();
+        for record in [record(text), with_exception, record("done").with_fields(fields)] {
+            let mut run = Run::new(rule().with_pattern(pattern));
+            run.send(record);
+            assert_eq!(!run.findings.is_empty(), matches, "{pattern} in {text:?}");
+        }
+    }
+}
+
+#[test]
 fn finds_fields_in_objects_and_in_text() {
     let rule = || rule().with_field("res.status", "500");
     for (line, matches) in [

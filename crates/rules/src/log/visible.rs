@@ -2,20 +2,25 @@
 
 use std::borrow::Cow;
 
-use memchr::{memchr, memchr2};
+use memchr::{memchr, memchr3};
 
 const ESCAPE: u8 = 0x1B;
 
-/// Returns `text` without the escapes of JSON and of terminals. It is borrowed if it has none.
+/// Returns `text` without the escapes of JSON and of terminals, and without CR at the ends of lines.
 pub(super) fn visible(text: &str) -> Cow<'_, str> {
-    if memchr2(ESCAPE, b'\\', text.as_bytes()).is_none() {
+    if memchr3(ESCAPE, b'\\', b'\r', text.as_bytes()).is_none() {
         return Cow::Borrowed(text);
     }
     // In other text, a backslash is usually part of a path.
-    if text.contains("\":") && text.contains('\\') {
-        return Cow::Owned(without_colours(&unescape(text)).into_owned());
+    let text = if text.contains("\":") && text.contains('\\') {
+        Cow::Owned(without_colours(&unescape(text)).into_owned())
+    } else {
+        without_colours(text)
+    };
+    if !text.contains('\r') {
+        return text;
     }
-    without_colours(text)
+    Cow::Owned(text.lines().map(|line| line.trim_end_matches('\r')).collect::<Vec<_>>().join("\n"))
 }
 
 /// Returns `text` without colours and other escapes of terminals.

@@ -1,6 +1,7 @@
 use chrono::{DateTime, Utc};
 use tidegate_event::{LogFlag, LogLevel, LogRecord, Resource};
 
+use super::journal;
 use crate::JsonNames;
 use crate::decode::{decode, with_flag};
 use crate::json::{JsonStr, Member, Scanner, Token, fields};
@@ -32,15 +33,25 @@ impl JsonParser {
 
     /// Parses a line. Returns `None` if it is below the minimum level.
     pub(super) fn parse(&self, line: &[u8], at: DateTime<Utc>) -> Option<LogRecord> {
-        let (text, flag) = decode(line);
+        let (original, mut flag) = decode(line);
+        let mut text: &str = &original;
+        let decoded: String;
         let mut object = Object::default();
-        let is_valid = self.parse_object(&text, at, &mut object);
+        let is_valid = self.parse_object(text, at, &mut object);
         // An incomplete record can be followed by another one with another level, such as after a crash.
-        if !is_valid && repeats_its_start(&text) {
+        if !is_valid && repeats_its_start(text) {
             object.level = None;
         }
         if is_valid && !self.levels.includes(object.level) {
             return None;
+        }
+        if object.fields.iter().any(|(_, value)| matches!(value, Token::Nested(raw) if raw.starts_with('[')))
+            && let Some(entry) = journal::with_texts(text, &self.names.message, &mut flag)
+        {
+            object = Object::default();
+            decoded = entry;
+            text = &decoded;
+            self.parse_object(text, at, &mut object);
         }
         let time = object.time.unwrap_or(at);
         let mut record = match object.message.filter(|_| is_valid) {
@@ -50,7 +61,7 @@ impl JsonParser {
                 record.fields = fields(None, object.fields.into_iter());
                 if object.time.is_none() { record.with_flag(LogFlag::NoTime) } else { record }
             }
-            None => LogRecord::new(self.resource.clone(), &*text, time).with_flag(LogFlag::Unparsed),
+            None => LogRecord::new(self.resource.clone(), text, time).with_flag(LogFlag::Unparsed),
         };
         record.level = object.level;
         Some(with_flag(record, flag))
@@ -149,6 +160,18 @@ mod tests {
         assert_eq!(record.level, Some(LogLevel::Warning));
         assert_eq!((record.message.as_str(), record.exception.as_deref()), ("a\tb", Some("x\ny")));
         assert_eq!(Value::Object(record.fields.to_map()), json!({"user": {"id": 7}, "ok": true}));
+    }
+
+    #[test]
+    fn only_the_journal_has_texts_as_lists_of_bytes() {
+        let entry = |members: &str| parse(&format!(r#"{{"__REALTIME_TIMESTAMP":"1",{members}}}"#));
+        let record = entry(r#""message" : [ 195, 169, 13 ],"A":[97,255],"B":["a",[98]],"C":[256]"#);
+        assert_eq!(record.message, "é");
+        let expected = json!({"__REALTIME_TIMESTAMP": "1", "A": "a\u{fffd}", "B": ["a", "b"], "C": [256]});
+        assert_eq!(Value::Object(record.fields.to_map()), expected);
+        assert!(record.flags.contains(&LogFlag::InvalidUtf8));
+        assert_eq!(entry(r#""message":["a",[98]]"#).message, "a\nb");
+        assert_eq!(parse(r#"{"message":"m","ids":[97]}"#).fields.get("ids"), Some(json!([97])));
     }
 
     #[test]

@@ -2,6 +2,7 @@
 
 mod container;
 mod joiner;
+mod journal;
 mod json;
 mod stack_trace;
 mod text;

@@ -102,7 +102,12 @@ impl TextParser {
             // The whole match counts as a group.
             RecordStart::Matches(regex) => Some(regex).filter(|regex| regex.captures_len() > 1),
         };
-        if let Some(captures) = regex.and_then(|regex| regex.captures(text)) {
+        // A `$` in the expression is the end of the first line.
+        let first_line = || match find_line(text, false)? {
+            Line::Complete(line) => text.get(..line.length),
+            Line::TooLong => None,
+        };
+        if let Some(captures) = regex.and_then(|regex| regex.captures(text).or_else(|| regex.captures(first_line()?))) {
             let group = |name: &str| std::str::from_utf8(captures.name(name)?.as_bytes()).ok();
             if let Some(time) = group("time") {
                 set_time(&mut record, self.times.parse(time, at));
@@ -173,6 +178,15 @@ mod tests {
         assert_eq!(record.level, Some(LogLevel::Warning));
         let (messages, _) = parse_all(RecordStart::Matches(regex), "lost start\n[x y] a\n", true);
         assert_eq!(messages, ["lost start", "[x y] a"]);
+    }
+
+    #[test]
+    fn start_can_match_the_end_of_the_first_line() {
+        let mut parser = parser(RecordStart::Matches(Regex::new(r"^(?<level>\w+): \w+$").expect("a regex")));
+        for text in ["WARN: a\n at x\n", "WARN: a\r\n at x\r\n"] {
+            let parsed = parser.next(text.as_bytes(), End::Settled, DateTime::UNIX_EPOCH).expect("a record");
+            assert_eq!(parsed.record.expect("not blank").level, Some(LogLevel::Warning));
+        }
     }
 
     #[test]
