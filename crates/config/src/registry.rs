@@ -67,7 +67,8 @@ impl Registry {
         }
         let metadata = registration.metadata.clone();
         let build: Factory<Box<dyn Sink>> = Box::new(move |section| {
-            let settings = section.parse()?;
+            let mut settings = section.parse()?;
+            (registration.set_external_url)(&mut settings, &section.external_url);
             registration.build(settings).map_err(|error| refuse_setting(section, &error))
         });
         self.sinks.insert(kind.to_owned(), SinkEntry { metadata, build });

@@ -37,6 +37,8 @@ pub struct Section<'a> {
     /// The keys that the factory does not receive.
     pub(crate) common: Vec<&'static str>,
     pub(crate) intervals: Intervals,
+    /// `status.external_url`, for the templates of an integration, a route, a rule or a check.
+    pub(crate) external_url: String,
     pub(crate) rule: RefCell<String>,
     parsed: Cell<bool>,
 }
@@ -52,6 +54,7 @@ impl<'a> Section<'a> {
             header: node.span.clone(),
             common: common.to_vec(),
             intervals: Intervals::default(),
+            external_url: String::new(),
             rule: RefCell::default(),
             parsed: Cell::new(false),
         }

@@ -96,7 +96,7 @@ impl GoTemplates {
     /// Returns whether a file defines a template, or the built-in one that it stands for, such as `__subject`.
     pub(crate) fn defines(&self, name: &str) -> bool {
         self.definitions.contains_key(name)
-            || matches!(built_in::find(name), Some(BuiltIn::Alias(other)) if self.defines(other))
+            || matches!(built_in::find(name, self.common_labels()), Some(BuiltIn::Alias(other)) if self.defines(other))
     }
 
     /// Returns a valid Jinja template with the same result, or the reason why there is none.
@@ -110,6 +110,11 @@ impl GoTemplates {
             format!("its translation is invalid: {}", error.split_once(": ").map_or(&*error, |(_, cause)| cause))
         })?;
         Ok(translation)
+    }
+
+    /// Returns the variable for `.CommonLabels`: the labels that `.Alerts` share.
+    fn common_labels(&self) -> &'static str {
+        if self.hides_resolved { "firing_labels" } else { "labels" }
     }
 
     fn define(&mut self, definitions: Vec<DefineNode>) {

@@ -20,6 +20,7 @@ pub struct RuleAlert {
     severity: Severity,
     labels: Labels,
     templates: Option<Templates>,
+    external_url: Name,
     has_summary: bool,
 }
 
@@ -31,6 +32,7 @@ impl RuleAlert {
             severity: Severity::Warning,
             labels: Labels::new(),
             templates: None,
+            external_url: Name::default(),
             has_summary: false,
         }
     }
@@ -65,6 +67,20 @@ impl RuleAlert {
     /// If the syntax is invalid or a variable is unknown.
     pub fn with_remedy(self, template: &str) -> Result<Self, RuleError> {
         self.with_template(|templates| templates.with_remedy(template))
+    }
+
+    /// Sets the variable `external_url` of the templates, the URL of the status page. Default: empty.
+    pub fn with_external_url(mut self, url: &str) -> Self {
+        self.templates = self.templates.map(|templates| templates.with_external_url(url));
+        self.external_url = url.to_owned().into();
+        self
+    }
+
+    /// Returns the variables in the template `summary` or `remedy` that have a value only once the issue is open.
+    #[doc(hidden)]
+    pub fn missing_variables(&self, template: &str) -> Vec<&'static str> {
+        let used = self.templates.as_ref().map(|templates| templates.used_variables(template)).unwrap_or_default();
+        ["episode", "url", "acknowledgement", "guide"].into_iter().filter(|name| used.contains(*name)).collect()
     }
 
     /// Returns the name, which is the kind of the issues.
@@ -118,7 +134,7 @@ impl RuleAlert {
         mut self,
         add: impl FnOnce(Templates) -> Result<Templates, TemplateError>,
     ) -> Result<Self, RuleError> {
-        let templates = add(self.templates.take().unwrap_or_default());
+        let templates = add(self.templates.take().unwrap_or_default().with_external_url(&self.external_url));
         self.templates = Some(templates.map_err(|error| RuleError::new(error.to_string()))?);
         Ok(self)
     }

@@ -42,6 +42,9 @@ pub struct Registration<C> {
     pub aliases: Vec<&'static str>,
     #[doc(hidden)]
     pub metadata: Metadata,
+    /// Passes `status.external_url` to the settings of a sink that renders templates itself.
+    #[doc(hidden)]
+    pub set_external_url: fn(&mut C, &str),
     build: Build<C>,
 }
 
@@ -76,6 +79,7 @@ impl<C> Registration<C> {
             name,
             aliases: Vec::new(),
             metadata: Metadata { storm_limit: STORM_LIMIT, ..Metadata::default() },
+            set_external_url: |_, _| {},
             build: Box::new(move |settings| Ok(Box::new(build(settings)?))),
         }
     }

@@ -23,6 +23,7 @@ pub(crate) fn variables(issue: &IssueEvent, stand_in: Option<&'static str>) -> V
     };
     let group = minijinja::context! {
         labels => map(&content.labels),
+        firing_labels => map(&firing_labels(&content)),
         annotations => map(issue.key.annotations()),
         group_labels => map(&group_labels),
         alerts => content.alerts.iter().map(|one| alert(one, map)).collect::<Value>(),
@@ -34,6 +35,15 @@ pub(crate) fn variables(issue: &IssueEvent, stand_in: Option<&'static str>) -> V
         limit => number(issue.evidence.first().and_then(|reading| reading.limit)),
     };
     merge_maps([group, Value::from(Serde(Context::new(issue)))])
+}
+
+/// Returns the labels that the open alerts share; those of the group if it has none, or lists only some.
+fn firing_labels(content: &GroupContent) -> Labels {
+    let firing = || content.alerts.iter().filter(|alert| alert.state == IssueState::Open);
+    let is_mixed = firing().count() == content.firing && content.firing < content.alerts.len();
+    let Some(first) = firing().next().filter(|_| is_mixed) else { return content.labels.clone() };
+    let shared = first.labels.iter().filter(|&(name, value)| firing().all(|one| one.labels.value(name) == Some(value)));
+    shared.map(|(name, value)| (name.clone(), value.clone())).collect()
 }
 
 /// Returns a number that prints well: whole from 1,000, or else with four significant digits. Empty if there is none.

@@ -29,6 +29,7 @@
 //! | `guide` | the URL of the [guide](tidegate_event::Guide)'s section on this issue, or the command that prints it; empty without either |
 //! | `opened_at` | the time in RFC 3339 |
 //! | `labels`, `annotations` | those of an alert, or those that the alerts of a group share, such as `labels.team`; a missing one is empty, and undefined for `default`, `in` and `is defined`. An own issue has the labels `alertname`, `severity`, `cluster`, `instance`, `part` and `origin` |
+//! | `firing_labels` | the labels that the open alerts share; the same as `labels` if none is open, or `alerts` lists only some |
 //! | `group_labels` | the values of `group_by`; empty for a single issue |
 //! | `alerts` | the alerts of a group, or a list of one, each with `labels`, `annotations`, `state`, `status`, `severity`, `summary`, `starts_at` and `ends_at` (empty while open). A large group lists only some |
 //! | `firing` | the number of open alerts, including those that are not listed |

@@ -1,5 +1,7 @@
 mod text;
 
+use std::collections::HashSet;
+
 use minijinja::{Environment, Error, ErrorKind, UndefinedBehavior};
 use tidegate_event::internal::{WorstState, saved, set_problem};
 use tidegate_event::{IssueEvent, IssueState, Severity};
@@ -73,6 +75,13 @@ impl Templates {
     /// If the syntax is invalid, a variable is unknown, or the template exceeds a [limit](crate).
     pub fn with_remedy(self, template: impl Into<String>) -> Result<Self, TemplateError> {
         self.with(REMEDY, &template.into())
+    }
+
+    /// Returns the variables that the template `name`, such as `summary`, reads in any of its branches.
+    #[doc(hidden)]
+    pub fn used_variables(&self, name: &str) -> HashSet<String> {
+        let find = || Some(self.environment.get_template(name).ok()?.undeclared_variables(false));
+        limits::on_large_stack(find).ok().flatten().unwrap_or_default()
     }
 
     /// Returns a sink that receives issues with these texts.

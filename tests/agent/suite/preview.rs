@@ -71,3 +71,11 @@ fn preview_names_the_rule_that_excludes_the_sample() {
     let error = site().fail(&["preview", "pager", "alertname=Down", "cluster=orders"]);
     assert_contains(&error, &["pager would not receive the sample: its severity is below min_severity"]);
 }
+
+#[test]
+fn preview_has_the_links_of_a_delivery() {
+    let config = CONFIG.replace("[status]", "[status]\nexternal_url = 'https://t.example'");
+    let site = Site::new(&config.replace(r#"format = "alertmanager""#, "body.text = '{{ url }} {{ guide }}'"));
+    site.write("key", KEY);
+    assert_contains(&site.succeed(&["preview", "hook"]), &["https://t.example/issues/", "https://t.example/guide#"]);
+}

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate::base::{Clock, SystemClock};
 use tidegate::config::PlannedIntegration;
-use tidegate::event::{IssueEvent, IssueState, Labels, Reading, Resource, Severity};
+use tidegate::event::{Guide, IssueEvent, IssueState, Labels, Reading, Resource, Severity};
 use tidegate::http::masked;
 use tidegate::router::Alert;
 use tidegate::sink::{Delivery, DeliveryId};
@@ -47,7 +47,10 @@ pub(crate) fn run(args: &PreviewArgs, context: &Context) -> Result<String, Failu
     let event = integration.preview(&first, &others).map_err(|rule| {
         Failure::Failed(format!("{} would not receive the sample: {rule}; try other labels", args.name))
     })?;
-    let delivery = Delivery::new(DeliveryId::new(&args.name, "preview"), Arc::new(event.truncated().into()));
+    let guide = configuration.plan.guide().filter(|_| Guide::explains(&event.key)).cloned();
+    let event = guide.into_iter().fold(event.truncated(), IssueEvent::with_guide);
+    let event = configuration.plan.external_url().into_iter().fold(event, IssueEvent::with_external_url);
+    let delivery = Delivery::new(DeliveryId::new(&args.name, "preview"), Arc::new(event.into()));
     let text = integration.sink().preview(&delivery).map_err(|error| Failure::Failed(error.words()))?;
     let text = without_secrets(&text, planned);
     let lines: Vec<_> = text.lines().map(escape).collect();

@@ -24,8 +24,8 @@ struct BySeverity {
 }
 
 /// Reads the fields that an integration or a route sets.
-pub(super) fn read(section: &Section<'_>, declared: &[Field], external_url: &str) -> FieldTemplates {
-    declared.iter().filter_map(|field| Some((field.key, value(section, field, external_url)?))).collect()
+pub(super) fn read(section: &Section<'_>, declared: &[Field]) -> FieldTemplates {
+    declared.iter().filter_map(|field| Some((field.key, value(section, field)?))).collect()
 }
 
 /// Returns the templates in `text` that contain mentions.
@@ -35,14 +35,15 @@ pub(super) fn text_mentions(section: &Section<'_>, declared: &[Field]) -> Vec<Me
     // The errors of these templates are already recorded.
     let compile = |key| MentionTemplate::new(key, &text_of(section.find(key)?).ok()??, find?).ok();
     let keys = ["text.summary", "text.cause", "text.remedy"];
-    keys.into_iter().filter_map(compile).filter(MentionTemplate::has_mentions).collect()
+    let templates = keys.into_iter().filter_map(compile).filter(MentionTemplate::has_mentions);
+    templates.map(|template| template.with_external_url(&section.external_url)).collect()
 }
 
-fn value(section: &Section<'_>, field: &Field, external_url: &str) -> Option<Value> {
+fn value(section: &Section<'_>, field: &Field) -> Option<Value> {
     let compile = |source: &String| {
         let template =
             FieldTemplate::new(field.key, source).map_err(|error| section.refuse_at(field.key, error)).ok()?;
-        Some(template.with_external_url(external_url))
+        Some(template.with_external_url(&section.external_url))
     };
     let compile_table = |table: &Table| -> Option<TemplateTable> {
         table.iter().map(|(name, source)| Some((name.clone(), compile(source)?))).collect()
@@ -95,7 +96,7 @@ fn mentions(section: &Section<'_>, field: &Field, find: fn(&str) -> Vec<Range<us
                 format!("`{}` is {source:?}, which mentions nobody; it must contain {}", field.key, field.expected);
             section.refuse_at(field.key, message);
         }
-        Some((severity, template))
+        Some((severity, template.with_external_url(&section.external_url)))
     };
     Some(Value::Mentions(sources.into_iter().filter_map(compile).collect()))
 }

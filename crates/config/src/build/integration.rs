@@ -53,6 +53,7 @@ impl Builder<'_> {
 
     fn integration(&self, node: &Node, names: &mut Names) -> Option<PlannedIntegration> {
         let mut section = Section::new(self.report, node, INTEGRATION, "this integration");
+        section.external_url = self.external_url();
         let name = section.required::<String>("name", "\"ops\"");
         if let Some(name) = name {
             section.label = format!("integration `{}`", name.escape_debug());
@@ -73,10 +74,10 @@ impl Builder<'_> {
         let entry = word.as_ref().and_then(|word| self.registry.sinks.get(self.registry.resolve(word)));
         let declared = entry.map(|entry| entry.metadata.fields.as_slice()).unwrap_or_default();
         section.common.extend(declared.iter().filter(|field| !field.is_setting).map(|field| field.key));
-        let field_templates = fields::read(&section, declared, &self.external_url());
+        let field_templates = fields::read(&section, declared);
         let routes = self.routes(&section, declared);
         let description = section.common("description");
-        let templates = templates(&section).map(|templates| templates.with_external_url(&self.external_url()));
+        let templates = templates(&section).map(|templates| templates.with_external_url(&section.external_url));
         let test_every = section.common::<DurationConfig>("test_every").map(DurationConfig::get);
         if test_every.is_some_and(|interval| interval < MIN_TEST_INTERVAL) {
             section.refuse_at("test_every", "`test_every` is too short; it must be at least 1h");

@@ -44,6 +44,7 @@ impl<'a> Builder<'a> {
     ) -> Section<'a> {
         let mut section = Section::new(self.report, node, common, &format!("this {table}"));
         table.clone_into(&mut section.kind);
+        section.external_url = self.external_url();
         if let Some(name) = section.required::<String>("name", "\"mail-queue\"") {
             section.label = format!("{table} `{}`", name.escape_debug());
             section.name = name;

@@ -37,7 +37,8 @@ impl Builder<'_> {
         let route = |node| {
             let mut section = Section::new(self.report, node, &[], &format!("a route of {}", integration.label));
             section.common.extend(declared.iter().map(|field| field.key));
-            let templates = fields::read(&section, declared, &self.external_url());
+            section.external_url = self.external_url();
+            let templates = fields::read(&section, declared);
             let keys: RouteKeys = section.parse().ok()?;
             let route = Route::new(selector(&section, keys.r#match.as_deref(), keys.except.as_deref()));
             let route = keys.min_severity.into_iter().fold(route, Route::with_min_severity);

@@ -57,3 +57,39 @@ fn an_invalid_external_url_is_reported_once() {
     let errors = Config::parse("a.toml", text).unwrap().build(&Registry::standard()).unwrap_err();
     assert_eq!(errors.iter().count(), 1, "{errors}");
 }
+
+#[cfg(feature = "sink-webhook")]
+#[test]
+fn webhooks_get_the_external_url() {
+    for (keys, expected) in [
+        ("body.links = ['{{ external_url }}/mutes']", "https://alerts.example/mutes"),
+        ("body.link = '{{ external_url }}/mutes', external_url = 'https://own.example'", "https://own.example/mutes"),
+        ("format = 'alertmanager'", "https://alerts.example"),
+    ] {
+        let text = format!(
+            "status = {{ listen = ':2115', external_url = 'https://alerts.example/' }}
+             integration = [{{ name = 'ops', sink = 'webhook', url = 'https://hook.example/in', {keys} }}]"
+        );
+        let plan = Config::parse("a.toml", text).unwrap().build(&Registry::standard()).unwrap();
+        let preview = plan.integrations()[0].integration().sink().preview(&sample::delivery(sample::issue())).unwrap();
+        assert!(preview.contains(expected), "{preview}");
+    }
+}
+
+#[cfg(feature = "rules")]
+#[test]
+fn a_variable_that_rules_lack_causes_a_warning() {
+    let text = r#"
+        integration = [{ name = "ops", sink = "console" }]
+        [[rule]]
+        name = "queue"
+        metric = "queue_length"
+        open = { above = 1 }
+        summary = "{{ external_url }} {{ labels.url }}"
+        remedy = "{% if labels.team %}{{ url }}{% endif %}"
+    "#;
+    let plan = Config::parse("a.toml", text).unwrap().build(&Registry::standard()).unwrap();
+    let warns = |text: &str| plan.warnings().iter().any(|warning| warning.to_string().contains(text));
+    assert!(warns("`url` is not available in `remedy`"));
+    assert!(!warns("is not available in `summary`"));
+}

@@ -28,19 +28,19 @@ fn alert_lists(start: &str, margin: &str) -> BuiltIn {
 }
 
 /// Returns the status, the values that define the group, and the other shared values in parentheses.
-fn subject() -> String {
+fn subject(common_labels: &str) -> String {
     [
         r#"[{{ "FIRING:" ~ firing if status == "firing" else "RESOLVED" }}] "#,
         &format!(r#"{{{{ {GROUP_LABELS} | pairs | map(attribute="value") | join(" ") }}}} "#),
-        &format!("{{% for other in labels | without({GROUP_LABELS} | list) | pairs %}}"),
+        &format!("{{% for other in {common_labels} | without({GROUP_LABELS} | list) | pairs %}}"),
         r#"{{ "(" if loop.first else " " }}{{ other.value }}{{ ")" if loop.last else "" }}{% endfor %}"#,
     ]
     .concat()
 }
 
-pub(super) fn find(name: &str) -> Option<BuiltIn> {
+pub(super) fn find(name: &str, common_labels: &str) -> Option<BuiltIn> {
     Some(match name {
-        "__subject" => BuiltIn::Jinja(subject()),
+        "__subject" => BuiltIn::Jinja(subject(common_labels)),
         "__alertmanagerURL" => BuiltIn::Field("ExternalURL"),
         "__alertmanager" => BuiltIn::Go("Alertmanager".to_owned()),
         "__text_alert_list" => BuiltIn::Go(ALERT_LIST.to_owned()),

@@ -9,8 +9,9 @@ const ZERO_TIME: &str = r#""0001-01-01T00:00:00Z""#;
 /// With `group_by: ['...']`, an alert is sent on its own, and Alertmanager's group has all its labels.
 pub(super) const GROUP_LABELS: &str = r#"(group_labels if kind == "alert-group" else labels)"#;
 
-/// Without `send_resolved`, Alertmanager passes only the firing alerts to a template.
-const ONLY_FIRING: &str = "(firing_alerts or alerts)";
+/// Without `send_resolved`, Alertmanager passes only the firing alerts to a template. If none is left, tidegate may
+/// still edit the message, which then lists the resolved ones.
+pub(super) const ONLY_FIRING: &str = "(firing_alerts or alerts)";
 
 const NANOSECONDS: f64 = 1e9;
 
@@ -18,9 +19,13 @@ pub(super) fn translate(of: &Value, name: &str, arguments: &[Value], templates: 
     let found = match (&of.kind, name, arguments) {
         (Kind::Data, "Receiver", []) => templates.receiver.as_deref().map(Value::text),
         (Kind::Data, "Alerts", []) if templates.hides_resolved => Some(Value::atom(ONLY_FIRING, Kind::Alerts)),
+        (Kind::Data, "CommonLabels", []) => Some(Value::atom(templates.common_labels(), Kind::Labels)),
         (Kind::Data, _, []) => of_data(name),
         (Kind::Alert, _, []) => of_alert(of, name),
         (Kind::Alerts, "Firing", []) => Some(with_status(of, "firing")),
+        (Kind::Alerts, "Resolved", []) if of.code == ONLY_FIRING => {
+            Some(Value::atom("([] if firing else resolved_alerts)", Kind::Alerts))
+        }
         (Kind::Alerts, "Resolved", []) => Some(with_status(of, "resolved")),
         (Kind::Labels | Kind::Annotations, _, _) => of_labels(of, name, arguments, templates),
         (Kind::Pairs, "Names", []) => Some(of.filter(r#"map(attribute="name")"#, Kind::Texts)),
@@ -41,7 +46,6 @@ fn of_data(name: &str) -> Option<Value> {
         "Status" => Value::atom("status", Kind::Text),
         "Alerts" => Value::atom("alerts", Kind::Alerts),
         "GroupLabels" => Value::atom(GROUP_LABELS, Kind::Labels),
-        "CommonLabels" => Value::atom("labels", Kind::Labels),
         "CommonAnnotations" => Value::atom("annotations", Kind::Annotations),
         "ExternalURL" => Value::atom("external_url", Kind::Text),
         _ => return None,

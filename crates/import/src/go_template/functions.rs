@@ -1,6 +1,6 @@
 //! Translates the functions of Go and of Alertmanager.
 
-use super::fields::is_all_alerts;
+use super::fields::ONLY_FIRING;
 use super::value::{Kind, Level, Value, operands};
 use super::{layout, printf};
 
@@ -97,7 +97,8 @@ fn length(value: &Value) -> Option<Value> {
     match (&value.kind, value.code.as_str()) {
         // A large group lists only some of its alerts, but `firing` counts all.
         (Kind::Alerts, "firing_alerts") => Some(Value::atom("firing", Kind::Number)),
-        (Kind::Alerts, _) if is_all_alerts(value) => {
+        (Kind::Alerts, ONLY_FIRING) => Some(Value::atom("(firing or alerts | length)", Kind::Number)),
+        (Kind::Alerts, "alerts") => {
             Some(Value::new("firing + resolved_alerts | length", Kind::Number, Level::Arithmetic))
         }
         (Kind::Alerts | Kind::Labels | Kind::Annotations | Kind::Pairs | Kind::Texts | Kind::Text, _) => {

@@ -130,3 +130,28 @@ fn a_variable_does_not_hide_the_kind_of_the_issue() {
     let go = r#"{{ $kind := "other" }}{{ .GroupLabels.Values.Join "+" }}"#;
     assert_eq!(render(&templates(), go, &group(GROUPS[0])).unwrap(), "DiskFull+eu");
 }
+
+#[test]
+fn without_send_resolved_a_template_sees_only_firing_alerts() {
+    let alert = |status: &str, node: &str| {
+        let end = (status == "resolved").then_some("2026-01-02T00:00:00Z");
+        serde_json::json!({
+            "status": status, "labels": { "node": node }, "annotations": {}, "generatorURL": "",
+            "startsAt": "2026-01-01T00:00:00Z", "endsAt": end,
+        })
+    };
+    let go = r#"{{ $all := .Alerts }}{{ len $all }}/{{ len .Alerts.Resolved }}/{{ .CommonLabels.node }}/
+                {{- range $all.Resolved }}{{ .Labels.node }}{{ end }}/{{ template "__subject" . }}"#;
+    for (status, sends_resolved, expected) in [
+        ("firing", false, "1/0/a//[FIRING:1]  (a)"),
+        ("firing", true, "2/1//b/[FIRING:1]"),
+        ("resolved", false, "2/2//ab/[RESOLVED]"),
+    ] {
+        let data = serde_json::json!({
+            "status": status, "groupLabels": {}, "commonLabels": {}, "commonAnnotations": {},
+            "alerts": [alert(status, "a"), alert("resolved", "b")],
+        });
+        let templates = GoTemplates::new().for_receiver("a", sends_resolved);
+        assert_eq!(render(&templates, go, &group(&data.to_string())).unwrap().trim(), expected);
+    }
+}

@@ -16,8 +16,9 @@ const MAX_DEPTH: usize = 40;
 const MAX_STEPS: usize = 20_000;
 
 /// The words of Jinja, and the variables that translations read.
-const RESERVED: &str = "alerts and annotations else external_url false False firing firing_alerts group_labels if in is \
-                        kind labels loop namespace none None not or recursive resolved_alerts self status true True";
+const RESERVED: &str = "alerts and annotations else external_url false False firing firing_alerts firing_labels \
+                        group_labels if in is kind labels loop namespace none None not or recursive resolved_alerts \
+                        self status true True";
 
 pub(super) fn translate(templates: &GoTemplates, body: &ListNode) -> Result<Translation, String> {
     let run = |reassigned| {
@@ -126,7 +127,7 @@ impl Translator<'_> {
         if let Some(body) = self.templates.definitions.get(name) {
             return self.template(body, argument);
         }
-        match built_in::find(name) {
+        match built_in::find(name, self.templates.common_labels()) {
             Some(BuiltIn::Alias(other)) => self.call(other, argument),
             Some(BuiltIn::Go(source)) => self.template(&parse(&source)?.0, argument),
             Some(_) if argument.kind != Kind::Data => Err(format!("the template {name:?} requires the notification")),

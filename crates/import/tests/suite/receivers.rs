@@ -184,7 +184,7 @@ fn a_template_without_a_translation_is_listed_and_gets_the_default_text() {
         with_receiver("slack_configs: [{ api_url: u, title: '{{ unknown }}', text: '{{ .CommonLabels.team }}' }]");
     assert!(has_note(&import, "receivers[0].slack_configs[0].title"));
     assert_eq!(template(&import, "summary"), None);
-    let cause = r#"{% if labels.origin == "tidegate" %}{{ cause }}{% else %}{{ labels.team }}{% endif %}"#;
+    let cause = r#"{% if labels.origin == "tidegate" %}{{ cause }}{% else %}{{ firing_labels.team }}{% endif %}"#;
     assert_eq!(template(&import, "cause").unwrap(), cause);
 }
 

@@ -40,14 +40,14 @@ enum Part {
 }
 
 impl Body {
-    pub(crate) fn new(table: BTreeMap<String, BodyConfig>) -> Result<Self, SettingError> {
+    pub(crate) fn new(table: BTreeMap<String, BodyConfig>, external_url: &str) -> Result<Self, SettingError> {
         if table.is_empty() {
             let message = "`body` is empty; add a value, such as text = \"{{ summary }}\"";
             return Err(SettingError::new(SettingErrorKind::Invalid, "body", message));
         }
         let mut secrets = Vec::new();
-        let root = compile(BodyConfig::Table(table), "body", &mut secrets)?;
-        Ok(Self { root, fallback: template(FALLBACK, "body")?, secrets })
+        let root = compile(BodyConfig::Table(table), "body", external_url, &mut secrets)?;
+        Ok(Self { root, fallback: template(FALLBACK, "body", external_url)?, secrets })
     }
 
     pub(crate) fn masks(&self) -> Result<Masks, SinkError> {
@@ -102,7 +102,12 @@ impl Body {
 }
 
 /// Compiles the templates below `path`, and collects the secrets.
-fn compile(config: BodyConfig, path: &str, secrets: &mut Vec<Secret>) -> Result<Part, SettingError> {
+fn compile(
+    config: BodyConfig,
+    path: &str,
+    external_url: &str,
+    secrets: &mut Vec<Secret>,
+) -> Result<Part, SettingError> {
     Ok(match config {
         BodyConfig::Constant(value) => Part::Constant(value),
         BodyConfig::Secret(secret) => {
@@ -110,17 +115,17 @@ fn compile(config: BodyConfig, path: &str, secrets: &mut Vec<Secret>) -> Result<
             Part::Secret(secret)
         }
         BodyConfig::Text(text) if !text.contains('{') => Part::Constant(text.into()),
-        BodyConfig::Text(text) if is_json(&text) => Part::Json(template(&text, path)?),
-        BodyConfig::Text(text) => Part::Text(template(&text, path)?),
+        BodyConfig::Text(text) if is_json(&text) => Part::Json(template(&text, path, external_url)?),
+        BodyConfig::Text(text) => Part::Text(template(&text, path, external_url)?),
         BodyConfig::List(items) => {
             let items = items.into_iter().enumerate();
-            let parts = items.map(|(index, item)| compile(item, &format!("{path}[{index}]"), secrets));
+            let parts = items.map(|(index, item)| compile(item, &format!("{path}[{index}]"), external_url, secrets));
             Part::List(parts.collect::<Result<_, _>>()?)
         }
         BodyConfig::Table(entries) => {
             let mut parts = BTreeMap::new();
             for (key, item) in entries {
-                let part = compile(item, &format!("{path}.{}", key.escape_debug()), secrets)?;
+                let part = compile(item, &format!("{path}.{}", key.escape_debug()), external_url, secrets)?;
                 parts.insert(key, part);
             }
             Part::Table(parts)
@@ -128,10 +133,10 @@ fn compile(config: BodyConfig, path: &str, secrets: &mut Vec<Secret>) -> Result<
     })
 }
 
-fn template(source: &str, path: &str) -> Result<Box<TextTemplate>, SettingError> {
-    TextTemplate::new("body", source).map(Box::new).map_err(|error| {
-        SettingError::new(SettingErrorKind::Invalid, "body", format!("cannot use `{path}`")).with_source(error)
-    })
+fn template(source: &str, path: &str, external_url: &str) -> Result<Box<TextTemplate>, SettingError> {
+    TextTemplate::new("body", source).map(|template| Box::new(template.with_external_url(external_url))).map_err(
+        |error| SettingError::new(SettingErrorKind::Invalid, "body", format!("cannot use `{path}`")).with_source(error),
+    )
 }
 
 /// Returns whether a template is a single `{{ … | tojson }}`.

@@ -150,7 +150,7 @@ impl<T> WebhookBuilder<T> {
         self
     }
 
-    /// Sets `externalURL` in the format of Alertmanager. Default: empty.
+    /// Sets `externalURL` in the format of Alertmanager, or the variable `external_url` of a body. Default: empty.
     pub fn with_external_url(mut self, url: impl Into<String>) -> Self {
         self.options.format.external_url = Some(url.into());
         self

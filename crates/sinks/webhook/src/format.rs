@@ -64,12 +64,13 @@ impl FormatConfig {
         let keys = [
             ("max_alerts", self.max_alerts.is_some()),
             ("receiver", self.receiver.is_some()),
-            ("external_url", self.external_url.is_some()),
+            ("external_url", self.external_url.is_some() && self.body.is_none()),
         ];
         if let Some((key, _)) = keys.into_iter().find(|(_, is_set)| *is_set) {
             return conflict(key, format!("`{key}` needs `format = \"alertmanager\"`; set it, or remove `{key}`"));
         }
-        self.body.map_or(Ok(Format::Tidegate), |body| Body::new(body).map(Format::Custom))
+        let external_url = self.external_url.unwrap_or_default();
+        self.body.map_or(Ok(Format::Tidegate), |body| Body::new(body, &external_url).map(Format::Custom))
     }
 }
 

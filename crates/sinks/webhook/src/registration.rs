@@ -11,7 +11,9 @@ batch_bytes = "512KiB"
     let setup = Setup::new(keys)
         .with_destination("URL of the webhook, such as https://example.com/hook")
         .with_private_destination();
-    Registration::new("webhook", WebhookSettings::build_sink)
+    let mut registration = Registration::new("webhook", WebhookSettings::build_sink);
+    registration.set_external_url = WebhookSettings::set_default_external_url;
+    registration
         .without_storm_limit()
         .with_credential("secret", "the signing secret of a webhook", |text| text.starts_with("whsec_"))
         .with_setup(setup)

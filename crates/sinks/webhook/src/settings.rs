@@ -61,6 +61,13 @@ impl WebhookSettings {
         self.into_builder().build()
     }
 
+    /// Sets `external_url`, if the format uses it and the integration has none.
+    pub(crate) fn set_default_external_url(&mut self, url: &str) {
+        if self.body.is_some() || self.format == Some(FormatName::Alertmanager) {
+            self.external_url.get_or_insert_with(|| url.to_owned());
+        }
+    }
+
     /// Returns a builder with these settings.
     pub fn into_builder(self) -> WebhookBuilder<WebhookSink> {
         let config = WebhookConfig {

@@ -118,6 +118,12 @@ impl MentionTemplate {
         Ok(Self { template: FieldTemplate::new(name, &marked)?, mentions })
     }
 
+    /// Sets the variable `external_url`.
+    pub fn with_external_url(mut self, url: &str) -> Self {
+        self.template = self.template.with_external_url(url);
+        self
+    }
+
     /// Returns whether the template has no tags.
     pub fn is_literal(&self) -> bool {
         self.template.literal().is_some()

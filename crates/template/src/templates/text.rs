@@ -26,7 +26,7 @@ impl TextTemplate {
     }
 
     /// Sets the variable `external_url`.
-    pub(super) fn with_external_url(mut self, url: &str) -> Self {
+    pub fn with_external_url(mut self, url: &str) -> Self {
         self.templates = self.templates.with_external_url(url);
         self
     }

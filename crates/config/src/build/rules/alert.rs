@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use tidegate_event::Severity;
 use tidegate_rules::{RuleAlert, RuleError};
 
-use crate::Section;
+use crate::report::Problem;
+use crate::{ConfigErrorKind, Section};
 
 /// Reads the keys and records their errors. `severity` is the default.
 pub(in crate::build) fn read(section: &Section<'_>, severity: Severity) -> RuleAlert {
@@ -25,5 +26,15 @@ pub(in crate::build) fn read(section: &Section<'_>, severity: Severity) -> RuleA
     if let Some(labels) = section.common::<BTreeMap<String, String>>("labels") {
         set("labels", &|alert| alert.with_labels(labels.clone().into_iter().collect()));
     }
-    alert
+    for key in ["summary", "remedy"] {
+        for variable in alert.missing_variables(key) {
+            let message = format!(
+                "`{variable}` is not available in `{key}`, which is rendered before the issue opens; use it in \
+                 `text.{key}` of an integration ({})",
+                section.label
+            );
+            section.report.warn(Problem::new(ConfigErrorKind::InvalidValue, section.span_of(key), message));
+        }
+    }
+    alert.with_external_url(&section.external_url)
 }
