@@ -27,7 +27,7 @@ use tokio::time::Instant;
 pub use self::builder::HttpTransportBuilder;
 use self::connector::Settings;
 use self::cookies::Cookies;
-use self::exchange::Received;
+use self::exchange::Progress;
 use self::failure::{Failure, Route};
 use self::pool::Pool;
 pub use self::proxy::check_proxy;
@@ -57,8 +57,10 @@ use crate::{CutBody, OptionalBody, Transport, TransportError, TransportErrorKind
 ///
 /// Each new connection looks up its host. If DNS is unavailable or takes more than 1 s, it uses the last addresses.
 ///
-/// Idle connections are closed after 15 s, before services usually close them. A request on a connection that the service
-/// is closing would fail as possibly sent.
+/// Idle connections are closed after 15 s, before services usually close them. If a reused connection closes before the
+/// first byte of the response, a `GET` or `HEAD` is repeated once on a new one. Other requests fail as possibly sent.
+///
+/// Malformed headers are repaired or skipped, and TLS may end without `close_notify`.
 ///
 /// [`TooLarge`]: TransportErrorKind::TooLarge
 #[derive(Clone)]
@@ -171,10 +173,10 @@ impl HttpTransport {
             request.headers_mut().entry(PROXY_AUTHORIZATION).or_insert(credentials);
         }
         let is_body_optional = request.extensions().get::<OptionalBody>().is_some();
-        let mut received = Received::default();
-        let result = tokio::time::timeout(timeout, self.exchange(&address, request, &mut received)).await;
-        let result = result.unwrap_or(Err(Failure::Timeout));
-        let result = result.or_else(|failure| received.recover(failure, is_body_optional));
+        let mut progress = Progress::default();
+        let result = tokio::time::timeout(timeout, self.exchange(&address, request, &mut progress)).await;
+        let result = result.unwrap_or_else(|_| Err(progress.timeout()));
+        let result = result.or_else(|failure| progress.recover(failure, is_body_optional));
         let mut response = result.map_err(|failure| route.error(&failure))?;
         let status = response.status();
         if forwarder.is_some() && status == StatusCode::PROXY_AUTHENTICATION_REQUIRED {

@@ -50,6 +50,8 @@ pub enum TransportReason {
     Tls,
     /// The response is not HTTP.
     NotHttp,
+    /// The server accepts only HTTP/2, as a gRPC server does.
+    Http2,
 }
 
 impl TransportErrorKind {

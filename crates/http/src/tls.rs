@@ -14,7 +14,6 @@ use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{ClientConfig, RootCertStore};
-use rustls_platform_verifier::Verifier;
 
 pub use self::chain::{Authorities, Expiry};
 pub use self::expiry::not_after;
@@ -75,8 +74,8 @@ fn build(authorities: &[u8], identity: Option<Identity<'_>>, any_name: bool) -> 
         .with_safe_default_protocol_versions()
         .map_err(|error| invalid("cannot set up TLS").with_source(error))?;
     // Without authorities, plain HTTP to this machine still works, and HTTPS reports what is missing.
-    let verifier = Verifier::new_with_extra_roots(extra.clone(), Arc::clone(&provider));
-    let (builder, has_authorities) = if let Ok(verifier) = verifier {
+    let verifier = verifier::shared(&extra, &provider);
+    let (builder, has_authorities) = if let Some(verifier) = verifier {
         // rustls calls every verifier but its own `dangerous`; this one is based on the operating system's.
         let verifier = SelfSigned::new(verifier, extra, any_name);
         (builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier)), true)
@@ -95,7 +94,7 @@ fn build(authorities: &[u8], identity: Option<Identity<'_>>, any_name: bool) -> 
 
 /// Reads a client certificate and its key. rustls's own check rejects X.509 version 1, which many servers accept.
 fn certified_key(identity: Identity<'_>, provider: &CryptoProvider) -> Result<CertifiedKey, TransportError> {
-    let key = PrivateKeyDer::from_pem_slice(identity.key)
+    let key = PrivateKeyDer::from_pem_slice(&plain_pem(identity.key))
         .map_err(|_| invalid("there is no private key; expected PEM, with a line -----BEGIN PRIVATE KEY-----"))?;
     let key = provider.key_provider.load_private_key(key);
     let key =
@@ -121,10 +120,16 @@ pub fn failure<'a>(error: &'a (dyn Error + 'static)) -> Option<&'a rustls::Error
     })
 }
 
+/// Converts a PEM file in UTF-8 or UTF-16 to ASCII, without byte order marks and quotes.
+pub fn plain_pem(file: &[u8]) -> Vec<u8> {
+    // PEM is ASCII, so this needs no decoder, and works for a bundle of files with different encodings.
+    file.iter().copied().filter(|byte| !matches!(byte, 0 | b'"' | b'\'' | 0x80..)).collect()
+}
+
 fn certificates(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, TransportError> {
     let mut certificates = Vec::new();
     let mut trial = RootCertStore::empty();
-    for certificate in CertificateDer::pem_slice_iter(pem) {
+    for certificate in CertificateDer::pem_slice_iter(&plain_pem(pem)) {
         let certificate =
             certificate.map_err(|error| invalid("the certificates are not valid PEM").with_source(error))?;
         trial

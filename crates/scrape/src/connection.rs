@@ -3,7 +3,6 @@ use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use tidegate_base::Secret;
 use tidegate_base::error::{describe, root_cause};
 use tidegate_base::setting::{SettingError, SettingErrorKind};
 use tidegate_http::tls::{self, Identity, Tls};
@@ -36,9 +35,8 @@ impl TlsFiles {
             tls::configure(&authorities, None).map_err(|error| invalid("ca_file", self.ca_file.as_deref(), &error))?;
         let (Some(certificate), Some(key)) = (&self.client_certificate, &self.client_key) else { return Ok(tls) };
         let certificates = read("client_certificate", certificate)?;
-        let key = Secret::from_file(key.clone()).reveal();
-        let key = key.map_err(|error| file_error("client_key", describe(&error)))?;
-        let identity = Identity { certificates: &certificates, key: key.as_bytes() };
+        let key = read("client_key", key)?;
+        let identity = Identity { certificates: &certificates, key: &key };
         tls::configure(&authorities, Some(identity))
             .map_err(|error| invalid("client_certificate", Some(certificate), &error))
     }
@@ -47,7 +45,7 @@ impl TlsFiles {
 /// Returns why a request with the time limit `timeout` has no response, as a clause without secrets.
 pub fn describe_failure(error: &TransportError, timeout: Duration) -> String {
     match (error.kind(), error.reason()) {
-        (_, Some(TransportReason::Tls)) => root_cause(error),
+        (_, Some(TransportReason::Tls | TransportReason::Http2)) => root_cause(error),
         (_, Some(TransportReason::ConnectTimeout)) => {
             "no connection in time; a firewall may drop the packets".to_owned()
         }

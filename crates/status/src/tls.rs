@@ -137,7 +137,7 @@ fn read(path: &Path) -> io::Result<Vec<u8>> {
     }
     let mut content = Vec::new();
     File::open(path)?.take(MAX_FILE).read_to_end(&mut content)?;
-    Ok(content)
+    Ok(tidegate_http::tls::plain_pem(&content))
 }
 
 fn configure(

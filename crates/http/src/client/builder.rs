@@ -26,6 +26,9 @@ const MAX_RESPONSE_LIMIT: usize = 64 * 1024 * 1024;
 /// The size of a small read buffer, in bytes.
 const SMALL_BUFFER: usize = 16 * 1024;
 
+/// The most headers of a response. hyper allocates room for all of them for each response.
+const MAX_HEADERS: usize = 1024;
+
 /// The most headers of a web page.
 const MAX_PAGE_HEADERS: usize = 5000;
 
@@ -115,8 +118,8 @@ impl HttpTransportBuilder {
         self
     }
 
-    /// Adapts the transport to `GET` requests for web pages: a body over the limit is cut, malformed headers are repaired
-    /// or skipped, and TLS may end without `close_notify`. Up to 50 [redirects](Self::with_redirects) are followed. They
+    /// Adapts the transport to `GET` requests for web pages: a body over the limit is cut.
+    /// Up to 50 [redirects](Self::with_redirects) are followed. They
     /// include 301, 302 and 303, may end at a page, and return cookies to the host that has set them.
     pub fn with_web_pages(mut self) -> Self {
         self.reads_pages = true;
@@ -209,15 +212,11 @@ impl HttpTransportBuilder {
         if self.has_small_buffers {
             protocol.max_buf_size(SMALL_BUFFER);
         }
-        if self.reads_pages {
-            protocol
-                .allow_spaces_after_header_name_in_responses(true)
-                .allow_obsolete_multiline_headers_in_responses(true)
-                .ignore_invalid_headers_in_responses(true)
-                .max_headers(MAX_PAGE_HEADERS)
-                // Some embedded servers recognise only `Host`, not `host`.
-                .title_case_headers(true);
-        }
+        protocol
+            .allow_spaces_after_header_name_in_responses(true)
+            .allow_obsolete_multiline_headers_in_responses(true)
+            .ignore_invalid_headers_in_responses(true)
+            .max_headers(if self.reads_pages { MAX_PAGE_HEADERS } else { MAX_HEADERS });
         let settings = Arc::new(Settings {
             tls: Arc::new(tls.config),
             authorities: tls.authorities,
@@ -225,7 +224,6 @@ impl HttpTransportBuilder {
             proxies,
             resolver,
             timeout,
-            allows_abrupt_close: self.reads_pages,
         });
         Ok(HttpTransport {
             pool: Arc::new(Pool::new(self.idle_timeout)),

@@ -16,12 +16,11 @@ use http::uri::Scheme;
 use http::{Request, StatusCode, Uri};
 use http_body_util::Empty;
 use hyper::client::conn::http1;
-use hyper::rt::{Read, ReadBufCursor, Write};
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::client::legacy::connect::dns::Name;
 use hyper_util::rt::TokioIo;
 use rustls::pki_types::{CertificateDer, ServerName};
-use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt as _};
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt as _, ReadBuf};
 use tokio::time::{Instant, timeout_at};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
@@ -44,8 +43,6 @@ pub(super) struct Settings {
     pub(super) resolver: Resolver,
     /// Covers the DNS lookup, the tunnel and the TLS handshake too.
     pub(super) timeout: Duration,
-    /// Whether a TLS connection may end without `close_notify`.
-    pub(super) allows_abrupt_close: bool,
 }
 
 /// The reason why there is no connection.
@@ -79,29 +76,20 @@ impl Settings {
     pub(super) async fn connect(&self, address: &Uri) -> Result<Stream, ConnectError> {
         let deadline = Instant::now() + self.timeout;
         let Some(proxy) = self.proxies.select(address).map_err(ConnectError::io)? else {
-            return Ok(self.stream(self.open(address, deadline).await?, false));
+            return Ok(Stream::new(self.open(address, deadline).await?, false));
         };
         let io = self.open(&proxy.address, deadline).await.map_err(|error| ConnectError::Proxy(error.into()))?;
         if address.scheme() == Some(&Scheme::HTTP) {
-            return Ok(self.stream(io, true));
+            return Ok(Stream::new(io, true));
         }
         let io = until(deadline, tunnel(io, proxy, address)).await;
         let io = io.map_err(|error| ConnectError::Tunnel(error.into()))?;
-        Ok(self.stream(until(deadline, self.secure(io, address)).await?, false))
-    }
-
-    fn stream(&self, io: Box<dyn Io>, is_forwarded: bool) -> Stream {
-        Stream {
-            io: TokioIo::new(io),
-            is_forwarded,
-            is_flushed: Arc::default(),
-            allows_abrupt_close: self.allows_abrupt_close,
-        }
+        Ok(Stream::new(until(deadline, self.secure(io, address)).await?, false))
     }
 
     pub(super) async fn connect_directly(&self, address: &Uri) -> Result<Stream, ConnectError> {
         let io = self.open(address, Instant::now() + self.timeout).await?;
-        Ok(self.stream(io, false))
+        Ok(Stream::new(io, false))
     }
 
     /// Opens a direct connection to the host of an `http` address, and closes it. With TLS, returns the certificates of
@@ -198,12 +186,27 @@ trait Io: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Io for T {}
 
 pub(super) struct Stream {
-    io: TokioIo<Box<dyn Io>>,
+    io: Box<dyn Io>,
     /// Whether it leads to a proxy that needs the whole URL in each request.
     pub(super) is_forwarded: bool,
-    /// Whether all bytes of the request have reached the socket. It is shared, because hyper owns the stream during a request.
-    pub(super) is_flushed: Arc<AtomicBool>,
-    allows_abrupt_close: bool,
+    pub(super) traffic: Arc<Traffic>,
+}
+
+/// The state of the current request on a stream. It is shared, because hyper owns the stream during a request.
+#[derive(Default)]
+pub(super) struct Traffic {
+    /// Whether all bytes of the request have reached the socket.
+    pub(super) is_flushed: AtomicBool,
+    /// Whether any byte has arrived.
+    pub(super) has_input: AtomicBool,
+    /// Whether the input begins with the header of an HTTP/2 frame `SETTINGS` or `GOAWAY`.
+    pub(super) is_http2: AtomicBool,
+}
+
+impl Stream {
+    fn new(io: Box<dyn Io>, is_forwarded: bool) -> Self {
+        Self { io, is_forwarded, traffic: Arc::default() }
+    }
 }
 
 impl Drop for Stream {
@@ -213,21 +216,25 @@ impl Drop for Stream {
     }
 }
 
-impl Read for Stream {
-    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: ReadBufCursor<'_>) -> Poll<io::Result<()>> {
-        match std::task::ready!(Pin::new(&mut self.io).poll_read(cx, buffer)) {
-            // hyper still rejects a body that is shorter than announced.
-            Err(error) if self.allows_abrupt_close && error.kind() == io::ErrorKind::UnexpectedEof => {
-                Poll::Ready(Ok(()))
-            }
+impl AsyncRead for Stream {
+    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        let start = buffer.filled().len();
+        let result = std::task::ready!(Pin::new(&mut self.io).poll_read(cx, buffer));
+        let input = buffer.filled().get(start..).unwrap_or_default();
+        if !input.is_empty() && !self.traffic.has_input.swap(true, Ordering::Relaxed) {
+            self.traffic.is_http2.store(matches!(input, [0, _, _, 4 | 7, 0, 0, 0, 0, 0, ..]), Ordering::Relaxed);
+        }
+        match result {
+            // Many servers end TLS without `close_notify`. hyper still rejects a body that is shorter than announced.
+            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Poll::Ready(Ok(())),
             result => Poll::Ready(result),
         }
     }
 }
 
-impl Write for Stream {
+impl AsyncWrite for Stream {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        self.is_flushed.store(false, Ordering::Relaxed);
+        self.traffic.is_flushed.store(false, Ordering::Relaxed);
         Pin::new(&mut self.io).poll_write(cx, bytes)
     }
 
@@ -236,7 +243,7 @@ impl Write for Stream {
         cx: &mut Context<'_>,
         parts: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        self.is_flushed.store(false, Ordering::Relaxed);
+        self.traffic.is_flushed.store(false, Ordering::Relaxed);
         Pin::new(&mut self.io).poll_write_vectored(cx, parts)
     }
 
@@ -246,7 +253,7 @@ impl Write for Stream {
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let result = Pin::new(&mut self.io).poll_flush(cx);
-        self.is_flushed.store(result.is_ready(), Ordering::Relaxed);
+        self.traffic.is_flushed.store(result.is_ready(), Ordering::Relaxed);
         result
     }
 

@@ -10,10 +10,11 @@ use bytes::{Bytes, BytesMut};
 use futures_util::future::{Either, select};
 use http::header::{HOST, UPGRADE};
 use http::uri::Scheme;
-use http::{HeaderValue, Request, Response, Uri};
+use http::{HeaderValue, Method, Request, Response, Uri};
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::{Body as _, Incoming};
 use hyper::client::conn::http1::Connection;
+use hyper_util::rt::TokioIo;
 use tokio::time::timeout;
 
 use super::HttpTransport;
@@ -30,14 +31,23 @@ enum Attempt {
     Unsent(Outgoing, hyper::Error),
 }
 
-/// The part of a response that has arrived. It outlasts an exchange that fails or times out.
+/// The progress of an exchange. It outlasts one that fails or times out.
 #[derive(Default)]
-pub(super) struct Received(Option<Response<BytesMut>>);
+pub(super) struct Progress {
+    may_be_sent: bool,
+    /// The part of the response that has arrived.
+    response: Option<Response<BytesMut>>,
+}
 
-impl Received {
+impl Progress {
+    /// Returns the failure of an exchange that has run out of time.
+    pub(super) fn timeout(&self) -> Failure {
+        if self.may_be_sent { Failure::Timeout } else { ConnectError::TimedOut.into() }
+    }
+
     /// Returns the response if it is usable in spite of `failure`.
     pub(super) fn recover(self, failure: Failure, is_body_optional: bool) -> Result<Response<Bytes>, Failure> {
-        let Some(response) = self.0 else { return Err(failure) };
+        let Some(response) = self.response else { return Err(failure) };
         let mut response = response.map(BytesMut::freeze);
         let is_closed = matches!(failure, Failure::Http(_));
         if is_closed && is_whole_json(&response) {
@@ -57,22 +67,37 @@ impl HttpTransport {
         &self,
         address: &Uri,
         request: Request<Bytes>,
-        received: &mut Received,
+        progress: &mut Progress,
     ) -> Result<Response<Bytes>, Failure> {
         let mut request = request.map(Full::new);
         if let Some(host) = host_header(address) {
             request.headers_mut().entry(HOST).or_insert(host);
         }
+        let is_repeatable = matches!(*request.method(), Method::GET | Method::HEAD);
         loop {
-            let (stream, is_new) = match self.pool.take(address) {
-                Some(stream) => (stream, false),
-                None => self.connect(address).await?,
+            let (mut stream, is_new) = if progress.may_be_sent {
+                // The other idle connections are probably closed too.
+                (Box::pin(self.settings.connect(address)).await?, true)
+            } else if let Some(stream) = self.pool.take(address) {
+                (stream, false)
+            } else {
+                self.connect(address).await?
             };
-            match self.attempt(address, stream, request, received).await? {
-                Attempt::Answered(response) => return Ok(response),
-                Attempt::Unsent(_, error) if is_new => return Err(error.into()),
-                Attempt::Unsent(unsent, _) => request = unsent,
-            }
+            stream.traffic = Arc::default();
+            let traffic = Arc::clone(&stream.traffic);
+            let copy = (is_repeatable && !is_new).then(|| Box::new(request.clone()));
+            progress.may_be_sent = true;
+            request = match self.attempt(address, stream, request, progress).await {
+                Ok(Attempt::Answered(response)) => return Ok(response),
+                _ if traffic.is_http2.load(Ordering::Relaxed) => return Err(Failure::Http2),
+                Ok(Attempt::Unsent(_, error)) if is_new => return Err(Failure::Unsent(error)),
+                Ok(Attempt::Unsent(unsent, _)) => {
+                    progress.may_be_sent = false;
+                    unsent
+                }
+                // The server may have closed an idle connection just as the request arrived: RFC 9112, 9.3.1.
+                Err(error) => *copy.filter(|_| !traffic.has_input.load(Ordering::Relaxed)).ok_or(error)?,
+            };
         }
     }
 
@@ -80,14 +105,29 @@ impl HttpTransport {
     async fn connect(&self, address: &Uri) -> Result<(Stream, bool), ConnectError> {
         let (settings, target) = (Arc::clone(&self.settings), address.clone());
         let new = Box::pin(async move { settings.connect(&target).await });
-        match select(new, pin!(self.pool.next(address))).await {
-            Either::Left((new, _)) => Ok((new?, true)),
-            Either::Right((idle, new)) => {
+        let (idle, abandoned) = self.pool.wait(address);
+        match select(new, idle).await {
+            Either::Left((new, mut idle)) => {
+                idle.close();
+                if let Ok(stream) = idle.try_recv() {
+                    self.pool.put(address, stream);
+                }
+                Ok((new?, true))
+            }
+            Either::Right((Ok(idle), new)) => {
                 // Otherwise the number of connections would never grow while responses are faster than handshakes.
-                let (pool, address) = (Arc::clone(&self.pool), address.clone());
-                tokio::spawn(async move { new.await.map(|stream| pool.put(&address, stream)) });
+                if let Ok(permit) = abandoned.try_acquire_owned() {
+                    let (pool, address) = (Arc::clone(&self.pool), address.clone());
+                    tokio::spawn(async move {
+                        if let Ok(stream) = new.await {
+                            pool.put(&address, stream);
+                        }
+                        drop(permit);
+                    });
+                }
                 Ok((idle, false))
             }
+            Either::Right((Err(_), new)) => Ok((new.await?, true)),
         }
     }
 
@@ -96,19 +136,22 @@ impl HttpTransport {
         address: &Uri,
         stream: Stream,
         mut request: Outgoing,
-        received: &mut Received,
+        progress: &mut Progress,
     ) -> hyper::Result<Attempt> {
         if !stream.is_forwarded {
             *request.uri_mut() = address.path_and_query().cloned().map(Uri::from).unwrap_or_default();
         }
         let is_upgrade = request.headers().contains_key(UPGRADE);
-        let is_flushed = Arc::clone(&stream.is_flushed);
-        let (mut sender, connection) = self.settings.protocol.handshake(stream).await?;
+        let traffic = Arc::clone(&stream.traffic);
+        let mut protocol = self.settings.protocol.clone();
+        // Some embedded servers recognise only `Host`, not `host`. Receivers of webhooks may depend on lower case.
+        protocol.title_case_headers(request.method() == Method::GET && !is_upgrade);
+        let (mut sender, connection) = protocol.handshake(TokioIo::new(stream)).await?;
         let response = sender.try_send_request(request);
         let needs_data = AtomicBool::new(false);
         let attempt = async {
             match response.await {
-                Ok(response) => self.read(response, &needs_data, received).await.map(Attempt::Answered),
+                Ok(response) => self.read(response, &needs_data, progress).await.map(Attempt::Answered),
                 Err(mut error) => match error.take_message() {
                     Some(unsent) => Ok(Attempt::Unsent(unsent, error.into_error())),
                     None => Err(error.into_error()),
@@ -121,8 +164,8 @@ impl HttpTransport {
         }
         let (attempt, connection) = drive(connection, attempt, &needs_data).await;
         match connection {
-            Some(connection) if sender.is_ready() && is_flushed.load(Ordering::Relaxed) => {
-                self.pool.put(address, connection.into_parts().io);
+            Some(connection) if sender.is_ready() && traffic.is_flushed.load(Ordering::Relaxed) => {
+                self.pool.put(address, connection.into_parts().io.into_inner());
             }
             // A server can respond before it has read the body, and still needs the rest.
             Some(connection) => drop(tokio::spawn(timeout(self.timeout, connection))),
@@ -136,12 +179,12 @@ impl HttpTransport {
         &self,
         response: Response<Incoming>,
         needs_data: &AtomicBool,
-        received: &mut Received,
+        progress: &mut Progress,
     ) -> hyper::Result<Response<Bytes>> {
         let (head, mut incoming) = response.into_parts();
         let announced = usize::try_from(incoming.size_hint().lower()).unwrap_or(usize::MAX);
         let body = BytesMut::with_capacity(announced.min(self.answer_limit));
-        let response = received.0.insert(Response::from_parts(head, body));
+        let response = progress.response.insert(Response::from_parts(head, body));
         while response.body().len() <= self.answer_limit {
             needs_data.store(true, Ordering::Relaxed);
             let Some(frame) = incoming.frame().await else { break };
@@ -155,10 +198,10 @@ impl HttpTransport {
 ///
 /// It reads all parts of a body that have arrived. If it yielded after each, the bodies of all requests would be in memory at once.
 async fn drive<T>(
-    connection: Connection<Stream, Full<Bytes>>,
+    connection: Connection<TokioIo<Stream>, Full<Bytes>>,
     work: impl Future<Output = T>,
     needs_data: &AtomicBool,
-) -> (T, Option<Connection<Stream, Full<Bytes>>>) {
+) -> (T, Option<Connection<TokioIo<Stream>, Full<Bytes>>>) {
     let mut connection = Some(connection);
     let mut work = pin!(work);
     let mut result = None;

@@ -19,6 +19,11 @@ pub(super) enum Failure {
     Connect(#[from] ConnectError),
     #[error("the response is missing or incomplete")]
     Http(#[from] hyper::Error),
+    /// hyper has returned the request without writing any of it.
+    #[error("the connection ended before the request")]
+    Unsent(#[source] hyper::Error),
+    #[error("the port uses HTTP/2, as gRPC does; use a port that accepts HTTP/1.1")]
+    Http2,
     #[error("operation timed out")]
     Timeout,
 }
@@ -36,18 +41,26 @@ impl Route<'_> {
         if let Failure::Connect(error) = failure {
             return self.connect_error(error, &name);
         }
+        let is_unsent = matches!(failure, Failure::Unsent(_));
         if let Some(error) = tls::failure(failure) {
             // In TLS 1.3, the server checks the client's certificate after the client has finished the handshake.
-            if tls::is_about_client_certificate(error) {
+            if is_unsent || tls::is_about_client_certificate(error) {
                 return self.tls_error(error, &name);
             }
             let context = format!("no complete response from {name}");
             return caused(Kind::Interrupted, context, self.hints.explain(error)).with_reason(Reason::Tls);
         }
+        if is_unsent {
+            let context = format!("no connection to {name}");
+            return caused(Kind::Unreachable, context, root_cause(failure)).with_reason(Reason::Connection);
+        }
         if matches!(failure, Failure::Timeout) || is_timeout(failure) {
             return TransportError::new(Kind::TimedOut, format!("no complete response from {name} in time"));
         }
         let error = caused(Kind::Interrupted, format!("no complete response from {name}"), root_cause(failure));
+        if matches!(failure, Failure::Http2) {
+            return error.with_reason(Reason::Http2);
+        }
         let is_not_http = find::<hyper::Error>(failure).is_some_and(hyper::Error::is_parse);
         if is_not_http { error.with_reason(Reason::NotHttp) } else { error }
     }

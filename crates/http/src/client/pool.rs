@@ -2,13 +2,13 @@
 //!
 //! It keeps only their sockets. The pool of hyper-util also keeps a task and two buffers for each, about 35 kB.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use http::Uri;
 use http::uri::{Authority, Scheme};
-use tokio::sync::Notify;
+use tokio::sync::{Semaphore, oneshot};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 
@@ -18,25 +18,36 @@ use super::connector::Stream;
 /// would open new connections.
 const MAX_IDLE: usize = 256;
 
+/// The most connects per host that continue after their requests have taken other connections. Each holds a socket.
+const MAX_ABANDONED: usize = 16;
+
 type Host = (Option<Scheme>, Option<Authority>);
 
 pub(super) struct Pool {
     idle_timeout: Duration,
     state: Mutex<State>,
-    added: Notify,
 }
 
 #[derive(Default)]
 struct State {
     /// With the time of their last use, the oldest first.
     idle: HashMap<Host, Vec<(Stream, Instant)>>,
+    queues: HashMap<Host, Queue>,
     /// The task that closes old connections. It runs while there are any.
     sweeper: Option<JoinHandle<()>>,
 }
 
+/// The requests that wait for a connection to one host.
+struct Queue {
+    /// The oldest first.
+    waiters: VecDeque<oneshot::Sender<Stream>>,
+    /// The permits for abandoned connects. Each waiter and each permit holds a reference.
+    abandoned: Arc<Semaphore>,
+}
+
 impl Pool {
     pub(super) fn new(idle_timeout: Duration) -> Self {
-        Self { idle_timeout, state: Mutex::default(), added: Notify::new() }
+        Self { idle_timeout, state: Mutex::default() }
     }
 
     /// Removes the connection to the host of `address` that was used last. The server may have closed it.
@@ -46,24 +57,39 @@ impl Pool {
         idle.pop_if(|(_, used_at)| used_at.elapsed() < self.idle_timeout).map(|(stream, _)| stream)
     }
 
-    /// Waits until it can [take](Self::take) a connection.
-    pub(super) async fn next(&self, address: &Uri) -> Stream {
-        loop {
-            let added = self.added.notified();
-            if let Some(stream) = self.take(address) {
-                return stream;
-            }
-            added.await;
+    /// Queues a request for the next idle connection. Also returns the host's permits for abandoned connects.
+    pub(super) fn wait(self: &Arc<Self>, address: &Uri) -> (oneshot::Receiver<Stream>, Arc<Semaphore>) {
+        let (sender, receiver) = oneshot::channel();
+        let mut state = self.lock();
+        // Only before the map grows, so that the cost of a request does not depend on the number of hosts.
+        if state.queues.len() == state.queues.capacity() {
+            state.queues.retain(|_, queue| Arc::strong_count(&queue.abandoned) > 1);
         }
+        let empty = || Queue { waiters: VecDeque::new(), abandoned: Arc::new(Semaphore::new(MAX_ABANDONED)) };
+        let queue = state.queues.entry(host(address)).or_insert_with(empty);
+        queue.waiters.retain(|waiter| !waiter.is_closed());
+        queue.waiters.push_back(sender);
+        let abandoned = Arc::clone(&queue.abandoned);
+        drop(state);
+        // Another thread may have returned a connection just before.
+        if let Some(stream) = self.take(address) {
+            self.put(address, stream);
+        }
+        (receiver, abandoned)
     }
 
-    /// Keeps a connection for the next request.
-    pub(super) fn put(self: &Arc<Self>, address: &Uri, stream: Stream) {
+    /// Passes a connection to the request that has waited longest, or keeps it for the next one.
+    pub(super) fn put(self: &Arc<Self>, address: &Uri, mut stream: Stream) {
         let mut state = self.lock();
+        if let Some(queue) = state.queues.get_mut(&host(address)) {
+            while let Some(waiter) = queue.waiters.pop_front() {
+                let Err(unused) = waiter.send(stream) else { return };
+                stream = unused;
+            }
+        }
         let idle = state.idle.entry(host(address)).or_default();
         if idle.len() < MAX_IDLE {
             idle.push((stream, Instant::now()));
-            self.added.notify_waiters();
         }
         // A task also ends with its runtime.
         if state.sweeper.as_ref().is_none_or(JoinHandle::is_finished) {

@@ -4,7 +4,7 @@ use std::error::Error;
 
 use http::{Request, Response, Uri};
 use hyper::body::{Body, Incoming};
-use hyper::client::conn::http1;
+use hyper_util::rt::TokioIo;
 
 use super::failure::{Failure, Route};
 use super::{HttpTransport, peer};
@@ -29,7 +29,7 @@ where
     let stream = transport.settings.connect_directly(address).await;
     let stream = stream.map_err(|error| route.connect_error(&error, &peer(address)))?;
     let failed = |error| route.error(&Failure::Http(error));
-    let (mut sender, connection) = http1::handshake(stream).await.map_err(failed)?;
+    let (mut sender, connection) = transport.settings.protocol.handshake(TokioIo::new(stream)).await.map_err(failed)?;
     // The task ends when the request or its response is dropped. They receive its errors.
     tokio::spawn(connection);
     sender.send_request(request).await.map_err(failed)

@@ -15,8 +15,7 @@ const MAX_CHAIN: usize = 16;
 /// The longest name of an authority, in characters. It is the limit of X.509.
 const MAX_NAME: usize = 64;
 
-static SYSTEM: LazyLock<Vec<CertificateDer<'static>>> =
-    LazyLock::new(|| rustls_native_certs::load_native_certs().certs);
+static SYSTEM: LazyLock<Vec<CertificateDer<'static>>> = LazyLock::new(super::verifier::system_authorities);
 
 /// The trusted certificate authorities: the machine's and the configured ones. Cheap to clone.
 #[derive(Debug, Clone)]

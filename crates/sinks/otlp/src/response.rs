@@ -4,7 +4,7 @@ use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use http::header::CONTENT_TYPE;
 use http::{Response, StatusCode};
-use tidegate_http::{Verdict, excerpt, failure, is_web_page, rejection};
+use tidegate_http::{TransportError, TransportReason, Verdict, excerpt, failure, is_web_page, rejection};
 use tidegate_sink::{Reason, SinkError, SinkErrorKind};
 
 use crate::payload::Signal;
@@ -12,6 +12,7 @@ use crate::protobuf::{read_bytes, read_number};
 
 pub(crate) const PROTOBUF: &str = "application/x-protobuf";
 const SERVICE: &str = "the OTLP endpoint";
+const USE_HTTP_PORT: &str = "use the port for HTTP, not for gRPC: usually 4318 instead of 4317";
 /// The status with which Loki discards a request while the ingestion of a tenant is blocked.
 const BLOCKED: u16 = 260;
 
@@ -67,9 +68,7 @@ impl Reply {
             Verdict::Rejected if status == StatusCode::PAYLOAD_TOO_LARGE => Self::TooLarge(reason()),
             Verdict::Failed(SinkErrorKind::Unavailable) if is_protobuf && is_final(status) => Self::Rejected(reason()),
             Verdict::Rejected if status != StatusCode::UNSUPPORTED_MEDIA_TYPE => Self::Rejected(reason()),
-            Verdict::Rejected => {
-                Self::Failed(error(SinkErrorKind::Misconfigured).with_advice("use the port for HTTP, not for gRPC"))
-            }
+            Verdict::Rejected => Self::Failed(error(SinkErrorKind::Misconfigured).with_advice(USE_HTTP_PORT)),
             Verdict::Failed(kind) if status == StatusCode::NOT_FOUND => {
                 let advice = format!("check `endpoint`, or remove \"{}\" from `source`", signal.name());
                 Self::NotFound(error(kind).with_advice(&advice))
@@ -80,6 +79,14 @@ impl Reply {
             Verdict::Failed(kind) => Self::Failed(error(kind)),
         }
     }
+}
+
+/// Converts the error of a request without a response.
+pub(crate) fn no_response(error: TransportError) -> SinkError {
+    if error.reason() != Some(TransportReason::Http2) {
+        return error.into();
+    }
+    SinkError::new(SinkErrorKind::Misconfigured, format!("{SERVICE} accepts only HTTP/2")).with_advice(USE_HTTP_PORT)
 }
 
 /// Returns whether OTLP forbids a retry. This applies to the errors of the server itself, not to those of a proxy.

@@ -16,7 +16,7 @@ use tidegate_http::{Call, HttpTransport, Transport as _, reveal, url_secrets};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, Sink, SinkError, SinkErrorKind};
 
 use crate::payload::{Signal, encode};
-use crate::response::{PROTOBUF, Reply};
+use crate::response::{PROTOBUF, Reply, no_response};
 
 /// The time after which a call sends no further requests. A lane aborts a call after two minutes, and would then repeat the
 /// accepted items as well.
@@ -67,7 +67,7 @@ impl OtlpSink {
             call = call.with_authorization("Basic", &credentials);
             secrets.extend([credentials, (*password).to_owned()]);
         }
-        let response = self.transport.send(call.with_optional_body().build()?).await?;
+        let response = self.transport.send(call.with_optional_body().build()?).await.map_err(no_response)?;
         let secrets: Vec<&str> = secrets.iter().map(String::as_str).collect();
         Ok(Reply::read(response, signal, &secrets, self.clock.system_time()))
     }

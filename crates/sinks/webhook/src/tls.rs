@@ -4,9 +4,9 @@ use std::error::Error;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use tidegate_base::Secret;
 use tidegate_base::setting::{SettingError, SettingErrorKind};
 use tidegate_http::tls::{self, Identity, Tls};
+use zeroize::Zeroizing;
 
 /// The largest file of certificates, in bytes. The bundle of an operating system has about 200 KiB.
 const MAX_BYTES: u64 = 1024 * 1024;
@@ -37,8 +37,8 @@ impl TlsFiles {
             (None, Some(_)) => incomplete("client_key", "client_certificate"),
             (Some(certificate), Some(key)) => {
                 let certificates = read(certificate).map_err(invalid("client_certificate", certificate))?;
-                let key = Secret::from_file(key).reveal().map_err(invalid("client_key", key))?;
-                let identity = Identity { certificates: &certificates, key: key.as_bytes() };
+                let key = read(key).map(Zeroizing::new).map_err(invalid("client_key", key))?;
+                let identity = Identity { certificates: &certificates, key: &key };
                 let tls = tls::configure(&authorities, Some(identity));
                 tls.map(Some).map_err(invalid("client_certificate", certificate))
             }

@@ -4,12 +4,13 @@ use std::future::poll_fn;
 use std::pin::pin;
 use std::time::Duration;
 
-use tidegate_http::{HttpTransport, Transport as _};
+use tidegate_http::{Call, HttpTransport, Transport as _, TransportErrorKind};
+use tidegate_testkit::server::{Fault, Point};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::time::{sleep, timeout};
 
-use super::{builder, post_to, send, transport};
+use super::{builder, failed, post_to, send, transport};
 
 const OK: &[u8] = b"HTTP/1.1 204 No Content\r\n\r\n";
 
@@ -62,7 +63,7 @@ async fn sends_the_whole_body_after_an_early_response() {
 }
 
 #[tokio::test]
-async fn takes_an_idle_connection_while_the_server_accepts_no_new_one() {
+async fn takes_an_idle_connection_in_order_while_the_server_accepts_no_new_one() {
     let (listener, url) = listen();
     let transport = transport();
     let mut stream = connect(&transport, &listener, &url).await;
@@ -72,13 +73,16 @@ async fn takes_an_idle_connection_while_the_server_accepts_no_new_one() {
         backlog.push(waiting);
     }
     let server = async {
-        for _ in 0..2 {
-            answer(&mut stream, OK, Duration::ZERO).await;
+        for status in 200..206 {
+            let response = format!("HTTP/1.1 {status} OK\r\ncontent-length: 0\r\n\r\n");
+            answer(&mut stream, response.as_bytes(), Duration::ZERO).await;
         }
     };
-    let both = async { tokio::join!(send(&transport, &url), send(&transport, &url), server) };
-    let (second, third, ()) = timeout(Duration::from_secs(5), both).await.expect("no wait for a connection");
-    assert!(second.is_ok() && third.is_ok());
+    let once = || async { send(&transport, &url).await.expect("a response").status().as_u16() };
+    let clients = futures::future::join_all((0..3).map(|_| async { [once().await, once().await] }));
+    let all = async { tokio::join!(clients, server) };
+    let (statuses, ()) = timeout(Duration::from_secs(5), all).await.expect("no wait for a connection");
+    assert_eq!(statuses, [[200, 203], [201, 204], [202, 205]]);
 }
 
 #[tokio::test]
@@ -121,4 +125,51 @@ async fn reads_the_parts_that_have_arrived_without_yielding() {
     assert_eq!(sent.await.expect("a response").body().len(), 100);
     assert!(polls < 50, "{polls} polls");
     server.await.expect("no panic");
+}
+
+#[tokio::test]
+async fn repeats_only_a_get_without_any_response_and_only_once() {
+    let close = || Fault::Close(Point::Applied);
+    for (is_get, faults, expected) in [
+        (true, vec![close()], (true, 2)),
+        (true, vec![Fault::Reset(Point::Applied)], (true, 2)),
+        (true, vec![close(), close()], (false, 2)),
+        (true, vec![Fault::Close(Point::HalfHead)], (false, 1)),
+        (false, vec![close()], (false, 1)),
+    ] {
+        let (server, transport) = (super::server().await, transport());
+        let url = server.url();
+        server.script([vec![Fault::None], faults.clone()].concat());
+        send(&transport, &url).await.expect("a response");
+        let request = if is_get { Call::get(&url, "").build().expect("a request") } else { post_to(&url, "") };
+        let result = transport.send(request).await;
+        assert_eq!((result.is_ok(), server.connections()), expected, "{faults:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_timeout_without_a_connection_is_not_possibly_sent() {
+    // The TLS handshake never ends.
+    let (_listener, url) = listen();
+    let transport = transport().limited_to(Duration::from_millis(50), 100);
+    failed(send(&transport, &url.replace("http", "https")).await, TransportErrorKind::Unreachable);
+}
+
+#[tokio::test]
+async fn names_http2_in_the_error() {
+    let (listener, url) = listen();
+    let server = async { answer(&mut accept(&listener).await, &[0, 0, 0, 4, 0, 0, 0, 0, 0], Duration::ZERO).await };
+    let transport = transport();
+    let (sent, ()) = tokio::join!(send(&transport, &url), server);
+    assert!(failed(sent, TransportErrorKind::Interrupted).contains("HTTP/2, as gRPC"));
+}
+
+#[tokio::test]
+async fn accepts_malformed_and_many_headers() {
+    let (listener, url) = listen();
+    let response = format!("HTTP/1.1 204 OK\r\nA : b\r\nC: d\r\n e\r\nF G: h\r\n{}\r\n", "X: y\r\n".repeat(1000));
+    let server = async { answer(&mut accept(&listener).await, response.as_bytes(), Duration::ZERO).await };
+    let transport = transport();
+    let (sent, ()) = tokio::join!(send(&transport, &url), server);
+    assert_eq!(sent.expect("a response").status(), 204);
 }

@@ -175,23 +175,34 @@ async fn verifies_the_service_behind_a_proxy() {
 }
 
 #[tokio::test]
-async fn only_whole_json_and_optional_bodies_need_no_close_notify() {
+async fn a_response_needs_no_close_notify() {
     let (address, pem) = service_for("localhost").await;
     let transport = builder().with_certificates(pem).build().expect("a transport");
     let url = format!("https://localhost:{}", address.port());
     for (response, is_optional, is_usable) in [
         ("200 OK\r\n\r\n", true, true),
-        ("400 Bad Request\r\n\r\n{", true, false),
-        ("200 OK\r\n\r\nup 1\n", false, false),
-        ("200 OK\r\n\r\n12", false, false),
-        ("200 OK\r\n\r\n{", false, false),
+        ("400 Bad Request\r\n\r\n{", true, true),
+        ("200 OK\r\n\r\nup 1\n", false, true),
+        ("200 OK\r\ntransfer-encoding: chunked\r\n\r\n1\r\nx\r\n", false, false),
         ("200 OK\r\ncontent-length: 9\r\n\r\n{}", false, false),
         ("200 OK\r\n\r\n{}", false, true),
         ("404 Not Found\r\n\r\n{}", false, true),
     ] {
-        let call = Call::post(&url, "").with_body(format!("|HTTP/1.0 {response}|"));
+        let call = Call::post(&url, "").with_body(format!("|HTTP/1.1 {response}|"));
         let call = if is_optional { call.with_optional_body() } else { call };
         let result = transport.send(call.build().expect("a request")).await;
         assert_eq!(result.is_ok(), is_usable, "{response:?}: {result:?}");
+    }
+}
+
+#[tokio::test]
+async fn reads_pem_as_windows_saves_it() {
+    let (address, pem) = service_for("127.0.0.1").await;
+    let (_, other) = service_for("other.example").await;
+    let text = format!("\u{feff}{other}\u{feff}{pem}").replace('\n', "\r\n");
+    let utf16 = |unit: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(unit).collect::<Vec<_>>();
+    for file in [text.as_bytes().to_vec(), utf16(u16::to_le_bytes), utf16(u16::to_be_bytes)] {
+        let transport = builder().with_certificates(file).build().expect("valid certificates");
+        send(&transport, &format!("https://{address}")).await.expect("a trusted certificate");
     }
 }
