@@ -23,6 +23,7 @@ use tokio::sync::OnceCell;
 
 use crate::credentials::{CachedCredentials, StaticKeys};
 use crate::failure::{FailedRequest, MAX_SKEW, secrets};
+use crate::search::{Search, profile_name};
 use crate::transport::{GuardedClient, PooledClient, Skew};
 use crate::{AwsBuilder, AwsConfig, AwsFailure, Meaning, Operation};
 
@@ -132,8 +133,11 @@ impl AwsConnection {
             return Err(SinkError::new(SinkErrorKind::Misconfigured, context));
         };
         let mut builder = loaded.clone().into_builder();
-        let found = loaded.credentials_provider().filter(|_| self.inner.keys.is_none());
-        let credentials = found.map(|provider| CachedCredentials::new(provider, Arc::clone(self.clock())));
+        let settings = &self.inner.settings;
+        let credentials = self.inner.keys.is_none().then(|| {
+            let search = || SharedCredentialsProvider::new(Search::new(&loaded, settings.config.profile.as_deref()));
+            CachedCredentials::new(settings.credentials.clone().unwrap_or_else(search), Arc::clone(self.clock()))
+        });
         if let Some(credentials) = &credentials {
             builder.set_credentials_provider(Some(SharedCredentialsProvider::new(credentials.clone())));
         }
@@ -143,7 +147,7 @@ impl AwsConnection {
     }
 
     fn loader(&self) -> ConfigLoader {
-        let AwsBuilder { config, credentials, clock, client } = &self.inner.settings;
+        let AwsBuilder { config, clock, client, .. } = &self.inner.settings;
         let timeout = config.timeout();
         let timeouts = TimeoutConfig::builder()
             .connect_timeout(timeout * 2 / 3)
@@ -154,6 +158,7 @@ impl AwsConnection {
         let client = client.clone().unwrap_or_else(|| SharedHttpClient::new(PooledClient::default()));
         let clock = SdkClock(Arc::clone(clock));
         let mut loader = aws_config::defaults(BehaviorVersion::v2026_01_12())
+            .profile_name(profile_name(config.profile.as_deref()))
             .retry_config(RetryConfig::disabled())
             .timeout_config(timeouts)
             // It would end slow requests after 5 s; the time limits above suffice.
@@ -170,20 +175,16 @@ impl AwsConnection {
         if let Some(endpoint) = &config.endpoint {
             loader = loader.endpoint_url(endpoint);
         }
-        if let Some(profile) = &config.profile {
-            loader = loader.profile_name(profile);
+        if let Some(keys) = &self.inner.keys {
+            loader = loader.credentials_provider(keys.clone());
         }
-        match (&self.inner.keys, credentials) {
-            (Some(keys), _) => loader.credentials_provider(keys.clone()),
-            (None, Some(credentials)) => loader.credentials_provider(credentials.clone()),
-            (None, None) => loader,
-        }
+        loader
     }
 
     /// Runs an operation: `send` sends one request with an SDK client made from [`config`](Self::config).
     ///
     /// If the credentials have expired or the signature is invalid, it sends the request once more at once, with new
-    /// credentials and the service's time.
+    /// credentials and the service's time. It does the same if the service rejects cached credentials.
     ///
     /// # Errors
     /// If the request fails or the service refuses it.
@@ -199,7 +200,10 @@ impl AwsConnection {
             Err(error) => error,
         };
         let failure = self.failure(operation, &error, false);
-        if !matches!(failure.meaning(), Meaning::Expired | Meaning::Signature) {
+        // AWS reports a deleted key as unknown, and a revoked session as denied.
+        let is_rejected = failure.status().is_some() && failure.error().kind() == SinkErrorKind::Unauthorized;
+        let may_be_stale = is_rejected && credentials().is_some();
+        if !may_be_stale && !matches!(failure.meaning(), Meaning::Expired | Meaning::Signature) {
             return Err(failure);
         }
         if let Some(credentials) = credentials() {

@@ -10,6 +10,8 @@ use tokio::sync::Mutex;
 
 /// The time before they expire at which credentials are replaced.
 const RENEWAL_MARGIN: Duration = Duration::from_mins(1);
+/// The time until the next search, for credentials without an expiry time and after a failed renewal.
+const SEARCH_INTERVAL: Duration = Duration::from_mins(1);
 /// The time limit for the SDK's search. A machine's metadata service responds in milliseconds, or never.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -47,7 +49,8 @@ impl ProvideCredentials for StaticKeys {
 pub(crate) struct CachedCredentials {
     source: SharedCredentialsProvider,
     clock: Arc<dyn Clock>,
-    cached: Arc<Mutex<Option<Credentials>>>,
+    /// The credentials, and the time of their renewal.
+    cached: Arc<Mutex<Option<(Credentials, SystemTime)>>>,
 }
 
 impl CachedCredentials {
@@ -58,30 +61,36 @@ impl CachedCredentials {
     /// Drops the cached credentials, unless another request has replaced those that were `used` already.
     pub(crate) async fn invalidate(&self, used: Option<&Credentials>) {
         let mut cached = self.cached.lock().await;
-        if used.is_none() || cached.as_ref() == used {
+        if used.is_none() || cached.as_ref().map(|(credentials, _)| credentials) == used {
             *cached = None;
         }
     }
 
     /// Returns the cached credentials, unless they are being replaced.
     pub(crate) fn peek(&self) -> Option<Credentials> {
-        self.cached.try_lock().ok().and_then(|cached| cached.clone())
+        self.cached.try_lock().ok().and_then(|cached| cached.clone()).map(|(credentials, _)| credentials)
     }
 
     async fn credentials(&self) -> provider::Result {
         let mut cached = self.cached.lock().await;
-        if let Some(credentials) = cached.as_ref().filter(|credentials| self.is_fresh(credentials)) {
+        let now = || SystemTime::from(self.clock.system_time());
+        if let Some((credentials, _)) = cached.as_ref().filter(|(_, renewal)| now() < *renewal) {
             return Ok(credentials.clone());
         }
         let found = tokio::time::timeout(SEARCH_TIMEOUT, self.source.provide_credentials())
             .await
-            .map_err(|_| CredentialsError::provider_timed_out(SEARCH_TIMEOUT))??;
-        *cached = Some(found.clone());
-        Ok(found)
-    }
-
-    fn is_fresh(&self, credentials: &Credentials) -> bool {
-        credentials.expiry().is_none_or(|end| SystemTime::from(self.clock.system_time()) + RENEWAL_MARGIN < end)
+            .unwrap_or_else(|_| Err(CredentialsError::provider_timed_out(SEARCH_TIMEOUT)));
+        let next = now() + SEARCH_INTERVAL;
+        let (renewal, credentials) = match found {
+            Ok(new) => (new.expiry().and_then(|end| end.checked_sub(RENEWAL_MARGIN)).unwrap_or(next), new),
+            Err(error) => {
+                let valid = cached.take().filter(|(old, _)| old.expiry().is_none_or(|end| now() < end));
+                let (old, _) = valid.ok_or(error)?;
+                (old.expiry().map_or(next, |end| end.min(next)), old)
+            }
+        };
+        *cached = Some((credentials.clone(), renewal));
+        Ok(credentials)
     }
 }
 

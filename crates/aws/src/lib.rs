@@ -22,9 +22,9 @@
 //! - TLS uses rustls with ring and the machine's certificate authorities. Proxies come from the environment, except for
 //!   this machine and its metadata service.
 //! - A request may take 15 s, of which 10 s for connecting. The SDK does not retry; the lane of the integration does.
-//! - Configured keys are read for each request. Without them, the SDK searches the environment, the profile, web
-//!   identity, the container and the machine's metadata, but not SSO, which requires a person to log in. These
-//!   credentials are cached until a minute before they expire, or until a service reports them as expired.
+//! - Configured keys are read for each request. Without them, credentials are searched in the order of the AWS CLI,
+//!   except for SSO, which requires a person to log in. They are cached until a minute before they expire (for a
+//!   minute if they have no expiry time), or until a service rejects them.
 //!
 //! # Errors
 //! A response is classified by its error code, then by its HTTP status: see [`Meaning`]. [`Service::corrections`]
@@ -52,6 +52,7 @@ mod no_response;
 mod outcomes;
 mod refusals;
 mod registration;
+mod search;
 mod service;
 mod transport;
 

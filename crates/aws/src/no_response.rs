@@ -70,16 +70,21 @@ fn classify_credentials(request: &FailedRequest<'_>, error: &CredentialsError) -
     }
     match error {
         CredentialsError::CredentialsNotLoaded(_) => {
-            let profile = request.profile.unwrap_or("AWS_PROFILE, or `default`");
+            let sources = match request.profile {
+                Some(profile) => format!("the profile ({profile})"),
+                None => "the environment (AWS_ACCESS_KEY_ID), the profile (AWS_PROFILE, or `default`), a web identity \
+                         (AWS_WEB_IDENTITY_TOKEN_FILE)"
+                    .to_owned(),
+            };
             let message = format!(
-                "no AWS credentials found in the environment (AWS_ACCESS_KEY_ID), the profile ({profile}), a web identity \
-                 (AWS_WEB_IDENTITY_TOKEN_FILE), the container or the machine; set `access_key_id` and \
+                "no AWS credentials found in {sources}, the container or the machine; set `access_key_id` and \
                  `secret_access_key`, or give this machine a role"
             );
             (Unauthorized, message)
         }
         CredentialsError::ProviderTimedOut(_) => {
-            let message = "loading AWS credentials timed out: STS or the machine's metadata service did not respond";
+            let message =
+                "loading AWS credentials timed out: STS, `credential_process` or the metadata service did not respond";
             (Unreachable, message.to_owned())
         }
         _ if find::<ConnectorError>(error).is_some() || find::<TimedOutError>(error).is_some() => {

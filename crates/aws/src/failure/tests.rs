@@ -194,24 +194,29 @@ impl ProvideCredentials for Numbered {
 }
 
 #[tokio::test]
-async fn replaces_credentials_only_if_they_have_expired() {
+async fn replaces_credentials_only_if_they_are_rejected() {
     let builder = AwsConnection::builder().with_region("eu-west-1").with_credentials(Numbered::default());
     let connection = builder.build().expect("a connection");
     let provider = connection.config().await.expect("a configuration").credentials_provider().expect("a provider");
-    let send = |code: &'static str| {
+    let send = |code: &'static str, old: &'static str| {
         let provider = provider.clone();
         move || {
             let provider = provider.clone();
             async move {
                 let key = provider.provide_credentials().await.expect("credentials").access_key_id().to_owned();
-                if key == "key-0" { Err(with_code(400, code, "", &[])) } else { Ok(key) }
+                if key == old { Err(with_code(400, code, "", &[])) } else { Ok(key) }
             }
         }
     };
-    let denied = connection.call(&PUT, send("AccessDeniedException")).await.expect_err("denied");
-    assert_eq!(denied.error().kind(), Unauthorized);
-    assert_eq!(connection.call(&PUT, send("ExpiredTokenException")).await.expect("a new key"), "key-1");
-    assert_eq!(connection.call(&PUT, send("ExpiredTokenException")).await.expect("the same key"), "key-1");
+    connection.call(&PUT, send("ThrottlingException", "key-0")).await.expect_err("throttled");
+    for (code, old, new) in [
+        ("ExpiredTokenException", "key-0", "key-1"),
+        ("ExpiredTokenException", "key-0", "key-1"),
+        ("UnrecognizedClientException", "key-1", "key-2"),
+        ("AccessDeniedException", "key-2", "key-3"),
+    ] {
+        assert_eq!(connection.call(&PUT, send(code, old)).await.expect(code), new);
+    }
 }
 
 #[tokio::test]
