@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use tidegate::base::{Clock, SystemClock};
 use tidegate::config::{ConfiguredSource, Plan};
 use tidegate::detect::Ratios;
-use tidegate::event::internal::{ADVICE, PLATFORM, SUPPLY};
+use tidegate::event::internal::{ADVICE, Audience, PLATFORM, SUPPLY};
 use tidegate::event::{Event, Resource, Sample, Signal, time};
 use tidegate::sinks::console::escape;
 use tidegate::source::{Intake, SourceError};
@@ -139,6 +139,7 @@ impl<'a> Run<'a> {
             }
             self.ratios.observe(&signal, &mut samples);
             match signal {
+                Signal::Event(Event::Metric(sample)) if sample.audience == Audience::Sinks => {}
                 Signal::Event(Event::Metric(sample)) if !matches!(&*sample.name, ADVICE | PLATFORM | SUPPLY) => {
                     samples.push(sample);
                 }

@@ -35,6 +35,8 @@ struct KurrentDbKeys {
     include: Vec<String>,
     #[serde(default)]
     exclude: Vec<String>,
+    #[serde(default)]
+    original_names: bool,
     physical_cores: Option<u32>,
     physical_memory: Option<SizeConfig>,
     runs_on: Option<Platform>,
@@ -56,7 +58,8 @@ fn build(section: &Section<'_>, connections: Connections) -> Result<ConfiguredSo
     let mut keys: KurrentDbKeys = section.parse()?;
     expand_connections(section, &mut keys)?;
     check_unused(section, "gossip", keys.gossip, &["gossip_interval", "confirm"])?;
-    let only_metrics = ["metrics_interval", "include", "exclude", "physical_cores", "physical_memory"];
+    let only_metrics =
+        ["metrics_interval", "include", "exclude", "original_names", "physical_cores", "physical_memory"];
     check_unused(section, "metrics", keys.metrics, &only_metrics)?;
     let builder = builder(section, keys)?.with_connections(connections);
     let source = builder.build().map_err(|error| refuse(section, &error, Some(error.key())))?;
@@ -117,6 +120,7 @@ fn builder(section: &Section<'_>, keys: KurrentDbKeys) -> Result<KurrentDbBuilde
         .with_name(section.name())
         .with_nodes(keys.nodes.0)
         .with_discover(keys.discover)
+        .with_original_names(keys.original_names)
         .with_include(keys.include)
         .with_exclude(keys.exclude);
     builder = match (keys.credentials, keys.bearer_token) {

@@ -155,9 +155,21 @@ impl Pipeline {
 
     /// Sets the mutes in effect, with the earliest end first.
     pub fn set_mutes(&mut self, mutes: Vec<Mute>, ledger: &Ledger) {
-        let before = std::mem::replace(&mut self.holds.mutes, mutes);
-        let now = &self.holds.mutes;
-        let changed: Vec<&Mute> = difference(now, &before).chain(difference(&before, now)).collect();
+        let before = std::mem::take(&mut self.holds.mutes);
+        let changed: Vec<&Mute> = difference(&mutes, &before).chain(difference(&before, &mutes)).collect();
+        self.mark_muted(&changed, ledger);
+        self.holds.mutes = mutes;
+    }
+
+    /// Adds a mute with a new ID to those in effect, without comparing the others.
+    pub fn add_mute(&mut self, mute: Mute, ledger: &Ledger) {
+        self.mark_muted(&[&mute], ledger);
+        let position = self.holds.mutes.partition_point(|other| other.end <= mute.end);
+        self.holds.mutes.insert(position, mute);
+    }
+
+    /// Includes the issues that the `changed` mutes match in the next run.
+    fn mark_muted(&mut self, changed: &[&Mute], ledger: &Ledger) {
         if changed.iter().any(|mute| hold::is_for_groups(mute)) {
             return self.mark_all(ledger);
         }

@@ -6,6 +6,7 @@ pub use crate::kind::{
 };
 pub use crate::level_names::{parse_level, parse_level_number};
 pub use crate::plain::{full, to_plain};
+pub use crate::sample::Audience;
 pub use crate::signal::{LOGS_PART, LOGS_READABLE, METRICS_PART};
 pub use crate::supply::{Lack, SUPPLY, Shortage, Supply};
 use crate::{IssueEvent, IssueKey, Name, Sample};
@@ -109,9 +110,10 @@ pub fn desaturate(value: f64) -> f64 {
     if value.abs() >= f64::MAX { f64::INFINITY.copysign(value) } else { value }
 }
 
-/// Returns whether a sample is only for detectors: an infinity, a [`Supply`], a [`PLATFORM`], [`ADVICE`], or the end of a
+/// Returns whether a sample is only for detectors, such as an infinity, a [`Supply`], a [`PLATFORM`], [`ADVICE`], or the end of a
 /// series or of a gap.
 pub fn is_only_for_detectors(sample: &Sample) -> bool {
-    sample.value().abs() >= f64::MAX
+    sample.audience == Audience::Detectors
+        || sample.value().abs() >= f64::MAX
         || matches!(&*sample.name, SERIES_ENDED | LOGS_READABLE | SUPPLY | PLATFORM | ADVICE)
 }

@@ -108,6 +108,22 @@ pub struct Sample {
     /// The time of the measurement. For a polled sample it is the local time, not the server's.
     #[serde(with = "time")]
     pub at: DateTime<Utc>,
+    /// The part of the router that receives it.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub audience: Audience,
+}
+
+/// The receivers of a sample. A source can send a series under one name to detectors, and under another to sinks.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Audience {
+    /// Detectors, rules and sinks.
+    #[default]
+    All,
+    /// Detectors and rules.
+    Detectors,
+    /// Sinks.
+    Sinks,
 }
 
 #[derive(Deserialize)]
@@ -142,7 +158,16 @@ impl Sample {
         if !value.is_finite() {
             return Err(EventError::new(EventErrorKind::NotFinite, format!("sample `{name}` at {resource}: {value}")));
         }
-        Ok(Self { name, resource, labels: Labels::new(), value, unit: unit.into(), kind: None, at: time::truncate(at) })
+        Ok(Self {
+            name,
+            resource,
+            labels: Labels::new(),
+            value,
+            unit: unit.into(),
+            kind: None,
+            at: time::truncate(at),
+            audience: Audience::All,
+        })
     }
 
     /// Sets the labels.

@@ -23,6 +23,7 @@ mod manual;
 mod mutes;
 mod new_keys;
 mod node_agents;
+mod otlp;
 mod packaging;
 mod paging;
 mod preview;

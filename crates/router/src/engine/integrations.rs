@@ -140,6 +140,10 @@ impl Integrations {
         self.pipeline.set_mutes(active, ledger);
     }
 
+    pub(super) fn add_mute(&mut self, mute: Mute, ledger: &Ledger) {
+        self.pipeline.add_mute(mute, ledger);
+    }
+
     /// Offers a notification. Returns the dead letters of the `forgotten` one, if it was still queued.
     pub(super) fn offer(
         &mut self,

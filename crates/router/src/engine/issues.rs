@@ -28,7 +28,7 @@ use tidegate_delivery::{
 };
 use tidegate_detect::internal::CoverageTracker;
 use tidegate_detect::{Condition, Detector, Finding, IssueDetails, Ledger, PendingIssue, Ratios, RuleStatus};
-use tidegate_event::internal::{PLATFORM, SUPPLY, set_problem};
+use tidegate_event::internal::{Audience, PLATFORM, SUPPLY, set_problem};
 use tidegate_event::{
     EpisodeId, Event, IssueEvent, IssueKey, Name, Notification, Origin, Resource, Sample, Severity, Signal,
 };
@@ -199,7 +199,7 @@ impl Issues {
     pub(super) fn take(&mut self, signal: &Signal, ratios: &mut Vec<Sample>) -> Effects {
         let mut effects = Effects::default();
         match signal {
-            Signal::Event(Event::Metric(sample)) if *sample.name == *SUPPLY => {}
+            Signal::Event(Event::Metric(sample)) if sample.audience == Audience::Sinks || *sample.name == *SUPPLY => {}
             Signal::Event(Event::Metric(sample)) if *sample.name == *PLATFORM => self.ledger.observe(sample),
             Signal::Event(Event::Issue(issue)) => {
                 self.refused += 1;

@@ -133,6 +133,17 @@ impl Mutes {
         Ok(MuteChange::Add(Box::new(mute)))
     }
 
+    /// Activates the mute of a change that is about to be applied, if it is new and starts at once. Returns that mute.
+    ///
+    /// Other changes need a [`check`](Self::check), which reads all mutes.
+    pub(super) fn activate(&mut self, change: &MuteChange, now: DateTime<Utc>) -> Option<Mute> {
+        let mute = change.added().filter(|mute| mute.is_active(now) && !self.saved.contains_key(&mute.id))?;
+        mute_started(mute);
+        let position = self.active.partition_point(|other| other.end <= mute.end);
+        self.active.insert(position, mute.clone());
+        Some(mute.clone())
+    }
+
     /// Applies a change that is durable. Returns the changes of the expired silences.
     pub(super) fn apply(&mut self, change: MuteChange, now: DateTime<Utc>) -> Vec<Change> {
         match change {

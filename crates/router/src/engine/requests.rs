@@ -148,13 +148,18 @@ impl Engine {
     /// Applies and confirms the requests that are durable.
     pub(super) fn confirm_saved_requests(&mut self) {
         let mut replies = Vec::new();
+        let mut needs_check = false;
         while let Some((requested, reply)) = self.storage.pop_saved_request() {
             if let Requested::Mute(change) = requested {
+                match self.mutes.activate(&change, self.clocks.machine.now()) {
+                    Some(mute) => self.integrations.add_mute(mute, self.issues.ledger()),
+                    None => needs_check = true,
+                }
                 self.storage.add(self.mutes.apply(change, self.clocks.machine.now()));
             }
             replies.push(reply);
         }
-        if !replies.is_empty() {
+        if needs_check {
             self.check_mutes();
         }
         for reply in replies {

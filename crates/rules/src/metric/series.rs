@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tidegate_detect::internal::{Gap, NEXT_TICK, Pause, Sequence, Subject, to_ms};
+use tidegate_detect::internal::{Gap, NEXT_TICK, Pause, Sequence, Subject, TARGET_FAILING, to_ms};
 use tidegate_detect::{Finding, PendingIssue, SeriesState, SeriesStatus};
 use tidegate_event::internal::METRICS_PART;
 use tidegate_event::{IssueEvent, Labels, Resource, Sample, Severity, figure};
@@ -391,6 +391,10 @@ impl Subject for Series {
         // A source without a cluster and a node does not measure the series of others.
         let has_owner = |resource: &Resource| resource.cluster.is_some() || resource.node.is_some();
         if has_owner(&self.origin) && !has_owner(gap.resource) {
+            return;
+        }
+        // These series report the failed scrape, so they continue.
+        if matches!((&*settings.query.metric, self.last), ("up", Some(0.0)) | (TARGET_FAILING, Some(1.0))) {
             return;
         }
         self.settle(settings, findings);

@@ -15,6 +15,7 @@
 
 mod config;
 mod payload;
+mod prometheus;
 mod protobuf;
 mod response;
 mod sink;

@@ -8,6 +8,7 @@ use serde_json::{Map, Value, json};
 use tidegate_event::{Event, EventKind, IssueEvent, LogLevel, LogRecord, Notification, Sample, SampleKind, Severity};
 use tidegate_sink::Delivery;
 
+use crate::prometheus;
 use crate::protobuf::Writer;
 
 /// The attribute for the part of a node. It is no resource attribute, because Prometheus would merge the series of all parts.
@@ -54,7 +55,7 @@ pub(crate) fn encode(mut deliveries: Vec<&Delivery>, configured: &BTreeMap<Strin
     for of_node in deliveries.chunk_by(|one, next| origin(one) == origin(next)) {
         out.message(1, |out| {
             out.message(1, |out| resource(out, of_node[0], configured));
-            out.message(2, |out| scope(out, of_node));
+            out.message(2, |out| scope(out, of_node, &replaced_origin(of_node[0], configured)));
         });
     }
     out.into_bytes()
@@ -87,7 +88,15 @@ fn resource(out: &mut Writer, delivery: &Delivery, configured: &BTreeMap<String,
     }
 }
 
-fn scope(out: &mut Writer, deliveries: &[&Delivery]) {
+/// Returns the cluster and the node as attributes of a point, if `configured` replaces them. Otherwise their series would merge.
+fn replaced_origin<'a>(delivery: &'a Delivery, configured: &BTreeMap<String, String>) -> Vec<(&'static str, &'a str)> {
+    let (cluster, node, _) = origin(delivery);
+    let all = [("service.name", "tidegate.cluster", cluster), (INSTANCE, "tidegate.node", node)];
+    let replaced = all.into_iter().filter(|(attribute, ..)| configured.contains_key(*attribute));
+    replaced.filter_map(|(_, name, value)| Some((name, value?))).collect()
+}
+
+fn scope(out: &mut Writer, deliveries: &[&Delivery], origin: &[(&str, &str)]) {
     out.message(1, |out| out.text(1, "tidegate"));
     let mut samples = Vec::new();
     for delivery in deliveries {
@@ -100,7 +109,7 @@ fn scope(out: &mut Writer, deliveries: &[&Delivery]) {
     }
     samples.sort_by_key(|sample| identity(sample));
     for points in samples.chunk_by(|one, next| identity(one) == identity(next)) {
-        out.message(2, |out| metric(out, points));
+        out.message(2, |out| metric(out, points, origin));
     }
 }
 
@@ -199,33 +208,33 @@ fn identity(sample: &Sample) -> (&str, &str, bool) {
     (&sample.name, &sample.unit, sample.kind == Some(SampleKind::Counter))
 }
 
-fn metric(out: &mut Writer, points: &[&Sample]) {
+fn metric(out: &mut Writer, points: &[&Sample], origin: &[(&str, &str)]) {
     let (name, unit, is_counter) = identity(points[0]);
     out.text(1, name);
-    // Counts have the unit `1` too, for which Prometheus would append `_ratio` to the name.
-    if unit != "1" {
+    if prometheus::may_have_unit(name, unit) {
         out.text(3, unit);
     }
     // A sum or a gauge.
     out.message(if is_counter { 7 } else { 5 }, |out| {
         for sample in points {
-            out.message(1, |out| point(out, sample));
+            out.message(1, |out| point(out, sample, origin));
         }
         if is_counter {
             out.number(2, CUMULATIVE);
-            out.number(3, true.into()); // monotonic
+            out.number(3, prometheus::may_be_monotonic(name).into());
         }
     });
 }
 
-fn point(out: &mut Writer, sample: &Sample) {
+fn point(out: &mut Writer, sample: &Sample, origin: &[(&str, &str)]) {
     out.fixed(3, nanoseconds(sample.at));
     out.fixed(4, sample.value().to_bits());
     for (name, value) in sample.labels.iter() {
-        text_attribute(out, 7, name, value);
+        text_attribute(out, 7, &prometheus::attribute_name(name, &sample.labels), value);
     }
-    if let Some(part) = sample.resource.part.as_deref().filter(|_| sample.labels.value(PART).is_none()) {
-        text_attribute(out, 7, PART, part);
+    let own = sample.resource.part.as_deref().map(|part| (PART, part)).into_iter().chain(origin.iter().copied());
+    for (name, value) in own.filter(|(name, _)| sample.labels.value(name).is_none()) {
+        text_attribute(out, 7, name, value);
     }
 }
 

@@ -91,7 +91,7 @@ async fn samples_are_the_points_of_gauges_and_sums() {
     let load = |core, value| sample::metric("load", value).with_labels(Labels::from_iter([("core", core)])).into();
     let request = export(vec![load("0", 0.25), read.into(), load("1", 0.75)]).await;
 
-    let point = |value: f64, attribute| json!({ "timeUnixNano": TIME, "asDouble": value, "attributes": [attribute] });
+    let point = |value: f64, attribute| json!({ "timeUnixNano": TIME, "asDouble": value, "attributes": [attribute, text("tidegate.cluster", "orders")] });
     let expected = json!([
         { "name": "load", "gauge": { "dataPoints": [point(0.25, text("core", "0")), point(0.75, text("core", "1"))] } },
         {

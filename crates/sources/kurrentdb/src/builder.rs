@@ -47,6 +47,7 @@ pub struct KurrentDbBuilder {
     has_paced_timeouts: bool,
     include: Vec<String>,
     exclude: Vec<String>,
+    has_original_names: bool,
     physical_cores: Option<u32>,
     physical_memory: Option<u64>,
     platform: Platform,
@@ -72,6 +73,7 @@ impl KurrentDbBuilder {
             has_paced_timeouts: false,
             include: Vec::new(),
             exclude: Vec::new(),
+            has_original_names: false,
             physical_cores: None,
             physical_memory: None,
             platform: Platform::default(),
@@ -188,6 +190,12 @@ impl KurrentDbBuilder {
         self
     }
 
+    /// Sets whether sinks receive all series of the server under its names. Detectors keep tidegate's names. Default: `false`.
+    pub fn with_original_names(mut self, has_original_names: bool) -> Self {
+        self.has_original_names = has_original_names;
+        self
+    }
+
     /// Sets the metrics to exclude, as patterns of the same form. Default: none.
     pub fn with_exclude(mut self, patterns: impl IntoIterator<Item = impl Into<String>>) -> Self {
         self.exclude = patterns.into_iter().map(Into::into).collect();
@@ -270,6 +278,7 @@ impl KurrentDbBuilder {
             license_interval: paced(LICENSE_INTERVAL),
             include: self.include,
             exclude: self.exclude,
+            has_original_names: self.has_original_names,
             physical_cores: self.physical_cores,
             physical_memory: self.physical_memory,
             measured_elsewhere: BTreeSet::new(),

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_detect::internal::{FAILED_CALLS_REASON, METRICS_MISSING, METRICS_MISSING_REASON};
-use tidegate_event::internal::{METRICS_PART, Need, Request};
+use tidegate_event::internal::{Audience, METRICS_PART, Need, Request};
 use tidegate_event::{Name, Resource, Sample, Signal, text};
 use tidegate_scrape::SeriesTracker;
 use tokio::time::{Instant, sleep_until};
@@ -48,6 +48,7 @@ pub(crate) struct MetricsSettings {
     pub(crate) license_interval: Duration,
     pub(crate) include: Vec<String>,
     pub(crate) exclude: Vec<String>,
+    pub(crate) has_original_names: bool,
     pub(crate) physical_cores: Option<u32>,
     pub(crate) physical_memory: Option<u64>,
     /// The nodes whose load, memory and disks another source measures.
@@ -66,7 +67,7 @@ impl MetricsSettings {
             .with_standard(!self.measured_elsewhere.contains(&node.name))
             .with_include(self.include.iter().cloned())
             .with_exclude(self.exclude.iter().cloned());
-        Reader::new(options)
+        Reader::new(ReaderOptions { has_original_names: self.has_original_names, ..options })
     }
 }
 
@@ -165,10 +166,11 @@ impl MetricsPoller {
         // Boxed, so that the task is small while it waits.
         let result = Box::pin(self.measure(at)).await;
         let has_failed = result.is_err();
-        let signals = match result {
+        let mut signals = match result {
             Ok((signals, supplies)) => self.finish(signals, &supplies, None, at),
             Err(reason) => self.fail(reason, at),
         };
+        signals.extend(self.up(!has_failed, at));
         // The clock may have been set back.
         self.failed_at = has_failed.then(|| self.failed_at.unwrap_or(at).min(at));
         self.has_paused = has_failed || self.leader.is_none();
@@ -178,6 +180,16 @@ impl MetricsPoller {
         }
         self.next = self.following;
         signals
+    }
+
+    /// Returns the series `up`, which dashboards expect next to the server's names.
+    fn up(&self, is_up: bool, at: DateTime<Utc>) -> Option<Signal> {
+        if !self.reader.has_original_names() {
+            return None;
+        }
+        let mut sample = Origin { resource: &self.resource, at }.gauge("up", &[], f64::from(u8::from(is_up)))?;
+        sample.audience = Audience::Sinks;
+        Some(sample.into())
     }
 
     /// Adds the signals that end a measurement. `failure`: why the metrics cannot be read.
@@ -221,7 +233,7 @@ impl MetricsPoller {
         }
         let mut supplies = supplies::of_scrape(&scrape, &self.reader, self.leader.is_some());
         let is_whole = is_whole(&scrape);
-        let Scrape { mut samples, missing, statuses, .. } = scrape;
+        let Scrape { mut samples, originals, missing, statuses, .. } = scrape;
         let mut signals = self.new_gaps(&missing);
         let origin = Origin { resource: &self.resource, at };
         if is_whole {
@@ -260,12 +272,13 @@ impl MetricsPoller {
         self.last_gossip.set_has_failures(self.node.name.clone(), has_failed_calls || !blocked.is_empty());
         samples.extend(failed);
         samples.extend(self.secondary_index.measure(&samples, origin, self.pace));
-        signals.reserve(samples.len() + supplies.len() + 2);
+        signals.reserve(samples.len() + originals.len() + supplies.len() + 2);
         for sample in tls.into_iter().chain(maintenance).chain(blocked).chain(pause).chain(samples) {
             self.series.add(&sample);
             signals.push(sample.into());
         }
         signals.extend(self.series.finish(at).into_iter().map(Signal::from));
+        signals.extend(originals.into_iter().map(Signal::from));
         Ok((signals, supplies))
     }
 

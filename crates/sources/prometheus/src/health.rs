@@ -34,6 +34,7 @@ pub(crate) fn signals(
             .ok()
             .map(|sample| sample.with_kind(SampleKind::Gauge).with_labels(labels.clone()))
     };
+    signals.extend(gauge("up", f64::from(u8::from(result.is_ok()))).map(Signal::from));
     let mut add = |names: Names, problem: Option<(usize, &str)>| {
         if let Some((_, reason)) = problem {
             let labels = [(REASON, text::line(reason, REASON_LIMIT))].into_iter().collect();

@@ -110,7 +110,7 @@ async fn series_have_the_labels_of_their_target_and_end_once() {
         "tidegate.target_failing{team=db} 0 1",
         "c{team=db} 1 1",
     ];
-    let is_shown = |line: &&str| !["gap of", "_reason", "_left_out"].iter().any(|word| line.contains(word));
+    let is_shown = |line: &&str| !["gap of", "_reason", "_left_out", "up{"].iter().any(|word| line.contains(word));
     assert_eq!(all.lines().filter(is_shown).collect::<Vec<_>>(), expected);
 }
 
@@ -139,7 +139,7 @@ async fn samples_keep_their_names_and_get_kinds_and_units() {
         depth 1 1700000000000\ngo_threads 9\n";
     let expected = "sent_bytes_total{to=a} 7 By counter\nwait_seconds_bucket{le=+Inf} 2 1 counter\n\
         wait_seconds_sum{} 3 s counter\nwait_seconds_count{} 2 1 counter\ngc_seconds{quantile=1} 4 s\ndepth{} 1 1\n\
-        tidegate.target_failing{} 0 1\ntidegate.target_left_out{} 0 1";
+        up{} 1 1\ntidegate.target_failing{} 0 1\ntidegate.target_left_out{} 0 1";
     for response in [text(200, body), gzip(body)] {
         let intakes = scrape(response, |settings| settings.exclude = vec!["go_*".to_owned()]).await;
         assert_eq!(lines(&intakes.concat()), expected);

@@ -136,6 +136,7 @@ impl Settings {
             optional("ca_file", self.ca_file.as_deref().map(quote), "\"ca.crt\""),
             optional("physical_cores", self.cores.map(|cores| cores.to_string()), "4"),
             optional("physical_memory", self.memory.as_deref().map(quote), "\"16GiB\""),
+            "original_names = true\n".to_owned(),
             "\n".to_owned(),
         ]
         .concat()

@@ -1,6 +1,6 @@
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::{self, saturate};
-use tidegate_event::{Labels, Name, Sample, SampleKind};
+use tidegate_event::internal::{self, Audience, saturate};
+use tidegate_event::{Labels, Name, Resource, Sample, SampleKind};
 use tidegate_exposition::{Format, Limits, Part, Sample as ServerSample, Samples};
 use tidegate_scrape::Filter;
 
@@ -62,6 +62,10 @@ impl Reader {
     pub(crate) fn excludes(&self, metric: &internal::Metric) -> bool {
         !metric.names.iter().any(|name| self.includes(name))
             || metric.occasional.is_some_and(|name| !self.includes(name))
+    }
+
+    pub(crate) fn has_original_names(&self) -> bool {
+        self.options.has_original_names
     }
 
     pub(crate) fn max_samples(&self) -> usize {
@@ -177,12 +181,32 @@ struct Conversion<'a> {
     metric: Metric<'a>,
     /// `None` if the filter leaves them out.
     output: Option<Output>,
+    /// The same under the server's name.
+    original: Option<Output>,
 }
 
 struct Output {
     name: Name,
     unit: Name,
     kind: Option<SampleKind>,
+    audience: Audience,
+}
+
+impl Output {
+    fn sample(
+        &self,
+        line: &ServerSample<'_>,
+        labels: Option<Labels>,
+        node: &Resource,
+        at: DateTime<Utc>,
+    ) -> Option<Sample> {
+        let mut sample =
+            Sample::new(self.name.clone(), node.clone(), saturate(line.value), self.unit.clone(), at).ok()?;
+        sample.labels = labels.unwrap_or_else(|| texts::labels(line.labels));
+        sample.kind = self.kind;
+        sample.audience = self.audience;
+        Some(sample)
+    }
 }
 
 impl<'a, 'b> Converter<'a, 'b> {
@@ -209,41 +233,46 @@ impl<'a, 'b> Converter<'a, 'b> {
         if self.last.as_ref().is_none_or(|last| last.server_name != sample.name) {
             self.last = Some(self.conversion(sample));
         }
-        let Some(Conversion { metric, output, .. }) = &self.last else { return };
+        let Some(Conversion { metric, output, original, .. }) = &self.last else { return };
+        if let Some(original) = original.as_ref().filter(|_| self.scrape.originals.len() < self.options.most_samples) {
+            self.scrape.originals.extend(original.sample(sample, labels.clone(), &self.options.node, self.at));
+        }
         if self.machine.add(metric, sample) {
             return;
         }
         if metric.is_own && metric.name == "statuses" {
             self.statuses.add(sample);
         }
-        let Some(Output { name, unit, kind }) = output else { return };
-        if sample.value.is_nan() || (sample.value.is_infinite() && inputs::must_be_finite(name)) {
+        let Some(output) = output else { return };
+        if sample.value.is_nan() || (sample.value.is_infinite() && inputs::must_be_finite(&output.name)) {
             self.scrape.not_finite += 1;
         } else if self.scrape.samples.len() >= self.options.most_samples {
             self.scrape.over += 1;
-        } else if let Ok(mut converted) =
-            Sample::new(name.clone(), self.options.node.clone(), saturate(sample.value), unit.clone(), self.at)
-        {
-            converted.labels = labels.unwrap_or_else(|| texts::labels(sample.labels));
-            converted.kind = *kind;
-            self.scrape.samples.push(converted);
+        } else {
+            self.scrape.samples.extend(output.sample(sample, labels, &self.options.node, self.at));
         }
     }
 
     /// Returns whether the filter leaves out the last sample.
     fn is_skipping(&self) -> bool {
-        self.last.as_ref().is_some_and(|last| last.output.is_none())
+        self.last.as_ref().is_some_and(|last| last.output.is_none() && last.original.is_none())
     }
 
     fn conversion(&mut self, sample: &ServerSample<'a>) -> Conversion<'a> {
         let metric = Metric::new(sample);
         self.name.clear();
         self.name.extend(["kurrentdb.", metric.name]);
-        let output = self.filter.includes(&self.name, sample.part).then(|| Output {
-            name: texts::name(&self.name),
+        let named = |name: &str, audience| Output {
+            name: texts::name(name),
             unit: texts::name(names::unit(&metric, sample)),
             kind: names::kind(&metric, sample),
-        });
-        Conversion { server_name: sample.name, metric, output }
+            audience,
+        };
+        let audience = if self.options.has_original_names { Audience::Detectors } else { Audience::All };
+        let output = self.filter.includes(&self.name, sample.part).then(|| named(&self.name, audience));
+        // Dashboards need the buckets too.
+        let has_original = self.options.has_original_names && self.filter.includes(&self.name, Part::Value);
+        let original = has_original.then(|| named(sample.name, Audience::Sinks));
+        Conversion { server_name: sample.name, metric, output, original }
     }
 }

@@ -10,6 +10,8 @@ use super::MissingFigure;
 pub struct Scrape {
     /// The samples, the standard ones last. They share a timestamp.
     pub samples: Vec<Sample>,
+    /// The samples under the server's names, if these are forwarded.
+    pub(crate) originals: Vec<Sample>,
     /// The standard figures that the server does not report and no option provides, each once. Empty if standard
     /// samples are disabled.
     pub missing: Vec<MissingFigure>,
