@@ -28,7 +28,7 @@ pub use self::builder::HttpTransportBuilder;
 use self::connector::Settings;
 use self::cookies::Cookies;
 use self::exchange::Progress;
-use self::failure::{Failure, Route};
+use self::failure::Route;
 use self::pool::Pool;
 pub use self::proxy::check_proxy;
 use self::redirect::{MAX_PAGE_REDIRECTS, MAX_REDIRECTS};

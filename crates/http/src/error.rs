@@ -122,3 +122,7 @@ impl From<TransportError> for SinkError {
         }
     }
 }
+
+/// The extension of a response without a length whose TLS connection has ended without `close_notify`.
+#[derive(Debug, Clone, Copy)]
+pub struct MayBeCut;

@@ -92,7 +92,7 @@ pub use body::{CutBody, OptionalBody, is_web_page};
 pub use call::Call;
 pub use client::{HttpTransport, HttpTransportBuilder, check_proxy, has_invalid_port, is_loopback};
 pub use dialect::{Dialect, Harmless, ProbeStep, Progress, Step};
-pub use error::{TransportError, TransportErrorKind, TransportReason};
+pub use error::{MayBeCut, TransportError, TransportErrorKind, TransportReason};
 pub use preview::preview;
 pub use response::{date, excerpt, retry_after};
 pub use secrets::{masked, reveal, url_encoded, url_secrets};

@@ -13,6 +13,9 @@ const KURRENTDB: [&str; 2] = [
 ];
 const NODE_EXPORTER: &str = include_str!("node_exporter.prom");
 
+/// The starts of the names of the series that tidegate derives.
+const ADDED: &[&str] = &["tidegate_", "system_", "kurrentdb_"];
+
 /// The name and the labels, without `job` and `instance`.
 type Series = (String, BTreeMap<String, String>);
 
@@ -128,8 +131,7 @@ async fn all_scraped_series_are_stored_unchanged() {
         let added: BTreeSet<&str> = forwarded.difference(&direct).map(|(name, _)| &**name).collect();
         println!("{} series scraped, {} missing; added: {added:?}", direct.len(), missing.len());
         assert!(direct.len() > 100 && missing.is_empty(), "{missing:#?}");
-        let is_own =
-            |name: &&str| ["up", "tidegate_", "system_", "kurrentdb_"].iter().any(|start| name.starts_with(start));
+        let is_own = |name: &&str| *name == "up" || ADDED.iter().any(|start| name.starts_with(start));
         assert!(added.iter().all(is_own) && direct.iter().all(|(name, _)| !added.contains(&**name)), "{added:#?}");
     }
 }

@@ -114,7 +114,10 @@ fn logged(resource: &Resource, last: &mut LastMeasured) -> Vec<Resource> {
 /// for missing measurements of the node itself. Returns none if the sample repeats `last`.
 fn measured(sample: &Sample, last: &mut LastMeasured) -> Vec<Resource> {
     // These are also reported for a volume or a target that cannot be measured.
-    if sample.name.starts_with("system.filesystem.missing") || sample.name.starts_with("tidegate.target_failing") {
+    if sample.name.starts_with("system.filesystem.missing")
+        || sample.name.starts_with("tidegate.target_failing")
+        || &*sample.name == "up"
+    {
         return Vec::new();
     }
     let part = match sample.name.strip_prefix("system.") {

@@ -201,6 +201,8 @@ pub(super) struct Traffic {
     pub(super) has_input: AtomicBool,
     /// Whether the input begins with the header of an HTTP/2 frame `SETTINGS` or `GOAWAY`.
     pub(super) is_http2: AtomicBool,
+    /// Whether TLS has ended without `close_notify`.
+    pub(super) has_ended_abruptly: AtomicBool,
 }
 
 impl Stream {
@@ -226,7 +228,10 @@ impl AsyncRead for Stream {
         }
         match result {
             // Many servers end TLS without `close_notify`. hyper still rejects a body that is shorter than announced.
-            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Poll::Ready(Ok(())),
+            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
+                self.traffic.has_ended_abruptly.store(true, Ordering::Relaxed);
+                Poll::Ready(Ok(()))
+            }
             result => Poll::Ready(result),
         }
     }

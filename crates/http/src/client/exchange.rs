@@ -8,7 +8,7 @@ use std::task::Poll;
 
 use bytes::{Bytes, BytesMut};
 use futures_util::future::{Either, select};
-use http::header::{HOST, UPGRADE};
+use http::header::{CONTENT_LENGTH, HOST, TRANSFER_ENCODING, UPGRADE};
 use http::uri::Scheme;
 use http::{HeaderValue, Method, Request, Response, Uri};
 use http_body_util::{BodyExt as _, Full};
@@ -20,6 +20,7 @@ use tokio::time::timeout;
 use super::HttpTransport;
 use super::connector::{ConnectError, Stream};
 use super::failure::Failure;
+use crate::MayBeCut;
 use crate::body::{CutBody, is_whole_json};
 
 type Outgoing = Request<Full<Bytes>>;
@@ -88,7 +89,14 @@ impl HttpTransport {
             let copy = (is_repeatable && !is_new).then(|| Box::new(request.clone()));
             progress.may_be_sent = true;
             request = match self.attempt(address, stream, request, progress).await {
-                Ok(Attempt::Answered(response)) => return Ok(response),
+                Ok(Attempt::Answered(mut response)) => {
+                    let has_length =
+                        [CONTENT_LENGTH, TRANSFER_ENCODING].iter().any(|name| response.headers().contains_key(name));
+                    if !has_length && traffic.has_ended_abruptly.load(Ordering::Relaxed) {
+                        response.extensions_mut().insert(MayBeCut);
+                    }
+                    return Ok(response);
+                }
                 _ if traffic.is_http2.load(Ordering::Relaxed) => return Err(Failure::Http2),
                 Ok(Attempt::Unsent(_, error)) if is_new => return Err(Failure::Unsent(error)),
                 Ok(Attempt::Unsent(unsent, _)) => {
@@ -109,10 +117,14 @@ impl HttpTransport {
         match select(new, idle).await {
             Either::Left((new, mut idle)) => {
                 idle.close();
-                if let Ok(stream) = idle.try_recv() {
-                    self.pool.put(address, stream);
+                match (new, idle.try_recv()) {
+                    (Ok(new), Ok(idle)) => {
+                        self.pool.put(address, idle);
+                        Ok((new, true))
+                    }
+                    (Err(_), Ok(idle)) => Ok((idle, false)),
+                    (new, Err(_)) => Ok((new?, true)),
                 }
-                Ok((new?, true))
             }
             Either::Right((Ok(idle), new)) => {
                 // Otherwise the number of connections would never grow while responses are faster than handshakes.

@@ -318,6 +318,21 @@ mod tests {
     use crate::{Matcher, MuteMatcher, Operator, Selector};
 
     #[test]
+    fn activated_mutes_leave_nothing_for_the_next_check() {
+        let now = DateTime::UNIX_EPOCH;
+        let mut mutes = Mutes::default();
+        let add = |id: &str, hours| {
+            MuteChange::Add(Box::new(Mute::new(id, MuteMatcher::new(), now, now + TimeDelta::hours(hours))))
+        };
+        for change in [add("a", 3), add("b", 1), add("c", 2)] {
+            assert!(mutes.activate(&change, now).is_some());
+            mutes.apply(change, now);
+        }
+        assert!(mutes.check(now, |_| false).active.is_none());
+        assert!(mutes.activate(&add("a", 4), now).is_none());
+    }
+
+    #[test]
     fn the_oldest_expired_silences_make_room() {
         let now = DateTime::UNIX_EPOCH;
         for (count, length, kept) in [(MAX_EXPIRED + 1, 1, MAX_EXPIRED), (3, MAX_EXPIRED_BYTES / 3, 2)] {

@@ -7,11 +7,11 @@ use std::borrow::Cow;
 use tidegate_event::Labels;
 
 /// The ends of the series of a histogram that has one of tidegate's names.
-const HISTOGRAM_PARTS: [&str; 3] = ["_bucket", "_sum", "_seconds_count"];
+const HISTOGRAM_PARTS: [&str; 4] = ["_bucket", "_sum", "_distribution_count", "_seconds_count"];
 
 /// Returns whether a name is already in the style of Prometheus. tidegate's own have dots.
 fn is_scraped(name: &str) -> bool {
-    name.contains(['_', ':']) && !name.contains('.')
+    !name.contains('.')
 }
 
 /// Returns whether a counter can be marked as monotonic without getting a wrong name.

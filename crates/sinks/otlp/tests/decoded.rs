@@ -85,7 +85,7 @@ async fn log_lines_keep_their_fields_and_are_grouped_by_node() {
 
 #[tokio::test]
 async fn samples_are_the_points_of_gauges_and_sums() {
-    let mut read = sample::metric("read", 1.5).with_kind(SampleKind::Counter);
+    let mut read = sample::metric("read.size", 1.5).with_kind(SampleKind::Counter);
     read.unit = "By".into();
     read.resource = sample::node().with_part("/var");
     let load = |core, value| sample::metric("load", value).with_labels(Labels::from_iter([("core", core)])).into();
@@ -95,7 +95,7 @@ async fn samples_are_the_points_of_gauges_and_sums() {
     let expected = json!([
         { "name": "load", "gauge": { "dataPoints": [point(0.25, text("core", "0")), point(0.75, text("core", "1"))] } },
         {
-            "name": "read",
+            "name": "read.size",
             "unit": "By",
             "sum": {
                 "dataPoints": [point(1.5, text("tidegate.part", "/var"))],

@@ -31,6 +31,7 @@ const SHORTEST_METRICS_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Builds a [`KurrentDb`]. [`build`](KurrentDbBuilder::build) validates all settings.
 #[must_use]
+#[expect(clippy::struct_excessive_bools, reason = "independent settings")]
 pub struct KurrentDbBuilder {
     name: String,
     cluster: String,

@@ -321,13 +321,15 @@ impl MetricsPoller {
 
     /// Logs a warning if part of the response was skipped, once until a response is complete again.
     fn warn_of_skipped(&mut self, scrape: &Scrape) {
-        let is_incomplete = !is_whole(scrape);
+        let are_originals_at_limit = scrape.originals.len() >= self.reader.max_samples();
+        let is_incomplete = !is_whole(scrape) || are_originals_at_limit;
         if is_incomplete && !self.has_warned {
             tracing::warn!(
                 resource = %self.resource,
                 invalid_lines = scrape.faults,
                 first_error = scrape.first_fault.as_ref().map(ToString::to_string).unwrap_or_default(),
                 beyond_limit = scrape.over,
+                original_names_at_limit = are_originals_at_limit,
                 truncated = scrape.is_cut,
                 "part of the node's metrics was skipped"
             );

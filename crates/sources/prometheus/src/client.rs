@@ -13,7 +13,7 @@ use tidegate_base::error::describe;
 use tidegate_base::setting::SettingError;
 use tidegate_event::figure::bytes;
 use tidegate_exposition::Format;
-use tidegate_http::{Call, HttpTransport, Transport as _, TransportErrorKind};
+use tidegate_http::{Call, HttpTransport, MayBeCut, Transport as _, TransportErrorKind};
 use tidegate_scrape::describe_failure;
 use tokio::time::{Instant, timeout_at};
 use zeroize::Zeroizing;
@@ -69,6 +69,7 @@ impl Client {
         }
         // File servers and web frameworks send metrics with any content type.
         let format = Format::of_content_type(&header(&response, &CONTENT_TYPE)).unwrap_or_default();
+        let may_be_cut = response.extensions().get::<MayBeCut>().is_some();
         let bytes = match &*header(&response, &CONTENT_ENCODING) {
             "gzip" | "x-gzip" => self.decompress(response.body())?,
             "br" | "deflate" | "zstd" => {
@@ -77,6 +78,9 @@ impl Client {
             // Some servers put the character set into this header.
             _ => response.into_body(),
         };
+        if may_be_cut && !bytes.ends_with(b"\n") {
+            return Err("the connection ended in the middle of a line".to_owned());
+        }
         Ok(Body { bytes, format })
     }
 

@@ -26,6 +26,7 @@ pub(crate) fn signals(
     resource: &Resource,
     labels: &Labels,
     result: &Result<Summary, String>,
+    includes_up: bool,
     at: DateTime<Utc>,
 ) -> Vec<Signal> {
     let mut signals = Vec::new();
@@ -34,7 +35,9 @@ pub(crate) fn signals(
             .ok()
             .map(|sample| sample.with_kind(SampleKind::Gauge).with_labels(labels.clone()))
     };
-    signals.extend(gauge("up", f64::from(u8::from(result.is_ok()))).map(Signal::from));
+    if includes_up && !result.as_ref().is_ok_and(|summary| summary.has_up) {
+        signals.extend(gauge("up", f64::from(u8::from(result.is_ok()))).map(Signal::from));
+    }
     let mut add = |names: Names, problem: Option<(usize, &str)>| {
         if let Some((_, reason)) = problem {
             let labels = [(REASON, text::line(reason, REASON_LIMIT))].into_iter().collect();

@@ -23,6 +23,7 @@ pub(crate) struct Reader<'a> {
     /// The name of the last sample, and its metric unless that is skipped.
     last: (&'a str, Option<Metric>),
     is_done: bool,
+    has_up: bool,
     /// The number of valid lines with a sample, including skipped ones.
     valid: usize,
     series: usize,
@@ -41,6 +42,8 @@ struct Metric {
 /// The result of a valid response.
 pub(crate) struct Summary {
     pub(crate) series: usize,
+    /// Whether the response has its own series `up`, without labels.
+    pub(crate) has_up: bool,
     /// The number of lines that were left out, and the reason.
     pub(crate) left_out: Option<(usize, String)>,
 }
@@ -71,6 +74,7 @@ impl<'a> Reader<'a> {
             at,
             last: ("", None),
             is_done: false,
+            has_up: false,
             valid: 0,
             series: 0,
             beyond: None,
@@ -113,6 +117,7 @@ impl<'a> Reader<'a> {
             return None;
         }
         self.series += 1;
+        self.has_up |= line.name == "up" && line.labels.iter().next().is_none();
         let value = saturate(line.value);
         let mut sample =
             Sample::new(metric.name.clone(), self.resource.clone(), value, metric.unit.clone(), self.at).ok()?;
@@ -149,6 +154,6 @@ impl<'a> Reader<'a> {
             reasons.push((1, "the end of the response, which has no `# EOF`".to_owned()));
         }
         let left_out = reasons.into_iter().reduce(|one, next| (one.0 + next.0, format!("{}; {}", one.1, next.1)));
-        Ok(Summary { series: self.series, left_out })
+        Ok(Summary { series: self.series, has_up: self.has_up, left_out })
     }
 }

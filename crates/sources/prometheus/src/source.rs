@@ -10,6 +10,7 @@ use futures::stream::{self, BoxStream, StreamExt as _};
 use tidegate_base::setting::SettingError;
 use tidegate_base::{Clock, SystemClock};
 use tidegate_event::{Cursor, Labels, Resource, Signal};
+use tidegate_exposition::Part;
 use tidegate_scrape::{Filter, SeriesTracker, Texts};
 use tidegate_source::{Inspection, Intake, Source, SourceError, SourceErrorKind};
 use tokio::sync::mpsc::{self, Sender};
@@ -138,6 +139,7 @@ impl Prometheus {
         let mut ticks = interval_at(start, self.interval());
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
         let mut tracker = SeriesTracker::default();
+        let includes_up = Filter::new(&[], &self.shared.settings.exclude).includes("up", Part::Value);
         while !output.is_closed() {
             ticks.tick().await;
             let at = self.clock.system_time();
@@ -147,7 +149,9 @@ impl Prometheus {
                     let _ = output.send(Intake::new(ended.iter().cloned().map(Signal::from).collect::<Vec<_>>())).await;
                 }
             }
-            let _ = output.send(Intake::new(health::signals(&target.resource, &target.labels, &result, at))).await;
+            let _ = output
+                .send(Intake::new(health::signals(&target.resource, &target.labels, &result, includes_up, at)))
+                .await;
         }
     }
 

@@ -271,9 +271,15 @@ fn a_target_is_an_issue_from_the_second_failure_to_the_first_success() {
     let labels = Labels::from_iter([("team", "db")]);
     let (node, mut changes) = (Resource::new().with_node("a:1"), Vec::new());
     for (round, outcome) in (0..).zip("+-+---+".chars()) {
-        let result = if outcome == '+' { Ok(Summary { series: 1, left_out: None }) } else { Err("refused".to_owned()) };
+        let result = if outcome == '+' {
+            Ok(Summary { series: 1, has_up: false, left_out: None })
+        } else {
+            Err("refused".to_owned())
+        };
         let mut findings = Vec::new();
-        for signal in health::signals(&node, &labels, &result, DateTime::UNIX_EPOCH + TimeDelta::seconds(15 * round)) {
+        for signal in
+            health::signals(&node, &labels, &result, true, DateTime::UNIX_EPOCH + TimeDelta::seconds(15 * round))
+        {
             detector.observe(&signal, &mut findings);
         }
         assert!(findings.iter().all(|finding| *finding.key.extra_labels() == labels));
