@@ -39,23 +39,25 @@ async function startMailpit() {
  * @param {string} name
  * @param {string} url
  * @param {number} width
+ * @param {number} [height] cuts it off earlier
  */
-async function photograph(name, url, width) {
-  const page = await browser.newPage({ viewport: { width, height: 100 } });
+async function photograph(name, url, width, height) {
+  const page = await browser.newPage({ viewport: { width, height: height ?? 100 } });
   await page.goto(url);
-  await page.screenshot({ path: fileURLToPath(new URL(name, import.meta.url)), fullPage: true });
+  await page.screenshot({ path: fileURLToPath(new URL(name, import.meta.url)), fullPage: !height });
 }
 
 const browser = await programs.startBrowser();
 try {
   const mailpit = await startMailpit();
   // After 75 s, a node of `orders` is down, and a disk and the memory of `billing` are almost full.
+  // `payments` stays healthy, because the agent does not read its log.
   const agent = await programs.startAgent(`
     [status]
     listen = "127.0.0.1:0"
     ${await simulate("orders", "cluster-consensus", 2)}
     ${await simulate("billing", "overview", 6)}
-    ${await simulate("payments", "subscription-parked", 1)}
+    ${await simulate("payments", "scavenge-failed", 1)}
     [[source]]
     type = "alertmanager"
 
@@ -81,7 +83,7 @@ try {
   const findEmail = async () => (await (await fetch(search)).json()).messages[0];
   const email = await programs.waitFor("the e-mail about the disk", findEmail, 120);
   await photograph("issues.png", agent, 1360);
-  await photograph("health.png", `${agent}/clusters/payments`, 1360);
+  await photograph("health.png", `${agent}/clusters/payments`, 1360, 738);
   await photograph("email.png", `${mailpit.url}/view/${email.ID}.html`, 640);
 } finally {
   await browser.close();
