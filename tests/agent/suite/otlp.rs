@@ -14,7 +14,16 @@ const KURRENTDB: [&str; 2] = [
 const NODE_EXPORTER: &str = include_str!("node_exporter.prom");
 
 /// The starts of the names of the series that tidegate derives.
-const ADDED: &[&str] = &["tidegate_", "system_", "kurrentdb_"];
+const ADDED: &[&str] = &[
+    "tidegate_",
+    "system_",
+    "kurrentdb_license_has_expiry",
+    "kurrentdb_maintenance_seconds",
+    "kurrentdb_metrics_missing",
+    "kurrentdb_queue_count",
+    "kurrentdb_queue_listed",
+    "kurrentdb_tls",
+];
 
 /// The name and the labels, without `job` and `instance`.
 type Series = (String, BTreeMap<String, String>);
@@ -25,7 +34,7 @@ fn scraped(page: &str) -> BTreeSet<Series> {
         let labels =
             rest.rsplit_once("\"}").unwrap_or_default().0.split("\",").filter_map(|pair| pair.split_once("=\""));
         let labels = labels.filter(|(name, value)| !name.starts_with("otel_scope_") && !value.is_empty());
-        (name.to_owned(), labels.map(|(name, value)| (name.to_owned(), value.to_owned())).collect())
+        (name.to_owned(), labels.map(|(name, value)| (name.to_owned(), value.replace("\\\"", "\""))).collect())
     };
     page.lines()
         .filter(|line| !line.is_empty() && !line.starts_with('#') && !line.contains(" NaN"))

@@ -27,12 +27,12 @@ fn sink_with(url: &str, key: Secret) -> OpsgenieSink {
 }
 
 #[tokio::test]
-async fn a_status_request_is_retried_after_a_5xx_and_fails_the_delivery_after_other_faults() {
+async fn a_status_request_is_retried_after_a_5xx_or_a_close_and_fails_the_delivery_after_other_faults() {
     let table = [
         (Fault::status(500), true),
         (Fault::throttled(RetryAfter::None), false),
         (Fault::throttled(RetryAfter::Seconds(600)), false),
-        (Fault::Close(Point::Request), false),
+        (Fault::Close(Point::Request), true),
         (Fault::status(401), false),
     ];
     for (fault, accepted) in table {
