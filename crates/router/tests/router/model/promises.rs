@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::schedule::{Extra, GroupBy, Route, Schedule, Service, Step, issue};
 use super::trace::{Moment, Request, Run, moments};
-use super::{Action, driver, first_failing_seed, lines, minimise};
+use super::{Action, Message, driver, first_failing_seed, lines, minimise};
 
 /// The moments of an hour.
 const HOUR: Moment = 24;
@@ -119,7 +119,12 @@ fn click_covers_what_was_shown(run: &Run<'_>) -> Vec<Case> {
     let mut cases = Vec::new();
     for (at, step) in run.steps() {
         let Step::Extra(Extra::Button(clicked)) = step else { continue };
-        let Some(shown) = run.last_of_alert(0, clicked, at - 1) else { continue };
+        // An opening that has waited for a close can arrive just before the click.
+        let is_new = |message: &Message| {
+            message.action == Action::Open && !message.is_acknowledged && message.issues.contains(&clicked)
+        };
+        let opening = run.accepted(0, at..=at).next().filter(|request| request.message.as_ref().is_some_and(is_new));
+        let Some(shown) = opening.or_else(|| run.last_of_alert(0, clicked, at - 1)) else { continue };
         for (id, open) in &run.trace.moments[at] {
             if open.is_acknowledged && run.issue(id, at - 1).is_some_and(|before| !before.is_acknowledged) {
                 cases.push(case(shown.listed.get(id) >= Some(&open.severity), at, 0, id));
