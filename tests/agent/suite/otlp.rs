@@ -22,6 +22,7 @@ const ADDED: &[&str] = &[
     "kurrentdb_metrics_missing",
     "kurrentdb_queue_count",
     "kurrentdb_queue_listed",
+    "kurrentdb_secondary_index_stalled_seconds",
     "kurrentdb_tls",
 ];
 

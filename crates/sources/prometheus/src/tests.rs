@@ -180,7 +180,8 @@ async fn a_failure_is_a_gap_of_the_node_with_its_reason() {
         (text(200, large), "larger than 1.0 KiB"),
     ] {
         let lines = lines(&scrape(response, |settings| settings.max_response_size = 1024).await.concat());
-        let gap = lines.lines().nth(2).expect("three signals");
+        assert!(lines.starts_with("up{} 0 "), "{lines}");
+        let gap = lines.lines().nth(3).expect("four signals");
         assert!(gap.starts_with("gap of None") && gap.contains(reason), "{lines}");
     }
 }
