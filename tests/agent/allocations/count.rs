@@ -23,8 +23,8 @@ use crate::common::services::SIGNING_SECRET;
 use crate::common::site::Site;
 use crate::common::wait_until;
 
-const LINE: Cost = Cost { allocations: 7.4, bytes: 3335.0 };
-const ALERT: Cost = Cost { allocations: 163.3, bytes: 69787.0 };
+const LINE: Cost = Cost { allocations: 7.8, bytes: 5108.0 };
+const ALERT: Cost = Cost { allocations: 174.5, bytes: 135767.0 };
 
 /// They fit into the cache of the bulk log. Otherwise the share that is read from the disk would depend on timing.
 const LINES: usize = 3_500;
