@@ -34,9 +34,10 @@ impl ExternalUrl {
         Self { origin: Some(url.origin().ascii_serialization()), root: root.to_owned() }
     }
 
-    /// Returns the sub-path for the links in a response, without a final slash.
-    pub(crate) fn root<'a>(&'a self, headers: &'a HeaderMap) -> &'a str {
-        forwarded_root(headers).unwrap_or(&self.root)
+    /// Returns the sub-path for the links in a response, without a final slash. `nested`: the path given to axum's `nest`.
+    pub(crate) fn root<'a>(&'a self, headers: &'a HeaderMap, nested: Option<&'a str>) -> &'a str {
+        let configured = Some(&*self.root).filter(|root| !root.is_empty());
+        forwarded_root(headers).or(configured).or_else(|| valid_root(nested?)).unwrap_or_default()
     }
 }
 

@@ -110,7 +110,7 @@ impl Status {
         Bound::new(Server::Status(Box::new(self)), listener.into())
     }
 
-    /// Returns the routes, for use in your own axum server.
+    /// Returns the routes, for use in your own axum 0.8 server, also below a path: `nest("/ops", status.into_service())`.
     ///
     /// Serve them with `into_make_service_with_connect_info::<SocketAddr>()`: without the client's address,
     /// notifications need a token.

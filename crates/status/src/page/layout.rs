@@ -13,6 +13,8 @@ pub(super) struct Layout {
     pub(super) has_session: bool,
     /// The path under which a proxy serves the page, without a final slash.
     pub(super) root: String,
+    /// The path of the list of issues.
+    pub(super) home: String,
     /// Whether the visitor may change anything.
     pub(super) can_change: bool,
     /// The authenticated name of the visitor. Without it, forms have a field for the name.
@@ -39,6 +41,7 @@ impl Layout {
             title,
             has_session: monitor.has_token(),
             root: visit::root(),
+            home: visit::link("/"),
             can_change: !visitor::is_read_only(),
             user: visitor::name(),
             hidden: [

@@ -1,7 +1,11 @@
 //! The page below a sub-path of a reverse proxy.
 
+use std::net::SocketAddr;
+
 use tidegate_base::Secret;
-use tidegate_status::StatusPage;
+use tidegate_router::Router;
+use tidegate_status::{Status, StatusPage};
+use tokio::net::TcpListener;
 
 use super::site::Site;
 use crate::client::{Response, request};
@@ -102,5 +106,28 @@ async fn the_cookie_is_secure_if_the_browser_uses_https() {
     ] {
         let login = send(&site, "POST /login", headers, "token=s3cret").await;
         assert_eq!(login.head.contains("; secure"), is_secure, "{headers}");
+    }
+}
+
+#[tokio::test]
+async fn links_and_redirects_work_below_nest() {
+    let configured = page().with_external_url("http://localhost/ops/");
+    for (home, page) in [("/ops", page()), ("/ops/", page()), ("/ops", configured)] {
+        let router = Router::builder().build().expect("a valid router");
+        let app = axum::Router::new().nest(home, Status::new(router.handle()).with_page(page).into_service());
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+        let address = listener.local_addr().expect("an address");
+        tokio::spawn(router.run());
+        tokio::spawn(axum::serve(listener, app.into_make_service_with_connect_info::<SocketAddr>()).into_future());
+
+        let headers = format!("host: localhost\r\n{TOKEN}");
+        let body = request(address, &format!("GET {home}"), &headers, "").await.body;
+        let links: Vec<&str> = body.split("href=\"/").skip(1).filter_map(|rest| rest.split('"').next()).collect();
+        assert!(links.len() > 5, "{body}");
+        for link in links {
+            assert_eq!(request(address, &format!("GET /{link}"), &headers, "").await.code, 200, "{link}");
+        }
+        let login = request(address, "POST /ops/login", "host: localhost\r\n", "token=s3cret&path=/").await;
+        assert!(login.head.contains(&format!("location: {home}\r\n")), "{login:?}");
     }
 }
