@@ -9,7 +9,8 @@
     dead_code,
     deprecated,
     missing_docs,
-    unused_imports
+    unused_imports,
+    unused_must_use
 )]
 
 #[path = "programs/232e2cba/mod.rs"]

@@ -59,6 +59,9 @@ pub enum RouterErrorKind {
     /// The issue is still measured or reported, so a person cannot close it.
     #[error("nothing was closed")]
     NotStale,
+    /// The router has stopped, and an integration has not delivered all its events.
+    #[error("not everything was delivered")]
+    Undelivered,
 }
 
 impl RouterError {

@@ -1,10 +1,8 @@
 //! Selects, schedules and records the deliveries of integrations, without a runtime.
 //!
-//! An [`Integration`] is a sink with a [`Subscription`] and a [`Policy`]. The [`Pipeline`] decides which issues it
-//! receives, and when. Its [`AlertLane`] and [`BatchLane`] send the events; they share a [`Gate`]. All are state machines
-//! without I/O and without a clock. Their records are in the state store, where [`Records`] reads them.
+//! An [`Integration`] is a sink with a [`Subscription`] and a [`Policy`]. [`Records`] reads its history and dead letters.
 //!
-//! `tidegate-router` runs the lanes, and re-exports the types that programs need.
+//! Programs use these types through `tidegate-router`, which also runs the internal state machines of this crate.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod deprecated;
@@ -24,41 +22,46 @@ mod route_settings;
 mod saved;
 mod subscription;
 
-#[expect(deprecated, reason = "former names stay available")]
-pub use deprecated::{Former, IssueLane, Openings};
-pub use error::{RouterError, RouterErrorKind, chain, store_error};
-pub use history::{About, Attempt, Retention};
-pub use history::{ClusterLog, StoryEntry, StoryKind, StoryLog, TimelineEntry, TimelineKind};
-#[doc(hidden)]
-pub use history::{Recap, ReviewLog, Totals, Worst};
+pub use error::{RouterError, RouterErrorKind};
+pub use history::{About, Attempt, StoryEntry, StoryKind, TimelineEntry, TimelineKind};
 pub use inhibition::{InhibitRule, Inhibitions};
-pub use integration::{Integration, validate_name};
-pub use issue_log::{issue_changed, mute_ended, mute_started};
-pub use lane::log_position;
-pub use lane::{Action, AlertLane, BatchLane, DeadLetter, Gate, Health, Next, Ticket, Unsaved, later, size, sooner};
-pub use mute::{LONGEST_AUTHOR, Mute, MuteDates, MuteMatcher, MuteSchedule, MuteWindow, NewMute, Silence};
-pub use pipeline::is_group;
-pub use pipeline::{Effects, Hold, Holds, Pipeline, Recipient, RecipientState, SavedGroups, Selection};
-#[doc(hidden)]
-pub use pipeline::{OpenDeliveries, OpenDelivery};
+pub use integration::Integration;
+pub use lane::{DeadLetter, Health};
+pub use mute::{Mute, MuteDates, MuteMatcher, MuteSchedule, MuteWindow, NewMute, Silence};
 pub use policy::Policy;
-#[doc(hidden)]
-pub use reach::{Reach, Recipients, Stage, Standing, Verdict};
-pub use replay::{Replay, ReplayPlan, Replayed};
-pub use route::{Route, alert_key, integration_of_group, is_alert};
+pub use replay::ReplayPlan;
+pub use route::Route;
 pub use route_settings::{RouteSettings, Timing};
-#[doc(hidden)]
-pub use saved::events::save_issue_with;
-pub use saved::events::{Events, SavedEvents, SourcePosition, forget_issue, save_issue};
-pub use saved::lanes::{SavedLanes, deletions};
-pub use saved::logs::{READ_BYTES, end_of};
-pub use saved::migrate::migrate;
-pub use saved::notifications::{Notifications, load_notification};
 pub use saved::reader::{DeadLetters, History, KeptLetter, Records};
-pub use saved::record::Record;
-pub use saved::removed::RemovedIntegrations;
 pub use subscription::Subscription;
 pub use tidegate_matcher::{IssueFilter, Matcher, MatcherError, Matchers, Operator, Selector};
+
+// The parts that only the router and the agent need.
+#[doc(hidden)]
+#[expect(deprecated, reason = "former names stay available")]
+pub use self::{
+    deprecated::{Former, IssueLane, Openings},
+    error::{chain, store_error},
+    history::{ClusterLog, Recap, Retention, ReviewLog, StoryLog, Totals, Worst},
+    integration::validate_name,
+    issue_log::{issue_changed, mute_ended, mute_started},
+    lane::{Action, AlertLane, BatchLane, Gate, Next, Ticket, Unsaved, later, log_position, size, sooner},
+    mute::LONGEST_AUTHOR,
+    pipeline::{
+        Effects, Hold, Holds, OpenDeliveries, OpenDelivery, Pipeline, Recipient, RecipientState, SavedGroups,
+        Selection, is_group,
+    },
+    reach::{Reach, Recipients, Stage, Standing, Verdict},
+    replay::{Replay, Replayed},
+    route::{alert_key, integration_of_group, is_alert},
+    saved::events::{Events, SavedEvents, SourcePosition, forget_issue, save_issue, save_issue_with},
+    saved::lanes::{SavedLanes, deletions},
+    saved::logs::{READ_BYTES, end_of},
+    saved::migrate::migrate,
+    saved::notifications::{Notifications, load_notification},
+    saved::record::Record,
+    saved::removed::RemovedIntegrations,
+};
 
 /// The kind of the issue that lists the alerts of a [group](Route::with_group_by).
 pub const ALERT_GROUP: &str = tidegate_event::Origin::GROUP_KIND;

@@ -5,19 +5,19 @@ use std::time::Duration;
 use crate::{ConsensusCheck, DiskFullSoonBuilder, IssueDetails, Ledger, ThresholdBuilder};
 
 /// The former name of [`IssueDetails`].
-#[deprecated(note = "use `IssueDetails`")]
+#[deprecated(since = "0.1.0", note = "use `IssueDetails`")]
 pub type Symptom = IssueDetails;
 
 /// The former name of [`ConsensusCheck`].
-#[deprecated(note = "use `ConsensusCheck`")]
+#[deprecated(since = "0.1.0", note = "use `ConsensusCheck`")]
 pub type Judgement = ConsensusCheck;
 
 /// The kinds of issues about a target of the source `prometheus`.
-#[deprecated(note = "use `Kind::needs`; this list lacks newer kinds")]
+#[deprecated(since = "0.1.1", note = "use `Kind::needs`; this list lacks newer kinds")]
 pub const TARGET_KINDS: [&str; 2] = ["target-unavailable", "target-incomplete"];
 
 /// The kinds of issues that need the gossip of KurrentDB.
-#[deprecated(note = "use `Kind::needs`; this list lacks newer kinds")]
+#[deprecated(since = "0.1.1", note = "use `Kind::needs`; this list lacks newer kinds")]
 pub const GOSSIP_KINDS: [&str; 6] = [
     "certificate-expiry",
     "cluster-consensus",
@@ -28,7 +28,7 @@ pub const GOSSIP_KINDS: [&str; 6] = [
 ];
 
 /// The kinds of issues that need the metrics of KurrentDB.
-#[deprecated(note = "use `Kind::needs`; this list lacks newer kinds")]
+#[deprecated(since = "0.1.1", note = "use `Kind::needs`; this list lacks newer kinds")]
 pub const METRICS_KINDS: [&str; 11] = [
     "calls-failing",
     "client-leak",
@@ -44,18 +44,18 @@ pub const METRICS_KINDS: [&str; 11] = [
 ];
 
 /// The kinds of issues that need the metrics of KurrentDB, or else a source on the machine.
-#[deprecated(note = "use `Kind::needs`; this list lacks newer kinds")]
+#[deprecated(since = "0.1.1", note = "use `Kind::needs`; this list lacks newer kinds")]
 pub const MACHINE_KINDS: [&str; 5] = ["core-load", "disk-full-soon", "disk-usage", "memory-usage", "not-measured"];
 
 impl DiskFullSoonBuilder {
     /// The former name of [`with_max_volumes`](Self::with_max_volumes).
-    #[deprecated(note = "use `with_max_volumes`")]
+    #[deprecated(since = "0.1.0", note = "use `with_max_volumes`")]
     pub fn with_most_volumes(self, max: usize) -> Self {
         self.with_max_volumes(max)
     }
 
     /// Returns [`close_above`](Self::close_above) and [`close_after`](Self::close_after).
-    #[deprecated(note = "use `close_above` and `close_after`")]
+    #[deprecated(since = "0.1.0", note = "use `close_above` and `close_after`")]
     pub fn close(&self) -> (Duration, Duration) {
         (self.close_above(), self.close_after())
     }
@@ -63,7 +63,7 @@ impl DiskFullSoonBuilder {
 
 impl ThresholdBuilder {
     /// The former name of [`with_max_series`](Self::with_max_series).
-    #[deprecated(note = "use `with_max_series`")]
+    #[deprecated(since = "0.1.0", note = "use `with_max_series`")]
     pub fn with_most_series(self, max: usize) -> Self {
         self.with_max_series(max)
     }
@@ -71,7 +71,7 @@ impl ThresholdBuilder {
 
 impl Ledger {
     /// The former name of [`skip_lost`](Self::skip_lost).
-    #[deprecated(note = "use `Ledger::skip_lost`")]
+    #[deprecated(since = "0.1.0", note = "use `Ledger::skip_lost`")]
     pub fn leap(&mut self, lost: u64) {
         self.skip_lost(lost);
     }
@@ -87,7 +87,7 @@ pub(crate) mod incidents {
     use tidegate_event::internal::Kind;
 
     /// Kinds of issues that one incident opens on the same resource.
-    #[deprecated(note = "the pipeline finds duplicates itself")]
+    #[deprecated(since = "0.1.0", note = "use a `Router`, which finds duplicates itself")]
     #[derive(Debug, Clone, Copy)]
     pub struct Incident {
         /// The kinds.
@@ -97,7 +97,7 @@ pub(crate) mod incidents {
     }
 
     /// Returns the incident that an issue of `kind` can be a part of.
-    #[deprecated(note = "the pipeline finds duplicates itself")]
+    #[deprecated(since = "0.1.0", note = "use a `Router`, which finds duplicates itself")]
     pub fn incident(kind: &str) -> Option<Incident> {
         static KINDS: LazyLock<BTreeMap<&str, Vec<&str>>> = LazyLock::new(|| {
             let names = |kind: &Kind| kind.related().map(|other| other.name).chain([kind.name]).collect();
@@ -107,7 +107,7 @@ pub(crate) mod incidents {
     }
 
     /// Returns how long an issue of `kind` stays open after its incident has ended, with a margin.
-    #[deprecated(note = "the pipeline finds duplicates itself")]
+    #[deprecated(since = "0.1.0", note = "use a `Router`, which finds duplicates itself")]
     pub fn outlasts_incident(kind: &str) -> TimeDelta {
         Kind::named(kind).and_then(|kind| kind.incident).map_or(TimeDelta::zero(), |incident| incident.outlasts)
     }

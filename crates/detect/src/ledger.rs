@@ -358,6 +358,13 @@ impl Ledger {
         Some(self.record(event, at))
     }
 
+    /// Closes the [recovering](Self::is_recovering) issues now, each with the cause of its recovery.
+    pub fn close_recovering(&mut self, at: DateTime<Utc>) -> Vec<IssueEvent> {
+        let closing = |entry: &Entry| entry.gone.as_ref().map(|(_, cause)| entry.closing(cause.clone(), at));
+        let events: Vec<IssueEvent> = self.open.values().filter_map(closing).collect();
+        events.into_iter().map(|event| self.record(event, at)).collect()
+    }
+
     /// Returns the last event of each open issue, sorted by key.
     pub fn open(&self) -> impl Iterator<Item = &IssueEvent> {
         self.open.values().map(|entry| &entry.last)

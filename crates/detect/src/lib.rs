@@ -89,6 +89,7 @@ mod uncovered;
 
 pub use consensus::{ClusterConsensus, ClusterConsensusBuilder, ConsensusCheck};
 pub use coverage::{Coverage, CoverageLine, CoverageState};
+#[doc(hidden)]
 #[expect(deprecated, reason = "former names stay available")]
 pub use deprecated::{Judgement, Symptom};
 pub use detector::{Condition, Detector, Finding, IssueDetails};
@@ -102,6 +103,7 @@ pub use log::{
     LogTruncation, LogTruncationBuilder, NodeFatal, NodeFatalBuilder, PluginFailure, ScavengeFailed, StorageErrors,
     StorageErrorsBuilder,
 };
+#[doc(hidden)]
 pub use ratio::Ratios;
 pub use replication::{ReplicationLag, ReplicationLagBuilder};
 pub use stalled::{Stalled, StalledBuilder};

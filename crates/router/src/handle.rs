@@ -411,6 +411,9 @@ impl Handle {
 
     /// Requests a clean shutdown and returns immediately. [`Router::run`](crate::Router::run) returns when it is
     /// complete.
+    ///
+    /// Without a state folder, no later run can finish the work. So the router closes the issues that only stay open in case
+    /// they return, and ends `group_wait` and `group_interval`. The alert of a problem that still exists stays open.
     pub fn stop(&self) {
         self.stop.send_replace(true);
     }

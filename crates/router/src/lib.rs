@@ -43,8 +43,7 @@
 //! # let at = Utc.with_ymd_and_hms(2026, 11, 24, 3, 0, 0).unwrap();
 //! handle.publish([Notification::new("n-1", "maintenance", "Node 2 will be replaced at noon.", at)]).await?;
 //! handle.stop();
-//! let leftover = running.await??;
-//! assert!(leftover.is_empty(), "everything was delivered");
+//! running.await??.into_result()?;
 //! # Ok(())
 //! # }
 //! ```
@@ -54,22 +53,24 @@
 //!   opening also receives the closing.
 //! - [`Handle::publish`] and sources get an acknowledgement once the events are stored. With stores on disk, they
 //!   survive a crash; by default, everything is in memory.
-//! - A slow or failing sink does not delay the other integrations.
+//! - A slow or failing sink does not delay the other integrations. One that blocks its thread does, and the log names it.
+//! - A panic of a sink, source or detector affects only that part, and is reported with its message.
 //! - The memory for waiting events is limited by the [`Policy`].
 //!
 //! `docs/design.md` explains what happens when the process dies at any point.
 //!
 //! # Other parts
-//! [`Records`] reads and retries dead letters, shows the delivery history, and requests replays.
+//! The router logs with the crate `tracing`. Install a subscriber to see its warnings.
 //!
-//! [`BatchLane`] and [`Gate`] are state machines that schedule deliveries, without I/O and without a clock. [`Router`] runs
-//! them on tokio; simulations can run them step by step.
+//! [`Records`] reads and retries dead letters, shows the delivery history, and requests replays.
+#![cfg_attr(docsrs, feature(doc_cfg))]
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod alert;
 mod calls;
 mod deprecated;
 mod engine;
+mod guard;
 mod handle;
 mod intake_queue;
 mod lease;
@@ -92,26 +93,29 @@ pub use lease::Lease;
 pub use readings::{ClusterFigures, DailyPoint, NodeStatus, Readings, VolumeFigures};
 pub use response_times::ResponseTimes;
 pub use router::{OWN_KINDS, Router, RouterBuilder};
+#[doc(hidden)]
 pub use sink_calls::is_in_sink_call;
 #[cfg(feature = "disk")]
 pub use state_dir::StateDir;
 pub use status::{AlertStatus, IntegrationStatus, Leftover, Snapshot, SourceStatus};
 pub use test_messages::{TestError, send_test};
+#[doc(inline)]
 pub use tidegate_delivery::{
-    ALERT_GROUP, ALERTS_REFUSED, About, Action, Attempt, BatchLane, DETECTOR_FAILING, DeadLetter, DeadLetters, Gate,
-    Health, History, Hold, Holds, ISSUE_DIGEST, InhibitRule, Inhibitions, Integration, IssueFilter, KeptLetter,
-    LISTENER_UNAVAILABLE, MONITORING_DOWN, Matcher, MatcherError, Matchers, Mute, MuteDates, MuteMatcher, MuteSchedule,
-    MuteWindow, NewMute, Operator, Policy, Records, ReplayPlan, Route, RouteSettings, RouterError, RouterErrorKind,
-    SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STANDBY_MISSING, STORE_FAILING, Selection, Selector, Silence, StoryEntry,
-    StoryKind, Subscription, Ticket, TimelineEntry, TimelineKind, Timing,
+    ALERT_GROUP, ALERTS_REFUSED, About, Attempt, DETECTOR_FAILING, DeadLetter, DeadLetters, Health, History,
+    ISSUE_DIGEST, InhibitRule, Inhibitions, Integration, IssueFilter, KeptLetter, LISTENER_UNAVAILABLE,
+    MONITORING_DOWN, Matcher, MatcherError, Matchers, Mute, MuteDates, MuteMatcher, MuteSchedule, MuteWindow, NewMute,
+    Operator, Policy, Records, ReplayPlan, Route, RouteSettings, RouterError, RouterErrorKind, SINK_UNAVAILABLE,
+    SOURCE_UNAVAILABLE, STANDBY_MISSING, STORE_FAILING, Selector, Silence, StoryEntry, StoryKind, Subscription,
+    TimelineEntry, TimelineKind, Timing,
 };
-#[allow(deprecated)]
-pub use tidegate_delivery::{IssueLane, Openings};
 #[doc(hidden)]
 pub use tidegate_delivery::{
-    LONGEST_AUTHOR, OpenDeliveries, OpenDelivery, Reach, Recap, Recipients, Stage, Standing, Totals, Verdict, Worst,
-    is_group,
+    Action, BatchLane, Gate, Hold, Holds, LONGEST_AUTHOR, OpenDeliveries, OpenDelivery, Reach, Recap, Recipients,
+    Selection, Stage, Standing, Ticket, Totals, Verdict, Worst, is_group,
 };
+#[doc(hidden)]
+#[allow(deprecated)]
+pub use tidegate_delivery::{IssueLane, Openings};
 pub use tidegate_detect::kinds::ConsumerStatus;
 pub use tidegate_detect::{
     BlindSpot, Coverage, CoverageLine, CoverageState, PendingIssue, RuleStatus, SeriesState, SeriesStatus,

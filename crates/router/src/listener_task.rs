@@ -1,13 +1,11 @@
 //! Keeps a listener connected, and applies the responses that it receives.
 
-use std::panic::AssertUnwindSafe;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use chrono::TimeDelta;
-use futures_util::FutureExt;
 use tidegate_base::{Clock, Random};
 use tidegate_event::{Acknowledgement, EpisodeId, Name, figure};
 use tidegate_sink::{Listener, OpenAlert, Reply, Responder, Response, ResponseAction, SinkError, SinkErrorKind};
@@ -15,6 +13,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::engine::Scope;
+use crate::guard::guarded;
 use crate::handle::{EpisodeMute, Request};
 use crate::lease::LeaseWatch;
 use crate::source_task::backoff;
@@ -79,8 +78,8 @@ impl ListenerTask {
     async fn keep_connected(&self, random: &mut Random) {
         let mut failures: u32 = 0;
         loop {
-            let ended = AssertUnwindSafe(async { self.listener.listen(self).await }).catch_unwind().await;
-            let error = ended.unwrap_or_else(|_| SinkError::new(SinkErrorKind::Unavailable, "the listener panicked"));
+            let ended = guarded("listener", &self.name, async { self.listener.listen(self).await }).await;
+            let error = ended.unwrap_or_else(|panic| SinkError::new(SinkErrorKind::Unavailable, panic));
             let why = error.words();
             let before = self.connection.send_replace(Connection { connected_at: None, error: Some(why.clone()) });
             failures = if before.is_working() { 1 } else { failures.saturating_add(1) };

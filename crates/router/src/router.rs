@@ -74,6 +74,7 @@ pub struct RouterBuilder {
     pub(crate) shard: Option<Name>,
     pub(crate) agent: Option<Name>,
     pub(crate) is_takeover: bool,
+    pub(crate) is_volatile: bool,
 }
 
 impl Default for RouterBuilder {
@@ -105,6 +106,7 @@ impl Default for RouterBuilder {
             shard: None,
             agent: None,
             is_takeover: false,
+            is_volatile: true,
         }
     }
 }
@@ -228,7 +230,15 @@ impl RouterBuilder {
     pub fn with_storage(mut self, bulk: impl EventLog + 'static, state: impl StateStore + 'static) -> Self {
         self.bulk = Arc::new(bulk);
         self.state = Arc::new(state);
+        self.is_volatile = false;
         self
+    }
+
+    /// Like [`with_storage`](Self::with_storage), for stores that end with the process, as the default ones do.
+    ///
+    /// A [stop](Handle::stop) then leaves no close to a later run.
+    pub fn with_volatile_storage(self, bulk: impl EventLog + 'static, state: impl StateStore + 'static) -> Self {
+        Self { is_volatile: true, ..self.with_storage(bulk, state) }
     }
 
     /// Converts state of format 1 at the start, which has a journal of issues and notifications. After that, the journal is
@@ -399,6 +409,7 @@ fn unique<'a>(what: &str, names: impl Iterator<Item = &'a str>) -> Result<BTreeS
 
 /// Runs sources, detectors and integrations.
 #[derive(Debug)]
+#[must_use = "a router does nothing until `run` is awaited or spawned"]
 pub struct Router {
     parts: RouterBuilder,
     handle: Handle,
@@ -419,7 +430,7 @@ impl Router {
     /// Runs until [`Handle::stop`] is called. Then the sources stop, their last events are stored, and the integrations
     /// deliver for the grace period. No task of the router is left when this returns or is dropped.
     ///
-    /// Needs a tokio runtime with time enabled.
+    /// Needs a tokio runtime with time enabled. Call [`Leftover::into_result`] to fail if an event was not delivered.
     ///
     /// # Errors
     /// When the stored state cannot be read at the start, or a store still fails at the end. [`RouterErrorKind::Fenced`] as soon

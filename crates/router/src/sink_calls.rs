@@ -1,8 +1,8 @@
-use std::panic::AssertUnwindSafe;
 use std::time::Duration;
 
-use futures_util::FutureExt;
 use tidegate_sink::{SinkError, SinkErrorKind};
+
+use crate::guard::guarded;
 
 tokio::task_local! {
     static IN_SINK_CALL: ();
@@ -17,13 +17,14 @@ pub fn is_in_sink_call() -> bool {
 
 /// Limits the time of a call of a sink, and turns a panic into an error. Both affect only this integration.
 pub(crate) async fn call<T>(
+    integration: &str,
     answer: impl Future<Output = Result<T, SinkError>>,
     timeout: Duration,
 ) -> Result<T, SinkError> {
     let answer = IN_SINK_CALL.scope((), answer);
-    match tokio::time::timeout(timeout, AssertUnwindSafe(answer).catch_unwind()).await {
+    match tokio::time::timeout(timeout, guarded("sink", integration, answer)).await {
         Ok(Ok(result)) => result,
-        Ok(Err(_)) => Err(SinkError::new(SinkErrorKind::Unconfirmed, "the sink panicked")),
+        Ok(Err(panic)) => Err(SinkError::new(SinkErrorKind::Unconfirmed, panic)),
         Err(_) => {
             let context = format!("the sink did not respond within {} s", timeout.as_secs());
             Err(SinkError::new(SinkErrorKind::Unconfirmed, context))

@@ -1,14 +1,14 @@
-use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::{FutureExt, StreamExt};
+use futures_util::StreamExt;
 use tidegate_base::Random;
-use tidegate_event::Cursor;
+use tidegate_event::{Cursor, Name};
 use tidegate_source::{Source, SourceError, SourceErrorKind};
 use tokio::sync::{oneshot, watch};
 use tokio::time::{Instant, timeout};
 
+use crate::guard::guarded;
 use crate::intake_queue::{Gone, Input, IntakeQueue};
 
 /// The longest wait before a source is opened again.
@@ -23,6 +23,7 @@ const STEADY: Duration = Duration::from_mins(1);
 /// its resources are retired.
 pub(crate) struct SourceTask {
     pub(crate) number: usize,
+    pub(crate) name: Name,
     pub(crate) source: Arc<dyn Source>,
     pub(crate) queue: IntakeQueue,
     pub(crate) random: Random,
@@ -35,9 +36,9 @@ impl SourceTask {
         let mut failures: u32 = 0;
         // The engine keeps the other end.
         while self.resting.wait_for(|resting| !*resting).await.is_ok() {
-            let flow = AssertUnwindSafe(self.flow(cursor, &mut failures)).catch_unwind().await;
+            let flow = guarded("source", &self.name.clone(), self.flow(cursor, &mut failures)).await;
             // After a panic, the source is opened again.
-            let Ok(error) = flow.unwrap_or_else(|_| Ok(Some(unreachable("the source panicked")))) else { return };
+            let Ok(error) = flow.unwrap_or_else(|panic| Ok(Some(unreachable(panic)))) else { return };
             let has_failed = error.is_some();
             let (resume, resumed) = oneshot::channel();
             if self.queue.send(Input::Closed { source: self.number, error, resume }).await.is_err() {

@@ -5,6 +5,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::{EpisodeId, IssueEvent, Name, Resource, Severity};
 
 use crate::{Calls, Coverage, Health, Holds, Inhibitions, Mute, MuteWindow, ResponseTimes, Silence};
+use crate::{RouterError, RouterErrorKind};
 
 /// The state of a router.
 #[derive(Debug, Clone)]
@@ -180,14 +181,29 @@ impl IntegrationStatus {
 /// The undelivered events after a shutdown. With stores on disk, they are delivered after the next start.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
+#[must_use = "events may be undelivered; call `into_result()?` to fail in that case"]
 pub struct Leftover {
     /// The integrations with undelivered events: the name, the number of issues and notifications, and the number of
     /// logs and metrics. Both numbers are 0 for an integration that was dropped before it started.
     pub integrations: Vec<(Name, usize, usize)>,
+    /// A text for each integration that has not delivered everything.
+    pub(crate) reports: Vec<String>,
 }
 
 impl Leftover {
-    /// Returns whether everything was delivered.
+    /// Checks that the integrations have delivered everything.
+    ///
+    /// # Errors
+    /// [`RouterErrorKind::Undelivered`] with the names and causes, if events still wait, were rejected or dropped in this run,
+    /// or an integration does not work at the end.
+    pub fn into_result(self) -> Result<(), RouterError> {
+        if self.reports.is_empty() {
+            return Ok(());
+        }
+        Err(RouterError::new(RouterErrorKind::Undelivered, self.reports.join("; ")))
+    }
+
+    /// Returns whether no event waits.
     pub fn is_empty(&self) -> bool {
         self.integrations.is_empty()
     }

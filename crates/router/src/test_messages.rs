@@ -90,7 +90,8 @@ impl Delivered {
             delivery = delivery.with_maybe_applied();
         }
         let batch = [delivery];
-        let outcomes = call(integration.sink().deliver(&batch), integration.policy().delivery_timeout()).await;
+        let delivery = async { integration.sink().deliver(&batch).await };
+        let outcomes = call(integration.name(), delivery, integration.policy().delivery_timeout()).await;
         match outcomes.map(|outcomes| outcomes.into_iter().next()) {
             Ok(Some(Outcome::Accepted(receipt))) => {
                 self.maybe_applied = true;

@@ -24,6 +24,6 @@ async fn main() -> Result<(), Box<dyn Error>> {
     }
 
     handle.stop();
-    running.await??;
+    running.await??.into_result()?;
     Ok(())
 }

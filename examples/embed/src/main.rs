@@ -39,6 +39,6 @@ async fn main() -> Result<(), Box<dyn Error>> {
 
     // Deliver the remaining events, then stop.
     handle.stop();
-    running.await??;
+    running.await??.into_result()?;
     Ok(())
 }

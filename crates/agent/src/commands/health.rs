@@ -6,6 +6,7 @@ mod ok_to_stop;
 use std::time::Duration;
 
 use futures::future::{join, join_all};
+use tidegate::router::Leftover;
 use tidegate::config::{Config, Plan, Registry};
 use tidegate::router::{Handle, Router};
 use tidegate::sources::kurrentdb::KurrentDb;
@@ -90,7 +91,7 @@ async fn measure(mut plan: Plan, clusters: &[KurrentDb]) -> Result<Vec<HealthRep
         reports
     };
     let (ended, reports) = join(router.run(), reports).await;
-    ended.map_err(|error| Failure::failed(&error))?;
+    ended.and_then(Leftover::into_result).map_err(|error| Failure::failed(&error))?;
     reports.into_iter().collect()
 }
 

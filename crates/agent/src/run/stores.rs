@@ -102,9 +102,9 @@ impl Stores {
         match self {
             Self::Disk(dir, state) => state.attach(router).with_unique_name(unique_name(dir)),
             Self::Shared(_, state, term) => term.attach(state.attach(router)),
-            Self::Memory(bulk, state) => {
-                router.with_storage(Arc::clone(bulk), Arc::clone(state)).with_unique_name(unique_name(Path::new(".")))
-            }
+            Self::Memory(bulk, state) => router
+                .with_volatile_storage(Arc::clone(bulk), Arc::clone(state))
+                .with_unique_name(unique_name(Path::new("."))),
         }
     }
 }

@@ -9,7 +9,7 @@ use crate::{AlertLane, Inhibitions, MuteMatcher};
 
 impl AlertLane {
     /// Sets the mutes in effect.
-    #[deprecated(note = "use `Pipeline::set_mutes`")]
+    #[deprecated(since = "0.1.0", note = "use `Pipeline::set_mutes`")]
     pub fn set_mutes(&mut self, mutes: Vec<MuteMatcher>, now: DateTime<Utc>) {
         let standalone = self.standalone.get_or_insert_default();
         standalone.mutes = mutes;
@@ -17,7 +17,7 @@ impl AlertLane {
     }
 
     /// Sets the alerts that mute others.
-    #[deprecated(note = "a `Pipeline` applies inhibitions")]
+    #[deprecated(since = "0.1.0", note = "use `RouterBuilder::with_inhibit_rules`")]
     pub fn set_inhibitions(&mut self, inhibitions: Inhibitions, now: DateTime<Utc>) {
         let standalone = self.standalone.get_or_insert_default();
         standalone.inhibitions = Some(inhibitions);
@@ -25,14 +25,14 @@ impl AlertLane {
     }
 
     /// Returns whether a mute or an inhibition that was set on the lane applies to an issue.
-    #[deprecated(note = "use `Holds::reason`")]
+    #[deprecated(since = "0.1.0", note = "use `Holds::reason`")]
     pub fn mutes_issue(&self, issue: &IssueKey) -> bool {
         self.has_own_hold(issue)
     }
 
     /// Adds the `open` issues that it does not have yet. `may_know`: the destination may have received them from a router
     /// that could not save.
-    #[deprecated(note = "use `Pipeline::mark_all`")]
+    #[deprecated(since = "0.1.0", note = "use `Pipeline::mark_all`")]
     pub fn reconcile<'a>(&mut self, open: impl Iterator<Item = &'a IssueEvent>, may_know: bool, now: DateTime<Utc>) {
         for issue in open {
             if self.has_issue(&issue.key, issue.episode) {
@@ -48,7 +48,7 @@ impl AlertLane {
     }
 
     /// Returns the group that an alert joins; `None` if there is none, or the alert is muted or was offered on its own.
-    #[deprecated(note = "use `Integration::group_key`")]
+    #[deprecated(since = "0.1.0", note = "use `Integration::group_key`")]
     pub fn group_of(&self, event: &Event) -> Option<IssueKey> {
         let labels = self.subscription.group_labels(event)?;
         let Event::Issue(issue) = event else { return None };
@@ -57,13 +57,13 @@ impl AlertLane {
     }
 
     /// Returns whether an open issue waits for its first message.
-    #[deprecated(note = "a `Pipeline` queues a group only when it is due")]
+    #[deprecated(since = "0.1.0", note = "use a `Pipeline`, which queues a group only when it is due")]
     pub fn is_unsent(&self, issue: &IssueKey) -> bool {
         find_unsent(issue, &self.outbox).is_some()
     }
 
     /// Drops an issue that waits for its first message, so that its close is not sent either.
-    #[deprecated(note = "a `Pipeline` queues a group only when it is due")]
+    #[deprecated(since = "0.1.0", note = "use a `Pipeline`, which queues a group only when it is due")]
     pub fn withdraw(&mut self, issue: &IssueKey, now: DateTime<Utc>) {
         drop_unsent(issue, &mut self.outbox, now);
         self.run_standalone(now);

@@ -20,7 +20,7 @@ const EVENTS: &str = "event/";
 const NO_TIME: DateTime<Utc> = DateTime::<Utc>::MIN_UTC;
 
 /// The open issues at a position in a journal.
-#[deprecated(note = "a `Router` delivers issues and notifications without a journal")]
+#[deprecated(since = "0.1.0", note = "use a `Router`, which delivers issues and notifications without a journal")]
 #[derive(Debug, Clone, Default)]
 pub struct Openings {
     /// The position.
@@ -32,7 +32,7 @@ pub struct Openings {
 }
 
 /// Delivers the issues and notifications of a journal to a sink, driven by a program of its own.
-#[deprecated(note = "a `Router` delivers issues and notifications without a journal")]
+#[deprecated(since = "0.1.0", note = "use a `Router`, which delivers issues and notifications without a journal")]
 #[derive(Debug)]
 pub struct IssueLane {
     integration: Name,

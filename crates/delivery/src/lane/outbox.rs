@@ -72,6 +72,8 @@ pub(crate) struct Outbox {
     agent: Option<u32>,
     /// How far the machine's clock is ahead of `now`.
     pub(crate) clock_offset: TimeDelta,
+    /// Whether the router stops, and no later one will send the messages that wait for their time.
+    pub(crate) is_last_run: bool,
     given_up: u64,
     /// The number of events that became dead letters after a rejection.
     pub(super) rejected: u64,
@@ -99,6 +101,7 @@ impl Outbox {
             progressed: Vec::new(),
             agent: None,
             clock_offset: TimeDelta::zero(),
+            is_last_run: false,
             given_up: 0,
             rejected: 0,
         }

@@ -31,7 +31,7 @@ pub(super) struct Groups {
     /// The groups to decide on in this run.
     marked: BTreeSet<usize>,
     /// When to decide on a group again. An outdated timer does no harm.
-    timers: Timers<usize>,
+    pub(super) timers: Timers<usize>,
 }
 
 impl Groups {

@@ -85,6 +85,13 @@ impl RecipientState {
         self.groups.assign(integration, ledger);
     }
 
+    /// Ends `group_wait` and `group_interval`, also for later events, because no later router will have this state.
+    pub fn end_waits(&mut self, lane: &mut AlertLane) {
+        lane.outbox.is_last_run = true;
+        self.singles.timers.expire();
+        self.groups.timers.expire();
+    }
+
     /// Returns the last events of the open groups.
     pub fn open_groups(&self) -> impl Iterator<Item = &IssueEvent> {
         self.groups.open().map(|(last, _)| last)

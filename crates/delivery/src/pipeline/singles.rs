@@ -22,7 +22,7 @@ use crate::{Subscription, Timing, sooner};
 #[derive(Debug, Default)]
 pub struct Singles {
     all: HashMap<IssueKey, Single, FixedState>,
-    timers: Timers<IssueKey>,
+    pub(super) timers: Timers<IssueKey>,
 }
 
 impl Singles {

@@ -49,6 +49,8 @@ pub(super) fn advance(thread: &mut impl Thread, outbox: &mut Outbox, now: DateTi
     let timing = thread.timing();
     let is_group = thread.last().is_some_and(|last| last.key.group().is_some());
     let decision = decide(received, situation, &timing, Limits::of(outbox, &timing, is_group), now);
+    let decision =
+        if outbox.is_last_run { decision.map(|decision| decision.at_last_stop(&timing, now)) } else { decision };
     let Some(due) = decision.filter(|decision| decision.at <= now) else {
         thread.wait(decision, outbox, now);
         return decision.map(|decision| decision.at);

@@ -41,6 +41,11 @@ impl<K: Ord> Timers<K> {
         due
     }
 
+    /// Makes all keys due.
+    pub(super) fn expire(&mut self) {
+        self.0 = std::mem::take(&mut self.0).into_iter().map(|(_, key)| (DateTime::UNIX_EPOCH, key)).collect();
+    }
+
     /// Returns the earliest time.
     pub(super) fn wake(&self) -> Option<DateTime<Utc>> {
         self.0.first().map(|(at, _)| *at)

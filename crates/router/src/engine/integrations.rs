@@ -348,6 +348,18 @@ impl Integrations {
         self.former_calls.is_empty() && self.all.values().all(|state| state.gate.in_flight() == 0)
     }
 
+    /// Returns whether they leave their deliveries to the next router.
+    pub(super) fn is_paused(&self) -> bool {
+        self.all.values().any(|state| state.gate.has_left())
+    }
+
+    /// Ends `group_wait` and `group_interval`, also for later events.
+    pub(super) fn end_waits(&mut self) {
+        for state in self.all.values_mut() {
+            state.pipeline.end_waits(&mut state.alerts);
+        }
+    }
+
     /// Ends the probes, and lets no batch wait for more lines.
     pub(super) fn begin_stop(&mut self) {
         self.is_stopping = true;
@@ -365,7 +377,8 @@ impl Integrations {
         let count = |(name, state): (&Name, &IntegrationState)| {
             (name.clone(), state.alerts.waiting(), state.batch.as_ref().map_or(0, BatchLane::waiting))
         };
-        Leftover { integrations: left.map(count).collect() }
+        let reports = self.all.values().filter_map(|state| state.undelivered(state.is_flushed(end, now)));
+        Leftover { integrations: left.map(count).collect(), reports: reports.collect() }
     }
 
     /// Returns whether an integration has sent an issue that is not saved yet.

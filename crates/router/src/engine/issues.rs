@@ -208,6 +208,7 @@ impl Issues {
                     "a source has submitted an issue; only detectors can open issues"
                 );
             }
+            Signal::Event(Event::Notification(notification)) if !self.notifications.is_new(notification) => {}
             Signal::Restored { resource } => {
                 if self.reinstate(resource, &mut effects) {
                     self.observe(signal, ratios, &mut effects);
@@ -371,6 +372,11 @@ impl Issues {
     pub(super) fn close(&mut self, issues: Vec<(IssueKey, String)>) -> Effects {
         let now = self.clock.now();
         Effects::of_events(issues.into_iter().filter_map(|(key, cause)| self.ledger.close(&key, &cause, now)))
+    }
+
+    /// Closes the issues that only stay open in case their problem returns.
+    pub(super) fn close_recovering(&mut self) -> Effects {
+        Effects::of_events(self.ledger.close_recovering(self.clock.now()))
     }
 
     /// Closes issues for a person. Their detectors forget them, so that only a new measurement opens them again.

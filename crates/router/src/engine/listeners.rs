@@ -17,6 +17,7 @@ use tokio::time::Instant;
 use super::effects::Effects;
 use super::integrations::Integrations;
 use super::issues::plain;
+use crate::guard::panic_message;
 use crate::lease::LeaseWatch;
 use crate::listener_task::{Connection, ListenerTask, Target};
 use crate::{Handle, LISTENER_UNAVAILABLE};
@@ -193,7 +194,10 @@ fn connections(integrations: &Integrations) -> BTreeMap<Name, Vec<Member>> {
                 connections.entry(name).or_default().push(Member { integration: integration.clone(), sink, listener });
             }
             Ok(None) => {}
-            Err(_) => tracing::error!(%integration, "the sink panicked; the integration receives no responses"),
+            Err(panic) => {
+                let why = panic_message(&*panic);
+                tracing::error!(%integration, why, "the sink panicked; the integration receives no responses");
+            }
         }
     }
     connections

@@ -61,6 +61,8 @@ pub(crate) struct Engine {
     freezes: Freezes,
     /// Whether it keeps the issues that its configuration does not cover.
     is_takeover: bool,
+    /// Whether the state ends with the process.
+    is_volatile: bool,
 }
 
 /// The receiving ends of the handle.
@@ -138,6 +140,9 @@ impl Engine {
             let cause = "tidegate was stopped while the store failed, and no longer checks it.";
             self.step(|engine| engine.issues.close_own(store_issue::key(), cause));
         }
+        if self.is_volatile && !self.integrations.is_paused() {
+            self.prepare_last_stop();
+        }
         self.save_progress(true);
         self.storage.add(self.issues.take_review());
         let mut end = self.storage.end_of_bulk().await;
@@ -167,6 +172,20 @@ impl Engine {
             return Err(self.stop_error(RouterErrorKind::Store, context));
         }
         Ok(self.integrations.leftover(end, self.clocks.steady.now()))
+    }
+
+    /// Sends what would otherwise wait for a later run, which will not have this state.
+    fn prepare_last_stop(&mut self) {
+        self.step(|engine| engine.issues.close_recovering());
+        self.integrations.end_waits();
+        // Their problems still exist, so a close would be false.
+        let issues = self.issues.ledger().open().count();
+        if issues > 0 {
+            tracing::warn!(
+                issues,
+                "stopping without a state folder; the alerts of open issues stay open in their services"
+            );
+        }
     }
 
     fn stop_error(&self, kind: RouterErrorKind, context: &str) -> RouterError {

@@ -178,7 +178,9 @@ impl Sources {
         for (number, state) in self.all.iter().enumerate() {
             let source = Arc::clone(&state.source);
             let resting = state.resting.subscribe();
-            let task = SourceTask { number, source, queue: self.queue.clone(), random: self.random.fork(), resting };
+            let name = state.name.clone();
+            let task =
+                SourceTask { number, name, source, queue: self.queue.clone(), random: self.random.fork(), resting };
             self.tasks.spawn(task.run(state.cursor.clone()));
         }
     }

@@ -62,6 +62,7 @@ impl Engine {
             lease: parts.lease,
             freezes: Freezes::default(),
             is_takeover: parts.is_takeover,
+            is_volatile: parts.is_volatile,
         };
         let effects = engine.issues.resume(&*stores.state).await?;
         engine.apply(effects);

@@ -63,3 +63,14 @@ async fn detectors_receive_their_inputs_also_after_others_have_panicked() {
         assert_eq!(recorder.received.lock().expect("no panic").join(" "), expected, "{}", recorder.kind);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn detector_receives_each_revision_of_a_notification_once() {
+    let world = World::new();
+    let recorder = Recorder { kind: "deploys", inputs: Inputs::none(), received: Arc::default() };
+    let router = run(world.router().with_detector(recorder.clone())).await;
+    for revision in [0, 0, 1, 0, 1] {
+        router.publish(world.notification("deploy", revision)).await;
+    }
+    assert_eq!(recorder.received.lock().expect("no panic").len(), 2);
+}

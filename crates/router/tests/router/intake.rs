@@ -23,7 +23,7 @@ async fn events_are_acknowledged_once_they_are_saved() {
     publishing.await.expect("acknowledged");
     settle().await;
     assert_eq!(sink.accepted(), ["backup 0"]);
-    assert!(router.stop().await.is_empty());
+    assert!(router.leftover().await.is_empty());
 }
 
 #[tokio::test(start_paused = true)]

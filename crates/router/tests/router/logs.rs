@@ -85,7 +85,7 @@ async fn the_position_survives_a_restart_and_no_line_is_sent_twice() {
     let router = run(world.router().with_integration(archive(&sink))).await;
     wait(5).await;
     assert_eq!(sink.accepted(), ["one", "two"]);
-    assert!(router.stop().await.is_empty());
+    assert!(router.leftover().await.is_empty());
     assert_eq!(world.bulk.len(), 0, "delivered lines are released");
 }
 
@@ -195,7 +195,7 @@ async fn a_failure_in_a_series_is_retried_before_the_later_batches() {
     assert_eq!(sink.accepted(), lines);
     let repeated: Vec<bool> = sink.calls().iter().map(|call| call.batch[0].maybe_applied).collect();
     assert_eq!(repeated, [false, false, false, true, false, false, false]);
-    assert!(router.stop().await.is_empty());
+    assert!(router.leftover().await.is_empty());
 }
 
 #[tokio::test(start_paused = true)]

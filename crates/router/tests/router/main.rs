@@ -22,6 +22,7 @@ mod lease;
 mod level;
 mod listeners;
 mod logs;
+mod mistakes;
 mod mock_sink;
 mod model;
 mod mutes;

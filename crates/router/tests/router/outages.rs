@@ -73,7 +73,7 @@ async fn an_outage_survives_a_restart_and_ends_after_a_delivery() {
     pager.always(Response::Fail(Unauthorized));
     router.publish(world.notification("backup", 0)).await;
     wait(2).await;
-    assert!(!router.stop().await.is_empty());
+    assert!(!router.leftover().await.is_empty());
     let builder = world.router().with_integration(integration("pager", &pager));
     let router = run(builder.with_integration(integration("ops", &ops))).await;
     wait(5).await;

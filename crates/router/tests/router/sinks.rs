@@ -54,7 +54,7 @@ async fn a_panic_in_a_sink_affects_only_its_delivery() {
         (vec!["a 0".into(), "b 0".into()], vec!["a 0".to_owned(), "b 0".into()])
     );
     assert!(rough.calls()[1].batch[0].maybe_applied);
-    assert!(router.stop().await.is_empty());
+    assert!(router.leftover().await.is_empty());
 }
 
 #[tokio::test(start_paused = true)]
@@ -139,7 +139,7 @@ async fn a_deleted_destination_gets_no_more_requests() {
     assert_eq!(sink.calls().len(), 1);
     let status = &router.handle.snapshot().await.expect("the router runs").integrations[0];
     assert!(matches!(status.health, Health::Stopped { .. }), "{:?}", status.health);
-    let leftover = router.stop().await;
+    let leftover = router.leftover().await;
     assert_eq!(leftover.integrations, [("ops".into(), 1, 0)]);
 }
 
@@ -156,6 +156,6 @@ async fn sinks_are_called_in_the_sink_runtime() {
     let running = run(world.router().with_sink_runtime(other.handle().clone()).with_integration(integration)).await;
     running.publish(world.level("a", 0.9)).await;
     assert_eq!(called.recv().await.flatten().as_deref(), Some("sinks"));
-    assert!(running.stop().await.integrations.is_empty());
+    assert!(running.leftover().await.integrations.is_empty());
     other.shutdown_background();
 }

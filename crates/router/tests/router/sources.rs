@@ -94,7 +94,7 @@ async fn a_source_that_panics_is_reopened() {
     settle().await;
     let (_, why) =
         router.handle.snapshot().await.expect("the router runs").sources.remove(0).away.expect("it is unavailable");
-    assert_eq!(why, "the source panicked: unreachable");
+    assert_eq!(why, "the source panicked: a scripted panic: unreachable");
     wait(2).await;
     feed.publish(world.notification("two", 0), "2").await.expect("acknowledged");
     assert_eq!(feed.opened(), [None, Some("1".to_owned())]);

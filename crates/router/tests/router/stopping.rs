@@ -38,7 +38,7 @@ async fn an_incomplete_batch_is_sent_at_once_at_the_stop() {
     let router = run(world.router().with_integration(archive)).await;
     router.publish(world.line("one")).await;
     let started = Instant::now();
-    assert!(router.stop().await.is_empty());
+    assert!(router.leftover().await.is_empty());
     assert_eq!(sink.accepted(), ["one"]);
     assert!(started.elapsed() < Duration::from_secs(1));
 }
@@ -52,7 +52,7 @@ async fn undelivered_events_are_reported_at_the_stop_and_sent_after_the_next_sta
     router.publish(world.level("a", 0.9)).await;
     router.publish(world.notification("backup", 0)).await;
     let started = Instant::now();
-    let leftover = router.stop().await;
+    let leftover = router.leftover().await;
     assert_eq!(leftover.integrations, [("ops".into(), 2, 0)]);
     assert!((30..32).contains(&started.elapsed().as_secs()), "{:?}", started.elapsed());
     sink.always(Response::Accept);
@@ -61,7 +61,7 @@ async fn undelivered_events_are_reported_at_the_stop_and_sent_after_the_next_sta
     let mut accepted = sink.accepted();
     accepted.sort();
     assert_eq!(accepted, ["backup 0", "level a open"]);
-    assert!(router.stop().await.is_empty());
+    assert!(router.leftover().await.is_empty());
 }
 
 #[tokio::test(start_paused = true)]
@@ -71,7 +71,7 @@ async fn a_sink_that_hangs_delays_the_stop_for_the_grace_period_at_most() {
     let router = run(world.router().with_integration(integration("ops", &sink))).await;
     router.publish(world.notification("backup", 0)).await;
     let started = Instant::now();
-    assert_eq!(router.stop().await.integrations, [("ops".into(), 1, 0)]);
+    assert_eq!(router.leftover().await.integrations, [("ops".into(), 1, 0)]);
     assert!(started.elapsed() < Duration::from_secs(16), "{:?}", started.elapsed());
 }
 
@@ -84,7 +84,7 @@ async fn a_replaced_sink_that_hangs_delays_the_stop_for_the_grace_period_at_most
     settle().await;
     router.handle.replace(integration("ops", &new)).await.expect("it exists");
     let started = Instant::now();
-    assert!(!router.stop().await.is_empty(), "the number is unknown, but not zero");
+    assert!(!router.leftover().await.is_empty(), "the number is unknown, but not zero");
     assert!(started.elapsed() < Duration::from_secs(20), "{:?}", started.elapsed());
 }
 
@@ -251,7 +251,7 @@ async fn unread_logs_are_reported_as_undelivered() {
     world.bulk.fail_reads(usize::MAX);
     router.publish(world.line("one")).await;
     router.publish(world.line("two")).await;
-    let leftover = router.stop().await;
+    let leftover = router.leftover().await;
     assert_eq!(leftover.integrations.len(), 1, "{leftover:?}; accepted: {:?}", sink.accepted());
 }
 

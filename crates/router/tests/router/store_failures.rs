@@ -131,7 +131,7 @@ async fn a_state_that_does_not_respond_is_an_issue_and_delays_nothing_else() {
     wait(20).await;
     publishing.await.expect("acknowledged");
     assert_eq!(sink.accepted()[2..], [CLOSED]);
-    assert!(router.stop().await.is_empty());
+    assert!(router.leftover().await.is_empty());
 }
 
 #[tokio::test(start_paused = true)]

@@ -134,7 +134,12 @@ impl Running {
         self.task.await.expect("no panic")
     }
 
-    pub(crate) async fn stop(self) -> Leftover {
+    pub(crate) async fn stop(self) {
+        drop(self.leftover().await);
+    }
+
+    /// Stops the router.
+    pub(crate) async fn leftover(self) -> Leftover {
         self.end().await.expect("a clean stop")
     }
 

@@ -22,6 +22,6 @@ async fn main() -> Result<(), Box<dyn Error>> {
     alerts.clear(payments, "The bank responds again.").await?;
 
     alerts.stop();
-    running.await??;
+    running.await??.into_result()?; // fails if Slack has not received the alert
     Ok(())
 }

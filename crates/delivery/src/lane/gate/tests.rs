@@ -53,6 +53,20 @@ fn a_full_bucket_gives_a_burst_and_then_fills_evenly() {
 }
 
 #[test]
+fn rate_without_burst_spaces_the_calls() {
+    let rate = Rate::new(4, Duration::from_mins(1)).without_burst();
+    let mut gate = gate(&slow().with_concurrency(100).with_rate(rate));
+    let mut starts = Vec::new();
+    for second in 0..60 {
+        while gate.admission(at(second)) == Admission::Open {
+            gate.started(at(second));
+            starts.push(second);
+        }
+    }
+    assert_eq!(starts, [0, 15, 30, 45]);
+}
+
+#[test]
 fn a_bucket_never_holds_more_than_its_burst_and_survives_a_clock_set_back() {
     let mut gate = gate(&slow().with_concurrency(100).with_rate(Rate::new(2, Duration::from_secs(1))));
     assert_eq!(gate.admission(at(0)), Admission::Open);

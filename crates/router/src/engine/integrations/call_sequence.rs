@@ -26,13 +26,18 @@ pub(super) struct CallSequence {
 
 impl CallSequence {
     /// Sends the batches in order, until one is not accepted completely or the time has passed.
-    pub(super) async fn send(sink: &dyn Sink, batches: Vec<(Ticket, Vec<Delivery>)>, timeout: Duration) -> Self {
+    pub(super) async fn send(
+        integration: &str,
+        sink: &dyn Sink,
+        batches: Vec<(Ticket, Vec<Delivery>)>,
+        timeout: Duration,
+    ) -> Self {
         let start = Instant::now();
         let mut sent = Vec::with_capacity(batches.len());
         let mut batches = batches.into_iter();
         for (ticket, batch) in batches.by_ref() {
             let began = Instant::now();
-            let result = call(sink.deliver(&batch), timeout).await;
+            let result = call(integration, async { sink.deliver(&batch).await }, timeout).await;
             let accepted = result.iter().flatten().take_while(|outcome| matches!(outcome, Outcome::Accepted(_)));
             let is_accepted = accepted.count() >= batch.len();
             sent.push(Sent { ticket, result, duration: began.elapsed() });

@@ -182,11 +182,12 @@ impl IntegrationState {
     }
 
     fn deliver_alerts(&self, tasks: &mut Tasks, ticket: Ticket, batch: Vec<Delivery>) {
+        let name = self.integration.name().clone();
         let sink = Arc::clone(self.integration.sink());
         let timeout = self.integration.policy().delivery_timeout();
         self.spawn_call(tasks, async move {
             let began = Instant::now();
-            let result = call(sink.deliver(&batch), timeout).await;
+            let result = call(&name, async { sink.deliver(&batch).await }, timeout).await;
             TaskResult::Alerts(ticket, result, began.elapsed())
         });
     }
@@ -199,9 +200,13 @@ impl IntegrationState {
         {
             batches.push(next);
         }
+        let name = self.integration.name().clone();
         let sink = Arc::clone(self.integration.sink());
         let timeout = self.integration.policy().delivery_timeout();
-        self.spawn_call(tasks, async move { TaskResult::Lines(CallSequence::send(&*sink, batches, timeout).await) });
+        self.spawn_call(
+            tasks,
+            async move { TaskResult::Lines(CallSequence::send(&name, &*sink, batches, timeout).await) },
+        );
     }
 
     /// Sends issues and notifications. Returns when more is due.
@@ -271,9 +276,13 @@ impl IntegrationState {
         }
         self.gate.probed(now);
         self.is_probing = true;
+        let name = self.integration.name().clone();
         let sink = Arc::clone(self.integration.sink());
         let timeout = self.integration.policy().delivery_timeout();
-        self.spawn_call(tasks, async move { TaskResult::Probed(call(sink.probe(), timeout).await) });
+        self.spawn_call(
+            tasks,
+            async move { TaskResult::Probed(call(&name, async { sink.probe().await }, timeout).await) },
+        );
         None
     }
 
@@ -364,6 +373,24 @@ impl IntegrationState {
             Health::Working => None,
             Health::Failing { why, .. } | Health::Paused { why, .. } | Health::Stopped { why, .. } => Some(why),
         }
+    }
+
+    /// Describes the events that it has not delivered, for the end of the router.
+    pub(super) fn undelivered(&self, is_flushed: bool) -> Option<String> {
+        let status = self.status();
+        let waiting = status.issues_waiting + status.batch_waiting;
+        let dropped = status.rejected + status.lost + status.given_up;
+        let last_error = status.last_error.map(|(_, why)| why).filter(|_| dropped > 0);
+        // A failing pager has nothing waiting once its issues have closed.
+        let error = self.error().or(last_error);
+        if is_flushed && waiting == 0 && dropped == 0 && error.is_none() {
+            return None;
+        }
+        let cause = error.map(|error| format!(" ({error})")).unwrap_or_default();
+        Some(format!(
+            "the integration `{}` has {waiting} waiting and {dropped} rejected or dropped events{cause}",
+            status.name
+        ))
     }
 
     pub(super) fn status(&self) -> IntegrationStatus {

@@ -1,17 +1,14 @@
 //! Calls the detectors, and disables one that panics.
 
-use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use chrono::{DateTime, Utc};
 use tidegate_detect::{Condition, Detector, Finding, IssueDetails, Ledger};
-use tidegate_event::{IssueKey, Name, Resource, Severity, Signal, text};
+use tidegate_event::{IssueKey, Name, Resource, Severity, Signal};
 
 use super::readers::Readers;
 use crate::DETECTOR_FAILING;
-
-/// The maximum length of the message of a panic in an alert.
-const MAX_MESSAGE: usize = 300;
+use crate::guard::panic_message;
 
 /// The detectors that have not panicked.
 pub(super) struct Detectors {
@@ -50,7 +47,7 @@ impl Detectors {
             let known = findings.len();
             if let Err(panic) = catch_unwind(AssertUnwindSafe(|| call(&mut **detector, findings))) {
                 findings.truncate(known);
-                panics.push(Panic { kind: detector.kind().into(), why: message(&*panic) });
+                panics.push(Panic { kind: detector.kind().into(), why: panic_message(&*panic) });
             }
         }
         if let Some(name) = new_metric {
@@ -74,7 +71,7 @@ impl Panic {
             summary: format!("Detector {kind} is disabled"),
             cause: format!(
                 "Detector {kind} has failed with a panic: {}. It detects no issues until the next start.",
-                text::line(why, MAX_MESSAGE).trim_end_matches('.')
+                why.trim_end_matches('.')
             ),
             remedy: format!("Report the panic to the author of detector {kind}, then restart the program.").into(),
             evidence: Vec::new(),
@@ -88,10 +85,4 @@ impl Panic {
         let issues = ledger.open().filter(|issue| *issue.key.kind() == self.kind);
         issues.map(move |issue| Finding::new(issue.key.clone(), unknown(), now))
     }
-}
-
-/// Returns the message of a panic.
-fn message(panic: &(dyn Any + Send)) -> String {
-    let text = panic.downcast_ref::<&str>().map(|text| (*text).to_owned());
-    text.or_else(|| panic.downcast_ref::<String>().cloned()).unwrap_or_else(|| "no message".to_owned())
 }

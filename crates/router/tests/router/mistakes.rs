@@ -1,0 +1,106 @@
+//! The mistakes of a program that embeds the router are reported or harmless.
+
+use std::time::Duration;
+
+use tidegate_detect::IssueDetails;
+use tidegate_event::{IssueKey, Severity};
+use tidegate_router::{Integration, Matchers, Route, RouteSettings, Router, RouterBuilder, RouterErrorKind};
+use tidegate_sink::{Keeps, Profile, SinkErrorKind, sink_fn};
+use tidegate_store::{MemoryLog, MemoryState};
+use tidegate_testkit::acceptance::Log;
+
+use crate::mock_sink::{MockSink, Response};
+use crate::world::{Running, World, integration, issues_and_notifications, resource, run, wait};
+
+fn volatile(world: &World) -> RouterBuilder {
+    world.router().with_volatile_storage(MemoryLog::new(), MemoryState::new())
+}
+
+async fn raise(router: &Running, node: &str) {
+    let details = IssueDetails::new(Severity::Error, "Payments fail");
+    router.handle.raise(IssueKey::new("payments", resource(node)), details).await.expect("the router runs");
+    wait(1).await;
+}
+
+async fn clear(router: &Running, node: &str) {
+    router.handle.clear(IssueKey::new("payments", resource(node)), "It works.").await.expect("the router runs");
+    wait(1).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn stop_closes_a_recovering_issue_only_if_no_later_run_can() {
+    for (is_volatile, closes) in [(true, 2), (false, 1)] {
+        let (world, sink) = (World::new(), MockSink::new("ops"));
+        let builder = if is_volatile { volatile(&world) } else { world.router() };
+        let router = run(builder.with_integration(integration("ops", &sink))).await;
+        raise(&router, "still-broken").await;
+        for _ in 0..2 {
+            raise(&router, "a").await;
+            clear(&router, "a").await;
+        }
+        router.leftover().await.into_result().expect("all is delivered");
+        let closed: Vec<String> = sink.accepted().into_iter().filter(|event| event.ends_with("closed")).collect();
+        assert_eq!(closed, vec!["payments a closed"; closes]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn last_stop_ends_the_waits_of_issues_and_groups() {
+    let settings =
+        RouteSettings::new().with_group_wait(Duration::from_mins(1)).with_group_interval(Duration::from_mins(5));
+    let single = Route::new(Matchers::default()).with_settings(settings);
+    for route in [single.clone(), single.with_group_by(["node"])] {
+        let (world, sink) = (World::new(), MockSink::new("ops"));
+        let ops = Integration::new("ops", sink.clone(), issues_and_notifications().with_route(route));
+        let router = run(volatile(&world).with_integration(ops)).await;
+        raise(&router, "a").await;
+        wait(70).await;
+        clear(&router, "a").await;
+        raise(&router, "b").await;
+        assert_eq!(sink.accepted().len(), 1);
+
+        router.leftover().await.into_result().expect("all is delivered");
+        let count = |state| sink.accepted().iter().filter(|event| event.ends_with(state)).count();
+        assert_eq!((count("open"), count("closed")), (2, 1), "{:?}", sink.accepted());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn wrong_credentials_are_an_error_at_the_stop() {
+    for keeps in [Keeps::Messages, Keeps::Alerts] {
+        let (world, sink) = (World::new(), MockSink::with(Profile::new("ops").with_keeps(keeps)));
+        sink.always(Response::Fail(SinkErrorKind::Unauthorized));
+        let router = run(world.router().with_integration(integration("ops", &sink))).await;
+        raise(&router, "a").await;
+        clear(&router, "a").await;
+        let error = router.leftover().await.into_result().expect_err("nobody was notified");
+        assert_eq!(error.kind(), RouterErrorKind::Undelivered);
+        assert!(error.to_string().starts_with("the integration `ops` has "), "{error}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn panic_of_a_sink_keeps_its_message() {
+    let sink = sink_fn("ops", async |event| panic!("no queue for each {}", event.kind()));
+    let router =
+        run(World::new().router().with_integration(Integration::new("ops", sink, issues_and_notifications()))).await;
+    raise(&router, "a").await;
+    let error = router.leftover().await.into_result().expect_err("nobody was notified");
+    assert!(error.to_string().contains("the sink panicked: no queue for each issue"), "{error}");
+}
+
+#[tokio::test]
+#[expect(clippy::disallowed_methods, reason = "the sink must block")]
+async fn log_names_a_sink_that_blocks_its_thread() {
+    let (log, _guard) = Log::capture();
+    let sink = sink_fn("desk", async |_| {
+        std::thread::sleep(Duration::from_secs(1));
+        Ok(())
+    });
+    let router =
+        run(Router::builder().with_integration(Integration::new("tickets", sink, issues_and_notifications()))).await;
+    raise(&router, "a").await;
+    router.leftover().await.into_result().expect("all is delivered");
+    let text = log.text();
+    assert!(text.contains("the sink `tickets` has blocked its thread") && text.contains("spawn_blocking"), "{text}");
+}
