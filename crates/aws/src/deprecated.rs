@@ -6,19 +6,19 @@ use tidegate_sink::{Outcome, Reason, SinkError};
 use crate::{RefusalStreak, Refusals};
 
 /// The former name of [`SettingError`].
-#[deprecated(note = "use `tidegate_base::setting::SettingError`")]
+#[deprecated(since = "0.1.0", note = "use `tidegate_base::setting::SettingError`")]
 pub type AwsError = SettingError;
 
 /// The former name of [`SettingErrorKind`].
-#[deprecated(note = "use `tidegate_base::setting::SettingErrorKind`")]
+#[deprecated(since = "0.1.0", note = "use `tidegate_base::setting::SettingErrorKind`")]
 pub type AwsErrorKind = SettingErrorKind;
 
 /// The former name of [`RefusalStreak`].
-#[deprecated(note = "use `RefusalStreak`")]
+#[deprecated(since = "0.1.0", note = "use `RefusalStreak`")]
 pub type Suspicion = RefusalStreak;
 
 /// The result of [`Refusals::verdict`].
-#[deprecated(note = "use `Refusals::finish`")]
+#[deprecated(since = "0.1.0", note = "use `Refusals::finish`")]
 #[derive(Debug)]
 pub enum Verdict {
     /// The events at these positions are rejected.
@@ -30,19 +30,19 @@ pub enum Verdict {
 #[expect(deprecated, reason = "`Verdict` is deprecated too")]
 impl Refusals<'_> {
     /// The former name of [`accepted`](Self::accepted).
-    #[deprecated(note = "use `accepted`")]
+    #[deprecated(since = "0.1.0", note = "use `accepted`")]
     pub fn taken(&self) {
         self.accepted();
     }
 
     /// The former name of [`rejected`](Self::rejected).
-    #[deprecated(note = "use `rejected`")]
+    #[deprecated(since = "0.1.0", note = "use `rejected`")]
     pub fn named(&self, places: impl IntoIterator<Item = usize>, reason: &Reason) {
         self.rejected(places, reason);
     }
 
     /// Whether the service accepted nothing. If so, rejected `outcomes` become untouched.
-    #[deprecated(note = "use `Outcomes`")]
+    #[deprecated(since = "0.1.0", note = "use `Outcomes`")]
     pub fn is_unheard<'o>(&self, outcomes: impl IntoIterator<Item = &'o mut Outcome>) -> bool {
         if self.has_accepted() {
             return false;
@@ -54,7 +54,7 @@ impl Refusals<'_> {
     }
 
     /// Like [`finish`](Self::finish).
-    #[deprecated(note = "use `finish`")]
+    #[deprecated(since = "0.1.0", note = "use `finish`")]
     pub fn verdict(self, finished: bool) -> Verdict {
         self.finish(finished).map_or_else(Verdict::Vain, Verdict::Rejected)
     }

@@ -59,6 +59,7 @@ mod transport;
 pub use builder::AwsBuilder;
 pub use config::AwsConfig;
 pub use connection::AwsConnection;
+#[doc(hidden)]
 #[allow(deprecated, reason = "the former names are deprecated")]
 pub use deprecated::{AwsError, AwsErrorKind, Suspicion, Verdict};
 pub use failure::AwsFailure;

@@ -20,6 +20,7 @@
 //! assert_eq!(&*token.reveal()?, "xoxb-1234");
 //! # Ok::<(), tidegate_base::SecretError>(())
 //! ```
+#![cfg_attr(docsrs, feature(doc_cfg))]
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod address;

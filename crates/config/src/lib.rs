@@ -160,6 +160,7 @@
 //! - Unknown keys of a type with `#[serde(flatten)]` are not detected: serde does not expose its field names.
 //! - `{ env = "NAME" }` can replace any text, except in types with `#[serde(flatten)]` or `#[serde(untagged)]`.
 //! - Secrets in environment variables and files are read once while the plan is built, so that errors show at the start.
+#![cfg_attr(docsrs, feature(doc_cfg))]
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod audience;

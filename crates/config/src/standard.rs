@@ -38,7 +38,7 @@ impl Registry {
         let registry = registry.with_registration(tidegate_sink_otlp::registration());
         #[cfg(feature = "sink-pagerduty")]
         let registry = registry.with_registration(tidegate_sink_pagerduty::registration_with_listener());
-        #[cfg(feature = "sink-slack")]
+        #[cfg(feature = "sink-slack-messages")]
         let registry = registry.with_registration(tidegate_sink_slack::registration());
         #[cfg(feature = "sink-teams")]
         let registry = registry.with_registration(tidegate_sink_teams::registration());

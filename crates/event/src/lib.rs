@@ -76,6 +76,7 @@ pub mod time;
 pub use acknowledgement::Acknowledgement;
 pub use control_plane::ControlPlaneEvent;
 pub use cursor::Cursor;
+#[doc(hidden)]
 #[expect(deprecated, reason = "former names stay available")]
 pub use deprecated::ControlPlane;
 pub use error::{EventError, EventErrorKind};

@@ -88,6 +88,11 @@ pub mod tls;
 mod transport;
 mod verdict;
 
+#[doc(no_inline)]
+pub use bytes::Bytes;
+#[doc(no_inline)]
+pub use http::{Method, Request, Response, StatusCode, header};
+
 pub use body::{CutBody, OptionalBody, is_web_page};
 pub use call::Call;
 pub use client::{HttpTransport, HttpTransportBuilder, check_proxy, has_invalid_port, is_loopback};

@@ -71,6 +71,7 @@
 //!   `PreLeader` for 0.4 s, and sees the others as `Unknown` until they report their state. A leader without a quorum
 //!   resigns after 3 s. When a follower returns that was cut off, the same leader is elected five to eight times more.
 //! - **Restarts**: a node is unavailable for 4 to 11 s.
+#![cfg_attr(docsrs, feature(doc_cfg))]
 
 mod archive;
 mod builder;

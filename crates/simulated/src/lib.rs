@@ -93,6 +93,7 @@ mod time;
 pub use accelerated::Accelerated;
 pub use builder::ClusterBuilder;
 pub use cluster::Cluster;
+#[doc(hidden)]
 #[expect(deprecated, reason = "former names stay available")]
 pub use deprecated::Hurried;
 pub use error::{SimulatedError, SimulatedErrorKind};

@@ -3,12 +3,12 @@
 use crate::{Ack, AckReceiver};
 
 /// The former name of [`AckReceiver`].
-#[deprecated(note = "use `AckReceiver`")]
+#[deprecated(since = "0.1.0", note = "use `AckReceiver`")]
 pub type Taken = AckReceiver;
 
 impl Ack {
     /// The former name of [`noop`](Self::noop).
-    #[deprecated(note = "use `Ack::noop`")]
+    #[deprecated(since = "0.1.0", note = "use `Ack::noop`")]
     pub fn nobody() -> Self {
         Self::noop()
     }

@@ -40,8 +40,10 @@ mod inspection;
 mod source;
 
 /// The former name of [`NotAcknowledged`].
+#[doc(hidden)]
 pub use ack::NotAcknowledged as NotTaken;
 pub use ack::{Ack, AckReceiver, NotAcknowledged};
+#[doc(hidden)]
 #[expect(deprecated, reason = "former names stay available")]
 pub use deprecated::Taken;
 pub use error::{SourceError, SourceErrorKind};

@@ -40,6 +40,7 @@
 //! # Your own store
 //! Both traits are small enough to implement on a message broker's streams and key-value buckets. The module `contract`
 //! (feature `contract`) has conformance tests for implementations. No store needs an async runtime.
+#![cfg_attr(docsrs, feature(doc_cfg))]
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 #[cfg(feature = "contract")]

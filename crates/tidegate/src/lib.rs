@@ -32,56 +32,24 @@
 //!     alerts.clear(payments, "The bank responds again.").await?;
 //!
 //!     alerts.stop();
-//!     running.await??;
+//!     running.await??.into_result()?; // fails if Slack has not received the alert
 //!     Ok(())
 //! }
 //! ```
 //!
-//! With a source and detectors, it finds problems by itself. For another service, write a sink; a closure is enough:
+//! # Extend it
+//! | to | use | and test it with `tidegate-testkit` |
+//! |---|---|---|
+//! | report a problem that your program has found | [`Handle::raise`] and [`Handle::clear`] | `mock::MockSink` |
+//! | pass on metrics, logs or notifications that it already has | [`Handle::publish`] | `mock::MockSink` |
+//! | send alerts to another service | the trait [`Sink`]; start at [`sink`] | `acceptance::SinkTests` |
+//! | read from another system | the trait [`Source`]; start at [`source`] | `server::Server` |
+//! | find another kind of problem | the trait [`Detector`]; start at [`detect`] | `sample` |
 //!
-//! ```
-//! use tidegate::{Event, EventKind, Integration, Resource, Router, Sample, Subscription, sink_fn};
+//! `examples/service` in the repository has all of them in one axum service.
 //!
-//! # #[tokio::main(flavor = "current_thread")]
-//! # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-//! let printer = sink_fn("stdout", async |event| {
-//!     if let Event::Issue(issue) = &*event {
-//!         println!("{}: {}: {}", issue.severity, issue.summary, issue.cause);
-//!     }
-//!     Ok(())
-//! });
-//! let router = Router::builder()
-//!     .with_detectors(tidegate::detect::standard())
-//!     .with_integration(Integration::new("printer", printer, Subscription::new([EventKind::Issue])))
-//!     .build()?;
-//! let handle = router.handle();
-//! let running = tokio::spawn(router.run());
-//!
-//! let node = Resource::new().with_node("10.0.0.2:2113");
-//! # let at = "2026-11-24T03:00:00Z".parse::<chrono::DateTime<chrono::Utc>>()?;
-//! let total = Sample::new("system.memory.total", node.clone(), 16e9, "By", at)?;
-//! let used = Sample::new("system.memory.used", node, 15e9, "By", at)?;
-//! handle.publish([total, used]).await?; // opens the issue `memory-usage`
-//! assert_eq!(handle.snapshot().await?.issues.len(), 1);
-//!
-//! handle.stop();
-//! assert!(running.await??.is_empty(), "everything was delivered");
-//! # Ok(())
-//! # }
-//! ```
-//!
-//! # Modules
-//! The types for a first program are at the root of this crate. Each library is a module:
-//!
-//! | module | contents |
-//! |---|---|
-//! | [`event`] | issues, notifications, logs, metrics; signals and resources |
-//! | [`detect`] | the `Detector` trait and the standard detectors |
-//! | [`source`] | the `Source` trait |
-//! | [`sink`] | the `Sink` trait |
-//! | [`store`] | storage for events and state, in memory or on disk |
-//! | [`router`] | the router, subscriptions and delivery policies |
-//! | [`base`] | clock, secrets, seeded randomness |
+//! Each module is also a crate of its own, and its examples use that name: for `tidegate_sink::Profile`, write
+//! `tidegate::sink::Profile`. The crates that the traits need are [re-exported](#reexports), such as `tidegate::chrono`.
 //!
 //! # Features
 //! Sources, sinks and other options are features, all off by default.
@@ -98,6 +66,7 @@
 //! | `source-tail` | `sources::tail`: log files |
 //! | `source-tracing` | `sources::tracing`: a `tracing` layer for log records and issues |
 //! | `sink-NAME`, such as `sink-slack` | a module of [`sinks`] |
+//! | `sink-slack-messages` | Slack without buttons, and so without a WebSocket client |
 //! | `all-sinks` | all sinks |
 //! | `config` | `config`: builds a router from a TOML file, with the sources and sinks of the enabled features |
 //! | `status` | `status`: the status page, and APIs for notifications and for alerts of Prometheus |
@@ -107,6 +76,7 @@
 //! | `http`, `aws` | `http`, `aws`: clients for your own sinks |
 //! | `regex` | regular expressions in label matchers; `config` and `status` include it |
 //! | `simulated` | `simulated`: a simulated KurrentDB cluster with scripted faults |
+//! | `template` | `template`: templates for the texts of alerts |
 //! | `full` | all of them |
 //!
 //! # Limits
@@ -114,88 +84,169 @@
 //! open issues are reported as new. The router needs a tokio runtime; events, detectors and the traits do not.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
+/// Feature `aws`.
 #[cfg(feature = "aws")]
+#[doc(inline)]
 pub use tidegate_aws as aws;
+#[doc(inline)]
 pub use tidegate_base as base;
+/// Feature `config`.
 #[cfg(feature = "config")]
+#[doc(inline)]
 pub use tidegate_config as config;
+#[doc(inline)]
 pub use tidegate_detect as detect;
+#[doc(inline)]
 pub use tidegate_event as event;
+/// Feature `forward`.
 #[cfg(feature = "forward")]
+#[doc(inline)]
 pub use tidegate_forward as forward;
+/// Feature `http`.
 #[cfg(feature = "http")]
+#[doc(inline)]
 pub use tidegate_http as http;
+/// Feature `store-postgres`.
 #[cfg(feature = "store-postgres")]
+#[doc(inline)]
 pub use tidegate_postgres as postgres;
+#[doc(inline)]
 pub use tidegate_router as router;
+/// Feature `rules`.
 #[cfg(feature = "rules")]
+#[doc(inline)]
 pub use tidegate_rules as rules;
+/// Feature `simulated`.
 #[cfg(feature = "simulated")]
+#[doc(inline)]
 pub use tidegate_simulated as simulated;
+#[doc(inline)]
 pub use tidegate_sink as sink;
+#[doc(inline)]
 pub use tidegate_source as source;
+/// Feature `status`.
 #[cfg(feature = "status")]
+#[doc(inline)]
 pub use tidegate_status as status;
+#[doc(inline)]
 pub use tidegate_store as store;
+/// Feature `template`.
 #[cfg(feature = "template")]
+#[doc(inline)]
 pub use tidegate_template as template;
 
+#[doc(no_inline)]
 pub use tidegate_detect::{Detector, IssueDetails};
+#[doc(no_inline)]
 pub use tidegate_event::{Event, EventKind, IssueKey, Notification, Resource, Sample, Severity, Signal};
+#[doc(no_inline)]
 pub use tidegate_router::{Handle, Integration, Router, RouterBuilder, Subscription};
+#[doc(no_inline)]
 pub use tidegate_sink::{Sink, sink_fn};
+#[doc(no_inline)]
 pub use tidegate_source::Source;
+
+// The crates in the signatures of the traits.
+#[doc(no_inline)]
+pub use async_trait::async_trait;
+pub use {bytes, chrono, futures_util as futures, serde_json};
 
 /// Sources, one feature each.
 pub mod sources {
+    /// Feature `source-checks`.
     #[cfg(feature = "source-checks")]
+    #[doc(inline)]
     pub use tidegate_source_checks as checks;
+    /// Feature `source-host`.
     #[cfg(feature = "source-host")]
+    #[doc(inline)]
     pub use tidegate_source_host as host;
+    /// Feature `source-kurrentdb`.
     #[cfg(feature = "source-kurrentdb")]
+    #[doc(inline)]
     pub use tidegate_source_kurrentdb as kurrentdb;
+    /// Feature `source-metrics`.
     #[cfg(feature = "source-metrics")]
+    #[doc(inline)]
     pub use tidegate_source_metrics as metrics;
+    /// Feature `source-prometheus`.
     #[cfg(feature = "source-prometheus")]
+    #[doc(inline)]
     pub use tidegate_source_prometheus as prometheus;
+    /// Feature `source-push`.
     #[cfg(feature = "source-push")]
+    #[doc(inline)]
     pub use tidegate_source_push as push;
+    /// Feature `source-tail`.
     #[cfg(feature = "source-tail")]
+    #[doc(inline)]
     pub use tidegate_source_tail as tail;
+    /// Feature `source-tracing`.
     #[cfg(feature = "source-tracing")]
+    #[doc(inline)]
     pub use tidegate_source_tracing as tracing;
 }
 
 /// Sinks, one feature each.
 pub mod sinks {
+    /// Feature `sink-cloudwatch-logs`.
     #[cfg(feature = "sink-cloudwatch-logs")]
+    #[doc(inline)]
     pub use tidegate_sink_cloudwatch_logs as cloudwatch_logs;
+    /// Feature `sink-cloudwatch-metrics`.
     #[cfg(feature = "sink-cloudwatch-metrics")]
+    #[doc(inline)]
     pub use tidegate_sink_cloudwatch_metrics as cloudwatch_metrics;
+    /// Feature `sink-console`.
     #[cfg(feature = "sink-console")]
+    #[doc(inline)]
     pub use tidegate_sink_console as console;
+    /// Feature `sink-discord`.
     #[cfg(feature = "sink-discord")]
+    #[doc(inline)]
     pub use tidegate_sink_discord as discord;
+    /// Feature `sink-email`.
     #[cfg(feature = "sink-email")]
+    #[doc(inline)]
     pub use tidegate_sink_email as email;
+    /// Feature `sink-gcp-logging`.
     #[cfg(feature = "sink-gcp-logging")]
+    #[doc(inline)]
     pub use tidegate_sink_gcp_logging as gcp_logging;
+    /// Feature `sink-google-chat`.
     #[cfg(feature = "sink-google-chat")]
+    #[doc(inline)]
     pub use tidegate_sink_google_chat as google_chat;
+    /// Feature `sink-ntfy`.
     #[cfg(feature = "sink-ntfy")]
+    #[doc(inline)]
     pub use tidegate_sink_ntfy as ntfy;
+    /// Feature `sink-opsgenie`.
     #[cfg(feature = "sink-opsgenie")]
+    #[doc(inline)]
     pub use tidegate_sink_opsgenie as opsgenie;
+    /// Feature `sink-otlp`.
     #[cfg(feature = "sink-otlp")]
+    #[doc(inline)]
     pub use tidegate_sink_otlp as otlp;
+    /// Feature `sink-pagerduty`.
     #[cfg(feature = "sink-pagerduty")]
+    #[doc(inline)]
     pub use tidegate_sink_pagerduty as pagerduty;
-    #[cfg(feature = "sink-slack")]
+    /// Feature `sink-slack`.
+    #[cfg(feature = "sink-slack-messages")]
+    #[doc(inline)]
     pub use tidegate_sink_slack as slack;
+    /// Feature `sink-teams`.
     #[cfg(feature = "sink-teams")]
+    #[doc(inline)]
     pub use tidegate_sink_teams as teams;
+    /// Feature `sink-telegram`.
     #[cfg(feature = "sink-telegram")]
+    #[doc(inline)]
     pub use tidegate_sink_telegram as telegram;
+    /// Feature `sink-webhook`.
     #[cfg(feature = "sink-webhook")]
+    #[doc(inline)]
     pub use tidegate_sink_webhook as webhook;
 }

@@ -75,6 +75,7 @@ mod stream;
 
 pub use builder::CloudWatchLogsBuilder;
 pub use config::CloudWatchLogsConfig;
+#[doc(hidden)]
 #[expect(deprecated, reason = "former names stay available")]
 pub use deprecated::{CloudWatchLogsError, CloudWatchLogsErrorKind};
 pub use payload::Oversize;

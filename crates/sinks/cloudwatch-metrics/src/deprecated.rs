@@ -3,9 +3,9 @@
 use tidegate_base::setting::{SettingError, SettingErrorKind};
 
 /// The former name of [`SettingError`].
-#[deprecated(note = "use `tidegate_base::setting::SettingError`")]
+#[deprecated(since = "0.1.0", note = "use `tidegate_base::setting::SettingError`")]
 pub type CloudWatchMetricsError = SettingError;
 
 /// The former name of [`SettingErrorKind`].
-#[deprecated(note = "use `tidegate_base::setting::SettingErrorKind`")]
+#[deprecated(since = "0.1.0", note = "use `tidegate_base::setting::SettingErrorKind`")]
 pub type CloudWatchMetricsErrorKind = SettingErrorKind;

@@ -82,6 +82,7 @@ mod unit;
 
 pub use builder::CloudWatchMetricsBuilder;
 pub use config::CloudWatchMetricsConfig;
+#[doc(hidden)]
 #[expect(deprecated, reason = "former names stay available")]
 pub use deprecated::{CloudWatchMetricsError, CloudWatchMetricsErrorKind};
 pub use registration::registration;

@@ -119,6 +119,7 @@ mod service;
 
 pub use builder::{OpsgenieBuilder, OpsgenieSink};
 pub use config::OpsgenieConfig;
+#[doc(hidden)]
 #[expect(deprecated, reason = "former names stay available")]
 pub use deprecated::{OpsgenieError, OpsgenieErrorKind};
 pub use dialect::Opsgenie;

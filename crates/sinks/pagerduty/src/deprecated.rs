@@ -6,11 +6,11 @@ use tidegate_base::setting::{SettingError, SettingErrorKind};
 use crate::{PagerDuty, PagerDutyBuilder, PagerDutyConfig, PagerDutySink};
 
 /// The former name of [`SettingError`].
-#[deprecated(note = "use `tidegate_base::setting::SettingError`")]
+#[deprecated(since = "0.1.0", note = "use `tidegate_base::setting::SettingError`")]
 pub type PagerDutyError = SettingError;
 
 /// The former name of [`SettingErrorKind`].
-#[deprecated(note = "use `tidegate_base::setting::SettingErrorKind`")]
+#[deprecated(since = "0.1.0", note = "use `tidegate_base::setting::SettingErrorKind`")]
 pub type PagerDutyErrorKind = SettingErrorKind;
 
 impl<T> PagerDutyBuilder<T> {
@@ -18,7 +18,7 @@ impl<T> PagerDutyBuilder<T> {
     ///
     /// # Errors
     /// Those of [`build`](Self::build).
-    #[deprecated(note = "use `PagerDutySink::builder()` and `build()`")]
+    #[deprecated(since = "0.1.0", note = "use `PagerDutySink::builder()` and `build()`")]
     pub fn build_sink(self) -> Result<PagerDutySink, SettingError> {
         self.sink()
     }
@@ -26,7 +26,7 @@ impl<T> PagerDutyBuilder<T> {
 
 impl PagerDuty {
     /// Returns a builder for a sink that sends to the integration with `routing_key`.
-    #[deprecated(note = "use `PagerDutySink::builder()`, whose `build()` returns the sink")]
+    #[deprecated(since = "0.1.0", note = "use `PagerDutySink::builder()`, whose `build()` returns the sink")]
     pub fn builder(routing_key: Secret) -> PagerDutyBuilder {
         PagerDutyBuilder::for_dialect().with_routing_key(routing_key)
     }
@@ -37,7 +37,7 @@ impl PagerDutyConfig {
     ///
     /// # Errors
     /// [`Missing`](SettingErrorKind::Missing) if there is no routing key.
-    #[deprecated(note = "use `PagerDutySink::builder().with_config(config)`")]
+    #[deprecated(since = "0.1.0", note = "use `PagerDutySink::builder().with_config(config)`")]
     pub fn builder(self) -> Result<PagerDutyBuilder, SettingError> {
         self.check()?;
         Ok(PagerDutyBuilder::for_dialect().with_config(self))

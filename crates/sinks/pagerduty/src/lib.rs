@@ -91,6 +91,7 @@ mod rest;
 
 pub use builder::{PagerDutyBuilder, PagerDutySink};
 pub use config::PagerDutyConfig;
+#[doc(hidden)]
 #[expect(deprecated, reason = "former names stay available")]
 pub use deprecated::{PagerDutyError, PagerDutyErrorKind};
 pub use dialect::PagerDuty;

@@ -4,7 +4,7 @@ use tidegate_base::Secret;
 use tidegate_base::setting::SettingError;
 use tidegate_http::{HasBuilder, HttpSink, HttpTransport};
 
-use crate::listener::ButtonSettings;
+use crate::button_settings::ButtonSettings;
 use crate::{Paced, Slack, SlackConfig, Updates};
 
 /// A Slack sink with a network connection.

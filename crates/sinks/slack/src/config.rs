@@ -7,9 +7,9 @@ use tidegate_event::EventKind;
 use tidegate_http::{HttpSink, HttpTransport};
 use tidegate_sink::{Profile, Rate};
 
+use crate::button_settings::ButtonSettings;
 use crate::channel::Channel;
 use crate::dialect::Target;
-use crate::listener::{ButtonSettings, SocketMode};
 use crate::{Paced, Slack, SlackSink};
 
 pub(crate) const ENDPOINT: &str = "https://slack.com/api";
@@ -109,10 +109,7 @@ impl SlackConfig {
 
     pub(crate) fn dialect(self, updates: Updates, buttons: ButtonSettings) -> Result<Slack, SettingError> {
         buttons.check(self.webhook_url.is_some())?;
-        let listener = match buttons.app_token {
-            Some(token) => Some(SocketMode::new(token, buttons.allowed_users, self.endpoint(), self.transport()?)),
-            None => None,
-        };
+        let listener = buttons.listener(self.endpoint(), || self.transport())?;
         let channel = self.channel_id.clone().map(Channel::new).transpose()?;
         let destination = match (&self.channel_id, &self.webhook_url) {
             (Some(channel), Some(_)) => format!("slack-webhook:{channel}"),

@@ -6,11 +6,11 @@ use tidegate_base::setting::{SettingError, SettingErrorKind};
 use crate::{Slack, SlackBuilder, SlackConfig, SlackSink};
 
 /// The former name of [`SettingError`].
-#[deprecated(note = "use `tidegate_base::setting::SettingError`")]
+#[deprecated(since = "0.1.0", note = "use `tidegate_base::setting::SettingError`")]
 pub type SlackError = SettingError;
 
 /// The former name of [`SettingErrorKind`].
-#[deprecated(note = "use `tidegate_base::setting::SettingErrorKind`")]
+#[deprecated(since = "0.1.0", note = "use `tidegate_base::setting::SettingErrorKind`")]
 pub type SlackErrorKind = SettingErrorKind;
 
 impl<T> SlackBuilder<T> {
@@ -18,7 +18,7 @@ impl<T> SlackBuilder<T> {
     ///
     /// # Errors
     /// Those of [`build`](Self::build).
-    #[deprecated(note = "use `SlackSink::builder()` and `build()`")]
+    #[deprecated(since = "0.1.0", note = "use `SlackSink::builder()` and `build()`")]
     pub fn build_sink(self) -> Result<SlackSink, SettingError> {
         self.sink()
     }
@@ -26,13 +26,13 @@ impl<T> SlackBuilder<T> {
 
 impl Slack {
     /// Returns a builder for a sink that posts and edits messages with a bot `token`. `channel` is a channel ID.
-    #[deprecated(note = "use `SlackSink::builder()`, whose `build()` returns the sink")]
+    #[deprecated(since = "0.1.0", note = "use `SlackSink::builder()`, whose `build()` returns the sink")]
     pub fn bot(channel: impl Into<String>, token: Secret) -> SlackBuilder {
         SlackBuilder::for_dialect().with_channel(channel).with_token(token)
     }
 
     /// Returns a builder for a sink that posts each change to the incoming webhook at `url`.
-    #[deprecated(note = "use `SlackSink::builder()`, whose `build()` returns the sink")]
+    #[deprecated(since = "0.1.0", note = "use `SlackSink::builder()`, whose `build()` returns the sink")]
     pub fn webhook(url: Secret) -> SlackBuilder {
         SlackBuilder::for_dialect().with_webhook_url(url)
     }
@@ -44,7 +44,7 @@ impl SlackConfig {
     /// # Errors
     /// [`Missing`](SettingErrorKind::Missing) if neither a channel with a token nor a webhook is set.
     /// [`Conflict`](SettingErrorKind::Conflict) if a webhook is combined with a token or an endpoint.
-    #[deprecated(note = "use `SlackSink::builder().with_config(config)`")]
+    #[deprecated(since = "0.1.0", note = "use `SlackSink::builder().with_config(config)`")]
     pub fn builder(self) -> Result<SlackBuilder, SettingError> {
         self.check()?;
         Ok(SlackBuilder::for_dialect().with_config(self))

@@ -11,7 +11,6 @@ use tidegate_sink::{Delivery, FieldValues, Listener, Outcome, Probe, Profile, Re
 
 use crate::channel::{Channel, Channels};
 use crate::exchange::{Bot, Exchange, with_form};
-use crate::listener::SocketMode;
 use crate::response::{Body, Method, Reply, interpret, quoted, scopes};
 use crate::search::Searches;
 use crate::{Updates, webhook};
@@ -42,8 +41,7 @@ pub(crate) enum Target {
 }
 
 impl Slack {
-    pub(crate) fn new(profile: Profile, target: Target, listener: Option<SocketMode>) -> Self {
-        let listener = listener.map(|listener| Arc::new(listener) as Arc<dyn Listener>);
+    pub(crate) fn new(profile: Profile, target: Target, listener: Option<Arc<dyn Listener>>) -> Self {
         Self { profile, target, searches: Searches::default(), channels: Channels::default(), listener }
     }
 }

@@ -81,6 +81,8 @@
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod builder;
+mod button_settings;
+#[cfg_attr(not(feature = "buttons"), expect(dead_code, reason = "only the listener reads clicks"))]
 mod buttons;
 mod channel;
 mod config;
@@ -88,6 +90,7 @@ mod deprecated;
 mod dialect;
 mod error_code;
 mod exchange;
+#[cfg(feature = "buttons")]
 mod listener;
 mod mention;
 mod pace;
@@ -95,11 +98,13 @@ mod payload;
 mod registration;
 mod response;
 mod search;
+#[cfg(feature = "buttons")]
 mod socket;
 mod webhook;
 
 pub use builder::{SlackBuilder, SlackSink};
 pub use config::{SlackConfig, Updates};
+#[doc(hidden)]
 #[expect(deprecated, reason = "former names stay available")]
 pub use deprecated::{SlackError, SlackErrorKind};
 pub use dialect::Slack;

@@ -6,7 +6,7 @@ use tidegate_base::Secret;
 use tidegate_base::setting::{self, SettingError, SettingErrorKind};
 use tidegate_sink::{Registration, Setup};
 
-use crate::listener::ButtonSettings;
+use crate::button_settings::ButtonSettings;
 use crate::{SlackConfig, SlackSink, Updates, channel, mention};
 
 /// Returns the registration of `sink = "slack"`. Its settings are those of [`SlackConfig`], `updates`, `channel`, `mention`,

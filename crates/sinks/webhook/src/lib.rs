@@ -96,6 +96,7 @@ mod tls;
 
 pub use builder::WebhookBuilder;
 pub use config::WebhookConfig;
+#[doc(hidden)]
 #[expect(deprecated, reason = "former names stay available")]
 pub use deprecated::{WebhookError, WebhookErrorKind};
 pub use dialect::Webhook;

@@ -4,12 +4,12 @@ use crate::KurrentDb;
 use crate::metrics::{MissingFigure, Reader};
 
 /// The former name of [`MissingFigure`].
-#[deprecated(note = "use `MissingFigure`")]
+#[deprecated(since = "0.1.0", note = "use `MissingFigure`")]
 pub type Untold = MissingFigure;
 
 impl Reader {
     /// The former name of [`missing_figures`](Self::missing_figures).
-    #[deprecated(note = "use `missing_figures`")]
+    #[deprecated(since = "0.1.0", note = "use `missing_figures`")]
     pub fn untold(&self) -> Vec<MissingFigure> {
         self.missing_figures()
     }
@@ -17,7 +17,7 @@ impl Reader {
 
 impl KurrentDb {
     /// The former name of [`missing_figures`](Self::missing_figures).
-    #[deprecated(note = "use `missing_figures`")]
+    #[deprecated(since = "0.1.0", note = "use `missing_figures`")]
     pub fn untold(&self) -> Vec<String> {
         self.missing_figures()
     }

@@ -41,7 +41,7 @@ pub struct AppliedEvent {
 }
 
 /// An event that a mock has applied.
-#[deprecated = "renamed to `AppliedEvent`"]
+#[deprecated(since = "0.1.0", note = "use `AppliedEvent`")]
 pub type Telling = AppliedEvent;
 
 impl AppliedEvent {

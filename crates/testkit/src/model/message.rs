@@ -160,7 +160,7 @@ impl MessageService {
     }
 
     /// Returns all events of `episode` from all messages, in order.
-    #[deprecated = "renamed to `events`"]
+    #[deprecated(since = "0.1.0", note = "use `events`")]
     pub fn tellings(&self, episode: EpisodeId) -> Vec<AppliedEvent> {
         self.events(episode)
     }

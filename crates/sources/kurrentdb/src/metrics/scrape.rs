@@ -16,7 +16,7 @@ pub struct Scrape {
     /// samples are disabled.
     pub missing: Vec<MissingFigure>,
     /// The former name of `missing`.
-    #[deprecated(note = "use `missing`")]
+    #[deprecated(since = "0.1.0", note = "use `missing`")]
     pub untold: Vec<MissingFigure>,
     /// The current status of each component of the server (`Node`, `Index`, `Scavenge`), by name.
     pub statuses: Vec<Status>,
