@@ -3,6 +3,7 @@
 //!
 //! A sink takes part as a [`guest::Guest`]. [`simulation_tests!`](crate::simulation_tests) defines the tests.
 
+pub mod altered;
 pub mod check;
 pub mod clock;
 pub mod crash_everywhere;

@@ -1,10 +1,9 @@
 //! Disables the sink's rules one at a time. Some schedule must fail without each.
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use http::{Method, Request, Response};
 use serde_json::{Value, json};
-use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError, SinkErrorKind};
+use tidegate_sink::{Delivery, Outcome, SinkErrorKind};
 use tidegate_testkit::server;
 
 use tidegate_harness::simulation::disabled_rules::{
@@ -70,51 +69,21 @@ pub(crate) fn response(request: &Request<Bytes>, response: Response<Bytes>) -> R
     if applied { server::json(200, &json!({ "data": { "isSuccess": true, "status": "Done" } })) } else { response }
 }
 
-fn outcome(outcome: Outcome) -> Outcome {
+/// Changes a delivery before it reaches the sink.
+pub(crate) fn before(delivery: &mut Delivery) {
+    if is_disabled(Rule::Lookup) {
+        delivery.maybe_applied = false;
+    }
+}
+
+/// Changes an outcome before it reaches the lane.
+pub(crate) fn after(outcome: Outcome) -> Outcome {
     match disabled() {
         Some(Rule::KeyPauses) => dropped(outcome, SinkErrorKind::Unauthorized),
         Some(Rule::Throttled) => dropped(outcome, SinkErrorKind::Throttled),
         Some(Rule::MaybeApplied) => not_applied(outcome),
         Some(Rule::RetryAfter) => without_wait(outcome),
         _ => outcome,
-    }
-}
-
-/// A sink with a rule disabled: in its deliveries, and in its outcomes if `after` is set.
-pub(crate) struct Altered<S> {
-    sink: S,
-    after: bool,
-}
-
-impl<S> Altered<S> {
-    pub(crate) fn before(sink: S) -> Self {
-        Self { sink, after: false }
-    }
-
-    pub(crate) fn after(sink: S) -> Self {
-        Self { sink, after: true }
-    }
-}
-
-#[async_trait]
-impl<S: Sink> Sink for Altered<S> {
-    fn profile(&self) -> &Profile {
-        self.sink.profile()
-    }
-
-    async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
-        let mut batch = batch.to_vec();
-        if is_disabled(Rule::Lookup) {
-            for delivery in &mut batch {
-                delivery.maybe_applied = false;
-            }
-        }
-        let outcomes = self.sink.deliver(&batch).await?;
-        Ok(if self.after { outcomes.into_iter().map(outcome).collect() } else { outcomes })
-    }
-
-    async fn probe(&self) -> Result<Probe, SinkError> {
-        self.sink.probe().await
     }
 }
 

@@ -3,7 +3,6 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use http::{Request, Response};
 use serde_json::json;
@@ -11,7 +10,7 @@ use tidegate_base::{Random, Secret};
 use tidegate_event::{Event, EventKind};
 use tidegate_http::HttpSink;
 use tidegate_router::{Integration, Subscription};
-use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
+use tidegate_sink::{Delivery, Outcome};
 use tidegate_sink_opsgenie::{Flavor, Opsgenie, OpsgenieSink};
 use tidegate_testkit::Crash;
 use tidegate_testkit::model::OpsgenieService;
@@ -19,7 +18,8 @@ use tidegate_testkit::server;
 
 use crate::common::KEY;
 use crate::promises;
-use crate::rules::{self, Altered};
+use crate::rules;
+use tidegate_harness::simulation::altered::Altered;
 use tidegate_harness::simulation::clock::SimulatedClock;
 use tidegate_harness::simulation::faulty_transport::{FaultyTransport, NetworkFaults, Service};
 use tidegate_harness::simulation::guest::Guest;
@@ -92,9 +92,14 @@ impl Guest for SimulatedOpsgenie {
         let service = Arc::new(FailingService(self.service.clone()));
         let transport = FaultyTransport { service, faults: self.faults.clone(), crash: crash.clone() };
         let sink = HttpSink::new(dialect(self.flavor), transport).with_clock(self.clock);
-        let sink = RetryAfterChecker::new(Altered::before(sink), Arc::clone(&self.violations));
+        let sink = RetryAfterChecker::new(sink, Arc::clone(&self.violations));
         let (flavor, service, violations) = (self.flavor, self.service.clone(), Arc::clone(&self.violations));
-        let sink = Altered::after(CheckedSink { sink, flavor, service, violations });
+        let sink = Altered::new(sink).with_before(rules::before).with_after(move |delivery, outcome| {
+            if let Err(error) = check_outcome(flavor, &service, delivery, &outcome) {
+                violations.lock().expect("no panic").push(error);
+            }
+            rules::after(outcome)
+        });
         Integration::new(NAME, sink, Subscription::new([EventKind::Issue]))
     }
 
@@ -169,34 +174,15 @@ impl Service for FailingService {
     }
 }
 
-/// Checks at each accepted delivery that its alert is up to date.
-struct CheckedSink<S> {
-    sink: S,
+/// Checks that the alert of an accepted delivery is up to date.
+fn check_outcome(
     flavor: Flavor,
-    service: OpsgenieService,
-    violations: Arc<Mutex<Vec<String>>>,
-}
-
-#[async_trait]
-impl<S: Sink> Sink for CheckedSink<S> {
-    fn profile(&self) -> &Profile {
-        self.sink.profile()
-    }
-
-    async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
-        let outcomes = self.sink.deliver(batch).await?;
-        for (delivery, outcome) in batch.iter().zip(&outcomes) {
-            if let (Event::Issue(issue), Outcome::Accepted(_), Flavor::Opsgenie) =
-                (&*delivery.event, outcome, self.flavor)
-                && let Err(error) = promises::check_accepted(&self.service, issue)
-            {
-                self.violations.lock().expect("no panic").push(error);
-            }
-        }
-        Ok(outcomes)
-    }
-
-    async fn probe(&self) -> Result<Probe, SinkError> {
-        self.sink.probe().await
+    service: &OpsgenieService,
+    delivery: &Delivery,
+    outcome: &Outcome,
+) -> Result<(), String> {
+    match (&*delivery.event, outcome, flavor) {
+        (Event::Issue(issue), Outcome::Accepted(_), Flavor::Opsgenie) => promises::check_accepted(service, issue),
+        _ => Ok(()),
     }
 }

@@ -19,7 +19,7 @@ use tidegate_sink_pagerduty::{PagerDuty, PagerDutySink};
 use tidegate_testkit::Crash;
 use tidegate_testkit::model::PagerDutyService;
 
-use self::rules::Altered;
+use self::rules::altered_sink;
 use self::service::{Accepted, ObservedService, TaggedDialect};
 use crate::common::KEY;
 use tidegate_harness::simulation::clock::SimulatedClock;
@@ -85,7 +85,7 @@ impl Guest for PagerDutyGuest {
         let service = Arc::new(self.service.clone());
         let transport = FaultyTransport { service, faults: self.faults.clone(), crash: crash.clone() };
         let sink = HttpSink::new(TaggedDialect(dialect()), transport).with_clock(self.clock);
-        let sink = Altered::new(RetryAfterChecker::new(sink, Arc::clone(&self.violations)));
+        let sink = altered_sink(RetryAfterChecker::new(sink, Arc::clone(&self.violations)));
         Integration::new(NAME, sink, Subscription::new([EventKind::Issue, EventKind::Notification]))
     }
 

@@ -10,12 +10,10 @@ mod service;
 
 use std::sync::{Arc, Mutex};
 
-use async_trait::async_trait;
 use tidegate_base::{Random, Secret};
 use tidegate_event::{Event, EventKind};
 use tidegate_http::HttpSink;
 use tidegate_router::{Integration, Subscription};
-use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
 use tidegate_sink_slack::{Paced, Slack, SlackSink};
 use tidegate_testkit::Crash;
 use tidegate_testkit::model::SlackService;
@@ -23,6 +21,7 @@ use tidegate_testkit::model::SlackService;
 use self::posts::Posts;
 use self::rules::{after, before};
 use self::service::{ObservedService, ObservedTransport};
+use tidegate_harness::simulation::altered::Altered;
 use tidegate_harness::simulation::clock::SimulatedClock;
 use tidegate_harness::simulation::faulty_transport::{FaultyTransport, NetworkFaults};
 use tidegate_harness::simulation::guest::Guest;
@@ -110,7 +109,13 @@ impl Guest for SlackGuest {
         let transport = Paced::new(ObservedTransport { transport, posts: self.posts.clone() });
         let sink = HttpSink::new(dialect(self.mode), transport).with_clock(self.clock);
         let sink = RetryAfterChecker::new(sink, Arc::clone(&self.violations));
-        let sink = ObservedSink { sink, dialect: dialect(self.mode), posts: self.posts.clone() };
+        let dialect = dialect(self.mode);
+        let posts = self.posts.clone();
+        let sink = Altered::new(sink).with_after(after).with_before(move |delivery| {
+            let message = promises::first_message(&dialect, &delivery.event);
+            posts.record_delivery(delivery, &message);
+            before(delivery);
+        });
         Integration::new(NAME, sink, Subscription::new([EventKind::Issue, EventKind::Notification]))
     }
 
@@ -149,31 +154,5 @@ impl Guest for SlackGuest {
         let checked = self.posts.check(&self.slack.all());
         let checked = checked.and_then(|()| promises::check(self.mode, &self.slack, saved, truth));
         checked.map_err(|error| format!("Slack, {:?}: {error}", self.mode))
-    }
-}
-
-/// Records the deliveries passed to the sink, and disables rules.
-struct ObservedSink {
-    sink: RetryAfterChecker<HttpSink<Slack, Paced<ObservedTransport>>>,
-    dialect: Slack,
-    posts: Posts,
-}
-
-#[async_trait]
-impl Sink for ObservedSink {
-    fn profile(&self) -> &Profile {
-        self.sink.profile()
-    }
-
-    async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
-        for delivery in batch {
-            self.posts.record_delivery(delivery, &promises::first_message(&self.dialect, &delivery.event));
-        }
-        let outcomes = self.sink.deliver(&before(batch)).await?;
-        Ok(batch.iter().zip(outcomes).map(|(delivery, outcome)| after(delivery, outcome)).collect())
-    }
-
-    async fn probe(&self) -> Result<Probe, SinkError> {
-        self.sink.probe().await
     }
 }

@@ -21,8 +21,9 @@ use tidegate_testkit::Crash;
 use tidegate_testkit::model::WebhookReceiver;
 use tidegate_testkit::server;
 
-use self::rules::Altered;
+use self::rules::{AlteredTransport, after, before};
 use crate::common::{OLD_SECRET, SECRET};
+use tidegate_harness::simulation::altered::Altered;
 use tidegate_harness::simulation::clock::SimulatedClock;
 use tidegate_harness::simulation::faulty_transport::{FaultyTransport, NetworkFaults, Service};
 use tidegate_harness::simulation::guest::Guest;
@@ -97,10 +98,11 @@ impl Guest for Receiver {
     fn integration(&mut self, crash: &Crash) -> Integration {
         let service = Arc::new(ReceiverService(self.mock.clone()));
         let transport = FaultyTransport { service, faults: self.faults.clone(), crash: crash.clone() };
-        let sink = WebhookSink::new(webhook(), Altered(transport)).with_clock(self.clock);
+        let sink = WebhookSink::new(webhook(), AlteredTransport(transport)).with_clock(self.clock);
         let sink = RetryAfterChecker::new(sink, Arc::clone(&self.violations));
+        let sink = Altered::new(sink).with_before(before).with_after(after);
         let kinds = [EventKind::Issue, EventKind::Notification, EventKind::Log];
-        Integration::new(NAME, Altered(sink), Subscription::new(kinds))
+        Integration::new(NAME, sink, Subscription::new(kinds))
     }
 
     fn step(&mut self) -> Option<String> {

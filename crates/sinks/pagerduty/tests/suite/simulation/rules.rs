@@ -3,13 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use http::{Request, Response};
 use serde_json::Value;
-use tidegate_event::{Event, EventKind};
-use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError, SinkErrorKind};
+use tidegate_event::Event;
+use tidegate_sink::{Delivery, Outcome, Sink, SinkErrorKind};
 
+use tidegate_harness::simulation::altered::Altered;
 use tidegate_harness::simulation::disabled_rules::{
     assert_rules_needed, disabled, dropped, is_disabled, not_applied, without_wait,
 };
@@ -72,53 +72,22 @@ fn after(outcome: Outcome) -> Outcome {
     }
 }
 
-/// A sink with a rule disabled. It also accepts notifications, and probes PagerDuty instead of sending them: a router resumes
-/// a paused integration with a waiting event, and the last one in each schedule is a notification.
-pub(super) struct Altered<S> {
-    sink: Arc<S>,
-    profile: Profile,
+/// Returns `sink` without the disabled rule.
+pub(super) fn altered_sink<S: Sink + 'static>(sink: S) -> Altered<Arc<S>> {
+    let sink = Arc::new(sink);
+    let altered = Altered::new(Arc::clone(&sink)).with_probes_for_notifications();
+    altered.with_after(move |delivery, outcome| {
+        if is_disabled(Rule::OnlyTheLane) && matches!(outcome, Outcome::Failed(_)) {
+            tokio::spawn(retry_later(Arc::clone(&sink), delivery.clone()));
+        }
+        after(outcome)
+    })
 }
 
-impl<S: Sink + 'static> Altered<S> {
-    pub(super) fn new(sink: S) -> Self {
-        let profile = sink.profile().clone().with_kinds([EventKind::Issue, EventKind::Notification].into());
-        Self { sink: Arc::new(sink), profile }
-    }
-
-    async fn deliver_or_probe(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
-        if batch.iter().all(|delivery| delivery.event.kind() == EventKind::Issue) {
-            return self.sink.deliver(batch).await;
-        }
-        self.sink.probe().await.map(|_| vec![Outcome::Accepted(None)])
-    }
-
-    /// Sends the batch again after 20 s, whatever the lane sends meanwhile.
-    fn retry_later(&self, batch: &[Delivery]) {
-        let (sink, batch) = (Arc::clone(&self.sink), batch.to_vec());
-        tokio::spawn(async move {
-            tokio::time::sleep(Duration::from_secs(20)).await;
-            let _ = sink.deliver(&batch).await;
-        });
-    }
-}
-
-#[async_trait]
-impl<S: Sink + 'static> Sink for Altered<S> {
-    fn profile(&self) -> &Profile {
-        &self.profile
-    }
-
-    async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
-        let outcomes = self.deliver_or_probe(batch).await?;
-        if is_disabled(Rule::OnlyTheLane) && outcomes.iter().any(|outcome| matches!(outcome, Outcome::Failed(_))) {
-            self.retry_later(batch);
-        }
-        Ok(outcomes.into_iter().map(after).collect())
-    }
-
-    async fn probe(&self) -> Result<Probe, SinkError> {
-        self.sink.probe().await
-    }
+/// Sends a delivery again after 20 s, even if the lane has sent newer ones.
+async fn retry_later(sink: impl Sink, delivery: Delivery) {
+    tokio::time::sleep(Duration::from_secs(20)).await;
+    let _ = sink.deliver(&[delivery]).await;
 }
 
 assert_rules_needed! {

@@ -23,18 +23,14 @@ pub(crate) enum Rule {
     Once,
 }
 
-/// Changes the deliveries before they reach the sink.
-pub(super) fn before(batch: &[Delivery]) -> Vec<Delivery> {
-    let mut batch = batch.to_vec();
-    for delivery in &mut batch {
-        if is_disabled(Rule::Search) {
-            delivery.maybe_applied = false;
-        }
-        if is_disabled(Rule::Edit) {
-            delivery.prior = None;
-        }
+/// Changes a delivery before it reaches the sink.
+pub(super) fn before(delivery: &mut Delivery) {
+    if is_disabled(Rule::Search) {
+        delivery.maybe_applied = false;
     }
-    batch
+    if is_disabled(Rule::Edit) {
+        delivery.prior = None;
+    }
 }
 
 /// Changes an outcome before it reaches the lane.

@@ -9,7 +9,7 @@ use http::{HeaderValue, Request, Response};
 use standardwebhooks::Webhook;
 use tidegate_http::{Transport, TransportError};
 use tidegate_sink::SinkErrorKind::Unauthorized;
-use tidegate_sink::{Delivery, Outcome, Probe, Profile, Receipt, Sink, SinkError};
+use tidegate_sink::{Delivery, Outcome, Receipt};
 
 use crate::common::SECRET;
 use tidegate_harness::simulation::disabled_rules::{assert_rules_needed, disabled, dropped, is_disabled, without_wait};
@@ -35,11 +35,11 @@ thread_local! {
     static ATTEMPTS: Cell<u64> = const { Cell::new(0) };
 }
 
-/// A sink or transport with a rule disabled.
-pub(crate) struct Altered<T>(pub(crate) T);
+/// A transport with a rule disabled.
+pub(crate) struct AlteredTransport<T>(pub(crate) T);
 
 #[async_trait]
-impl<T: Transport> Transport for Altered<T> {
+impl<T: Transport> Transport for AlteredTransport<T> {
     async fn send(&self, mut request: Request<Bytes>) -> Result<Response<Bytes>, TransportError> {
         let text = |request: &Request<Bytes>, name: &str| request.headers()[name].to_str().expect("text").to_owned();
         if is_disabled(Rule::SameId) {
@@ -62,29 +62,15 @@ impl<T: Transport> Transport for Altered<T> {
     }
 }
 
-#[async_trait]
-impl<S: Sink> Sink for Altered<S> {
-    fn profile(&self) -> &Profile {
-        self.0.profile()
-    }
-
-    async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
-        let mut batch = batch.to_vec();
-        if is_disabled(Rule::Opened) {
-            for delivery in &mut batch {
-                delivery.prior = Receipt::new(&serde_json::json!({ "told": true })).ok();
-            }
-        }
-        Ok(self.0.deliver(&batch).await?.into_iter().map(after).collect())
-    }
-
-    async fn probe(&self) -> Result<Probe, SinkError> {
-        self.0.probe().await
+/// Changes a delivery before it reaches the sink.
+pub(super) fn before(delivery: &mut Delivery) {
+    if is_disabled(Rule::Opened) {
+        delivery.prior = Receipt::new(&serde_json::json!({ "told": true })).ok();
     }
 }
 
 /// Changes an outcome before it reaches the lane.
-fn after(outcome: Outcome) -> Outcome {
+pub(super) fn after(_: &Delivery, outcome: Outcome) -> Outcome {
     match (disabled(), outcome) {
         (Some(Rule::RetryAfter), outcome) => without_wait(outcome),
         (Some(Rule::Pause), outcome) => dropped(outcome, Unauthorized),
