@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use tidegate_harness::protobuf::select;
 use tidegate_testkit::server::{self, Server};
 
 use crate::common::site::Site;
@@ -80,30 +81,6 @@ fn stored_name(metric: &[u8]) -> String {
 
 fn text(message: &[u8], path: &[usize]) -> String {
     String::from_utf8(select(message, path).concat()).expect("UTF-8")
-}
-
-/// Returns the values at a path of field numbers.
-fn select<'a>(mut message: &'a [u8], path: &[usize]) -> Vec<&'a [u8]> {
-    let Some((field, path)) = path.split_first() else { return vec![message] };
-    let mut found = Vec::new();
-    while !message.is_empty() {
-        let tag = varint(&mut message);
-        let length = match tag & 7 {
-            0 => 1,
-            1 => 8,
-            _ => varint(&mut message),
-        };
-        let value = message.split_off(..length).expect("a whole field");
-        if tag >> 3 == *field {
-            found.extend(select(value, path));
-        }
-    }
-    found
-}
-
-fn varint(bytes: &mut &[u8]) -> usize {
-    let byte = usize::from(*bytes.split_off_first().expect("a number"));
-    if byte < 0x80 { byte } else { (byte - 0x80) | (varint(bytes) << 7) }
 }
 
 /// Returns the series that arrive for a page. `source` ends with the key of its addresses.

@@ -9,6 +9,7 @@ pub mod lossy;
 #[cfg(unix)]
 pub mod postgres;
 pub mod process;
+pub mod protobuf;
 pub mod quick;
 pub mod recorded;
 pub mod simulation;

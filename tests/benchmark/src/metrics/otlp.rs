@@ -1,5 +1,7 @@
 //! The requests of OTLP.
 
+use tidegate_harness::protobuf::fields;
+
 use super::collector::{Destination, Received};
 use crate::http::{Message, Response, response};
 
@@ -24,29 +26,4 @@ fn receive(request: &Message, received: &mut Received) -> Response {
         }
     }
     response(200, "application/x-protobuf", "")
-}
-
-/// Returns the nested messages in one field of a protobuf message.
-fn fields(mut message: &[u8], number: usize) -> impl Iterator<Item = &[u8]> {
-    std::iter::from_fn(move || {
-        loop {
-            let tag = varint(&mut message)?;
-            let length = match tag & 7 {
-                0 => varint(&mut message).map(|_| 0)?,
-                1 => 8,
-                2 => varint(&mut message)?,
-                _ => 4,
-            };
-            let value = message.split_off(..length)?;
-            if tag >> 3 == number {
-                return Some(value);
-            }
-        }
-    })
-}
-
-fn varint(bytes: &mut &[u8]) -> Option<usize> {
-    let last = bytes.iter().position(|byte| *byte < 0x80)?;
-    let digits = bytes.split_off(..=last)?;
-    Some(digits.iter().rev().fold(0, |value, digit| value << 7 | usize::from(digit & 0x7f)))
 }

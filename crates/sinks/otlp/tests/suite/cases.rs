@@ -2,13 +2,14 @@
 
 use tidegate_base::Secret;
 use tidegate_event::{Event, EventKind};
+use tidegate_harness::protobuf::select;
 use tidegate_sink::{Outcome, Sink, SinkErrorKind};
 use tidegate_sink_otlp::OtlpConfig;
 use tidegate_testkit::acceptance::{Log, serve};
 use tidegate_testkit::sample;
 use tidegate_testkit::server::{Fault, text};
 
-use crate::mock::{Collector, protobuf, select};
+use crate::mock::{Collector, protobuf};
 use crate::{config, sink};
 
 fn lines(count: u32) -> Vec<Event> {

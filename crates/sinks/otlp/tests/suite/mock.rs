@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use bytes::Bytes;
 use http::{Request, Response};
 use tidegate_event::{Event, IssueEvent};
+use tidegate_harness::protobuf::select;
 use tidegate_testkit::acceptance::{HttpMock, Mock};
 use tidegate_testkit::conformance::Shown;
 use tidegate_testkit::server::text;
@@ -85,28 +86,4 @@ pub(crate) fn protobuf(status: u16, body: &'static [u8]) -> Response<Bytes> {
 fn has_attribute(record: &[u8], name: &str, value: &str) -> bool {
     let is_match = |pair| select(pair, &[1]) == [name.as_bytes()] && select(pair, &[2, 1]) == [value.as_bytes()];
     select(record, &[6]).into_iter().any(is_match)
-}
-
-/// Returns the texts or messages at a path of field numbers.
-pub(crate) fn select<'a>(mut message: &'a [u8], path: &[usize]) -> Vec<&'a [u8]> {
-    let Some((field, path)) = path.split_first() else { return vec![message] };
-    let mut found = Vec::new();
-    while !message.is_empty() {
-        let tag = varint(&mut message);
-        let length = match tag & 7 {
-            0 => message.iter().position(|byte| *byte < 0x80).expect("a number") + 1,
-            1 => 8,
-            _ => varint(&mut message),
-        };
-        let value = message.split_off(..length).expect("a whole field");
-        if tag == field << 3 | 2 {
-            found.extend(select(value, path));
-        }
-    }
-    found
-}
-
-fn varint(bytes: &mut &[u8]) -> usize {
-    let byte = usize::from(*bytes.split_off_first().expect("a number"));
-    if byte < 0x80 { byte } else { (byte - 0x80) | (varint(bytes) << 7) }
 }
