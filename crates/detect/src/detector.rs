@@ -9,7 +9,31 @@ use crate::{BlindSpot, Inputs, PendingIssue, RuleStatus};
 ///
 /// A detector has no clock and does no input or output: the time comes with the signals and with
 /// [`tick`](Detector::tick). It emits a finding when its result or the measured values change. At startup it receives
-/// the open issues of its kind as issue events.
+/// the open issues of its kind as issue events. The [overview](crate) has an example with a test.
+///
+/// | [`Signal`] | meaning |
+/// |---|---|
+/// | `Event` | a log record, metric sample or notification; at the start also each open issue of the detector's kind |
+/// | `Views` | the state of a cluster as seen by each of its nodes |
+/// | `Gap` | a measurement failed, so the state of the resource is unknown |
+/// | `Retired`, `Restored` | the resource was removed on purpose, or added again |
+///
+/// | [`Condition`] | effect |
+/// |---|---|
+/// | `Met(details)` | opens or updates the issue |
+/// | `Cleared { cause, .. }` | closes the issue, if it is open |
+/// | `Unknown { why }` | marks an open issue as stale |
+///
+/// Repeated findings update the texts of an open issue at most every five minutes. A repeated notification arrives once.
+///
+/// # Rules
+/// - **Missing data never closes an issue.** Close it after a measurement that proves the recovery.
+/// - Compare times of signals only with each other. `tick` gets the time of this machine, and other clocks differ.
+/// - If the detector tracks its open issues, restore them from the issue events at the start; otherwise they never close.
+/// - If an issue takes time to open, implement [`save_progress`](Self::save_progress) and
+///   [`restore_progress`](Self::restore_progress), or a program that restarts often never alerts.
+/// - Name your metrics and logs in [`inputs`](Self::inputs), so that the router skips the detector for all others.
+/// - Limit the memory for input that can grow.
 pub trait Detector: Send {
     /// Returns the kind of issue, such as `disk-usage`. There can be one detector for each kind.
     fn kind(&self) -> &str;

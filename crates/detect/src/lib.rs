@@ -1,10 +1,50 @@
-//! Detectors find problems in measurements; the ledger turns their findings into issues.
+//! The [`Detector`] trait, which finds problems in tidegate's signals, and the standard detectors.
 //!
-//! A [`Detector`] processes the [`Signal`](tidegate_event::Signal)s of the sources and reports for each issue whether
-//! the problem exists, does not exist, or is unknown ([`Condition`]). The [`Ledger`] opens, updates and closes the
-//! issues, and emits [`IssueEvent`](tidegate_event::IssueEvent)s. Both have no clock and do no input or output, so
-//! tests can script any schedule.
+//! A detector reads metrics, logs and notifications, and reports for each issue whether the problem exists, does not
+//! exist, or is unknown. The router opens, updates and closes the issues. A detector has no clock and does no I/O, so its
+//! tests never wait.
 //!
+//! # Write a detector
+//! Implement [`Detector`], whose page has the rules, and pass it to `RouterBuilder::with_detector`. The example imports
+//! from the crate `tidegate`, which has this library as `tidegate::detect`.
+//!
+//! ```
+//! # mod tidegate { pub use {chrono, tidegate_detect as detect, tidegate_event::{Event, IssueKey, Notification, Severity, Signal}}; }
+//! use tidegate::chrono::{DateTime, Utc};
+//! use tidegate::detect::{Condition, Detector, Finding, IssueDetails};
+//! use tidegate::{Event, IssueKey, Notification, Severity, Signal};
+//!
+//! /// Opens an issue when a backup fails, and closes it when one succeeds.
+//! struct Backups;
+//!
+//! impl Detector for Backups {
+//!     fn kind(&self) -> &str {
+//!         "backups-fail"
+//!     }
+//!
+//!     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
+//!         let Signal::Event(Event::Notification(backup)) = signal else { return };
+//!         let condition = match &*backup.kind {
+//!             "backup-failed" => Condition::Met(IssueDetails::new(Severity::Error, "Backups fail").with_cause(&backup.message)),
+//!             "backup-succeeded" => Condition::cleared(&backup.message),
+//!             _ => return,
+//!         };
+//!         findings.push(Finding::new(IssueKey::new(self.kind(), backup.resource.clone()), condition, backup.at));
+//!     }
+//!
+//!     fn tick(&mut self, _now: DateTime<Utc>, _findings: &mut Vec<Finding>) {}
+//! }
+//!
+//! // The test passes signals and compares findings.
+//! let failed = Notification::new("backup-7", "backup-failed", "The disk is full.", DateTime::UNIX_EPOCH);
+//! let mut findings = Vec::new();
+//! Backups.observe(&failed.into(), &mut findings);
+//! assert!(matches!(findings[0].condition, Condition::Met(_)));
+//! ```
+//!
+//! For a metric with a limit, [`Threshold::builder`] is better: it handles durations, missing data and restarts.
+//!
+//! # Standard detectors
 //! [`standard`] returns the standard detectors:
 //! - [`Threshold`]s, such as [core load](Threshold::core_load), [disk usage](Threshold::disk_usage) and [memory
 //!   usage](Threshold::memory_usage), with separate limits for opening and closing. [`Ratios`] exports these three values
@@ -14,41 +54,12 @@
 //!
 //! Two more read the logs of KurrentDB: [`ScavengeFailed`] and [`NodeFatal`].
 //!
-//! ```
-//! use chrono::{TimeDelta, TimeZone, Utc};
-//! use tidegate_base::Random;
-//! use tidegate_detect::{Detector, Ledger, Threshold};
-//! use tidegate_event::{IssueState, Resource, Sample, Signal};
-//!
-//! let mut detector = Threshold::memory_usage().with_close(tidegate_detect::Rule::at_once(0.90)).build()?;
-//! let mut ledger = Ledger::new(Random::seeded(7));
-//! let node = Resource::new().with_node("10.0.0.2:2113");
-//! let start = Utc.with_ymd_and_hms(2026, 11, 24, 3, 0, 0).unwrap();
-//!
-//! let mut events = Vec::new();
-//! for (seconds, used) in [(0, 12e9), (10, 15e9), (20, 11e9)] {
-//!     let at = start + TimeDelta::seconds(seconds);
-//!     let mut findings = Vec::new();
-//!     for (name, value) in [("system.memory.total", 16e9), ("system.memory.used", used)] {
-//!         let sample = Sample::new(name, node.clone(), value, "By", at)?;
-//!         detector.observe(&Signal::from(sample), &mut findings);
-//!     }
-//!     events.extend(findings.into_iter().filter_map(|finding| ledger.apply(finding)));
-//! }
-//! let (opened, closed) = (&events[0], &events[1]);
-//! assert_eq!(opened.cause, "14.0 GiB of 14.9 GiB used (93.8 %, limit 90 %).");
-//! assert_eq!((closed.state, closed.episode), (IssueState::Closed, opened.episode));
-//! # Ok::<(), Box<dyn std::error::Error>>(())
-//! ```
+//! Without a router, a [`Ledger`] turns findings into [`IssueEvent`](tidegate_event::IssueEvent)s.
 //!
 //! # Missing data
 //! An issue never closes because of missing data. After a while without measurements its state is
 //! [unknown](Condition::Unknown), and the issue is marked as stale. The issue of a deleted subject, such as a
 //! projection or a volume, closes when its source lists the subjects without it.
-//!
-//! # Your own detector
-//! To compare a metric with a limit, use [`Threshold::builder`] with a [`Measure`], and a [`Wording`] for custom alert
-//! texts. For anything else, implement [`Detector`].
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod clock;

@@ -1,63 +1,135 @@
-//! Building blocks for tidegate sinks that deliver over HTTP.
+//! The HTTP client for tidegate sinks.
 //!
-//! A [`Dialect`] implements the protocol of one service: from the responses so far it computes the next request, or the
-//! outcome of the delivery. A [`Transport`] sends a request. [`HttpSink`] combines the two into a
-//! [`Sink`](tidegate_sink::Sink) and reports after each failure whether the service may have applied the delivery. A
-//! dialect does no I/O, so its tests are tables of recorded responses.
+//! [`Call`] builds a request, [`HttpTransport`] sends it, and [`judge`] converts the status of the response to an outcome.
+//! Their errors hold no secrets, and show the router whether the service may have applied the request.
+//!
+//! # Write and test a sink
+//! Implement [`Sink`](tidegate_sink::Sink); its page has the rules. This sink shows each issue as a card on a board. A
+//! repeated `PUT` does no harm, so it needs no receipts; [the sink overview](tidegate_sink) has an example with them.
+//!
+//! The example needs the crate `tidegate` with the feature `http`. Its test needs `tidegate-testkit` with the feature
+//! `acceptance`, and `tokio`.
 //!
 //! ```
-//! use bytes::Bytes;
-//! use chrono::{DateTime, Utc};
-//! use http::Response;
-//! use serde_json::json;
-//! use tidegate_base::Secret;
-//! use tidegate_http::{Call, Dialect, HttpSink, HttpTransport, ProbeStep, Step, judge, reveal};
-//! use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
+//! # mod tidegate {
+//! #     pub use {async_trait::async_trait, serde_json, tidegate_base as base, tidegate_event as event};
+//! #     pub use {tidegate_http as http, tidegate_sink as sink};
+//! # }
+//! use tidegate::async_trait;
+//! use tidegate::base::{Clock, Secret, SystemClock};
+//! use tidegate::event::{Event, EventKind, text};
+//! use tidegate::http::{Call, HttpTransport, Method, Transport, TransportError, judge, reveal};
+//! use tidegate::serde_json::json;
+//! use tidegate::sink::{Delivery, Outcome, Probe, Profile, Reason, Sink, SinkError, SinkErrorKind};
 //!
-//! /// Posts the kind of each event to a help desk.
-//! struct Desk {
+//! #[derive(Debug)]
+//! struct BoardSink {
 //!     profile: Profile,
-//!     endpoint: String,
+//!     transport: HttpTransport,
+//!     url: String,
 //!     token: Secret,
 //! }
 //!
-//! impl Dialect for Desk {
+//! impl BoardSink {
+//!     fn new(url: &str, token: Secret) -> Result<Self, TransportError> {
+//!         let profile = Profile::new(format!("board {url}")).with_kinds([EventKind::Issue].into()).with_deduplication();
+//!         Ok(Self { profile, transport: HttpTransport::new()?, url: url.to_owned(), token })
+//!     }
+//!
+//!     async fn send(&self, call: Call) -> Result<Outcome, SinkError> {
+//!         let token = reveal(&self.token, "the token of the board")?;
+//!         let response = self.transport.send(call.with_bearer(&token).build()?).await?;
+//!         // `judge` returns `None` for a 2xx. To return a receipt, parse `response.body()` then.
+//!         Ok(judge("the board", &response, &[&token], SystemClock::new().now()).unwrap_or(Outcome::Accepted(None)))
+//!     }
+//! }
+//!
+//! #[async_trait]
+//! impl Sink for BoardSink {
 //!     fn profile(&self) -> &Profile {
 //!         &self.profile
 //!     }
 //!
-//!     fn step(&self, delivery: &Delivery, responses: &[Response<Bytes>], now: DateTime<Utc>) -> Result<Step, SinkError> {
-//!         let token = reveal(&self.token, "the desk's token")?;
-//!         let Some(response) = responses.first() else {
-//!             let body = json!({ "id": delivery.id, "text": delivery.event.kind().to_string() });
-//!             let call = Call::post(&self.endpoint, "/messages").with_bearer(&token).with_json(&body);
-//!             return Ok(Step::send(call.build()?));
-//!         };
-//!         Ok(Step::Done(judge("the desk", response, &[&token], now).unwrap_or(Outcome::Accepted(None))))
+//!     async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
+//!         let mut outcomes = Vec::new();
+//!         for delivery in batch {
+//!             let Event::Issue(issue) = &*delivery.event else {
+//!                 outcomes.push(Outcome::Rejected(Reason::new("the board shows issues only")));
+//!                 continue;
+//!             };
+//!             let card = json!({ "open": !issue.is_closed(), "title": text::line(&issue.summary, 200) });
+//!             let call = Call::new(Method::PUT, &self.url, &format!("/cards/{}", issue.episode)).with_json(&card);
+//!             outcomes.push(self.send(call).await.unwrap_or_else(Outcome::Failed));
+//!         }
+//!         Ok(outcomes)
 //!     }
 //!
-//!     fn probe(&self, _: &[Response<Bytes>], _: DateTime<Utc>) -> Result<ProbeStep, SinkError> {
-//!         Ok(ProbeStep::Done(Probe::new().with_unproven("the desk accepts messages")))
+//!     async fn probe(&self) -> Result<Probe, SinkError> {
+//!         match self.send(Call::get(&self.url, "/cards")).await? {
+//!             Outcome::Accepted(_) => Ok(Probe::new().with_proven("the board accepts the token")),
+//!             Outcome::Failed(error) => Err(error),
+//!             _ => Err(SinkError::new(SinkErrorKind::Misconfigured, "cannot list the cards; check the URL")),
+//!         }
 //!     }
 //! }
 //!
-//! let desk = Desk {
-//!     profile: Profile::new("desk"),
-//!     endpoint: "https://desk.example/api".into(),
-//!     token: Secret::literal("t0ken"),
-//! };
-//! let sink = HttpSink::new(desk, HttpTransport::new()?);
-//! assert_eq!(&**sink.profile().destination(), "desk");
-//! # Ok::<(), tidegate_http::TransportError>(())
+//! // The test.
+//! use std::collections::HashMap;
+//! use std::sync::{Arc, Mutex};
+//!
+//! use tidegate::event::IssueEvent;
+//! use tidegate::http::{Bytes, Request, Response};
+//! use tidegate::serde_json::{Value, from_slice};
+//! use tidegate_testkit::acceptance::{HttpMock, Mock, SinkTests};
+//! use tidegate_testkit::conformance::Shown;
+//!
+//! /// The cards by path. Clones share them.
+//! #[derive(Clone, Default)]
+//! struct MockBoard(Arc<Mutex<HashMap<String, Value>>>);
+//!
+//! impl HttpMock for MockBoard {
+//!     fn respond(&self, request: &Request<Bytes>) -> Response<Bytes> {
+//!         if request.method() == Method::PUT {
+//!             self.0.lock().unwrap().insert(request.uri().path().to_owned(), from_slice(request.body()).unwrap());
+//!         }
+//!         tidegate_testkit::server::text(200, "ok")
+//!     }
+//! }
+//!
+//! impl Mock for MockBoard {
+//!     fn violations(&self) -> Vec<String> {
+//!         Vec::new() // List the requests that break a limit of the real service here.
+//!     }
+//!
+//!     fn view(&self, issue: &IssueEvent) -> Option<Shown> {
+//!         let cards = self.0.lock().unwrap();
+//!         let card = cards.get(&format!("/cards/{}", issue.episode));
+//!         Some(Shown { open: card.is_some_and(|card| card["open"] == true), copies: card.iter().count() })
+//!     }
+//! }
+//!
+//! // In a `#[tokio::test]`:
+//! # #[tokio::main(flavor = "current_thread")]
+//! # async fn main() {
+//! SinkTests::http(MockBoard::default, |url| BoardSink::new(url, Secret::literal("s3cret")).unwrap())
+//!     .with_secrets(["s3cret"])
+//!     .run()
+//!     .await;
+//! # }
 //! ```
 //!
-//! # Helpers for dialects
-//! [`reveal`] reads a secret. [`Call`] builds requests and marks secret headers. [`judge`], [`failure`] and [`rejection`]
-//! turn a response into an outcome, an error or a reason. [`retry_after`], [`date`], [`excerpt`] and [`masked`] read its
-//! parts. [`HttpTransport`] is the network client; its page lists the defaults for timeouts, sizes, redirects, proxies and
-//! certificates.
+//! A [`Dialect`] in an [`HttpSink`] is better if one delivery needs several requests that change something.
+//!
+//! # Responses
+//! [`Verdict`] lists how [`judge`] reads each status. Handle the exceptions of your service first, such as a 404 for a
+//! deleted ticket, or an error in the body of a 200. [`failure`] and [`rejection`] create the error or the reason, and
+//! [`retry_after`], [`date`], [`excerpt`] and [`masked`] read the parts of a response. Report a 2xx whose body you cannot
+//! parse as `Unconfirmed`.
+//!
+//! [`HttpTransport`] lists the defaults for timeouts, sizes, redirects, proxies and certificates.
 //!
 //! # Failures
+//! The operator `?` converts a [`TransportError`] to a `SinkError` of the right kind:
 //!
 //! | failure | [`TransportErrorKind`] | [`SinkErrorKind`](tidegate_sink::SinkErrorKind) |
 //! |---|---|---|
@@ -67,7 +139,9 @@
 //! | connection closed or reset after it was established, incomplete or invalid response | `Interrupted` | `Unconfirmed` |
 //! | no complete response in time | `TimedOut` | `Unconfirmed` |
 //! | a 2xx response over 64 KiB | `TooLarge` | `Unconfirmed` |
-//! | any of these after a request that may have been applied | | `Unconfirmed` |
+//!
+//! If an earlier request of the same delivery may have been applied, report each failure as `Unconfirmed`. [`HttpSink`] does
+//! that for a dialect.
 //!
 //! A request with an [`OptionalBody`] does not fail because of the body of a 2xx.
 //!

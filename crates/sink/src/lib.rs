@@ -1,44 +1,87 @@
-//! The [`Sink`] trait, which every tidegate sink implements.
+//! The [`Sink`] trait, which delivers tidegate's events to a service.
 //!
-//! A sink delivers a batch of [`Delivery`]s and returns an [`Outcome`] for each. It keeps no state between calls: data
-//! that it needs to update an issue later, such as the id of a Slack message, is returned as a [`Receipt`] and passed
-//! back as [`Delivery::prior`]. The router does everything else: it batches, paces and retries.
+//! A sink sends a batch of events and returns an outcome for each. The router does the rest: it stores events, keeps their
+//! order, retries, limits the rate, and pauses while the service is unavailable.
+//!
+//! # Write a sink
+//! Implement [`Sink`]; its page has the rules. For an HTTP API, start from the complete sink and test in `tidegate::http`
+//! (feature `http`). The examples import from the crate `tidegate`, which has this library as `tidegate::sink`.
+//!
+//! This sink keeps one ticket for each occurrence of an issue. `Desk` is your client for the service:
 //!
 //! ```
-//! use async_trait::async_trait;
-//! use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
+//! # mod tidegate { pub use {async_trait::async_trait, tidegate_event::*, tidegate_sink as sink}; }
+//! use tidegate::sink::{Delivery, Outcome, Probe, Profile, Reason, Receipt, Sink, SinkError};
+//! use tidegate::{Event, EventKind, async_trait};
+//! # #[derive(Debug)]
+//! # struct Desk;
+//! # impl Desk {
+//! #     async fn find(&self, _: &str) -> Result<Option<u64>, SinkError> { Ok(None) }
+//! #     async fn create(&self, _: &str, _: &str, _: bool) -> Result<u64, SinkError> { Ok(1) }
+//! #     async fn update(&self, _: u64, _: &str, _: bool) -> Result<(), SinkError> { Ok(()) }
+//! # }
 //!
-//! /// Prints the kind of each event.
-//! struct Kinds {
+//! #[derive(Debug)]
+//! struct Tickets {
 //!     profile: Profile,
+//!     desk: Desk,
+//! }
+//!
+//! impl Tickets {
+//!     async fn save(&self, delivery: &Delivery) -> Result<Outcome, SinkError> {
+//!         let Event::Issue(issue) = &*delivery.event else {
+//!             return Ok(Outcome::Rejected(Reason::new("only issues become tickets")));
+//!         };
+//!         let reference = issue.episode.to_string();
+//!         let mut id: Option<u64> = delivery.prior.as_ref().and_then(|receipt| receipt.read().ok());
+//!         if id.is_none() && delivery.maybe_applied {
+//!             // An attempt without a response may have created the ticket.
+//!             id = self.desk.find(&reference).await?;
+//!         }
+//!         let id = match id {
+//!             Some(id) => self.desk.update(id, &issue.summary, issue.is_closed()).await.map(|()| id)?,
+//!             None => self.desk.create(&reference, &issue.summary, issue.is_closed()).await?,
+//!         };
+//!         Ok(Outcome::Accepted(Receipt::new(&id).ok()))
+//!     }
 //! }
 //!
 //! #[async_trait]
-//! impl Sink for Kinds {
+//! impl Sink for Tickets {
 //!     fn profile(&self) -> &Profile {
 //!         &self.profile
 //!     }
 //!
 //!     async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
-//!         Ok(batch
-//!             .iter()
-//!             .map(|delivery| {
-//!                 println!("{}", delivery.event.kind());
-//!                 Outcome::Accepted(None)
-//!             })
-//!             .collect())
+//!         let mut outcomes = Vec::new();
+//!         for delivery in batch {
+//!             outcomes.push(self.save(delivery).await.unwrap_or_else(Outcome::Failed));
+//!         }
+//!         Ok(outcomes)
 //!     }
 //!
 //!     async fn probe(&self) -> Result<Probe, SinkError> {
-//!         Ok(Probe::new().with_proven("standard output is open"))
+//!         self.desk.find("probe").await?;
+//!         Ok(Probe::new().with_proven("the desk accepts the credentials"))
 //!     }
 //! }
 //!
-//! let sink = Kinds { profile: Profile::new("stdout").with_batch(100) };
-//! assert_eq!(sink.profile().batch(), 100);
+//! let sink = Tickets { profile: Profile::new("desk:ops").with_kinds([EventKind::Issue].into()), desk: Desk };
 //! ```
 //!
-//! A [`Registration`] makes a sink available in configuration files and in the agent.
+//! Pass `Integration::new("tickets", sink, Subscription::new([EventKind::Issue]))` to `RouterBuilder::with_integration`. A
+//! [`Registration`] makes the sink available in configuration files and in the agent.
+//!
+//! # Test it
+//! Add `tidegate-testkit` with the feature `acceptance` as a dev-dependency, and run its `acceptance::SinkTests` in a
+//! `#[tokio::test]`. It checks the rules of [`Sink`] against your mock of the service, with network faults, lost responses
+//! and crashes of the router. Use `SinkTests::http` for HTTP, and `SinkTests::new` for another protocol. Add `with_lookup()`
+//! if the sink searches before it creates, as this one does. The sink must implement `Debug`.
+//!
+//! # Other options
+//! - [`sink_fn`] is enough for a closure that needs no receipts, limits or probe.
+//! - `tidegate::http::Dialect` is better if one delivery needs several requests that change something.
+//! - The crate `tidegate-chat` is better for a chat: it formats, posts and edits the messages.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod delivery;

@@ -8,6 +8,14 @@ use tidegate_event::{Acknowledgement, EpisodeId, IssueKey, Name};
 use crate::{Probe, SinkError};
 
 /// Receives the responses of people from a service. See [`Sink::listener`](crate::Sink::listener).
+///
+/// [`listen`](Self::listen) connects, calls [`Responder::connected`], and passes each [`Response`] to the responder. Confirm a
+/// click to the service after the [`Reply`], and show its text to the person.
+///
+/// The router refuses a response unless its destination has that episode and it is still open. After an error or a panic, it
+/// calls `listen` again within a minute, or after the time that the service requests. After 2 minutes without a working
+/// connection, it opens the issue `listener-unavailable`. Listeners share the runtime of the sinks, so
+/// they must not block. In tests, `tidegate_testkit::TestResponder` replaces the router.
 #[async_trait]
 pub trait Listener: Send + Sync {
     /// Returns the name of the connection, without a secret. The router runs only one of the listeners with the same

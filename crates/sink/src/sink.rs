@@ -6,9 +6,70 @@ use tidegate_event::Event;
 use crate::{Delivery, FieldValues, Listener, Outcome, Probe, Profile, SinkError};
 
 /// A destination for events, such as a chat channel, an alerting service or a metrics database.
+///
+/// Implement [`profile`](Self::profile), [`deliver`](Self::deliver) and [`probe`](Self::probe), with the attribute
+/// `#[tidegate::async_trait]`. The [overview](crate) has an example, and shows how to test it.
+///
+/// # Deliveries
+/// An issue has a key, and an **episode** for each time it opens. A sink gets the open events of an episode, then one closed
+/// event, in order. It must also accept a repeated event, and the close of an episode that the service does not have.
+///
+/// A sink needs no state of its own. Two fields help to avoid duplicates:
+/// - [`Delivery::prior`] is the [`Receipt`](crate::Receipt) that the sink returned for the last event of the episode, such
+///   as a ticket ID. It has at most 4 KiB. Treat an unreadable receipt like none: an older version may have written it.
+/// - [`Delivery::maybe_applied`] means that an earlier attempt may have succeeded, although no response arrived. Search for
+///   its result before you create something. If you find it, update it: the event may be newer than that attempt.
+///
+/// If the service recognises a repeated request by an ID, ignore both and declare [`Profile::with_deduplication`].
+///
+/// Some services notify nobody when an existing alert changes. If [`Delivery::raises_severity`] returns true, send them a
+/// new one. It needs a field `severity` in your receipts.
+///
+/// # Outcomes
+/// | [`Outcome`] | meaning | the router |
+/// |---|---|---|
+/// | `Accepted(receipt)` | the service has the event | stores the receipt |
+/// | `Rejected(reason)` | the service has refused the event, also with an unknown code | tries a plain text or half of the batch, and stores a dead letter if other events pass |
+/// | `Failed(error)` | the attempt failed | retries by the kind of error |
+/// | `Untouched` | not sent | sends it again |
+///
+/// | [`SinkErrorKind`](crate::SinkErrorKind) | use it for | applied | the router |
+/// |---|---|---|---|
+/// | `Unreachable` | unknown host, refused connection | no | retries about once a second for 30 s, then after up to 30 s |
+/// | `Unconfirmed` | timeout, connection closed before the response | maybe | the same, with `maybe_applied` |
+/// | `Unavailable` | 5xx | maybe | the same, with `maybe_applied` |
+/// | `Throttled` | 429 | no | waits for the time in [`SinkError::with_retry_after`] |
+/// | `Unauthorized` | invalid credentials | no | pauses, and tries one event a minute |
+/// | `Misconfigured` | wrong address, unknown channel, untrusted certificate | no | pauses, and tries one event a minute |
+/// | `Gone` | the endpoint no longer accepts events | no | stops until the configuration changes |
+///
+/// The kind matters: if an applied request is reported as `Unreachable`, the event appears twice. If an error concerns one
+/// event only, add [`SinkError::of_item`], and the others continue.
+///
+/// An issue or a notification that may have been applied gets the quick retries only with [`Profile::with_deduplication`].
+/// Otherwise its wait doubles from 1 s to 30 s. `Policy::with_backoff` sets other limits, and turns off the quick retries.
+///
+/// # Rules
+/// - Do not block the thread, because sinks share a runtime. The router logs the name of a sink that does. Call a blocking
+///   client in `tokio::task::spawn_blocking`.
+/// - Give each request a timeout below two minutes, after which the router cancels a delivery.
+/// - Accept any text, also an empty one or 64 KiB. [`text`](tidegate_event::text) cuts it to the limit of the service.
+/// - Omit your own templates if an issue [is plain](tidegate_event::IssueEvent::is_plain).
+/// - Keep secrets out of errors, receipts, the profile and `Debug` output. A [`Secret`](tidegate_base::Secret) is never printed.
+/// - Make the address a setting, so that a proxy or a mock can replace the service.
+///
+/// # Acknowledgements and reminders
+/// A reminder and a changed acknowledgement are updates of the episode, so a sink needs no code for them. To show more, read
+/// `issue.acknowledgement()` and `issue.links()`. A pager must page again for `Notice::HigherSeverity`, unless its incident is
+/// certainly unacknowledged. A chat that edits silently can declare `Profile::with_mute_notes`, and then shows who has muted an issue.
 #[async_trait]
 pub trait Sink: Send + Sync {
     /// Returns the capabilities and limits of the sink. They never change.
+    ///
+    /// The profile has the accepted kinds of events, the size of a batch, the number of parallel calls, and the rate. For a
+    /// service that allows no bursts, use [`Rate::without_burst`](crate::Rate::without_burst). The name of the profile
+    /// identifies the destination: under a new name, all open issues are sent again. For a pager, declare
+    /// [`Keeps::Alerts`](crate::Keeps::Alerts), so that an issue that has already closed pages nobody.
     fn profile(&self) -> &Profile;
 
     /// Delivers a batch of at most [`Profile::batch`] events, of the kinds in the profile.

@@ -49,6 +49,31 @@ impl fmt::Debug for Intake {
 }
 
 /// A source of signals, such as a database cluster, a log file or the local host.
+///
+/// Implement it with the attribute `#[tidegate::async_trait]`. The [overview](crate) has an example with a test.
+///
+/// # Signals
+/// A [`Sample`](tidegate_event::Sample), a [`LogRecord`](tidegate_event::LogRecord) and a
+/// [`Notification`](tidegate_event::Notification) become a [`Signal`] with `into()`. Send [`Signal::Gap`] if one
+/// measurement fails. A source sends no issues: a detector finds them in the signals.
+///
+/// # Position
+/// | the service | each [`Intake`] needs |
+/// |---|---|
+/// | can be read from a position, like a file or a table | [`with_cursor`](Intake::with_cursor), with the position after the batch |
+/// | deletes confirmed messages, like a queue | [`with_ack`](Intake::with_ack); yield the intake, await the receiver of [`Ack::new`], then confirm |
+/// | has only current values | neither |
+///
+/// A cursor survives a restart of the program only with a durable state, such as `RouterBuilder::with_state_dir`.
+///
+/// # Rules
+/// - Wait inside the stream while there is no data, for example with `tokio::time::sleep`. The router has no poll interval,
+///   and does not reopen a stream that has ended.
+/// - Take the ID of a notification and the time of a sample from the data. After a crash, a batch can be read twice, and
+///   the router recognises repetitions by them.
+/// - Skip an invalid record, and advance the cursor. After an error, the source would start at that record again.
+/// - Give each request a timeout. The router limits only [`open`](Self::open), to one minute.
+/// - Do not block the thread; use `tokio::task::spawn_blocking`. The stream can be dropped at any await.
 #[async_trait]
 pub trait Source: Send + Sync {
     /// Returns the name of the source. It must be unique and stay the same after a restart, because the cursor is
@@ -62,7 +87,7 @@ pub trait Source: Send + Sync {
     /// source.
     ///
     /// # Errors
-    /// If the source cannot start now. The router tries again with backoff.
+    /// If the source cannot start now. The router tries again with backoff, after at most a minute.
     async fn open(&self, from: Option<Cursor>) -> Result<BoxStream<'static, Result<Intake, SourceError>>, SourceError>;
 }
 

@@ -1,35 +1,32 @@
-//! A tidegate source for events from your own program: notifications, metrics, logs and every other
-//! [`Signal`](tidegate_event::Signal).
+//! A tidegate source with a bounded queue, for events from your own program.
 //!
-//! [`Push::new`] returns the source, which you add to the router, and a [`Publisher`], which any part of the program can
-//! clone. [`Publisher::publish`] returns once the router has made the events durable.
+//! Most programs need only `Handle::publish` of the router. Use this source if the caller must not wait
+//! ([`Publisher::try_publish`]), or if the queue must outlive a router.
+//!
+//! # Example
+//! [`Push::new`] returns the source for `RouterBuilder::with_source`, and a [`Publisher`], which any part of the program can
+//! clone. [`Publisher::publish`] accepts every [`Signal`](tidegate_event::Signal), and returns once the events are durable.
+//! The example imports from the crate `tidegate`, with the feature `source-push`.
 //!
 //! ```
-//! use chrono::{TimeZone, Utc};
-//! use futures::StreamExt;
-//! use tidegate_event::Notification;
-//! use tidegate_source::Source;
-//! use tidegate_source_push::Push;
+//! # mod tidegate {
+//! #     pub use {tidegate_event::Notification, tidegate_source::Source};
+//! #     pub mod sources { pub use tidegate_source_push as push; }
+//! # }
+//! # use {futures::StreamExt, tidegate::Source};
+//! use tidegate::Notification;
+//! use tidegate::sources::push::Push;
 //!
-//! # futures::executor::block_on(async {
 //! let (source, publisher) = Push::new("deployments");
-//! # let at = Utc.with_ymd_and_hms(2026, 11, 24, 3, 0, 0).unwrap();
-//! let notification = Notification::new("deploy-118", "deployment", "Deploying version 118 to orders.", at);
-//! let publishing = publisher.publish([notification]);
+//! # let at = chrono::DateTime::UNIX_EPOCH;
+//! # let routing = async { source.open(None).await.unwrap().next().await.unwrap().unwrap().ack.complete() };
+//! # let publishing = async {
 //!
-//! // This is the router's part.
-//! let routing = async {
-//!     let mut intakes = source.open(None).await?;
-//!     let intake = intakes.next().await.expect("an intake")?;
-//!     assert_eq!(intake.signals.len(), 1);
-//!     intake.ack.complete();
-//!     Ok::<(), tidegate_source::SourceError>(())
-//! };
-//! let (published, routed) = futures::join!(publishing, routing);
-//! published?;
-//! routed?;
+//! // While a router with `source` runs:
+//! publisher.publish([Notification::new("deploy-118", "deployment", "Deploying version 118.", at)]).await?;
 //! # Ok::<(), Box<dyn std::error::Error>>(())
-//! # }).unwrap();
+//! # };
+//! # futures::executor::block_on(futures::future::join(publishing, routing)).0.unwrap();
 //! ```
 //!
 //! # Guarantees

@@ -3,17 +3,19 @@
 const GUIDE: &str = include_str!("../../../../docs/extend.md");
 
 /// The files that the guide quotes.
-const FILES: [&str; 10] = [
+const FILES: [&str; 12] = [
     include_str!("../../board.toml"),
     include_str!("../../src/lib.rs"),
-    include_str!("conformance.rs"),
     include_str!("../../../custom-agent/src/main.rs"),
     include_str!("../../../custom-detector/src/lib.rs"),
     include_str!("../../../custom-detector/src/main.rs"),
     include_str!("../../../custom-detector/tidegate.toml"),
-    include_str!("../../../custom-detector/tests/suite/detector.rs"),
-    include_str!("../../../embed/src/bin/alert.rs"),
-    include_str!("../../../embed/src/main.rs"),
+    include_str!("../../../service/src/detector.rs"),
+    include_str!("../../../service/src/lib.rs"),
+    include_str!("../../../service/src/routes.rs"),
+    include_str!("../../../service/src/sink.rs"),
+    include_str!("../../../service/src/sink/tests.rs"),
+    include_str!("../../../service/src/source.rs"),
 ];
 
 #[test]
