@@ -1,12 +1,12 @@
 //! A custom sink, and a registry with it.
 
-use async_trait::async_trait;
 use serde::Deserialize;
 use tidegate_base::Secret;
 use tidegate_config::{DurationConfig, Registry, SecretConfig};
 use tidegate_event::EventKind;
-use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
+use tidegate_sink::Profile;
 use tidegate_sink_console::{Output, Screen};
+use tidegate_testkit::model::BatchService;
 
 #[derive(Deserialize)]
 struct PagerKeys {
@@ -15,33 +15,12 @@ struct PagerKeys {
     timeout: Option<DurationConfig>,
 }
 
-/// Accepts issues and notifications. Its destination contains its settings.
-#[derive(Debug)]
-struct Pager {
-    profile: Profile,
-}
-
-#[async_trait]
-impl Sink for Pager {
-    fn profile(&self) -> &Profile {
-        &self.profile
-    }
-
-    async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
-        Ok(vec![Outcome::Accepted(None); batch.len()])
-    }
-
-    async fn probe(&self) -> Result<Probe, SinkError> {
-        Ok(Probe::new())
-    }
-}
-
 /// Returns a registry with all standard types and the sink `pager`.
 pub(crate) fn registry() -> Registry {
     with_pager(Registry::standard())
 }
 
-/// Adds the sink `pager`, and a console that prints nothing.
+/// Adds the sink `pager`, and a console that prints nothing. The pager's destination contains its settings.
 pub(crate) fn with_pager(registry: Registry) -> Registry {
     let screen = Screen::new(Output::nowhere(), Output::nowhere()).expect("a thread");
     registry.with_console(screen).with_sink("pager", |section| {
@@ -52,6 +31,7 @@ pub(crate) fn with_pager(registry: Registry) -> Registry {
         let timeout = timeout.map_or(0, |timeout| timeout.get().as_millis());
         let pin: Secret = pin.into();
         let profile = Profile::new(format!("pager:{number} {timeout} {pin:?}"));
-        Ok(Pager { profile: profile.with_kinds([EventKind::Issue, EventKind::Notification].into()) })
+        let profile = profile.with_kinds([EventKind::Issue, EventKind::Notification].into());
+        Ok(BatchService::new("pager").with_profile(profile))
     })
 }

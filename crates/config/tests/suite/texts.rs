@@ -1,37 +1,11 @@
 //! The variables that templates get from the configuration.
 
-use std::sync::mpsc::{Sender, channel};
-
-use async_trait::async_trait;
 use futures::FutureExt as _;
 use tidegate_config::{Config, Registry};
 use tidegate_event::Event;
-use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
+use tidegate_sink::Profile;
+use tidegate_testkit::model::BatchService;
 use tidegate_testkit::sample;
-
-/// Passes on the summary of each issue.
-#[derive(Debug)]
-struct Summaries(Profile, Sender<String>);
-
-#[async_trait]
-impl Sink for Summaries {
-    fn profile(&self) -> &Profile {
-        &self.0
-    }
-
-    async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
-        for delivery in batch {
-            if let Event::Issue(issue) = &*delivery.event {
-                self.1.send(issue.summary.clone()).unwrap();
-            }
-        }
-        Ok(vec![Outcome::Accepted(None); batch.len()])
-    }
-
-    async fn probe(&self) -> Result<Probe, SinkError> {
-        Ok(Probe::new())
-    }
-}
 
 #[test]
 fn templates_get_the_external_url() {
@@ -39,13 +13,15 @@ fn templates_get_the_external_url() {
         status = { listen = ":2115", external_url = "https://alerts.example/" }
         integration = [{ name = "ops", sink = "summaries", text.summary = "{{ external_url }}/page" }]
     "#;
-    let (sender, summaries) = channel();
-    let registry =
-        Registry::standard().with_sink("summaries", move |_| Ok(Summaries(Profile::new("summaries"), sender.clone())));
+    let service = BatchService::new("summaries").with_profile(Profile::new("summaries"));
+    let registered = service.clone();
+    let registry = Registry::standard().with_sink("summaries", move |_| Ok(registered.clone()));
     let plan = Config::parse("a.toml", text).unwrap().build(&registry).unwrap();
     let sink = plan.integrations()[0].integration().sink();
     sink.deliver(&[sample::delivery(sample::issue())]).now_or_never().unwrap().unwrap();
-    assert_eq!(summaries.try_recv().unwrap(), "https://alerts.example/page");
+    let items = service.items();
+    let Event::Issue(issue) = &*items[0].event else { panic!("not an issue: {items:?}") };
+    assert_eq!(issue.summary, "https://alerts.example/page");
 }
 
 #[test]

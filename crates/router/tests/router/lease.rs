@@ -7,19 +7,18 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::task::Poll;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Clock;
 use tidegate_detect::{Condition, Detector, Finding, IssueDetails};
 use tidegate_event::{IssueKey, Severity, Signal};
-use tidegate_router::{Lease, Leftover, RouterBuilder, RouterError, RouterErrorKind};
-use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
+use tidegate_router::{Integration, Lease, Leftover, RouterBuilder, RouterError, RouterErrorKind};
+use tidegate_sink::sink_fn;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
 use crate::mock_sink::MockSink;
 use crate::store_failures::publish;
-use crate::world::{Running, TokioClock, World, integration, resource, run, settle, wait};
+use crate::world::{Running, TokioClock, World, integration, issues_and_notifications, resource, run, settle, wait};
 
 pub(crate) fn for_seconds(seconds: u64) -> Lease {
     Lease::Until(Instant::now() + Duration::from_secs(seconds))
@@ -75,26 +74,18 @@ impl Detector for Silence {
     }
 }
 
-/// A sink whose calls make two requests, 5 s apart.
-#[derive(Clone)]
-struct TwoRequests(Profile, Arc<AtomicUsize>);
-
-#[async_trait]
-impl Sink for TwoRequests {
-    fn profile(&self) -> &Profile {
-        &self.0
-    }
-
-    async fn deliver(&self, _: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
-        self.1.fetch_add(1, Ordering::Relaxed);
-        wait(5).await;
-        self.1.fetch_add(1, Ordering::Relaxed);
-        Ok(vec![Outcome::Accepted(None)])
-    }
-
-    async fn probe(&self) -> Result<Probe, SinkError> {
-        Ok(Probe::new())
-    }
+/// Returns an integration whose calls make two requests, 5 s apart, and count them in `requests`.
+fn two_requests(requests: Arc<AtomicUsize>) -> Integration {
+    let sink = sink_fn("ops", move |_| {
+        let requests = Arc::clone(&requests);
+        async move {
+            requests.fetch_add(1, Ordering::Relaxed);
+            wait(5).await;
+            requests.fetch_add(1, Ordering::Relaxed);
+            Ok(())
+        }
+    });
+    Integration::new("ops", sink, issues_and_notifications())
 }
 
 #[tokio::test(start_paused = true)]
@@ -113,15 +104,15 @@ async fn deliveries_pause_without_a_valid_lease() {
 
 #[tokio::test(start_paused = true)]
 async fn running_call_makes_no_request_without_a_valid_lease() {
-    let (world, sink) = (World::new(), TwoRequests(Profile::new("ops"), Arc::default()));
+    let (world, requests) = (World::new(), Arc::new(AtomicUsize::new(0)));
     let (lease, leased) = watch::channel(for_seconds(3));
-    let router = run(world.router().with_lease(leased).with_integration(integration("ops", &sink))).await;
+    let router = run(world.router().with_lease(leased).with_integration(two_requests(Arc::clone(&requests)))).await;
     router.publish(world.level("a", 0.9)).await;
     wait(120).await;
-    assert_eq!(sink.1.load(Ordering::Relaxed), 1);
+    assert_eq!(requests.load(Ordering::Relaxed), 1);
     lease.send_replace(for_seconds(100));
     wait(60).await;
-    assert_eq!(sink.1.load(Ordering::Relaxed), 2, "the call continues, and is not repeated");
+    assert_eq!(requests.load(Ordering::Relaxed), 2, "the call continues, and is not repeated");
 }
 
 /// A clock that is an hour ahead of the monotonic one once the machine has slept.
@@ -135,18 +126,18 @@ impl Clock for SleepingClock {
 
 #[tokio::test(start_paused = true)]
 async fn lease_expires_while_the_machine_sleeps() {
-    let (world, sink, has_slept) = (World::new(), TwoRequests(Profile::new("ops"), Arc::default()), Arc::default());
+    let (world, requests, has_slept) = (World::new(), Arc::new(AtomicUsize::new(0)), Arc::default());
     let (lease, leased) = watch::channel(for_seconds(8));
     let builder = world.router().with_clock(SleepingClock(world.clock.clone(), Arc::clone(&has_slept)));
-    let router = run(builder.with_lease(leased).with_integration(integration("ops", &sink))).await;
+    let router = run(builder.with_lease(leased).with_integration(two_requests(Arc::clone(&requests)))).await;
     router.publish(world.level("a", 0.9)).await;
     has_slept.store(true, Ordering::Relaxed);
     router.publish(world.level("b", 0.9)).await;
     wait(7).await;
-    assert_eq!(sink.1.load(Ordering::Relaxed), 1, "no call starts or continues");
+    assert_eq!(requests.load(Ordering::Relaxed), 1, "no call starts or continues");
     lease.send_replace(for_seconds(100));
     wait(20).await;
-    assert_eq!(sink.1.load(Ordering::Relaxed), 4);
+    assert_eq!(requests.load(Ordering::Relaxed), 4);
 }
 
 #[tokio::test(start_paused = true)]

@@ -2,21 +2,20 @@
 
 use std::sync::{Arc, Mutex};
 
-use async_trait::async_trait;
 use chrono::{DateTime, Utc};
 use tidegate_base::Clock;
 use tidegate_detect::{Detector, NodeFatal, ScavengeFailed};
 use tidegate_event::{Event, EventKind, IssueEvent};
 use tidegate_router::{Integration, Router, RouterBuilder, Subscription};
-use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
+use tidegate_sink::{Outcome, Profile};
+use tidegate_testkit::mock::MockSink;
 use tokio::time::Instant;
 
 pub(crate) type Events = Arc<Mutex<Vec<IssueEvent>>>;
 
 /// Returns a router without sources that appends its alerts to `events`.
 pub(crate) fn router(clock: ScriptedClock, events: &Events) -> RouterBuilder {
-    let console = Console { profile: Profile::new("console").with_separate_updates(), events: Arc::clone(events) };
-    let console = Integration::new("console", console, Subscription::new([EventKind::Issue]));
+    let console = Integration::new("console", sink(Arc::clone(events)), Subscription::new([EventKind::Issue]));
     Router::builder().with_detectors(detectors()).with_integration(console).with_clock(clock)
 }
 
@@ -46,28 +45,18 @@ impl Clock for ScriptedClock {
     }
 }
 
-/// A sink that receives the same events as the console sink.
-struct Console {
-    profile: Profile,
-    events: Events,
-}
-
-#[async_trait]
-impl Sink for Console {
-    fn profile(&self) -> &Profile {
-        &self.profile
-    }
-
-    async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
+/// Returns a sink that receives the same events as the console sink.
+fn sink(events: Events) -> MockSink {
+    let mut sink = MockSink::new();
+    sink.expect_profile().return_const(Profile::new("console").with_separate_updates());
+    sink.expect_probe().never();
+    sink.expect_deliver().returning(move |batch| {
         for delivery in batch {
             if let Event::Issue(issue) = &*delivery.event {
-                self.events.lock().expect("no panic").push(IssueEvent::clone(issue));
+                events.lock().expect("no panic").push(IssueEvent::clone(issue));
             }
         }
-        Ok(batch.iter().map(|_| Outcome::Accepted(None)).collect())
-    }
-
-    async fn probe(&self) -> Result<Probe, SinkError> {
-        unreachable!("no delivery fails")
-    }
+        Ok(vec![Outcome::Accepted(None); batch.len()])
+    });
+    sink
 }

@@ -1,13 +1,12 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use async_trait::async_trait;
-use bytes::Bytes;
 use chrono::DateTime;
 use tidegate_event::Notification;
 use tidegate_router::{Handle, Router};
 use tidegate_status::{Bound, Status, StatusErrorKind};
-use tidegate_store::{Change, MemoryLog, MemoryState, Space, StateStore, StoreError, StoreErrorKind};
+use tidegate_store::{MemoryLog, MemoryState, StoreErrorKind};
+use tidegate_testkit::faults::{Effect, FaultyState, StoreFault};
 use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{oneshot, watch};
@@ -75,26 +74,6 @@ impl Server {
     }
 }
 
-/// A state whose saves can be made to fail.
-struct FailingState {
-    state: MemoryState,
-    fails: watch::Receiver<bool>,
-}
-
-#[async_trait]
-impl StateStore for FailingState {
-    async fn load(&self, space: Space, prefix: &str) -> Result<Vec<(String, Bytes)>, StoreError> {
-        self.state.load(space, prefix).await
-    }
-
-    async fn save(&self, changes: &[Change]) -> Result<(), StoreError> {
-        if *self.fails.borrow() {
-            return Err(StoreError::new(StoreErrorKind::Full, "saving a change"));
-        }
-        self.state.save(changes).await
-    }
-}
-
 #[tokio::test(start_paused = true)]
 async fn a_running_router_is_ready_and_a_stopped_one_is_live() {
     let router = router();
@@ -117,7 +96,9 @@ async fn a_running_router_is_ready_and_a_stopped_one_is_live() {
 #[tokio::test(start_paused = true)]
 async fn failing_storage_makes_the_router_unready_until_it_recovers() {
     let (set_failing, fails) = watch::channel(false);
-    let state = FailingState { state: MemoryState::new(), fails };
+    let full = StoreFault::Fail { kind: StoreErrorKind::Full, effect: Effect::Nothing };
+    let faults = move || if *fails.borrow() { full.clone() } else { StoreFault::None };
+    let state = FaultyState::new(MemoryState::new(), faults);
     let router = Router::builder().with_storage(MemoryLog::new(), state);
     let router = router.build().expect("a valid router");
     let handle = router.handle();
@@ -132,7 +113,7 @@ async fn failing_storage_makes_the_router_unready_until_it_recovers() {
         async move { handle.publish([Notification::new("n-1", "backup", "Backup completed.", at)]).await }
     });
     let body = server.wait_for(503).await;
-    assert!(body.contains("saving a change") || body.contains("does not respond"), "{body}");
+    assert!(body.contains("an injected fault of a save") || body.contains("does not respond"), "{body}");
 
     set_failing.send_replace(false);
     publishing.await.expect("no panic").expect("published after the recovery");

@@ -1,40 +1,25 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use tidegate_base::{Clock, SystemClock};
 use tidegate_detect::Threshold;
 use tidegate_event::{Event, EventKind, Notification, Resource, Sample, Signal};
 use tidegate_exposition::{Format, Kind, Samples};
 use tidegate_router::{Integration, Router, Subscription};
-use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, Sink, SinkError};
+use tidegate_sink::{Delivery, Sink, sink_fn};
+use tidegate_testkit::faults::{Fault, FaultySink};
 use tokio::time::{sleep, timeout};
 
 use crate::client::TIMEOUT;
 use crate::health::Server;
 
-/// Rejects the notification `bad`.
-struct Service(Profile);
-
-#[async_trait]
-impl Sink for Service {
-    fn profile(&self) -> &Profile {
-        &self.0
-    }
-
-    async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
-        let outcome = |delivery: &Delivery| match &*delivery.event {
-            Event::Notification(notification) if *notification.id == *"bad" => {
-                Outcome::Rejected(Reason::new("invalid"))
-            }
-            _ => Outcome::Accepted(None),
-        };
-        Ok(batch.iter().map(outcome).collect())
-    }
-
-    async fn probe(&self) -> Result<Probe, SinkError> {
-        Ok(Probe::new())
-    }
+/// Returns a sink that rejects the notification `bad`.
+fn service() -> impl Sink {
+    let sink = sink_fn("service", |_| async { Ok(()) });
+    FaultySink::new(sink, |batch: &[Delivery]| match &*batch[0].event {
+        Event::Notification(notification) if *notification.id == *"bad" => Fault::Reject,
+        _ => Fault::None,
+    })
 }
 
 /// Parses the metrics. The keys are names with the values of all labels.
@@ -52,7 +37,7 @@ fn parse(body: &str) -> BTreeMap<String, f64> {
 #[tokio::test]
 async fn metrics_describe_issues_and_deliveries() {
     let kinds = [EventKind::Issue, EventKind::Notification];
-    let integration = Integration::new("ops", Service(Profile::new("service")), Subscription::new(kinds));
+    let integration = Integration::new("ops", service(), Subscription::new(kinds));
     let detector = Threshold::memory_usage().build().expect("valid");
     let router = Router::builder().with_detector(detector).with_integration(integration).build().expect("valid");
     let (handle, server) = (router.handle(), Server::start(router.handle()).await);

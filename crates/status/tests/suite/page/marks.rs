@@ -2,36 +2,20 @@
 
 use std::time::Duration;
 
-use async_trait::async_trait;
 use tidegate_event::{Event, EventKind};
 use tidegate_router::{Integration, RouteSettings, Subscription};
-use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, Sink, SinkError};
+use tidegate_sink::{Delivery, Sink};
+use tidegate_testkit::faults::{Fault, FaultySink};
 
 use super::list::fire;
-use super::site::Site;
+use super::site::{Site, accepting};
 
-/// Rejects the events that name `host-002`, and their plain texts.
-struct Chat(Profile);
-
-#[async_trait]
-impl Sink for Chat {
-    fn profile(&self) -> &Profile {
-        &self.0
-    }
-
-    async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
-        let outcome = |delivery: &Delivery| match &*delivery.event {
-            Event::Issue(issue) if format!("{issue:?}").contains("host-002") || issue.is_plain() => {
-                Outcome::Rejected(Reason::new("invalid"))
-            }
-            _ => Outcome::Accepted(None),
-        };
-        Ok(batch.iter().map(outcome).collect())
-    }
-
-    async fn probe(&self) -> Result<Probe, SinkError> {
-        Ok(Probe::new())
-    }
+/// Returns a sink that rejects the events that name `host-002`, and their plain texts.
+fn chat() -> impl Sink {
+    FaultySink::new(accepting("chat"), |batch: &[Delivery]| match &*batch[0].event {
+        Event::Issue(issue) if format!("{issue:?}").contains("host-002") || issue.is_plain() => Fault::Reject,
+        _ => Fault::None,
+    })
 }
 
 /// Starts a site whose only integration is `chat`.
@@ -41,7 +25,7 @@ async fn start(settings: RouteSettings) -> Site {
         site.handle.remove(name).await.expect("a known name");
     }
     let subscription = Subscription::new([EventKind::Issue]).with_route_defaults(settings);
-    site.handle.add(Integration::new("chat", Chat(Profile::new("test:chat")), subscription)).await.expect("a new name");
+    site.handle.add(Integration::new("chat", chat(), subscription)).await.expect("a new name");
     site
 }
 

@@ -3,7 +3,6 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use chrono::{DateTime, Utc};
 use serde_json::Value;
 use tidegate_base::{Clock, SystemClock};
@@ -12,6 +11,7 @@ use tidegate_event::{Event, EventKind, Notification, Resource, Sample, Severity}
 use tidegate_router::{Handle, Integration, Router, RouterBuilder, Subscription};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, Sink, SinkError, SinkErrorKind};
 use tidegate_status::{Status, StatusPage};
+use tidegate_testkit::mock::MockSink;
 use tokio::time::{sleep, timeout};
 
 use crate::client::{Response, TIMEOUT, request};
@@ -19,39 +19,28 @@ use crate::client::{Response, TIMEOUT, request};
 /// A name that would run a script if a page contained it as HTML.
 pub(crate) const NODE: &str = "<script>a & \"b\"</script>";
 
-struct Service {
-    profile: Profile,
-    answer: fn() -> Result<Outcome, SinkError>,
-}
-
-#[async_trait]
-impl Sink for Service {
-    fn profile(&self) -> &Profile {
-        &self.profile
-    }
-
-    async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
-        let passes =
-            |delivery: &Delivery| matches!(&*delivery.event, Event::Notification(one) if one.id.starts_with("pass"));
-        let answer =
-            |delivery| (self.answer)().map(|outcome| if passes(delivery) { Outcome::Accepted(None) } else { outcome });
-        batch.iter().map(answer).collect()
-    }
-
-    async fn probe(&self) -> Result<Probe, SinkError> {
-        Ok(Probe::new())
-    }
+/// Returns a sink that responds with `answer`. It never rejects a notification whose id starts with `pass`.
+fn service(name: &str, answer: fn() -> Result<Outcome, SinkError>) -> MockSink {
+    let respond = move |delivery: &Delivery| match &*delivery.event {
+        Event::Notification(one) if one.id.starts_with("pass") => answer().map(|_| Outcome::Accepted(None)),
+        _ => answer(),
+    };
+    let mut sink = MockSink::new();
+    sink.expect_profile().return_const(Profile::new(format!("test:{name}")));
+    sink.expect_deliver().returning(move |batch| batch.iter().map(respond).collect());
+    sink.expect_probe().returning(|| Ok(Probe::new()));
+    sink
 }
 
 /// Returns a sink that accepts everything.
 pub(crate) fn accepting(name: &str) -> impl Sink + use<> {
-    Service { profile: Profile::new(format!("test:{name}")), answer: || Ok(Outcome::Accepted(None)) }
+    service(name, || Ok(Outcome::Accepted(None)))
 }
 
 /// Returns a sink that is unreachable.
 pub(crate) fn failing(name: &str) -> impl Sink + use<> {
     let answer = || Err(SinkError::new(SinkErrorKind::Unreachable, "no connection"));
-    Service { profile: Profile::new(format!("test:{name}")), answer }
+    service(name, answer)
 }
 
 pub(crate) struct Site {
@@ -70,10 +59,7 @@ impl Site {
 
     pub(crate) async fn with_server(page: StatusPage, configure: impl FnOnce(Status) -> Status) -> Self {
         let subscription = || Subscription::new([EventKind::Issue, EventKind::Notification]);
-        let integration = |name: &str, answer| {
-            let service = Service { profile: Profile::new(format!("test:{name}")), answer };
-            Integration::new(name, service, subscription())
-        };
+        let integration = |name: &str, answer| Integration::new(name, service(name, answer), subscription());
         let quiet = integration("quiet", || Ok(Outcome::Accepted(None)));
         let router = Router::builder()
             .with_detector(Threshold::memory_usage().build().expect("valid limits"))
