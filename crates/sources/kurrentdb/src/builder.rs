@@ -268,6 +268,7 @@ impl KurrentDbBuilder {
                 pace,
             },
             expected_voters: self.expected_nodes,
+            estimates_size: true,
             discover: self.discover,
             named: BTreeSet::new(),
         });

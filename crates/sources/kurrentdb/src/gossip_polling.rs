@@ -34,6 +34,8 @@ pub(crate) struct GossipSettings {
     pub(crate) nodes: Vec<Node>,
     pub(crate) intervals: Intervals,
     pub(crate) expected_voters: Option<u32>,
+    /// Whether dead members can count as replaced while the size of the cluster is unknown.
+    pub(crate) estimates_size: bool,
     pub(crate) discover: bool,
     /// The nodes that other sources monitor too.
     pub(crate) named: BTreeSet<Name>,
@@ -78,9 +80,10 @@ impl GossipPoller {
         phase: f64,
         trigger: Arc<Notify>,
     ) -> Self {
-        let GossipSettings { cluster, nodes, intervals, expected_voters, discover, named } = settings;
+        let GossipSettings { cluster, nodes, intervals, expected_voters, estimates_size, discover, named } = settings;
         Self {
-            assembler: ViewAssembler::new(cluster.clone(), expected_voters, learned.voters),
+            assembler: ViewAssembler::new(cluster.clone(), expected_voters, learned.voters)
+                .with_estimate(estimates_size),
             starts: Starts::new(intervals.real(START_WINDOW)).with_saved(learned.started),
             positions: Positions::new(intervals.pace),
             targets: Targets::new(cluster.clone(), nodes, discover, learned.discovered, named)

@@ -113,6 +113,8 @@ impl KurrentDb {
         }
         if let Some(settings) = &mut inner.gossip {
             settings.intervals.regular = SHORT_INTERVAL;
+            // If the discovery was too slow, each dead member counts.
+            settings.estimates_size = false;
         }
         if let Some(settings) = &mut inner.metrics {
             settings.interval = SHORT_INTERVAL;

@@ -37,6 +37,7 @@ pub(crate) struct ViewAssembler {
     steady: (u32, u32),
     own_cluster: OwnCluster,
     replacements: Replacements,
+    estimates_size: bool,
     /// The names of the polled nodes, by the address that they advertise to clients.
     names: BTreeMap<Address, Name>,
     /// The polled addresses at which different members have responded.
@@ -53,9 +54,15 @@ impl ViewAssembler {
             steady: (0, 0),
             own_cluster: OwnCluster::default(),
             replacements: Replacements::default(),
+            estimates_size: true,
             names: BTreeMap::new(),
             shared: BTreeSet::new(),
         }
+    }
+
+    /// Sets whether dead members can count as replaced while the size of the cluster is unknown.
+    pub(crate) fn with_estimate(self, estimates_size: bool) -> Self {
+        Self { estimates_size, ..self }
     }
 
     pub(crate) fn learned_voters(&self) -> Option<u32> {
@@ -121,7 +128,9 @@ impl ViewAssembler {
     fn forget_removed(&mut self, responses: &mut [NodeGossip]) {
         let size = self.configured_voters.or(self.learned_voters).and_then(|size| usize::try_from(size).ok());
         let views: Vec<&Gossip> = successes(responses).collect();
-        self.replacements.update(&views, size, responses.len(), |client| self.names.contains_key(client));
+        if size.is_some() || self.estimates_size {
+            self.replacements.update(&views, size, responses.len(), |client| self.names.contains_key(client));
+        }
         for gossip in responses.iter_mut().filter_map(|(_, gossip)| gossip.as_mut().ok()) {
             gossip.members.retain(|member| {
                 let is_removed_replica = !member.alive && member.read_only && !self.is_polled(&member.client);

@@ -172,5 +172,8 @@ fn replaced_node_is_no_fault_while_the_others_list_it_as_dead() {
         for expected in [Some(3), None] {
             assert_eq!(Pipeline::new(expected).issue_after_two_rounds(with_replaced), None);
         }
+        let mut short_run = Pipeline::new(None);
+        short_run.assembler = short_run.assembler.with_estimate(false);
+        assert!(short_run.issue_after_two_rounds(with_replaced).is_some(), "without a size, each dead member counts");
     }
 }
