@@ -18,6 +18,12 @@ pub enum Outcome {
     Untouched,
 }
 
+impl From<SinkError> for Outcome {
+    fn from(error: SinkError) -> Self {
+        Self::Failed(error)
+    }
+}
+
 /// The reason why a service rejected an event.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reason {

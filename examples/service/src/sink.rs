@@ -102,9 +102,9 @@ impl TicketSink {
 
     /// Sends a request. Any status other than 2xx and `allowed` ends the delivery.
     async fn send(&self, call: Call, allowed: Option<StatusCode>) -> Result<Response<Bytes>, Outcome> {
-        let token = reveal(&self.token, "the token of the ticket system").map_err(Outcome::Failed)?;
-        let request = call.with_bearer(&token).build().map_err(Outcome::Failed)?;
-        let response = self.transport.send(request).await.map_err(|error| Outcome::Failed(error.into()))?;
+        let token = reveal(&self.token, "the token of the ticket system")?;
+        let request = call.with_bearer(&token).build()?;
+        let response = self.transport.send(request).await.map_err(SinkError::from)?;
         match judge("the ticket system", &response, &[&token], SystemClock::new().now()) {
             Some(outcome) if Some(response.status()) != allowed => Err(outcome),
             _ => Ok(response),

@@ -6,8 +6,8 @@ mod ok_to_stop;
 use std::time::Duration;
 
 use futures::future::{join, join_all};
-use tidegate::router::Leftover;
 use tidegate::config::{Config, Plan, Registry};
+use tidegate::router::Leftover;
 use tidegate::router::{Handle, Router};
 use tidegate::sources::kurrentdb::KurrentDb;
 use tidegate::status::HealthReport;

@@ -4,14 +4,12 @@ use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
 use serde::Serialize;
+use tidegate_detect::internal::MIN_CHECKPOINT;
 use tidegate_event::{EpisodeId, IssueEvent, Name, Reading, Severity, figure, time};
 use tidegate_router::ConsumerStatus;
 
 use super::{Cluster, facts, nodes, rank};
 use crate::monitor::Monitor;
-
-/// A subscription saves a checkpoint after this number of events, so a smaller backlog can remain for ever.
-const CHECKPOINT_EVENTS: f64 = 10.0;
 
 /// The last reported state of a projection or a persistent subscription.
 #[derive(Debug, Serialize)]
@@ -53,7 +51,7 @@ impl Consumer {
     /// Returns the backlog of a subscription: `48,000 events, growing`.
     pub(crate) fn backlog_text(&self) -> Option<String> {
         let amount = match (self.backlog?, self.backlog_unit?) {
-            (..CHECKPOINT_EVENTS, _) => return Some("none".to_owned()),
+            (..MIN_CHECKPOINT, _) => return Some("none".to_owned()),
             (backlog, "bytes") => figure::bytes(backlog),
             (backlog, unit) => format!("{} {unit}", facts::count(backlog)),
         };
