@@ -1,12 +1,13 @@
 //! All tests for a sink in one call. Needs the feature `acceptance` and `#[tokio::test]`.
 //!
-//! [`SinkTests`] takes a function that creates a [`Mock`] of the service, and one that builds the sink for a URL.
+//! [`SinkTests`] takes a function that creates a [`Mock`] of the service, and one that builds the sink for a URL. The
+//! [front page](crate#testing-a-sink) has a complete example.
 //!
 //! | part | checks |
 //! |---|---|
 //! | conformance | the rules of [`conformance`](crate::conformance) |
 //! | network faults | the kind of error for a closed port and each HTTP fault; whole issues despite random faults |
-//! | lost responses | each request of an opening, a rise in severity, a close and a batch fails once |
+//! | lost responses | the real router sends an opening, a rise in severity, a close and a batch; each request fails once |
 //! | acknowledgement | the alert stays open; a later rise notifies, and the close ends it |
 //! | secrets | none is in the log, an error or `Debug` output |
 //! | rejections | the service rejects everything for two minutes; `sink-unavailable` opens, and afterwards each event arrives once |
@@ -46,7 +47,9 @@ mod mock;
 mod models;
 mod network;
 mod rejections;
-mod rules;
+mod remote;
+mod rule;
+mod suite;
 
 use std::fmt::{self, Debug};
 use std::rc::Rc;
@@ -59,11 +62,11 @@ use tidegate_sink::{Sink, SinkErrorKind};
 pub use self::channel::Channel;
 #[doc(hidden)]
 pub use self::log::Log;
-#[doc(hidden)]
-pub use self::lost::{deliver, deliver_until_accepted};
 pub use self::mock::{Endpoint, HttpMock, Mock, serve};
 #[doc(hidden)]
-pub use self::network::{ClosedPort, assert_faults, assert_unreachable};
+pub use self::network::{ClosedPort, assert_faults, assert_unreachable, deliver_until_accepted};
+#[doc(hidden)]
+pub use crate::attempts::{Attempts, deliver};
 use crate::conformance::{Report, Shown};
 use crate::server::{Fault, Point, Server};
 
@@ -79,7 +82,7 @@ type IssueAction<M, T = ()> = Rc<dyn Fn(&M, &IssueEvent) -> T>;
 pub struct SinkTests<S, M, E = Server> {
     mock: Box<dyn Fn() -> M>,
     start: Start<M, E>,
-    sink: Box<dyn Fn(&str) -> S>,
+    sink: Rc<dyn Fn(&str) -> S>,
     view: IssueAction<M, Option<Shown>>,
     lookup: bool,
     secrets: Vec<String>,
@@ -128,7 +131,7 @@ impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
         Self {
             mock: Box::new(mock),
             start: Box::new(move |mock| start(mock).boxed_local()),
-            sink: Box::new(sink),
+            sink: Rc::new(sink),
             view: Rc::new(M::view),
             lookup: false,
             secrets: Vec::new(),
@@ -207,14 +210,14 @@ impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
     /// Runs all tests, and prints each case before it starts. Returns the names of the skipped conformance rules.
     ///
     /// # Panics
-    /// If a test fails.
+    /// If a test fails. The message names the broken rule and the fix; the last printed line names the case.
     pub async fn run(self) -> Vec<&'static str> {
         let report: Report = self.check_rules().await;
         println!("{report}");
         report.assert_passed();
         self.check_log().await;
-        self.check_network().await;
         self.check_lost_responses().await;
+        self.check_network().await;
         self.check_rejections().await;
         self.check_crashes().await;
         report.skipped()
@@ -233,11 +236,35 @@ impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
 
     /// Checks that the service shows `issue` once and in its state, and that it has marked all duplicates.
     fn assert_shown(&self, mock: &M, issue: &IssueEvent) {
-        if let Some(shown) = (self.view)(mock, issue) {
-            assert_eq!(shown, Shown { open: !issue.is_closed(), copies: 1 });
+        assert_valid(mock);
+        if let Some(Shown { copies, .. }) = (self.view)(mock, issue) {
+            rule::ONE_COPY.check(copies == 1, format_args!("the service has {copies} copies of the issue"));
         }
-        assert_eq!(mock.unmarked_duplicates(), 0, "a repeated message is not marked as a duplicate");
-        assert_eq!(mock.violations(), [""; 0]);
+        rule::ONE_COPY.check(mock.unmarked_duplicates() == 0, "a repeated message is not marked as a duplicate");
+        self.assert_state(mock, issue);
+    }
+
+    /// Checks that the service shows `issue` as open unless it is closed.
+    fn assert_state(&self, mock: &M, issue: &IssueEvent) {
+        let Some(shown) = (self.view)(mock, issue) else { return };
+        let found = if shown.open { "a closed issue is still open" } else { "an open issue is closed or missing" };
+        rule::LAST_STATE.check(shown.open != issue.is_closed(), found);
+    }
+}
+
+fn assert_valid(mock: &impl Mock) {
+    let violations = mock.violations();
+    rule::VALID_REQUESTS.check(violations.is_empty(), violations.join("; "));
+}
+
+fn assert_notified(mock: &impl Mock, issue: &IssueEvent) {
+    rule::NOTIFIES.check(mock.has_notified(issue) != Some(false), "nobody was notified");
+}
+
+fn assert_stored(mock: &impl Mock, events: &[Event]) {
+    assert_valid(mock);
+    for event in events {
+        rule::STORED.check(mock.has_stored(event) != Some(false), format_args!("{event:?} is missing"));
     }
 }
 

@@ -1,5 +1,7 @@
 //! A test suite with the rules for every sink.
 //!
+//! `acceptance::SinkTests` includes it. Use this module directly for a sink without a server, or in a test without tokio.
+//!
 //! [`check`] tests the sinks that a function creates, each with an empty service or mock. A [`Suite`] checks more rules
 //! if it has more information: the state of the service, an event that it rejects, the secrets. It runs on any async
 //! runtime. Set a timeout around it, because the suite waits for every delivery.
@@ -39,11 +41,12 @@ mod text;
 use std::fmt::{self, Debug};
 
 use tidegate_event::{Event, EventKind, IssueEvent};
-use tidegate_sink::{Delivery, Outcome, Receipt, Sink};
+use tidegate_sink::{Delivery, Outcome, Profile, Sink};
 
 use self::failure::Failing;
 pub use self::failure::Failure;
 pub use self::report::{Report, Verdict};
+use crate::attempts::Attempts;
 #[cfg(feature = "server")]
 use crate::server::Fault;
 
@@ -67,12 +70,14 @@ pub struct Shown {
 }
 
 type View<S> = Box<dyn Fn(&S, &IssueEvent) -> Shown>;
+type Rebuild<S> = Box<dyn Fn(&S) -> Profile>;
 type Deletion<S> = Box<dyn Fn(&S, &IssueEvent)>;
 
 /// The rules, and the information they need. See the [module](self).
 #[must_use = "a suite checks nothing until `run` is called"]
 pub struct Suite<S, F> {
     make: F,
+    rebuild: Option<Rebuild<S>>,
     view: Option<View<S>>,
     lookup: bool,
     rejected: Option<Event>,
@@ -95,6 +100,7 @@ impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
     pub fn new(make: F) -> Self {
         Self {
             make,
+            rebuild: None,
             view: None,
             lookup: false,
             rejected: None,
@@ -184,6 +190,21 @@ impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
         rules::run(self).await
     }
 
+    /// Sets the function that builds a sink again with the same settings, if those of `make` differ in their URL.
+    #[cfg(feature = "acceptance")]
+    pub(crate) fn with_rebuild(mut self, rebuild: impl Fn(&S) -> Profile + 'static) -> Self {
+        self.rebuild = Some(Box::new(rebuild));
+        self
+    }
+
+    /// Returns the profile of another sink with the settings of `sink`.
+    async fn rebuilt_profile(&self, sink: &S) -> Profile {
+        match &self.rebuild {
+            Some(rebuild) => rebuild(sink),
+            None => self.sink().await.profile().clone(),
+        }
+    }
+
     async fn sink(&self) -> S {
         (self.make)().await
     }
@@ -268,10 +289,27 @@ async fn deliver(sink: &(impl Sink + ?Sized), batch: &[Delivery]) -> Result<Vec<
     }
 }
 
-/// Delivers one item, which must be accepted, and returns its receipt.
-async fn accept(sink: &(impl Sink + ?Sized), delivery: &Delivery) -> Result<Option<Receipt>, Breach> {
+/// Delivers one item, which must be accepted.
+async fn accept(sink: &(impl Sink + ?Sized), delivery: &Delivery) -> Result<(), Breach> {
     match deliver(sink, std::slice::from_ref(delivery)).await?.remove(0) {
-        Outcome::Accepted(receipt) => Ok(receipt),
+        Outcome::Accepted(_) => Ok(()),
         other => broken(format!("one item of kind {} was not accepted: {other:?}", delivery.event.kind())),
     }
+}
+
+/// Delivers `event` as the router does after `attempts`. It must be accepted.
+async fn send(sink: &impl Sink, event: &(impl Into<Event> + Clone), attempts: &mut Attempts) -> Result<(), Breach> {
+    let event: Event = event.clone().into();
+    let kind = event.kind();
+    match attempts.send(sink, event).await {
+        Outcome::Accepted(_) => Ok(()),
+        other => broken(format!("one item of kind {kind} was not accepted: {other:?}")),
+    }
+}
+
+/// Delivers the first event of an episode. It must be accepted.
+async fn send_first(sink: &impl Sink, issue: &IssueEvent) -> Result<Attempts, Breach> {
+    let mut attempts = Attempts::default();
+    send(sink, issue, &mut attempts).await?;
+    Ok(attempts)
 }

@@ -4,7 +4,7 @@
 //! | | |
 //! |---|---|
 //! | `acceptance` | all tests for a sink in one call: rules, network faults, secrets, crashes; feature `acceptance` |
-//! | [`conformance`] | a test suite with the rules for every sink |
+//! | [`conformance`] | the part of these tests that needs no server and no runtime |
 //! | [`model`] | mocks of remote services: Slack, PagerDuty, Opsgenie, webhooks, CloudWatch |
 //! | [`faults`] | sinks and stores that fail by script, seed or closure |
 //! | [`Crash`] | the end of a process at any await point, and its effect on the stores |
@@ -16,60 +16,141 @@
 //! | `kurrentdb` | a simulated KurrentDB cluster that gossips, elects leaders and fails; feature `kurrentdb` |
 //!
 //! # Testing a sink
-//! Add a test like this to the crate of the sink, with a mock of the service:
+//! Write a mock of the service, and pass it to `acceptance::SinkTests` with a function that builds the sink for a URL. The
+//! tests serve the mock on a local port, lose responses, and crash a real router. A failure names the broken rule and the fix.
+//!
+//! Add this crate to `[dev-dependencies]` with the feature `acceptance`. The example also uses `bytes`, `chrono`, `http`,
+//! `serde_json` and `tokio`. With the crate `tidegate`, `tidegate_http` is `tidegate::http`, and so on.
 //!
 //! ```
-//! use std::sync::{Arc, Mutex, PoisonError};
+//! # #[cfg(feature = "acceptance")]
+//! # mod example {
+//! use std::collections::HashMap;
+//! use std::sync::{Arc, Mutex};
 //!
-//! use async_trait::async_trait;
-//! use tidegate_sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
-//! use tidegate_testkit::conformance::{Suite, check};
+//! use bytes::Bytes;
+//! use chrono::{DateTime, Utc};
+//! use http::{Method, Request, Response};
+//! use tidegate_event::{Event, EventKind, IssueEvent};
+//! use tidegate_http::{Call, Dialect, HttpSink, HttpTransport, ProbeStep, Step, judge};
+//! use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, SinkError};
+//! use tidegate_testkit::acceptance::{HttpMock, Mock, SinkTests};
+//! use tidegate_testkit::conformance::Shown;
+//! use tidegate_testkit::server::text;
 //!
-//! /// Writes one line per event.
-//! #[derive(Debug)]
-//! struct Lines {
+//! /// The sink to test. `PUT /cards/<episode>` creates or replaces a card.
+//! struct Board {
 //!     profile: Profile,
-//!     written: Arc<Mutex<Vec<String>>>,
+//!     url: String,
 //! }
 //!
-//! impl Lines {
-//!     fn new() -> Self {
-//!         Self { profile: Profile::new("lines").with_batch(100), written: Arc::default() }
-//!     }
-//! }
-//!
-//! #[async_trait]
-//! impl Sink for Lines {
+//! impl Dialect for Board {
 //!     fn profile(&self) -> &Profile {
 //!         &self.profile
 //!     }
 //!
-//!     async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
-//!         let mut written = self.written.lock().unwrap_or_else(PoisonError::into_inner);
-//!         written.extend(batch.iter().map(|delivery| format!("{:?}", delivery.event)));
-//!         Ok(batch.iter().map(|_| Outcome::Accepted(None)).collect())
+//!     fn step(&self, delivery: &Delivery, responses: &[Response<Bytes>], now: DateTime<Utc>) -> Result<Step, SinkError> {
+//!         if let Some(response) = responses.first() {
+//!             let error = judge("the board", response, &[], now);
+//!             return Ok(Step::Done(error.unwrap_or(Outcome::Accepted(None))));
+//!         }
+//!         let Event::Issue(issue) = &*delivery.event else {
+//!             return Ok(Step::Done(Outcome::Rejected(Reason::new("the board shows issues only"))));
+//!         };
+//!         let call = Call::new(Method::PUT, &self.url, &format!("/cards/{}", issue.episode));
+//!         Ok(Step::send(call.with_json(&!issue.is_closed()).build()?))
 //!     }
 //!
-//!     async fn probe(&self) -> Result<Probe, SinkError> {
-//!         Ok(Probe::new().with_proven("memory is available"))
+//!     fn probe(&self, _: &[Response<Bytes>], _: DateTime<Utc>) -> Result<ProbeStep, SinkError> {
+//!         Ok(ProbeStep::Done(Probe::new().with_unproven("the board accepts cards")))
 //!     }
 //! }
 //!
-//! # futures::executor::block_on(async {
-//! check(async || Lines::new()).await; // panics and lists the broken rules
+//! fn board(url: &str) -> HttpSink<Board, HttpTransport> {
+//!     let profile = Profile::new(format!("board {url}")).with_kinds([EventKind::Issue].into()).with_deduplication();
+//!     HttpSink::new(Board { profile, url: url.to_owned() }, HttpTransport::new().unwrap())
+//! }
 //!
-//! let report = Suite::new(async || Lines::new()).with_secrets(["a-token"]).run().await;
-//! println!("{report}"); // passed, BROKEN or skipped for each rule
-//! # assert!(report.broken().is_empty());
-//! # });
+//! /// The mock of the service. Clones must share its state.
+//! #[derive(Clone, Default)]
+//! struct MockBoard {
+//!     is_open: Arc<Mutex<HashMap<String, bool>>>,
+//! }
+//!
+//! impl HttpMock for MockBoard {
+//!     fn respond(&self, request: &Request<Bytes>) -> Response<Bytes> {
+//!         let Ok(is_open) = serde_json::from_slice(request.body()) else { return text(400, "invalid card") };
+//!         self.is_open.lock().unwrap().insert(request.uri().path().to_owned(), is_open);
+//!         text(200, "ok")
+//!     }
+//! }
+//!
+//! impl Mock for MockBoard {
+//!     // Errors that the real service would not report, such as a text that it truncates.
+//!     fn violations(&self) -> Vec<String> {
+//!         Vec::new()
+//!     }
+//!
+//!     // Without this method, the tests cannot detect a duplicate or a card that stays open.
+//!     fn view(&self, issue: &IssueEvent) -> Option<Shown> {
+//!         let card = self.is_open.lock().unwrap().get(&format!("/cards/{}", issue.episode)).copied();
+//!         Some(Shown { open: card == Some(true), copies: usize::from(card.is_some()) })
+//!     }
+//! }
+//!
+//! # /*
+//! #[tokio::test]
+//! # */
+//! # #[tokio::main(flavor = "current_thread")] pub
+//! async fn the_board_passes() {
+//!     SinkTests::http(MockBoard::default, board).run().await;
+//! }
+//! # }
+//! # fn main() {
+//! #     #[cfg(feature = "acceptance")]
+//! #     example::the_board_passes();
+//! # }
 //! ```
 //!
-//! The suite checks more rules with more information: [the state of the service](conformance::Suite::with_view), [an
-//! event it rejects](conformance::Suite::with_rejected), [failing services](conformance::Suite::with_failing), [the
-//! secrets](conformance::Suite::with_secrets), [a service with a queue](conformance::Suite::with_slow), [deleted
-//! messages](conformance::Suite::with_deletion) and [rotated secrets](conformance::Suite::with_rotation). The report
-//! names what is missing for each skipped rule. `Suite::with_server_faults` lets an HTTP service fail in every possible
-//! way. `docs/extend.md` is a tutorial, and `examples/custom-sink` is its result.
+//! The sink must implement `Debug`, as `HttpSink` does. `cargo test -- --nocapture` lists each skipped rule with the method
+//! that enables it, such as `with_secrets`.
+//!
+//! Use [`conformance`] instead for a sink without a server, such as one that writes a file.
+//!
+//! # Testing a source
+//! Open it and read its stream. Then open it at the last cursor, as the router does after a restart:
+//!
+//! ```
+//! use futures::StreamExt;
+//! use tidegate_source::Source;
+//!
+//! /// `source` reads a service that has two batches.
+//! async fn continues_after_a_restart(source: impl Source) {
+//!     let mut stream = source.open(None).await.unwrap();
+//!     let first = stream.next().await.unwrap().unwrap();
+//!     drop(stream);
+//!
+//!     let mut stream = source.open(first.cursor).await.unwrap();
+//!     let second = stream.next().await.unwrap().unwrap();
+//!     assert_ne!(second.signals, first.signals);
+//! }
+//! ```
+//!
+//! For a source that polls over HTTP, `server::Server` serves the responses and injects faults.
+//!
+//! # Testing a detector
+//! A detector needs no router and no clock. Pass it signals and times, and check its findings:
+//!
+//! ```
+//! use tidegate_detect::{Condition, Detector, Measure, Rule, Threshold};
+//! use tidegate_testkit::sample;
+//!
+//! let mut detector = Threshold::builder("disk-usage", Measure::value("disk", "1"), Rule::at_once(0.8)).build().unwrap();
+//! let mut findings = Vec::new();
+//! detector.observe(&sample::metric("disk", 0.9).into(), &mut findings);
+//! detector.tick(sample::at(), &mut findings);
+//! assert!(matches!(findings[0].condition, Condition::Met(_)));
+//! ```
 //!
 //! # Simulating crashes
 //! Stores and mocks outlive the process that uses them. Keep a [`MemoryLog`](tidegate_store::MemoryLog), a
@@ -105,6 +186,8 @@
 //! assert_eq!(pager.opened_for(sample::issue().episode).len(), 1, "deduplicated");
 //! ```
 
+#[cfg_attr(not(feature = "acceptance"), allow(unreachable_pub, reason = "`acceptance` exports it"))]
+mod attempts;
 mod crash;
 mod responder;
 mod shared;

@@ -5,7 +5,7 @@
 pub mod chat;
 pub mod delivery;
 pub mod golden;
-pub mod lossy;
+pub mod pager;
 #[cfg(unix)]
 pub mod postgres;
 pub mod process;

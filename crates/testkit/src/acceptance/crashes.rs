@@ -7,9 +7,8 @@ use tidegate_event::{EventKind, Severity};
 use tidegate_sink::Sink;
 use tokio::time::sleep;
 
-use super::lost::assert_stored;
 use super::machine::{CRITICAL, HIGH, Machine, NORMAL, Process};
-use super::{Endpoint, Mock, SinkTests};
+use super::{Endpoint, Mock, SinkTests, assert_notified, assert_stored, rule};
 use crate::Crash;
 
 impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
@@ -39,16 +38,19 @@ impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
             run(Crash::never(), value).await;
             let issues = machine.issues.lock().clone();
             let open: Vec<_> = issues.values().filter(|issue| !issue.is_closed()).map(|issue| issue.severity).collect();
-            assert_eq!(open, Vec::from_iter((has_issues && is_open).then_some(Severity::Critical)));
+            let expected = Vec::from_iter((has_issues && is_open).then_some(Severity::Critical));
+            rule::DELIVERED.check(open == expected, format_args!("the open issues are {open:?}, not {expected:?}"));
             for issue in issues.values() {
                 let Some(shown) = (self.view)(&rig.mock, issue) else { continue };
-                assert_eq!(shown.open, !issue.is_closed(), "{issue:?}");
-                assert!(shown.copies <= 1 || !is_exactly_once, "{} copies of {issue:?}", shown.copies);
-                assert!(issue.is_closed() || rig.mock.has_notified(issue) != Some(false), "nobody was notified");
+                let copies = shown.copies;
+                rule::ONE_COPY.check(copies <= 1 || !is_exactly_once, format_args!("{copies} copies after a crash"));
+                self.assert_state(&rig.mock, issue);
+                if !issue.is_closed() {
+                    assert_notified(&rig.mock, issue);
+                }
             }
         }
         assert_stored(&rig.mock, &machine.published.lock());
-        assert_eq!(rig.mock.violations(), [""; 0]);
         crash.is_tripped()
     }
 }

@@ -7,7 +7,7 @@ use tidegate_sink::Sink;
 use tracing::subscriber::NoSubscriber;
 use tracing::{Dispatch, Level};
 
-use super::{Endpoint, Mock, SinkTests};
+use super::{Endpoint, Mock, SinkTests, rule};
 use crate::sample;
 use crate::server::Fault;
 use crate::shared::Shared;
@@ -40,8 +40,9 @@ impl Log {
         let text = self.text();
         assert!(!text.is_empty(), "nothing was logged");
         for secret in secrets {
-            let line = text.lines().find(|line| line.contains(secret));
-            assert_eq!(line, None, "{secret} is in the log");
+            if let Some(line) = text.lines().find(|line| line.contains(secret)) {
+                rule::NO_SECRET.fail(line);
+            }
         }
     }
 }

@@ -4,6 +4,7 @@
 //! time would end each request with a timeout while it waits for the network.
 
 use std::collections::BTreeMap;
+use std::panic::resume_unwind;
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
@@ -18,7 +19,6 @@ use tidegate_store::{MemoryLog, MemoryState};
 use tokio::runtime::{self, Runtime};
 use tokio::time::Instant;
 
-use super::lost::bulk;
 use crate::shared::Shared;
 use crate::{Crash, CrashingLog, CrashingState, sample};
 
@@ -26,6 +26,8 @@ const METRIC: &str = "disk-usage";
 pub(super) const NORMAL: f64 = 0.5;
 pub(super) const HIGH: f64 = 0.85;
 pub(super) const CRITICAL: f64 = 0.97;
+
+type Outcomes = Result<Vec<Outcome>, SinkError>;
 
 /// Everything that outlives a process.
 #[derive(Clone, Default)]
@@ -37,6 +39,8 @@ pub(super) struct Machine {
     pub(super) published: Shared<Vec<Event>>,
     /// The last event of each episode that reached the sink.
     pub(super) issues: Shared<BTreeMap<EpisodeId, IssueEvent>>,
+    /// The last rejection or panic of the sink. The router's retries would hide it.
+    pub(super) error: Shared<Option<String>>,
 }
 
 impl Machine {
@@ -47,23 +51,27 @@ impl Machine {
         crash: Crash,
         script: impl AsyncFnOnce(Process) + Send + 'static,
     ) {
-        let issues = self.issues.clone();
-        let bridge = Bridge { sink: Arc::new(sink), runtime: runtime::Handle::current(), crash: crash.clone(), issues };
+        let bridge = self.bridge(sink, crash.clone());
         let machine = self.clone();
         let process = async move || {
-            let (handle, clock) = machine.start(bridge.clone());
-            let profile = bridge.profile().clone();
+            let process = machine.start(bridge);
             tokio::select! {
                 biased;
                 () = crash.tripped() => {}
-                () = script(Process { machine, handle, profile, clock }) => {}
+                () = script(process) => {}
             }
         };
         let ended = tokio::task::spawn_blocking(move || paused_runtime().block_on(process())).await;
-        ended.expect("the router's thread does not panic");
+        ended.unwrap_or_else(|error| resume_unwind(error.into_panic()));
     }
 
-    fn start(&self, bridge: Bridge) -> (Handle, PausedClock) {
+    /// Binds `sink` to the current runtime.
+    pub(super) fn bridge(&self, sink: impl Sink + 'static, crash: Crash) -> Bridge {
+        Bridge { sink: Arc::new(sink), runtime: runtime::Handle::current(), crash, machine: self.clone() }
+    }
+
+    /// Starts a router on the current runtime.
+    pub(super) fn start(&self, bridge: Bridge) -> Process {
         let number = *self.processes.lock();
         *self.processes.lock() += 1;
         let mut random = Random::seeded(number.into());
@@ -72,7 +80,8 @@ impl Machine {
         let log = CrashingLog::new(self.log.clone(), bridge.crash.clone(), random.fork());
         let state = CrashingState::new(self.state.clone(), bridge.crash.clone(), random.fork());
         let detector = Threshold::builder(METRIC, Measure::value(METRIC, "1"), Rule::at_once(0.8)).with_critical(0.95);
-        let subscription = Subscription::new(bridge.profile().kinds());
+        let profile = bridge.profile().clone();
+        let subscription = Subscription::new(profile.kinds());
         let router = Router::builder()
             .with_detector(detector.build().expect("valid limits"))
             .with_storage(log, state)
@@ -84,7 +93,7 @@ impl Machine {
             .expect("a valid router");
         let handle = router.handle();
         tokio::spawn(router.run());
-        (handle, clock)
+        Process { machine: self.clone(), handle, profile, clock }
     }
 }
 
@@ -101,13 +110,17 @@ impl Process {
     pub(super) async fn publish_bulk(&self) {
         for kind in [EventKind::Log, EventKind::Metric].into_iter().filter(|kind| self.profile.kinds().contains(*kind))
         {
-            let events = bulk(kind);
-            self.handle
-                .publish(events.iter().cloned().map(Signal::from).collect::<Vec<_>>())
-                .await
-                .expect("the router runs");
-            self.machine.published.lock().extend(events);
+            self.publish_batch(kind).await;
         }
+    }
+
+    /// Publishes log lines or samples, each with its own message or name.
+    pub(super) async fn publish_batch(&self, kind: EventKind) {
+        let event =
+            |name| if kind == EventKind::Log { sample::log(name).into() } else { sample::metric(name, 1.0).into() };
+        let events: [Event; 3] = ["first", "second", "third"].map(event);
+        self.handle.publish(events.clone().map(Signal::from)).await.expect("the router runs");
+        self.machine.published.lock().extend(events);
     }
 
     /// Publishes the usage of a disk.
@@ -117,7 +130,7 @@ impl Process {
     }
 }
 
-fn paused_runtime() -> Runtime {
+pub(super) fn paused_runtime() -> Runtime {
     runtime::Builder::new_current_thread().enable_time().start_paused(true).build().expect("a runtime")
 }
 
@@ -136,11 +149,11 @@ impl Clock for PausedClock {
 
 /// Passes the router's calls to a sink on another runtime.
 #[derive(Clone)]
-struct Bridge {
+pub(super) struct Bridge {
     sink: Arc<dyn Sink>,
     runtime: runtime::Handle,
     crash: Crash,
-    issues: Shared<BTreeMap<EpisodeId, IssueEvent>>,
+    machine: Machine,
 }
 
 impl Bridge {
@@ -148,18 +161,27 @@ impl Bridge {
     fn wait_for<T: Send + 'static>(&self, call: impl Future<Output = T> + Send + 'static) -> T {
         let (sender, receiver) = mpsc::channel();
         self.runtime.spawn(async move { drop(sender.send(call.await)) });
-        receiver.recv().expect("the sink does not panic")
+        let result = receiver.recv();
+        if result.is_err() {
+            *self.machine.error.lock() = Some("the sink panicked".to_owned());
+        }
+        result.expect("the sink does not panic")
     }
 
     /// Records the issues of `batch`, and runs `call` between two crash points.
-    async fn send<T: Send + 'static>(&self, batch: &[Delivery], call: impl Future<Output = T> + Send + 'static) -> T {
+    async fn send(&self, batch: &[Delivery], call: impl Future<Output = Outcomes> + Send + 'static) -> Outcomes {
         self.crash.point().await;
         for delivery in batch {
             if let Event::Issue(issue) = &*delivery.event {
-                self.issues.lock().insert(issue.episode, IssueEvent::clone(issue));
+                self.machine.issues.lock().insert(issue.episode, IssueEvent::clone(issue));
             }
         }
         let outcomes = self.wait_for(call);
+        for outcome in outcomes.iter().flatten() {
+            if let Outcome::Rejected(reason) = outcome {
+                *self.machine.error.lock() = Some(format!("rejected: {reason}"));
+            }
+        }
         self.crash.point().await;
         outcomes
     }

@@ -4,12 +4,12 @@ use std::fmt::Debug;
 use std::time::Duration;
 
 use tidegate_base::Random;
-use tidegate_event::EventKind;
+use tidegate_event::{EventKind, IssueEvent};
 use tidegate_sink::SinkErrorKind::{Throttled, Unavailable, Unconfirmed, Unreachable};
-use tidegate_sink::{Delivery, Outcome, Sink, SinkError};
+use tidegate_sink::{Delivery, Outcome, Receipt, Sink, SinkError};
 use tokio::net::TcpSocket;
 
-use super::{Endpoint, Expected, Mock, SinkTests, deliver, deliver_until_accepted};
+use super::{Attempts, Endpoint, Expected, Mock, Rig, SinkTests, deliver, rule};
 use crate::sample::{self, Episode};
 use crate::server::{Fault, Point, RandomServerFaults, RetryAfter, Server};
 
@@ -22,7 +22,12 @@ impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
         let rig = self.rig().await;
         let url = rig.server.url();
         let scheme = url.split(':').next().unwrap_or_default();
-        assert_unreachable(|closed| (self.sink)(&closed.replacen("http", scheme, 1))).await;
+        let port = ClosedPort::reserve();
+        let sink = (self.sink)(&port.url().replacen("http", scheme, 1));
+        assert_delivery_unreachable(&sink).await;
+        if !has_offline_probe(&rig).await {
+            assert_probe_unreachable(&sink).await;
+        }
         let Some(server) = rig.server.as_http() else { return };
         assert_faults(&rig.sink, server, self.expected.clone()).await;
         if rig.profile().kinds().contains(EventKind::Issue) {
@@ -33,20 +38,42 @@ impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
     }
 
     /// Delivers four episodes while a third of the requests fails.
+    ///
+    /// The real router would omit some updates, and add an issue about the failures.
     async fn check_random_faults(&self, seed: u64) {
         println!("random faults with seed {seed}");
         let rig = self.rig().await;
         rig.server.as_http().expect("an HTTP server").set_faults(RandomServerFaults::new(Random::seeded(seed), 3));
         for number in 0..4 {
             let disk = Episode::numbered("disk-usage", number);
-            let receipt = deliver_until_accepted(&rig, disk.open(), None).await;
-            let receipt = deliver_until_accepted(&rig, disk.update(), receipt).await;
-            let closed = disk.close();
-            deliver_until_accepted(&rig, closed.clone(), receipt).await;
+            let [open, updated, closed] = [disk.open(), disk.update(), disk.close()];
+            let mut attempts = Attempts::default();
+            for issue in [open, updated, closed.clone()] {
+                attempts.retry(&rig, issue).await.unwrap_or_else(|error| rule::DELIVERED.fail(error));
+            }
             self.assert_shown(&rig.mock, &closed);
         }
         (self.after_faults)(&rig.mock);
     }
+}
+
+/// Returns whether the probe sends no request, and so checks only the settings.
+async fn has_offline_probe(rig: &Rig<impl Sink, impl Mock, impl Endpoint>) -> bool {
+    let before = rig.server.requests();
+    // Other protocols may count only messages as requests.
+    rig.server.as_http().is_some() && rig.probe().await.is_ok() && rig.server.requests() == before
+}
+
+/// Retries as the router does, but without its waits, until `issue` is accepted. Returns the receipt.
+///
+/// `prior` is the receipt of an accepted event. Without one, `issue` is the first event of its episode.
+///
+/// # Panics
+/// If the issue is rejected or never accepted.
+pub async fn deliver_until_accepted(sink: &impl Sink, issue: IssueEvent, prior: Option<Receipt>) -> Option<Receipt> {
+    let mut attempts = prior.map(Attempts::after).unwrap_or_default();
+    attempts.retry(sink, issue).await.unwrap_or_else(|error| rule::DELIVERED.fail(error));
+    attempts.receipt().cloned()
 }
 
 /// Checks the errors that `sink` reports for the common faults of `server` and for those in `own`.
@@ -63,11 +90,13 @@ pub async fn assert_faults(sink: &impl Sink, server: &Server, own: impl IntoIter
         (Fault::Close(Point::Request), Some(Unconfirmed), None),
         (Fault::Reset(Point::Applied), Some(Unconfirmed), None),
     ];
-    for (fault, kind, retry_after) in common.into_iter().chain(own) {
+    for (number, (fault, kind, retry_after)) in (1..).zip(common.into_iter().chain(own)) {
         server.script([fault.clone()]);
-        let outcome = deliver(sink, &any_delivery(sink)).await;
-        assert_eq!(error(&outcome).map(SinkError::kind), kind, "{fault:?}: {outcome:?}");
-        assert_eq!(error(&outcome).and_then(SinkError::retry_after), retry_after.map(Duration::from_secs), "{fault:?}");
+        // The router never repeats an event as a first attempt, so each fault gets another one.
+        let outcome = deliver(sink, &any_delivery(sink, number)).await;
+        let found = (error(&outcome).map(SinkError::kind), error(&outcome).and_then(SinkError::retry_after));
+        let expected = (kind, retry_after.map(Duration::from_secs));
+        rule::ERROR_KIND.check(found == expected, format_args!("{fault}: {outcome:?} instead of {expected:?}"));
     }
 }
 
@@ -78,17 +107,26 @@ pub async fn assert_faults(sink: &impl Sink, server: &Server, own: impl IntoIter
 pub async fn assert_unreachable<S: Sink>(sink: impl FnOnce(&str) -> S) {
     let port = ClosedPort::reserve();
     let sink = sink(&port.url());
-    let outcome = deliver(&sink, &any_delivery(&sink)).await;
-    assert_eq!(error(&outcome).map(SinkError::kind), Some(Unreachable), "{outcome:?}");
+    assert_delivery_unreachable(&sink).await;
+    assert_probe_unreachable(&sink).await;
+}
+
+async fn assert_delivery_unreachable(sink: &impl Sink) {
+    let outcome = deliver(sink, &any_delivery(sink, 1)).await;
+    let is_unreachable = error(&outcome).map(SinkError::kind) == Some(Unreachable);
+    rule::ERROR_KIND.check(is_unreachable, format_args!("a closed port: {outcome:?} instead of `Unreachable`"));
+}
+
+async fn assert_probe_unreachable(sink: &impl Sink) {
     match sink.probe().await {
-        Ok(probe) => assert!(probe.proven().is_empty(), "the probe of a closed port: {probe:?}"),
-        Err(error) => assert_eq!(error.kind(), Unreachable, "{error:?}"),
+        Ok(probe) => rule::PROBE_FAILS.check(probe.proven().is_empty(), format_args!("{probe:?}")),
+        Err(error) => rule::PROBE_FAILS.check(error.kind() == Unreachable, format_args!("{error:?}")),
     }
 }
 
-fn any_delivery(sink: &impl Sink) -> Delivery {
+fn any_delivery(sink: &impl Sink, number: u32) -> Delivery {
     let kind = sink.profile().kinds().iter().next().expect("the sink accepts a kind of event");
-    sample::delivery(sample::event(kind, 1))
+    sample::delivery(sample::event(kind, number))
 }
 
 fn error(outcome: &Outcome) -> Option<&SinkError> {

@@ -9,9 +9,8 @@ use tidegate_router::{Handle, SINK_UNAVAILABLE};
 use tidegate_sink::Sink;
 use tokio::time::sleep;
 
-use super::lost::assert_stored;
 use super::machine::{HIGH, Machine, Process};
-use super::{Endpoint, Mock, Rig, SinkTests};
+use super::{Endpoint, Mock, Rig, SinkTests, assert_stored, rule};
 use crate::{Crash, sample};
 
 const MINUTE: Duration = Duration::from_mins(1);
@@ -44,16 +43,14 @@ async fn outage(process: Process, server: &impl Endpoint) {
     process.publish_bulk().await;
     process.publish_bulk().await;
     sleep(MINUTE).await;
-    assert!(
-        is_reported(handle).await,
-        "no issue after a minute; an unknown refusal must be `Rejected` or `Misconfigured`"
-    );
+    rule::OUTAGE.check(is_reported(handle).await, "no issue after a minute of rejections");
     sleep(MINUTE).await;
     server.set_rejecting(false);
     sleep(2 * MINUTE).await;
-    assert!(!is_reported(handle).await, "the service accepts events, but the issue is still open");
+    rule::OUTAGE.check(!is_reported(handle).await, "the service accepts events, but the issue is still open");
     for status in handle.snapshot().await.expect("the router runs").integrations {
-        assert_eq!((status.issues_waiting, status.batch_waiting, status.rejected), (0, 0, 0), "{status:?}");
+        let undelivered = (status.issues_waiting, status.batch_waiting, status.rejected);
+        rule::OUTAGE.check(undelivered == (0, 0, 0), format_args!("events were not delivered: {status:?}"));
     }
 }
 

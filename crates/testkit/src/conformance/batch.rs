@@ -100,15 +100,15 @@ impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
             return broken("the destination has no name");
         }
         deliver(&sink, &items(&sink, 1)).await?;
-        let other = self.sink().await;
-        let (first, second) = (before.destination(), other.profile().destination());
+        let other = self.rebuilt_profile(&sink).await;
+        let (first, second) = (before.destination(), other.destination());
         if first != second {
             return broken(format!(
                 "two sinks have the destinations `{first}` and `{second}`; if the test starts a server with a new port for \
-                 each sink, use one server and reset it instead"
+                 each sink, use `SinkTests`, or reset one server"
             ));
         }
-        match [sink.profile(), other.profile()].into_iter().find(|after| **after != before) {
+        match [sink.profile(), &other].into_iter().find(|after| **after != before) {
             Some(after) => broken(format!("first {before:?}, then {after:?}")),
             None => Ok(()),
         }

@@ -93,12 +93,12 @@ impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
     }
 
     pub(super) async fn boxed_and_shared_it_is_the_same(&self) -> Result<(), Breach> {
-        let bare = self.sink().await;
-        let kind = first_kind(&bare)?;
-        let boxed: Box<dyn Sink> = Box::new(self.sink().await);
-        let shared: Arc<dyn Sink> = Arc::new(self.sink().await);
-        for (sink, way) in [(boxed, "boxed"), (Box::new(shared), "shared")] {
-            if sink.profile() != bare.profile() {
+        for way in ["boxed", "shared"] {
+            let bare = self.sink().await;
+            let kind = first_kind(&bare)?;
+            let expected = self.rebuilt_profile(&bare).await;
+            let sink: Box<dyn Sink> = if way == "boxed" { Box::new(bare) } else { Box::new(Arc::new(bare)) };
+            if *sink.profile() != expected {
                 return broken(format!("{way}: another profile, {:?}", sink.profile()));
             }
             accept(&sink, &sample::delivery(sample::event(kind, 1))).await?;

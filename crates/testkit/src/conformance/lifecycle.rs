@@ -1,37 +1,25 @@
 //! Rules for the lifecycle of issues and notifications.
 
 use tidegate_event::{EventKind, IssueEvent, Severity};
-use tidegate_sink::{Delivery, Receipt, Sink};
+use tidegate_sink::{Keeps, Receipt, Sink};
 
-use super::{Breach, Suite, accept, broken};
+use super::{Breach, Suite, accept, broken, send, send_first};
+use crate::attempts::Attempts;
 use crate::sample::{self, Episode};
 
 /// The maximum size of a receipt in bytes. The router stores one with each issue.
 const MAX_RECEIPT: usize = 4096;
-
-/// Delivers `issue` after the delivery with the receipt `prior`. Returns the last receipt, as the router keeps it.
-async fn send(sink: &impl Sink, issue: &IssueEvent, prior: Option<Receipt>) -> Result<Option<Receipt>, Breach> {
-    let delivery = prior.iter().cloned().fold(sample::delivery(issue.clone()), Delivery::with_prior);
-    Ok(reloaded(accept(sink, &delivery).await?.as_ref())?.or(prior))
-}
-
-/// Returns a receipt as it is after a restart.
-fn reloaded(receipt: Option<&Receipt>) -> Result<Option<Receipt>, Breach> {
-    let json = serde_json::to_string(&receipt);
-    json.and_then(|json| serde_json::from_str(&json))
-        .or_else(|error| broken(format!("the receipt {receipt:?}: {error}")))
-}
 
 impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
     pub(super) async fn an_issue_opens_is_updated_and_closes(&self) -> Result<(), Breach> {
         let sink = self.sink_for(EventKind::Issue).await?;
         let disk = Episode::new("disk-usage");
         let (open, worse, closed) = (disk.open(), disk.update_at(Severity::Critical), disk.close());
-        let prior = send(&sink, &open, None).await?;
+        let mut attempts = send_first(&sink, &open).await?;
         self.expect_one(&sink, &open, "after the opening", true)?;
-        let prior = send(&sink, &worse, prior).await?;
+        send(&sink, &worse, &mut attempts).await?;
         self.expect_open(&sink, &worse, "after an update", true)?;
-        send(&sink, &closed, prior).await?;
+        send(&sink, &closed, &mut attempts).await?;
         self.expect_one(&sink, &closed, "after the close", false)
     }
 
@@ -40,30 +28,36 @@ impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
         let disk = Episode::new("disk-usage");
         disk.open();
         let closed = disk.close();
-        send(&sink, &closed, None).await?;
+        let mut attempts = match sink.profile().keeps() {
+            Keeps::Messages => Attempts::default(),
+            // The router closes an alert only if its opening may have been applied.
+            Keeps::Alerts => Attempts::default().crashed(),
+        };
+        send(&sink, &closed, &mut attempts).await?;
         self.expect_open(&sink, &closed, "after a close without an opening", false)
     }
 
     pub(super) async fn a_second_close_does_no_harm(&self) -> Result<(), Breach> {
         let sink = self.sink_for(EventKind::Issue).await?;
         let disk = Episode::new("disk-usage");
-        let prior = send(&sink, &disk.open(), None).await?;
+        let mut attempts = send_first(&sink, &disk.open()).await?;
         let closed = disk.close();
-        let prior = send(&sink, &closed, prior).await?;
-        send(&sink, &closed, prior).await?;
+        let mut restored = attempts.crashed();
+        send(&sink, &closed, &mut attempts).await?;
+        send(&sink, &closed, &mut restored).await?;
         self.expect_one(&sink, &closed, "after two closes", false)
     }
 
     pub(super) async fn another_episode_opens_anew(&self) -> Result<(), Breach> {
         let sink = self.sink_for(EventKind::Issue).await?;
         let first = Episode::new("disk-usage");
-        let prior = send(&sink, &first.open(), None).await?;
-        send(&sink, &first.close(), prior).await?;
+        let mut attempts = send_first(&sink, &first.open()).await?;
+        send(&sink, &first.close(), &mut attempts).await?;
         let second = Episode::of(first.key().clone(), sample::episode(2));
         let (open, closed) = (second.open(), second.close());
-        let prior = send(&sink, &open, None).await?;
+        let mut attempts = send_first(&sink, &open).await?;
         self.expect_one(&sink, &open, "after the second episode opened", true)?;
-        send(&sink, &closed, prior).await?;
+        send(&sink, &closed, &mut attempts).await?;
         self.expect_open(&sink, &closed, "after the second episode closed", false)
     }
 
@@ -71,12 +65,12 @@ impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
         let sink = self.sink_for(EventKind::Issue).await?;
         let (first, second) = (Episode::numbered("disk-usage", 1), Episode::numbered("disk-usage", 2));
         let (first_open, second_open) = (first.open(), second.open());
-        let prior = send(&sink, &first_open, None).await?;
-        send(&sink, &second_open, None).await?;
+        let mut attempts = send_first(&sink, &first_open).await?;
+        send_first(&sink, &second_open).await?;
         for open in [&first_open, &second_open] {
             self.expect_one(&sink, open, "after two issues opened", true)?;
         }
-        send(&sink, &first.close(), prior).await?;
+        send(&sink, &first.close(), &mut attempts).await?;
         self.expect_open(&sink, &first_open, "the closed one of two issues", false)?;
         self.expect_open(&sink, &second_open, "the open one of two issues", true)
     }
@@ -92,9 +86,8 @@ impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
 
         let known = Episode::numbered("disk-usage", 2);
         let (open, worse) = (known.open(), known.update());
-        let prior = send(&sink, &open, None).await?;
-        let again = prior.into_iter().fold(sample::delivery(worse).with_maybe_applied(), Delivery::with_prior);
-        accept(&sink, &again).await?;
+        let attempts = send_first(&sink, &open).await?;
+        send(&sink, &worse, &mut attempts.crashed()).await?;
         self.expect_open(&sink, &open, "updated with a receipt by a second attempt", true)
     }
 
@@ -127,7 +120,7 @@ impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
     pub(super) async fn a_receipt_is_short(&self) -> Result<(), Breach> {
         let sink = self.sink_for(EventKind::Issue).await?;
         let long = IssueEvent { cause: "x".repeat(16 * 1024), ..sample::issue() };
-        match send(&sink, &long, None).await? {
+        match send_first(&sink, &long).await?.receipt() {
             Some(receipt) if receipt.as_str().len() > MAX_RECEIPT => {
                 broken(format!("a receipt of {} bytes; the maximum is {MAX_RECEIPT}", receipt.as_str().len()))
             }
@@ -144,9 +137,10 @@ impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
             let invalid: Receipt = serde_json::from_value(json.into()).or_else(|error| broken(error.to_string()))?;
             let disk = Episode::numbered("disk-usage", number);
             let (open, closed) = (disk.open(), disk.close());
-            let prior = send(&sink, &open, Some(invalid)).await?;
+            let mut attempts = Attempts::after(invalid);
+            send(&sink, &open, &mut attempts).await?;
             self.expect_open(&sink, &open, &format!("opened with the receipt {json}"), true)?;
-            send(&sink, &closed, prior).await?;
+            send(&sink, &closed, &mut attempts).await?;
             self.expect_open(&sink, &closed, &format!("closed after the receipt {json}"), false)?;
         }
         Ok(())
@@ -154,10 +148,10 @@ impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
 
     pub(super) async fn a_notification_is_revised(&self) -> Result<(), Breach> {
         let sink = self.sink_for(EventKind::Notification).await?;
-        let first = sample::delivery(sample::notification("n-1"));
-        let prior = reloaded(accept(&sink, &first).await?.as_ref())?;
-        accept(&sink, &first.with_maybe_applied()).await?;
-        let second = sample::delivery(sample::notification("n-1").with_revision(1));
-        accept(&sink, &prior.into_iter().fold(second, Delivery::with_prior)).await.map(drop)
+        let first = sample::notification("n-1");
+        send(&sink, &first, &mut Attempts::default()).await?;
+        let mut attempts = Attempts::default().crashed();
+        send(&sink, &first, &mut attempts).await?;
+        send(&sink, &first.with_revision(1), &mut attempts).await
     }
 }

@@ -1,36 +1,12 @@
 //! Rules for changes in the service: a queue, deleted messages, revoked secrets.
 
-use tidegate_event::{EventKind, IssueEvent, Severity};
-use tidegate_sink::{Delivery, Outcome, Receipt, Sink, SinkErrorKind};
+use tidegate_event::{EventKind, Severity};
+use tidegate_sink::{Outcome, Sink, SinkErrorKind};
 
 use super::calls::first_kind;
-use super::{Breach, Rotation, Suite, accept, broken, deliver};
+use super::{Breach, Rotation, Suite, accept, broken, send, send_first};
+use crate::attempts::Attempts;
 use crate::sample::{self, Episode};
-
-/// The maximum number of attempts to deliver to a service with a queue.
-const MAX_ATTEMPTS: usize = 20;
-
-/// Creates the delivery of `issue` after the receipt `prior`. Like the router, it then counts as maybe applied.
-fn after(issue: &IssueEvent, prior: Option<&Receipt>) -> Delivery {
-    let delivery = sample::delivery(issue.clone());
-    prior.cloned().into_iter().fold(delivery, |delivery, prior| delivery.with_prior(prior).with_maybe_applied())
-}
-
-/// Delivers like the router, until the event is accepted. Returns the last receipt.
-async fn send(sink: &impl Sink, issue: &IssueEvent, prior: Option<Receipt>) -> Result<Option<Receipt>, Breach> {
-    let mut delivery = after(issue, prior.as_ref());
-    for _ in 0..MAX_ATTEMPTS {
-        match deliver(sink, std::slice::from_ref(&delivery)).await?.remove(0) {
-            Outcome::Accepted(receipt) => return Ok(receipt.or(prior)),
-            Outcome::Failed(error) => {
-                delivery.maybe_applied |= error.kind().may_have_applied();
-                delivery.prior = error.receipt().cloned().or(delivery.prior);
-            }
-            other => return broken(format!("with a queue: {other:?}")),
-        }
-    }
-    broken(format!("with a queue: not accepted in {MAX_ATTEMPTS} attempts"))
-}
 
 impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
     pub(super) async fn what_is_accepted_is_applied(&self) -> Result<(), Breach> {
@@ -43,13 +19,13 @@ impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
         self.sink_for(EventKind::Issue).await?;
         for sink in &self.slow {
             let disk = Episode::new("disk-usage");
-            let mut prior = None;
+            let mut attempts = Attempts::default();
             for (issue, when) in [
                 (disk.open(), "after the opening was accepted"),
                 (disk.update_at(Severity::Critical), "after an update was accepted"),
                 (disk.close(), "after the close was accepted"),
             ] {
-                prior = send(sink, &issue, prior).await?;
+                attempts.retry(sink, issue.clone()).await.or_else(|error| broken(format!("with a queue: {error}")))?;
                 self.expect_one(sink, &issue, when, !issue.is_closed())?;
             }
         }
@@ -65,22 +41,22 @@ impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
         let sink = self.sink_for(EventKind::Issue).await?;
         let disk = Episode::numbered("disk-usage", 1);
         let open = disk.open();
-        let prior = accept(&sink, &after(&open, None)).await?;
+        let mut attempts = send_first(&sink, &open).await?;
         delete(&sink, &open);
         self.expect_open(&sink, &open, "after the deletion", false)?;
         let worse = disk.update_at(Severity::Critical);
-        let prior = accept(&sink, &after(&worse, prior.as_ref())).await?.or(prior);
+        send(&sink, &worse, &mut attempts).await?;
         self.expect_one(&sink, &worse, "updated after the deletion", true)?;
         let closed = disk.close();
-        accept(&sink, &after(&closed, prior.as_ref())).await?;
+        send(&sink, &closed, &mut attempts).await?;
         self.expect_open(&sink, &closed, "closed after it was posted again", false)?;
 
         let deleted = Episode::numbered("disk-usage", 2);
         let open = deleted.open();
-        let prior = accept(&sink, &after(&open, None)).await?;
+        let mut attempts = send_first(&sink, &open).await?;
         delete(&sink, &open);
         let closed = deleted.close();
-        accept(&sink, &after(&closed, prior.as_ref())).await?;
+        send(&sink, &closed, &mut attempts).await?;
         self.expect_open(&sink, &closed, "closed after the deletion", false)
     }
 
@@ -91,13 +67,11 @@ impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
         let sink = self.sink().await;
         let kind = first_kind(&sink)?;
         let before = sink.profile().clone();
-        let [first, second] = [1, 2].map(|number| sample::delivery(sample::event(kind, number)));
-        accept(&sink, &first).await?;
+        accept(&sink, &sample::delivery(sample::event(kind, 1))).await?;
         revoke(&sink);
-        let outcome = match sink.deliver(std::slice::from_ref(&second)).await {
-            Ok(mut outcomes) => outcomes.pop().unwrap_or(Outcome::Untouched),
-            Err(error) => Outcome::Failed(error),
-        };
+        let second = sample::event(kind, 2);
+        let mut attempts = Attempts::default();
+        let outcome = attempts.send(&sink, second.clone()).await;
         let is_about_secret = |kind| matches!(kind, SinkErrorKind::Unauthorized | SinkErrorKind::Misconfigured);
         if !matches!(&outcome, Outcome::Failed(error) if is_about_secret(error.kind())) {
             let expected = "failed as unauthorized or misconfigured";
@@ -109,7 +83,7 @@ impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
             return broken(format!("with a revoked secret: the probe proves {:?}", probe.proven()));
         }
         renew(&sink);
-        accept(&sink, &second).await.map_err(|breach| breach.when("with a valid secret again"))?;
+        send(&sink, &second, &mut attempts).await.map_err(|breach| breach.when("with a valid secret again"))?;
         if *sink.profile() == before {
             return Ok(());
         }

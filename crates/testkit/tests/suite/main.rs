@@ -1,5 +1,9 @@
 //! Tests of the public interface.
 
+#[cfg(feature = "acceptance")]
+mod acceptance;
+#[cfg(feature = "acceptance")]
+mod attempts;
 mod conformance;
 #[cfg(feature = "kurrentdb")]
 mod kurrentdb;

@@ -13,8 +13,9 @@ use tidegate::config::Config;
 use tidegate::event::IssueEvent;
 use tidegate::sink::{Delivery, Outcome, Probe, Profile, Sink, SinkError};
 use tidegate_example_custom_sink::registry;
+use tidegate_testkit::acceptance::{HttpMock, Mock};
 use tidegate_testkit::conformance::Shown;
-use tidegate_testkit::server::{Fault, Server, json, text};
+use tidegate_testkit::server::{json, text};
 
 pub(crate) const TOKEN: &str = "b0ard-t0ken";
 /// A text that the board rejects.
@@ -39,11 +40,6 @@ impl MockBoard {
         self.cards.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn shown(&self, issue: &IssueEvent) -> Shown {
-        let card = self.cards().get(&issue.episode.to_string()).map(|card| card.open);
-        Shown { open: card == Some(true), copies: usize::from(card.is_some()) }
-    }
-
     pub(crate) fn delete(&self, issue: &IssueEvent) {
         self.cards().remove(&issue.episode.to_string());
     }
@@ -51,7 +47,21 @@ impl MockBoard {
     pub(crate) fn set_token_revoked(&self, revoked: bool) {
         self.is_token_revoked.store(revoked, Ordering::SeqCst);
     }
+}
 
+impl Mock for MockBoard {
+    /// Returns none, because the board rejects each invalid request.
+    fn violations(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    fn view(&self, issue: &IssueEvent) -> Option<Shown> {
+        let card = self.cards().get(&issue.episode.to_string()).map(|card| card.open);
+        Some(Shown { open: card == Some(true), copies: usize::from(card.is_some()) })
+    }
+}
+
+impl HttpMock for MockBoard {
     fn respond(&self, request: &Request<Bytes>) -> Response<Bytes> {
         let authorization = request.headers().get("authorization").map(HeaderValue::as_bytes);
         if authorization != Some(format!("Bearer {TOKEN}").as_bytes()) || self.is_token_revoked.load(Ordering::SeqCst) {
@@ -80,35 +90,18 @@ pub(crate) fn configuration(url: &str) -> String {
         .replace("{ env = \"BOARD_TOKEN\" }", &format!("\"{TOKEN}\""))
 }
 
-/// The sink as built from its configuration, with the board behind it.
+/// The sink as built from its configuration. Its `Debug` output is the plan, which must not show the token.
 pub(crate) struct BoardSink {
     sink: Arc<dyn Sink>,
     plan: String,
-    pub(crate) board: MockBoard,
-    pub(crate) server: Arc<Server>,
 }
 
 impl BoardSink {
-    /// Starts a board whose server has this fault.
-    pub(crate) async fn start(fault: Fault) -> Self {
-        let board = MockBoard::default();
-        let service = board.clone();
-        let server = Server::start(move |request| service.respond(request)).await.with_fault(fault);
-        Self::new(Arc::new(server), board)
-    }
-
-    /// Returns a new sink for the same board, after deleting all cards.
-    pub(crate) fn reset(&self) -> Self {
-        self.board.cards().clear();
-        self.board.set_token_revoked(false);
-        Self::new(Arc::clone(&self.server), self.board.clone())
-    }
-
-    fn new(server: Arc<Server>, board: MockBoard) -> Self {
-        let config = Config::parse("board.toml", configuration(&server.url())).expect("valid TOML");
+    pub(crate) fn new(url: &str) -> Self {
+        let config = Config::parse("board.toml", configuration(url)).expect("valid TOML");
         let plan = config.build(&registry()).expect("a valid configuration");
         let sink = Arc::clone(plan.integrations()[0].integration().sink());
-        Self { sink, plan: format!("{plan:?}"), board, server }
+        Self { sink, plan: format!("{plan:?}") }
     }
 }
 

@@ -3,9 +3,9 @@
 use tidegate::config::{Config, ConfigErrors, Plan};
 use tidegate::sink::Sink as _;
 use tidegate_example_custom_sink::registry;
-use tidegate_testkit::server::Fault;
+use tidegate_testkit::acceptance::serve;
 
-use crate::board::{BoardSink, TOKEN, configuration};
+use crate::board::{BoardSink, MockBoard, TOKEN, configuration};
 
 fn plan(text: &str) -> Result<Plan, ConfigErrors> {
     Config::parse("board.toml", text)?.build(&registry())
@@ -13,10 +13,11 @@ fn plan(text: &str) -> Result<Plan, ConfigErrors> {
 
 #[tokio::test]
 async fn a_probe_detects_an_invalid_token() {
-    let sink = BoardSink::start(Fault::None).await;
+    let server = serve(&MockBoard::default()).await;
+    let sink = BoardSink::new(&server.url());
     assert_eq!(sink.probe().await.expect("a valid token").proven(), ["the token is valid"]);
 
-    let plan = plan(&configuration(&sink.server.url()).replace(TOKEN, "another")).expect("a plan");
+    let plan = plan(&configuration(&server.url()).replace(TOKEN, "another")).expect("a plan");
     let error = plan.integrations()[0].integration().sink().probe().await.expect_err("an invalid token");
     assert!(error.context().contains("401 Unauthorized"), "{error}");
 }

@@ -1,29 +1,19 @@
 //! The rules that every sink must keep.
 
 use tidegate::event::IssueEvent;
-use tidegate_testkit::conformance::Suite;
+use tidegate_testkit::acceptance::SinkTests;
 use tidegate_testkit::sample;
-use tidegate_testkit::server::Fault;
 
-use crate::board::{BoardSink, REJECTED, TOKEN};
+use crate::board::{BoardSink, MockBoard, REJECTED, TOKEN};
 
 #[tokio::test]
 async fn keeps_the_rules_of_every_sink() {
-    let sink = BoardSink::start(Fault::None).await;
-    let suite = Suite::new(async || sink.reset())
-        .with_view(|sink: &BoardSink, issue| sink.board.shown(issue))
-        .with_rejected(IssueEvent { cause: REJECTED.to_owned(), ..sample::issue() })
+    let tests = SinkTests::http(MockBoard::default, BoardSink::new)
         .with_secrets([TOKEN])
-        .with_slow([sink.reset()])
-        .with_deletion(|sink: &BoardSink, issue| sink.board.delete(issue))
-        .with_rotation(
-            |sink: &BoardSink| sink.board.set_token_revoked(true),
-            |sink| sink.board.set_token_revoked(false),
-        )
-        .with_server_faults(BoardSink::start)
-        .await;
-    let report = suite.run().await;
-    println!("{report}");
-    report.assert_passed();
-    assert_eq!(report.skipped().len(), 2, "only the rules for receipts and notifications do not apply");
+        .with_rejected(IssueEvent { cause: REJECTED.to_owned(), ..sample::issue() })
+        .with_slow([MockBoard::default()])
+        .with_deletion(MockBoard::delete)
+        .with_rotation(|board| board.set_token_revoked(true), |board| board.set_token_revoked(false));
+    let skipped = tests.run().await;
+    assert_eq!(skipped, ["a_receipt_is_short", "a_notification_is_revised"]);
 }

@@ -4,7 +4,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use http::{Request, Response};
 use tidegate_event::{Acknowledgement, IssueEvent, Notice};
-use tidegate_harness::lossy::Lane;
+use tidegate_harness::pager::Lane;
 use tidegate_http::{HttpSink, Transport, TransportError};
 use tidegate_sink::{Outcome, Sink as _};
 use tidegate_sink_opsgenie::{Flavor, Opsgenie};
@@ -96,7 +96,7 @@ async fn notifies_after_an_acknowledgement_whose_receipt_was_lost() {
         let mut lane = new_lane(flavor);
         let disk = Episode::new("disk-usage");
         lane.deliver(acknowledged(disk.open())).await;
-        lane.prior = None;
+        lane.lose_receipt();
         lane.deliver(disk.update().with_notice(Notice::AcknowledgementEnded)).await;
         assert_eq!(lane.states(), ["closed", "open"]);
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tidegate_base::Secret;
 use tidegate_event::{Acknowledgement, IssueEvent, Notice};
-use tidegate_harness::lossy::Lane;
+use tidegate_harness::pager::Lane;
 use tidegate_harness::simulation::world::{Level, World};
 use tidegate_http::HttpSink;
 use tidegate_sink_pagerduty::{PagerDuty, PagerDutySink};
@@ -123,7 +123,7 @@ async fn pages_after_an_acknowledgement_whose_receipt_was_lost() {
     let disk = Episode::new("disk-usage");
     let mut lane = new_lane(None);
     lane.deliver(acknowledged_in("slack:C1", disk.open())).await;
-    lane.prior = None;
+    lane.lose_receipt();
     lane.deliver(disk.update().with_notice(Notice::AcknowledgementEnded)).await;
     assert_eq!(lane.states(), ["resolved", "triggered"]);
 }

@@ -1,7 +1,4 @@
-use async_trait::async_trait;
-use bytes::Bytes;
-use http::{Request, Response};
-use tidegate_http::{HttpTransport, Transport, TransportError};
+use tidegate_http::HttpTransport;
 use tidegate_sink::Outcome;
 use tidegate_sink::SinkErrorKind::{Gone, Throttled, Unavailable, Unconfirmed};
 use tidegate_sink_webhook::WebhookSink;
@@ -10,29 +7,14 @@ use tidegate_testkit::model::WebhookReceiver;
 use tidegate_testkit::sample;
 use tidegate_testkit::server::{Fault, Point, RetryAfter, Server, text};
 
-use crate::common::{SECRET, URL, clock, receiver, webhook};
+use crate::common::{SECRET, clock, receiver, webhook};
 
 /// The largest body accepted by the mock.
 const LIMIT: usize = 1_000_000;
 
-/// Sends all requests to the mock, so that every sink has the same destination.
-#[derive(Debug)]
-struct Redirected {
-    transport: HttpTransport,
-    to: String,
-}
-
-#[async_trait]
-impl Transport for Redirected {
-    async fn send(&self, mut request: Request<Bytes>) -> Result<Response<Bytes>, TransportError> {
-        *request.uri_mut() = format!("{}/hook/s3cretPath", self.to).parse().expect("a URL");
-        self.transport.send(request).await
-    }
-}
-
-fn sink(url: &str) -> WebhookSink<Redirected> {
-    let transport = Redirected { transport: HttpTransport::new().expect("a transport"), to: url.to_owned() };
-    WebhookSink::new(webhook(URL).build_dialect().expect("a webhook"), transport).with_clock(clock())
+fn sink(url: &str) -> WebhookSink<HttpTransport> {
+    let dialect = webhook(&format!("{url}/hook/s3cretPath")).build_dialect().expect("a webhook");
+    WebhookSink::new(dialect, HttpTransport::new().expect("a transport")).with_clock(clock())
 }
 
 fn assert_each_event_once_and_in_order(receiver: &WebhookReceiver) {

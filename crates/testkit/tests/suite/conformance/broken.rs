@@ -153,8 +153,8 @@ impl Broken {
             (Fault::IgnoresCloses, Event::Issue(issue)) if issue.is_closed() => return None,
             (Fault::AcceptsQueued, _) if self.slow => return None,
             (Fault::EditsDeletedMessage, Event::Issue(issue)) if self.is_deleted(issue) => return None,
-            (Fault::IgnoresPrior, _) => delivery.prior = None,
-            (Fault::IgnoresMaybeApplied, _) => delivery.maybe_applied = false,
+            (Fault::IgnoresPrior, _) => delivery = Delivery::new(delivery.id, delivery.event.clone()),
+            (Fault::IgnoresMaybeApplied | Fault::DropsReceipts, _) => delivery.maybe_applied = false,
             (Fault::EditsFirstMessage, _) => {
                 delivery.prior.clone_from(&self.first.lock().unwrap_or_else(PoisonError::into_inner));
             }

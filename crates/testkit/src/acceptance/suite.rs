@@ -6,7 +6,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use tidegate_sink::{Delivery, FieldValues, Listener, Outcome, Probe, Profile, Sink, SinkError};
 
-use super::{Endpoint, Mock, Rig, SinkTests};
+use super::{Endpoint, Mock, Rig, SinkTests, assert_valid};
 use crate::conformance::{Report, Shown, Suite};
 use crate::sample;
 use crate::server::Fault;
@@ -14,6 +14,8 @@ use crate::server::Fault;
 impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
     pub(super) async fn check_rules(&self) -> Report {
         let mut suite = Suite::new(async || self.rig().await).with_secrets(&self.secrets);
+        let build = self.sink.clone();
+        suite = suite.with_rebuild(move |rig| build(&rig.server.url()).profile().clone());
         if (self.view)(&(self.mock)(), &sample::issue()).is_some() {
             let view = self.view.clone();
             let missing = Shown { open: false, copies: 0 };
@@ -81,13 +83,13 @@ impl<S: Sink, M: Mock, E: Endpoint> Sink for Rig<S, M, E> {
 
     async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
         let outcomes = self.sink.deliver(batch).await;
-        assert_eq!(self.mock.violations(), [""; 0]);
+        assert_valid(&self.mock);
         outcomes
     }
 
     async fn deliver_with_fields(&self, batch: &[Delivery], fields: &[FieldValues]) -> Result<Vec<Outcome>, SinkError> {
         let outcomes = self.sink.deliver_with_fields(batch, fields).await;
-        assert_eq!(self.mock.violations(), [""; 0]);
+        assert_valid(&self.mock);
         outcomes
     }
 
