@@ -19,8 +19,8 @@
 //! Write a mock of the service, and pass it to `acceptance::SinkTests` with a function that builds the sink for a URL. The
 //! tests serve the mock on a local port, lose responses, and crash a real router. A failure names the broken rule and the fix.
 //!
-//! Add this crate to `[dev-dependencies]` with the feature `acceptance`. The example also uses `bytes`, `chrono`, `http`,
-//! `serde_json` and `tokio`. With the crate `tidegate`, `tidegate_http` is `tidegate::http`, and so on.
+//! Add this crate to `[dev-dependencies]` with the feature `acceptance`. This is the test for the `BoardSink` on the
+//! page of `tidegate::http`, which sends `PUT /cards/<episode>`:
 //!
 //! ```
 //! # #[cfg(feature = "acceptance")]
@@ -28,48 +28,13 @@
 //! use std::collections::HashMap;
 //! use std::sync::{Arc, Mutex};
 //!
-//! use bytes::Bytes;
-//! use chrono::{DateTime, Utc};
-//! use http::{Method, Request, Response};
-//! use tidegate_event::{Event, EventKind, IssueEvent};
-//! use tidegate_http::{Call, Dialect, HttpSink, HttpTransport, ProbeStep, Step, judge};
-//! use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, SinkError};
+//! # mod tidegate { pub use {serde_json, tidegate_event as event, tidegate_http as http}; }
+//! use tidegate::event::IssueEvent;
+//! use tidegate::http::{Bytes, Request, Response};
+//! use tidegate::serde_json::{Value, from_slice};
 //! use tidegate_testkit::acceptance::{HttpMock, Mock, SinkTests};
 //! use tidegate_testkit::conformance::Shown;
 //! use tidegate_testkit::server::text;
-//!
-//! /// The sink to test. `PUT /cards/<episode>` creates or replaces a card.
-//! struct Board {
-//!     profile: Profile,
-//!     url: String,
-//! }
-//!
-//! impl Dialect for Board {
-//!     fn profile(&self) -> &Profile {
-//!         &self.profile
-//!     }
-//!
-//!     fn step(&self, delivery: &Delivery, responses: &[Response<Bytes>], now: DateTime<Utc>) -> Result<Step, SinkError> {
-//!         if let Some(response) = responses.first() {
-//!             let error = judge("the board", response, &[], now);
-//!             return Ok(Step::Done(error.unwrap_or(Outcome::Accepted(None))));
-//!         }
-//!         let Event::Issue(issue) = &*delivery.event else {
-//!             return Ok(Step::Done(Outcome::Rejected(Reason::new("the board shows issues only"))));
-//!         };
-//!         let call = Call::new(Method::PUT, &self.url, &format!("/cards/{}", issue.episode));
-//!         Ok(Step::send(call.with_json(&!issue.is_closed()).build()?))
-//!     }
-//!
-//!     fn probe(&self, _: &[Response<Bytes>], _: DateTime<Utc>) -> Result<ProbeStep, SinkError> {
-//!         Ok(ProbeStep::Done(Probe::new().with_unproven("the board accepts cards")))
-//!     }
-//! }
-//!
-//! fn board(url: &str) -> HttpSink<Board, HttpTransport> {
-//!     let profile = Profile::new(format!("board {url}")).with_kinds([EventKind::Issue].into()).with_deduplication();
-//!     HttpSink::new(Board { profile, url: url.to_owned() }, HttpTransport::new().unwrap())
-//! }
 //!
 //! /// The mock of the service. Clones must share its state.
 //! #[derive(Clone, Default)]
@@ -79,8 +44,9 @@
 //!
 //! impl HttpMock for MockBoard {
 //!     fn respond(&self, request: &Request<Bytes>) -> Response<Bytes> {
-//!         let Ok(is_open) = serde_json::from_slice(request.body()) else { return text(400, "invalid card") };
-//!         self.is_open.lock().unwrap().insert(request.uri().path().to_owned(), is_open);
+//!         if let Ok(card) = from_slice::<Value>(request.body()) {
+//!             self.is_open.lock().unwrap().insert(request.uri().path().to_owned(), card["open"] == true);
+//!         }
 //!         text(200, "ok")
 //!     }
 //! }
@@ -98,21 +64,15 @@
 //!     }
 //! }
 //!
-//! # /*
-//! #[tokio::test]
-//! # */
-//! # #[tokio::main(flavor = "current_thread")] pub
+//! # fn board_sink(_: &str) -> tidegate_testkit::model::AlertService { tidegate_testkit::model::AlertService::new("board") }
+//! // With `#[tokio::test]`:
 //! async fn the_board_passes() {
-//!     SinkTests::http(MockBoard::default, board).run().await;
+//!     SinkTests::http(MockBoard::default, |url| board_sink(url)).run().await;
 //! }
-//! # }
-//! # fn main() {
-//! #     #[cfg(feature = "acceptance")]
-//! #     example::the_board_passes();
 //! # }
 //! ```
 //!
-//! The sink must implement `Debug`, as `HttpSink` does. `cargo test -- --nocapture` lists each skipped rule with the method
+//! The sink must implement `Debug`. `cargo test -- --nocapture` lists each skipped rule with the method
 //! that enables it, such as `with_secrets`.
 //!
 //! Use [`conformance`] instead for a sink without a server, such as one that writes a file.
@@ -185,6 +145,7 @@
 //! }
 //! assert_eq!(pager.opened_for(sample::issue().episode).len(), 1, "deduplicated");
 //! ```
+#![cfg_attr(docsrs, feature(doc_cfg))]
 
 #[cfg_attr(not(feature = "acceptance"), allow(unreachable_pub, reason = "`acceptance` exports it"))]
 mod attempts;

@@ -24,7 +24,7 @@ use crate::common::site::Site;
 use crate::common::wait_until;
 
 const LINE: Cost = Cost { allocations: 7.8, bytes: 5108.0 };
-const ALERT: Cost = Cost { allocations: 174.5, bytes: 135767.0 };
+const ALERT: Cost = Cost { allocations: 174.5, bytes: 135_767.0 };
 
 /// They fit into the cache of the bulk log. Otherwise the share that is read from the disk would depend on timing.
 const LINES: usize = 3_500;

@@ -75,7 +75,7 @@ impl Resumed {
 
     async fn stop(self) {
         self.handle.stop();
-        self.running.await.expect("no panic").expect("stopped");
+        drop(self.running.await.expect("no panic").expect("stopped"));
     }
 }
 

@@ -149,6 +149,6 @@ mod tests {
         assert_eq!(problem(host, 4).as_deref(), Some("source node sends no data"));
         assert_eq!(problem("type = \"tail\"\npath = \"/no/such/file.log\"", 4), None);
         handle.stop();
-        running.await.expect("no panic").expect("stopped");
+        drop(running.await.expect("no panic").expect("stopped"));
     }
 }

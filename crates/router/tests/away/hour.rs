@@ -99,6 +99,6 @@ fn an_outage_of_an_hour_delays_no_other_integration_and_all_events_are_sent_in_o
         let bytes = bulk.store.bytes();
         assert!(bytes <= 2 * SEGMENT, "the log has {bytes} bytes, after {largest}");
         handle.stop();
-        running.await.expect("no panic").expect("a clean stop");
+        drop(running.await.expect("no panic").expect("a clean stop"));
     });
 }

@@ -106,7 +106,7 @@ async fn outage(days: usize, length: Duration, window: usize) {
     assert_eq!(ops.received().issues.keys().collect::<Vec<_>>(), others.received().issues.keys().collect::<Vec<_>>());
     assert_eq!((ops.received().issues_out_of_order, others.received().issues_out_of_order), (0, 0));
     handle.stop();
-    running.await.expect("no panic").expect("a clean stop");
+    drop(running.await.expect("no panic").expect("a clean stop"));
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tidegate_detect::IssueDetails;
 use tidegate_event::{IssueKey, Severity};
-use tidegate_router::{Integration, Matchers, Route, RouteSettings, Router, RouterBuilder, RouterErrorKind};
+use tidegate_router::{Integration, Route, RouteSettings, Router, RouterBuilder, RouterErrorKind, Selector};
 use tidegate_sink::{Keeps, Profile, SinkErrorKind, sink_fn};
 use tidegate_store::{MemoryLog, MemoryState};
 use tidegate_testkit::acceptance::Log;
@@ -48,7 +48,7 @@ async fn stop_closes_a_recovering_issue_only_if_no_later_run_can() {
 async fn last_stop_ends_the_waits_of_issues_and_groups() {
     let settings =
         RouteSettings::new().with_group_wait(Duration::from_mins(1)).with_group_interval(Duration::from_mins(5));
-    let single = Route::new(Matchers::default()).with_settings(settings);
+    let single = Route::new(Selector::default()).with_settings(settings);
     for route in [single.clone(), single.with_group_by(["node"])] {
         let (world, sink) = (World::new(), MockSink::new("ops"));
         let ops = Integration::new("ops", sink.clone(), issues_and_notifications().with_route(route));

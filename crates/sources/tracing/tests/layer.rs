@@ -81,7 +81,7 @@ impl World {
         let running = tokio::spawn(router.run());
         source.forward(&handle, program).await;
         handle.stop();
-        running.await.unwrap().unwrap();
+        drop(running.await.unwrap().unwrap());
         for event in delivered.try_iter() {
             match &*event {
                 Event::Log(record) => self.logs.push(LogRecord::clone(record)),

@@ -87,7 +87,7 @@ async fn a_running_router_is_ready_and_a_stopped_one_is_live() {
     assert_eq!(server.request("HEAD /health/ready").await, (200, String::new()));
 
     handle.stop();
-    running.await.expect("no panic").expect("no error");
+    drop(running.await.expect("no panic").expect("no error"));
     let stopped = "{\"status\":\"unready\",\"reasons\":[\"the router has stopped\"]}\n".to_owned();
     assert_eq!(server.request(READY).await, (503, stopped));
     assert_eq!(server.request(LIVE).await, live);
@@ -119,7 +119,7 @@ async fn failing_storage_makes_the_router_unready_until_it_recovers() {
     publishing.await.expect("no panic").expect("published after the recovery");
     assert_eq!(server.wait_for(200).await, "{\"status\":\"ready\"}\n");
     handle.stop();
-    running.await.expect("no panic").expect("no error");
+    drop(running.await.expect("no panic").expect("no error"));
 }
 
 #[tokio::test(start_paused = true)]

@@ -85,7 +85,7 @@ async fn metrics_describe_issues_and_deliveries() {
     }
 
     handle.stop();
-    running.await.expect("no panic").expect("stopped");
+    drop(running.await.expect("no panic").expect("stopped"));
     assert_eq!(server.request("GET /metrics").await.0, 503);
     server.stop().await;
 }

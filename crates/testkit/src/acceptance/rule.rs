@@ -66,7 +66,7 @@ pub(super) const STORED: Rule = Rule {
 pub(super) const ERROR_KIND: Rule = Rule {
     name: "a_fault_has_its_error_kind",
     expectation: "each network fault has its `SinkErrorKind`, and the wait that the service requested",
-    hint: "see `SinkErrorKind`, or use `HttpSink` and `judge` of `tidegate_http`",
+    hint: "see `SinkErrorKind`, or use `HttpTransport` and `judge` of `tidegate::http`",
 };
 
 pub(super) const PROBE_FAILS: Rule = Rule {

@@ -71,5 +71,5 @@ async fn delivers_a_file_larger_than_the_bulk_log() {
     }
     assert_eq!(*messages.lock().expect("no panic"), expected);
     handle.stop();
-    running.await.expect("no panic").expect("no error");
+    drop(running.await.expect("no panic").expect("no error"));
 }
