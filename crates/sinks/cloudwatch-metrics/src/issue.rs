@@ -4,14 +4,17 @@ use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use aws_sdk_cloudwatch::types::StandardUnit;
+use aws_smithy_cbor::Encoder;
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
+use smallvec::smallvec;
 use tidegate_event::{IssueEvent, IssueKey};
 use tidegate_sink::{Delivery, Receipt};
 
+use crate::body::Metric;
 use crate::name::{MAX_NAME, valid};
 use crate::namespace::Origin;
-use crate::piece::{Metric, Piece, dimensions, minute};
+use crate::piece::{Piece, dimensions, minute};
 
 const MINUTE: i64 = 60;
 /// How far a close can be ahead. Each return of an issue within a minute moves its close a minute further.
@@ -74,20 +77,28 @@ pub(crate) fn piece(
     let receipt = if issue.is_closed() { None } else { Receipt::new(&LastOpen { until }).ok() };
     // Alerts with the same resource would otherwise close each other.
     let id = (issue.key.origin() != tidegate_event::Origin::Own).then(|| issue.key.id());
-    let metric = |seconds| Metric {
-        name: valid(&format!("issue.{}", issue.key.kind()), MAX_NAME).into_owned(),
+    let name = format!("issue.{}", issue.key.kind());
+    let metric = Metric {
+        name: valid(&name, MAX_NAME),
         // With one label, there are never too many.
         dimensions: dimensions(issue.key.resource(), id.iter().map(|id| ("issue", id.as_str()))).unwrap_or_default(),
-        seconds,
         unit: StandardUnit::None,
     };
-    let datums = minutes.into_iter().map(|minute| metric(minute).datum(vec![value], vec![1.0])).collect();
-    (Piece::new(Origin::Own, datums, vec![place]), receipt)
+    let mut out = Encoder::new(Vec::new());
+    for minute in &minutes {
+        metric.write(*minute, &[(value, 1)], &mut out);
+    }
+    (
+        Piece { origin: Origin::Own, datums: minutes.len(), encoded: out.into_writer(), places: smallvec![place] },
+        receipt,
+    )
 }
 
 #[cfg(test)]
 mod tests {
+    use aws_sdk_cloudwatch::primitives::DateTime as Time;
     use chrono::TimeDelta;
+    use minicbor::data::Token;
     use tidegate_testkit::sample::{self, Episode};
 
     use super::*;
@@ -97,11 +108,11 @@ mod tests {
         let tidegate_event::Event::Issue(issue) = &*delivery.event else { panic!("no issue") };
         let (piece, receipt) =
             piece(issue, delivery, 0, &RecentCloses::default(), sample::at() + TimeDelta::seconds(seconds));
-        let minutes = piece
-            .datums
-            .iter()
-            .map(|datum| (datum.timestamp().expect("a time").secs() - sample::at().timestamp()) / MINUTE);
-        (minutes.collect(), piece.datums[0].value().expect("a value"), receipt)
+        let number = |token| if let Ok(Token::F64(number)) = token { Some(number) } else { None };
+        // Each datum has a time, then a value.
+        let numbers: Vec<f64> = minicbor::Decoder::new(&piece.encoded).tokens().filter_map(number).collect();
+        let times = numbers.iter().step_by(2).map(|seconds| Time::from_secs_f64(*seconds).secs());
+        (times.map(|time| (time - sample::at().timestamp()) / MINUTE).collect(), numbers[1], receipt)
     }
 
     #[test]

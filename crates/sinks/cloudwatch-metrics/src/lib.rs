@@ -65,6 +65,7 @@
 //! does.
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
+mod body;
 mod builder;
 mod config;
 mod deprecated;
@@ -76,7 +77,6 @@ mod progress;
 mod registration;
 mod request;
 mod sink;
-mod size;
 mod unconfirmed;
 mod unit;
 

@@ -27,7 +27,9 @@ pub(crate) fn valid(text: &str, max: usize) -> Cow<'_, str> {
         b' ' => blank,
         byte => !(b' '..=b'~').contains(byte),
     };
-    if text.len() <= max && !bytes.iter().enumerate().any(is_invalid) {
+    // The compiler turns this check of the usual texts into vector instructions.
+    let is_plain = bytes.iter().fold(true, |all, byte| all & byte.is_ascii_graphic() & (*byte != b'%'));
+    if text.len() <= max && is_plain && !text.starts_with(':') {
         return Cow::Borrowed(text);
     }
     let mut encoded = String::with_capacity(text.len() + 16);

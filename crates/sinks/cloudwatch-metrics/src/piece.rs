@@ -2,16 +2,16 @@
 
 use std::collections::HashMap;
 
-use aws_sdk_cloudwatch::primitives::DateTime as Time;
-use aws_sdk_cloudwatch::types::{Dimension, MetricDatum, StandardUnit};
+use aws_smithy_cbor::Encoder;
 use chrono::{DateTime, TimeDelta, Utc};
 use foldhash::fast::RandomState;
+use smallvec::SmallVec;
 use tidegate_event::{Labels, Resource, Sample};
 use tidegate_sink::Reason;
 
+use crate::body::{Dimensions, Metric};
 use crate::name::{MAX_NAME, MAX_VALUE, RESOURCE, label, valid};
 use crate::namespace::Origin;
-use crate::size;
 use crate::unit::unit;
 
 /// The most different values of a datum.
@@ -28,22 +28,21 @@ const MAX_NUMBER: f64 = f64::from_bits((1023 + 360) << 52);
 /// The smallest absolute value except 0: 2^-359. AWS documents this as a decimal number, and 2^-360 next to it.
 const MIN_NUMBER: f64 = f64::from_bits((1023 - 359) << 52);
 
+/// The size of a typical datum, to reserve memory.
+const TYPICAL_BYTES: usize = 256;
+
 /// Datums that are sent together, with the positions in the batch of their samples or issue.
 #[derive(Debug, Clone)]
 pub(crate) struct Piece {
     pub(crate) origin: Origin,
-    pub(crate) datums: Vec<MetricDatum>,
-    pub(crate) places: Vec<usize>,
-    /// The size of the datums in a request.
-    pub(crate) bytes: usize,
+    pub(crate) datums: usize,
+    /// The datums as they are in a request.
+    pub(crate) encoded: Vec<u8>,
+    pub(crate) places: SmallVec<[usize; 2]>,
 }
 
-impl Piece {
-    pub(crate) fn new(origin: Origin, datums: Vec<MetricDatum>, places: Vec<usize>) -> Self {
-        let bytes = datums.iter().map(size::of).sum();
-        Self { origin, datums, places, bytes }
-    }
-}
+/// Values with their positions in the batch. In a batch of many nodes, a series has only one.
+type Values = SmallVec<[(f64, usize); 1]>;
 
 /// A metric of CloudWatch in one minute.
 #[derive(PartialEq, Eq, Hash)]
@@ -59,7 +58,7 @@ struct Series<'a> {
 /// Groups samples by series, in the order of their first samples.
 pub(crate) struct Grouping<'a> {
     groups: HashMap<Series<'a>, usize, RandomState>,
-    values: Vec<(Series<'a>, Vec<(f64, usize)>)>,
+    values: Vec<(Series<'a>, Values)>,
 }
 
 impl<'a> Grouping<'a> {
@@ -84,7 +83,7 @@ impl<'a> Grouping<'a> {
         let next = self.values.len();
         let group = *self.groups.entry(series()).or_insert(next);
         if group == next {
-            self.values.push((series(), Vec::new()));
+            self.values.push((series(), Values::new()));
         }
         // This includes -0.0, so that it counts as the same value as 0.0.
         let value = if sample.value().abs() < MIN_NUMBER { 0.0 } else { sample.value() };
@@ -110,74 +109,35 @@ impl<'a> Grouping<'a> {
 
 impl Series<'_> {
     /// Adds the datums for `values`: each different value once, with its count.
-    fn combine(&self, dimensions: Vec<Dimension>, mut values: Vec<(f64, usize)>, pieces: &mut Vec<Piece>) {
+    fn combine(&self, dimensions: Dimensions<'_>, mut values: Values, pieces: &mut Vec<Piece>) {
+        let metric = Metric { name: valid(self.name, MAX_NAME), dimensions, unit: unit(self.unit) };
         values.sort_by(|a, b| a.0.total_cmp(&b.0));
-        let metric = Metric {
-            name: valid(self.name, MAX_NAME).into_owned(),
-            dimensions,
-            seconds: self.minute,
-            unit: unit(self.unit),
-        };
-        let origin = Origin::of(self.name);
-        let (mut unique, mut counts, mut places) = (Vec::new(), Vec::new(), Vec::new());
-        for (value, place) in values {
-            if unique.last().is_none_or(|last: &f64| last.to_bits() != value.to_bits()) {
-                if unique.len() == MAX_VALUES {
-                    let datum = metric.clone().datum(std::mem::take(&mut unique), std::mem::take(&mut counts));
-                    pieces.push(Piece::new(origin, vec![datum], std::mem::take(&mut places)));
-                }
-                unique.push(value);
-                counts.push(0.0);
+        let mut runs = values.chunk_by(|a, b| a.0.to_bits() == b.0.to_bits()).peekable();
+        while runs.peek().is_some() {
+            let (mut counted, mut places) = (SmallVec::<[_; 4]>::new(), SmallVec::new());
+            for run in runs.by_ref().take(MAX_VALUES) {
+                counted.push((run[0].0, run.len()));
+                places.extend(run.iter().map(|(_, place)| *place));
             }
-            if let Some(count) = counts.last_mut() {
-                *count += 1.0;
-            }
-            places.push(place);
+            let mut out = Encoder::new(Vec::with_capacity(TYPICAL_BYTES));
+            metric.write(self.minute, &counted, &mut out);
+            pieces.push(Piece { origin: Origin::of(self.name), datums: 1, encoded: out.into_writer(), places });
         }
-        pieces.push(Piece::new(origin, vec![metric.datum(unique, counts)], places));
-    }
-}
-
-/// A datum without values.
-#[derive(Clone)]
-pub(crate) struct Metric {
-    pub(crate) name: String,
-    pub(crate) dimensions: Vec<Dimension>,
-    /// Since the epoch.
-    pub(crate) seconds: i64,
-    pub(crate) unit: StandardUnit,
-}
-
-impl Metric {
-    /// Returns the datum with these values, in its shortest form.
-    pub(crate) fn datum(self, values: Vec<f64>, counts: Vec<f64>) -> MetricDatum {
-        let datum = MetricDatum::builder()
-            .metric_name(self.name)
-            .set_dimensions((!self.dimensions.is_empty()).then_some(self.dimensions))
-            .timestamp(Time::from_secs(self.seconds))
-            .unit(self.unit);
-        let once = counts.iter().all(|count| *count <= 1.0);
-        match values[..] {
-            [value] if once => datum.value(value),
-            _ if once => datum.set_values(Some(values)),
-            _ => datum.set_values(Some(values)).set_counts(Some(counts)),
-        }
-        .build()
     }
 }
 
 /// Returns the dimensions for a resource and labels. Empty values count as missing.
 pub(crate) fn dimensions<'a>(
-    resource: &Resource,
+    resource: &'a Resource,
     labels: impl Iterator<Item = (&'a str, &'a str)>,
-) -> Result<Vec<Dimension>, Reason> {
+) -> Result<Dimensions<'a>, Reason> {
     let Resource { cluster, node, part } = resource;
     let names = RESOURCE.into_iter().zip([cluster, node, part]);
     let names = names.filter_map(|(name, value)| Some((name.into(), value.as_deref()?)));
-    let dimensions: Vec<Dimension> = names
+    let dimensions: Dimensions<'a> = names
         .chain(labels.map(|(name, value)| (label(name), value)))
         .filter(|(_, value)| !value.is_empty())
-        .map(|(name, value)| Dimension::builder().name(name).value(valid(value, MAX_VALUE)).build())
+        .map(|(name, value)| (name, valid(value, MAX_VALUE)))
         .collect();
     if dimensions.len() > MAX_DIMENSIONS {
         return Err(Reason::new(format!(

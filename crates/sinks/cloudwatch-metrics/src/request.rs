@@ -2,12 +2,11 @@
 
 use std::collections::VecDeque;
 
-use aws_sdk_cloudwatch::types::MetricDatum;
 use tidegate_aws::Part;
 
+use crate::body::{Body, OVERHEAD};
 use crate::namespace::Origin;
 use crate::piece::Piece;
-use crate::size;
 
 /// The most datums of a request.
 const MAX_DATUMS: usize = 1_000;
@@ -32,16 +31,16 @@ pub(crate) fn pack(pieces: Vec<Piece>, namespace: &str) -> VecDeque<Request> {
         }
     }
     for (origin, pieces) in by_origin {
-        let overhead = size::overhead(namespace.len() + origin.suffix().len());
+        let overhead = OVERHEAD + namespace.len() + origin.suffix().len();
         let (mut request, mut datums, mut bytes) = (Vec::new(), 0, overhead);
         for piece in pieces {
-            let full = datums + piece.datums.len() > MAX_DATUMS || bytes + piece.bytes > MAX_BYTES;
+            let full = datums + piece.datums > MAX_DATUMS || bytes + piece.encoded.len() > MAX_BYTES;
             if full && !request.is_empty() {
                 requests.push_back(Request { pieces: std::mem::take(&mut request), repeated: false });
                 (datums, bytes) = (0, overhead);
             }
-            datums += piece.datums.len();
-            bytes += piece.bytes;
+            datums += piece.datums;
+            bytes += piece.encoded.len();
             request.push(piece);
         }
         if !request.is_empty() {
@@ -56,15 +55,18 @@ impl Request {
         self.pieces.first().map_or(Origin::Own, |piece| piece.origin)
     }
 
-    pub(crate) fn datums(&self) -> Vec<MetricDatum> {
-        self.pieces.iter().flat_map(|piece| piece.datums.iter().cloned()).collect()
+    /// Returns the body. From `compress_from` bytes on, it is compressed.
+    pub(crate) fn body(&self, namespace: &str, compress_from: usize) -> Body {
+        let count = self.pieces.iter().map(|piece| piece.datums).sum();
+        let encoded: Vec<&[u8]> = self.pieces.iter().map(|piece| &*piece.encoded).collect();
+        Body::new(namespace, count, &encoded, compress_from)
     }
 
     /// Removes the piece with the datum number `member`, counted from 1.
     pub(crate) fn remove(&mut self, member: usize) -> Option<Piece> {
         let mut last = 0;
         let index = self.pieces.iter().position(|piece| {
-            last += piece.datums.len();
+            last += piece.datums;
             (1..=last).contains(&member)
         })?;
         Some(self.pieces.remove(index))

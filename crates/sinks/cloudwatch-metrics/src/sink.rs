@@ -1,7 +1,7 @@
 use std::fmt;
 
 use async_trait::async_trait;
-use aws_sdk_cloudwatch::Client;
+use aws_sdk_cloudwatch::{Client, config};
 use chrono::TimeDelta;
 use tidegate_aws::{AwsConnection, AwsFailure, Meaning, Operation, Part as _, RefusalStreak, Service};
 use tidegate_event::Event;
@@ -18,6 +18,9 @@ use crate::{CloudWatchMetricsBuilder, CloudWatchMetricsConfig};
 /// The time after which a delivery starts no more requests. The lane would cancel the delivery after two minutes, and
 /// repeat all of it.
 const MAX_DELIVERY: TimeDelta = TimeDelta::seconds(30);
+
+/// The size from which the SDK compresses a request by default.
+const COMPRESS_FROM: usize = 10_240;
 
 static CLOUDWATCH: Service = Service { name: "CloudWatch", corrections: &[] };
 static PUT: Operation =
@@ -55,7 +58,20 @@ impl CloudWatchMetrics {
     }
 
     async fn client(&self) -> Result<&Client, SinkError> {
-        self.client.get_or_try_init(async || self.aws().config().await.map(Client::new)).await
+        let create = async || {
+            let settings = config::Builder::from(self.aws().config().await?).disable_request_compression(true);
+            Ok(Client::from_conf(settings.build()))
+        };
+        self.client.get_or_try_init(create).await
+    }
+
+    /// Returns the size from which a request is compressed, by the settings of the SDK.
+    async fn compress_from(&self) -> usize {
+        let Ok(settings) = self.aws().config().await else { return COMPRESS_FROM };
+        if settings.disable_request_compression() == Some(true) {
+            return usize::MAX;
+        }
+        settings.request_min_compression_size_bytes().map_or(COMPRESS_FROM, |bytes| bytes as usize)
     }
 
     /// Sends a request, and keeps track of the samples that must not be repeated. The accepted ones are added to
@@ -76,7 +92,12 @@ impl CloudWatchMetrics {
         let once: Vec<DeliveryId> = once.map(|delivery| delivery.id).collect();
         self.unconfirmed.add(&once);
         let namespace = format!("{}{}", self.namespace, request.origin().suffix());
-        let put = || client.put_metric_data().namespace(&namespace).set_metric_data(Some(request.datums())).send();
+        let body = request.body(&namespace, self.compress_from().await);
+        let put = || {
+            let body = body.clone();
+            let empty = client.put_metric_data().namespace(&namespace).customize();
+            empty.mutate_request(move |request| body.put_into(request)).send()
+        };
         let result = self.aws().write(&PUT, put).await;
         match &result {
             Ok(_) => accepted.extend(once),
