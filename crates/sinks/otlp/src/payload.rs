@@ -17,6 +17,8 @@ const PART: &str = "tidegate.part";
 const NAMESPACE: &str = "service.namespace";
 const INSTANCE: &str = "service.instance.id";
 const CUMULATIVE: u64 = 2;
+/// The size of a typical sample, to reserve memory.
+const TYPICAL_BYTES: usize = 128;
 
 /// A type of data with its own path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,14 +50,17 @@ impl Signal {
 }
 
 /// Encodes deliveries of one signal. The events of a node keep their order. `configured` are further resource attributes.
-pub(crate) fn encode(mut deliveries: Vec<&Delivery>, configured: &BTreeMap<String, String>) -> Vec<u8> {
-    let mut out = Writer::with_capacity(deliveries.iter().map(|delivery| delivery.event.size_bytes()).sum());
-    deliveries.sort_by_key(|delivery| origin(delivery));
+pub(crate) fn encode(deliveries: &[&Delivery], configured: &BTreeMap<String, String>) -> Vec<u8> {
+    let mut out = Writer::with_capacity(TYPICAL_BYTES * deliveries.len());
+    // The samples of a scrape follow each other, so sorting the runs is much less work than sorting the events.
+    let mut runs: Vec<&[&Delivery]> = deliveries.chunk_by(|one, next| origin(one) == origin(next)).collect();
+    runs.sort_by_key(|run| origin(run[0]));
     // The requests for logs and metrics have the same outer fields.
-    for of_node in deliveries.chunk_by(|one, next| origin(one) == origin(next)) {
+    for runs in runs.chunk_by(|one, next| origin(one[0]) == origin(next[0])) {
+        let of_node = runs.concat();
         out.message(1, |out| {
             out.message(1, |out| resource(out, of_node[0], configured));
-            out.message(2, |out| scope(out, of_node, &replaced_origin(of_node[0], configured)));
+            out.message(2, |out| scope(out, &of_node, &replaced_origin(of_node[0], configured)));
         });
     }
     out.into_bytes()
@@ -107,9 +112,10 @@ fn scope(out: &mut Writer, deliveries: &[&Delivery], origin: &[(&str, &str)]) {
             Event::Metric(sample) => samples.push(sample),
         }
     }
-    samples.sort_by_key(|sample| identity(sample));
-    for points in samples.chunk_by(|one, next| identity(one) == identity(next)) {
-        out.message(2, |out| metric(out, points, origin));
+    let mut runs: Vec<&[&Sample]> = samples.chunk_by(|one, next| identity(one) == identity(next)).collect();
+    runs.sort_by_key(|run| identity(run[0]));
+    for runs in runs.chunk_by(|one, next| identity(one[0]) == identity(next[0])) {
+        out.message(2, |out| metric(out, runs, origin));
     }
 }
 
@@ -208,15 +214,15 @@ fn identity(sample: &Sample) -> (&str, &str, bool) {
     (&sample.name, &sample.unit, sample.kind == Some(SampleKind::Counter))
 }
 
-fn metric(out: &mut Writer, points: &[&Sample], origin: &[(&str, &str)]) {
-    let (name, unit, is_counter) = identity(points[0]);
+fn metric(out: &mut Writer, runs: &[&[&Sample]], origin: &[(&str, &str)]) {
+    let (name, unit, is_counter) = identity(runs[0][0]);
     out.text(1, name);
     if prometheus::may_have_unit(name, unit) {
         out.text(3, unit);
     }
     // A sum or a gauge.
     out.message(if is_counter { 7 } else { 5 }, |out| {
-        for sample in points {
+        for sample in runs.iter().copied().flatten() {
             out.message(1, |out| point(out, sample, origin));
         }
         if is_counter {

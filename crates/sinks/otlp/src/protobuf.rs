@@ -44,9 +44,11 @@ impl Writer {
         if let Ok(length @ ..0x80) = u8::try_from(length) {
             self.0[start] = length;
         } else {
-            let mut long = Self(Vec::new());
-            long.varint(length as u64);
-            self.0.splice(start..=start, long.0);
+            // The other bytes of the length are written at the end, and moved behind the first.
+            self.0[start] = length.to_le_bytes()[0] | 0x80;
+            self.varint(length as u64 >> 7);
+            let further = self.0.len() - start - 1 - length;
+            self.0[start + 1..].rotate_right(further);
         }
     }
 

@@ -118,7 +118,8 @@ impl Sink for OtlpSink {
         requests.retain(|(_, indices)| !indices.is_empty());
         let start = self.clock.steady_time();
         while let Some((signal, mut indices)) = requests.pop_front() {
-            let body = encode(indices.iter().map(|index| &batch[*index]).collect(), &self.resource_attributes);
+            let deliveries: Vec<&Delivery> = indices.iter().map(|index| &batch[*index]).collect();
+            let body = encode(&deliveries, &self.resource_attributes);
             let reply = self.export(signal, body).await.unwrap_or_else(Reply::Failed);
             if matches!(reply, Reply::TooLarge(_)) && indices.len() > 1 {
                 requests.push_front((signal, indices.split_off(indices.len() / 2)));

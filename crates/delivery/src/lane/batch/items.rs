@@ -129,7 +129,7 @@ impl BatchLane {
 
     /// Moves a batch of the items that are ready to a new ticket.
     pub(super) fn take_batch(&mut self, now: DateTime<Utc>) -> (Ticket, Vec<Delivery>) {
-        let mut batch = Vec::new();
+        let mut batch = Vec::with_capacity(self.items.len().min(self.profile.batch()));
         let mut bytes = 0;
         let mut others = Vec::new();
         while batch.len() < self.profile.batch()
