@@ -38,7 +38,9 @@ pub(crate) enum Request {
     CloseStale(Episodes, String, oneshot::Sender<Result<(), RouterError>>),
     Members(EpisodeId, oneshot::Sender<Vec<IssueEvent>>),
     Closed(oneshot::Sender<Vec<Arc<IssueEvent>>>),
-    Deliveries(oneshot::Sender<BTreeMap<Name, OpenDeliveries>>),
+    StoreFailing(oneshot::Sender<Option<String>>),
+    /// Those of all open issues, or of one.
+    Deliveries(Option<IssueKey>, oneshot::Sender<BTreeMap<Name, OpenDeliveries>>),
     MuteEpisode(EpisodeMute, oneshot::Sender<Result<(), RouterError>>),
     /// The open alerts of the integrations with a connection, or only those with this episode.
     Targets {
@@ -326,6 +328,14 @@ impl Handle {
         why.unwrap_or_default()
     }
 
+    /// Returns [`Snapshot::store_failing`]. Use it for health checks: unlike a snapshot, it copies no issues.
+    ///
+    /// # Errors
+    /// When the router has stopped.
+    pub async fn store_failing(&self) -> Result<Option<String>, RouterError> {
+        self.ask(Request::StoreFailing).await
+    }
+
     /// Returns the [present values](tidegate_detect::Detector::status) of the rules and checks, by name.
     ///
     /// A detector that has panicked is disabled, and missing from the result.
@@ -356,7 +366,16 @@ impl Handle {
     /// When the router has stopped.
     #[doc(hidden)]
     pub async fn deliveries(&self) -> Result<BTreeMap<Name, OpenDeliveries>, RouterError> {
-        self.ask(Request::Deliveries).await
+        self.ask(|reply| Request::Deliveries(None, reply)).await
+    }
+
+    /// Like [`deliveries`](Self::deliveries), for one issue that is no group.
+    ///
+    /// # Errors
+    /// When the router has stopped.
+    #[doc(hidden)]
+    pub async fn deliveries_of(&self, issue: IssueKey) -> Result<BTreeMap<Name, OpenDeliveries>, RouterError> {
+        self.ask(|reply| Request::Deliveries(Some(issue), reply)).await
     }
 
     /// Returns the episodes that have closed in the last seven days, each at its worst, without annotations and long texts.

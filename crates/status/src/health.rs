@@ -48,13 +48,13 @@ fn inactive(reason: &str) -> Response {
 
 /// Returns the error of a store, if the router has reported one.
 pub(crate) async fn store_failing(handle: &Handle) -> Option<String> {
-    timeout(TIMEOUT, handle.snapshot()).await.ok()?.ok()?.store_failing
+    timeout(TIMEOUT, handle.store_failing()).await.ok()?.ok()?
 }
 
 /// Returns the reasons why the router is not ready; empty if it is.
 pub(crate) async fn problems(handle: &Handle) -> Vec<String> {
-    let problem = match timeout(TIMEOUT, handle.snapshot()).await {
-        Ok(Ok(snapshot)) => snapshot.store_failing.map(|why| format!("a store fails: {why}")),
+    let problem = match timeout(TIMEOUT, handle.store_failing()).await {
+        Ok(Ok(error)) => error.map(|why| format!("a store fails: {why}")),
         Ok(Err(error)) if error.kind() == RouterErrorKind::Stopped => Some("the router has stopped".to_owned()),
         Ok(Err(error)) => Some(error.to_string()),
         Err(_) => Some(

@@ -11,7 +11,7 @@ use tidegate_base::Clock;
 use tidegate_event::{EpisodeId, IssueEvent, Name, Resource};
 use tidegate_router::{
     AlertStatus, Handle, Holds, Integration, Mute, OpenDeliveries, PendingIssue, Recipients, Records, RouterError,
-    RouterErrorKind, RuleStatus, Snapshot,
+    RouterErrorKind, RuleStatus, Snapshot, is_group,
 };
 use tokio::sync::{Mutex, OnceCell, Semaphore};
 use tokio::task::spawn_blocking;
@@ -146,8 +146,20 @@ impl Monitor {
         let cached = self.cached().await?;
         let read = async || self.handle.deliveries().await.map(Arc::new);
         let deliveries = Arc::clone(in_time(cached.deliveries.get_or_try_init(read)).await?);
+        self.current_with(Arc::clone(&cached.snapshot), deliveries).await
+    }
+
+    /// Like [`current`](Self::current), but only the delivery states of this episode are certain to be included.
+    pub(crate) async fn current_for(&self, episode: EpisodeId) -> Result<Current, Refusal> {
+        let snapshot = Arc::clone(&self.cached().await?.snapshot);
+        let issue = snapshot.issues.iter().find(|issue| issue.episode == episode && !is_group(&issue.key));
+        let Some(issue) = issue else { return self.current().await };
+        let deliveries = in_time(self.handle.deliveries_of(issue.key.clone())).await?;
+        self.current_with(snapshot, Arc::new(deliveries)).await
+    }
+
+    async fn current_with(&self, snapshot: Arc<Snapshot>, deliveries: Arc<Deliveries>) -> Result<Current, Refusal> {
         let integrations = self.integrations().await?.into();
-        let snapshot = Arc::clone(&cached.snapshot);
         Ok(Current { snapshot, deliveries, integrations, now: self.now(), holds: Arc::default() })
     }
 

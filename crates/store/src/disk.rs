@@ -27,7 +27,7 @@
 //! released segments. `docs/formats.md` describes the bytes.
 //!
 //! The log needs no async runtime: one thread writes, another reads the events that are no longer in memory.
-//! [`DiskLog::driven`] creates a log without threads for simulations, and [`SimulatedDisk`] (feature `contract`)
+//! [`DiskLog::driven`] creates a log without threads for simulations, and `SimulatedDisk` (feature `contract`)
 //! simulates I/O errors and power loss for it.
 //!
 //! # Failures

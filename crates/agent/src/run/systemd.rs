@@ -6,7 +6,7 @@ use tidegate::router::Handle;
 /// Reports that the program is ready, then regularly that the router responds. systemd restarts the service if that
 /// ends. Does nothing without systemd.
 pub(crate) async fn report(handle: Handle) {
-    report_while(|| async { handle.snapshot().await.is_ok() }).await;
+    report_while(|| async { handle.store_failing().await.is_ok() }).await;
 }
 
 /// Like [`report`], for a standby, which has no router.

@@ -66,6 +66,11 @@ impl OpenDelivery {
 }
 
 impl OpenDeliveries {
+    /// Creates the states for a single episode.
+    pub fn of_one(episode: EpisodeId, delivery: OpenDelivery) -> Self {
+        Self { all: HashMap::from_iter([(episode, delivery)]), ..Self::default() }
+    }
+
     /// Returns the state of an episode: the default if the integration does not select it, or has no event for it yet.
     pub fn get(&self, episode: EpisodeId) -> OpenDelivery {
         self.all.get(&episode).copied().unwrap_or_default()

@@ -318,9 +318,14 @@ impl Integrations {
         received.map(|issue| issue.key.clone()).collect()
     }
 
-    pub(super) fn deliveries(&self) -> BTreeMap<Name, OpenDeliveries> {
+    /// Returns the delivery states of all open issues, or `only` of one.
+    pub(super) fn deliveries(&self, only: Option<&IssueEvent>) -> BTreeMap<Name, OpenDeliveries> {
         let deliveries = |state: &IntegrationState| {
-            state.pipeline.deliveries(&state.alerts).with_error(state.error()).shifted(self.clock_offset)
+            let found = match only {
+                Some(issue) => OpenDeliveries::of_one(issue.episode, state.pipeline.delivery(issue, &state.alerts)),
+                None => state.pipeline.deliveries(&state.alerts),
+            };
+            found.with_error(state.error()).shifted(self.clock_offset)
         };
         self.all.iter().map(|(name, state)| (name.clone(), deliveries(state))).collect()
     }

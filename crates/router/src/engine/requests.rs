@@ -41,9 +41,11 @@ impl Engine {
             Request::Members(group, reply) => {
                 drop(reply.send(self.integrations.firing_members(group, self.issues.ledger()).cloned().collect()));
             }
-            Request::Deliveries(reply) => {
-                drop(reply.send(self.issues.with_earlier_deliveries(self.integrations.deliveries())));
+            Request::Deliveries(only, reply) => {
+                let only = only.and_then(|key| self.issues.ledger().find(&key));
+                drop(reply.send(self.issues.with_earlier_deliveries(self.integrations.deliveries(only))));
             }
+            Request::StoreFailing(reply) => drop(reply.send(self.store_failing())),
             Request::Closed(reply) => drop(reply.send(self.issues.closed())),
             Request::Snapshot(reply) => drop(reply.send(self.snapshot())),
             Request::Alerts(reply) => drop(reply.send(self.issues.alerts())),
@@ -180,6 +182,10 @@ impl Engine {
         }
     }
 
+    fn store_failing(&self) -> Option<String> {
+        self.storage.failure(self.integrations.read_faults()).map(|fault| fault.why)
+    }
+
     fn snapshot(&self) -> Snapshot {
         let mut issues: Vec<IssueEvent> =
             self.issues.ledger().open().cloned().chain(self.integrations.groups()).collect();
@@ -194,7 +200,7 @@ impl Engine {
             windows: self.mutes.windows().to_vec(),
             expired_silences: self.mutes.expired(),
             inhibitions: self.integrations.inhibitions().clone(),
-            store_failing: self.storage.failure(self.integrations.read_faults()).map(|fault| fault.why),
+            store_failing: self.store_failing(),
             bulk_bytes: self.storage.bulk_bytes(),
             refused: self.issues.refused(),
             times_to_acknowledge: self.issues.times_to_acknowledge().clone(),

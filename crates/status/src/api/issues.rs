@@ -129,7 +129,7 @@ fn position(issue: &IssueEvent) -> String {
 /// Returns an issue of the last seven days; `None` if it is unknown. An open one needs no store.
 pub(crate) async fn find(monitor: &Monitor, episode: &str) -> Result<Option<IssueHistory>, Refusal> {
     let Some(episode) = deserialize_id::<EpisodeId>(episode) else { return Ok(None) };
-    let current = monitor.current().await?;
+    let current = monitor.current_for(episode).await?;
     let guide = monitor.handle.guide().cloned();
     let (for_read, guide_for_read) = (current.clone(), guide.clone());
     let read = async move |records| IssueHistory::read(&records, &for_read, episode, guide_for_read.as_ref()).await;

@@ -101,14 +101,18 @@ fn resolved(number: usize) -> Value {
     alert
 }
 
-/// Returns the mean CPU time of the whole program for a request and the pause before it.
+/// Returns the median CPU time of the whole program for a request and the pause before it. A mean would include the updates of
+/// all groups, which are sent after a minute.
 async fn cpu_time(setup: &Setup, path: &str) -> Duration {
-    let before = setup.process.usage().cpu;
+    let mut times = Vec::new();
     for _ in 0..REQUESTS {
+        let before = setup.process.usage().cpu;
         sleep(PAUSE).await;
         setup.connect().await.get(path).await;
+        times.push(setup.process.usage().cpu.saturating_sub(before));
     }
-    setup.process.usage().cpu.saturating_sub(before) / REQUESTS
+    times.sort();
+    times[times.len() / 2]
 }
 
 /// Loads the page after each change, as its script does.
