@@ -98,7 +98,7 @@ pub use sink_calls::is_in_sink_call;
 #[cfg(feature = "disk")]
 pub use state_dir::StateDir;
 pub use status::{AlertStatus, IntegrationStatus, Leftover, Snapshot, SourceStatus};
-pub use test_messages::{TestError, send_test};
+pub use test_messages::{TestError, send_test, send_test_until};
 #[doc(inline)]
 pub use tidegate_delivery::{
     ALERT_GROUP, ALERTS_REFUSED, About, Attempt, DETECTOR_FAILING, DeadLetter, DeadLetters, Health, History,

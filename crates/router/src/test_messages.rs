@@ -1,3 +1,4 @@
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,7 +12,7 @@ use tidegate_sink::{Delivery, DeliveryId, Outcome, Receipt, SinkErrorKind};
 use crate::Integration;
 use crate::sink_calls::call;
 
-/// How long a test issue with a chosen severity stays open. Services notify within seconds.
+/// How long a test issue with a chosen severity stays open.
 const TEST_DURATION: Duration = Duration::from_secs(30);
 
 /// Why a test message was not delivered.
@@ -33,6 +34,20 @@ pub struct TestError {
 pub async fn send_test(
     integration: &Integration,
     severity: Option<Severity>,
+    report: impl FnMut(&str, Result<(), TestError>),
+) -> bool {
+    // The block delays the start of the timer until the issue is open.
+    let wait = async { tokio::time::sleep(TEST_DURATION).await };
+    send_test_until(integration, severity, wait, report).await
+}
+
+/// Like [`send_test`], but an issue with a severity stays open until `wait` completes.
+///
+/// `wait` is first polled after the service has accepted the issue.
+pub async fn send_test_until(
+    integration: &Integration,
+    severity: Option<Severity>,
+    wait: impl Future<Output = ()>,
     mut report: impl FnMut(&str, Result<(), TestError>),
 ) -> bool {
     let accepted = integration.subscription().kinds().intersection(integration.sink().profile().kinds());
@@ -44,12 +59,13 @@ pub async fn send_test(
         report("a test message", Err(TestError::new(format!("the integration accepts no {why}"))));
         return false;
     };
+    let mut wait = pin!(wait);
     let mut passed = true;
     let mut delivered = Delivered::default();
     for (label, event) in messages(integration.name(), kind, severity.unwrap_or(Severity::Info)) {
         let is_close = matches!(&event, Event::Issue(issue) if issue.is_closed());
         if is_close && severity.is_some() && passed {
-            tokio::time::sleep(TEST_DURATION).await;
+            wait.as_mut().await;
         }
         let mut result = delivered.deliver(integration, event.clone()).await;
         if is_close && result.is_err() {

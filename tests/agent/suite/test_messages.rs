@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use chrono::TimeDelta;
+use rustix::process::Signal;
 use tidegate::base::{Clock as _, SystemClock};
 use tidegate_testkit::ManualClock;
 use tidegate_testkit::model::{PagerDutyAlert, PagerDutyService};
@@ -10,7 +11,7 @@ use tidegate_testkit::server::{self, Server};
 
 use crate::common::services::{Alerting, CloudWatch, ROUTING_KEY, SECRETS, alerting, cloudwatch};
 use crate::common::site::Site;
-use crate::common::{ClosedPort, assert_contains};
+use crate::common::{ClosedPort, Process, assert_contains, wait_until};
 
 /// Returns the exit code and the output of `tidegate test`, without logs.
 fn test(integrations: &str) -> (Option<i32>, String) {
@@ -151,4 +152,16 @@ async fn cloudwatch_reports_a_wrong_clock() {
     for integration in ["numbers", "lines"] {
         assert_contains(part(&output, integration), &["clock", "NTP"]);
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn ctrl_c_closes_a_test_page() {
+    let services = Alerting::start().await;
+    let site = Site::new(&services.integrations());
+    let child = site.command(&["test", "pd", "--severity", "critical"]).spawn().expect("started");
+    let process = Process::of(child);
+    wait_until("the page", || services.open_incidents() == 1).await;
+    process.signal(Signal::INT);
+    assert_contains(&process.wait().stdout, &["stays open for 3 min", "All tests passed."]);
+    assert_eq!(services.open_incidents(), 0);
 }

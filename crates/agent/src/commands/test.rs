@@ -1,9 +1,11 @@
 //! `tidegate test`: sends test messages, like the button "Test integration" of Kurrent Cloud.
 
+use chrono::TimeDelta;
 use tidegate::config::PlannedIntegration;
-use tidegate::event::Severity;
-use tidegate::router::{Integration, TestError, send_test};
+use tidegate::event::figure;
+use tidegate::router::{Integration, TestError, send_test, send_test_until};
 use tidegate::sinks::console::{Screen, escape};
+use tokio::time::timeout;
 
 use crate::args::TestArgs;
 use crate::context::Context;
@@ -24,28 +26,41 @@ pub(crate) async fn run(args: TestArgs, context: &Context) -> Result<String, Fai
     }
     let is_selected =
         |one: &&Integration| args.names.is_empty() || args.names.iter().any(|name| **name == **one.name());
-    let severity = args.severity;
-    let testing = async {
-        let (mut tested, mut failed) = (0_usize, 0_usize);
-        for integration in all.into_iter().filter(is_selected) {
-            let is_valid = probe(integration, "  Before the test messages:\n", screen).await;
-            let passed = is_valid && send(integration, severity, screen).await;
-            tested += 1;
-            failed += usize::from(!passed);
-        }
-        (failed, tested)
-    };
     let mut stop = Stop::listen()?;
-    match or_stopped(testing, stop.signal()).await {
-        Ok((0, _)) => Ok("All tests passed.\n".to_owned()),
-        Ok((1, 1)) => Err(Failure::Failed("the test failed".to_owned())),
-        Ok((failed, tested)) => Err(Failure::Failed(format!("{failed} of {tested} tests failed"))),
-        Err(signal) => Err(Failure::Failed(format!("stopped by {signal}; a test issue may still be open"))),
+    let mut interruption = None;
+    let (mut tested, mut failed) = (0_usize, 0_usize);
+    for integration in all.into_iter().filter(is_selected) {
+        if let Some(signal) = interruption {
+            return Err(Failure::Failed(format!("stopped by {signal} before the test of {}", integration.name())));
+        }
+        let probing = probe(integration, "  Before the test messages:\n", screen);
+        let mut passed = or_stopped(probing, stop.signal()).await.map_err(stopped)?;
+        if passed {
+            (passed, interruption) = send(integration, &args, screen, &mut stop).await?;
+        }
+        tested += 1;
+        failed += usize::from(!passed);
+    }
+    match (failed, tested) {
+        (0, _) => Ok("All tests passed.\n".to_owned()),
+        (1, 1) => Err(Failure::Failed("the test failed".to_owned())),
+        _ => Err(Failure::Failed(format!("{failed} of {tested} tests failed"))),
     }
 }
 
-/// Sends the test messages and prints the results. Returns whether all were accepted.
-async fn send(integration: &Integration, severity: Option<Severity>, screen: &Screen) -> bool {
+fn stopped(signal: &str) -> Failure {
+    Failure::Failed(format!("stopped by {signal}; a test issue may still be open"))
+}
+
+/// Sends the test messages and prints the results.
+///
+/// Returns whether all were accepted, and the signal that closed the test issue early, if any.
+async fn send(
+    integration: &Integration,
+    args: &TestArgs,
+    screen: &Screen,
+    stop: &mut Stop,
+) -> Result<(bool, Option<&'static str>), Failure> {
     let print = |label: &str, result: Result<(), TestError>| match result {
         Ok(()) => screen.say(format!("  sent         {label}\n")),
         Err(error) => {
@@ -57,5 +72,17 @@ async fn send(integration: &Integration, severity: Option<Severity>, screen: &Sc
         }
     };
     screen.say("  Test messages:\n");
-    send_test(integration, severity, print).await
+    if args.severity.is_none() {
+        let sending = send_test(integration, None, print);
+        let passed = or_stopped(sending, stop.signal()).await.map_err(stopped)?;
+        return Ok((passed, None));
+    }
+    let mut interruption = None;
+    let wait = async {
+        let duration = figure::span(TimeDelta::from_std(args.duration).unwrap_or(TimeDelta::MAX));
+        screen.print(format!("  waiting      the issue stays open for {duration}; press Ctrl-C to close it now\n"));
+        interruption = timeout(args.duration, stop.signal()).await.ok();
+    };
+    let passed = send_test_until(integration, args.severity, wait, print).await;
+    Ok((passed, interruption))
 }
