@@ -78,8 +78,13 @@ fn problem(document: &Document, span: &Span, error: &Error) -> Problem {
     let at = document.clamp(span).start;
     let (_, bytes) = document.line(at);
     let text = document.text.get(bytes.clone()).unwrap_or_default();
+    let is_route = text.trim_start().starts_with("[[integration.route]]");
     let message = match (explain(text, at.saturating_sub(bytes.start)), error.message()) {
         (Some(habit), _) => habit.to_owned(),
+        (None, "duplicate key") if is_route => {
+            "this integration already has `route`; add the route to that list: route = [{ match = \"…\" }, …]"
+                .to_owned()
+        }
         (None, text) if text.starts_with("string values must be quoted") => "text needs quotes: \"…\"".to_owned(),
         (None, text) => format!("invalid TOML: {text}"),
     };
@@ -155,6 +160,11 @@ mod tests {
         let text = |bytes: usize| format!("a = ?\nb = ?\n{}", "#".repeat(bytes - 12));
         assert!(shown(&text(MAX_RECOVERED)).ends_with("2 errors in a.toml"));
         assert!(shown(&text(MAX_RECOVERED + 1)).ends_with("1 error in a.toml"));
+    }
+
+    #[test]
+    fn explains_a_route_table_after_inline_routes() {
+        assert!(shown("[[integration]]\nroute = [{}]\n[[integration.route]]\n").contains("add the route to that list"));
     }
 
     #[test]

@@ -21,9 +21,15 @@ pub(crate) struct InitArgs {
     /// The database user; its password is read from the file kurrentdb-password
     #[arg(long, value_name = "NAME", requires = "nodes")]
     pub(crate) user: Option<String>,
+    /// PEM file of the authority that signed the nodes' certificates
+    #[arg(long, value_name = "FILE", requires = "nodes", value_parser = path())]
+    pub(crate) ca_file: Option<PathBuf>,
     /// Physical cores of each node's machine, to detect high load
     #[arg(long, value_name = "COUNT", requires = "nodes")]
     pub(crate) cores: Option<u32>,
+    /// Memory of each node's machine or container, such as 16GiB
+    #[arg(long, value_name = "SIZE", requires = "nodes")]
+    pub(crate) memory: Option<String>,
     /// Send alerts to this service, with its channel, URL or region; can be repeated [default: the console]
     #[arg(long = "integration", value_name = "SINK[=DESTINATION]")]
     pub(crate) integrations: Vec<String>,

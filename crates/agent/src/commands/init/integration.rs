@@ -25,6 +25,10 @@ impl Integration {
         Some(Self { sink: sink.to_owned(), setup: setup.clone(), destination: String::new(), has_reminders })
     }
 
+    pub(super) fn is_pager(&self) -> bool {
+        matches!(self.sink.as_str(), "pagerduty" | "opsgenie")
+    }
+
     /// Parses a value of `--integration`.
     pub(super) fn parse(text: &str, registry: &Registry) -> Result<Self, String> {
         let (name, destination) = text.split_once('=').unwrap_or((text, ""));

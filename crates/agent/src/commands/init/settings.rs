@@ -18,11 +18,21 @@ pub(super) const PASSWORD_FILE: &str = "kurrentdb-password";
 const DETECTORS: &str = "# [detector.disk-usage]               # other limits; `tidegate check --verbose` lists them\n\
      # open = { above = \"85%\" }\n";
 
-/// The routes are inline, so that a key that the user appends still belongs to the integration.
-const REMINDERS: &str = "route = [\n  \
-     { min_severity = \"critical\", repeat_interval = \"1h\" }, # repeats until it is acknowledged\n  \
-     {},                                                    # all others are sent once\n\
-     ]\n";
+const CRITICAL_ROUTE: &str = r#"
+[[integration.route]]               # the first route that matches applies
+min_severity = "critical"
+repeat_interval = "1h"              # until it is acknowledged
+"#;
+
+const ESCALATION_ROUTE: &str = r#"
+[[integration.route]]
+min_severity = "error"
+escalate_after = "15m"              # unless it is acknowledged by then
+"#;
+
+const DEFAULT_ROUTE: &str = "
+[[integration.route]]               # all other alerts, once; add new routes above
+";
 
 #[derive(Clone, Default)]
 pub(super) struct Settings {
@@ -42,10 +52,13 @@ pub(super) struct Settings {
 impl Settings {
     /// Returns the settings of the command line.
     pub(super) fn new(args: InitArgs, registry: &Registry) -> Result<Self, String> {
-        let InitArgs { file, nodes, host, cluster, user, cores, integrations } = args;
+        let InitArgs { file, nodes, host, cluster, user, ca_file, cores, memory, integrations } = args;
+        // The configuration file may be in another folder.
+        let ca_file = ca_file.map(std::path::absolute).transpose().map_err(|error| error.to_string())?;
+        let ca_file = ca_file.map(|path| path.display().to_string());
         let integrations = integrations.iter().map(|text| Integration::parse(text, registry));
         let integrations = integrations.collect::<Result<_, _>>()?;
-        Ok(Self { file, nodes, host, cluster, user, cores, integrations, ..Self::default() })
+        Ok(Self { file, nodes, host, cluster, user, ca_file, cores, memory, integrations, ..Self::default() })
     }
 
     /// Builds the configuration, and returns its warnings or errors. The files with the secrets need not exist.
@@ -115,14 +128,25 @@ impl Settings {
         if !self.nodes.is_empty() {
             text.push_str(&self.kurrentdb(&secret(PASSWORD_FILE, "any password")));
         }
-        for (number, Integration { sink, setup, destination, has_reminders }) in self.integrations.iter().enumerate() {
+        for (number, integration) in self.integrations.iter().enumerate() {
+            let Integration { sink, setup, destination, .. } = integration;
             let name = self.name(sink, number);
             let secret = secret(&self.secret_file(number).unwrap_or_default(), &setup.sample_secret(number));
             let keys = setup.keys_for_answer(destination, quote, &secret);
-            let reminders = if *has_reminders { REMINDERS } else { "" };
-            let _ = write!(text, "[[integration]]\nname = \"{name}\"\nsink = \"{sink}\"\n{keys}{reminders}\n");
+            let routes = self.routes(integration);
+            let _ = write!(text, "[[integration]]\nname = \"{name}\"\nsink = \"{sink}\"\n{keys}{routes}\n");
         }
         text + &DETECTORS.replace("tidegate", PROGRAM.name())
+    }
+
+    /// Returns the routes of an integration. A pager skips or delays alerts only if a chat or e-mail gets them all.
+    fn routes(&self, integration: &Integration) -> String {
+        if !integration.has_reminders {
+            return String::new();
+        }
+        let has_chat = self.integrations.iter().any(|other| other.has_reminders && !other.is_pager());
+        let last = if integration.is_pager() && has_chat { ESCALATION_ROUTE } else { DEFAULT_ROUTE };
+        [CRITICAL_ROUTE, last].concat()
     }
 
     fn kurrentdb(&self, password: &str) -> String {
