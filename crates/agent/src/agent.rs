@@ -21,7 +21,13 @@ impl Agent {
     ///
     /// The agent registers the sink `console` itself, because that shares the terminal with the agent's messages.
     pub fn new(name: &'static str, version: &'static str, registry: Registry) -> Self {
-        Self { settings: Settings { name, version, has_steady_issues: true }, registry }
+        Self { settings: Settings { name, version, commit: None, has_steady_issues: true }, registry }
+    }
+
+    /// Sets the commit that `--version` and `status` show after the version. An empty text shows none.
+    pub fn with_commit(mut self, commit: &'static str) -> Self {
+        self.settings.commit = (!commit.is_empty()).then_some(commit);
+        self
     }
 
     /// Turns off the damping of issues, for tests that open many in a short time.

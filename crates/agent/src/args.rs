@@ -8,6 +8,7 @@ mod check;
 mod close;
 mod dead;
 mod explain;
+mod groups;
 mod health;
 mod import;
 mod init;
@@ -74,7 +75,9 @@ impl Args {
 
     /// Returns the definition of the command line, with the name and version of the program.
     pub(crate) fn definition() -> clap::Command {
-        with_program_name(Self::command()).name(PROGRAM.name()).version(PROGRAM.version())
+        let command = with_program_name(Self::command());
+        let template = groups::help_template(&command);
+        command.name(PROGRAM.name()).version(PROGRAM.version_with_commit()).help_template(template)
     }
 }
 
@@ -279,6 +282,9 @@ pub(crate) enum Command {
         /// The shell
         shell: clap_complete::Shell,
     },
+    /// Print the manual page, in roff
+    #[command(hide = true)]
+    ManualPage,
 }
 
 impl Command {
@@ -310,6 +316,7 @@ impl Command {
             Self::Status(_) => "status",
             Self::Schema => "schema",
             Self::Completions { .. } => "completions",
+            Self::ManualPage => "manual-page",
         }
     }
 }

@@ -12,6 +12,7 @@ mod guide;
 mod health;
 mod import;
 mod init;
+mod manual_page;
 mod metrics;
 mod mute;
 mod preview;
@@ -41,6 +42,7 @@ use crate::failure::Failure;
 use crate::logging;
 use crate::program::PROGRAM;
 use crate::run::session;
+use crate::run::stop::Stop;
 
 /// Returns the screen for the output of a command, and the one for log messages and errors.
 fn screens(command: &Command) -> io::Result<(Screen, Screen)> {
@@ -55,6 +57,8 @@ fn screens(command: &Command) -> io::Result<(Screen, Screen)> {
             | Command::Import(_)
             | Command::Guide { .. }
             | Command::Schema
+            | Command::Completions { .. }
+            | Command::ManualPage
     ) {
         // Their output is a report, which people save or read with a pager.
         let report = Screen::new(Output::stdout()?, Output::stdout()?)?;
@@ -75,23 +79,38 @@ pub(crate) async fn run(command: Command, registry: Registry) -> ExitCode {
     };
     let context = Context::new(registry, screen.clone());
     let name = command.name();
+    let is_agent = matches!(command, Command::Run(_) | Command::Simulate(_));
     let run_args = if let Command::Run(args) = &command { Some(&**args) } else { None };
     let result = match logging::start(&errors, run_args) {
         Err(message) => Err(Failure::Variable(message)),
         Ok(()) => dispatch(command, &context).await,
     };
     screen.set_status(None);
-    match result {
-        Ok(message) => {
-            session::print_last(&errors, String::new()).await;
-            session::print_last(&screen, logging::report(Level::INFO, message)).await;
-            ExitCode::SUCCESS
-        }
-        Err(failure) => {
-            session::print_last(&screen, String::new()).await;
-            session::print_last(&errors, logging::report(Level::ERROR, failure.message(name))).await;
-            failure.code()
-        }
+    let code = result.as_ref().map_or_else(Failure::code, |_| ExitCode::SUCCESS);
+    let (first, last, message) = match result {
+        Ok(message) => (&errors, &screen, logging::report(Level::INFO, message)),
+        Err(failure) => (&screen, &errors, logging::report(Level::ERROR, failure.message(name))),
+    };
+    if is_agent {
+        // An agent must stop even if its output is blocked.
+        session::print_last(first, String::new()).await;
+        session::print_last(last, message).await;
+        return code;
+    }
+    let printing = async {
+        first.flush().await;
+        last.print(message);
+        last.flush().await;
+    };
+    // A pager may read much later, so only a signal ends the wait.
+    session::or_stopped(printing, stop_signal()).await.map_or(ExitCode::FAILURE, |()| code)
+}
+
+/// Waits for a signal. Once a command has listened for signals, they no longer end the process by themselves.
+async fn stop_signal() -> &'static str {
+    match Stop::listen() {
+        Ok(mut stop) => stop.signal().await,
+        Err(_) => std::future::pending().await,
     }
 }
 
@@ -100,7 +119,7 @@ async fn dispatch(command: Command, context: &Context) -> Result<String, Failure
     match command {
         Command::Run(args) => Box::pin(run::run(*args, context)).await,
         Command::Check(args) => Box::pin(check::run(args, context)).await,
-        Command::Test(args) => test::run(args, context).await,
+        Command::Test(args) => Box::pin(test::run(args, context)).await,
         Command::Preview(args) => preview::run(&args, context),
         Command::Metrics(args) => metrics::run(args, context).await,
         Command::TestRule(args) => test_rule::run(&args, context),
@@ -122,9 +141,7 @@ async fn dispatch(command: Command, context: &Context) -> Result<String, Failure
         Command::Health(args) => Box::pin(health::run(args, context)).await,
         Command::Status(args) => status::run(args, context).await,
         Command::Schema => Ok(schema::run(&context.registry)),
-        Command::Completions { shell } => {
-            completions::run(shell);
-            Ok(String::new())
-        }
+        Command::Completions { shell } => Ok(completions::run(shell)),
+        Command::ManualPage => manual_page::run(),
     }
 }

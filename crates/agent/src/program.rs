@@ -13,6 +13,7 @@ pub(crate) struct Program(OnceLock<Settings>);
 pub(crate) struct Settings {
     pub(crate) name: &'static str,
     pub(crate) version: &'static str,
+    pub(crate) commit: Option<&'static str>,
     pub(crate) has_steady_issues: bool,
 }
 
@@ -28,6 +29,18 @@ impl Program {
 
     pub(crate) fn version(&self) -> &'static str {
         self.0.get().map_or(env!("CARGO_PKG_VERSION"), |settings| settings.version)
+    }
+
+    pub(crate) fn commit(&self) -> Option<&'static str> {
+        self.0.get().and_then(|settings| settings.commit)
+    }
+
+    /// Returns a text such as `0.1.1 (85464003)`. It is only for display: agents compare the plain version.
+    pub(crate) fn version_with_commit(&self) -> &'static str {
+        static TEXT: OnceLock<String> = OnceLock::new();
+        let version = self.version();
+        let Some(commit) = self.commit() else { return version };
+        TEXT.get_or_init(|| format!("{version} ({commit})")).as_str()
     }
 
     pub(crate) fn has_steady_issues(&self) -> bool {

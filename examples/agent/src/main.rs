@@ -19,6 +19,7 @@ fn main() -> ExitCode {
     let registry = feed::register(registry);
 
     let agent = Agent::new("tidegate", env!("CARGO_PKG_VERSION"), registry);
+    let agent = agent.with_commit(env!("TIDEGATE_BUILD_COMMIT"));
     #[cfg(feature = "slow-tests")]
     let agent = agent.without_steady_issues();
     agent.run()

@@ -173,8 +173,9 @@ async fn help_names_the_program() {
     assert_contains(&site.run("completions fish", 0), &["complete -c custom-agent"]);
 
     let help = site.run("--help", 0);
-    let (_, commands) = help.split_once("Commands:\n").expect("a list of commands");
-    for command in commands.lines().map_while(|line| line.split_whitespace().next()) {
+    let (_, commands) = help.split_once("On call:\n").expect("a list of commands");
+    let rows = commands.lines().take_while(|line| *line != "Options:").filter(|line| line.starts_with("  "));
+    for command in rows.filter_map(|line| line.split_whitespace().next()) {
         let text = help.clone() + &site.run(&format!("help {command}"), 0);
         assert!(!text.contains("{program}") && !text.contains(" tidegate "), "{text}");
     }

@@ -3,6 +3,7 @@
 use std::fs::{self, File};
 use std::io::{Read, Write};
 use std::os::unix::fs::PermissionsExt;
+use std::time::Duration;
 
 use rustix::fs::{Mode, OFlags};
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
@@ -168,6 +169,9 @@ async fn status_lists_open_issues_and_integrations() {
     let agent = site.start();
     wait_until("an issue", || site.run(&["status"]).stdout.contains("Memory on node")).await;
     assert_contains(&site.succeed(&["status"]), &["Open issues: ", "  host: working\n", "  ops: working; delivered "]);
+    let version = run(&["--version"]).stdout;
+    assert_contains(&version, &[env!("CARGO_PKG_VERSION"), env!("TIDEGATE_BUILD_COMMIT")]);
+    assert_contains(&site.succeed(&["status"]), &[&version.replace("tidegate", "Version:")]);
     agent.stop().await;
     assert_contains(&site.fail(&["status"]), &["the agent is not running"]);
 }
@@ -181,4 +185,29 @@ fn schema_prints_the_keys_as_json() {
 #[test]
 fn completions_know_the_commands() {
     assert_contains(&run(&["completions", "bash"]).stdout, &["_tidegate()", "simulate"]);
+}
+
+#[test]
+fn a_slow_reader_gets_the_whole_output() {
+    let commands: [&[&str]; 3] = [&["schema"], &["completions", "bash"], &["manual-page"]];
+    let children = commands.map(|args| tidegate(args).spawn().expect("started"));
+    std::thread::sleep(Duration::from_secs(3));
+    for (args, child) in commands.into_iter().zip(children) {
+        let output = child.wait_with_output().expect("ended");
+        assert!(output.status.success() && output.stderr.is_empty(), "{args:?}");
+        assert_eq!(output.stdout.len(), run(args).stdout.len(), "{args:?}");
+    }
+}
+
+#[test]
+fn a_single_pager_gets_warnings_and_accepts_another_route() {
+    let site = Site::new("");
+    let file = site.path("first.toml").display().to_string();
+    assert_eq!(run(&["init", &file, "--integration", "pagerduty"]).code, Some(0));
+    site.write("pagerduty-key", "a".repeat(32));
+    let text = fs::read_to_string(&file).expect("written");
+    site.write("first.toml", text + "[[integration.route]]\nmatch = 'alertname=store-failing'\n");
+    assert_eq!(run(&["check", &file]).code, Some(0));
+    let routed = run(&["route", "--config", &file, "origin=tidegate", "alertname=disk-usage", "severity=warning"]);
+    assert_contains(&routed.stdout, &["\npagerduty\n"]);
 }

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use tidegate::event::{IssueEvent, time};
 use tidegate::router::{Holds, IntegrationStatus, Snapshot, SourceStatus};
 
+use crate::program::PROGRAM;
 use crate::report::holds;
 
 pub(crate) fn describe(
@@ -25,6 +26,8 @@ pub(crate) fn describe(
         "sources": sources,
         "integrations": integrations,
         "store_error": snapshot.store_failing,
+        "version": PROGRAM.version(),
+        "commit": PROGRAM.commit(),
     });
     if let Some(shard) = shard {
         status["shard"] = shard;

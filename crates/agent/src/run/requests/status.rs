@@ -6,6 +6,7 @@ use tidegate::event::IssueEvent;
 use tidegate::router::{IssueFilter, is_group};
 
 use crate::failure::chain;
+use crate::program::PROGRAM;
 use crate::report::coverage;
 use crate::report::status::{components, issues, json, mutes, urgency};
 use crate::run::requests::{Tools, selection};
@@ -42,10 +43,12 @@ pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, St
     }
     let store = if tools.member.is_some() { "The state" } else { "The state folder" };
     let agents = tools.member.as_deref().map(shard::describe_agents).unwrap_or_default();
+    let version = format!("Version: {}\n", PROGRAM.version_with_commit());
     Ok(issues::describe(&issues, open, &holds, request.all)
         + &mutes(&snapshot, now)
         + &coverage::describe(&snapshot.coverage, request.all, "--all")
         + &components(&snapshot, store)
+        + &version
         + &agents)
 }
 
