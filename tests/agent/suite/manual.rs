@@ -44,6 +44,26 @@ fn check_new_user(line: &str, folder: &Path) {
     assert_eq!(user, json!({ "loginName": "tidegate", "fullName": "tidegate", "password": PASSWORD, "groups": [] }));
 }
 
+/// Returns the lines of a configuration, without comments.
+fn settings(config: &str) -> Vec<&str> {
+    let lines = config.lines().filter_map(|line| line.split('#').next());
+    lines.map(str::trim).filter(|line| !line.is_empty()).collect()
+}
+
+/// Runs `init`, compares its file with that of the page, and points it at the mocks.
+fn init(args: &[&str], folder: &Path, replacements: &[(&str, String)]) {
+    let ended = Ended::of(tidegate(args).current_dir(folder));
+    assert_eq!(ended.code, Some(0), "{ended:?}");
+    let file = folder.join("tidegate.toml");
+    let mut config = fs::read_to_string(&file).expect("written");
+    assert_eq!(settings(&config), settings(blocks(START, "toml").next().expect("a file")));
+    for &(sample, ref own) in replacements {
+        assert_contains(&config, &[sample]);
+        config = config.replace(sample, own);
+    }
+    fs::write(file, config).expect("written");
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn commands_of_start_lead_to_a_monitored_cluster() {
     let cluster = Cluster::builder().with_credentials("tidegate", PASSWORD).build();
@@ -52,30 +72,26 @@ async fn commands_of_start_lead_to_a_monitored_cluster() {
     let service = pager.clone();
     let pager_server = Server::start(move |request| service.answer(request)).await;
 
-    let mut config = blocks(START, "toml").next().expect("a file").to_owned();
-    for (sample, own) in [
+    let replacements = [
         (r#"["https://node1:2113", "https://node2:2113", "https://node3:2113"]"#, format!("{:?}", nodes.urls())),
         ("# ca_file", "ca_file".to_owned()),
         (":2115", ":0".to_owned()),
         ("C0123456789", CHANNEL.to_owned()),
         ("sink = \"slack\"", format!("sink = \"slack\"\nendpoint = \"{}\"", slack.server.url())),
         ("sink = \"pagerduty\"", format!("sink = \"pagerduty\"\nendpoint = \"{}\"", pager_server.url())),
-    ] {
-        assert_contains(&config, &[sample]);
-        config = config.replace(sample, &own);
-    }
+    ];
     let folder = TempDir::new().expect("created");
-    fs::write(folder.path().join("tidegate.toml"), config).expect("written");
     fs::write(folder.path().join("ca.crt"), nodes.ca_pem()).expect("written");
 
     let mut output = String::new();
     let mut agent = None;
-    let joined = START.replace("\\\n", "");
+    let joined = START.replace("\\\n", "").replace("--severity critical", "--severity critical --for 1s");
     for line in blocks(&joined, "sh").flat_map(str::lines) {
         let words: Vec<&str> = line.split_whitespace().take_while(|word| *word != "#").collect();
         match words.as_slice() {
-            // Cargo has built that package for this test.
-            ["cargo", "install", "--locked", "--path", path] => assert!(env!("CARGO_MANIFEST_DIR").ends_with(path)),
+            // Only the flags are checked here; `health` has its own tests.
+            ["tidegate", "health", ..] => assert_eq!(Ended::of(tidegate(&words[1..]).arg("--help")).code, Some(0)),
+            ["tidegate", "init", ..] => init(&words[1..], folder.path(), &replacements),
             ["install", ..] => save_secret(line, folder.path()),
             ["printf", ..] => check_new_user(line, folder.path()),
             ["tidegate", "run"] => {
@@ -99,9 +115,11 @@ async fn commands_of_start_lead_to_a_monitored_cluster() {
     assert!(incidents.len() > 1 && incidents.iter().all(|incident| !incident.is_open()), "{incidents:?}");
 }
 
-/// Returns the first word of each line in the section `Commands` of a help text.
+/// Returns the commands that a help text lists.
 fn subcommands(help: &str) -> Vec<&str> {
-    let lines = help.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| !line.is_empty());
+    let headings = ["Commands", "On call", "Set up", "Operate"];
+    let sections = help.split("\n\n").filter_map(|section| section.split_once(":\n"));
+    let lines = sections.filter(|(heading, _)| headings.contains(heading)).flat_map(|(_, list)| list.lines());
     lines.filter_map(|line| line.split_whitespace().next()).filter(|name| *name != "help").collect()
 }
 
@@ -130,6 +148,26 @@ fn reference_has_each_command_once_with_its_flags() {
         }
         for flag in flags(&helps).filter(|flag| !["--help", "--config", "--state-dir"].contains(flag)) {
             assert!(text.contains(&format!("`{flag}")), "`{name} {flag}` is not documented");
+        }
+    }
+}
+
+#[test]
+fn manual_page_has_each_command() {
+    let page = run(&["manual-page"]).stdout;
+    assert_eq!(page.matches(".TH ").count(), 1, "{page}");
+    for name in subcommands(&run(&["--help"]).stdout).into_iter().chain(["dead retry"]) {
+        assert_contains(&page, &[&format!(".SS \"tidegate {name}\"")]);
+    }
+}
+
+#[test]
+fn samples_name_the_node_of_a_database_log() {
+    for page in pages(&Path::new(ROOT).join("docs")) {
+        let text = fs::read_to_string(&page).expect("readable");
+        for table in blocks(&text, "toml").flat_map(|block| block.split("\n[")) {
+            let is_database_log = table.contains("path = \"/var/log/kurrentdb");
+            assert!(!is_database_log || table.contains("\nnode = "), "{}: {table}", page.display());
         }
     }
 }
