@@ -236,6 +236,7 @@ impl Pipeline {
 }
 
 /// Returns whether an issue stands for several others in one integration: a group of alerts, or the digest.
+#[doc(hidden)]
 pub fn is_group(issue: &IssueKey) -> bool {
     issue.origin() == Origin::Group || **issue.kind() == *crate::ISSUE_DIGEST
 }

@@ -13,6 +13,7 @@ use crate::{Attempt, Holds, Integration, OpenDeliveries, OpenDelivery, Recap, is
 
 /// The deliveries of an issue, or of several together. `Display` writes them as a few sentences.
 #[derive(Debug, Clone, Default)]
+#[doc(hidden)]
 pub struct Reach {
     /// The result in one word.
     pub verdict: Verdict,
@@ -26,6 +27,7 @@ pub struct Reach {
 /// The deliveries in one word. For several issues, the highest variant applies, with one exception: if some are
 /// delivered and none fails, it is `Partial`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[doc(hidden)]
 pub enum Verdict {
     /// Nobody was notified, and nobody will be.
     #[default]
@@ -85,6 +87,7 @@ impl Verdict {
 
 /// Computes the [`Reach`] of issues.
 #[derive(Debug)]
+#[doc(hidden)]
 pub struct Recipients<'a> {
     integrations: &'a [Integration],
     holds: &'a Holds,

@@ -6,10 +6,12 @@ use crate::{ConsensusCheck, DiskFullSoonBuilder, IssueDetails, Ledger, Threshold
 
 /// The former name of [`IssueDetails`].
 #[deprecated(since = "0.1.0", note = "use `IssueDetails`")]
+#[doc(hidden)]
 pub type Symptom = IssueDetails;
 
 /// The former name of [`ConsensusCheck`].
 #[deprecated(since = "0.1.0", note = "use `ConsensusCheck`")]
+#[doc(hidden)]
 pub type Judgement = ConsensusCheck;
 
 /// The kinds of issues about a target of the source `prometheus`.

@@ -16,6 +16,7 @@ const MAX_RESOURCES: usize = 100_000;
 /// They are the values that the standard detectors compare with their limits: samples of one measurement have the same
 /// time, and a denominator is valid for 60 s. Labels are ignored. The unit is `1`.
 #[derive(Debug, Clone)]
+#[doc(hidden)]
 pub struct Ratios {
     rules: Vec<Rule>,
 }

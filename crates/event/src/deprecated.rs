@@ -4,6 +4,7 @@ use crate::{ControlPlaneEvent, Fields};
 
 /// The former name of [`ControlPlaneEvent`].
 #[deprecated(since = "0.1.0", note = "use `ControlPlaneEvent`")]
+#[doc(hidden)]
 pub type ControlPlane = ControlPlaneEvent;
 
 impl ControlPlaneEvent {

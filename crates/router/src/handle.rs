@@ -432,7 +432,8 @@ impl Handle {
     /// complete.
     ///
     /// Without a state folder, no later run can finish the work. So the router closes the issues that only stay open in case
-    /// they return, and ends `group_wait` and `group_interval`. The alert of a problem that still exists stays open.
+    /// they return, and ends `group_wait` and `group_interval`. A problem that still exists is sent even if it has just
+    /// begun, and its alert stays open. An issue that waits for `escalate_after` counts as [undelivered](crate::Leftover::into_result).
     pub fn stop(&self) {
         self.stop.send_replace(true);
     }

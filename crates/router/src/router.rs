@@ -236,7 +236,7 @@ impl RouterBuilder {
 
     /// Like [`with_storage`](Self::with_storage), for stores that end with the process, as the default ones do.
     ///
-    /// A [stop](Handle::stop) then leaves no close to a later run.
+    /// The router then sends the pending closes before it [stops](Handle::stop).
     pub fn with_volatile_storage(self, bulk: impl EventLog + 'static, state: impl StateStore + 'static) -> Self {
         Self { is_volatile: true, ..self.with_storage(bulk, state) }
     }

@@ -11,6 +11,7 @@ tokio::task_local! {
 /// Returns whether a router is calling a sink in this task. It is false in tasks and threads that the sink spawns.
 ///
 /// Code that publishes the program's own logs or metrics skips them then. Otherwise each delivery would cause another.
+#[doc(hidden)]
 pub fn is_in_sink_call() -> bool {
     IN_SINK_CALL.try_with(|()| ()).is_ok()
 }

@@ -4,6 +4,7 @@ use crate::{Ack, AckReceiver};
 
 /// The former name of [`AckReceiver`].
 #[deprecated(since = "0.1.0", note = "use `AckReceiver`")]
+#[doc(hidden)]
 pub type Taken = AckReceiver;
 
 impl Ack {

@@ -24,6 +24,7 @@ const NO_HISTORY: &str =
 
 /// The report on a cluster that a router has polled for some seconds.
 #[derive(Debug, Serialize)]
+#[doc(hidden)]
 pub struct HealthReport {
     #[serde(flatten)]
     details: Details,

@@ -48,7 +48,7 @@
 //!
 //! `examples/service` in the repository has all of them in one axum service.
 //!
-//! Each module is also a crate of its own, and its examples use that name: for `tidegate_sink::Profile`, write
+//! Each module is also a crate of its own, and some examples use that name: for `tidegate_sink::Profile`, write
 //! `tidegate::sink::Profile`. The crates that the traits need are [re-exported](#reexports), such as `tidegate::chrono`.
 //!
 //! # Features

@@ -207,7 +207,9 @@ fn a_single_pager_gets_warnings_and_accepts_another_route() {
     site.write("pagerduty-key", "a".repeat(32));
     let text = fs::read_to_string(&file).expect("written");
     site.write("first.toml", text + "[[integration.route]]\nmatch = 'alertname=store-failing'\n");
-    assert_eq!(run(&["check", &file]).code, Some(0));
+    let checked = run(&["check", &file]);
+    assert_eq!(checked.code, Some(0));
+    assert_eq!((checked.stdout + &checked.stderr).matches("this route never applies").count(), 1);
     let routed = run(&["route", "--config", &file, "origin=tidegate", "alertname=disk-usage", "severity=warning"]);
     assert_contains(&routed.stdout, &["\npagerduty\n"]);
 }

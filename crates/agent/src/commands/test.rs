@@ -83,6 +83,12 @@ async fn send(
         screen.print(format!("  waiting      the issue stays open for {duration}; press Ctrl-C to close it now\n"));
         interruption = timeout(args.duration, stop.signal()).await.ok();
     };
-    let passed = send_test_until(integration, args.severity, wait, print).await;
+    let mut abort = Stop::listen()?;
+    let second_signal = async {
+        abort.signal().await;
+        abort.signal().await
+    };
+    let sending = send_test_until(integration, args.severity, wait, print);
+    let passed = or_stopped(sending, second_signal).await.map_err(stopped)?;
     Ok((passed, interruption))
 }

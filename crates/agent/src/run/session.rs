@@ -74,6 +74,7 @@ impl Session {
             close_deleted(tools.state.records(), self.deleted).await;
         }
         let handle = self.router.handle();
+        let is_in_memory = self.tools.is_none();
         let outcome = match &self.tools {
             Some(tools) if tools.member.is_some() => "saved for later",
             Some(_) => "sent after the next start",
@@ -124,14 +125,15 @@ impl Session {
         let mut stopping = pin!(stopping);
         let (snapshot, gaps, ended) = loop {
             tokio::select! {
-                ended = &mut stopping => break ended,
-                signal = stop.signal() => match reason {
-                    Some(RELOAD) => reason = Some(signal),
-                    _ => return Err(Failure::Failed(format!(
-                        "stopped by a second {signal}; pending deliveries were not awaited"
-                    ))),
-                }
-            }
+                            ended = &mut stopping => break ended,
+                            // Without a state folder, the next router gets the signal, because this one no longer delivers.
+            signal = stop.signal(), if !(is_reload && is_in_memory) => match reason {
+                                Some(RELOAD) => reason = Some(signal),
+                                _ => return Err(Failure::Failed(format!(
+                                    "stopped by a second {signal}; pending deliveries were not awaited"
+                                ))),
+                            }
+                        }
         };
         match (reason, ended) {
             (Some(reason), Ok(Ok(leftover))) => Ok(End { reason, snapshot, gaps, leftover, outcome }),

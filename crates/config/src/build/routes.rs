@@ -11,7 +11,8 @@ use super::Builder;
 use super::alerts::selector;
 use super::fields;
 use crate::configured_sink::FieldTemplates;
-use crate::{DurationConfig, Section};
+use crate::report::Problem;
+use crate::{ConfigErrorKind, DurationConfig, Section};
 
 /// Alertmanager's word for all labels, so that each alert is sent on its own.
 const ALL_LABELS: &str = "...";
@@ -34,12 +35,21 @@ impl Builder<'_> {
     /// Reads the routes, each with its templates for the `declared` fields of the sink.
     pub(super) fn routes(&self, integration: &Section<'_>, declared: &[Field]) -> Vec<(Route, FieldTemplates)> {
         integration.declare::<Vec<RouteKeys>>("route");
+        // The lowest severity from which an earlier route matches all labels.
+        let mut taken_from: Option<Severity> = None;
         let route = |node| {
             let mut section = Section::new(self.report, node, &[], &format!("a route of {}", integration.label));
             section.common.extend(declared.iter().map(|field| field.key));
             section.external_url = self.external_url();
             let templates = fields::read(&section, declared);
             let keys: RouteKeys = section.parse().ok()?;
+            let lowest = keys.min_severity.unwrap_or(Severity::Info);
+            if taken_from.is_some_and(|taken| taken <= lowest) {
+                let message = "this route never applies, because an earlier one matches all its alerts; move it up";
+                self.report.warn(Problem::new(ConfigErrorKind::InvalidValue, section.span_of("match"), message));
+            } else if keys.r#match.is_none() && keys.except.is_none() {
+                taken_from = Some(lowest);
+            }
             let route = Route::new(selector(&section, keys.r#match.as_deref(), keys.except.as_deref()));
             let route = keys.min_severity.into_iter().fold(route, Route::with_min_severity);
             Some((route.with_settings(settings(&section, keys)), templates))

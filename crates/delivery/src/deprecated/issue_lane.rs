@@ -22,6 +22,7 @@ const NO_TIME: DateTime<Utc> = DateTime::<Utc>::MIN_UTC;
 /// The open issues at a position in a journal.
 #[deprecated(since = "0.1.0", note = "use a `Router`, which delivers issues and notifications without a journal")]
 #[derive(Debug, Clone, Default)]
+#[doc(hidden)]
 pub struct Openings {
     /// The position.
     pub at: Position,
@@ -34,6 +35,7 @@ pub struct Openings {
 /// Delivers the issues and notifications of a journal to a sink, driven by a program of its own.
 #[deprecated(since = "0.1.0", note = "use a `Router`, which delivers issues and notifications without a journal")]
 #[derive(Debug)]
+#[doc(hidden)]
 pub struct IssueLane {
     integration: Name,
     journal: JournalLane,

@@ -17,6 +17,7 @@ const FEW: usize = 100;
 /// The worst state of an episode, its first acknowledgement, and its deliveries.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
+#[doc(hidden)]
 pub struct Recap {
     /// `None` for an alert of another program: its severity never changes, and its last event has its texts.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -31,6 +32,7 @@ pub struct Recap {
 
 /// The content of the worst event of an episode.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[doc(hidden)]
 pub struct Worst {
     /// The time of the event.
     #[serde(with = "time")]

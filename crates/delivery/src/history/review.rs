@@ -20,6 +20,7 @@ const LONGEST_KIND: usize = 200;
 
 /// The totals of some closed episodes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[doc(hidden)]
 pub struct Totals {
     /// The number of episodes.
     pub count: u64,

@@ -32,6 +32,7 @@ const PASSED_BYTES: usize = 64;
 
 /// Delivers logs and metrics to a sink, in batches and in order.
 #[derive(Debug)]
+#[doc(hidden)]
 pub struct BatchLane {
     integration: Name,
     /// The key of its record, and the fields that do not change.

@@ -27,6 +27,7 @@ const QUICK_JITTER: Duration = Duration::from_millis(200);
 ///
 /// A wait requested by the service (`Retry-After`) applies to both lanes, up to 24 hours.
 #[derive(Debug, Clone)]
+#[doc(hidden)]
 pub struct Gate {
     concurrency: usize,
     in_flight: usize,

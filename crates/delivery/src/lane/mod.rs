@@ -33,6 +33,7 @@ pub(crate) use subject::{ISSUES, NOTIFICATIONS, Stamp, Subject, hash};
 
 /// The next step of a lane, for its driver.
 #[derive(Debug)]
+#[doc(hidden)]
 pub enum Action {
     /// Save these changes, then call `saved`. A lane requests one save at a time.
     Save(Vec<Change>),
@@ -46,6 +47,7 @@ pub enum Action {
 
 /// Identifies a batch that is being delivered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[doc(hidden)]
 pub struct Ticket(u64);
 
 /// Returns `at` plus `after`, or the latest possible time.

@@ -61,17 +61,6 @@ pub(super) struct Decision {
     pub(super) at: DateTime<Utc>,
 }
 
-impl Decision {
-    /// Makes news and closes due now, because no later run will send them.
-    pub(super) fn at_last_stop(self, timing: &Timing, now: DateTime<Utc>) -> Self {
-        match self.purpose {
-            Purpose::Edit | Purpose::Remind => self,
-            Purpose::Close if !timing.send_resolved => self,
-            _ => Self { at: self.at.min(now), ..self },
-        }
-    }
-}
-
 impl Limits {
     pub(super) fn of(outbox: &Outbox, timing: &Timing, is_group: bool) -> Self {
         let profile = outbox.profile();

@@ -13,6 +13,7 @@ use crate::{ALERT_GROUP, ISSUE_DIGEST, Inhibitions, Mute};
 /// The reason why an integration does not receive an issue for now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
+#[doc(hidden)]
 pub enum Hold<'a> {
     /// A mute, a silence or a maintenance window.
     Mute(&'a Mute),
@@ -30,6 +31,7 @@ pub enum Hold<'a> {
 
 /// The mutes in effect, and the open issues that inhibit others.
 #[derive(Debug, Clone, Default)]
+#[doc(hidden)]
 pub struct Holds {
     pub(super) mutes: Vec<Mute>,
     pub(super) inhibitions: Inhibitions,

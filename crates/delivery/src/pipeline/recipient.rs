@@ -92,6 +92,13 @@ impl RecipientState {
         self.groups.timers.expire();
     }
 
+    /// Returns the number of issues and notifications that a stop leaves undelivered, without the edits that are not due yet.
+    pub fn undelivered(&self, lane: &AlertLane, now: DateTime<Utc>) -> usize {
+        let updates = lane.outbox.last_episodes().filter(|progress| progress.is_later_update(now)).count();
+        let escalations = if lane.outbox.is_last_run { self.escalations.scheduled().count() } else { 0 };
+        lane.waiting().saturating_sub(updates) + escalations
+    }
+
     /// Returns the last events of the open groups.
     pub fn open_groups(&self) -> impl Iterator<Item = &IssueEvent> {
         self.groups.open().map(|(last, _)| last)

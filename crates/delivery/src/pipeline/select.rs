@@ -17,6 +17,7 @@ const GROUP: &str = "__group__";
 /// How an integration receives an issue.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
+#[doc(hidden)]
 pub struct Selection {
     /// The index of the first route that matches; `None` for an integration without routes.
     pub route: Option<usize>,

@@ -3,6 +3,7 @@
 use chrono::{DateTime, Utc};
 use tidegate_event::{IssueEvent, Name};
 
+use super::closes;
 use super::decide::{Decision, Limits, Situation, decide, reminder_due};
 use crate::Timing;
 use crate::lane::{Outbox, Purpose};
@@ -48,9 +49,10 @@ pub(super) fn advance(thread: &mut impl Thread, outbox: &mut Outbox, now: DateTi
     let situation = thread.situation(outbox, now);
     let timing = thread.timing();
     let is_group = thread.last().is_some_and(|last| last.key.group().is_some());
-    let decision = decide(received, situation, &timing, Limits::of(outbox, &timing, is_group), now);
-    let decision =
-        if outbox.is_last_run { decision.map(|decision| decision.at_last_stop(&timing, now)) } else { decision };
+    let mut decision = decide(received, situation, &timing, Limits::of(outbox, &timing, is_group), now);
+    if let Some(decision) = decision.as_mut().filter(|decision| is_last_chance(decision.purpose, thread, outbox)) {
+        decision.at = decision.at.min(now);
+    }
     let Some(due) = decision.filter(|decision| decision.at <= now) else {
         thread.wait(decision, outbox, now);
         return decision.map(|decision| decision.at);
@@ -60,5 +62,22 @@ pub(super) fn advance(thread: &mut impl Thread, outbox: &mut Outbox, now: DateTi
         // An edit that waits for a retry becomes the reminder when that is due.
         Sending::Planned if due.purpose == Purpose::Edit => reminder_due(received?, situation, &timing, now),
         Sending::Planned => None,
+    }
+}
+
+/// Returns whether a message must not wait for its time, because no later router will send it.
+fn is_last_chance(purpose: Purpose, thread: &impl Thread, outbox: &Outbox) -> bool {
+    if !outbox.is_last_run {
+        return false;
+    }
+    let Some(last) = thread.last() else { return true };
+    match purpose {
+        Purpose::Remind => false,
+        // The edit of a group reports the members that have ended.
+        Purpose::Edit => last.key.group().is_some(),
+        Purpose::Close => {
+            outbox.progress(last).is_some_and(|it| closes::is_allowed(it, &thread.timing(), outbox.profile()))
+        }
+        _ => true,
     }
 }

@@ -13,6 +13,7 @@ const LONGEST_REASON: usize = 300;
 /// How far an issue has got in one integration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
+#[doc(hidden)]
 pub enum Stage {
     /// The destination has accepted it, on its own or in a message that lists it.
     Delivered,
@@ -35,6 +36,7 @@ pub enum Stage {
 
 /// The stage of one or more issues in an integration, with the details of the first one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[doc(hidden)]
 pub struct Standing {
     /// The name of the integration.
     pub integration: Name,

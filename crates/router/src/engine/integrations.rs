@@ -354,7 +354,7 @@ impl Integrations {
     }
 
     /// Returns whether they leave their deliveries to the next router.
-    pub(super) fn is_paused(&self) -> bool {
+    pub(super) fn is_handing_over(&self) -> bool {
         self.all.values().any(|state| state.gate.has_left())
     }
 
@@ -382,7 +382,7 @@ impl Integrations {
         let count = |(name, state): (&Name, &IntegrationState)| {
             (name.clone(), state.alerts.waiting(), state.batch.as_ref().map_or(0, BatchLane::waiting))
         };
-        let reports = self.all.values().filter_map(|state| state.undelivered(state.is_flushed(end, now)));
+        let reports = self.all.values().filter_map(|state| state.undelivered(end, now));
         Leftover { integrations: left.map(count).collect(), reports: reports.collect() }
     }
 

@@ -140,7 +140,7 @@ impl Engine {
             let cause = "tidegate was stopped while the store failed, and no longer checks it.";
             self.step(|engine| engine.issues.close_own(store_issue::key(), cause));
         }
-        if self.is_volatile && !self.integrations.is_paused() {
+        if self.is_volatile && !self.integrations.is_handing_over() {
             self.prepare_last_stop();
         }
         self.save_progress(true);
@@ -180,11 +180,8 @@ impl Engine {
         self.integrations.end_waits();
         // Their problems still exist, so a close would be false.
         let issues = self.issues.ledger().open().count();
-        if issues > 0 {
-            tracing::warn!(
-                issues,
-                "stopping without a state folder; the alerts of open issues stay open in their services"
-            );
+        if issues > 0 && self.integrations.all().next().is_some() {
+            tracing::warn!(issues, "stopping without a state folder; alerts that were sent for open issues stay open");
         }
     }
 

@@ -66,8 +66,40 @@ async fn last_stop_ends_the_waits_of_issues_and_groups() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn last_stop_reports_the_end_of_a_member() {
+    let (world, sink) =
+        (World::new(), MockSink::with(Profile::new("ops").with_update_interval(Duration::from_mins(15))));
+    let settings = RouteSettings::new().with_group_by(["cluster"]).with_group_wait(Duration::from_secs(5));
+    let subscription = issues_and_notifications().with_route_defaults(settings);
+    let router = run(volatile(&world).with_integration(Integration::new("ops", sink.clone(), subscription))).await;
+    raise(&router, "a").await;
+    raise(&router, "b").await;
+    wait(10).await;
+    clear(&router, "a").await;
+    assert_eq!(sink.accepted().len(), 1);
+    router.leftover().await.into_result().expect("all is delivered");
+    assert_eq!(sink.accepted().len(), 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn lost_escalation_is_an_error_but_a_later_edit_is_not() {
+    for (delay, is_ok) in [(Duration::ZERO, true), (Duration::from_hours(1), false)] {
+        let (world, sink) =
+            (World::new(), MockSink::with(Profile::new("ops").with_update_interval(Duration::from_mins(15))));
+        let subscription =
+            issues_and_notifications().with_route_defaults(RouteSettings::new().with_escalate_after(delay));
+        let router = run(volatile(&world).with_integration(Integration::new("ops", sink, subscription))).await;
+        raise(&router, "a").await;
+        wait(310).await;
+        let details = IssueDetails::new(Severity::Error, "Payments fail").with_cause("Another cause.");
+        router.handle.raise(IssueKey::new("payments", resource("a")), details).await.expect("the router runs");
+        assert_eq!(router.leftover().await.into_result().is_ok(), is_ok);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn wrong_credentials_are_an_error_at_the_stop() {
-    for keeps in [Keeps::Messages, Keeps::Alerts] {
+    for (keeps, problem) in [(Keeps::Messages, "has events that still wait"), (Keeps::Alerts, "is failing")] {
         let (world, sink) = (World::new(), MockSink::with(Profile::new("ops").with_keeps(keeps)));
         sink.always(Response::Fail(SinkErrorKind::Unauthorized));
         let router = run(world.router().with_integration(integration("ops", &sink))).await;
@@ -75,7 +107,7 @@ async fn wrong_credentials_are_an_error_at_the_stop() {
         clear(&router, "a").await;
         let error = router.leftover().await.into_result().expect_err("nobody was notified");
         assert_eq!(error.kind(), RouterErrorKind::Undelivered);
-        assert!(error.to_string().starts_with("the integration `ops` has "), "{error}");
+        assert!(error.to_string().starts_with(&format!("the integration `ops` {problem} (")), "{error}");
     }
 }
 

@@ -107,9 +107,9 @@ impl<'a> Grouping<'a> {
     }
 }
 
-impl Series<'_> {
+impl<'a> Series<'a> {
     /// Adds the datums for `values`: each different value once, with its count.
-    fn combine(&self, dimensions: Dimensions<'_>, mut values: Values, pieces: &mut Vec<Piece>) {
+    fn combine(&self, dimensions: Dimensions<'a>, mut values: Values, pieces: &mut Vec<Piece>) {
         let metric = Metric { name: valid(self.name, MAX_NAME), dimensions, unit: unit(self.unit) };
         values.sort_by(|a, b| a.0.total_cmp(&b.0));
         let mut runs = values.chunk_by(|a, b| a.0.to_bits() == b.0.to_bits()).peekable();

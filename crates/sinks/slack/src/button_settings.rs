@@ -18,7 +18,7 @@ pub(crate) struct ButtonSettings {
 
 impl ButtonSettings {
     /// Returns the receiver of clicks; `None` without `app_token`.
-    #[cfg_attr(not(feature = "buttons"), expect(unused_variables))]
+    #[cfg_attr(not(feature = "buttons"), allow(unused_variables, clippy::unnecessary_wraps, clippy::single_match_else))]
     pub(crate) fn listener(
         self,
         endpoint: &str,
@@ -30,9 +30,11 @@ impl ButtonSettings {
             Some(token) => Ok(Some(Arc::new(SocketMode::new(token, self.allowed_users, endpoint, transport()?)))),
             #[cfg(not(feature = "buttons"))]
             Some(_) => {
-                let message = "`app_token` is set, but this program was built without Slack's buttons; enable the feature \
-                               `sink-slack` of `tidegate`, or `buttons` of `tidegate-sink-slack`";
-                Err(SettingError::new(SettingErrorKind::Invalid, "app_token", message))
+                tracing::error!(
+                    "`app_token` is ignored, because this program was built without Slack's buttons; enable the feature \
+                     `sink-slack` of `tidegate`, or `buttons` of `tidegate-sink-slack`"
+                );
+                Ok(None)
             }
         }
     }

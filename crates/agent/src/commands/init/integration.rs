@@ -29,6 +29,11 @@ impl Integration {
         matches!(self.sink.as_str(), "pagerduty" | "opsgenie")
     }
 
+    /// Returns whether people read its messages. A custom sink may only archive them.
+    pub(super) fn is_chat(&self) -> bool {
+        matches!(self.sink.as_str(), "slack" | "discord" | "teams" | "google-chat" | "telegram" | "ntfy" | "email")
+    }
+
     /// Parses a value of `--integration`.
     pub(super) fn parse(text: &str, registry: &Registry) -> Result<Self, String> {
         let (name, destination) = text.split_once('=').unwrap_or((text, ""));

@@ -26,7 +26,7 @@ repeat_interval = "1h"              # until it is acknowledged
 
 const ESCALATION_ROUTE: &str = r#"
 [[integration.route]]
-min_severity = "error"
+min_severity = "error"              # warnings go only to the chat
 escalate_after = "15m"              # unless it is acknowledged by then
 "#;
 
@@ -144,7 +144,7 @@ impl Settings {
         if !integration.has_reminders {
             return String::new();
         }
-        let has_chat = self.integrations.iter().any(|other| other.has_reminders && !other.is_pager());
+        let has_chat = self.integrations.iter().any(Integration::is_chat);
         let last = if integration.is_pager() && has_chat { ESCALATION_ROUTE } else { DEFAULT_ROUTE };
         [CRITICAL_ROUTE, last].concat()
     }

@@ -108,6 +108,17 @@ impl<'a> Progress<'a> {
         plan.at.filter(|_| matches!(plan.purpose, Purpose::Open | Purpose::Escalate))
     }
 
+    /// Returns whether the event that waits is only an edit or a reminder, and not due yet.
+    pub(crate) fn is_later_update(self, now: DateTime<Utc>) -> bool {
+        let plan = self
+            .episode
+            .pending
+            .as_ref()
+            .and_then(|pending| pending.plan)
+            .filter(|_| self.is_only() && !self.is_held() && !self.is_in_flight());
+        plan.is_some_and(|plan| matches!(plan.purpose, Purpose::Edit | Purpose::Remind) && plan.at > Some(now))
+    }
+
     /// Returns whether the event that waits is a replay.
     pub(crate) fn is_replay(self) -> bool {
         self.episode.pending.as_ref().is_some_and(Waiting::is_replay)

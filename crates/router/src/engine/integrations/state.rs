@@ -375,22 +375,23 @@ impl IntegrationState {
         }
     }
 
-    /// Describes the events that it has not delivered, for the end of the router.
-    pub(super) fn undelivered(&self, is_flushed: bool) -> Option<String> {
+    /// Describes what it has not delivered at a stop. `end`: that of the bulk log.
+    pub(super) fn undelivered(&self, end: Option<Position>, now: DateTime<Utc>) -> Option<String> {
         let status = self.status();
-        let waiting = status.issues_waiting + status.batch_waiting;
+        let waiting = self.pipeline.undelivered(&self.alerts, now) + status.batch_waiting;
+        let has_unread = self.batch.as_ref().is_some_and(|batch| end.is_none_or(|end| batch.position() < end));
         let dropped = status.rejected + status.lost + status.given_up;
+        let problem = if waiting > 0 || has_unread {
+            "has events that still wait"
+        } else if dropped > 0 {
+            "has rejected or dropped events"
+        } else {
+            // Nothing waits for a failing pager once its issues have closed.
+            self.error().map(|_| "is failing")?
+        };
         let last_error = status.last_error.map(|(_, why)| why).filter(|_| dropped > 0);
-        // A failing pager has nothing waiting once its issues have closed.
-        let error = self.error().or(last_error);
-        if is_flushed && waiting == 0 && dropped == 0 && error.is_none() {
-            return None;
-        }
-        let cause = error.map(|error| format!(" ({error})")).unwrap_or_default();
-        Some(format!(
-            "the integration `{}` has {waiting} waiting and {dropped} rejected or dropped events{cause}",
-            status.name
-        ))
+        let cause = self.error().or(last_error).map(|error| format!(" ({error})")).unwrap_or_default();
+        Some(format!("the integration `{}` {problem}{cause}", status.name))
     }
 
     pub(super) fn status(&self) -> IntegrationStatus {
