@@ -28,7 +28,7 @@ pub(crate) fn valid(text: &str, max: usize) -> Cow<'_, str> {
         byte => !(b' '..=b'~').contains(byte),
     };
     // The compiler turns this check of the usual texts into vector instructions.
-    let is_plain = bytes.iter().fold(true, |all, byte| all & byte.is_ascii_graphic() & (*byte != b'%'));
+    let is_plain = bytes.iter().fold(true, |all, byte| all & matches!(byte, b'!'..=b'$' | b'&'..=b'~'));
     if text.len() <= max && is_plain && !text.starts_with(':') {
         return Cow::Borrowed(text);
     }
