@@ -2,6 +2,8 @@
 FROM rust:1.95-slim-bookworm AS build
 WORKDIR /src
 COPY . .
+# For --version: --build-arg TIDEGATE_COMMIT="$(git rev-parse --short=8 HEAD)"
+ARG TIDEGATE_COMMIT
 RUN cargo build --locked --profile dist -p tidegate-agent
 
 FROM debian:bookworm-slim
@@ -13,5 +15,5 @@ USER 10001
 WORKDIR /etc/tidegate
 VOLUME /var/lib/tidegate
 HEALTHCHECK --interval=30s --timeout=10s CMD ["tidegate", "status", "--state-dir", "/var/lib/tidegate"]
-ENTRYPOINT ["tidegate"]
+ENTRYPOINT ["/usr/bin/tidegate"]
 CMD ["run", "--config", "/etc/tidegate/tidegate.toml"]
