@@ -1,6 +1,8 @@
 # One agent that monitors a KurrentDB cluster. Set the image, the nodes and the channel, then:
 #   kubectl create secret generic tidegate --from-file=slack-token
 #   kubectl apply -f kubernetes.yaml
+# Generated from chart/examples/single.yaml by `.ci/manifests --write`. For a secure KurrentDB, see docs/kubernetes.md.
+---
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -9,28 +11,32 @@ data:
   tidegate.toml: |
     state_dir = "/var/lib/tidegate"
 
+    [status]
+    listen = "0.0.0.0:2115"
+
     [[source]]
     type = "kurrentdb"
     cluster = "orders"
-    nodes = ["http://kurrentdb-0.kurrentdb:2113", "http://kurrentdb-1.kurrentdb:2113", "http://kurrentdb-2.kurrentdb:2113"]
+    nodes = ["http://kurrentdb-0.kurrentdb:2113","http://kurrentdb-1.kurrentdb:2113","http://kurrentdb-2.kurrentdb:2113"]
+    runs_on = "kubernetes"
 
     [[integration]]
     name = "ops-slack"
     sink = "slack"
     channel_id = "C0123456789"
     token = { file = "/run/secrets/tidegate/slack-token" }
-
-    [status]
-    listen = "0.0.0.0:2115"
 ---
-# Serves health checks and metrics to the cluster. For the status page, use `kubectl port-forward` or set a token.
+# Gives each agent a DNS name, for other agents and for Prometheus.
 apiVersion: v1
 kind: Service
 metadata:
   name: tidegate
+  labels:
+    app: tidegate
+    app.kubernetes.io/name: tidegate
 spec:
   clusterIP: None
-  # An agent that is not ready shows the cause at /health/ready.
+  # An agent that cannot save is not ready, but still sends new alerts.
   publishNotReadyAddresses: true
   selector:
     app: tidegate
@@ -44,7 +50,7 @@ metadata:
   name: tidegate
 spec:
   serviceName: tidegate
-  # The state folder belongs to one agent.
+  # Without [shared_state], a second replica would send every alert again.
   replicas: 1
   # The default waits until the pod is ready, so a pod with a wrong image would never be replaced.
   podManagementPolicy: Parallel
@@ -55,59 +61,61 @@ spec:
     metadata:
       labels:
         app: tidegate
+      annotations:
+        # Covers only settings that need a restart. The agent reloads the others, and keeps running if they are invalid.
+        checksum/restart: "a35b4fa524e9d029"
     spec:
       terminationGracePeriodSeconds: 30
+      automountServiceAccountToken: false
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
         fsGroup: 10001
       containers:
         - name: tidegate
-          image: tidegate:0.1.0
+          image: "tidegate:0.1.1"
           args: ["run", "--config", "/etc/tidegate/tidegate.toml", "--watch-config"]
+          terminationMessagePolicy: FallbackToLogsOnError
           ports:
             - name: status
               containerPort: 2115
           # A start can convert the state of an earlier version, for up to ten minutes.
           startupProbe:
-            httpGet:
-              path: /health/live
-              port: status
+            httpGet: { path: /health/live, port: status }
+            timeoutSeconds: 5
             failureThreshold: 60
           livenessProbe:
-            httpGet:
-              path: /health/live
-              port: status
-          readinessProbe:
-            httpGet:
-              path: /health/ready
-              port: status
-          resources:
-            requests:
-              cpu: 50m
-              memory: 64Mi
-            limits:
-              memory: 256Mi
+            httpGet: { path: /health/live, port: status }
+            timeoutSeconds: 5
+            failureThreshold: 6
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities:
               drop: ["ALL"]
+            seccompProfile:
+              type: RuntimeDefault
+          readinessProbe:
+            httpGet: { path: /health/ready, port: status }
+            timeoutSeconds: 5
+          resources:
+            limits:
+              memory: 256Mi
+            requests:
+              cpu: 50m
+              memory: 64Mi
           volumeMounts:
-            - name: configuration
-              mountPath: /etc/tidegate
-            - name: secrets
-              mountPath: /run/secrets/tidegate
-              readOnly: true
-            - name: state
-              mountPath: /var/lib/tidegate
+            - { name: configuration, mountPath: /etc/tidegate }
+            - { name: secrets, mountPath: /run/secrets/tidegate, readOnly: true }
+            - { name: state, mountPath: /var/lib/tidegate }
       volumes:
         - name: configuration
           configMap:
             name: tidegate
         - name: secrets
           secret:
-            secretName: tidegate
+            secretName: "tidegate"
             defaultMode: 0440
   volumeClaimTemplates:
     - metadata:

@@ -1,4 +1,4 @@
-//! The configurations in the Compose file and the Kubernetes manifests are valid.
+//! The configurations in the Compose files and the Kubernetes manifests are valid.
 
 use crate::common::assert_contains;
 use crate::common::site::Site;
@@ -41,6 +41,8 @@ fn check_manifest(manifest: &str) -> String {
 
 #[test]
 fn deployments_have_valid_configurations() {
+    let demo = include_str!("../../../examples/agent/packaging/compose/compose.yaml");
+    check(include_str!("../../../examples/agent/packaging/compose/tidegate.toml"), demo);
     check_manifest(include_str!("../../../examples/agent/packaging/kubernetes.yaml"));
     let kubernetes = check_manifest(include_str!("../../../examples/agent/packaging/shard/kubernetes.yaml"));
     let compose = include_str!("../../../examples/agent/packaging/shard/compose.yaml");

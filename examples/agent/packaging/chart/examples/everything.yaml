@@ -1,0 +1,41 @@
+# Turns on every feature of the chart.
+replicas: 2
+imagePullSecrets: [{ name: registry }]
+extraSecrets: [pager]
+kurrentdb:
+  caSecret: kurrentdb-ca
+  config: physical_memory = "16GiB"
+config: |
+  [[integration]]
+  name = "pager"
+  sink = "pagerduty"
+  routing_key = { file = "/run/secrets/extra/pager/routing-key" }
+
+  [heartbeat]
+  url = { file = "/run/secrets/tidegate/heartbeat-url" }
+topLevel:
+  config: bulk_size = "512MiB"
+status:
+  config: read_token = { file = "/run/secrets/tidegate/read-token" }
+intake:
+  enabled: true
+ingress:
+  enabled: true
+  host: tidegate.example.com
+  className: internal
+  tlsSecret: tidegate-tls
+serviceMonitor:
+  enabled: true
+  labels: { release: prometheus }
+storage:
+  className: ssd
+podAnnotations: { team: databases }
+nodeSelector: { pool: monitoring }
+nodeAgents:
+  enabled: true
+  namespace: node-agents
+  nodeSelector: { pool: kurrentdb }
+  tolerations: [{ operator: Exists }]
+  volumes: [/var/log, /mnt/index]
+  expected: [db1, db2, db3]
+  removed: [db0]

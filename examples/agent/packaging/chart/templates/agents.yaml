@@ -1,0 +1,116 @@
+{{- $name := include "tidegate.name" . }}
+{{- $shared := gt (int .Values.replicas) 1 -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+spec:
+  serviceName: {{ include "tidegate.headless" . }}
+  {{- if $shared }}
+  # In an upgrade, the new standby must be running before the other agent stops.
+  minReadySeconds: 10
+  {{- else }}
+  # Without [shared_state], a second replica would send every alert again.
+  {{- end }}
+  replicas: {{ .Values.replicas }}
+  # The default waits until the pod is ready, so a pod with a wrong image would never be replaced.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels:
+      app: {{ $name }}
+  template:
+    metadata:
+      labels:
+        app: {{ $name }}
+      annotations:
+        # Covers only settings that need a restart. The agent reloads the others, and keeps running if they are invalid.
+        checksum/restart: {{ list .Values.shard .Values.topLevel.config | toJson | sha256sum | trunc 16 | quote }}
+        {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
+    spec:
+      {{- include "tidegate.pod" (pick .Values "imagePullSecrets" "priorityClassName" "nodeSelector" "tolerations") | nindent 6 }}
+      {{- if $shared }}
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  app: {{ $name }}
+      {{- end }}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        fsGroup: 10001
+      containers:
+        - {{ include "tidegate.container" . | indent 10 | trim }}
+          {{- if $shared }}
+          env:
+            - name: POD
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.name
+            - name: TIDEGATE_ADVERTISE
+              value: http://$(POD).{{ include "tidegate.headless" . }}:2115
+          # /health/ready fails on the active agent while the database does, but that agent still sends new alerts.
+          {{- end }}
+          readinessProbe:
+            httpGet: { path: /health/{{ ternary "live" "ready" $shared }}, port: status }
+            timeoutSeconds: 5
+          resources: {{- toYaml .Values.resources | nindent 12 }}
+          volumeMounts:
+            - { name: configuration, mountPath: /etc/tidegate }
+            - { name: secrets, mountPath: /run/secrets/tidegate, readOnly: true }
+            - { name: state, mountPath: /var/lib/tidegate }
+            {{- if .Values.kurrentdb.caSecret }}
+            - { name: authority, mountPath: /run/secrets/kurrentdb, readOnly: true }
+            {{- end }}
+            {{- range $index, $secret := .Values.extraSecrets }}
+            - { name: extra-{{ $index }}, mountPath: {{ print "/run/secrets/extra/" $secret | quote }}, readOnly: true }
+            {{- end }}
+      volumes:
+        - name: configuration
+          configMap:
+            name: {{ $name }}
+        - name: secrets
+          secret:
+            secretName: {{ quote .Values.existingSecret }}
+            defaultMode: 0440
+        {{- with .Values.kurrentdb.caSecret }}
+        - name: authority
+          secret:
+            secretName: {{ quote . }}
+            # Without the authority, the agent must still start and report the problem.
+            optional: true
+            items:
+              - { key: {{ quote $.Values.kurrentdb.caKey }}, path: ca.crt }
+        {{- end }}
+        {{- range $index, $secret := .Values.extraSecrets }}
+        - name: extra-{{ $index }}
+          secret:
+            secretName: {{ quote $secret }}
+            optional: true
+            defaultMode: 0440
+        {{- end }}
+  volumeClaimTemplates:
+    - metadata:
+        name: state
+      spec:
+        accessModes: ["ReadWriteOnce"]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ .Values.storage.size }}
+{{- if $shared }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app: {{ $name }}
+{{- end }}

@@ -1,0 +1,24 @@
+{{- $name := include "tidegate.name" . }}
+{{- if not (regexMatch "^[a-z][a-z0-9-]{0,51}$" $name) }}
+{{- fail (printf "the name %q must start with a letter and have at most 52 letters, digits and hyphens; use another release name" $name) }}
+{{- end }}
+{{- with .Values }}
+{{- if not (regexMatch `(?m)^\s*\[\[\s*integration\s*\]\]` .config) }}
+{{- fail "config has no [[integration]], so no alerts would be sent; add one" }}
+{{- end }}
+{{- if not (regexMatch `^(\s|#.*\n)*\[` .config) }}
+{{- fail "config must start with a table; move top-level keys to topLevel.config" }}
+{{- end }}
+{{- if and .kurrentdb.username (contains "http://" (join " " .kurrentdb.nodes)) (not (contains "allow_http" (toString .kurrentdb.config))) }}
+{{- fail "kurrentdb.nodes has an http:// address, which would expose the password; use https://, or set kurrentdb.username to \"\"" }}
+{{- end }}
+{{- if and .ingress.enabled (not .ingress.host) }}
+{{- fail "ingress.host is empty; set it to the host name of the status page" }}
+{{- end }}
+{{- if and (or .ingress.enabled (gt (int .replicas) 1)) (not .status.token) }}
+{{- fail "status.token is false; set it to true for an Ingress or two replicas" }}
+{{- end }}
+{{- if and .nodeAgents.enabled (not .nodeAgents.nodeSelector) }}
+{{- fail "nodeAgents.nodeSelector is empty; set it to the labels of the machines that run KurrentDB" }}
+{{- end }}
+{{- end }}
