@@ -38,7 +38,8 @@ pub struct Call {
 }
 
 impl Call {
-    /// Creates a request to `path` below `endpoint`. `path` is percent-encoded and may have a query; if it is empty, the
+    /// Creates a request to `path` below `endpoint`. Encode each value in `path` with
+    /// [`url_encoded`](crate::url_encoded). It may have a query; if it is empty, the
     /// request goes to `endpoint` itself. Slashes between the two are optional.
     pub fn new(method: Method, endpoint: &str, path: &str) -> Self {
         let address = if path.is_empty() {
@@ -137,7 +138,7 @@ impl Call {
         }
         let address: Uri = self.address.parse().ok().filter(|uri: &Uri| uri.host().is_some()).ok_or_else(|| {
             misconfigured(
-                "the address of the service is invalid; it must look like https://example.org/path".to_owned(),
+                "the address of the service or the path is invalid; together they must look like https://example.org/path".to_owned(),
             )
         })?;
         let mut request = Request::new(self.body);

@@ -7,7 +7,7 @@
 //! Implement [`Sink`]; its page has the rules. For an HTTP API, start from the complete sink and test in `tidegate::http`
 //! (feature `http`). The examples import from the crate `tidegate`, which has this library as `tidegate::sink`.
 //!
-//! This sink keeps one ticket for each occurrence of an issue. `Desk` is your client for the service:
+//! This sink keeps one ticket for each occurrence of an issue. `Desk` is your client for a service in which nobody deletes tickets:
 //!
 //! ```
 //! # mod tidegate { pub use {async_trait::async_trait, tidegate_event::*, tidegate_sink as sink}; }

@@ -20,6 +20,8 @@ use crate::{Delivery, FieldValues, Listener, Outcome, Probe, Profile, SinkError}
 /// - [`Delivery::maybe_applied`] means that an earlier attempt may have succeeded, although no response arrived. Search for
 ///   its result before you create something. If you find it, update it: the event may be newer than that attempt.
 ///
+/// If someone has deleted the object in the receipt, continue as without one: search if `maybe_applied` is set, then create it.
+///
 /// If the service recognises a repeated request by an ID, ignore both and declare [`Profile::with_deduplication`].
 ///
 /// Some services notify nobody when an existing alert changes. If [`Delivery::raises_severity`] returns true, send them a

@@ -15,7 +15,7 @@ pub struct SourceError {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, thiserror::Error)]
 #[non_exhaustive]
 pub enum SourceErrorKind {
-    /// The source cannot be reached. A retry may help.
+    /// The source cannot be reached, times out, or responds with 429 or 5xx. A retry may help.
     #[error("unreachable")]
     Unreachable,
     /// The source rejected the credentials.

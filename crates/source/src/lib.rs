@@ -56,6 +56,8 @@
 //! # }).unwrap().unwrap();
 //! ```
 //!
+//! The client in `tidegate::http` also works for sources. It limits a response to 64 KiB, unless you call `with_answer_limit`.
+//!
 //! # Test it
 //! A test needs no router: open the source and read its stream, as above. Check that it resumes at a cursor, skips invalid
 //! records, and returns an error while the service fails. If the source waits for an acknowledgement, call

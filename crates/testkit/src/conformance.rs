@@ -63,7 +63,7 @@ pub async fn check<S: Sink + 'static>(make: impl AsyncFn() -> S) {
 /// The state of an issue's episode in a service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Shown {
-    /// Whether it is shown as open.
+    /// Whether it is shown as open. With several copies: whether any of them is.
     pub open: bool,
     /// The number of its messages or alerts.
     pub copies: usize,

@@ -1,4 +1,4 @@
-//! Test utilities for tidegate and for everything built on its traits. Tests need no network and no waiting, and are
+//! Test utilities for tidegate and for everything built on its traits. Tests need no outside services, and are
 //! reproducible.
 //!
 //! | | |
@@ -72,7 +72,7 @@
 //! # }
 //! ```
 //!
-//! The sink must implement `Debug`. `cargo test -- --nocapture` lists each skipped rule with the method
+//! A run can take half a minute in a debug build. The sink must implement `Debug`. `cargo test -- --nocapture` lists each skipped rule with the method
 //! that enables it, such as `with_secrets`.
 //!
 //! Use [`conformance`] instead for a sink without a server, such as one that writes a file.

@@ -44,7 +44,7 @@ async fn lose_each(case: &str, run: impl AsyncFn(Plan) -> usize) {
     assert!(requests > 0, "{case} sends no request; build the sink for the URL that `SinkTests` passes");
     for request in 0..requests {
         for loss in Loss::ALL {
-            println!("{case}: request {request} fails with {loss:?}");
+            println!("{case}: call {request} loses its {loss:?}");
             run(Some((request, loss))).await;
         }
     }
@@ -57,6 +57,9 @@ impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
             lose_each("an opening, a rise and a close", async |plan| self.episode(plan).await).await;
             self.rise_after_an_unconfirmed_opening().await;
             self.acknowledged_episode().await;
+            if let Some(delete) = self.deletion.as_deref().filter(|_| self.lookup) {
+                lose_each("a rise after a deletion", async |plan| self.deleted_episode(delete, plan).await).await;
+            }
         }
         for kind in [EventKind::Log, EventKind::Metric].into_iter().filter(|kind| kinds.contains(*kind)) {
             lose_each(&format!("a batch of kind {kind}"), async |plan| self.batch(kind, plan).await).await;
@@ -80,6 +83,15 @@ impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
         self.assert_risen(&mock, &critical);
         let closed = router.clear().await;
         self.assert_shown(&mock, &closed);
+        server.requests()
+    }
+
+    /// The receipt names a deleted object, so a retry must search for its replacement.
+    async fn deleted_episode(&self, delete: &dyn Fn(&M, &IssueEvent), plan: Plan) -> usize {
+        let (router, mock, server) = self.start_router(plan).await;
+        delete(&mock, &router.raise(Severity::Warning).await);
+        let critical = router.raise(Severity::Critical).await;
+        self.assert_shown(&mock, &critical);
         server.requests()
     }
 

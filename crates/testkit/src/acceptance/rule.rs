@@ -84,5 +84,5 @@ pub(super) const OUTAGE: Rule = Rule {
 pub(super) const NO_SECRET: Rule = Rule {
     name: "the_log_has_no_secret",
     expectation: "no secret appears in the log, at any level",
-    hint: "store it as a `tidegate_base::Secret`, and mask the responses of the service (`tidegate_http::masked`)",
+    hint: "store it as a `tidegate::base::Secret`, and mask the responses of the service (`tidegate::http::masked`)",
 };

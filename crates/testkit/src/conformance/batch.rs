@@ -62,7 +62,7 @@ impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
 
     pub(super) async fn a_rejected_item_is_told_in_its_place(&self) -> Result<(), Breach> {
         let Some(rejected) = &self.rejected else {
-            return Err(Breach::Skipped("add an event that the service rejects with `Suite::with_rejected`"));
+            return Err(Breach::Skipped("add an event that the service rejects with `with_rejected`"));
         };
         let size = self.sink().await.profile().batch().min(3);
         for index in 0..size {

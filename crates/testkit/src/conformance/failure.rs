@@ -90,7 +90,7 @@ fn all_texts(error: &SinkError) -> String {
 impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
     pub(super) async fn nothing_tells_a_secret(&self) -> Result<(), Breach> {
         let Some(debug) = self.debug.filter(|_| !self.secrets.is_empty()) else {
-            return Err(Breach::Skipped("add the secrets of the sink with `Suite::with_secrets`"));
+            return Err(Breach::Skipped("add the secrets of the sink with `with_secrets`"));
         };
         let working = self.sink().await;
         for sink in std::iter::once(&working).chain(self.failing.iter().map(|failing| &failing.sink)) {

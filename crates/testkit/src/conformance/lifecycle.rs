@@ -94,11 +94,11 @@ impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
     pub(super) async fn what_may_have_been_applied_does_not_stand_twice(&self) -> Result<(), Breach> {
         let sink = self.sink_for(EventKind::Issue).await?;
         if self.view.is_none() {
-            return Err(Breach::Skipped("add the state of the service with `Suite::with_view`"));
+            return Err(Breach::Skipped("add the state of the service with `Mock::view` or `Suite::with_view`"));
         }
         if !self.is_exactly_once(&sink) {
             return Err(Breach::Skipped(
-                "the sink neither looks up deliveries nor deduplicates; if it does, call `Suite::with_lookup` or \
+                "the sink neither looks up deliveries nor deduplicates; if it does, call `with_lookup` or \
                  `Profile::with_deduplication`",
             ));
         }

@@ -10,7 +10,7 @@ use super::Breach;
 /// BROKEN   a_second_close_does_no_harm: one item of kind issue was not accepted: Rejected(…)
 ///          expected: a repeated close is accepted
 ///          hint: accept the service's `already closed`
-/// skipped  nothing_tells_a_secret: add the secrets of the sink with `Suite::with_secrets`
+/// skipped  nothing_tells_a_secret: add the secrets of the sink with `with_secrets`
 /// 1 passed, 1 broken, 1 skipped
 /// ```
 #[derive(Debug, Clone, Default)]

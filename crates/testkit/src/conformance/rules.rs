@@ -63,7 +63,7 @@ async fn check_deliveries<S: Sink + 'static, F: AsyncFn() -> S>(suite: &Suite<S,
             "use only `Delivery::prior` and the key of the event; keep no state in the sink between calls";
         what_may_have_been_applied_is_taken after an_issue_opens_is_updated_and_closes:
             "a delivery with `maybe_applied` is accepted, whether or not it was applied",
-            "look the message up, and post it if it does not exist";
+            "look the message up; update it if it exists, and otherwise post it";
         what_may_have_been_applied_does_not_stand_twice after what_may_have_been_applied_is_taken:
             "a delivery with `maybe_applied` that was applied creates no second copy",
             "look the episode up before posting, or send a key that the service deduplicates by";
@@ -99,10 +99,10 @@ async fn check_behaviour<S: Sink + 'static, F: AsyncFn() -> S>(suite: &Suite<S, 
             "send a placeholder if the service requires a text";
         the_longest_texts_are_taken after every_kind_of_its_profile_is_taken:
             "texts of 64 KiB are accepted",
-            "truncate to the limit of the service at a character: `&text[..text.floor_char_boundary(limit)]`";
+            "truncate to the limit of the service with `tidegate::event::text::cut` or `line`";
         a_call_may_be_dropped_at_any_await after every_kind_of_its_profile_is_taken:
             "a cancelled call does not prevent later deliveries",
-            "hold no flag or partial state across an await, or reset it with a guard on drop";
+            "the retry has `maybe_applied`, so search before you create; hold no flag or partial state across an await";
         calls_at_once_all_answer after every_kind_of_its_profile_is_taken:
             "as many concurrent calls as the profile allows are all delivered",
             "lower `Profile::with_concurrency`, or share no state between calls";
@@ -116,12 +116,12 @@ async fn check_behaviour<S: Sink + 'static, F: AsyncFn() -> S>(suite: &Suite<S, 
             "an error has the right kind: in doubt if the request may have been applied, or throttled with the wait that \
              the service requested",
             "see `SinkErrorKind`: 5xx is `Unavailable`; an incomplete response is `Unconfirmed`; 429 is `Throttled` with its \
-             Retry-After in seconds or as a date; `tidegate_http::HttpSink` does all of this";
+             Retry-After in seconds or as a date; `tidegate::http::HttpSink` does all of this";
         a_failure_is_told_in_one_line after each_item_has_one_outcome:
             "an error is one line with a context that does not repeat its source; a failure is not accepted",
             "name the operation and the next step in the context, and add the cause with `SinkError::with_source`";
         nothing_tells_a_secret:
             "no secret appears in the sink's `Debug` output, profile, outcomes, probe or errors",
-            "store it as a `tidegate_base::Secret`, and mask the responses of the service (`tidegate_http::masked`)";
+            "store it as a `tidegate::base::Secret`, and mask the responses of the service (`tidegate::http::masked`)";
     }
 }

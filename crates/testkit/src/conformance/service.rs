@@ -11,10 +11,10 @@ use crate::sample::{self, Episode};
 impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
     pub(super) async fn what_is_accepted_is_applied(&self) -> Result<(), Breach> {
         if self.slow.is_empty() {
-            return Err(Breach::Skipped("if the service queues requests, add some with `Suite::with_slow`"));
+            return Err(Breach::Skipped("if the service queues requests, add some with `with_slow`"));
         }
         if self.view.is_none() {
-            return Err(Breach::Skipped("add the state of the service with `Suite::with_view`"));
+            return Err(Breach::Skipped("add the state of the service with `Mock::view` or `Suite::with_view`"));
         }
         self.sink_for(EventKind::Issue).await?;
         for sink in &self.slow {
@@ -35,7 +35,7 @@ impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
     pub(super) async fn what_somebody_deleted_is_told_anew(&self) -> Result<(), Breach> {
         let Some(delete) = &self.deletion else {
             return Err(Breach::Skipped(
-                "if users can delete messages, add `Suite::with_deletion`; if the sink cannot detect it, document that",
+                "if users can delete messages, add `with_deletion`; if the sink cannot detect it, document that",
             ));
         };
         let sink = self.sink_for(EventKind::Issue).await?;
@@ -62,7 +62,7 @@ impl<S: Sink + 'static, F: AsyncFn() -> S> Suite<S, F> {
 
     pub(super) async fn a_revoked_secret_holds_everything_until_there_is_a_good_one(&self) -> Result<(), Breach> {
         let Some(Rotation { revoke, renew }) = &self.rotation else {
-            return Err(Breach::Skipped("add a change of the sink's secret with `Suite::with_rotation`"));
+            return Err(Breach::Skipped("add a change of the sink's secret with `with_rotation`"));
         };
         let sink = self.sink().await;
         let kind = first_kind(&sink)?;
