@@ -82,6 +82,7 @@ impl Session {
         };
         let mut running = tokio::spawn(self.router.run());
         let mut server = Server::start(self.server);
+        #[cfg(unix)]
         let mut watchdog = JoinSet::new();
         #[cfg(unix)]
         watchdog.spawn(systemd::report(handle.clone()));

@@ -99,7 +99,8 @@ async fn stand_by(
     context: &Context,
 ) -> Result<(HeldLease, Server), Result<String, Failure>> {
     let mut server = Server::start(Some(server));
-    let mut watchdog = JoinSet::<()>::new();
+    #[cfg(unix)]
+    let mut watchdog = JoinSet::new();
     #[cfg(unix)]
     watchdog.spawn(crate::run::systemd::report_standby());
     let mut acquire = std::pin::pin!(member.acquire());

@@ -42,6 +42,7 @@ pub(crate) async fn open(dir: &Path, storage: &Storage) -> Result<StateDir, Stor
 
 /// Closes the folder of an earlier version to other users, as a new one is. A folder with other files stays as it is: it
 /// may be `/tmp`.
+#[cfg_attr(not(unix), expect(unused_variables))]
 fn make_private(dir: &Path) {
     #[cfg(unix)]
     {

@@ -9,6 +9,7 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 use crate::failure::Failure;
+#[cfg(unix)]
 use crate::program::PROGRAM;
 use crate::run::reload;
 

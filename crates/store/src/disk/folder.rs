@@ -4,6 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
+#[cfg(unix)]
 use super::error::Replaced;
 use super::lock::{self, LockId};
 use super::{DirLock, File, Files, private};
