@@ -187,11 +187,11 @@ fn completions_know_the_commands() {
     assert_contains(&run(&["completions", "bash"]).stdout, &["_tidegate()", "simulate"]);
 }
 
-#[test]
-fn a_slow_reader_gets_the_whole_output() {
+#[tokio::test]
+async fn a_slow_reader_gets_the_whole_output() {
     let commands: [&[&str]; 3] = [&["schema"], &["completions", "bash"], &["manual-page"]];
     let children = commands.map(|args| tidegate(args).spawn().expect("started"));
-    std::thread::sleep(Duration::from_secs(3));
+    tokio::time::sleep(Duration::from_secs(3)).await;
     for (args, child) in commands.into_iter().zip(children) {
         let output = child.wait_with_output().expect("ended");
         assert!(output.status.success() && output.stderr.is_empty(), "{args:?}");

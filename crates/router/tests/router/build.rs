@@ -43,5 +43,5 @@ async fn a_source_and_an_integration_can_have_the_same_name() {
     let builder =
         Router::builder().with_source(Feed::new("ops")).with_integration(integration("ops", &MockSink::new("o")));
     assert!(format!("{builder:?}").contains("sources: [\"ops\"]"), "{builder:?}");
-    builder.build().expect("a valid configuration");
+    drop(builder.build().expect("a valid configuration"));
 }

@@ -44,7 +44,7 @@ async fn polled_samples_are_written_together_within_a_quarter_of_a_second_and_at
 
     feed.publish_unacknowledged(world.level("d", 0.1));
     tokio::time::sleep(Duration::from_millis(10)).await;
-    router.end().await.expect("a clean stop");
+    router.stop().await;
     assert_eq!(sink.accepted().len(), 4);
 }
 

@@ -24,7 +24,7 @@ async fn an_open_issue_survives_restarts_and_closes_once_with_its_receipt() {
         }
         wait(10).await;
         assert_eq!(router.open().await.len(), 1);
-        if end == "crash" { router.crash().await } else { drop(router.stop().await) }
+        if end == "crash" { router.crash().await } else { router.stop().await }
     }
     let router = run(world.router().with_integration(integration("ops", &sink))).await;
     router.publish(world.level("a", 0.1)).await;
