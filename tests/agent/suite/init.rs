@@ -213,3 +213,11 @@ fn a_single_pager_gets_warnings_and_accepts_another_route() {
     let routed = run(&["route", "--config", &file, "origin=tidegate", "alertname=disk-usage", "severity=warning"]);
     assert_contains(&routed.stdout, &["\npagerduty\n"]);
 }
+
+#[test]
+fn one_address_finds_the_other_nodes() {
+    let site = Site::new("");
+    let file = site.path("first.toml").display().to_string();
+    assert_eq!(run(&["init", &file, "--node", "http://127.0.0.1:2113"]).code, Some(0));
+    assert_contains(&fs::read_to_string(&file).expect("written"), &["\ndiscover = true\n"]);
+}

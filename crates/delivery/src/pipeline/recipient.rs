@@ -95,8 +95,12 @@ impl RecipientState {
     /// Returns the number of issues and notifications that a stop leaves undelivered, without the edits that are not due yet.
     pub fn undelivered(&self, lane: &AlertLane, now: DateTime<Utc>) -> usize {
         let updates = lane.outbox.last_episodes().filter(|progress| progress.is_later_update(now)).count();
-        let escalations = if lane.outbox.is_last_run { self.escalations.scheduled().count() } else { 0 };
-        lane.waiting().saturating_sub(updates) + escalations
+        lane.waiting().saturating_sub(updates) + self.lost_escalations(lane)
+    }
+
+    /// Returns the number of issues that wait for `escalate_after`, if no later router will send them.
+    pub fn lost_escalations(&self, lane: &AlertLane) -> usize {
+        if lane.outbox.is_last_run { self.escalations.scheduled().count() } else { 0 }
     }
 
     /// Returns the last events of the open groups.

@@ -46,8 +46,10 @@ async fn stop_closes_a_recovering_issue_only_if_no_later_run_can() {
 
 #[tokio::test(start_paused = true)]
 async fn last_stop_ends_the_waits_of_issues_and_groups() {
-    let settings =
-        RouteSettings::new().with_group_wait(Duration::from_mins(1)).with_group_interval(Duration::from_mins(5));
+    let settings = RouteSettings::new()
+        .with_own_issues(true)
+        .with_group_wait(Duration::from_mins(1))
+        .with_group_interval(Duration::from_mins(5));
     let single = Route::new(Selector::default()).with_settings(settings);
     for route in [single.clone(), single.with_group_by(["node"])] {
         let (world, sink) = (World::new(), MockSink::new("ops"));
@@ -69,7 +71,8 @@ async fn last_stop_ends_the_waits_of_issues_and_groups() {
 async fn last_stop_reports_the_end_of_a_member() {
     let (world, sink) =
         (World::new(), MockSink::with(Profile::new("ops").with_update_interval(Duration::from_mins(15))));
-    let settings = RouteSettings::new().with_group_by(["cluster"]).with_group_wait(Duration::from_secs(5));
+    let settings =
+        RouteSettings::new().with_own_issues(true).with_group_by(["cluster"]).with_group_wait(Duration::from_secs(5));
     let subscription = issues_and_notifications().with_route_defaults(settings);
     let router = run(volatile(&world).with_integration(Integration::new("ops", sink.clone(), subscription))).await;
     raise(&router, "a").await;
@@ -93,7 +96,9 @@ async fn lost_escalation_is_an_error_but_a_later_edit_is_not() {
         wait(310).await;
         let details = IssueDetails::new(Severity::Error, "Payments fail").with_cause("Another cause.");
         router.handle.raise(IssueKey::new("payments", resource("a")), details).await.expect("the router runs");
-        assert_eq!(router.leftover().await.into_result().is_ok(), is_ok);
+        let leftover = router.leftover().await;
+        assert!(is_ok || leftover.integrations == [("ops".into(), 1, 0)], "{leftover:?}");
+        assert_eq!(leftover.into_result().is_ok(), is_ok);
     }
 }
 

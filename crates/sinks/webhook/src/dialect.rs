@@ -111,8 +111,8 @@ impl Webhook {
             None => probe.with_unproven(format!("{clocks} (its response has no date)")),
         };
         Ok(probe.with_unproven(match response.status().as_u16() {
-            404 | 410 => "it accepts signed events, although the path was not found (no event was sent)",
-            _ => "it accepts signed events at this path (no event was sent)",
+            404 | 410 => "it accepts events, although the path was not found (no event was sent)",
+            _ => "it accepts events at this path (no event was sent)",
         }))
     }
 

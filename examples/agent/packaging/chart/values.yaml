@@ -88,8 +88,9 @@ nodeAgents:
   # Required: labels of the machines that run KurrentDB.
   nodeSelector: {}
   tolerations: []
-  # A pattern for POD_NAMESPACE_CONTAINER-ID.log in /var/log/containers. Use "" for no logs.
-  logs: kurrentdb-*.log
+  # A pattern for POD_NAMESPACE_CONTAINER-ID.log in /var/log/containers. The word NAMESPACE stands for that of the release.
+  # Use "" for no logs.
+  logs: kurrentdb-[0-9]*_NAMESPACE_*.log
   # One folder on each filesystem of the machine to monitor.
   volumes: [/var/log]
   # Names of machines that must report, and of machines that you have removed.

@@ -25,7 +25,7 @@ repeat_interval = "1h"              # until it is acknowledged
 "#;
 
 const ESCALATION_ROUTE: &str = r#"
-[[integration.route]]
+[[integration.route]]               # add new routes above
 min_severity = "error"              # warnings go only to the chat
 escalate_after = "15m"              # unless it is acknowledged by then
 "#;
@@ -152,15 +152,18 @@ impl Settings {
     fn kurrentdb(&self, password: &str) -> String {
         let nodes: Vec<String> = self.nodes.iter().map(|node| quote(node)).collect();
         let credentials = |user: &str| format!("{{ username = {}, password = {password} }}", quote(user));
+        // Otherwise the loss of this node would look like an outage of the cluster.
+        let discovers = matches!(&self.nodes[..], [node] if !node.contains(','));
         [
             "[[source]]\ntype = \"kurrentdb\"\n".to_owned(),
             format!("cluster = {}\n", quote(self.cluster.as_deref().unwrap_or("kurrentdb"))),
             format!("nodes = [{}]\n", nodes.join(", ")),
+            optional("discover", discovers.then(|| "true".to_owned()), "true"),
             optional("credentials", self.user.as_deref().map(credentials), &credentials("tidegate")),
             optional("ca_file", self.ca_file.as_deref().map(quote), "\"ca.crt\""),
             optional("physical_cores", self.cores.map(|cores| cores.to_string()), "4"),
             optional("physical_memory", self.memory.as_deref().map(quote), "\"16GiB\""),
-            "original_names = true\n".to_owned(),
+            "original_names = true               # forwarded metrics keep the server's names\n".to_owned(),
             "\n".to_owned(),
         ]
         .concat()

@@ -209,7 +209,7 @@ async fn probe_sends_no_event_and_checks_the_clock() {
             "its clock agrees with this machine's",
         ]
     );
-    assert_eq!(probe.unproven(), ["it accepts signed events at this path (no event was sent)"]);
+    assert_eq!(probe.unproven(), ["it accepts events at this path (no event was sent)"]);
     let requests = transport.requests();
     assert_eq!((requests.len(), requests[0].method().as_str(), requests[0].body().len()), (1, "HEAD", 0));
 

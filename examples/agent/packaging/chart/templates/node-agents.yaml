@@ -27,7 +27,7 @@ data:
     type = "tail"
     cluster = {{ toJson $.Values.kurrentdb.cluster }}
     node = { env = "MACHINE" }
-    path = {{ print "/var/log/containers/" .logs | toJson }}
+    path = {{ print "/var/log/containers/" .logs | replace "NAMESPACE" $.Release.Namespace | toJson }}
     container_logs = true
     join_stack_traces = true
     {{- end }}
