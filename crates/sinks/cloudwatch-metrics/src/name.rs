@@ -27,9 +27,7 @@ pub(crate) fn valid(text: &str, max: usize) -> Cow<'_, str> {
         b' ' => blank,
         byte => !(b' '..=b'~').contains(byte),
     };
-    // The compiler turns this check of the usual texts into vector instructions.
-    let is_plain = bytes.iter().fold(true, |all, byte| all & matches!(byte, b'!'..=b'$' | b'&'..=b'~'));
-    if text.len() <= max && is_plain && !text.starts_with(':') {
+    if text.len() <= max && !bytes.iter().enumerate().any(is_invalid) {
         return Cow::Borrowed(text);
     }
     let mut encoded = String::with_capacity(text.len() + 16);
