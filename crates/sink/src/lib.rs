@@ -72,6 +72,9 @@
 //! Pass `Integration::new("tickets", sink, Subscription::new([EventKind::Issue]))` to `RouterBuilder::with_integration`. A
 //! [`Registration`] makes the sink available in configuration files and in the agent.
 //!
+//! For logs and metrics, set [`Profile::with_batch`] and send one request for the batch. Return `Err` if it fails, and `Rejected`
+//! for each event if the service refuses it.
+//!
 //! # Test it
 //! Add `tidegate-testkit` with the feature `acceptance` as a dev-dependency, and run its `acceptance::SinkTests` in a
 //! `#[tokio::test]`. It checks the rules of [`Sink`] against your mock of the service, with network faults, lost responses

@@ -57,6 +57,7 @@
 //! ```
 //!
 //! The client in `tidegate::http` also works for sources. It limits a response to 64 KiB, unless you call `with_answer_limit`.
+//! Wrap its errors with [`SourceError::with_source`], and check the status yourself: `judge` is for sinks.
 //!
 //! # Test it
 //! A test needs no router: open the source and read its stream, as above. Check that it resumes at a cursor, skips invalid

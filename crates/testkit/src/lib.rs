@@ -75,14 +75,18 @@
 //! A run can take half a minute in a debug build. The sink must implement `Debug`. `cargo test -- --nocapture` lists each skipped rule with the method
 //! that enables it, such as `with_secrets`.
 //!
+//! For logs or metrics, implement `Mock::has_stored`, or the tests cannot detect lost events. They do not count copies of these
+//! events; if the sink declares `with_deduplication`, report duplicates in `Mock::violations`.
+//!
 //! Use [`conformance`] instead for a sink without a server, such as one that writes a file.
 //!
 //! # Testing a source
 //! Open it and read its stream. Then open it at the last cursor, as the router does after a restart:
 //!
 //! ```
-//! use futures::StreamExt;
-//! use tidegate_source::Source;
+//! # mod tidegate { pub use {futures, tidegate_source::Source}; }
+//! use tidegate::Source;
+//! use tidegate::futures::StreamExt;
 //!
 //! /// `source` reads a service that has two batches.
 //! async fn continues_after_a_restart(source: impl Source) {

@@ -60,7 +60,7 @@ impl Write for Log {
 
 impl<S: Sink + Debug + 'static, M: Mock, E: Endpoint> SinkTests<S, M, E> {
     pub(super) async fn check_log(&self) {
-        println!("secrets in the log");
+        println!("checking the log for secrets");
         let (log, _guard) = Log::capture();
         let mut rigs = self.failing_rigs().await;
         rigs.push(self.rig().await);
