@@ -51,7 +51,7 @@ async fn last_stop_ends_the_waits_of_issues_and_groups() {
         .with_group_wait(Duration::from_mins(1))
         .with_group_interval(Duration::from_mins(5));
     let single = Route::new(Selector::default()).with_settings(settings);
-    for route in [single.clone(), single.with_group_by(["node"])] {
+    for route in [single.clone(), single.with_group_by(["instance"])] {
         let (world, sink) = (World::new(), MockSink::new("ops"));
         let ops = Integration::new("ops", sink.clone(), issues_and_notifications().with_route(route));
         let router = run(volatile(&world).with_integration(ops)).await;
