@@ -47,10 +47,13 @@ impl Scope {
             self.has_changed |= std::mem::replace(&mut part.role, *role) != *role;
         }
         let is_in_round = |resource: &Resource| nodes.iter().any(|(name, _)| resource.node.as_ref() == Some(name));
-        for (_, part) in self.parts.iter_mut().filter(|(node, part)| part.role == Role::Unpolled && !is_in_round(node))
-        {
-            part.role = Role::Other;
-            self.has_changed = true;
+        // A round only lists the unpolled members if all polled nodes respond.
+        let is_complete = nodes.iter().all(|(_, role)| *role != Role::Down);
+        for (node, part) in &mut self.parts {
+            if is_complete && part.role == Role::Unpolled && !is_in_round(node) {
+                part.role = Role::Other;
+                self.has_changed = true;
+            }
         }
         let known = self.parts.iter().filter(|(_, part)| matches!(part.role, Role::Up | Role::Down));
         let former: Vec<Resource> = known.map(|(node, _)| node).filter(|node| !is_in_round(node)).cloned().collect();

@@ -289,6 +289,11 @@ fn consumers_are_lost_when_the_leader_is_not_polled() {
     let cause = run.play(310, &[Signal::Views(views)]).unwrap().cause;
     assert_eq!(cause, "Not watched: subscription-parked. The source does not poll the leader, b.");
     assert_eq!(run.result("memory-usage"), "not watched b");
+
+    run.play(60, &[gossip(&[("a", false)])]);
+    assert_eq!(run.result("memory-usage"), "not watched b", "an outage does not improve the coverage");
+    run.play(60, &[gossip(&[("a", true)])]);
+    assert_eq!(run.result("memory-usage"), "watched", "the member has left");
 }
 
 #[test]
