@@ -8,6 +8,7 @@
 //! assert_eq!(describe(&error), "connection refused");
 //! ```
 
+use std::any::Any;
 use std::error::Error;
 
 /// The starts of messages of the standard library and of the HTTP and TLS libraries, and their plain words.
@@ -47,6 +48,14 @@ pub fn root_cause(error: &dyn Error) -> String {
         Some(cause) => root_cause(cause),
         None => describe(error),
     }
+}
+
+/// Returns the message of a caught panic.
+#[doc(hidden)]
+pub fn panic_text(panic: &(dyn Any + Send)) -> &str {
+    let literal = panic.downcast_ref::<&str>().copied();
+    let formatted = panic.downcast_ref::<String>().map(String::as_str);
+    literal.or(formatted).unwrap_or("no message")
 }
 
 fn plain(message: &str) -> String {

@@ -7,6 +7,7 @@ use std::pin::pin;
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
+use tidegate_base::error::panic_text;
 use tidegate_event::text;
 use tokio::time::Instant;
 
@@ -36,7 +37,5 @@ pub(crate) async fn guarded<T>(component: &str, name: &str, work: impl Future<Ou
 
 /// Returns the message of a panic on one line.
 pub(crate) fn panic_message(panic: &(dyn Any + Send)) -> String {
-    let literal = panic.downcast_ref::<&str>().copied();
-    let formatted = panic.downcast_ref::<String>().map(String::as_str);
-    text::line(literal.or(formatted).unwrap_or("no message"), MAX_MESSAGE)
+    text::line(panic_text(panic), MAX_MESSAGE)
 }

@@ -1,6 +1,9 @@
+use std::sync::Arc;
 use std::time::Duration;
 
-use tidegate_sink::{SinkError, SinkErrorKind};
+use tidegate_delivery::Integration;
+use tidegate_event::Name;
+use tidegate_sink::{Delivery, Outcome, Probe, Sink, SinkError, SinkErrorKind};
 
 use crate::guard::guarded;
 
@@ -16,19 +19,43 @@ pub fn is_in_sink_call() -> bool {
     IN_SINK_CALL.try_with(|()| ()).is_ok()
 }
 
-/// Limits the time of a call of a sink, and turns a panic into an error. Both affect only this integration.
-pub(crate) async fn call<T>(
-    integration: &str,
-    answer: impl Future<Output = Result<T, SinkError>>,
+/// Calls the sink of an integration with a time limit, and turns a panic into an error. Both affect only this integration.
+pub(crate) struct SinkCaller {
+    integration: Name,
+    sink: Arc<dyn Sink>,
     timeout: Duration,
-) -> Result<T, SinkError> {
-    let answer = IN_SINK_CALL.scope((), answer);
-    match tokio::time::timeout(timeout, guarded("sink", integration, answer)).await {
-        Ok(Ok(result)) => result,
-        Ok(Err(panic)) => Err(SinkError::new(SinkErrorKind::Unconfirmed, panic)),
-        Err(_) => {
-            let context = format!("the sink did not respond within {} s", timeout.as_secs());
-            Err(SinkError::new(SinkErrorKind::Unconfirmed, context))
+}
+
+impl SinkCaller {
+    pub(crate) fn new(integration: &Integration) -> Self {
+        Self {
+            integration: integration.name().clone(),
+            sink: Arc::clone(integration.sink()),
+            timeout: integration.policy().delivery_timeout(),
+        }
+    }
+
+    pub(crate) async fn deliver(&self, batch: &[Delivery]) -> Result<Vec<Outcome>, SinkError> {
+        self.call(|| self.sink.deliver(batch)).await
+    }
+
+    pub(crate) async fn probe(&self) -> Result<Probe, SinkError> {
+        self.call(|| self.sink.probe()).await
+    }
+
+    async fn call<T, F>(&self, start: impl FnOnce() -> F) -> Result<T, SinkError>
+    where
+        F: Future<Output = Result<T, SinkError>>,
+    {
+        // A sink can also panic before it returns its future.
+        let call = IN_SINK_CALL.scope((), async { start().await });
+        match tokio::time::timeout(self.timeout, guarded("sink", &self.integration, call)).await {
+            Ok(Ok(result)) => result,
+            Ok(Err(panic)) => Err(SinkError::new(SinkErrorKind::Unconfirmed, panic)),
+            Err(_) => {
+                let context = format!("the sink did not respond within {} s", self.timeout.as_secs());
+                Err(SinkError::new(SinkErrorKind::Unconfirmed, context))
+            }
         }
     }
 }

@@ -10,7 +10,7 @@ use tidegate_event::{
 use tidegate_sink::{Delivery, DeliveryId, Outcome, Receipt, SinkErrorKind};
 
 use crate::Integration;
-use crate::sink_calls::call;
+use crate::sink_calls::SinkCaller;
 
 /// How long a test issue with a chosen severity stays open.
 const TEST_DURATION: Duration = Duration::from_secs(30);
@@ -105,9 +105,7 @@ impl Delivered {
         if self.maybe_applied {
             delivery = delivery.with_maybe_applied();
         }
-        let batch = [delivery];
-        let delivery = async { integration.sink().deliver(&batch).await };
-        let outcomes = call(integration.name(), delivery, integration.policy().delivery_timeout()).await;
+        let outcomes = SinkCaller::new(integration).deliver(&[delivery]).await;
         match outcomes.map(|outcomes| outcomes.into_iter().next()) {
             Ok(Some(Outcome::Accepted(receipt))) => {
                 self.maybe_applied = true;

@@ -378,14 +378,10 @@ impl Integrations {
 
     /// Returns what is left to deliver after a stop.
     pub(super) fn leftover(&self, end: Option<Position>, now: DateTime<Utc>) -> Leftover {
-        let alerts = |state: &IntegrationState| state.alerts.waiting() + state.pipeline.lost_escalations(&state.alerts);
-        let left =
-            self.all.iter().filter(|(_, state)| !state.is_flushed(end, now) || !state.is_idle() || alerts(state) > 0);
-        let count = |(name, state): (&Name, &IntegrationState)| {
-            (name.clone(), alerts(state), state.batch.as_ref().map_or(0, BatchLane::waiting))
-        };
-        let reports = self.all.values().filter_map(|state| state.undelivered(end, now));
-        Leftover { integrations: left.map(count).collect(), reports: reports.collect() }
+        Leftover {
+            integrations: self.all.values().filter_map(|state| state.leftover(end, now)).collect(),
+            reports: self.all.values().filter_map(|state| state.undelivered(end, now)).collect(),
+        }
     }
 
     /// Returns whether an integration has sent an issue that is not saved yet.

@@ -283,12 +283,13 @@ impl Issues {
         self.recaps.add_notified(self.ledger.find(issue)?, integration)
     }
 
-    /// Adds the [recorded](Self::record_delivery) deliveries.
+    /// Adds the [recorded](Self::record_delivery) deliveries of all open issues, or `only` of one.
     pub(super) fn with_earlier_deliveries(
         &self,
         mut all: BTreeMap<Name, OpenDeliveries>,
+        only: Option<&IssueEvent>,
     ) -> BTreeMap<Name, OpenDeliveries> {
-        self.recaps.add_earlier_deliveries(&mut all);
+        self.recaps.add_earlier_deliveries(&mut all, only.map(|issue| issue.episode));
         all
     }
 

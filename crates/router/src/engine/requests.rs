@@ -43,7 +43,7 @@ impl Engine {
             }
             Request::Deliveries(only, reply) => {
                 let only = only.and_then(|key| self.issues.ledger().find(&key));
-                drop(reply.send(self.issues.with_earlier_deliveries(self.integrations.deliveries(only))));
+                drop(reply.send(self.issues.with_earlier_deliveries(self.integrations.deliveries(only), only)));
             }
             Request::StoreFailing(reply) => drop(reply.send(self.store_failing())),
             Request::Closed(reply) => drop(reply.send(self.issues.closed())),

@@ -36,10 +36,17 @@ pub struct CloudWatchMetrics {
     profile: Profile,
     namespace: String,
     settings: CloudWatchMetricsBuilder,
-    client: OnceCell<Client>,
+    client: OnceCell<Api>,
     unconfirmed: UnconfirmedSamples,
     streak: RefusalStreak,
     closes: RecentCloses,
+}
+
+/// The client of the SDK. The sink compresses the requests itself, at a faster level.
+struct Api {
+    sdk: Client,
+    /// The size from which a request is compressed, by the settings of the SDK.
+    compress_from: usize,
 }
 
 impl CloudWatchMetrics {
@@ -57,28 +64,24 @@ impl CloudWatchMetrics {
         &self.settings.connection
     }
 
-    async fn client(&self) -> Result<&Client, SinkError> {
+    async fn client(&self) -> Result<&Api, SinkError> {
         let create = async || {
-            let settings = config::Builder::from(self.aws().config().await?).disable_request_compression(true);
-            Ok(Client::from_conf(settings.build()))
+            let settings = self.aws().config().await?;
+            let compress_from = match settings.disable_request_compression() {
+                Some(true) => usize::MAX,
+                _ => settings.request_min_compression_size_bytes().map_or(COMPRESS_FROM, |bytes| bytes as usize),
+            };
+            let uncompressed = config::Builder::from(settings).disable_request_compression(true);
+            Ok(Api { sdk: Client::from_conf(uncompressed.build()), compress_from })
         };
         self.client.get_or_try_init(create).await
-    }
-
-    /// Returns the size from which a request is compressed, by the settings of the SDK.
-    async fn compress_from(&self) -> usize {
-        let Ok(settings) = self.aws().config().await else { return COMPRESS_FROM };
-        if settings.disable_request_compression() == Some(true) {
-            return usize::MAX;
-        }
-        settings.request_min_compression_size_bytes().map_or(COMPRESS_FROM, |bytes| bytes as usize)
     }
 
     /// Sends a request, and keeps track of the samples that must not be repeated. The accepted ones are added to
     /// `accepted`: they stay unconfirmed until the delivery ends, as the lane may cancel it.
     async fn send(
         &self,
-        client: &Client,
+        client: &Api,
         request: &Request,
         batch: &[Delivery],
         accepted: &mut Vec<DeliveryId>,
@@ -92,10 +95,10 @@ impl CloudWatchMetrics {
         let once: Vec<DeliveryId> = once.map(|delivery| delivery.id).collect();
         self.unconfirmed.add(&once);
         let namespace = format!("{}{}", self.namespace, request.origin().suffix());
-        let body = request.body(&namespace, self.compress_from().await);
+        let body = request.body(&namespace, client.compress_from);
         let put = || {
             let body = body.clone();
-            let empty = client.put_metric_data().namespace(&namespace).customize();
+            let empty = client.sdk.put_metric_data().namespace(&namespace).customize();
             empty.mutate_request(move |request| body.put_into(request)).send()
         };
         let result = self.aws().write(&PUT, put).await;
@@ -109,8 +112,8 @@ impl CloudWatchMetrics {
 
     /// Checks that the service is available and the credentials are valid, with a request without metrics, which
     /// CloudWatch refuses.
-    async fn send_nothing(&self, client: &Client) -> Result<(), SinkError> {
-        let put = client.put_metric_data().namespace(&self.namespace).set_metric_data(Some(Vec::new()));
+    async fn send_nothing(&self, client: &Api) -> Result<(), SinkError> {
+        let put = client.sdk.put_metric_data().namespace(&self.namespace).set_metric_data(Some(Vec::new()));
         match self.aws().call(&PUT, || put.clone().send()).await {
             Err(failure) if !failure.is_refused() => Err(failure.into()),
             _ => Ok(()),
@@ -177,7 +180,7 @@ impl Sink for CloudWatchMetrics {
 
     async fn probe(&self) -> Result<Probe, SinkError> {
         let client = self.client().await?;
-        let list = client.list_metrics().namespace(&self.namespace);
+        let list = client.sdk.list_metrics().namespace(&self.namespace);
         match self.aws().call(&LIST, || list.clone().send()).await {
             // The permission to list metrics is optional.
             Err(failure) if failure.meaning() != Meaning::Denied => return Err(failure.into()),

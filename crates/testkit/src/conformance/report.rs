@@ -46,11 +46,7 @@ impl Verdict {
             Ok(Ok(())) => Self::Passed,
             Ok(Err(Breach::Broken(result))) => Self::Broken(result),
             Ok(Err(Breach::Skipped(reason))) => Self::Skipped(reason),
-            Err(panic) => {
-                let text = panic.downcast_ref::<String>().map(String::as_str);
-                let text = text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("no message");
-                Self::Broken(format!("the sink panicked: {text}"))
-            }
+            Err(panic) => Self::Broken(format!("the sink panicked: {}", tidegate_base::error::panic_text(&*panic))),
         }
     }
 }

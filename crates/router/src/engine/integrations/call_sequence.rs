@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use tidegate_delivery::Ticket;
-use tidegate_sink::{Delivery, Outcome, Sink, SinkError};
+use tidegate_sink::{Delivery, Outcome, SinkError};
 use tokio::time::Instant;
 
-use crate::sink_calls::call;
+use crate::sink_calls::SinkCaller;
 
 /// No call of a sequence starts after this time, because an alert or a changed configuration may wait for its end.
 const SEQUENCE_TIME: Duration = Duration::from_millis(10);
@@ -26,18 +26,13 @@ pub(super) struct CallSequence {
 
 impl CallSequence {
     /// Sends the batches in order, until one is not accepted completely or the time has passed.
-    pub(super) async fn send(
-        integration: &str,
-        sink: &dyn Sink,
-        batches: Vec<(Ticket, Vec<Delivery>)>,
-        timeout: Duration,
-    ) -> Self {
+    pub(super) async fn send(sink: &SinkCaller, batches: Vec<(Ticket, Vec<Delivery>)>) -> Self {
         let start = Instant::now();
         let mut sent = Vec::with_capacity(batches.len());
         let mut batches = batches.into_iter();
         for (ticket, batch) in batches.by_ref() {
             let began = Instant::now();
-            let result = call(integration, async { sink.deliver(&batch).await }, timeout).await;
+            let result = sink.deliver(&batch).await;
             let accepted = result.iter().flatten().take_while(|outcome| matches!(outcome, Outcome::Accepted(_)));
             let is_accepted = accepted.count() >= batch.len();
             sent.push(Sent { ticket, result, duration: began.elapsed() });

@@ -21,7 +21,7 @@ use super::results::Results;
 use crate::engine::effects::Effects;
 use crate::engine::storage::{MAX_WAIT, Saves, Store, StoreFault};
 use crate::lease::LeaseWatch;
-use crate::sink_calls::call;
+use crate::sink_calls::SinkCaller;
 use crate::status::IntegrationStatus;
 
 type Tasks = JoinSet<Done>;
@@ -157,8 +157,12 @@ impl IntegrationState {
         if self.gate.has_left() {
             return true;
         }
-        let is_read = |batch: &BatchLane| end.is_some_and(|end| batch.position() >= end) && batch.is_flushed();
-        self.alerts.is_flushed(now) && self.batch.as_ref().is_none_or(is_read)
+        self.alerts.is_flushed(now) && !self.has_lines(end)
+    }
+
+    /// Returns whether logs or metrics before `end` of the bulk log are unread or undelivered.
+    fn has_lines(&self, end: Option<Position>) -> bool {
+        self.batch.as_ref().is_some_and(|batch| end.is_none_or(|end| batch.position() < end) || !batch.is_flushed())
     }
 
     /// Starts a task.
@@ -182,12 +186,10 @@ impl IntegrationState {
     }
 
     fn deliver_alerts(&self, tasks: &mut Tasks, ticket: Ticket, batch: Vec<Delivery>) {
-        let name = self.integration.name().clone();
-        let sink = Arc::clone(self.integration.sink());
-        let timeout = self.integration.policy().delivery_timeout();
+        let sink = SinkCaller::new(&self.integration);
         self.spawn_call(tasks, async move {
             let began = Instant::now();
-            let result = call(&name, async { sink.deliver(&batch).await }, timeout).await;
+            let result = sink.deliver(&batch).await;
             TaskResult::Alerts(ticket, result, began.elapsed())
         });
     }
@@ -200,13 +202,8 @@ impl IntegrationState {
         {
             batches.push(next);
         }
-        let name = self.integration.name().clone();
-        let sink = Arc::clone(self.integration.sink());
-        let timeout = self.integration.policy().delivery_timeout();
-        self.spawn_call(
-            tasks,
-            async move { TaskResult::Lines(CallSequence::send(&name, &*sink, batches, timeout).await) },
-        );
+        let sink = SinkCaller::new(&self.integration);
+        self.spawn_call(tasks, async move { TaskResult::Lines(CallSequence::send(&sink, batches).await) });
     }
 
     /// Sends issues and notifications. Returns when more is due.
@@ -276,13 +273,8 @@ impl IntegrationState {
         }
         self.gate.probed(now);
         self.is_probing = true;
-        let name = self.integration.name().clone();
-        let sink = Arc::clone(self.integration.sink());
-        let timeout = self.integration.policy().delivery_timeout();
-        self.spawn_call(
-            tasks,
-            async move { TaskResult::Probed(call(&name, async { sink.probe().await }, timeout).await) },
-        );
+        let sink = SinkCaller::new(&self.integration);
+        self.spawn_call(tasks, async move { TaskResult::Probed(sink.probe().await) });
         None
     }
 
@@ -375,13 +367,18 @@ impl IntegrationState {
         }
     }
 
-    /// Describes what it has not delivered at a stop. `end`: that of the bulk log.
+    /// Returns its name with the numbers of alerts and lines that a stop leaves to the next router; `None` if nothing is left.
+    pub(super) fn leftover(&self, end: Option<Position>, now: DateTime<Utc>) -> Option<(Name, usize, usize)> {
+        let alerts = self.alerts.waiting() + self.pipeline.lost_escalations(&self.alerts);
+        let lines = self.batch.as_ref().map_or(0, BatchLane::waiting);
+        (alerts + lines > 0 || !self.is_flushed(end, now)).then(|| (self.integration.name().clone(), alerts, lines))
+    }
+
+    /// Describes its failure at a stop. Unlike the leftover, that includes dropped events, but no edits that are not due yet.
     pub(super) fn undelivered(&self, end: Option<Position>, now: DateTime<Utc>) -> Option<String> {
         let status = self.status();
-        let waiting = self.pipeline.undelivered(&self.alerts, now) + status.batch_waiting;
-        let has_unread = self.batch.as_ref().is_some_and(|batch| end.is_none_or(|end| batch.position() < end));
         let dropped = status.rejected + status.lost + status.given_up;
-        let problem = if waiting > 0 || has_unread {
+        let problem = if self.pipeline.undelivered(&self.alerts, now) > 0 || self.has_lines(end) {
             "has events that still wait"
         } else if dropped > 0 {
             "has rejected or dropped events"

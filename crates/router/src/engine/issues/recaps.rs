@@ -67,11 +67,15 @@ impl Recaps {
     }
 
     /// Adds the deliveries that the groups have forgotten, and those of removed integrations.
-    pub(super) fn add_earlier_deliveries(&self, all: &mut BTreeMap<Name, OpenDeliveries>) {
-        for (episode, recap) in &self.open {
+    pub(super) fn add_earlier_deliveries(&self, all: &mut BTreeMap<Name, OpenDeliveries>, only: Option<EpisodeId>) {
+        let add = |(episode, recap): (&EpisodeId, &Recap)| {
             for integration in recap.notified() {
                 all.entry(integration.clone()).or_default().add_earlier_delivery(*episode);
             }
+        };
+        match only {
+            Some(episode) => self.open.get_key_value(&episode).into_iter().for_each(add),
+            None => self.open.iter().for_each(add),
         }
     }
 

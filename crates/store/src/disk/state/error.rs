@@ -1,10 +1,10 @@
 //! Conversion of redb's errors and panics.
 
-use std::any::Any;
 use std::io::ErrorKind;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use redb::{Database, Error};
+use tidegate_base::error::panic_text;
 
 use crate::disk::error::io_error;
 use crate::{StoreError, StoreErrorKind};
@@ -13,7 +13,7 @@ use crate::{StoreError, StoreErrorKind};
 pub(super) fn guarded<T>(path: &str, doing: &str, work: impl FnOnce() -> Result<T, Error>) -> Result<T, StoreError> {
     match catch_unwind(AssertUnwindSafe(work)) {
         Ok(result) => result.map_err(|error| convert(path, doing, error)),
-        Err(panic) => Err(damaged(path).with_source(Panicked(message(&*panic)))),
+        Err(panic) => Err(damaged(path).with_source(Panicked(panic_text(&*panic).to_owned()))),
     }
 }
 
@@ -51,8 +51,3 @@ pub(super) fn damaged(path: &str) -> StoreError {
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 struct Panicked(String);
-
-fn message(panic: &(dyn Any + Send)) -> String {
-    let text = panic.downcast_ref::<&str>().map(|text| (*text).to_owned());
-    text.or_else(|| panic.downcast_ref::<String>().cloned()).unwrap_or_else(|| "redb panicked".to_owned())
-}
