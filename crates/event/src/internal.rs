@@ -1,6 +1,7 @@
 //! Items for the other crates of tidegate. They can change in any version.
 
 pub use crate::attachments::{Saved, SteadyTimes, WorstState};
+pub use crate::encoded_labels::EncodedLabels;
 pub use crate::kind::{
     API_INTEGRATIONS_FAILING, Incident, Kind, Machine, Metric, NOT_MEASURED, Need, Request, SETTING_UNUSABLE, TITLE,
 };

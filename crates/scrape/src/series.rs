@@ -1,6 +1,6 @@
 use std::cell::RefCell;
+use std::mem;
 use std::sync::Arc;
-use std::{mem, ptr};
 
 use chrono::{DateTime, Utc};
 use foldhash::HashSet;
@@ -91,10 +91,8 @@ impl Metric {
 impl Series {
     fn has(&self, sample: &Sample) -> bool {
         let Metric { name, labels } = &*self.metric;
-        // The address of the first label identifies a shared copy.
-        let address = |labels: &Labels| labels.iter().next().map(|(name, _)| ptr::from_ref(name));
         (Arc::ptr_eq(name, &sample.name) || *name == sample.name)
-            && (address(labels) == address(&sample.labels) || *labels == sample.labels)
+            && *labels == sample.labels
             && *self.resource == sample.resource
     }
 

@@ -37,8 +37,10 @@ pub trait Record: Sized {
     where
         Self: Serialize,
     {
+        // Most records fit.
+        let mut value = Vec::with_capacity(512);
         // Plain data with string keys cannot fail to serialise.
-        let value = serde_json::to_vec(&Versioned { version: Self::VERSION, record: self }).unwrap_or_default();
+        let _ = serde_json::to_writer(&mut value, &Versioned { version: Self::VERSION, record: self });
         Change::put(Self::SPACE, key, value)
     }
 

@@ -204,8 +204,6 @@ impl Integrations {
         if !self.lease.is_valid() {
             return (effects, None);
         }
-        // New tasks start in the entered runtime.
-        let _entered = self.sink_runtime.as_ref().map(runtime::Handle::enter);
         let tasks = &mut self.tasks;
         let mut wake = None;
         for (name, state) in &mut self.all {
@@ -213,12 +211,15 @@ impl Integrations {
             if self.former_calls.contains_key(name) {
                 continue;
             }
+            // New tasks start in the entered runtime.
+            let in_sink_runtime = self.sink_runtime.as_ref().map(runtime::Handle::enter);
             wake = sooner(wake, state.send_alerts(tasks, &self.links, saves, now));
             wake = sooner(wake, state.send_lines(tasks, saves, now, &mut effects));
-            state.read_lines(tasks, &self.stores.bulk);
             if !self.is_stopping {
                 wake = sooner(wake, state.probe(tasks, now));
             }
+            drop(in_sink_runtime);
+            state.read_lines(tasks, &self.stores.bulk);
             state.log_health();
         }
         (effects, wake)

@@ -1,10 +1,12 @@
 //! Encodes events as export requests. The numbers are the fields in
 //! <https://github.com/open-telemetry/opentelemetry-proto>.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
 use serde_json::{Map, Value, json};
+use tidegate_event::internal::EncodedLabels;
 use tidegate_event::{Event, EventKind, IssueEvent, LogLevel, LogRecord, Notification, Sample, SampleKind, Severity};
 use tidegate_sink::Delivery;
 
@@ -51,19 +53,26 @@ impl Signal {
 
 /// Encodes deliveries of one signal. The events of a node keep their order. `configured` are further resource attributes.
 pub(crate) fn encode(deliveries: &[&Delivery], configured: &BTreeMap<String, String>) -> Vec<u8> {
-    let mut out = Writer::with_capacity(TYPICAL_BYTES * deliveries.len());
-    // The samples of a scrape follow each other, so sorting the runs is much less work than sorting the events.
-    let mut runs: Vec<&[&Delivery]> = deliveries.chunk_by(|one, next| origin(one) == origin(next)).collect();
-    runs.sort_by_key(|run| origin(run[0]));
+    let mut body = Vec::with_capacity(TYPICAL_BYTES * deliveries.len());
+    let mut labels = EncodedLabels::default();
     // The requests for logs and metrics have the same outer fields.
-    for runs in runs.chunk_by(|one, next| origin(one[0]) == origin(next[0])) {
-        let of_node = runs.concat();
-        out.message(1, |out| {
+    for of_node in groups(deliveries, origin) {
+        Writer(&mut body).message(1, |out| {
             out.message(1, |out| resource(out, of_node[0], configured));
-            out.message(2, |out| scope(out, &of_node, &replaced_origin(of_node[0], configured)));
+            out.message(2, |out| scope(out, &of_node, &replaced_origin(of_node[0], configured), &mut labels));
         });
     }
-    out.into_bytes()
+    body
+}
+
+/// Returns the items of each key, in the order of the keys.
+fn groups<T: Copy, K: Ord>(items: &[T], key: impl Fn(T) -> K) -> impl Iterator<Item = Cow<'_, [T]>> {
+    // Items with the same key mostly follow each other, so there are far fewer runs than items.
+    let mut groups: BTreeMap<K, Cow<'_, [T]>> = BTreeMap::new();
+    for run in items.chunk_by(|one, next| key(*one) == key(*next)) {
+        groups.entry(key(run[0])).and_modify(|group| group.to_mut().extend(run)).or_insert(run.into());
+    }
+    groups.into_values()
 }
 
 /// Returns the cluster, the node, and whether the event is an issue or a notification.
@@ -73,7 +82,7 @@ fn origin(delivery: &Delivery) -> (Option<&str>, Option<&str>, bool) {
     (resource.cluster.as_deref(), resource.node.as_deref(), is_alert)
 }
 
-fn resource(out: &mut Writer, delivery: &Delivery, configured: &BTreeMap<String, String>) {
+fn resource(out: &mut Writer<'_>, delivery: &Delivery, configured: &BTreeMap<String, String>) {
     let (cluster, node, is_alert) = origin(delivery);
     // Alerts overtake waiting log lines, and Loki refuses a line that is an hour behind the newest of its stream. So alerts
     // need their own stream.
@@ -101,7 +110,12 @@ fn replaced_origin<'a>(delivery: &'a Delivery, configured: &BTreeMap<String, Str
     replaced.filter_map(|(_, name, value)| Some((name, value?))).collect()
 }
 
-fn scope(out: &mut Writer, deliveries: &[&Delivery], origin: &[(&str, &str)]) {
+fn scope<'a>(
+    out: &mut Writer<'_>,
+    deliveries: &[&'a Delivery],
+    origin: &[(&str, &str)],
+    labels: &mut EncodedLabels<'a>,
+) {
     out.message(1, |out| out.text(1, "tidegate"));
     let mut samples = Vec::new();
     for delivery in deliveries {
@@ -112,10 +126,8 @@ fn scope(out: &mut Writer, deliveries: &[&Delivery], origin: &[(&str, &str)]) {
             Event::Metric(sample) => samples.push(sample),
         }
     }
-    let mut runs: Vec<&[&Sample]> = samples.chunk_by(|one, next| identity(one) == identity(next)).collect();
-    runs.sort_by_key(|run| identity(run[0]));
-    for runs in runs.chunk_by(|one, next| identity(one[0]) == identity(next[0])) {
-        out.message(2, |out| metric(out, runs, origin));
+    for of_metric in groups(&samples, identity) {
+        out.message(2, |out| metric(out, &of_metric, origin, labels));
     }
 }
 
@@ -186,7 +198,7 @@ impl<'a> Record<'a> {
         Self { severity: Some((number, severity.as_str())), body, attributes }
     }
 
-    fn write(&self, out: &mut Writer, delivery: &Delivery) {
+    fn write(&self, out: &mut Writer<'_>, delivery: &Delivery) {
         let mut buffer = [0; 36];
         let id = delivery.id.as_uuid().hyphenated().encode_lower(&mut buffer);
         let own = [("log.record.uid", Some(&*id)), (PART, delivery.event.resource().part.as_deref())];
@@ -214,16 +226,16 @@ fn identity(sample: &Sample) -> (&str, &str, bool) {
     (&sample.name, &sample.unit, sample.kind == Some(SampleKind::Counter))
 }
 
-fn metric(out: &mut Writer, runs: &[&[&Sample]], origin: &[(&str, &str)]) {
-    let (name, unit, is_counter) = identity(runs[0][0]);
+fn metric<'a>(out: &mut Writer<'_>, samples: &[&'a Sample], origin: &[(&str, &str)], labels: &mut EncodedLabels<'a>) {
+    let (name, unit, is_counter) = identity(samples[0]);
     out.text(1, name);
     if prometheus::may_have_unit(name, unit) {
         out.text(3, unit);
     }
     // A sum or a gauge.
     out.message(if is_counter { 7 } else { 5 }, |out| {
-        for sample in runs.iter().copied().flatten() {
-            out.message(1, |out| point(out, sample, origin));
+        for sample in samples {
+            out.message(1, |out| point(out, sample, origin, labels));
         }
         if is_counter {
             out.number(2, CUMULATIVE);
@@ -232,12 +244,14 @@ fn metric(out: &mut Writer, runs: &[&[&Sample]], origin: &[(&str, &str)]) {
     });
 }
 
-fn point(out: &mut Writer, sample: &Sample, origin: &[(&str, &str)]) {
+fn point<'a>(out: &mut Writer<'_>, sample: &'a Sample, origin: &[(&str, &str)], labels: &mut EncodedLabels<'a>) {
     out.fixed(3, nanoseconds(sample.at));
     out.fixed(4, sample.value().to_bits());
-    for (name, value) in sample.labels.iter() {
-        text_attribute(out, 7, &prometheus::attribute_name(name, &sample.labels), value);
-    }
+    labels.append(&sample.labels, out.0, |bytes| {
+        for (name, value) in sample.labels.iter() {
+            text_attribute(&mut Writer(bytes), 7, &prometheus::attribute_name(name, &sample.labels), value);
+        }
+    });
     let own = sample.resource.part.as_deref().map(|part| (PART, part)).into_iter().chain(origin.iter().copied());
     for (name, value) in own.filter(|(name, _)| sample.labels.value(name).is_none()) {
         text_attribute(out, 7, name, value);
@@ -249,18 +263,18 @@ fn nanoseconds(at: DateTime<Utc>) -> u64 {
     at.timestamp_nanos_opt().and_then(|nanoseconds| nanoseconds.try_into().ok()).unwrap_or(0)
 }
 
-fn attribute(out: &mut Writer, field: u64, name: &str, value: impl FnOnce(&mut Writer)) {
+fn attribute(out: &mut Writer<'_>, field: u64, name: &str, value: impl FnOnce(&mut Writer<'_>)) {
     out.message(field, |out| {
         out.text(1, name);
         out.message(2, value);
     });
 }
 
-fn text_attribute(out: &mut Writer, field: u64, name: &str, value: &str) {
+fn text_attribute(out: &mut Writer<'_>, field: u64, name: &str, value: &str) {
     attribute(out, field, name, |out| out.text(1, value));
 }
 
-fn any_value(out: &mut Writer, value: &Value) {
+fn any_value(out: &mut Writer<'_>, value: &Value) {
     match value {
         Value::Null => {}
         Value::String(text) => out.text(1, text),

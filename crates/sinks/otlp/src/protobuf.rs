@@ -7,17 +7,9 @@ const FIXED_32: u64 = 5;
 
 /// Writes the fields of a message.
 #[derive(Debug)]
-pub(crate) struct Writer(Vec<u8>);
+pub(crate) struct Writer<'a>(pub(crate) &'a mut Vec<u8>);
 
-impl Writer {
-    pub(crate) fn with_capacity(bytes: usize) -> Self {
-        Self(Vec::with_capacity(bytes))
-    }
-
-    pub(crate) fn into_bytes(self) -> Vec<u8> {
-        self.0
-    }
-
+impl Writer<'_> {
     pub(crate) fn number(&mut self, field: u64, value: u64) {
         self.varint(field << 3 | VARINT);
         self.varint(value);
@@ -108,11 +100,11 @@ mod tests {
     fn nested_messages_of_each_length_can_be_read() {
         for length in (0..140).chain(16_375..16_390) {
             let text = "x".repeat(length);
-            let mut out = Writer::with_capacity(0);
+            let mut bytes = Vec::new();
+            let mut out = Writer(&mut bytes);
             out.fixed(1, 7);
             out.message(2, |out| out.text(1, &text));
             out.number(3, 300);
-            let bytes = out.into_bytes();
             assert_eq!(read_bytes(&bytes, 2).and_then(|inner| read_bytes(inner, 1)), Some(text.as_bytes()));
             assert_eq!(read_number(&bytes, 3), Some(300));
         }

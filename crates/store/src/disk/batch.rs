@@ -1,6 +1,7 @@
 //! Encodes an append as one frame, or as several if it is large.
 
 use crc32c::crc32c;
+use tidegate_event::internal::EncodedLabels;
 use tidegate_event::{Cursor, Event, Name};
 
 use super::bytes::{Input, put_text, put_varint};
@@ -46,6 +47,7 @@ impl Batch {
     fn encode(&mut self) -> Result<(), StoreError> {
         let mut start = begin_frame(&mut self.bytes, &self.marks);
         let mut count: u16 = 0;
+        let mut labels = EncodedLabels::default();
         for event in &self.events {
             if count == u16::MAX || (count > 0 && self.bytes.len() - start >= FRAME_BYTES) {
                 self.frames.push(end_frame(&mut self.bytes, start, count)?);
@@ -54,7 +56,7 @@ impl Batch {
             }
             let at = self.bytes.len();
             self.bytes.extend_from_slice(&[0; LENGTH]);
-            encode(event.event(), &mut self.bytes);
+            encode(event.event(), &mut self.bytes, &mut labels);
             let length = u32::try_from(self.bytes.len() - at - LENGTH).map_err(|_| too_large(self.bytes.len()))?;
             self.bytes[at..at + LENGTH].copy_from_slice(&length.to_le_bytes());
             count += 1;

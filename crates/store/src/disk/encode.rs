@@ -2,10 +2,10 @@
 //! See `docs/formats.md`.
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::{Saved, saved};
+use tidegate_event::internal::{EncodedLabels, Saved, saved};
 use tidegate_event::{
-    Event, IssueEvent, IssueState, LogFlag, LogLevel, LogRecord, Notification, Reading, Resource, Sample, SampleKind,
-    Severity,
+    Event, IssueEvent, IssueState, Labels, LogFlag, LogLevel, LogRecord, Notification, Reading, Resource, Sample,
+    SampleKind, Severity,
 };
 
 use super::bytes::{put_text, put_varint};
@@ -22,12 +22,12 @@ fn needs_json(issue: &IssueEvent) -> bool {
     !issue.key.labels().is_empty() || *saved(&issue.key) != Saved::default()
 }
 
-pub(super) fn encode(event: &Event, bytes: &mut Vec<u8>) {
+pub(super) fn encode<'a>(event: &'a Event, bytes: &mut Vec<u8>, labels: &mut EncodedLabels<'a>) {
     let start = bytes.len();
     match event {
         Event::Issue(issue) if !needs_json(issue) => put_issue(bytes, issue),
         Event::Notification(notification) => put_notification(bytes, notification),
-        Event::Metric(sample) => put_sample(bytes, sample),
+        Event::Metric(sample) => put_sample(bytes, sample, labels),
         Event::Log(record) if put_log(bytes, record).is_some() => {}
         Event::Issue(_) | Event::Log(_) => {
             bytes.truncate(start);
@@ -108,20 +108,24 @@ fn put_log(bytes: &mut Vec<u8>, record: &LogRecord) -> Option<()> {
     Some(())
 }
 
-fn put_sample(bytes: &mut Vec<u8>, sample: &Sample) {
+fn put_sample<'a>(bytes: &mut Vec<u8>, sample: &'a Sample, labels: &mut EncodedLabels<'a>) {
     bytes.push(METRIC);
     put_text(bytes, &sample.name);
     put_resource(bytes, &sample.resource);
-    put_varint(bytes, sample.labels.iter().count() as u64);
-    for (name, value) in sample.labels.iter() {
-        put_text(bytes, name);
-        put_text(bytes, value);
-    }
+    labels.append(&sample.labels, bytes, |bytes| put_labels(bytes, &sample.labels));
     put_number(bytes, sample.value());
     put_text(bytes, &sample.unit);
     put_time(bytes, sample.at);
     // The last field, added later. It is omitted if the kind is unknown.
     bytes.extend(sample.kind.and_then(kind_byte));
+}
+
+fn put_labels(bytes: &mut Vec<u8>, labels: &Labels) {
+    put_varint(bytes, labels.iter().count() as u64);
+    for (name, value) in labels.iter() {
+        put_text(bytes, name);
+        put_text(bytes, value);
+    }
 }
 
 fn put_resource(bytes: &mut Vec<u8>, resource: &Resource) {

@@ -134,7 +134,9 @@ impl EventLog for DiskLog {
         };
         self.shared.write_requested.notify_one();
         drop(cancelled);
-        response.await.map_err(|_| stopped())?
+        let appended = response.await.map_err(|_| stopped())??;
+        drop(appended.evicted);
+        Ok(appended.end)
     }
 
     async fn read(&self, from: Position, max_bytes: usize) -> Result<Chunk, StoreError> {

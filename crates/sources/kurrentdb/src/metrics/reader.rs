@@ -98,7 +98,8 @@ impl Reader {
 
     fn convert(&mut self, body: &[u8], format: Format, at: DateTime<Utc>) -> Result<Scrape, MetricsError> {
         let mut converter = Converter::new(&self.options, &self.filter, at);
-        converter.scrape.samples.reserve(self.last_count);
+        // The poller adds the samples that it derives.
+        converter.scrape.samples.reserve(self.last_count + self.last_count / 2);
         let mut samples = Samples::new(body, format).with_limits(Limits::default().with_labels(LABEL_LIMIT));
         while let Some(item) = samples.next_with(texts::find_labels) {
             match item {
