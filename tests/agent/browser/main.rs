@@ -35,7 +35,8 @@ async fn the_status_page_works_in_a_browser() {
 
     let mut tests = Command::new("node");
     tests.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/agent/browser"));
-    tests.args(["--test", "--test-timeout=180000", "page.mjs"]);
+    // The time limit also applies to the whole file.
+    tests.args(["--test", "--test-timeout=600000", "page.mjs"]);
     tests.env("TIDEGATE", env!("CARGO_BIN_EXE_tidegate"));
     tests.env("NODES", nodes.urls().join(","));
     tests.env("KILL_LAST_NODE", kill_switch.url());
