@@ -204,6 +204,18 @@ impl Integrations {
         if !self.lease.is_valid() {
             return (effects, None);
         }
+        let wake = self.call_sinks(saves, now, &mut effects);
+        for (name, state) in &mut self.all {
+            if !self.former_calls.contains_key(name) {
+                state.read_lines(&mut self.tasks, &self.stores.bulk);
+            }
+        }
+        (effects, wake)
+    }
+
+    fn call_sinks(&mut self, saves: Saves, now: DateTime<Utc>, effects: &mut Effects) -> Wake {
+        // New tasks start in the entered runtime.
+        let _entered = self.sink_runtime.as_ref().map(runtime::Handle::enter);
         let tasks = &mut self.tasks;
         let mut wake = None;
         for (name, state) in &mut self.all {
@@ -211,18 +223,14 @@ impl Integrations {
             if self.former_calls.contains_key(name) {
                 continue;
             }
-            // New tasks start in the entered runtime.
-            let in_sink_runtime = self.sink_runtime.as_ref().map(runtime::Handle::enter);
             wake = sooner(wake, state.send_alerts(tasks, &self.links, saves, now));
-            wake = sooner(wake, state.send_lines(tasks, saves, now, &mut effects));
+            wake = sooner(wake, state.send_lines(tasks, saves, now, effects));
             if !self.is_stopping {
                 wake = sooner(wake, state.probe(tasks, now));
             }
-            drop(in_sink_runtime);
-            state.read_lines(tasks, &self.stores.bulk);
             state.log_health();
         }
-        (effects, wake)
+        wake
     }
 
     /// Waits for the end of a task; `None` if there is none. Cancel-safe.
