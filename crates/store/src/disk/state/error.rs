@@ -49,5 +49,5 @@ pub(super) fn damaged(path: &str) -> StoreError {
 }
 
 #[derive(Debug, thiserror::Error)]
-#[error("{0}")]
+#[error("redb panicked: {0}")]
 struct Panicked(String);
