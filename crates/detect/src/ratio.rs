@@ -45,9 +45,7 @@ impl Ratios {
     pub fn observe(&mut self, signal: &Signal, out: &mut Vec<Sample>) {
         match signal {
             Signal::Event(Event::Metric(sample)) => {
-                if let Some(ratio) = self.rules.iter_mut().find_map(|rule| rule.observe(sample)) {
-                    out.push(ratio);
-                }
+                out.extend(self.rules.iter_mut().find_map(|rule| rule.observe(sample)));
             }
             Signal::Retired { resource, .. } | Signal::Restored { resource } => {
                 for rule in &mut self.rules {

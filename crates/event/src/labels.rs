@@ -1,6 +1,5 @@
 use std::collections::BTreeMap;
 use std::fmt;
-use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -15,17 +14,11 @@ pub struct Labels {
 }
 
 /// The content of labels, which all samples of a series share.
-#[derive(PartialEq, Eq)]
+#[derive(PartialEq, Eq, Hash)]
 struct Pairs {
     /// The size of `sorted` with its texts. Each queue that a sample passes needs it.
     bytes: usize,
     sorted: Box<[(Name, Name)]>,
-}
-
-impl Hash for Pairs {
-    fn hash<H: Hasher>(&self, state: &mut H) {
-        self.sorted.hash(state);
-    }
 }
 
 impl fmt::Debug for Pairs {

@@ -1,4 +1,4 @@
-use std::str::{self, Utf8Error};
+use std::str;
 
 use memchr::{memchr, memrchr};
 
@@ -15,8 +15,6 @@ pub struct Samples<'a> {
     format: Format,
     limits: Limits,
     rest: &'a [u8],
-    /// The whole body, if it is valid UTF-8. One check is faster than one for each line.
-    text: Option<&'a str>,
     line: usize,
     skipped: usize,
     has_ended: bool,
@@ -27,7 +25,7 @@ pub struct Samples<'a> {
     name: &'a str,
     named: (Family<'a>, Part),
     timestamp: (&'a str, i64),
-    /// Whether `name` was written without quotes.
+    /// Whether `name` is valid without quotes.
     is_plain: bool,
 }
 
@@ -41,7 +39,6 @@ impl<'a> Samples<'a> {
             format,
             limits: Limits::default(),
             rest: body,
-            text: str::from_utf8(body).ok(),
             line: 0,
             skipped: 0,
             has_ended: false,
@@ -102,12 +99,10 @@ impl<'a> Samples<'a> {
     ) -> Option<Result<(Sample<'a>, Option<T>), LineError>> {
         while !self.rest.is_empty() {
             let length = memchr(b'\n', self.rest);
-            let checked = self.text.and_then(|text| text.get(text.len() - self.rest.len()..));
             let (line, rest) = self.rest.split_at(length.unwrap_or(self.rest.len()));
             self.rest = rest.get(1..).unwrap_or_default();
             self.line += 1;
             let line = line.strip_suffix(b"\r").unwrap_or(line);
-            let text = checked.and_then(|text| text.get(..line.len())).map_or_else(|| str::from_utf8(line), Ok);
             let start = skip_blanks(line, 0);
             let fault = match line.get(start) {
                 None => {
@@ -115,16 +110,13 @@ impl<'a> Samples<'a> {
                     continue;
                 }
                 Some(b'#') => {
-                    let comment = text
-                        .ok()
-                        .and_then(|text| text.get(start..))
-                        .filter(|line| line.len() <= self.limits.line_bytes);
-                    self.comment(comment.unwrap_or("#"));
+                    let comment = line.get(start..).filter(|line| line.len() <= self.limits.line_bytes);
+                    self.comment(comment.unwrap_or(b"#"));
                     continue;
                 }
                 Some(_) if line.len() > self.limits.line_bytes => (LineErrorKind::LineTooLong, 0),
                 Some(_) if length.is_none() && !self.is_complete => (LineErrorKind::CutOff, line.len()),
-                Some(_) => match self.sample(text, start, &mut find) {
+                Some(_) => match self.sample(line, start, &mut find) {
                     Ok(sample) => return Some(Ok(sample)),
                     Err(fault) => fault,
                 },
@@ -134,8 +126,8 @@ impl<'a> Samples<'a> {
         None
     }
 
-    fn comment(&mut self, line: &'a str) {
-        match Comment::parse(line) {
+    fn comment(&mut self, line: &'a [u8]) {
+        match str::from_utf8(line).ok().and_then(Comment::parse) {
             Some(Comment::Metric(topic, name, text)) => {
                 let mut family = self.family.filter(|family| family.name == name).unwrap_or_else(|| Family::new(name));
                 match topic {
@@ -154,12 +146,11 @@ impl<'a> Samples<'a> {
 
     fn sample<T>(
         &mut self,
-        text: Result<&'a str, Utf8Error>,
+        line: &'a [u8],
         start: usize,
         find: impl FnOnce(&str) -> Option<T>,
     ) -> Result<(Sample<'a>, Option<T>), Fault> {
-        let text = text.map_err(|error| (LineErrorKind::NotUtf8, error.valid_up_to()))?;
-        let line = text.as_bytes();
+        let text = str::from_utf8(line).map_err(|error| (LineErrorKind::NotUtf8, error.valid_up_to()))?;
         let name_end = self.name_end(line, start);
         let mut name = text.get(start..name_end).filter(|name| !name.is_empty());
         let mut at = skip_blanks(line, name_end);
@@ -180,7 +171,7 @@ impl<'a> Samples<'a> {
         } else if name.is_some() && at == name_end && at < line.len() {
             return Err((LineErrorKind::AfterName, at));
         }
-        self.set_name(name.ok_or((LineErrorKind::Name, start))?, name_end > start);
+        self.set_name(name.ok_or((LineErrorKind::Name, start))?);
         let end = token_end(line, at);
         let value = text.get(at..end).and_then(number::value).ok_or((LineErrorKind::Value, at))?;
         let timestamp = self.timestamp(text, skip_blanks(line, end))?;
@@ -200,11 +191,11 @@ impl<'a> Samples<'a> {
     }
 
     /// Caches the name of a sample with its family.
-    fn set_name(&mut self, name: &'a str, is_plain: bool) {
+    fn set_name(&mut self, name: &'a str) {
         if name != self.name {
             let family = self.family.and_then(|family| Some((family, family.part(name)?)));
             self.name = name;
-            self.is_plain = is_plain;
+            self.is_plain = metric_name_end(name.as_bytes(), 0) == name.len();
             self.named = family.unwrap_or_else(|| (Family::new(name), Part::Value));
         }
     }

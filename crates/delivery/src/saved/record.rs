@@ -37,10 +37,8 @@ pub trait Record: Sized {
     where
         Self: Serialize,
     {
-        // Most records fit.
-        let mut value = Vec::with_capacity(512);
         // Plain data with string keys cannot fail to serialise.
-        let _ = serde_json::to_writer(&mut value, &Versioned { version: Self::VERSION, record: self });
+        let value = serde_json::to_vec(&Versioned { version: Self::VERSION, record: self }).unwrap_or_default();
         Change::put(Self::SPACE, key, value)
     }
 

@@ -134,9 +134,7 @@ impl EventLog for DiskLog {
         };
         self.shared.write_requested.notify_one();
         drop(cancelled);
-        let appended = response.await.map_err(|_| stopped())??;
-        drop(appended.evicted);
-        Ok(appended.end)
+        response.await.map_err(|_| stopped())?
     }
 
     async fn read(&self, from: Position, max_bytes: usize) -> Result<Chunk, StoreError> {

@@ -8,7 +8,6 @@ use tokio::sync::{Notify, oneshot};
 use super::File;
 use super::batch::Batch;
 use super::view::View;
-use crate::recent::SizedEvent;
 use crate::{Chunk, Position, StoreError, StoreErrorKind};
 
 /// Cancelled requests are removed when a queue has reached this length or this size.
@@ -24,15 +23,7 @@ const SPARE_BUFFER_BYTES: usize = 1024 * 1024;
 #[derive(Debug)]
 pub(super) struct AppendRequest {
     pub(super) batch: Batch,
-    pub(super) reply: oneshot::Sender<Result<Appended, StoreError>>,
-}
-
-/// The result of an append.
-#[derive(Debug)]
-pub(super) struct Appended {
-    pub(super) end: Position,
-    /// The events that have left the cache. They are freed fastest by the appender, whose thread has allocated them.
-    pub(super) evicted: Vec<SizedEvent>,
+    pub(super) reply: oneshot::Sender<Result<Position, StoreError>>,
 }
 
 /// A request to the writer.
