@@ -204,16 +204,6 @@ impl Integrations {
         if !self.lease.is_valid() {
             return (effects, None);
         }
-        let wake = self.call_sinks(saves, now, &mut effects);
-        for (name, state) in &mut self.all {
-            if !self.former_calls.contains_key(name) {
-                state.read_lines(&mut self.tasks, &self.stores.bulk);
-            }
-        }
-        (effects, wake)
-    }
-
-    fn call_sinks(&mut self, saves: Saves, now: DateTime<Utc>, effects: &mut Effects) -> Wake {
         // New tasks start in the entered runtime.
         let _entered = self.sink_runtime.as_ref().map(runtime::Handle::enter);
         let tasks = &mut self.tasks;
@@ -224,13 +214,14 @@ impl Integrations {
                 continue;
             }
             wake = sooner(wake, state.send_alerts(tasks, &self.links, saves, now));
-            wake = sooner(wake, state.send_lines(tasks, saves, now, effects));
+            wake = sooner(wake, state.send_lines(tasks, saves, now, &mut effects));
+            state.read_lines(tasks, &self.stores.bulk);
             if !self.is_stopping {
                 wake = sooner(wake, state.probe(tasks, now));
             }
             state.log_health();
         }
-        wake
+        (effects, wake)
     }
 
     /// Waits for the end of a task; `None` if there is none. Cancel-safe.
