@@ -39,8 +39,8 @@ pub(crate) enum Request {
     Members(EpisodeId, oneshot::Sender<Vec<IssueEvent>>),
     Closed(oneshot::Sender<Vec<Arc<IssueEvent>>>),
     StoreFailing(oneshot::Sender<Option<String>>),
-    /// Those of all open issues, or of one.
-    Deliveries(Option<IssueKey>, oneshot::Sender<BTreeMap<Name, OpenDeliveries>>),
+    Deliveries(oneshot::Sender<BTreeMap<Name, OpenDeliveries>>),
+    DeliveriesOf(IssueKey, oneshot::Sender<Option<BTreeMap<Name, OpenDeliveries>>>),
     MuteEpisode(EpisodeMute, oneshot::Sender<Result<(), RouterError>>),
     /// The open alerts of the integrations with a connection, or only those with this episode.
     Targets {
@@ -366,16 +366,16 @@ impl Handle {
     /// When the router has stopped.
     #[doc(hidden)]
     pub async fn deliveries(&self) -> Result<BTreeMap<Name, OpenDeliveries>, RouterError> {
-        self.ask(|reply| Request::Deliveries(None, reply)).await
+        self.ask(Request::Deliveries).await
     }
 
-    /// Like [`deliveries`](Self::deliveries), for one issue that is no group.
+    /// Like [`deliveries`](Self::deliveries), for a single issue; `None` for a group or a closed issue.
     ///
     /// # Errors
     /// When the router has stopped.
     #[doc(hidden)]
-    pub async fn deliveries_of(&self, issue: IssueKey) -> Result<BTreeMap<Name, OpenDeliveries>, RouterError> {
-        self.ask(|reply| Request::Deliveries(Some(issue), reply)).await
+    pub async fn deliveries_of(&self, issue: IssueKey) -> Result<Option<BTreeMap<Name, OpenDeliveries>>, RouterError> {
+        self.ask(|reply| Request::DeliveriesOf(issue, reply)).await
     }
 
     /// Returns the episodes that have closed in the last seven days, each at its worst, without annotations and long texts.

@@ -154,8 +154,10 @@ impl Monitor {
         let snapshot = Arc::clone(&self.cached().await?.snapshot);
         let issue = snapshot.issues.iter().find(|issue| issue.episode == episode && !is_group(&issue.key));
         let Some(issue) = issue else { return self.current().await };
-        let deliveries = in_time(self.handle.deliveries_of(issue.key.clone())).await?;
-        self.current_with(snapshot, Arc::new(deliveries)).await
+        match in_time(self.handle.deliveries_of(issue.key.clone())).await? {
+            Some(deliveries) => self.current_with(snapshot, Arc::new(deliveries)).await,
+            None => self.current().await,
+        }
     }
 
     async fn current_with(&self, snapshot: Arc<Snapshot>, deliveries: Arc<Deliveries>) -> Result<Current, Refusal> {

@@ -287,9 +287,9 @@ impl Issues {
     pub(super) fn with_earlier_deliveries(
         &self,
         mut all: BTreeMap<Name, OpenDeliveries>,
-        only: Option<&IssueEvent>,
+        only: Option<EpisodeId>,
     ) -> BTreeMap<Name, OpenDeliveries> {
-        self.recaps.add_earlier_deliveries(&mut all, only.map(|issue| issue.episode));
+        self.recaps.add_earlier_deliveries(&mut all, only);
         all
     }
 

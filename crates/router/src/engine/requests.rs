@@ -41,9 +41,14 @@ impl Engine {
             Request::Members(group, reply) => {
                 drop(reply.send(self.integrations.firing_members(group, self.issues.ledger()).cloned().collect()));
             }
-            Request::Deliveries(only, reply) => {
-                let only = only.and_then(|key| self.issues.ledger().find(&key));
-                drop(reply.send(self.issues.with_earlier_deliveries(self.integrations.deliveries(only), only)));
+            Request::Deliveries(reply) => {
+                drop(reply.send(self.issues.with_earlier_deliveries(self.integrations.deliveries(None), None)));
+            }
+            Request::DeliveriesOf(key, reply) => {
+                let deliveries = self.issues.ledger().find(&key).map(|issue| {
+                    self.issues.with_earlier_deliveries(self.integrations.deliveries(Some(issue)), Some(issue.episode))
+                });
+                drop(reply.send(deliveries));
             }
             Request::StoreFailing(reply) => drop(reply.send(self.store_failing())),
             Request::Closed(reply) => drop(reply.send(self.issues.closed())),

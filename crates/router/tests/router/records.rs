@@ -62,3 +62,18 @@ async fn the_handle_returns_the_deliveries_of_each_issue() {
     assert_eq!(found, [(0, true), (0, true), (1, false)]);
     assert!(snapshot.integrations[0].last_success.is_some() && snapshot.integrations[0].last_error.is_none());
 }
+
+#[tokio::test(start_paused = true)]
+async fn only_an_open_issue_has_delivery_states() {
+    let (world, sink) = (World::new(), MockSink::new("ops"));
+    let router = run(world.router().with_integration(integration("ops", &sink))).await;
+    router.publish(world.level("a", 0.9)).await;
+    wait(5).await;
+    let key = router.handle.snapshot().await.expect("the router runs").issues[0].key.clone();
+    let open = router.handle.deliveries_of(key.clone()).await.expect("the router runs");
+    assert!(open.is_some_and(|states| states.contains_key("ops")));
+
+    router.publish(world.level("a", 0.1)).await;
+    wait(5).await;
+    assert!(router.handle.deliveries_of(key).await.expect("the router runs").is_none());
+}

@@ -157,11 +157,11 @@ impl IntegrationState {
         if self.gate.has_left() {
             return true;
         }
-        self.alerts.is_flushed(now) && !self.has_lines(end)
+        self.alerts.is_flushed(now) && !self.has_undelivered_lines(end)
     }
 
     /// Returns whether logs or metrics before `end` of the bulk log are unread or undelivered.
-    fn has_lines(&self, end: Option<Position>) -> bool {
+    fn has_undelivered_lines(&self, end: Option<Position>) -> bool {
         self.batch.as_ref().is_some_and(|batch| end.is_none_or(|end| batch.position() < end) || !batch.is_flushed())
     }
 
@@ -367,18 +367,18 @@ impl IntegrationState {
         }
     }
 
-    /// Returns its name with the numbers of alerts and lines that a stop leaves to the next router; `None` if nothing is left.
+    /// Returns the name and the numbers of undelivered alerts and lines; `None` if nothing is left.
     pub(super) fn leftover(&self, end: Option<Position>, now: DateTime<Utc>) -> Option<(Name, usize, usize)> {
         let alerts = self.alerts.waiting() + self.pipeline.lost_escalations(&self.alerts);
         let lines = self.batch.as_ref().map_or(0, BatchLane::waiting);
         (alerts + lines > 0 || !self.is_flushed(end, now)).then(|| (self.integration.name().clone(), alerts, lines))
     }
 
-    /// Describes its failure at a stop. Unlike the leftover, that includes dropped events, but no edits that are not due yet.
+    /// Describes the delivery problem at shutdown. Counts dropped events, and ignores edits that are not due.
     pub(super) fn undelivered(&self, end: Option<Position>, now: DateTime<Utc>) -> Option<String> {
         let status = self.status();
         let dropped = status.rejected + status.lost + status.given_up;
-        let problem = if self.pipeline.undelivered(&self.alerts, now) > 0 || self.has_lines(end) {
+        let problem = if self.pipeline.undelivered(&self.alerts, now) > 0 || self.has_undelivered_lines(end) {
             "has events that still wait"
         } else if dropped > 0 {
             "has rejected or dropped events"
