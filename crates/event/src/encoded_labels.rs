@@ -11,14 +11,15 @@ pub struct EncodedLabels<'a> {
     /// The location in `bytes`, by the address of the labels.
     known: HashMap<usize, Range<usize>>,
     bytes: Vec<u8>,
-    /// While labels are borrowed, no others can get their address.
+    /// The borrow keeps the labels alive, so their address is not reused.
     labels: PhantomData<&'a Labels>,
 }
 
 impl<'a> EncodedLabels<'a> {
-    /// Appends the encoding of `labels` to `out`. `encode` appends it too, and must depend only on the labels.
+    /// Appends the encoding of `labels` to `out`. Calls `encode` on a cache miss; its output must depend only on
+    /// the labels.
     pub fn append(&mut self, labels: &'a Labels, out: &mut Vec<u8>, encode: impl FnOnce(&mut Vec<u8>)) {
-        let Some(address) = labels.address() else { return encode(out) };
+        let Some(address) = labels.shared_address() else { return encode(out) };
         let range = self.known.entry(address).or_insert_with(|| {
             let start = self.bytes.len();
             encode(&mut self.bytes);

@@ -16,7 +16,7 @@ pub struct Labels {
 /// The content of labels, which all samples of a series share.
 #[derive(PartialEq, Eq, Hash)]
 struct Pairs {
-    /// The size of `sorted` with its texts. Each queue that a sample passes needs it.
+    /// The size of `sorted` with its texts. Cached, because every queue reads it.
     bytes: usize,
     sorted: Box<[(Name, Name)]>,
 }
@@ -62,9 +62,10 @@ impl Labels {
         self.pairs.as_ref().map_or(0, |pairs| pairs.bytes)
     }
 
-    /// Returns the address that all clones share; `None` without labels.
-    pub(crate) fn address(&self) -> Option<usize> {
-        self.pairs.as_ref().map(|pairs| Arc::as_ptr(pairs).addr())
+    /// Returns the address that all clones share; `None` if the labels are empty or have no clones.
+    pub(crate) fn shared_address(&self) -> Option<usize> {
+        let shared = self.pairs.as_ref().filter(|pairs| Arc::strong_count(pairs) > 1)?;
+        Some(Arc::as_ptr(shared).addr())
     }
 
     fn from_sorted(sorted: Vec<(Name, Name)>) -> Self {

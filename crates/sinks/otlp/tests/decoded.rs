@@ -106,3 +106,25 @@ async fn samples_are_the_points_of_gauges_and_sums() {
     ]);
     assert_eq!(request["resourceMetrics"][0]["scopeMetrics"][0]["metrics"], expected);
 }
+
+#[tokio::test]
+async fn series_with_shared_labels_keep_their_cluster_and_part() {
+    let [used, free] = ["used", "free"].map(|state| Labels::from_iter([("state", state)]));
+    let disk = |cluster, part, labels: &Labels| {
+        let mut sample = sample::metric("disk", 1.0).with_labels(labels.clone());
+        sample.resource = Resource::new().with_cluster(cluster).with_part(part);
+        sample.into()
+    };
+    let events = vec![disk("a", "/", &used), disk("b", "/db", &used), disk("a", "/", &free), disk("a", "/var", &used)];
+    let request = export(events).await;
+
+    let resources = request["resourceMetrics"].as_array().expect("resources");
+    let gauges = resources.iter().map(|resource| &resource["scopeMetrics"][0]["metrics"][0]["gauge"]);
+    let points = gauges.flat_map(|gauge| gauge["dataPoints"].as_array().expect("points"));
+    let found: Vec<Value> = points.map(|point| point["attributes"].clone()).collect();
+    let series = [("a", "/", "used"), ("a", "/", "free"), ("a", "/var", "used"), ("b", "/db", "used")];
+    let expected = series.map(|(cluster, part, state)| {
+        json!([text("state", state), text("tidegate.part", part), text("tidegate.cluster", cluster)])
+    });
+    assert_eq!(found, expected);
+}

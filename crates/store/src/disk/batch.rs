@@ -165,3 +165,33 @@ fn next_event<'a>(input: &mut Input<'a>) -> Option<&'a [u8]> {
     let length = u32::from_le_bytes(input.array()?);
     input.take(usize::try_from(length).ok()?)
 }
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use chrono::DateTime;
+    use tidegate_event::{Labels, Resource, Sample};
+
+    use super::*;
+
+    #[test]
+    fn each_frame_with_shared_labels_can_be_decoded_alone() {
+        let labels = ["a", "b"].map(|letter| Labels::from_iter([("queue", letter.repeat(FRAME_BYTES / 3))]));
+        let mut append = Append::new();
+        for (value, labels) in (0..8).zip(labels.iter().cycle()) {
+            let sample = Sample::new("length", Resource::new(), f64::from(value), "1", DateTime::UNIX_EPOCH).unwrap();
+            append.events.push(Arc::new(sample.with_labels(labels.clone()).into()));
+        }
+        let expected = append.events.clone();
+        let batch = Batch::new(append, Vec::new()).unwrap();
+        assert_eq!(batch.frames.len(), 3);
+
+        let mut decoded = Vec::new();
+        for (start, header) in &batch.frames {
+            let contents = &batch.bytes[start + HEADER..];
+            decoded.extend(events_of(header, contents, 0, &mut Names::default()).unwrap().flatten().map(Arc::new));
+        }
+        assert_eq!(decoded, expected);
+    }
+}
