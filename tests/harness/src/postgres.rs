@@ -16,8 +16,7 @@ use std::time::{Duration, Instant};
 pub const PASSWORD: &str = "hunter2";
 /// The user `nobody`. The servers refuse to run as root.
 const NOBODY: u32 = 65534;
-/// The time that a server has for its start.
-const START_TIME: Duration = Duration::from_mins(2);
+const START_TIMEOUT: Duration = Duration::from_mins(2);
 
 static COUNTER: AtomicU32 = AtomicU32::new(0);
 
@@ -87,7 +86,7 @@ impl Postgres {
         command.args(["-D", "data", "-h", "127.0.0.1", "-p", &self.port.to_string(), "-k"]).arg(self.folder());
         let mut is_ready = self.client("pg_isready");
         // The default of 3 s is too short for a server that delays logins.
-        is_ready.arg(format!("--timeout={}", START_TIME.as_secs()));
+        is_ready.arg(format!("--timeout={}", START_TIMEOUT.as_secs()));
         let process = self.process.insert(self.folder.spawn(&mut command));
         self.folder.wait_for(process, || is_ready.output().expect("pg_isready runs").status.success());
     }
@@ -259,7 +258,7 @@ impl Folder {
 
     fn wait_for(&self, process: &mut Child, mut is_ready: impl FnMut() -> bool) {
         let began = Instant::now();
-        while began.elapsed() < START_TIME {
+        while began.elapsed() < START_TIMEOUT {
             if process.try_wait().expect("the status of the process").is_some() {
                 break;
             }

@@ -89,7 +89,7 @@ pub(crate) fn piece(
         metric.write(*minute, &[(value, 1)], &mut out);
     }
     (
-        Piece { origin: Origin::Own, datums: minutes.len(), encoded: out.into_writer(), places: smallvec![place] },
+        Piece { origin: Origin::Own, datum_count: minutes.len(), encoded: out.into_writer(), places: smallvec![place] },
         receipt,
     )
 }

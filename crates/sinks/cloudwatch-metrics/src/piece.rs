@@ -35,7 +35,7 @@ const TYPICAL_BYTES: usize = 256;
 #[derive(Debug, Clone)]
 pub(crate) struct Piece {
     pub(crate) origin: Origin,
-    pub(crate) datums: usize,
+    pub(crate) datum_count: usize,
     /// The datums as they are in a request.
     pub(crate) encoded: Vec<u8>,
     pub(crate) places: SmallVec<[usize; 2]>,
@@ -121,7 +121,7 @@ impl<'a> Series<'a> {
             }
             let mut out = Encoder::new(Vec::with_capacity(TYPICAL_BYTES));
             metric.write(self.minute, &counted, &mut out);
-            pieces.push(Piece { origin: Origin::of(self.name), datums: 1, encoded: out.into_writer(), places });
+            pieces.push(Piece { origin: Origin::of(self.name), datum_count: 1, encoded: out.into_writer(), places });
         }
     }
 }

@@ -34,12 +34,12 @@ pub(crate) fn pack(pieces: Vec<Piece>, namespace: &str) -> VecDeque<Request> {
         let overhead = OVERHEAD + namespace.len() + origin.suffix().len();
         let (mut request, mut datums, mut bytes) = (Vec::new(), 0, overhead);
         for piece in pieces {
-            let full = datums + piece.datums > MAX_DATUMS || bytes + piece.encoded.len() > MAX_BYTES;
+            let full = datums + piece.datum_count > MAX_DATUMS || bytes + piece.encoded.len() > MAX_BYTES;
             if full && !request.is_empty() {
                 requests.push_back(Request { pieces: std::mem::take(&mut request), repeated: false });
                 (datums, bytes) = (0, overhead);
             }
-            datums += piece.datums;
+            datums += piece.datum_count;
             bytes += piece.encoded.len();
             request.push(piece);
         }
@@ -57,7 +57,7 @@ impl Request {
 
     /// Returns the body. From `compress_from` bytes on, it is compressed.
     pub(crate) fn body(&self, namespace: &str, compress_from: usize) -> Body {
-        let count = self.pieces.iter().map(|piece| piece.datums).sum();
+        let count = self.pieces.iter().map(|piece| piece.datum_count).sum();
         let encoded: Vec<&[u8]> = self.pieces.iter().map(|piece| &*piece.encoded).collect();
         Body::new(namespace, count, &encoded, compress_from)
     }
@@ -66,7 +66,7 @@ impl Request {
     pub(crate) fn remove(&mut self, member: usize) -> Option<Piece> {
         let mut last = 0;
         let index = self.pieces.iter().position(|piece| {
-            last += piece.datums;
+            last += piece.datum_count;
             (1..=last).contains(&member)
         })?;
         Some(self.pieces.remove(index))
