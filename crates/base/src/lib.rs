@@ -31,6 +31,8 @@ mod path;
 mod random;
 mod secret;
 pub mod setting;
+#[doc(hidden)]
+pub mod task;
 #[cfg(feature = "time-zones")]
 mod time_zone;
 mod units;

@@ -15,6 +15,7 @@ use http_body_util::{BodyExt as _, Full};
 use hyper::body::{Body as _, Incoming};
 use hyper::client::conn::http1::Connection;
 use hyper_util::rt::TokioIo;
+use tidegate_base::task::yield_once;
 use tokio::time::timeout;
 
 use super::HttpTransport;
@@ -72,7 +73,7 @@ impl HttpTransport {
     ) -> Result<Response<Bytes>, Failure> {
         // In a burst, the other tasks encode their requests first, so that the writes follow each other. That halves the
         // delay of alerts in the benchmark `burst`.
-        yield_to_ready_tasks().await;
+        yield_once().await;
         let mut request = request.map(Full::new);
         if let Some(host) = host_header(address) {
             request.headers_mut().entry(HOST).or_insert(host);
@@ -236,20 +237,6 @@ async fn drive<T>(
         }
     })
     .await
-}
-
-/// Moves this task to the end of the run queue. Tokio's `yield_now` would also cost a system call.
-async fn yield_to_ready_tasks() {
-    let mut has_yielded = false;
-    poll_fn(|context| {
-        if has_yielded {
-            return Poll::Ready(());
-        }
-        has_yielded = true;
-        context.waker().wake_by_ref();
-        Poll::Pending
-    })
-    .await;
 }
 
 /// Returns the host, with the port unless that is the default.

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use async_trait::async_trait;
+use tidegate_base::task::yield_once;
 use tidegate_event::{EpisodeId, Event, EventKind, IssueEvent, IssueKey};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, Receipt, Sink, SinkError, SinkErrorKind};
 use tidegate_testkit::model::MessageService;
@@ -233,18 +234,6 @@ impl Broken {
 
 fn text(text: &str) -> std::io::Error {
     std::io::Error::other(text.to_owned())
-}
-
-async fn yield_once() {
-    let mut yielded = false;
-    std::future::poll_fn(|context| {
-        if std::mem::replace(&mut yielded, true) {
-            return std::task::Poll::Ready(());
-        }
-        context.waker().wake_by_ref();
-        std::task::Poll::Pending
-    })
-    .await;
 }
 
 #[async_trait]
