@@ -151,7 +151,7 @@ impl Monitor {
 
     /// Like [`current`](Self::current), but only the delivery states of this episode are certain to be included.
     pub(crate) async fn current_for(&self, episode: EpisodeId) -> Result<Current, Refusal> {
-        let snapshot = Arc::clone(&self.cached().await?.snapshot);
+        let snapshot = self.snapshot().await?;
         let issue = snapshot.issues.iter().find(|issue| issue.episode == episode && !is_group(&issue.key));
         let Some(issue) = issue else { return self.current().await };
         match in_time(self.handle.deliveries_of(issue.key.clone())).await? {

@@ -1,5 +1,8 @@
 //! The requests of the handle.
 
+use std::collections::BTreeMap;
+
+use tidegate_delivery::OpenDeliveries;
 use tidegate_detect::Ledger;
 use tidegate_event::{IssueEvent, Name};
 
@@ -41,14 +44,10 @@ impl Engine {
             Request::Members(group, reply) => {
                 drop(reply.send(self.integrations.firing_members(group, self.issues.ledger()).cloned().collect()));
             }
-            Request::Deliveries(reply) => {
-                drop(reply.send(self.issues.with_earlier_deliveries(self.integrations.deliveries(None), None)));
-            }
+            Request::Deliveries(reply) => drop(reply.send(self.deliveries(None))),
             Request::DeliveriesOf(key, reply) => {
-                let deliveries = self.issues.ledger().find(&key).map(|issue| {
-                    self.issues.with_earlier_deliveries(self.integrations.deliveries(Some(issue)), Some(issue.episode))
-                });
-                drop(reply.send(deliveries));
+                let issue = self.issues.ledger().find(&key);
+                drop(reply.send(issue.map(|issue| self.deliveries(Some(issue)))));
             }
             Request::StoreFailing(reply) => drop(reply.send(self.store_failing())),
             Request::Closed(reply) => drop(reply.send(self.issues.closed())),
@@ -65,6 +64,12 @@ impl Engine {
             Request::Pause(reply) => _ = reply.send(self.integrations.pause()),
             Request::Integrations(reply) => drop(reply.send(self.integrations.all().cloned().collect())),
         }
+    }
+
+    /// Returns the delivery states of all open issues, or `only` of one.
+    fn deliveries(&self, only: Option<&IssueEvent>) -> BTreeMap<Name, OpenDeliveries> {
+        let current = self.integrations.deliveries(only);
+        self.issues.with_earlier_deliveries(current, only.map(|issue| issue.episode))
     }
 
     async fn execute(&mut self, command: Command) -> Result<(), RouterError> {
