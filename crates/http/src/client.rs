@@ -7,6 +7,7 @@ mod pool;
 mod port;
 mod proxy;
 mod redirect;
+mod replay;
 mod request;
 mod resolver;
 pub(crate) mod streaming;

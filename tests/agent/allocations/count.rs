@@ -23,8 +23,8 @@ use crate::common::services::SIGNING_SECRET;
 use crate::common::site::Site;
 use crate::common::wait_until;
 
-const LINE: Cost = Cost { allocations: 7.8, bytes: 5108.0 };
-const ALERT: Cost = Cost { allocations: 174.5, bytes: 135_767.0 };
+const LINE: Cost = Cost { allocations: 7.4, bytes: 3335.0 };
+const ALERT: Cost = Cost { allocations: 163.3, bytes: 69_787.0 };
 
 /// They fit into the cache of the bulk log. Otherwise the share that is read from the disk would depend on timing.
 const LINES: usize = 3_500;
@@ -71,7 +71,7 @@ async fn compare() -> ExitCode {
     for (name, found, expected) in [("LINE", line, LINE), ("ALERT", alert, ALERT)] {
         println!("const {name}: Cost = Cost {{ allocations: {:.1}, bytes: {:.0}.0 }};", found.allocations, found.bytes);
         if found.allocations > expected.allocations * 1.1 || found.bytes > expected.bytes * 1.1 {
-            eprintln!("error: {name} is more than a tenth above {expected:?}; if this is intended, update {}", file!());
+            eprintln!("error: {name} is more than a tenth above {expected:?}; find the new allocations");
             code = ExitCode::FAILURE;
         }
     }

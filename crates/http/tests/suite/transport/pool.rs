@@ -173,3 +173,75 @@ async fn accepts_malformed_and_many_headers() {
     let (sent, ()) = tokio::join!(send(&transport, &url), server);
     assert_eq!(sent.expect("a response").status(), 204);
 }
+
+/// Returns the head of a response with `count` headers, for a body of five bytes.
+fn head_with_headers(count: usize) -> String {
+    format!("HTTP/1.1 200 OK\r\n{}content-length: 5\r\n\r\n", "x: y\r\n".repeat(count - 1))
+}
+
+#[tokio::test]
+async fn reads_many_headers_and_the_body_without_a_second_request() {
+    for count in [100, 101, 1024] {
+        let (listener, url) = listen();
+        let response = head_with_headers(count) + "hello";
+        let server = async {
+            let mut stream = accept(&listener).await;
+            answer(&mut stream, b"HTTP/1.1 100 Continue\r\n\r\n", Duration::ZERO).await;
+            for part in response.as_bytes().chunks(500) {
+                stream.write_all(part).await.expect("written");
+                sleep(Duration::from_millis(1)).await;
+            }
+            stream
+        };
+        let transport = transport();
+        let (sent, mut stream) = tokio::join!(send(&transport, &url), server);
+        let sent = sent.expect("a response");
+        assert_eq!((sent.headers().len(), &sent.body()[..]), (count, &b"hello"[..]));
+        drop(transport);
+        assert_eq!(stream.read(&mut [0]).await.expect("closed"), 0, "{count} headers");
+    }
+}
+
+#[tokio::test]
+async fn refuses_more_headers_than_the_limit() {
+    let (listener, url) = listen();
+    let response = head_with_headers(1025) + "hello";
+    let server = async { answer(&mut accept(&listener).await, response.as_bytes(), Duration::ZERO).await };
+    let transport = transport();
+    let (sent, ()) = tokio::join!(send(&transport, &url), server);
+    failed(sent, TransportErrorKind::Interrupted);
+}
+
+#[tokio::test]
+async fn reuses_connections_to_a_server_with_many_headers() {
+    let (listener, url) = listen();
+    let response = head_with_headers(200) + "hello";
+    let server = async {
+        answer(&mut accept(&listener).await, response.as_bytes(), Duration::ZERO).await;
+        let mut stream = accept(&listener).await;
+        for _ in 0..2 {
+            answer(&mut stream, response.as_bytes(), Duration::ZERO).await;
+        }
+    };
+    let client = async {
+        let transport = transport();
+        for _ in 0..3 {
+            assert_eq!(send(&transport, &url).await.expect("a response").body(), "hello");
+        }
+    };
+    tokio::join!(client, server);
+}
+
+#[tokio::test]
+async fn retry_succeeds_after_an_early_response_with_many_headers() {
+    let (listener, url) = listen();
+    let response = head_with_headers(200) + "hello";
+    let transport = transport();
+    let attempt = async || {
+        let server =
+            async { answer(&mut accept(&listener).await, response.as_bytes(), Duration::from_millis(200)).await };
+        tokio::join!(transport.send(post_to(&url, &"x".repeat(8 << 20))), server).0
+    };
+    failed(attempt().await, TransportErrorKind::Interrupted);
+    assert_eq!(attempt().await.expect("a response").body(), "hello");
+}
