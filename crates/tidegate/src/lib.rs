@@ -66,7 +66,6 @@
 //! | `source-tail` | `sources::tail`: log files |
 //! | `source-tracing` | `sources::tracing`: a `tracing` layer for log records and issues |
 //! | `sink-NAME`, such as `sink-slack` | a module of [`sinks`] |
-//! | `sink-slack-messages` | Slack without buttons, and so without a WebSocket client |
 //! | `all-sinks` | all sinks |
 //! | `config` | `config`: builds a router from a TOML file, with the sources and sinks of the enabled features |
 //! | `status` | `status`: the status page, and APIs for notifications and for alerts of Prometheus |

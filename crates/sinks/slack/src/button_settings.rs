@@ -7,7 +7,6 @@ use tidegate_base::setting::{SettingError, SettingErrorKind};
 use tidegate_http::HttpTransport;
 use tidegate_sink::Listener;
 
-#[cfg(feature = "buttons")]
 use crate::listener::SocketMode;
 
 #[derive(Debug, Clone, Default)]
@@ -18,25 +17,13 @@ pub(crate) struct ButtonSettings {
 
 impl ButtonSettings {
     /// Returns the receiver of clicks; `None` without `app_token`.
-    #[cfg_attr(not(feature = "buttons"), allow(unused_variables, clippy::unnecessary_wraps, clippy::single_match_else))]
     pub(crate) fn listener(
         self,
         endpoint: &str,
         transport: impl FnOnce() -> Result<HttpTransport, SettingError>,
     ) -> Result<Option<Arc<dyn Listener>>, SettingError> {
-        match self.app_token {
-            None => Ok(None),
-            #[cfg(feature = "buttons")]
-            Some(token) => Ok(Some(Arc::new(SocketMode::new(token, self.allowed_users, endpoint, transport()?)))),
-            #[cfg(not(feature = "buttons"))]
-            Some(_) => {
-                tracing::error!(
-                    "`app_token` is ignored, because this program was built without Slack's buttons; enable the feature \
-                     `sink-slack` of `tidegate`, or `buttons` of `tidegate-sink-slack`"
-                );
-                Ok(None)
-            }
-        }
+        let Some(token) = self.app_token else { return Ok(None) };
+        Ok(Some(Arc::new(SocketMode::new(token, self.allowed_users, endpoint, transport()?))))
     }
 
     pub(crate) fn check(&self, is_webhook: bool) -> Result<(), SettingError> {

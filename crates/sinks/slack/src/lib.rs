@@ -82,7 +82,6 @@
 
 mod builder;
 mod button_settings;
-#[cfg_attr(not(feature = "buttons"), expect(dead_code, reason = "only the listener reads clicks"))]
 mod buttons;
 mod channel;
 mod config;
@@ -90,7 +89,6 @@ mod deprecated;
 mod dialect;
 mod error_code;
 mod exchange;
-#[cfg(feature = "buttons")]
 mod listener;
 mod mention;
 mod pace;
@@ -98,7 +96,6 @@ mod payload;
 mod registration;
 mod response;
 mod search;
-#[cfg(feature = "buttons")]
 mod socket;
 mod webhook;
 
