@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tidegate_event::{EventKind, Severity};
 use tidegate_sink::Sink;
-use tokio::time::sleep;
+use tokio::time::{Instant, advance, sleep};
 
 use super::machine::{CRITICAL, HIGH, Machine, NORMAL, Process};
 use super::{Endpoint, Mock, SinkTests, assert_notified, assert_stored, rule};
@@ -66,6 +66,18 @@ async fn observe(process: Process, values: &'static [f64]) {
         sleep(Duration::from_secs(20)).await;
     }
     if !is_first {
-        sleep(Duration::from_mins(20)).await;
+        pass_time(&process, Duration::from_mins(20)).await;
+    }
+}
+
+/// Skips ahead while no event waits. The router's ticks in that time would take most of the CPU time of all sink tests.
+async fn pass_time(process: &Process, duration: Duration) {
+    let end = Instant::now() + duration;
+    while Instant::now() < end {
+        let integrations = process.handle.snapshot().await.expect("the router runs").integrations;
+        if integrations.iter().all(|status| status.issues_waiting == 0 && status.batch_waiting == 0) {
+            advance(Duration::from_mins(2)).await;
+        }
+        sleep(Duration::from_secs(5)).await;
     }
 }
