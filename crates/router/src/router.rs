@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use tidegate_base::{Clock, Random, SystemClock};
 use tidegate_delivery::validate_name;
 use tidegate_detect::Detector;
@@ -437,6 +438,16 @@ impl Router {
     /// as the [lease](RouterBuilder::with_lease) is lost or the store returns `Fenced`. Both errors at the end name the issues
     /// that were sent unsaved.
     pub async fn run(self) -> Result<Leftover, RouterError> {
+        self.run_boxed().await
+    }
+
+    /// Erases the type of the future. Otherwise each crate that awaits it would compile the engine again.
+    #[inline(never)]
+    fn run_boxed(self) -> BoxFuture<'static, Result<Leftover, RouterError>> {
+        Box::pin(self.run_engine())
+    }
+
+    async fn run_engine(self) -> Result<Leftover, RouterError> {
         let Self { parts, handle, channels } = self;
         handle.started.store(true, Ordering::Relaxed);
         let grace = parts.grace;
@@ -445,7 +456,7 @@ impl Router {
             () = parts.lease.clone().lost() => return Err(RouterError::new(RouterErrorKind::Fenced, STOPPED)),
             engine = Box::pin(Engine::start(parts, handle)) => engine?,
         };
-        // The engine is large, and would be part of the future of each caller.
+        // The engine is large, and would be copied with this future.
         Box::pin(engine.run(channels, grace)).await
     }
 }
