@@ -13,6 +13,14 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+          # The API check needs the released commits.
+          fetch-depth: 0
       # A fixed version, because new lints of clippy would fail the run.
       - run: rustup default 1.95 && rustup component add clippy rustfmt
+      - uses: actions/cache@v4
+        with:
+          path: |
+            ~/.cache/tidegate-api/tool-*
+            ~/.cache/tidegate-api/releases
+          key: api-${{ hashFiles('tests/compat/api', '.github/workflows/ci.yml') }}
       - run: .ci/run

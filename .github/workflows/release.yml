@@ -15,10 +15,13 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+          # The API check needs the released commits.
+          fetch-depth: 0
       - name: Check that the tag matches the version
         run: grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
       - run: rustup default 1.95 && rustup target add aarch64-unknown-linux-gnu
       - run: sudo apt-get update && sudo apt-get install -y buildah debian-archive-keyring mmdebstrap umoci
+      - run: tests/compat/api
       - run: examples/agent/packaging/release dist
       - run: sudo examples/agent/packaging/verify dist
       - name: Push the image

@@ -21,6 +21,7 @@ use tempfile::TempDir;
 use tidegate_testkit::server::{self, Server};
 use tokio::time::{Instant, sleep};
 
+mod health;
 mod upgrade;
 
 const TIME_LIMIT: Duration = Duration::from_mins(1);
@@ -134,6 +135,12 @@ fn accepts_the_configuration_files_of_85464003() {
         ("node-token", "s3cret-of-the-nodes"),
     ];
     assert_eq!(check_samples("85464003", &secrets, &VARIABLES), 39);
+}
+
+#[test]
+fn accepts_the_configuration_files_of_e0c869f2() {
+    let secrets = [("kurrentdb-password", "changeit"), ("node-token", "s3cret-of-the-nodes")];
+    assert_eq!(check_samples("e0c869f2", &secrets, &[]), 14);
 }
 
 /// Checks the samples of a commit with additional secret files and variables. Returns the number of samples.

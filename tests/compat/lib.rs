@@ -1,7 +1,7 @@
 //! Programs written for earlier versions of tidegate. They must compile unchanged and pass their tests.
 //!
 //! `programs/` has the examples of commit 20c5704, and `programs/455b484/` those of that commit. Only the names of their
-//! crates differ. `programs/232e2cba/` has the examples that are new or changed in that commit.
+//! crates differ. The later directories have the examples that are new or changed in their commit.
 #![allow(
     clippy::all,
     clippy::pedantic,
@@ -34,6 +34,9 @@ pub mod webhook_receiver_program;
 mod aliases;
 #[cfg(test)]
 mod builders;
+#[cfg(test)]
+#[path = "programs/e0c869f2/mod.rs"]
+mod commit_e0c869f2;
 #[cfg(test)]
 #[path = "programs/232e2cba/lane/lane.rs"]
 mod lane;

@@ -22,6 +22,7 @@ use crate::{Agent, Site, TIME_LIMIT, folder, unpack};
 mod client;
 mod commit_232e2cba;
 mod commit_85464003;
+mod commit_e0c869f2;
 
 /// The addresses are part of the state: with others, the agent would find a new destination and new nodes.
 const HOST: Ipv4Addr = Ipv4Addr::new(127, 0, 45, 5);

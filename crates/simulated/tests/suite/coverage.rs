@@ -88,6 +88,7 @@ async fn each_kind_is_watched_and_opens_with_all_needs() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "a long simulation: run it with --ignored"]
 async fn each_kind_opens_with_only_the_needs_in_its_row() {
     for kind in kinds() {
         let is_needed = |need: &Need| kind.needs.contains(need) || (kind.needs_log() && matches!(need, Need::Log(_)));
@@ -97,6 +98,7 @@ async fn each_kind_opens_with_only_the_needs_in_its_row() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "a long simulation: run it with --ignored"]
 async fn without_a_need_the_issue_opens_or_the_kind_is_not_watched() {
     for kind in kinds() {
         for &need in kind.needs {

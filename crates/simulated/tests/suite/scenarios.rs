@@ -64,6 +64,7 @@ async fn each_issue_opens_and_closes() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "a long simulation: run it with --ignored"]
 async fn issues_that_take_time_open_although_the_detectors_restart_often() {
     let slow = [
         "client-leak",

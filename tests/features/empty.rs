@@ -1,0 +1,1 @@
+//! Empty, because only the dependencies of this package matter.
