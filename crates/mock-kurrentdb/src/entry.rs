@@ -51,6 +51,8 @@ pub(crate) struct Entry {
     pub(crate) alive: bool,
     /// The length of its log; -1 if unknown.
     pub(crate) writer: i64,
+    /// The bytes after that which wait for its disk.
+    pub(crate) unflushed: i64,
     pub(crate) epoch: Epoch,
     pub(crate) replica: bool,
     /// `None` for a configured address without a known member.
@@ -66,6 +68,7 @@ impl Entry {
             state: State::Manager,
             alive: true,
             writer: -1,
+            unflushed: 0,
             epoch: Epoch::NONE,
             replica: false,
             version: None,

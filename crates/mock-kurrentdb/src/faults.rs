@@ -1,6 +1,6 @@
 //! Faults and changes that a test injects into a cluster.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
@@ -53,6 +53,11 @@ impl Cluster {
         let last = entries.max_by_key(|entry| entry.stamp);
         world.former.extend(last.map(|entry| (former, Entry { alive: false, ..entry })));
         world.nodes[node - 1].endpoint.host = host.to_string();
+    }
+
+    /// Sets the address that a node advertises to clients, like `AdvertiseHostToClientAs`.
+    pub fn advertise(&self, node: usize, address: SocketAddr) {
+        self.with(node, |node| node.endpoint.advertised = Some((address.ip().to_string(), address.port())));
     }
 
     /// Sets the version of a node from its next start on.
@@ -206,6 +211,11 @@ impl Cluster {
     /// Stops the replication to a node, which still reports that it follows.
     pub fn stall(&self, node: usize) {
         self.with(node, |node| node.faults.stalled = true);
+    }
+
+    /// Hangs the disk of a node until its process ends. It keeps its role, but does not flush its next write.
+    pub fn hang_disk(&self, node: usize) {
+        self.with(node, |node| node.faults.unflushed = node.process.runs().then_some(0));
     }
 
     /// Removes the last `bytes` of a node's log, as after a restore from a backup. It catches up with 64 MiB/s. A voting

@@ -109,7 +109,7 @@ fn address<'a>(entry: &Entry, host: &'a str, port: u16) -> Member<'a> {
         http_end_point_ip: host,
         http_end_point_port: port,
         last_commit_position: -1,
-        writer_checkpoint: entry.writer,
+        writer_checkpoint: entry.writer + entry.unflushed,
         chaser_checkpoint: entry.writer,
         epoch_position: entry.epoch.position,
         epoch_number: entry.epoch.number,

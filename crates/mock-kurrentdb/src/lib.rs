@@ -31,9 +31,9 @@
 //! | | |
 //! |---|---|
 //! | processes | [`kill`](Cluster::kill), [`start`](Cluster::start), [`stop`](Cluster::stop), [`restart`](Cluster::restart), [`relocate`](Cluster::relocate), [`upgrade`](Cluster::upgrade), [`elect`](Cluster::elect), [`scavenge`](Cluster::scavenge) |
-//! | network | [`partition`](Cluster::partition), [`heal`](Cluster::heal), [`interrupt`](Cluster::interrupt), [`divert`](Cluster::divert) |
+//! | network | [`partition`](Cluster::partition), [`heal`](Cluster::heal), [`interrupt`](Cluster::interrupt), [`divert`](Cluster::divert), [`advertise`](Cluster::advertise) |
 //! | responses | [`slow`](Cluster::slow), [`hang`](Cluster::hang), [`block`](Cluster::block), [`unavailable`](Cluster::unavailable), [`forbid`](Cluster::forbid), [`recover`](Cluster::recover) |
-//! | clocks, logs | [`skew`](Cluster::skew), [`stall`](Cluster::stall), [`fall_behind`](Cluster::fall_behind), [`set_write_rate`](Cluster::set_write_rate), [`diverge`](Cluster::diverge), [`log`](Cluster::log) |
+//! | clocks, logs | [`skew`](Cluster::skew), [`stall`](Cluster::stall), [`hang_disk`](Cluster::hang_disk), [`fall_behind`](Cluster::fall_behind), [`set_write_rate`](Cluster::set_write_rate), [`diverge`](Cluster::diverge), [`log`](Cluster::log) |
 //! | projections, subscriptions | [`fault_projection`](Cluster::fault_projection), [`stall_projection`](Cluster::stall_projection), [`set_projection_state`](Cluster::set_projection_state), [`park_messages`](Cluster::park_messages), [`stall_subscription`](Cluster::stall_subscription), [`recover_consumers`](Cluster::recover_consumers) |
 //! | plugins | [`fail_connector`](Cluster::fail_connector), [`refuse_upload`](Cluster::refuse_upload), [`fail_secondary_index`](Cluster::fail_secondary_index), [`end_auto_scavenge`](Cluster::end_auto_scavenge) |
 //! | expiry dates | `Cluster::set_certificate_expiry`, [`set_license_expiry`](Cluster::set_license_expiry) |

@@ -81,6 +81,8 @@ pub(crate) struct Faults {
     pub(crate) slow: Duration,
     /// Whether replication to it is stopped.
     pub(crate) stalled: bool,
+    /// The bytes that wait for its disk, if that hangs.
+    pub(crate) unflushed: Option<i64>,
     /// The start of a scavenge that does not end.
     pub(crate) scavenging_since: Option<DateTime<Utc>>,
     /// The node that receives its requests.
@@ -216,6 +218,7 @@ impl Node {
             state: self.state,
             alive: true,
             writer: self.writer,
+            unflushed: self.faults.unflushed.unwrap_or_default(),
             epoch: self.epoch,
             replica: self.replica,
             version: Some(self.version),

@@ -124,7 +124,7 @@ impl World {
     pub(crate) fn end(&mut self, index: usize) {
         let node = &mut self.nodes[index];
         (node.process, node.leader, node.without_quorum_since) = (Process::Down, None, None);
-        node.faults.http = None;
+        (node.faults.http, node.faults.unflushed) = (None, None);
         node.view = vec![None; node.view.len()];
         node.statuses.clear();
         node.reported.clear();
@@ -132,6 +132,10 @@ impl World {
         node.secondary_index = SecondaryIndex::Live;
         if let Some(upload) = &mut node.upload {
             upload.attempt = 0;
+        }
+        // No node saves its gossip.
+        if self.nodes.iter().all(|node| !node.process.runs()) {
+            self.former.clear();
         }
     }
 
@@ -201,6 +205,10 @@ impl World {
         let bytes = (self.settings.write_rate * step.as_secs_f64()) as i64;
         let mut has_leader = false;
         for node in self.nodes.iter_mut().filter(|node| node.is_up() && node.state == State::Leader) {
+            if let Some(unflushed) = &mut node.faults.unflushed {
+                *unflushed = bytes.max(*unflushed);
+                continue;
+            }
             node.writer += bytes;
             self.last_events.append(bytes, self.now);
             if let Some(workload) = &mut self.workload {
@@ -222,10 +230,16 @@ impl World {
             return;
         }
         let (head, epoch) = (self.nodes[leader].writer, self.nodes[leader].epoch);
+        let is_idle = self.nodes[leader].faults.unflushed.is_some()
+            || (self.settings.write_rate == 0.0 && self.workload.is_none());
         let node = &mut self.nodes[index];
-        if node.state.follows() || node.state == State::CatchingUp {
+        if let Some(unflushed) = &mut node.faults.unflushed {
+            if *unflushed == 0 {
+                *unflushed = (head - node.writer).max(0);
+            }
+        } else if node.state.follows() || node.state == State::CatchingUp {
             #[expect(clippy::cast_possible_wrap, reason = "some hundred bytes")]
-            let behind = node.random.below(CAUGHT_UP) as i64;
+            let behind = node.random.below(if is_idle { 1 } else { CAUGHT_UP }) as i64;
             node.writer = node.writer.max((head - behind).min(node.writer + CATCH_UP_RATE / 10));
             node.epoch = epoch;
         }
