@@ -136,7 +136,7 @@ async fn dispatch(command: Command, context: &Context) -> Result<String, Failure
         Command::Reload(args) => reload::run(&args, context).await,
         Command::Repair(args) => repair::run(&args, &context.screen),
         Command::State(args) => Box::pin(state::run(args)).await,
-        Command::Init(args) => init::run(args, context),
+        Command::Init(args) => Box::pin(init::run(args, context)).await,
         Command::Import(args) => import::run(&args),
         Command::Health(args) => Box::pin(health::run(args, context)).await,
         Command::Status(args) => status::run(args, context).await,

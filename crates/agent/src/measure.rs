@@ -84,10 +84,8 @@ struct Run<'a> {
     source: &'a ConfiguredSource,
     intakes: BoxStream<'a, Result<Intake, SourceError>>,
     is_one_round: bool,
-    /// The configured nodes without a result.
+    /// The nodes without a result.
     awaited: BTreeSet<Resource>,
-    /// The nodes with a result.
-    measured: BTreeSet<Resource>,
     /// Some samples, such as the expiry of certificates, come with the gossip.
     awaits_gossip: bool,
     ratios: Ratios,
@@ -102,7 +100,6 @@ impl<'a> Run<'a> {
             intakes: intakes.take_until(sleep(duration.unwrap_or(round))).boxed(),
             is_one_round: duration.is_none(),
             awaited: source.resources().iter().filter_map(node_of).collect(),
-            measured: BTreeSet::new(),
             awaits_gossip: source.kurrentdb().is_some_and(|cluster| cluster.gossip_interval().is_some()),
             ratios: Ratios::standard(),
         }
@@ -135,15 +132,19 @@ impl<'a> Run<'a> {
         for signal in signals {
             if let Some(node) = self.measured_node(&signal) {
                 self.awaited.remove(&node);
-                self.measured.insert(node);
             }
             self.ratios.observe(&signal, &mut samples);
             match signal {
-                Signal::Event(Event::Metric(sample)) if sample.audience == Audience::Sinks => {}
+                Signal::Event(Event::Metric(sample))
+                    if sample.audience == Audience::Sinks || sample.cluster_state().is_some() => {}
                 Signal::Event(Event::Metric(sample)) if !matches!(&*sample.name, ADVICE | PLATFORM | SUPPLY) => {
                     samples.push(sample);
                 }
-                Signal::Views(_) => self.awaits_gossip = false,
+                // The first round replaces the configured addresses by the nodes that the source polls.
+                Signal::Views(views) if std::mem::take(&mut self.awaits_gossip) => {
+                    let polled = views.nodes.iter().map(|polled| views.resource.clone().with_node(polled.node.clone()));
+                    self.awaited = polled.collect();
+                }
                 Signal::Gap { resource, why } => {
                     results.push(Measured::Gap(Gap { resource, why, at: SystemClock::new().now() }));
                 }
@@ -169,11 +170,6 @@ impl<'a> Run<'a> {
     }
 
     fn silent_nodes(&self) -> Vec<Measured> {
-        // Discovered nodes replace the configured address.
-        let is_configured = |node: &Resource| self.source.resources().iter().any(|one| node.covers(one));
-        if !self.measured.iter().all(is_configured) {
-            return Vec::new();
-        }
         let line = |node: &Resource| escape(&format!("{node}: no measurement has arrived in time")).into_owned();
         self.awaited.iter().map(line).map(Measured::Missing).collect()
     }

@@ -32,6 +32,8 @@ struct KurrentDbKeys {
     discover: bool,
     expected_nodes: Option<u32>,
     #[serde(default)]
+    removed: Vec<String>,
+    #[serde(default)]
     include: Vec<String>,
     #[serde(default)]
     exclude: Vec<String>,
@@ -57,7 +59,7 @@ pub(crate) fn register(registry: Registry) -> Registry {
 fn build(section: &Section<'_>, connections: Connections) -> Result<ConfiguredSource, Refused> {
     let mut keys: KurrentDbKeys = section.parse()?;
     expand_connections(section, &mut keys)?;
-    check_unused(section, "gossip", keys.gossip, &["gossip_interval", "confirm"])?;
+    check_unused(section, "gossip", keys.gossip, &["gossip_interval", "confirm", "removed"])?;
     let only_metrics =
         ["metrics_interval", "include", "exclude", "original_names", "physical_cores", "physical_memory"];
     check_unused(section, "metrics", keys.metrics, &only_metrics)?;
@@ -120,6 +122,7 @@ fn builder(section: &Section<'_>, keys: KurrentDbKeys) -> Result<KurrentDbBuilde
         .with_name(section.name())
         .with_nodes(keys.nodes.0)
         .with_discover(keys.discover)
+        .with_removed(keys.removed)
         .with_original_names(keys.original_names)
         .with_include(keys.include)
         .with_exclude(keys.exclude);

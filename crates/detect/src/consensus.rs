@@ -1,25 +1,26 @@
 use std::collections::BTreeMap;
-
+use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tidegate_event::internal::with_nodes;
-use tidegate_event::{ClusterViews, Event, IssueEvent, IssueKey, Name, Resource, Sample, Severity, Signal};
+use tidegate_event::{
+    ClusterState, ClusterViews, Event, IssueEvent, IssueKey, Name, Presence, Resource, Sample, Severity, Signal,
+};
 
+use crate::cluster::{derive_state, samples};
 use crate::figure::duration;
-use crate::resources::{Resources, State, Tracked};
+use crate::resources::{Resources, State as _, Tracked};
 use crate::sequence::Span;
-use crate::{BlindSpot, Condition, Detector, Finding, Inputs, IssueDetails, PendingIssue};
+use crate::{BlindSpot, ClusterRound, ClusterRounds, Condition, Detector, Finding, Inputs, IssueDetails, PendingIssue};
 use alert::Alerts;
-use availability::Availability;
 pub use builder::ClusterConsensusBuilder;
 pub use check::ConsensusCheck;
 use commits::Commits;
-use fault::NodeFault;
+use fault::{ClusterFault, NodeFault};
+use history::{Assessment, History};
 pub use links::LINK_PAUSE;
-use links::Links;
-use positions::Positions;
-use responses::Responses;
+pub use setup::SetupWarning;
 use streak::Streak;
 use timing::Timing;
 pub(crate) use words::host;
@@ -31,10 +32,11 @@ mod check;
 mod commits;
 mod difference;
 mod fault;
+mod history;
 mod links;
 mod node_faults;
 mod positions;
-mod responses;
+mod setup;
 mod streak;
 #[cfg(test)]
 mod tests;
@@ -44,12 +46,10 @@ mod words;
 /// The maximum numbers of clusters, and of nodes with a fault. An agent monitors a few dozen clusters.
 const MAX_CLUSTERS: usize = 10_000;
 const MAX_SUBJECTS: usize = 100_000;
-/// The metric with the number of starts of a node in the last 15 minutes.
-const STARTS_METRIC: &str = "kurrentdb.recent_starts";
-/// From this number of recent starts, a node is in a crash loop. It is the default limit of `node-restarting`.
-const CRASH_LOOP: u32 = 3;
-/// After this number of milliseconds without a start, a node has left its crash loop.
-const LONGEST_CRASH: i64 = 60_000;
+/// The milliseconds for which running nodes can disagree in a healthy cluster, such as during an election.
+const BRIEF: i64 = 5_000;
+/// How long a setup warning must apply. The DNS name of a new pod takes some time to resolve.
+const SETUP_SPAN: Span = Span { count: 2, milliseconds: 25_000 };
 
 /// The `cluster-consensus` detector: checks that the nodes of a cluster agree on its members and their states.
 ///
@@ -62,11 +62,14 @@ const LONGEST_CRASH: i64 = 60_000;
 /// If no node has a fault, the cluster has an issue for different views, several leaders or a wrong number of voting
 /// members. Members that are catching up and different versions are no problem. A round without nodes is ignored.
 ///
+/// The cluster has a warning while its size is in doubt, and another while its advertised addresses cannot be reached.
+///
 /// An issue opens after two rounds in a row with a fault, and closes after a round without one. After 100 s without
 /// gossip the state is unknown, and counting starts again.
 ///
 /// While the cluster is unavailable, an issue opens only once the outage has lasted as long as a fault must. The other nodes
 /// take seconds to detect a failure, so the node that causes an outage would otherwise open just before the outage itself.
+/// After an outage, the running nodes get the same time to agree again.
 ///
 /// A source that polls more often while something is wrong sends the samples [`CONFIRM_METRIC`](Self::CONFIRM_METRIC) and
 /// [`INTERVAL_METRIC`](Self::INTERVAL_METRIC) before its rounds. A fault must then last as long as it would with regular
@@ -78,30 +81,35 @@ const LONGEST_CRASH: i64 = 60_000;
 #[derive(Debug)]
 pub struct ClusterConsensus {
     settings: ClusterConsensusBuilder,
+    rounds: ClusterRounds,
     clusters: Resources<History>,
     /// The nodes and clusters with a recent fault or an open issue.
     subjects: Resources<Streak>,
 }
 
-/// The data of a cluster that lasts for more than a round.
-#[derive(Debug, Default)]
-struct History {
-    timing: Timing,
-    links: Links,
-    positions: Positions,
-    /// The writes or writers that waited in the last round, each with a summary.
-    stalls: Vec<(Resource, String)>,
-    /// The latest rounds in a row in which the cluster was unavailable.
-    outage: Streak,
-    /// The number of recent starts of each node that has any, and the time of the last one.
-    starts: BTreeMap<Name, (u32, i64)>,
+/// The two detectors that share this implementation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Focus {
+    Nodes,
+    Availability,
 }
 
-impl State for History {
-    fn reset(&mut self) {
-        self.links = Links::default();
-        self.outage.reset();
+impl Focus {
+    fn kind(self) -> &'static str {
+        match self {
+            Self::Nodes => ClusterConsensus::KIND,
+            Self::Availability => ClusterConsensus::UNAVAILABLE,
+        }
     }
+}
+
+/// The conditions under which a fault opens an issue.
+#[derive(Clone, Copy)]
+struct Opening {
+    span: Span,
+    is_allowed: bool,
+    /// Whether the fault can be a disagreement of running nodes that ends within seconds.
+    may_converge: bool,
 }
 
 /// The result of a round for a node or a cluster.
@@ -125,93 +133,120 @@ impl ClusterConsensus {
 
     /// Returns the default settings of the detector `cluster-unavailable`.
     pub fn availability() -> ClusterConsensusBuilder {
-        ClusterConsensusBuilder::new(Self::UNAVAILABLE, Severity::Critical)
+        ClusterConsensusBuilder::new(Focus::Availability, Severity::Critical)
     }
 
     /// Returns the default settings.
     pub fn builder() -> ClusterConsensusBuilder {
-        ClusterConsensusBuilder::new(Self::KIND, Severity::Error)
+        ClusterConsensusBuilder::new(Focus::Nodes, Severity::Error)
     }
 
     /// Returns the leaders of a round by the rule of `cluster-unavailable`, with their names in the gossip.
     ///
     /// A leader needs a majority of the voting members. More than one is a fault.
     pub fn leaders(views: &ClusterViews) -> Vec<Name> {
-        let expected = views.expected.and_then(|expected| usize::try_from(expected).ok());
-        match Availability::of(&Responses::of(views), expected) {
-            Availability::Leader(leader) => vec![leader],
-            Availability::Leaders(leaders) => leaders,
-            Availability::Unknown(_) | Availability::NoLeader(_) => Vec::new(),
-        }
+        derive_state(views).leaders
     }
 
     fn new(settings: ClusterConsensusBuilder) -> Self {
         Self {
-            clusters: Resources::new(settings.kind, settings.common.stale_after, MAX_CLUSTERS),
-            subjects: Resources::new(settings.kind, settings.common.stale_after, MAX_SUBJECTS),
+            rounds: ClusterRounds::default(),
+            clusters: Resources::new(settings.focus.kind(), settings.common.stale_after, MAX_CLUSTERS),
+            subjects: Resources::new(settings.focus.kind(), settings.common.stale_after, MAX_SUBJECTS),
             settings,
         }
     }
 
-    fn round(&mut self, views: &ClusterViews, findings: &mut Vec<Finding>) {
-        let cluster = &views.resource;
-        let checked = self.clusters.update(cluster, views.at.timestamp_millis(), |tracked, times| {
-            let positions = std::mem::take(&mut tracked.state.positions);
-            if !tracked.advance(times) {
-                return None;
+    fn round(&mut self, mut round: ClusterRound<'_>, findings: &mut Vec<Finding>) {
+        let (cluster, at) = (&round.views.resource, round.views.at);
+        let assessed = self.clusters.update(cluster, at.timestamp_millis(), |tracked, times| {
+            for sample in std::mem::take(&mut tracked.state.samples).iter().filter(|_| round.is_derived) {
+                samples::add(Arc::make_mut(&mut round.state), sample);
             }
-            tracked.clear_unknown();
-            let history = &mut tracked.state;
-            let mut check = ConsensusCheck::after(views, &mut history.links);
-            history.stalls = if self.settings.kind == Self::UNAVAILABLE {
-                positions.waiting_write(cluster).into_iter().collect()
-            } else {
-                positions.waiting_writers(cluster)
-            };
-            positions.add_to(&mut check, history.timing.to_open(self.settings.open_rounds).milliseconds);
-            history.name_crash_loops(&mut check, times.at);
-            let is_new_outage = history.count_outage(&check, times.at, self.settings.open_rounds);
-            Some((check, history.timing, is_new_outage))
+            tracked.advance(times).then(|| {
+                tracked.clear_unknown();
+                tracked.state.assess(&round, &self.settings, times.at)
+            })
         });
-        let Some((check, timing, is_new_outage)) = checked else { return };
-        let may_open = !is_new_outage || self.settings.kind == Self::UNAVAILABLE;
-        // The source has already waited for a commit.
-        let has_waited = check.commits.stop().is_some() && self.settings.kind == Self::UNAVAILABLE;
-        let span =
-            if has_waited { Span { count: 1, milliseconds: 0 } } else { timing.to_open(self.settings.open_rounds) };
-        for (subject, verdict) in self.verdicts(cluster, &check) {
+        let Some(assessed) = assessed else { return };
+        let (check, timing) = (&assessed.check, assessed.timing);
+        // A new start gives a node the time of a restart again.
+        for node in &assessed.restarted {
+            self.subjects.update_existing(
+                &cluster.clone().with_node(node.clone()),
+                at.timestamp_millis(),
+                |node, _| {
+                    node.state.reset();
+                    Some(())
+                },
+            );
+        }
+        for (subject, verdict) in self.verdicts(cluster, check, &round.state) {
             let condition = match verdict {
-                Verdict::Bad(details) => self
-                    .add_bad(&subject, &details.summary, views.at, span, may_open)
-                    .then_some(Condition::Met(details)),
-                Verdict::Good(cause) => {
-                    let closes = self.add_good(&subject, views.at, timing);
-                    closes.then(|| Condition::Cleared { cause, evidence: check.evidence() })
+                Verdict::Bad(details) => {
+                    let opening = self.opening(&subject, &assessed, &round.state);
+                    let is_open = self.add_bad(&subject, &details.summary, at, opening);
+                    let is_held = assessed.is_converging && opening.may_converge;
+                    (is_open && !is_held).then_some(Condition::Met(details))
                 }
+                Verdict::Good(cause) => self
+                    .add_good(&subject, at, timing)
+                    .then(|| Condition::Cleared { cause, evidence: check.evidence() }),
             };
-            findings.extend(condition.map(|condition| Finding::new(self.key(subject, &check), condition, views.at)));
+            findings.extend(condition.map(|condition| Finding::new(self.key(subject, check), condition, at)));
+        }
+    }
+
+    fn opening(&self, subject: &Resource, assessed: &Assessment, state: &ClusterState) -> Opening {
+        let span = assessed.timing.to_open(self.settings.open_rounds);
+        let opening = Opening { span, is_allowed: true, may_converge: false };
+        match self.settings.focus {
+            // The source has already waited for a commit.
+            Focus::Availability if assessed.check.commits.stop().is_some() => {
+                Opening { span: Span { count: 1, milliseconds: 0 }, ..opening }
+            }
+            Focus::Availability => opening,
+            Focus::Nodes if subject.part.is_some() => Opening { span: SETUP_SPAN, ..opening },
+            Focus::Nodes => {
+                let may_converge = match &subject.node {
+                    Some(name) => state.node(name).is_some_and(|node| {
+                        node.is_alive()
+                            && node.presence != Presence::Unreadable
+                            && node.blocked_for.is_none_or(|time| time.is_zero())
+                    }),
+                    None => !matches!(assessed.check.cluster_fault, Some(ClusterFault::Voters { .. })),
+                };
+                Opening { span, is_allowed: !assessed.is_new_outage, may_converge }
+            }
         }
     }
 
     /// Returns the key of an issue. That of a cluster has its nodes, so that the ledger can add the cause that one has logged.
     fn key(&self, subject: Resource, check: &ConsensusCheck) -> IssueKey {
-        let key = IssueKey::new(self.settings.kind, subject);
+        let key = IssueKey::new(self.settings.focus.kind(), subject);
         match key.resource().node {
             Some(_) => key,
-            None if self.settings.kind == Self::UNAVAILABLE => with_nodes(key, check.outage_nodes()),
+            None if key.resource().part.is_some() => key,
+            None if self.settings.focus == Focus::Availability => with_nodes(key, check.outage_nodes()),
             None => with_nodes(key, check.nodes()),
         }
     }
 
     /// Returns the results for the subjects with a fault now, and for those that had one.
-    fn verdicts(&self, cluster: &Resource, check: &ConsensusCheck) -> BTreeMap<Resource, Verdict> {
+    fn verdicts(
+        &self,
+        cluster: &Resource,
+        check: &ConsensusCheck,
+        state: &ClusterState,
+    ) -> BTreeMap<Resource, Verdict> {
         let alerts = Alerts {
             check,
+            state,
             cluster,
             severity: self.settings.common.severity,
             remedy: self.settings.common.remedy.as_ref(),
         };
-        if self.settings.kind == Self::UNAVAILABLE {
+        if self.settings.focus == Focus::Availability {
             let verdict = match check.commits {
                 _ if check.is_outage() => Verdict::Bad(alerts.of_outage()),
                 Commits::Undecided => return BTreeMap::new(),
@@ -240,23 +275,43 @@ impl ClusterConsensus {
         let is_open = self.subjects.get(cluster).is_some_and(Tracked::is_open);
         let verdict = match check.node_faults.first_key_value() {
             // The fault of a node hides whether the views agree, so an open issue of the cluster stays open.
-            Some((node, fault)) if is_open => Verdict::Bad(alerts.of_node(node, fault)),
+            Some((node, fault)) if is_open && check.cluster_fault.is_none() => {
+                Verdict::Bad(alerts.of_node(node, fault))
+            }
             _ => match alerts.of_cluster().filter(|_| is_open || !has_missing) {
                 Some(details) => Verdict::Bad(details),
                 None => Verdict::Good(check.cause()),
             },
         };
         verdicts.insert(cluster.clone(), verdict);
+        if check.leader().is_some() {
+            verdicts.extend(SetupWarning::ALL.map(|warning| self.setup_verdict(warning, cluster, state)));
+        }
         verdicts
     }
 
-    /// Counts a round with a fault, which must last for `span`. Returns whether the subject has an issue.
-    fn add_bad(&mut self, subject: &Resource, summary: &str, at: DateTime<Utc>, span: Span, may_open: bool) -> bool {
+    fn setup_verdict(&self, warning: SetupWarning, cluster: &Resource, state: &ClusterState) -> (Resource, Verdict) {
+        let subject = warning.resource(cluster);
+        let verdict = match warning.details(cluster, state) {
+            Some(details) => Verdict::Bad(IssueDetails { severity: self.severity(&subject), ..details }),
+            None => Verdict::Good(warning.recovery(state)),
+        };
+        (subject, verdict)
+    }
+
+    fn severity(&self, subject: &Resource) -> Severity {
+        let severity = self.settings.common.severity;
+        if SetupWarning::is_issue(self.kind(), subject) { severity.min(Severity::Warning) } else { severity }
+    }
+
+    /// Counts a round with a fault. Returns whether the subject has an issue.
+    fn add_bad(&mut self, subject: &Resource, summary: &str, at: DateTime<Utc>, opening: Opening) -> bool {
         let is_open = self.subjects.update(subject, at.timestamp_millis(), |tracked, times| {
             tracked.advance(times);
             tracked.clear_unknown();
             tracked.state.summary = Some(summary.to_owned());
-            if tracked.state.add_bad(times.at, span) && may_open && !tracked.is_open() {
+            tracked.state.is_brief = opening.may_converge && tracked.state.lasted(times.at) < BRIEF;
+            if tracked.state.add_bad(times.at, opening.span) && opening.is_allowed && !tracked.is_open() {
                 tracked.open(times.at);
             }
             Some(tracked.is_open())
@@ -280,91 +335,35 @@ impl ClusterConsensus {
         ended.unwrap_or(false)
     }
 
-    fn add_timing(&mut self, sample: &Sample) {
-        self.clusters.update(&sample.resource, sample.at.timestamp_millis(), |tracked, _| {
-            tracked.state.timing.observe(sample);
-            Some(())
-        });
-    }
-
-    fn add_position(&mut self, sample: &Sample) {
+    fn add_sample(&mut self, sample: &Sample) {
         let cluster = Resource { node: None, ..sample.resource.clone() };
         self.clusters.update(&cluster, sample.at.timestamp_millis(), |tracked, _| {
-            tracked.state.positions.observe(sample);
+            tracked.state.add_sample(sample);
             Some(())
         });
-    }
-
-    /// Records the recent starts of a node. A new start gives it the time of a restart again, except in a crash loop.
-    fn add_starts(&mut self, sample: &Sample) {
-        let Some(node) = &sample.resource.node else { return };
-        let cluster = Resource { node: None, ..sample.resource.clone() };
-        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a count; the cast saturates")]
-        let starts = sample.value() as u32;
-        let at = sample.at.timestamp_millis();
-        let is_new = self.clusters.update(&cluster, at, |tracked, _| {
-            let (before, started_at) = tracked.state.starts.remove(node).unwrap_or((0, at));
-            let is_new = starts > before;
-            if starts > 0 {
-                tracked.state.starts.insert(node.clone(), (starts, if is_new { at } else { started_at }));
-            }
-            Some(is_new)
-        });
-        if is_new == Some(true) && starts < CRASH_LOOP {
-            self.subjects.update_existing(&sample.resource, at, |tracked, _| {
-                tracked.state.reset();
-                Some(())
-            });
-        }
-    }
-}
-
-impl History {
-    /// Counts a round. Returns whether the cluster is unavailable, but not yet for long enough to open an issue.
-    fn count_outage(&mut self, check: &ConsensusCheck, at: i64, open_rounds: u32) -> bool {
-        if check.availability.leader().is_some() {
-            // An outage that flickers must be confirmed too, or it would hold the issues of its nodes for ever.
-            self.outage.add_good(at, self.timing.to_open(open_rounds));
-            if self.outage.good_rounds() >= self.timing.rounds_to_end() {
-                self.outage.reset();
-            }
-            return false;
-        }
-        !self.outage.add_bad(at, self.timing.to_open(open_rounds))
-    }
-
-    /// Replaces the faults of nodes in a crash loop, which change every few seconds.
-    fn name_crash_loops(&self, check: &mut ConsensusCheck, now: i64) {
-        for (node, fault) in &mut check.node_faults {
-            if let Some(&(starts, at)) = self.starts.get(node)
-                && starts >= CRASH_LOOP
-                && (now - at).abs() <= LONGEST_CRASH
-            {
-                *fault = NodeFault::Restarting { starts };
-            }
-        }
     }
 }
 
 impl Detector for ClusterConsensus {
     fn kind(&self) -> &str {
-        self.settings.kind
+        self.settings.focus.kind()
     }
 
     fn inputs(&self) -> Inputs {
-        Inputs::none()
-            .with_metrics([Self::INTERVAL_METRIC, Self::CONFIRM_METRIC, STARTS_METRIC])
-            .with_metrics(positions::METRICS)
+        ClusterRounds::inputs()
+            .with_metrics([Self::INTERVAL_METRIC, Self::CONFIRM_METRIC])
+            .with_metrics(samples::METRICS)
     }
 
     #[inline]
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
+        if let Some(round) = self.rounds.observe(signal).filter(|round| !round.views.nodes.is_empty()) {
+            return self.round(round, findings);
+        }
         match signal {
-            Signal::Views(views) if !views.nodes.is_empty() => self.round(views, findings),
             Signal::Event(Event::Metric(sample)) => match &*sample.name {
-                Self::INTERVAL_METRIC | Self::CONFIRM_METRIC => self.add_timing(sample),
-                STARTS_METRIC => self.add_starts(sample),
-                name if positions::METRICS.contains(&name) => self.add_position(sample),
+                Self::INTERVAL_METRIC | Self::CONFIRM_METRIC => self.add_sample(sample),
+                name if samples::METRICS.contains(&name) => self.add_sample(sample),
                 _ => {}
             },
             Signal::Event(Event::Issue(_)) => self.subjects.observe(signal, findings),
@@ -386,13 +385,13 @@ impl Detector for ClusterConsensus {
     }
 
     fn pending(&self, cluster: &Resource) -> Vec<PendingIssue> {
-        let faults = self.subjects.without_issue(cluster);
-        let mut found: Vec<_> =
-            faults.filter_map(|(subject, streak)| Some((subject.clone(), streak.summary.clone()?))).collect();
-        found.extend(self.clusters.without_issue(cluster).flat_map(|(_, history)| history.stalls.clone()));
-        found.retain(|(subject, _)| !self.subjects.get(subject).is_some_and(Tracked::is_open));
-        let pending = |(subject, summary)| PendingIssue::new(subject, self.settings.common.severity, summary);
-        found.into_iter().map(pending).collect()
+        let pending = |subject: &Resource, summary| PendingIssue::new(subject.clone(), self.severity(subject), summary);
+        let faults = self.subjects.without_issue(cluster).filter_map(|(subject, streak)| {
+            Some(PendingIssue { is_observation: streak.is_brief, ..pending(subject, streak.summary.as_ref()?) })
+        });
+        let stalls = self.clusters.without_issue(cluster).flat_map(|(_, history)| &history.stalls);
+        let all = faults.chain(stalls.map(|(subject, summary)| pending(subject, summary)));
+        all.filter(|pending| !self.subjects.get(&pending.resource).is_some_and(Tracked::is_open)).collect()
     }
 
     fn blind_spot(&self) -> Option<BlindSpot> {

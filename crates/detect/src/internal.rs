@@ -1,10 +1,11 @@
 //! Items for the other crates of tidegate. They can change in any version.
 
-use tidegate_event::{IssueEvent, Name, Origin, Stability};
+use tidegate_event::{ClusterState, ClusterViews, IssueEvent, Origin, Stability};
 
 use crate::ConsensusCheck;
 pub use crate::clock::{NEXT_TICK, Pause, to_ms};
-pub use crate::consensus::LINK_PAUSE;
+pub use crate::cluster::{ClusterHistory, cluster_state};
+pub use crate::consensus::{LINK_PAUSE, SetupWarning};
 pub use crate::coverage::CoverageTracker;
 pub use crate::kinds::metrics::*;
 use crate::ledger::content::GONE;
@@ -26,12 +27,7 @@ pub fn former_stability(issue: &IssueEvent) -> Stability {
     }
 }
 
-/// Returns the leader in a round of gossip, if there is exactly one with a majority.
-pub fn leader(check: &ConsensusCheck) -> Option<&Name> {
-    check.leader()
-}
-
-/// Returns whether a node lists another one as dead in a round, although both respond.
-pub fn has_link_report(check: &ConsensusCheck) -> bool {
-    check.has_link_report
+/// Checks one gossip round whose state is known.
+pub fn check_round(views: &ClusterViews, state: &ClusterState) -> ConsensusCheck {
+    ConsensusCheck::with_state(views, state)
 }

@@ -4,13 +4,16 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 use tidegate_event::figure::time;
-use tidegate_event::{ClusterViews, IssueEvent, Member, MemberRole, Name, Reading, Severity, Signal, View};
+use tidegate_event::{ClusterState, ClusterViews, IssueEvent, Name, Reading, Severity, Signal};
 
 use crate::clock::to_ms;
 use crate::common::{Common, common_settings};
 use crate::figure::duration;
 use crate::resources::{Resources, State, Tracked};
-use crate::{BlindSpot, Condition, DetectError, DetectErrorKind, Detector, Finding, Inputs, IssueDetails};
+use crate::{
+    BlindSpot, ClusterRound, ClusterRounds, Condition, DetectError, DetectErrorKind, Detector, Finding, Inputs,
+    IssueDetails,
+};
 
 #[cfg(test)]
 mod tests;
@@ -23,8 +26,6 @@ const REMEDY: &str = "Search the logs of the nodes for ELECTIONS to see why the 
                       between them, their disks and long pauses (gc-pause).";
 /// The most leaders that an alert names.
 const MAX_NAMED: usize = 5;
-/// The detail of a member that identifies its process.
-const INSTANCE: &str = "instance";
 
 /// The `unstable-leadership` detector: finds clusters whose leader changes again and again.
 ///
@@ -40,6 +41,7 @@ const INSTANCE: &str = "instance";
 #[derive(Debug)]
 pub struct UnstableLeadership {
     settings: UnstableLeadershipBuilder,
+    rounds: ClusterRounds,
     clusters: Resources<Leadership>,
 }
 
@@ -86,24 +88,22 @@ impl State for Leadership {
 }
 
 impl Leadership {
-    fn note_instance(&mut self, leader: &Name, views: &ClusterViews) {
+    fn note_instance(&mut self, leader: &Name, cluster: &ClusterState) {
         self.instances.retain(|node, _| self.changes.iter().any(|(_, former)| former == node));
-        let entry = members(views).find(|member| member.node == *leader && is_live_leader(member));
-        if let Some(instance) = entry.and_then(|member| member.detail(INSTANCE)) {
+        if let Some(instance) = cluster.leader().and_then(|leader| leader.instance.as_ref()) {
             self.instances.entry(leader.clone()).or_insert_with(|| instance.clone());
         }
     }
 
     /// Returns the former leaders that have restarted, or were replaced.
-    fn restarted(&self, views: &ClusterViews) -> BTreeSet<&Name> {
-        let is_listed = |instance| members(views).any(|member| member.detail(INSTANCE) == Some(instance));
-        self.instances.iter().filter(|(_, instance)| !is_listed(instance)).map(|(node, _)| node).collect()
+    fn restarted(&self, cluster: &ClusterState) -> BTreeSet<&Name> {
+        self.instances.iter().filter(|(_, instance)| cluster.has_ended(instance)).map(|(node, _)| node).collect()
     }
 
     /// Returns the number of recent changes that count towards the limit.
-    fn counted_changes(&self, views: &ClusterViews, settings: &UnstableLeadershipBuilder) -> usize {
+    fn counted_changes(&self, cluster: &ClusterState, settings: &UnstableLeadershipBuilder) -> usize {
         let may_be_rolling = settings.allows_restarts && self.earlier_change.is_none();
-        let mut excused = if may_be_rolling { self.restarted(views) } else { BTreeSet::new() };
+        let mut excused = if may_be_rolling { self.restarted(cluster) } else { BTreeSet::new() };
         let counted = self.changes.iter().filter(|(_, former)| !excused.remove(former));
         let mut times: Vec<i64> = counted.map(|(at, _)| *at).collect();
         times.dedup_by(|at, counted| *at - *counted < settings.apart());
@@ -113,8 +113,13 @@ impl Leadership {
 
 impl Tracked<Leadership> {
     /// Processes a round in which `leader` leads.
-    fn lead(&mut self, leader: &Name, views: &ClusterViews, settings: &UnstableLeadershipBuilder) -> Option<Verdict> {
-        let at = views.at.timestamp_millis();
+    fn lead(
+        &mut self,
+        leader: &Name,
+        round: &ClusterRound<'_>,
+        settings: &UnstableLeadershipBuilder,
+    ) -> Option<Verdict> {
+        let at = round.views.at.timestamp_millis();
         let limit = usize::try_from(settings.changes).unwrap_or(usize::MAX);
         let within = to_ms(settings.within);
         let was_unknown = self.clear_unknown();
@@ -130,7 +135,7 @@ impl Tracked<Leadership> {
             state.changes.push((at, former));
             state.quiet_since = Some(at);
         }
-        state.note_instance(leader, views);
+        state.note_instance(leader, &round.state);
         let quiet = at - *state.quiet_since.get_or_insert(at);
         let changes = state.changes.len();
         let is_open = self.is_open();
@@ -138,7 +143,7 @@ impl Tracked<Leadership> {
             self.close();
             return Some(Verdict::Cleared { leader: leader.clone() });
         }
-        if !is_open && self.state.counted_changes(views, settings) >= limit {
+        if !is_open && self.state.counted_changes(&round.state, settings) >= limit {
             self.open(at);
         } else if !is_open || !(has_changed || was_unknown) {
             return None;
@@ -188,7 +193,7 @@ impl UnstableLeadershipBuilder {
         }
         self.common.check()?;
         let clusters = Resources::new(UnstableLeadership::KIND, self.common.stale_after, MAX_CLUSTERS);
-        Ok(UnstableLeadership { settings: self, clusters })
+        Ok(UnstableLeadership { settings: self, rounds: ClusterRounds::default(), clusters })
     }
 }
 
@@ -206,12 +211,13 @@ impl UnstableLeadership {
         }
     }
 
-    fn round(&mut self, views: &ClusterViews, findings: &mut Vec<Finding>) {
-        let Some(leader) = Self::leader(views) else { return };
+    fn round(&mut self, round: &ClusterRound<'_>, findings: &mut Vec<Finding>) {
+        let ClusterRound { views, state, .. } = round;
+        let Some(leader) = state.leader().filter(|_| !state.is_leader_disputed) else { return };
         let settings = &self.settings;
         let at = views.at.timestamp_millis();
         let verdict = self.clusters.update(&views.resource, at, |cluster, times| {
-            if cluster.advance(times) { cluster.lead(leader, views, settings) } else { None }
+            if cluster.advance(times) { cluster.lead(&leader.member, round, settings) } else { None }
         });
         let condition = match verdict {
             None => return,
@@ -248,17 +254,6 @@ impl UnstableLeadership {
             ],
         }
     }
-
-    /// Returns the leader if the nodes see exactly one, and it does not report another state itself.
-    fn leader(views: &ClusterViews) -> Option<&Name> {
-        let leaders: BTreeSet<&Name> =
-            members(views).filter(|member| is_live_leader(member)).map(|member| &member.node).collect();
-        let leader = leaders.first().copied().filter(|_| leaders.len() == 1)?;
-        // Entries about other nodes are seconds old, which matters when rounds are seconds apart.
-        let mut own = responses(views).filter_map(View::own_member);
-        let has_resigned = own.any(|member| member.node == *leader && member.role != MemberRole::Leader);
-        (!has_resigned).then_some(leader)
-    }
 }
 
 impl Detector for UnstableLeadership {
@@ -267,14 +262,14 @@ impl Detector for UnstableLeadership {
     }
 
     fn inputs(&self) -> Inputs {
-        Inputs::none()
+        ClusterRounds::inputs()
     }
 
     #[inline]
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
-        match signal {
-            Signal::Views(views) => self.round(views, findings),
-            other => self.clusters.observe(other, findings),
+        match self.rounds.observe(signal) {
+            Some(round) => self.round(&round, findings),
+            None => self.clusters.observe(signal, findings),
         }
     }
 
@@ -303,16 +298,4 @@ impl Detector for UnstableLeadership {
     fn forget_issue(&mut self, issue: &IssueEvent) {
         self.clusters.remove(issue.key.resource());
     }
-}
-
-fn responses(views: &ClusterViews) -> impl Iterator<Item = &View> {
-    views.nodes.iter().filter_map(|node| node.view.as_ref().ok())
-}
-
-fn members(views: &ClusterViews) -> impl Iterator<Item = &Member> {
-    responses(views).flat_map(|view| &view.members)
-}
-
-fn is_live_leader(member: &Member) -> bool {
-    member.alive && member.role == MemberRole::Leader
 }

@@ -63,6 +63,7 @@
 #![cfg_attr(not(test), warn(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
 mod clock;
+mod cluster;
 mod common;
 mod consensus;
 mod coverage;
@@ -98,6 +99,7 @@ mod threshold;
 mod tracker;
 mod uncovered;
 
+pub use cluster::{ClusterRound, ClusterRounds};
 pub use consensus::{ClusterConsensus, ClusterConsensusBuilder, ConsensusCheck};
 pub use coverage::{Coverage, CoverageLine, CoverageState};
 #[doc(hidden)]

@@ -1,21 +1,19 @@
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{ClusterViews, IssueEvent, Member, MemberRole, Name, Resource, Signal};
+use tidegate_event::{IssueEvent, MemberRole, Presence, Resource, Signal};
 
 use crate::clock::to_ms;
 use crate::figure::duration;
 use crate::kinds::REPLICATION_LAG;
 use crate::resources::{Resources, Times, Tracked};
 use crate::sequence::Rules;
-use crate::{BlindSpot, Condition, Detector, Finding, Inputs, PendingIssue};
+use crate::{BlindSpot, ClusterRound, ClusterRounds, Condition, Detector, Finding, Inputs, PendingIssue};
 use alert::Nodes;
 use follower::{Follower, Lag, Verdict};
 
 mod alert;
 mod builder;
-mod departure;
 mod follower;
 #[cfg(test)]
 mod tests;
@@ -39,6 +37,7 @@ pub use builder::ReplicationLagBuilder;
 pub struct ReplicationLag {
     settings: ReplicationLagBuilder,
     rules: Rules,
+    rounds: ClusterRounds,
     nodes: Resources<Follower>,
 }
 
@@ -56,31 +55,35 @@ impl ReplicationLag {
         self.nodes.len()
     }
 
-    fn round(&mut self, views: &ClusterViews, findings: &mut Vec<Finding>) {
-        let own: BTreeMap<&Name, &Member> =
-            views.nodes.iter().filter_map(|node| Some((&node.node, node.view.as_ref().ok()?.own_member()?))).collect();
-        let mut leaders = own.iter().filter(|(_, member)| member.role == MemberRole::Leader);
-        let (Some((leader, leading)), None) = (leaders.next(), leaders.next()) else { return };
-        let Some(leader_written) = leading.written else { return };
-        for (node, member) in &own {
-            let Some(written) = member.written else { continue };
+    fn round(&mut self, round: &ClusterRound<'_>, findings: &mut Vec<Finding>) {
+        let ClusterRound { views, state, .. } = round;
+        let Some(leader) = state.leader() else { return };
+        let Some(leader_written) = leader.own_position() else { return };
+        for member in &state.nodes {
+            let Some(written) = member.own_position() else { continue };
             let lag = Lag {
                 written,
                 leader_written,
-                leads: node == leader,
+                leads: member.member == leader.member,
                 // A new replica has the state of a current one while it copies the log.
-                catching_up: member.role == MemberRole::CatchingUp || member.read_only,
+                catching_up: member.role == Some(MemberRole::CatchingUp) || member.is_read_only,
             };
-            let resource = views.resource.clone().with_node((*node).clone());
-            self.node(&Nodes { resource: &resource, member, leader }, lag, views.at, findings);
+            let resource = views.resource.clone().with_node(member.name.clone());
+            self.node(&Nodes { resource: &resource, member, leader: &leader.name }, lag, views.at, findings);
         }
     }
 
     /// Closes the issues of nodes that have left the cluster.
-    fn close_departed(&mut self, views: &ClusterViews, findings: &mut Vec<Finding>) {
+    fn close_departed(&mut self, round: &ClusterRound<'_>, findings: &mut Vec<Finding>) {
+        let ClusterRound { views, state, .. } = round;
         let silent_since = views.at.timestamp_millis() - to_ms(self.settings.stale_after());
         for resource in self.nodes.open_and_silent(&views.resource, silent_since) {
-            let Some(cause) = resource.node.as_ref().and_then(|node| departure::cause(node, views)) else { continue };
+            let node = state.nodes.iter().find(|node| node.is_polled() && Some(&node.name) == resource.node.as_ref());
+            let cause = match node.map(|node| node.presence) {
+                None => "The node is no longer monitored.",
+                Some(Presence::Missing) => "The node does not respond, and the leader no longer lists it as a member.",
+                Some(_) => continue,
+            };
             self.nodes.remove(&resource);
             findings.push(self.nodes.finding(&resource, Condition::cleared(cause), views.at));
         }
@@ -113,7 +116,7 @@ impl Detector for ReplicationLag {
     }
 
     fn inputs(&self) -> Inputs {
-        Inputs::none()
+        ClusterRounds::inputs()
     }
 
     fn metric_limit(&self) -> Option<(&str, f64)> {
@@ -122,12 +125,12 @@ impl Detector for ReplicationLag {
 
     #[inline]
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
-        match signal {
-            Signal::Views(views) => {
-                self.round(views, findings);
-                self.close_departed(views, findings);
+        match self.rounds.observe(signal) {
+            Some(round) => {
+                self.round(&round, findings);
+                self.close_departed(&round, findings);
             }
-            other => self.nodes.observe(other, findings),
+            None => self.nodes.observe(signal, findings),
         }
     }
 

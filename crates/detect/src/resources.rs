@@ -99,6 +99,11 @@ impl<T: State> Resources<T> {
         &self.kind
     }
 
+    /// Returns the time of the last tick.
+    pub(crate) fn now(&self) -> Option<i64> {
+        self.tracker.now()
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.tracker.len()
     }

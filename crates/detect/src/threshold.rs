@@ -1,8 +1,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::figure::time;
+use tidegate_event::internal::Kind;
 use tidegate_event::{Event, IssueEvent, Name, Resource, Sample, Severity, Signal};
 
 use crate::clock::to_ms;
@@ -265,9 +266,13 @@ impl Detector for Threshold {
     }
 
     fn pending(&self, cluster: &Resource) -> Vec<PendingIssue> {
+        let has_spikes = Kind::named(self.kind()).is_none_or(|kind| kind.has_spikes);
         let pending = |(resource, series): (&Resource, &Series)| {
-            let figures = self.figures(resource, series.pending()?, Some(series.details()));
-            Some(PendingIssue::new(resource.clone(), figures.severity, self.wording.summary(&figures)))
+            let (since, value) = series.pending()?;
+            let figures = self.figures(resource, value, Some(series.details()));
+            let pending = PendingIssue::new(resource.clone(), figures.severity, self.wording.summary(&figures));
+            let duration = TimeDelta::milliseconds(self.series.now().unwrap_or(since) - since);
+            Some(if has_spikes { pending.with_duration(duration) } else { pending })
         };
         self.series.without_issue(cluster).filter_map(pending).collect()
     }

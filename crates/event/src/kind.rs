@@ -34,6 +34,7 @@ const KINDS: &[Kind] = &[
         .needs(&[Need::Log(LogLevel::Error)])
         .unrelated_to_maintenance(),
     Kind::new("calls-failing", "Failing calls on")
+        .with_spikes()
         .needs(&[Need::Metric(&Metric::new(&["kurrentdb.incoming_grpc_calls"], "IncomingGrpcCalls"))])
         .part_of(OVERLOAD),
     Kind::reserved("certificate-expiry", "Certificate expiry of")
@@ -51,11 +52,14 @@ const KINDS: &[Kind] = &[
         .part_of(NODE_DOWN),
     Kind::reserved("cluster-unavailable", "Outage of").needs(&[Need::Gossip]).explained_by(LOGGED_STOP),
     Kind::new("connector-failed", "Failed").needs(&[Need::Request(Request::Connectors)]),
-    Kind::reserved("core-load", "High load on").needs(&[Need::Machine(Machine::Cores), Need::Machine(Machine::Load)]),
+    Kind::reserved("core-load", "High load on")
+        .with_spikes()
+        .needs(&[Need::Machine(Machine::Cores), Need::Machine(Machine::Load)]),
     Kind::reserved("detector-failing", "Failure of detector"),
     Kind::reserved("disk-full-soon", "Fast growth of disk").needs(&[Need::Machine(Machine::Volumes)]).part_of(DISK),
     Kind::reserved("disk-usage", "High usage of disk").needs(&[Need::Machine(Machine::Volumes)]).part_of(DISK),
     Kind::reserved("gc-pause", "Long garbage collection pauses on")
+        .with_spikes()
         .needs(&[Need::Metric(&Metric::new(&["kurrentdb.gc_pause_duration_max_seconds"], "GcPauseDuration"))]),
     Kind::reserved("issue-digest", "List of further issues for"),
     Kind::reserved("license-expiry", "License expiry of")
@@ -63,7 +67,7 @@ const KINDS: &[Kind] = &[
         .unrelated_to_maintenance(),
     Kind::reserved("listener-unavailable", "Lost connection of integration"),
     Kind::reserved("log-truncation", "Log truncation on").needs(&[Need::Log(LogLevel::Information)]),
-    Kind::reserved("memory-usage", "High memory usage on").needs(&[Need::Machine(Machine::Memory)]),
+    Kind::reserved("memory-usage", "High memory usage on").with_spikes().needs(&[Need::Machine(Machine::Memory)]),
     Kind::reserved("monitoring-down", "Monitoring outage of shard"),
     Kind::reserved("node-fatal", "Fatal error on")
         .needs(&[Need::Log(LogLevel::Error)])
@@ -92,6 +96,7 @@ const KINDS: &[Kind] = &[
         )])
         .or_else(Need::Log(LogLevel::Warning)),
     Kind::reserved("queue-delay", "Delays in")
+        .with_spikes()
         .needs(&[Need::Metric(&Metric::new(&["kurrentdb.queue_queueing_duration_max_seconds"], "Length in Queues"))])
         .part_of(OVERLOAD),
     Kind::reserved("replication-lag", "Replication lag of").needs(&[Need::Gossip]).part_of(LAG),
@@ -100,7 +105,7 @@ const KINDS: &[Kind] = &[
         .only_with_source()
         .unrelated_to_maintenance(),
     Kind::new("scavenge-slow", "Long scavenge on").needs(&[Need::ScavengeStatus]).unrelated_to_maintenance(),
-    Kind::new("secondary-index-stalled", "Stalled secondary index on").needs(&[Need::Metric(
+    Kind::new("secondary-index-stalled", "Stalled secondary index on").with_spikes().needs(&[Need::Metric(
         &Metric::of_optional_part(&["kurrentdb.indexes_secondary_gap_bytes"], "secondary index")
             .with_occasional("kurrentdb.indexes_secondary_lag_seconds"),
     )]),
@@ -155,6 +160,8 @@ pub struct Kind {
     pub mentions_maintenance: bool,
     /// Whether an orderly restart of one node at a time can open it. The mute for a rolling restart covers these kinds.
     pub is_caused_by_restart: bool,
+    /// Whether its value often exceeds the threshold for some seconds on a healthy node, unlike the usage of a disk.
+    pub has_spikes: bool,
     /// Whether its detector is off until a source for its needs is configured.
     pub is_only_with_source: bool,
     /// Whether a rule or check with its name is an error. Otherwise that replaces the detector.
@@ -174,6 +181,7 @@ impl Kind {
             symptom_of: None,
             mentions_maintenance: true,
             is_caused_by_restart: false,
+            has_spikes: false,
             is_only_with_source: false,
             is_reserved: false,
         }
@@ -210,6 +218,10 @@ impl Kind {
 
     const fn caused_by_restart(self) -> Self {
         Self { is_caused_by_restart: true, ..self }
+    }
+
+    const fn with_spikes(self) -> Self {
+        Self { has_spikes: true, ..self }
     }
 
     const fn only_with_source(self) -> Self {

@@ -37,6 +37,7 @@
 
 mod acknowledgement;
 mod attachments;
+mod cluster;
 mod control_plane;
 mod cursor;
 mod deprecated;
@@ -76,6 +77,7 @@ pub mod text;
 pub mod time;
 
 pub use acknowledgement::Acknowledgement;
+pub use cluster::{ClusterChange, ClusterSize, ClusterState, Commits, NodeState, Presence, SizeSource};
 pub use control_plane::ControlPlaneEvent;
 pub use cursor::Cursor;
 #[doc(hidden)]

@@ -1,7 +1,9 @@
+use std::sync::Arc;
+
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
-use crate::{EventError, EventErrorKind, Labels, Name, Resource, time};
+use crate::{ClusterState, ClusterViews, EventError, EventErrorKind, Labels, Name, Resource, time};
 
 /// The kind of a metric, which defines how to read consecutive values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -39,6 +41,9 @@ pub struct Sample {
     #[doc(hidden)]
     #[serde(skip)]
     pub audience: Audience,
+    /// A sample carries it because `Signal` is exhaustive, so that a new variant would break programs.
+    #[serde(skip)]
+    cluster_state: Option<Arc<ClusterState>>,
 }
 
 /// The receivers of a sample. A source can send a series under one name to detectors, and under another to sinks.
@@ -94,7 +99,33 @@ impl Sample {
             kind: None,
             at: time::truncate(at),
             audience: Audience::All,
+            cluster_state: None,
         })
+    }
+
+    pub(crate) fn of_cluster(state: Arc<ClusterState>, views: &ClusterViews) -> Self {
+        Self {
+            name: ClusterState::METRIC.into(),
+            resource: views.resource.clone(),
+            labels: Labels::new(),
+            value: 1.0,
+            unit: "1".into(),
+            kind: None,
+            at: time::truncate(views.at),
+            audience: Audience::Detectors,
+            cluster_state: Some(state),
+        }
+    }
+
+    /// Returns the state that a sample of [`ClusterState::METRIC`] carries.
+    #[inline]
+    pub fn cluster_state(&self) -> Option<&Arc<ClusterState>> {
+        self.cluster_state.as_ref()
+    }
+
+    /// Returns that state for a change, such as [`ClusterState::rename`].
+    pub fn cluster_state_mut(&mut self) -> Option<&mut ClusterState> {
+        self.cluster_state.as_mut().map(Arc::make_mut)
     }
 
     /// Sets the labels.

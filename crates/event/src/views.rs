@@ -71,6 +71,12 @@ pub struct Detail {
 impl Detail {
     /// The [name](Detail::name) of the property that holds the database version.
     pub const VERSION: &'static str = "version";
+    /// The name of the property that identifies the member's process.
+    pub const INSTANCE: &'static str = "instance";
+    /// The name of the property that holds the last term of a leader.
+    pub const EPOCH: &'static str = "epoch";
+    /// The name of the property that holds the address for clients.
+    pub const ADDRESS: &'static str = "address";
 }
 
 /// The role of a cluster member.

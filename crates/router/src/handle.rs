@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use tidegate_delivery::{LONGEST_AUTHOR, OpenDeliveries, load_notification, validate_name};
 use tidegate_detect::{Condition, IssueDetails, PendingIssue, RuleStatus};
-use tidegate_event::{EpisodeId, Event, Guide, IssueEvent, IssueKey, Name, Notification, Resource, Signal, text};
+use tidegate_event::{
+    Cursor, EpisodeId, Event, Guide, IssueEvent, IssueKey, Name, Notification, Resource, Signal, text,
+};
 use tidegate_source::{Ack, Intake};
 use tidegate_store::{EventLog, StateStore};
 use tokio::sync::{mpsc, oneshot, watch};
@@ -51,6 +53,7 @@ pub(crate) enum Request {
     Snapshot(oneshot::Sender<Snapshot>),
     Alerts(oneshot::Sender<Vec<AlertStatus>>),
     Pending(Resource, oneshot::Sender<Vec<(Name, PendingIssue)>>),
+    Cursor(Name, oneshot::Sender<Option<Cursor>>),
     Rules(oneshot::Sender<BTreeMap<Name, RuleStatus>>),
     Integrations(oneshot::Sender<Vec<Integration>>),
     /// Starts no more deliveries. The response is whether the running ones have ended.
@@ -352,6 +355,14 @@ impl Handle {
     /// When the router has stopped.
     pub async fn pending_issues(&self, cluster: Resource) -> Result<Vec<(Name, PendingIssue)>, RouterError> {
         self.ask(|reply| Request::Pending(cluster, reply)).await
+    }
+
+    /// Returns the latest cursor of a source; `None` if it has none, or is unknown.
+    ///
+    /// # Errors
+    /// When the router has stopped.
+    pub async fn cursor(&self, source: &str) -> Result<Option<Cursor>, RouterError> {
+        self.ask(|reply| Request::Cursor(source.into(), reply)).await
     }
 
     /// Returns the names of the rules and checks, without a request to the router.

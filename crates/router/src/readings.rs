@@ -3,10 +3,10 @@ use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_detect::ClusterConsensus;
 use tidegate_detect::kinds::{ConsumerStatus, Consumers, FigureInput, NODE_METRICS, REPLICATION_LAG};
+use tidegate_detect::{ClusterConsensus, ClusterRound, ClusterRounds};
 use tidegate_event::internal::ADVICE;
-use tidegate_event::{ClusterViews, Event, IssueEvent, Member, Name, Resource, Sample, Signal, time};
+use tidegate_event::{ClusterState, Event, IssueEvent, Member, Name, Resource, Sample, Signal, time};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
 use clusters::Clusters;
@@ -65,6 +65,8 @@ pub struct NodeStatus {
     pub view: Vec<Member>,
     /// The [leaders](ClusterConsensus::leaders) of its cluster in the last round.
     pub leaders: Vec<Name>,
+    /// The state of its cluster after that round.
+    pub cluster_state: Option<Arc<ClusterState>>,
     /// The peers that it has listed as dead in the last minute, although they responded.
     pub lost_peers: Vec<Name>,
     /// The time of the last request for gossip; `None` if the last round did not include the node.
@@ -100,6 +102,7 @@ impl NodeStatus {
 #[derive(Debug, Default)]
 struct State {
     nodes: BTreeMap<Resource, Node>,
+    rounds: ClusterRounds,
     consumers: Consumers,
     clusters: Clusters,
     limits: BTreeMap<Name, f64>,
@@ -139,6 +142,7 @@ impl Readings {
         let gossip = node.gossip.as_ref();
         let (failing_since, error) = gossip.and_then(|gossip| gossip.failure.clone()).unzip();
         let last_member = gossip.and_then(|gossip| gossip.member.clone());
+        let cluster_state = gossip.and_then(|gossip| gossip.state.clone());
         let measured = node.series.values().filter(|series| &*series.last.name != REPLICATION_LAG);
         Some(NodeStatus {
             resource: resource.clone(),
@@ -147,7 +151,8 @@ impl Readings {
             member: last_member.clone().filter(|_| error.is_none()),
             last_member,
             view: gossip.map(|gossip| gossip.view.clone()).unwrap_or_default(),
-            leaders: gossip.map(|gossip| gossip.leaders.clone()).unwrap_or_default(),
+            leaders: cluster_state.as_ref().map(|state| state.leaders.clone()).unwrap_or_default(),
+            cluster_state,
             lost_peers: gossip.iter().flat_map(|gossip| gossip.lost.keys().cloned()).collect(),
             polled_at: gossip.map(|gossip| gossip.at),
             gossip_interval: node.pauses.interval(),
@@ -239,8 +244,13 @@ impl Readings {
 
     pub(crate) fn observe(&self, signal: &Signal) {
         match signal {
-            Signal::Event(Event::Metric(sample)) => self.add(sample),
-            Signal::Views(views) => self.lock().add_round(views),
+            Signal::Event(Event::Metric(sample)) if sample.cluster_state().is_none() => self.add(sample),
+            Signal::Event(Event::Metric(_)) | Signal::Views(_) => {
+                let mut state = self.lock();
+                if let Some(round) = state.rounds.observe(signal) {
+                    state.add_round(&round);
+                }
+            }
             Signal::Retired { resource, .. } => self.remove(resource, &[]),
             Signal::Event(_) | Signal::Restored { .. } | Signal::Gap { .. } => {}
         }
@@ -283,40 +293,40 @@ impl State {
         }
     }
 
-    fn add_round(&mut self, round: &ClusterViews) {
+    fn add_round(&mut self, round: &ClusterRound<'_>) {
+        let views = round.views;
         // Without any address, nothing shows that a node has left.
-        if round.nodes.is_empty() {
+        if views.nodes.is_empty() {
             return;
         }
-        if (round.at - self.swept_at).abs() >= SWEEP {
-            self.expire(round.at);
+        if (views.at - self.swept_at).abs() >= SWEEP {
+            self.expire(views.at);
         }
-        for (resource, node) in self.nodes_of(&round.resource) {
-            if round.nodes.iter().all(|polled| resource.node.as_ref() != Some(&polled.node)) {
+        for (resource, node) in self.nodes_of(&views.resource) {
+            if views.nodes.iter().all(|polled| resource.node.as_ref() != Some(&polled.node)) {
                 node.gossip = None;
             }
         }
-        let leaders = ClusterConsensus::leaders(round);
-        self.clusters.add_round(round, &leaders);
-        for polled in &round.nodes {
-            let resource = round.resource.clone().with_node(polled.node.clone());
-            let Some(node) = self.entry(resource, round.at) else { continue };
+        self.clusters.add_round(views, &round.state);
+        for polled in &views.nodes {
+            let resource = views.resource.clone().with_node(polled.node.clone());
+            let Some(node) = self.entry(resource, views.at) else { continue };
             // Otherwise each regular round after frequent ones would look like a gap.
             if let Some(lag) = node.series.get_mut(&(NODE_METRICS.len(), None)) {
                 lag.interval = node.pauses.interval();
             }
-            if let Some(last) = node.gossip.as_ref().filter(|last| last.at < round.at) {
-                node.pauses.add(round.at - last.at);
+            if let Some(last) = node.gossip.as_ref().filter(|last| last.at < views.at) {
+                node.pauses.add(views.at - last.at);
             }
-            if node.gossip.as_ref().is_some_and(|last| last.at - round.at > LONGEST_DELAY) {
-                node.at = node.at.min(round.at);
+            if node.gossip.as_ref().is_some_and(|last| last.at - views.at > LONGEST_DELAY) {
+                node.at = node.at.min(views.at);
             }
-            node.gossip.get_or_insert_default().add(polled, round, &leaders);
+            node.gossip.get_or_insert_default().add(polled, round);
             if polled.view.is_ok() {
-                node.at = node.at.max(round.at);
+                node.at = node.at.max(views.at);
             }
         }
-        for lag in gossip::lags(round, &leaders) {
+        for lag in gossip::lags(round) {
             self.add(NODE_METRICS.len(), &lag);
         }
     }

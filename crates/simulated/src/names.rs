@@ -21,7 +21,12 @@ impl Names {
         };
         for signal in &mut intake.signals {
             match signal {
-                Signal::Event(Event::Metric(sample)) => sample.resource.node.iter_mut().for_each(replace),
+                Signal::Event(Event::Metric(sample)) => {
+                    sample.resource.node.iter_mut().for_each(replace);
+                    if let Some(state) = sample.cluster_state_mut() {
+                        state.rename(replace);
+                    }
+                }
                 Signal::Gap { resource, .. } => resource.node.iter_mut().for_each(replace),
                 Signal::Views(views) => {
                     for node in &mut views.nodes {

@@ -22,26 +22,36 @@ const NO_LOGS: &str = "This command reads no logs.";
 const NO_HISTORY: &str =
     "Problems that show only over minutes, such as a filling disk or a hung consumer. They need a running agent.";
 
-/// The report on a cluster that a router has polled for some seconds.
+/// The report on a cluster that a router polls.
 #[derive(Debug, Serialize)]
 #[doc(hidden)]
 pub struct HealthReport {
     #[serde(flatten)]
     details: Details,
+    /// Empty for the report of a running agent.
     not_checked: &'static str,
     #[serde(skip)]
     now: DateTime<Utc>,
 }
 
 impl HealthReport {
-    /// Reads the report, and adds the advice of an inspection.
+    /// Reads the reports of a running agent, as `page` would show them.
+    ///
+    /// # Errors
+    /// If the router has stopped.
+    pub async fn read_all(handle: Handle, clusters: &[&str], page: StatusPage) -> Result<Vec<Self>, String> {
+        let monitor = Monitor::new(handle, page, None);
+        let found = clusters::read(&monitor, clusters).await.map_err(|_| "the detectors do not respond")?;
+        Ok(found.into_iter().map(|details| Self { details, not_checked: "", now: monitor.now() }).collect())
+    }
+
+    /// Reads the report of a router that has run for some seconds, and adds the advice of an inspection.
     ///
     /// # Errors
     /// If the router has stopped.
     pub async fn read(handle: Handle, cluster: &str, further_advice: &[String]) -> Result<Self, String> {
-        let monitor = Monitor::new(handle, StatusPage::new(), None);
-        let found = clusters::read(&monitor, Some(cluster.into())).await;
-        let mut details = found.map_err(|_| "the detectors do not respond")?;
+        let report = Self::read_all(handle, &[cluster], StatusPage::new()).await?.pop();
+        let Self { mut details, now, .. } = report.ok_or("the cluster has no report")?;
         for sentence in further_advice.iter().map(|text| advice::sentence(text)) {
             if !details.advice.contains(&sentence) {
                 details.advice.push(sentence);
@@ -52,7 +62,12 @@ impl HealthReport {
             NO_LOGS.clone_into(&mut line.reason);
             line.fix.clear();
         }
-        Ok(Self { details, not_checked: NO_HISTORY, now: monitor.now() })
+        Ok(Self { details, not_checked: NO_HISTORY, now })
+    }
+
+    /// Returns whether the router has polled the cluster.
+    pub fn has_data(&self) -> bool {
+        self.details.cluster.nodes.iter().any(|node| node.has_data)
     }
 
     /// Returns whether the cluster has no problem, and no data is missing.
@@ -125,6 +140,10 @@ impl fmt::Display for HealthReport {
                 write_entries(f, &consumers.iter().filter_map(attention).collect::<Vec<_>>())?;
             }
         }
+        if !self.details.observations.is_empty() {
+            writeln!(f, "Observed, but only a problem if it lasts:")?;
+            write_entries(f, &self.details.observations.iter().map(|one| one.summary.clone()).collect::<Vec<_>>())?;
+        }
         if !advice.is_empty() {
             writeln!(f, "Advice:")?;
             write_entries(f, advice)?;
@@ -132,9 +151,12 @@ impl fmt::Display for HealthReport {
         let errors =
             cluster.nodes.iter().filter_map(|node| Some(format!("{}: {}", node.name.as_ref()?, node.error.as_ref()?)));
         let kinds = not_watched.iter().map(gap);
-        writeln!(f, "Not checked:")?;
-        write_entries(f, &errors.chain(kinds).collect::<Vec<_>>())?;
-        writeln!(f, "  {NO_HISTORY}")
+        let gaps: Vec<String> = errors.chain(kinds).collect();
+        if !gaps.is_empty() || !self.not_checked.is_empty() {
+            writeln!(f, "Not checked:")?;
+            write_entries(f, &gaps)?;
+        }
+        if self.not_checked.is_empty() { Ok(()) } else { writeln!(f, "  {}", self.not_checked) }
     }
 }
 

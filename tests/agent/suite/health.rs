@@ -9,7 +9,7 @@ use tidegate_testkit::kurrentdb::{Cluster, ClusterBuilder, Nodes};
 use tokio::time::sleep;
 
 use crate::common::site::Site;
-use crate::common::{ClosedPort, Ended, Process, assert_contains, tidegate};
+use crate::common::{ClosedPort, Ended, Process, assert_contains, tidegate, wait_until};
 
 const HEALTHY: &str = "Cluster orders is healthy.\n";
 const UNKNOWN: &str = "The health of cluster orders is unknown";
@@ -198,4 +198,59 @@ async fn a_rule_beyond_its_limit_is_pending() {
         nodes.urls()
     ));
     assert_contains(&site.run(&["health"]).stdout, &["Cluster orders has 1 problem.", "pending: full: 85"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn the_commands_use_what_the_running_agent_remembers() {
+    let cluster = running(Cluster::builder().insecure().with_nodes(5));
+    let nodes = cluster.serve().await.expect("free ports");
+    cluster.forbid("/info/options");
+    let site = Site::new(&format!(
+        "[[source]]\ntype = 'kurrentdb'\ncluster = 'orders'\nnodes = ['{}']\ndiscover = true\ngossip_interval = '1s'\n\
+         [[integration]]\nname = 'ops'\nsink = 'console'\n",
+        nodes.urls()[0]
+    ));
+    let agent = site.start();
+    agent.wait_until_started().await;
+    let has_verdict = |verdict: &str| site.run(&["health"]).stdout.starts_with(verdict);
+    wait_until("a healthy cluster", || has_verdict("Cluster orders is healthy. This assumes 5 voting nodes.")).await;
+
+    cluster.kill(4);
+    cluster.kill(5);
+    cluster.skip(Duration::from_mins(35));
+    wait_until("two problems", || has_verdict("Cluster orders has 2 problems.")).await;
+    let node = cluster.address(2);
+    let alone = start(&mut health(&nodes.urls()[0], &["--ok-to-stop", &node]));
+    let with_agent = start(&mut site.command(&["health", "--ok-to-stop", &node]));
+    assert_contains(&output(with_agent, 1, "No"), &[&cluster.address(4), "Only 2 of 5"]);
+    output(alone, 0, &format!("Yes, {node} may stop, assuming 3 voting nodes:"));
+    let probe = site.run(&["check", "--probe"]);
+    assert_eq!(probe.code, Some(1));
+    assert_contains(&probe.stdout, &[&cluster.address(5), "size 5 (assumed), 3 alive"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn an_unread_list_is_unknown_and_a_spike_is_no_problem() {
+    let spike = |cluster: &Cluster| cluster.set_queue_delay(2, Duration::from_millis(1_002));
+    let clusters = [serve(|cluster| cluster.forbid("/subscriptions")).await, serve(spike).await];
+    let [unread, spike] = clusters.each_ref().map(|(_, nodes)| start(&mut health(&nodes.urls()[0], &[])));
+    assert_contains(&output(unread, 1, UNKNOWN), &["/subscriptions: 401"]);
+    assert_contains(&output(spike, 0, HEALTHY), &["Observed", "Delay at queue"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn init_writes_the_size_if_it_is_readable_or_given() {
+    let (cluster, nodes) = serve(|_| {}).await;
+    let size_line = |flags: &[&str]| {
+        let directory = TempDir::new().expect("created");
+        let ended = start(tidegate(&["init", "--node", &nodes.urls()[0]]).args(flags).current_dir(&directory)).wait();
+        let file = std::fs::read_to_string(directory.path().join("tidegate.toml")).expect("written");
+        let line = file.lines().find(|line| line.starts_with("expected_nodes")).map(str::to_owned);
+        assert_eq!(format!("{ended:?}").contains("Set `expected_nodes`"), line.is_none(), "{ended:?}");
+        line
+    };
+    assert_eq!(size_line(&[]).as_deref(), Some("expected_nodes = 3"));
+    cluster.forbid("/info/options");
+    assert_eq!(size_line(&[]), None);
+    assert_eq!(size_line(&["--expected-nodes", "5"]).as_deref(), Some("expected_nodes = 5"));
 }

@@ -109,6 +109,8 @@ fn invalid_answers_are_asked_again_and_secrets_stay_private() {
             ("Password", "$HIDDEN_WORD\n"),
             ("authority", "missing.crt\n"),
             ("authority", "\n"),
+            ("voting nodes", "0\n"),
+            ("voting nodes", "5\n"),
             ("cores", "four\n"),
             ("cores", "0\n"),
             ("cores", "4\n"),
@@ -131,7 +133,10 @@ fn invalid_answers_are_asked_again_and_secrets_stay_private() {
     assert_eq!(ended.code, Some(0), "{ended:?}");
     assert_contains(&ended.stdout, &["save the secret in the file slack-token", "http://127.0.0.1:2115"]);
     let text = fs::read_to_string(&file).expect("written");
-    assert_contains(&text, &["\n[status]", "\ncredentials = ", "\nphysical_cores = 4\n", "\nphysical_memory = "]);
+    assert_contains(
+        &text,
+        &["\n[status]", "\nexpected_nodes = 5\n", "\ncredentials = ", "\nphysical_cores = 4\n", "\nphysical_memory = "],
+    );
     for (name, secret) in [("kurrentdb-password", "$HIDDEN_WORD"), ("pagerduty-key", KEY)] {
         assert_eq!(fs::read_to_string(site.path(name)).expect(name), secret);
         assert_eq!(fs::metadata(site.path(name)).expect(name).permissions().mode() & 0o777, 0o600);

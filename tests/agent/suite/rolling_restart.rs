@@ -43,7 +43,7 @@ fn start_script(cluster: &Cluster, site: &Site) -> Process {
     let script = blocks(TASK, "sh").next().expect("a script");
     let mut command = Command::new("sh");
     command.arg(site.write("restart.sh", format!("{COMMANDS}{script}\n")));
-    command.arg("orders").args([1, 2, 3].map(|node| cluster.address(node)));
+    command.args(["orders", "3"]).args([1, 2, 3].map(|node| cluster.address(node)));
     command.env("PROGRAM", env!("CARGO_BIN_EXE_tidegate")).current_dir(site.path("."));
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     Process::of(command.spawn().expect("started"))

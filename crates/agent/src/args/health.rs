@@ -28,7 +28,7 @@ pub(crate) struct HealthArgs {
     #[arg(long, value_name = "FILE", requires = "addresses")]
     pub(crate) ca_file: Option<String>,
     /// The number of voting nodes, if the user is not in $ops [default: estimated from the gossip]
-    #[arg(long, value_name = "NUMBER", requires = "addresses")]
+    #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) expected_nodes: Option<u32>,
     /// The physical cores of each node, to check the load
     #[arg(long, value_name = "NUMBER", requires = "addresses")]

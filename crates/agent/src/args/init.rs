@@ -24,6 +24,9 @@ pub(crate) struct InitArgs {
     /// PEM file of the authority that signed the nodes' certificates
     #[arg(long, value_name = "FILE", requires = "nodes", value_parser = path())]
     pub(crate) ca_file: Option<PathBuf>,
+    /// Number of voting nodes [default: read from the nodes, if the user is in $ops]
+    #[arg(long, value_name = "NUMBER", requires = "nodes")]
+    pub(crate) expected_nodes: Option<u32>,
     /// Physical cores of each node's machine, to detect high load
     #[arg(long, value_name = "COUNT", requires = "nodes")]
     pub(crate) cores: Option<u32>,

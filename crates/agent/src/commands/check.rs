@@ -1,5 +1,6 @@
 //! `tidegate check`.
 
+mod cluster;
 mod coverage;
 mod rules;
 
@@ -55,7 +56,7 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
             failures.push(format!("shard {}", settings.shard()));
         }
         for source in plan.sources() {
-            if !probe_source(source, screen).await {
+            if !probe_source(source, plan.storage().dir(), screen).await {
                 failures.push(format!("source {}", escape(source.source().name())));
             }
         }
@@ -90,17 +91,26 @@ async fn left_open(configuration: &Configuration) -> String {
 }
 
 /// Queries the system that a source monitors and prints the result. Returns whether it can be read.
-async fn probe_source(source: &ConfiguredSource, screen: &Screen) -> bool {
-    let Some(inspection) = source.inspect().await else { return true };
+async fn probe_source(source: &ConfiguredSource, state_dir: Option<&Path>, screen: &Screen) -> bool {
+    let cluster::Probe { inspection, summary, is_complete } = if let Some(cluster) = source.kurrentdb() {
+        cluster::probe(cluster, state_dir).await
+    } else {
+        let Some(inspection) = source.inspect().await else { return true };
+        cluster::Probe { inspection, summary: None, is_complete: true }
+    };
     screen.say(format!("{}:\n", source.source().name()));
     let is_cluster = source.kurrentdb().is_some();
     if inspection.failures.is_empty() && inspection.notes.is_empty() {
         screen.say("  ok           all requests succeed\n");
     } else if inspection.failures.is_empty() && is_cluster {
-        screen.say("  ok           all nodes respond; the coverage lists the missing data\n");
+        let nodes = if is_complete { "all nodes" } else { "the polled nodes" };
+        screen.say(format!("  ok           {nodes} respond; the coverage lists the missing data\n"));
     }
     for failure in &inspection.failures {
         screen.say(format!("  FAILED       {}\n", escape(failure)));
+    }
+    if let Some(summary) = summary {
+        screen.say(format!("  cluster      {}\n", escape(&summary)));
     }
     for note in inspection.notes.iter().filter(|_| !is_cluster) {
         screen.say(format!("  not measured {}\n", escape(note)));

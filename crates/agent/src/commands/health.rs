@@ -1,14 +1,16 @@
-//! `tidegate health`: runs the detectors for some seconds, and prints the report of each cluster.
+//! `tidegate health`: prints the running agent's report on each cluster, or else runs the detectors for some seconds.
 
 mod address;
 mod ok_to_stop;
 
+use std::path::Path;
 use std::time::Duration;
 
 use futures::future::{join, join_all};
 use tidegate::config::{Config, Plan, Registry};
 use tidegate::router::Leftover;
 use tidegate::router::{Handle, Router};
+use tidegate::sinks::console::escape;
 use tidegate::sources::kurrentdb::KurrentDb;
 use tidegate::status::HealthReport;
 use tokio::time::{sleep, timeout};
@@ -18,6 +20,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::program::PROGRAM;
 use crate::report::print;
+use crate::run::requests::clusters::{self, Report};
 
 /// Enough for two rounds of gossip, even if a node does not respond.
 const DURATION: Duration = Duration::from_secs(11);
@@ -25,19 +28,33 @@ const DURATION: Duration = Duration::from_secs(11);
 pub(crate) async fn run(args: HealthArgs, context: &Context) -> Result<String, Failure> {
     let read = if args.addresses.is_empty() { read_file } else { address::read };
     let (plan, clusters) = read(&args, &context.registry)?;
+    let state_dir = plan.storage().dir().filter(|_| args.addresses.is_empty()).map(Path::to_path_buf);
     if let Some(node) = &args.ok_to_stop {
         let [cluster] = clusters.as_slice() else {
             return Err(Failure::Usage(format!("choose one of the clusters with --cluster: {}", names(&clusters))));
         };
-        return ok_to_stop::run(cluster, node, &args, &context.screen).await;
+        return ok_to_stop::run(cluster, node, state_dir.as_deref(), &args, &context.screen).await;
     }
-    if context.screen.is_message_terminal() {
-        context.screen.print(format!("Measuring for {} s…\n", DURATION.as_secs()));
+    let requested = clusters.iter().map(|cluster| name(cluster).to_owned()).collect();
+    let of_agent = clusters::reports(state_dir.as_deref(), requested, args.json).await.unwrap_or_else(|note| {
+        context.screen.say(format!("note: {}\n", escape(&note)));
+        Vec::new()
+    });
+    let is_missing = |(index, _): &(usize, KurrentDb)| of_agent.get(*index).is_none_or(Option::is_none);
+    let others: Vec<KurrentDb> = clusters.into_iter().enumerate().filter(is_missing).map(|(_, one)| one).collect();
+    let mut reports: Vec<Report> = of_agent.into_iter().flatten().collect();
+    if !others.is_empty() {
+        if context.screen.is_message_terminal() {
+            context.screen.print(format!("Measuring for {} s…\n", DURATION.as_secs()));
+        }
+        for report in measure(plan, others).await? {
+            reports.push(Report::new(&report, args.json).map_err(Failure::Failed)?);
+        }
     }
-    let mut reports = measure(plan, &clusters).await?;
-    reports.sort_by_key(HealthReport::is_healthy);
-    print(&for_arguments(describe(&reports, args.json)?, &args))?;
-    if reports.iter().all(HealthReport::is_healthy) { Ok(String::new()) } else { Err(Failure::Reported) }
+    reports.sort_by_key(|report| report.is_healthy);
+    let texts: Vec<&str> = reports.iter().map(|report| &*report.text).collect();
+    print(&for_arguments(texts.join(if args.json { "" } else { "\n" }), &args))?;
+    if reports.iter().all(|report| report.is_healthy) { Ok(String::new()) } else { Err(Failure::Reported) }
 }
 
 /// Returns the plan of the file, and the selected clusters.
@@ -61,6 +78,14 @@ fn read_file(args: &HealthArgs, registry: &Registry) -> Result<(Plan, Vec<Kurren
             return Err(Failure::Usage(format!("unknown cluster {selected:?}; {file} has {all}")));
         }
     }
+    if let Some(voters) = args.expected_nodes {
+        if args.ok_to_stop.is_none() {
+            return Err(Failure::Usage(format!(
+                "--expected-nodes needs an address or --ok-to-stop; set `expected_nodes` in {file}"
+            )));
+        }
+        clusters = clusters.into_iter().map(|cluster| cluster.with_size(voters)).collect();
+    }
     Ok((plan, clusters))
 }
 
@@ -77,9 +102,9 @@ fn names(clusters: &[KurrentDb]) -> String {
 }
 
 /// Runs a router that has no integrations, and keeps its state in memory.
-async fn measure(mut plan: Plan, clusters: &[KurrentDb]) -> Result<Vec<HealthReport>, Failure> {
+async fn measure(mut plan: Plan, clusters: Vec<KurrentDb>) -> Result<Vec<HealthReport>, Failure> {
     let mut router = Router::builder().with_enabled_kinds(plan.enabled_kinds()).with_detectors(plan.take_detectors());
-    let clusters = join_all(clusters.iter().cloned().map(KurrentDb::for_short_run)).await;
+    let clusters: Vec<KurrentDb> = clusters.into_iter().map(KurrentDb::for_short_run).collect();
     for cluster in &clusters {
         router = router.with_polled_source(cluster.clone(), cluster.resources());
     }
@@ -99,14 +124,6 @@ async fn report(cluster: &KurrentDb, handle: &Handle) -> Result<HealthReport, Fa
     let (inspection, ()) = join(timeout(DURATION, cluster.inspect()), sleep(DURATION)).await;
     let advice = inspection.unwrap_or_default().advice;
     HealthReport::read(handle.clone(), name(cluster), &advice).await.map_err(Failure::Failed)
-}
-
-fn describe(reports: &[HealthReport], as_json: bool) -> Result<String, Failure> {
-    if as_json {
-        let lines = reports.iter().map(|report| serde_json::to_string(report).map(|line| line + "\n"));
-        return lines.collect::<Result<_, _>>().map_err(|error| Failure::failed(&error));
-    }
-    Ok(reports.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"))
 }
 
 /// Names flags instead of keys, if there is no file.

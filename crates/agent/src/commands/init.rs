@@ -15,8 +15,10 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::program::PROGRAM;
 
+const UNKNOWN_SIZE: &str = "The cluster size could not be read. Set `expected_nodes` to the number of voting nodes.\n";
+
 /// Writes the file. Asks for the settings if none are given on the command line of a terminal.
-pub(crate) fn run(args: InitArgs, context: &Context) -> Result<String, Failure> {
+pub(crate) async fn run(args: InitArgs, context: &Context) -> Result<String, Failure> {
     let path = args.file.display().to_string();
     if args.file.exists() {
         return Err(Failure::Failed(format!("{path} exists already; name another file, or edit this one")));
@@ -28,7 +30,7 @@ pub(crate) fn run(args: InitArgs, context: &Context) -> Result<String, Failure> 
     let registry = context.registry.clone();
     let mut settings = Settings::new(args, &registry).map_err(Failure::Usage)?;
     if asks {
-        questions::ask(&mut settings, &registry).map_err(|error| match error.kind() {
+        questions::ask(&mut settings, &registry).await.map_err(|error| match error.kind() {
             ErrorKind::UnexpectedEof => Failure::Failed("cancelled; no file was written".to_owned()),
             _ => Failure::Failed(format!("cannot read the answers: {error}")),
         })?;
@@ -42,6 +44,9 @@ pub(crate) fn run(args: InitArgs, context: &Context) -> Result<String, Failure> 
         }
     }
     settings.validate(&registry).map_err(Failure::Usage)?;
+    if !asks && settings.size.is_none() {
+        settings.size = settings.read_size(&registry).await;
+    }
     // The secrets come first, so that `init` can be repeated if one cannot be written.
     for (name, secret) in &settings.secrets {
         create(&settings.secret_path(name), secret, true)?;
@@ -77,5 +82,6 @@ fn next_steps(settings: &Settings, path: &str) -> String {
     steps.push(format!("{PROGRAM} test{file}             # sends a test message"));
     steps.push(format!("{PROGRAM} run{file}              # status page: http://{STATUS_ADDRESS}"));
     let numbered = (1..).zip(steps).map(|(number, step)| format!("  {number}. {step}\n"));
-    format!("Wrote {path}.\n{private}Next:\n{}", numbered.collect::<String>())
+    let size = if settings.size.is_none() && !settings.nodes.is_empty() { UNKNOWN_SIZE } else { "" };
+    format!("Wrote {path}.\n{private}{size}Next:\n{}", numbered.collect::<String>())
 }

@@ -18,9 +18,13 @@ use crate::run::shard::{self, Member};
 const MAX_BYTES: u64 = 64 * 1024 * 1024;
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-#[cfg(unix)]
 fn socket(dir: &Path) -> std::path::PathBuf {
     dir.join("control.sock")
+}
+
+/// Returns false if certainly no agent runs in `dir`. Another user may be unable to read the directory.
+pub(crate) fn may_have_socket(dir: &Path) -> bool {
+    socket(dir).try_exists().unwrap_or(true)
 }
 
 /// The text to print, or an error message.

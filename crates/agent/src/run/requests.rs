@@ -2,6 +2,7 @@
 
 pub(crate) mod ack;
 pub(crate) mod close;
+pub(crate) mod clusters;
 pub(crate) mod dead;
 pub(crate) mod explain;
 pub(crate) mod mute;
@@ -41,6 +42,7 @@ pub(crate) enum Request {
     /// The status without options.
     Status,
     StatusWith(status::Request),
+    Clusters(clusters::Request),
     Reload,
 }
 
@@ -73,6 +75,7 @@ impl Tools {
             Request::Route(request) => route::answer(self, request).await,
             Request::Status => status::answer(self, status::Request::default()).await,
             Request::StatusWith(request) => status::answer(self, request).await,
+            Request::Clusters(request) => clusters::answer(self.handle.as_ref(), request).await,
             Request::Reload => Err(format!("{PROGRAM} is not running; it reads the configuration when it starts")),
         }
     }

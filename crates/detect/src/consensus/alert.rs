@@ -1,6 +1,6 @@
 //! The alerts about a round of gossip.
 
-use tidegate_event::{Name, Resource, Severity};
+use tidegate_event::{ClusterState, Name, Resource, Severity};
 
 use super::ConsensusCheck;
 use super::commits::Commits;
@@ -11,6 +11,7 @@ use crate::figure::capitalized;
 /// Writes the alerts of one round.
 pub(super) struct Alerts<'a> {
     pub(super) check: &'a ConsensusCheck,
+    pub(super) state: &'a ClusterState,
     pub(super) cluster: &'a Resource,
     pub(super) severity: Severity,
     /// The configured remedy. Without one, it depends on the fault.
@@ -21,19 +22,19 @@ impl Alerts<'_> {
     /// Returns the alert of `cluster-unavailable`.
     pub(super) fn of_outage(&self) -> IssueDetails {
         if let Some(stop) = self.check.commits.stop() {
-            return self.details(&self.state(), stop.cause(), &stop.remedy(self.check.is_single_node()));
+            return self.details(&self.headline(), stop.cause(), &stop.remedy(self.check.is_single_node()));
         }
         let availability = &self.check.availability;
         let faults = self.check.node_faults.iter();
         let rebuilds: Vec<_> = faults.filter(|(_, fault)| matches!(fault, NodeFault::Rebuilding { .. })).collect();
         let Some((first, rebuild)) = rebuilds.first() else {
             return self.details(
-                &self.state(),
+                &self.headline(),
                 availability.cause(),
                 &availability.remedy(self.check.is_single_node()),
             );
         };
-        let summary = format!("{}; {}", self.state(), rebuild.headline(first));
+        let summary = format!("{}; {}", self.headline(), rebuild.headline(first));
         let progress = rebuilds.iter().map(|(node, rebuild)| rebuild.cause(node));
         let cause: Vec<String> = std::iter::once(availability.cause()).chain(progress).collect();
         let remedy = "Do not restart a node that rebuilds its index: it would repeat a part of the work.";
@@ -45,18 +46,23 @@ impl Alerts<'_> {
     }
 
     pub(super) fn of_node(&self, node: &Name, fault: &NodeFault) -> IssueDetails {
-        let summary = format!("{}; {}", fault.headline(node), self.state());
-        self.details(&summary, fault.cause(node), &fault.remedy(node, self.check.is_single_node()))
+        let summary = format!("{}; {}", fault.headline(node), self.headline());
+        let mut remedy = fault.remedy(node, self.check.is_single_node());
+        if self.state.node(node).is_some_and(|node| node.is_read_only && node.is_down()) {
+            remedy =
+                format!("{remedy} If you have removed this replica, add it to `removed` of the source, and reload.");
+        }
+        self.details(&summary, fault.cause(node), &remedy)
     }
 
     /// Returns the alert about a fault that belongs to no node.
     pub(super) fn of_cluster(&self) -> Option<IssueDetails> {
         let fault = self.check.cluster_fault.as_ref()?;
-        let summary = format!("{}; {}", fault.headline(), self.state());
+        let summary = format!("{}; {}", fault.headline(), self.headline());
         Some(self.details(&summary, fault.cause(), fault.remedy()))
     }
 
-    fn state(&self) -> String {
+    fn headline(&self) -> String {
         let cluster = if self.cluster.is_empty() { "the cluster".to_owned() } else { self.cluster.to_string() };
         match &self.check.commits {
             Commits::Stopped(stop) => stop.headline(&cluster),

@@ -1,12 +1,12 @@
 //! Whether a cluster has a leader.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use tidegate_event::{Name, ViewError, ViewErrorKind};
+use tidegate_event::{ClusterState, Name, ViewError, ViewErrorKind};
 
 use super::fault::{failure, failure_remedy, is_silent};
-use super::responses::{Response, Responses};
 use super::words::{list, with_verb};
+use crate::cluster::responses::{Response, Responses};
 use crate::figure::capitalized;
 
 /// The most different errors in a cause.
@@ -36,29 +36,15 @@ pub(super) struct NoLeader {
 }
 
 impl Availability {
-    /// Evaluates a round. `expected`: the number of voting members, if known.
-    ///
-    /// A leader counts if a view with a majority of live voters lists it, and its own view does too: a leader that is cut
-    /// off still considers itself the leader for some seconds.
-    pub(super) fn of(responses: &Responses<'_>, expected: Option<usize>) -> Self {
+    pub(super) fn of(responses: &Responses<'_>, state: &ClusterState) -> Self {
         let failed = || responses.failed.iter().map(|(node, error)| ((*node).clone(), (*error).clone())).collect();
         if responses.all.is_empty() {
             return Self::Unknown(failed());
         }
-        let voters = expected.or(responses.all.iter().map(Response::voters).max()).unwrap_or_default();
+        let voters = state.size.voters;
         let needed = voters / 2 + 1;
-        let has_majority = |response: &&Response<'_>| response.live_voters() >= needed;
-        let is_confirmed = |leader: &&Name| {
-            let own = responses.all.iter().find(|response| response.own == *leader);
-            own.is_none_or(|own| has_majority(&own) && own.leaders().any(|name| name == *leader))
-        };
-        let leaders: BTreeSet<&Name> = responses.all.iter().filter(has_majority).flat_map(Response::leaders).collect();
-        let mut leaders: Vec<Name> = leaders.into_iter().filter(is_confirmed).cloned().collect();
-        if leaders.is_empty() {
-            leaders.extend(followed_leader(responses));
-        }
         let silent = responses.failed.iter().filter(|(_, error)| is_silent(error.kind)).count();
-        match leaders.as_slice() {
+        match state.leaders.as_slice() {
             [] => Self::NoLeader(NoLeader {
                 alive: responses.all.iter().map(Response::live_voters).max().unwrap_or_default(),
                 needed,
@@ -67,7 +53,7 @@ impl Availability {
                 is_certain: voters.saturating_sub(responses.all.len() + silent) < needed,
             }),
             [leader] => Self::Leader(leader.clone()),
-            _ => Self::Leaders(leaders),
+            leaders => Self::Leaders(leaders.to_vec()),
         }
     }
 
@@ -143,14 +129,6 @@ impl Availability {
             None => "Check that more than half of the voting members run, and the network between them.".to_owned(),
         }
     }
-}
-
-/// Returns the node that reports itself as the leader, has followers, and is the leader in all views.
-///
-/// Without a majority, it would step down within seconds. So if it stays, the expected size of the cluster is too large.
-fn followed_leader(responses: &Responses<'_>) -> Option<Name> {
-    let is_leading = |leader: &&Response<'_>| responses.all.iter().all(|view| view.leaders().eq([leader.own]));
-    responses.all.iter().filter(|response| response.live_voters() > 1).find(is_leading).map(|leader| leader.own.clone())
 }
 
 fn common_kind(failed: &[(Name, ViewError)]) -> Option<ViewErrorKind> {

@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use tidegate_event::{Name, Severity};
 
-use super::ClusterConsensus;
+use super::{ClusterConsensus, Focus};
 use crate::common::{Common, common_settings};
 use crate::{DetectError, DetectErrorKind};
 
@@ -13,7 +13,7 @@ const STALE_AFTER: Duration = Duration::from_secs(100);
 #[derive(Debug, Clone)]
 #[must_use]
 pub struct ClusterConsensusBuilder {
-    pub(super) kind: &'static str,
+    pub(super) focus: Focus,
     pub(super) open_rounds: u32,
     pub(super) close_rounds: u32,
     pub(super) common: Common<Severity, Option<Name>>,
@@ -22,8 +22,8 @@ pub struct ClusterConsensusBuilder {
 impl ClusterConsensusBuilder {
     common_settings!(common, severity = "error, and critical for `cluster-unavailable`", stale_after = "100 s");
 
-    pub(super) fn new(kind: &'static str, severity: Severity) -> Self {
-        Self { kind, open_rounds: 2, close_rounds: 1, common: Common::new(severity, None, STALE_AFTER) }
+    pub(super) fn new(focus: Focus, severity: Severity) -> Self {
+        Self { focus, open_rounds: 2, close_rounds: 1, common: Common::new(severity, None, STALE_AFTER) }
     }
 
     /// Sets how many consecutive bad rounds open the issue. Default: 2, to ignore changes that take a few seconds.

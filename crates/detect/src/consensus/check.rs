@@ -1,6 +1,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
-use tidegate_event::{ClusterViews, Member, MemberRole, Name, Reading};
+use tidegate_event::{ClusterState, ClusterViews, Member, MemberRole, Name, NodeState, Reading};
 
 use super::availability::Availability;
 use super::commits::Commits;
@@ -8,7 +8,8 @@ use super::difference::first_difference;
 use super::fault::ClusterFault;
 use super::links::Links;
 use super::node_faults::{NodeFaults, node_faults};
-use super::responses::{Response, Responses, is_live_leader, reported};
+use crate::cluster::derive_state;
+use crate::cluster::responses::{Response, Responses, is_live_leader, reported};
 
 /// The result of checking one round of gossip by the rules of [`ClusterConsensus`](crate::ClusterConsensus).
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -18,9 +19,7 @@ pub struct ConsensusCheck {
     pub(super) node_faults: NodeFaults,
     /// The nodes that may have a fault, although this round does not prove one.
     pub(super) undecided: BTreeSet<Name>,
-    /// Whether a node lists another one as dead, although both respond.
-    pub(crate) has_link_report: bool,
-    /// `None` while a node has a fault, which makes the views differ too.
+    /// `None` while a node has a fault, which makes the views differ too. Only missing voters show despite a replica's fault.
     pub(super) cluster_fault: Option<ClusterFault>,
     /// The state of each member: from its own view if it has responded.
     states: BTreeMap<Name, Name>,
@@ -36,28 +35,34 @@ pub struct ConsensusCheck {
 impl ConsensusCheck {
     /// Checks one round of gossip.
     pub fn of(views: &ClusterViews) -> Self {
-        Self::after(views, &mut Links::default())
+        Self::with_state(views, &derive_state(views))
+    }
+
+    pub(crate) fn with_state(views: &ClusterViews, state: &ClusterState) -> Self {
+        Self::after(views, state, &mut Links::default())
     }
 
     /// Checks a round together with the reports of earlier rounds, and adds its own to them.
-    pub(super) fn after(views: &ClusterViews, links: &mut Links) -> Self {
-        links.add(views);
+    pub(super) fn after(views: &ClusterViews, state: &ClusterState, links: &mut Links) -> Self {
+        links.add(state, views.at.timestamp_millis());
         let responses = Responses::of(views);
-        let expected = views.expected.and_then(|expected| usize::try_from(expected).ok());
-        let availability = Availability::of(&responses, expected);
-        let (node_faults, undecided) = node_faults(&responses, availability.leader(), links);
+        let availability = Availability::of(&responses, state);
+        let (node_faults, undecided) = node_faults(&responses, state, links);
         links.add_faults(node_faults.keys());
-        let cluster_fault = if node_faults.is_empty() { cluster_fault(&responses, expected) } else { None };
+        let lacks_members = responses.all.iter().all(|response| response.voters() < state.size.voters.max(1));
+        let expected = views.expected.map(|voters| voters as usize).or(lacks_members.then_some(state.size.voters));
+        let is_replica = |name: &Name| state.node(name).is_some_and(|node| node.is_read_only);
+        let shows_cluster = node_faults.is_empty() || (lacks_members && node_faults.keys().all(is_replica));
+        let cluster_fault = if shows_cluster { cluster_fault(&responses, expected, state) } else { None };
         let is_catching_up = |member: &Member| member.alive && member.role == MemberRole::CatchingUp;
         Self {
             availability,
             commits: Commits::None,
             node_faults,
             undecided,
-            has_link_report: links.has_new_report(),
             cluster_fault,
-            states: states(&responses),
-            lacks_members: responses.all.iter().all(|response| response.voters() < expected.unwrap_or(1)),
+            states: state.nodes.iter().flat_map(states).collect(),
+            lacks_members,
             queried: views.nodes.len(),
             responded: responses.all.len(),
             distinct_views: responses.groups().len(),
@@ -156,7 +161,7 @@ impl ConsensusCheck {
     }
 }
 
-fn cluster_fault(responses: &Responses<'_>, expected: Option<usize>) -> Option<ClusterFault> {
+fn cluster_fault(responses: &Responses<'_>, expected: Option<usize>, state: &ClusterState) -> Option<ClusterFault> {
     let leaders: Vec<Name> = reported(&responses.all, is_live_leader).into_keys().cloned().collect();
     if leaders.len() > 1 {
         return Some(ClusterFault::Leaders(leaders));
@@ -166,18 +171,13 @@ fn cluster_fault(responses: &Responses<'_>, expected: Option<usize>) -> Option<C
     {
         let reporters = responses.all.iter().filter(|response| response.voters() == found);
         let reporters = reporters.map(|response| response.node.clone()).collect();
-        return Some(ClusterFault::Voters { found, expected, reporters });
+        return Some(ClusterFault::Voters { found, expected, reporters, suspects: state.size.suspects.clone() });
     }
     let groups = responses.groups();
     (groups.len() > 1).then(|| ClusterFault::Differ { groups, difference: first_difference(&responses.all) })
 }
 
-fn states(responses: &Responses<'_>) -> BTreeMap<Name, Name> {
-    let members = responses.all.iter().flat_map(|response| &response.view.members).filter(|member| member.alive);
-    let mut states: BTreeMap<Name, Name> = members.map(|member| (member.node.clone(), member.state.clone())).collect();
-    for response in &responses.all {
-        let own = response.view.own_member().or(response.view.members.first());
-        states.extend(own.map(|own| (response.node.clone(), own.state.clone())));
-    }
-    states
+/// Returns the state of a live node under both its names.
+fn states(node: &NodeState) -> impl Iterator<Item = (Name, Name)> {
+    [&node.name, &node.member].into_iter().filter_map(|name| Some((name.clone(), node.state.clone()?)))
 }

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tidegate_event::Name;
 
-use super::responses::Response;
 use super::words::list;
+use crate::cluster::responses::Response;
 
 /// Describes the first difference between the views. The status page shows them all.
 pub(super) fn first_difference(responses: &[Response<'_>]) -> Option<String> {

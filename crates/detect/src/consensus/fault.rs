@@ -71,6 +71,8 @@ pub(super) enum ClusterFault {
         found: usize,
         expected: usize,
         reporters: Vec<Name>,
+        /// The dead addresses that may be the missing members.
+        suspects: Vec<Name>,
     },
     /// The nodes that report the same view, for each view, and the first difference.
     Differ {
@@ -185,6 +187,9 @@ impl ClusterFault {
     /// Describes the fault in a few words.
     pub(super) fn headline(&self) -> String {
         match self {
+            Self::Voters { found, expected, .. } if found + 1 < *expected => {
+                format!("{} of {expected} voting members are missing", expected - found)
+            }
             Self::Voters { found, expected, .. } if found < expected => "a member is missing".to_owned(),
             Self::Voters { .. } => "there are more members than expected".to_owned(),
             Self::Leaders(_) | Self::Differ { .. } => "the nodes disagree".to_owned(),
@@ -195,9 +200,11 @@ impl ClusterFault {
     pub(super) fn cause(&self) -> String {
         match self {
             Self::Leaders(leaders) => format!("{} are each listed as leader.", list(leaders)),
-            Self::Voters { found, expected, reporters } => {
+            Self::Voters { found, expected, reporters, suspects } => {
+                let seeds =
+                    if suspects.is_empty() { String::new() } else { format!("; dead seeds: {}", list(suspects)) };
                 let members = if *found == 1 { "member" } else { "members" };
-                format!("{} {found} voting {members} instead of {expected}.", with_verb(reporters, "list"))
+                format!("{} {found} voting {members} instead of {expected}{seeds}.", with_verb(reporters, "list"))
             }
             Self::Differ { difference: Some(difference), .. } => format!("The views differ: {difference}."),
             Self::Differ { groups, difference: None } => {

@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use tidegate_event::{ClusterViews, Name};
+use tidegate_event::{ClusterState, Name};
 
-use super::responses::Responses;
 use crate::clock::to_ms;
 
 /// How long a report counts, in milliseconds. Behind a broken link, a node lists the other one as alive for up to 7 s
@@ -30,17 +29,11 @@ pub(super) struct Links {
 
 impl Links {
     /// Adds the reports of a round, and forgets old ones.
-    pub(super) fn add(&mut self, views: &ClusterViews) {
-        let at = views.at.timestamp_millis();
+    pub(super) fn add(&mut self, state: &ClusterState, at: i64) {
         self.at = at;
         self.reports.retain(|_, reported_at| (at - *reported_at).abs() <= WINDOW);
         self.faults.retain(|_, fault_at| (at - *fault_at).abs() <= BLAME);
-        let responses = Responses::of(views);
-        for reporter in &responses.all {
-            for other in responses.all.iter().filter(|other| reporter.lists_as_dead(other.own)) {
-                self.reports.insert((reporter.node.clone(), other.node.clone()), at);
-            }
-        }
+        self.reports.extend(state.broken_links.iter().map(|link| (link.clone(), at)));
     }
 
     /// Records the nodes that have a fault in the last round.
@@ -51,11 +44,6 @@ impl Links {
     /// Returns the time of the last fault of a node, if it is recent.
     pub(super) fn last_fault(&self, node: &Name) -> Option<i64> {
         self.faults.get(node).copied()
-    }
-
-    /// Returns whether the last round has a report.
-    pub(super) fn has_new_report(&self) -> bool {
-        self.reports.values().any(|at| *at == self.at)
     }
 
     /// Returns whether a link is broken, and one of its ends has reported that in the last seconds.

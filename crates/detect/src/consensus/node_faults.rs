@@ -2,25 +2,25 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tidegate_event::{Member, MemberRole, Name, View, ViewErrorKind};
+use tidegate_event::{ClusterState, Member, MemberRole, Name, NodeState, Presence, View, ViewErrorKind};
 
 use super::fault::NodeFault;
 use super::links::Links;
-use super::responses::{Response, Responses, reported};
+use crate::cluster::responses::{Response, Responses, reported};
 
 /// The faults of a round, by node.
 pub(super) type NodeFaults = BTreeMap<Name, NodeFault>;
 
-/// Returns the faults of the nodes, and the nodes whose link may still be broken. `leader`: the leader of the cluster, if it
-/// has exactly one.
+/// Returns the faults of the nodes, and the nodes whose link may still be broken.
 ///
 /// The reports of a node with a fault of its own count against no other node: a node that is cut off lists all others
 /// as dead.
 pub(super) fn node_faults(
     responses: &Responses<'_>,
-    leader: Option<&Name>,
+    state: &ClusterState,
     links: &Links,
 ) -> (NodeFaults, BTreeSet<Name>) {
+    let leader = state.leader().map(|leader| &leader.member);
     let mut faults = NodeFaults::new();
     let mut witnesses = Vec::new();
     for response in &responses.all {
@@ -36,8 +36,8 @@ pub(super) fn node_faults(
     if witnesses.is_empty() {
         witnesses.clone_from(&responses.all);
     }
-    add_unreadable(&mut faults, &witnesses, responses);
-    add_unpolled(&mut faults, &witnesses, responses);
+    add_unreadable(&mut faults, &witnesses, responses, state);
+    add_unpolled(&mut faults, &witnesses, responses, state);
     (faults, remembered)
 }
 
@@ -46,9 +46,7 @@ fn own_fault(response: &Response<'_>, leader: Option<&Name>) -> Option<NodeFault
     if has_only_seeds(response.view) {
         return Some(NodeFault::SeedsOnly);
     }
-    // A single node often lists itself under another name.
-    let only = response.view.members.first().filter(|_| response.view.members.len() == 1);
-    let Some(own) = response.view.own_member().or(only) else { return Some(NodeFault::NotInOwnView) };
+    let Some(own) = response.own_member() else { return Some(NodeFault::NotInOwnView) };
     let state = own.state.clone();
     if !is_settled(own) {
         return Some(NodeFault::Unsettled { state });
@@ -101,21 +99,28 @@ fn add_reported(
     remembered
 }
 
-fn add_unreadable(faults: &mut NodeFaults, witnesses: &[Response<'_>], responses: &Responses<'_>) {
+fn add_unreadable(
+    faults: &mut NodeFaults,
+    witnesses: &[Response<'_>],
+    responses: &Responses<'_>,
+    state: &ClusterState,
+) {
     let alive = reported(witnesses, |member| member.alive);
     let has_unpolled = alive.keys().any(|member| !responses.is_polled(member));
     for (node, error) in &responses.failed {
         let dead_for = listing_as_dead(witnesses, node);
         let alive_for = alive.get(*node).cloned().unwrap_or_default();
         // A node that no view lists may be a member under another name.
-        let is_confirmed = !dead_for.is_empty() || (!witnesses.is_empty() && !has_unpolled);
+        let is_confirmed = state.node(node).is_some_and(NodeState::is_down)
+            || !dead_for.is_empty()
+            || (!witnesses.is_empty() && !has_unpolled);
         let is_down = error.kind == ViewErrorKind::Refused && alive_for.is_empty() && is_confirmed;
         faults.insert((*node).clone(), NodeFault::Unreadable { error: (*error).clone(), dead_for, alive_for, is_down });
     }
 }
 
 /// Adds the members that only the views of other nodes describe.
-fn add_unpolled(faults: &mut NodeFaults, witnesses: &[Response<'_>], responses: &Responses<'_>) {
+fn add_unpolled(faults: &mut NodeFaults, witnesses: &[Response<'_>], responses: &Responses<'_>, state: &ClusterState) {
     let members = witnesses.iter().flat_map(|witness| &witness.view.members);
     for member in members.filter(|member| member.alive && !is_settled(member)) {
         let is_alone = witnesses.iter().all(|witness| witness.view.members.len() == 1);
@@ -123,11 +128,13 @@ fn add_unpolled(faults: &mut NodeFaults, witnesses: &[Response<'_>], responses: 
             faults.insert(member.node.clone(), NodeFault::Unsettled { state: member.state.clone() });
         }
     }
-    let dead = reported(witnesses, |member| !member.alive && !responses.is_polled(&member.node));
-    // Until a polled node has responded once, the views list it under the address that it advertises.
-    let unmatched = responses.failed.iter().filter(|(node, _)| !responses.is_listed(node)).count();
-    if dead.len() > unmatched {
-        faults.extend(dead.into_iter().map(|(member, reporters)| (member.clone(), NodeFault::Dead { reporters })));
+    for node in state.nodes.iter().filter(|node| !node.is_polled()) {
+        let reporters = listing_as_dead(witnesses, &node.member);
+        if !reporters.is_empty() {
+            faults.insert(node.name.clone(), NodeFault::Dead { reporters });
+        } else if node.is_down() && (node.presence == Presence::Missing || state.leader().is_some()) {
+            faults.insert(node.name.clone(), NodeFault::Missing);
+        }
     }
 }
 

@@ -13,6 +13,9 @@ pub(super) struct Streak {
     /// The fault in the last round.
     #[serde(skip)]
     pub(super) summary: Option<String>,
+    /// Whether that fault is too new to be more than an observation.
+    #[serde(skip)]
+    pub(super) is_brief: bool,
 }
 
 impl State for Streak {
@@ -37,6 +40,11 @@ impl Streak {
     pub(super) fn add_good(&mut self, at: i64, span: Span) -> bool {
         self.summary = None;
         self.good.extend(at, span)
+    }
+
+    /// Returns the milliseconds since the first round with the fault.
+    pub(super) fn lasted(&self, at: i64) -> i64 {
+        at - self.bad.since().unwrap_or(at)
     }
 
     /// Returns the number of rounds since the last fault.

@@ -2,16 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use tidegate_event::internal::{Kind, Need, Shortage, Supply};
+use tidegate_event::internal::{Kind, Need, Request, Shortage, Supply};
 use tidegate_event::{Name, Resource};
 
 use super::part::{Entry, Part, Role};
 use super::result::NO_DATA_YET;
 use super::result::{CoverageLine, CoverageState};
-use super::scope::Scope;
+use super::scope::{Outage, Scope};
 use crate::consensus::host;
 
 pub(super) const POLL_ALL: &str = "list all nodes in `nodes`, or set `discover = true`";
+pub(super) const UNREACHABLE: &str = "the advertised addresses cannot be reached from here";
 
 /// The supply of a kind on each resource where it can open.
 type Supplies = BTreeMap<Resource, Supply>;
@@ -28,12 +29,18 @@ pub(super) fn assess(name: &Resource, scope: &mut Scope, detector: impl Fn(&Kind
             *supply = detector.clone();
         }
         record(scope, kind, &supplies, uses_fallback);
+        let lacks_list = kind.needs.iter().any(|need| is_unread_list(name, scope, *need));
         for line in describe(scope, kind, &supplies) {
-            line.merge_into(&mut lines);
+            CoverageLine { lacks_list, ..line }.merge_into(&mut lines);
         }
     }
     lines.sort_by_key(|line| (line.state, !line.is_lost));
     lines
+}
+
+fn is_unread_list(name: &Resource, scope: &Scope, need: Need) -> bool {
+    matches!(need, Need::Request(Request::Projections | Request::Subscriptions))
+        && matches!(supply(name, scope, name, need).shortage(), Some(Shortage::Missing | Shortage::Interrupted))
 }
 
 fn is_available(name: &Resource, scope: &Scope, need: Need) -> bool {
@@ -65,8 +72,7 @@ fn supplies(name: &Resource, scope: &Scope, needs: &[Need]) -> Supplies {
 fn resources<'a>(name: &'a Resource, scope: &'a Scope, needs: &[Need]) -> Vec<&'a Resource> {
     let is_of_database = !needs.iter().any(|need| matches!(need, Need::NamedVolumes | Need::Target));
     let is_of_nodes = !needs.iter().all(|need| need.is_of_cluster());
-    let is_expected =
-        |part: &Part| is_of_database && is_of_nodes && matches!(part.role, Role::Scraped | Role::Up | Role::Unpolled);
+    let is_expected = |part: &Part| is_of_database && is_of_nodes && part.role != Role::Other;
     let has_data = |part: &Part| needs.iter().any(|need| part.supply(*need).is_some());
     let parts =
         scope.parts.iter().filter(|(resource, part)| *resource != name && (is_expected(part) || has_data(part)));
@@ -83,8 +89,10 @@ fn resources<'a>(name: &'a Resource, scope: &'a Scope, needs: &[Need]) -> Vec<&'
 /// Returns the supply of a resource, or else that of its whole cluster.
 fn supply(name: &Resource, scope: &Scope, resource: &Resource, need: Need) -> Supply {
     if let Some(supply) = scope.supply(resource, need).or_else(|| scope.supply(name, need)) {
-        return supply.clone();
+        let outage = scope.outage.filter(|outage| *supply == Supply::Available && outage.interrupts(need));
+        return outage.map_or_else(|| supply.clone(), Outage::supply);
     }
+    let role = scope.parts.get(resource).map(|part| part.role).unwrap_or_default();
     let had_log = || scope.parts.get(resource).is_some_and(|part| part.watched.iter().any(Kind::needs_log));
     match need {
         Need::Log(_) if has_log_with_other_name(scope, resource, need) => Supply::Available,
@@ -92,9 +100,9 @@ fn supply(name: &Resource, scope: &Scope, resource: &Resource, need: Need) -> Su
             "the sources of this cluster do not read the log",
             "add a source `tail` with `cluster` and `node`, or run a node agent on each node",
         ),
-        _ if scope.parts.get(resource).is_some_and(|part| part.role == Role::Unpolled) => {
-            Shortage::Off.because("the source does not poll all nodes", POLL_ALL)
-        }
+        _ if role == Role::Unpolled => Shortage::Off.because("the source does not poll all nodes", POLL_ALL),
+        _ if role == Role::Unreachable => Shortage::Interrupted.because(UNREACHABLE, ""),
+        _ if role == Role::Down => Shortage::Interrupted.because("the node does not respond", ""),
         _ if scope.has_nodes() || name.cluster.is_none() => Shortage::Interrupted.because(NO_DATA_YET, ""),
         _ => Shortage::Interrupted.because("no source `kurrentdb` has sent data for this cluster", ""),
     }

@@ -48,6 +48,8 @@ pub(super) enum Role {
     Down,
     /// A live member that the source does not poll.
     Unpolled,
+    /// A live member that the source has never reached.
+    Unreachable,
 }
 
 impl Part {

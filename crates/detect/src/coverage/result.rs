@@ -38,6 +38,10 @@ pub struct CoverageLine {
     /// Whether they were watched before. That opens the issue `not-measured`.
     #[serde(rename = "lost")]
     pub is_lost: bool,
+    /// Whether one of the kinds needs the leader's list of projections or subscriptions, which was not read.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub lacks_list: bool,
 }
 
 /// Whether an issue of some kind can open.
@@ -83,7 +87,15 @@ impl Coverage {
 impl CoverageLine {
     pub(super) fn new(state: CoverageState, kind: &str, reason: &str, fix: &str) -> Self {
         let kinds = vec![kind.into()];
-        Self { state, kinds, nodes: Vec::new(), reason: sentence(reason), fix: sentence(fix), is_lost: false }
+        Self {
+            state,
+            kinds,
+            nodes: Vec::new(),
+            reason: sentence(reason),
+            fix: sentence(fix),
+            is_lost: false,
+            lacks_list: false,
+        }
     }
 
     /// Returns whether the first measurement of a node is still missing.
@@ -110,7 +122,10 @@ impl CoverageLine {
     /// Adds the line to `lines`, or its kinds to the line with the same result.
     pub(super) fn merge_into(self, lines: &mut Vec<Self>) {
         match lines.iter_mut().find(|line| line.result() == self.result()) {
-            Some(line) => line.kinds.extend(self.kinds),
+            Some(line) => {
+                line.kinds.extend(self.kinds);
+                line.lacks_list |= self.lacks_list;
+            }
             None => lines.push(self),
         }
     }

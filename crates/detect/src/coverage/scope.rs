@@ -23,6 +23,28 @@ pub(super) struct Scope {
     pub(super) has_changed: bool,
     /// Whether a source has reported a loss again since the last tick.
     pub(super) is_loss_confirmed: bool,
+    pub(super) outage: Option<Outage>,
+}
+
+/// The states of a cluster in which the last reports of its source are out of date.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Outage {
+    NoLeader,
+    NoResponse,
+}
+
+impl Outage {
+    /// Returns whether the database cannot meet a need. Another source may still measure the machine.
+    pub(super) fn interrupts(self, need: Need) -> bool {
+        need.is_scraped() && !matches!(need, Need::Machine(_)) && (self == Self::NoResponse || need.is_of_cluster())
+    }
+
+    pub(super) fn supply(self) -> Supply {
+        match self {
+            Self::NoLeader => Shortage::Interrupted.because("the cluster has no leader", ""),
+            Self::NoResponse => Shortage::Interrupted.because("no node responds", ""),
+        }
+    }
 }
 
 impl Scope {
@@ -47,10 +69,10 @@ impl Scope {
             self.has_changed |= std::mem::replace(&mut part.role, *role) != *role;
         }
         let is_in_round = |resource: &Resource| nodes.iter().any(|(name, _)| resource.node.as_ref() == Some(name));
-        // A round only lists the unpolled members if all polled nodes respond.
+        // A derived state lists the unpolled members only while a node responds.
         let is_complete = nodes.iter().all(|(_, role)| *role != Role::Down);
         for (node, part) in &mut self.parts {
-            if is_complete && part.role == Role::Unpolled && !is_in_round(node) {
+            if is_complete && matches!(part.role, Role::Unpolled | Role::Unreachable) && !is_in_round(node) {
                 part.role = Role::Other;
                 self.has_changed = true;
             }
@@ -58,6 +80,16 @@ impl Scope {
         let known = self.parts.iter().filter(|(_, part)| matches!(part.role, Role::Up | Role::Down));
         let former: Vec<Resource> = known.map(|(node, _)| node).filter(|node| !is_in_round(node)).cloned().collect();
         self.remove(|resource| former.iter().any(|node| node.covers(resource)));
+    }
+
+    pub(super) fn set_outage(&mut self, source: &Name, outage: Option<Outage>) {
+        self.has_changed |= std::mem::replace(&mut self.outage, outage) != outage;
+        if outage == Some(Outage::NoResponse) {
+            let supply = Outage::NoResponse.supply();
+            for part in self.parts.values_mut() {
+                self.has_changed |= part.interrupt(source, &supply, |entry| matches!(entry.need, Need::Machine(_)));
+            }
+        }
     }
 
     pub(super) fn remove(&mut self, is_removed: impl Fn(&Resource) -> bool) {

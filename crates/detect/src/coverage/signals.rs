@@ -3,15 +3,14 @@
 //! Ordinary samples, gaps and gossip show most of it, also for custom sources. For the rest, sources send a [`Supply`].
 
 use tidegate_event::internal::{Kind, Machine, Need, SUPPLY, Shortage, Supply};
-use tidegate_event::{
-    ClusterViews, Event, LogRecord, Member, MemberRole, Name, NodeView, Resource, Sample, Signal, ViewErrorKind,
-};
+use tidegate_event::{Event, LogRecord, Name, NodeState, Presence, Resource, Sample, Signal, ViewErrorKind};
 
-use super::assessment::POLL_ALL;
+use super::assessment::{POLL_ALL, UNREACHABLE};
 use super::part::{Entry, LASTING, Role};
 use super::result::scope_of;
-use super::scope::SILENCE;
+use super::scope::{Outage, SILENCE};
 use super::tracker::CoverageTracker;
+use crate::ClusterRound;
 use crate::kinds::metrics::{METRICS_MISSING_REASON, TARGET_FAILING, VOLUME_NOT_RESPONDING, VOLUME_READ_ONLY};
 use crate::log::is_from_database;
 
@@ -27,13 +26,15 @@ impl CoverageTracker {
     }
 
     fn signal(&mut self, signal: &Signal) {
+        if let Some(round) = self.rounds.observe(signal) {
+            return self.gossip(&round);
+        }
         match signal {
             Signal::Event(Event::Metric(sample)) => self.sample(sample),
             Signal::Event(Event::Log(record)) if record.resource != self.last_log => self.line(record),
-            Signal::Views(views) => self.gossip(views),
             Signal::Gap { resource, why } => self.gap(resource, why),
             Signal::Retired { resource, .. } => self.remove(resource),
-            Signal::Event(_) | Signal::Restored { .. } => {}
+            Signal::Event(_) | Signal::Views(_) | Signal::Restored { .. } => {}
         }
     }
 
@@ -112,30 +113,39 @@ impl CoverageTracker {
         }
     }
 
-    fn gossip(&mut self, views: &ClusterViews) {
-        let role = |node: &NodeView| if node.view.is_ok() { Role::Up } else { Role::Down };
-        let mut nodes: Vec<_> = views.nodes.iter().map(|node| (&node.node, role(node))).collect();
-        let unpolled: Vec<&Member> = unpolled(views).collect();
-        nodes.extend(unpolled.iter().map(|member| (&member.node, Role::Unpolled)));
-        if let Some(scope) = self.scope(&views.resource) {
-            scope.set_nodes(&views.resource, &nodes);
-        }
+    fn gossip(&mut self, round: &ClusterRound<'_>) {
+        let ClusterRound { views, state, .. } = round;
+        let has_response = state.nodes.iter().any(|node| node.presence == Presence::Up);
         // The detectors report nodes that are down.
-        let mut errors = views.nodes.iter().filter_map(|node| node.view.as_ref().err());
+        let mut errors = state.nodes.iter().filter(|_| !has_response).filter_map(|node| node.error.as_ref());
         let refusal = errors.find(|error| !matches!(error.kind, ViewErrorKind::Refused | ViewErrorKind::TimedOut));
-        let supply = match refusal.filter(|_| views.nodes.iter().all(|node| node.view.is_err())) {
+        let outage = match () {
+            () if refusal.is_some() || !state.leaders.is_empty() => None,
+            () if has_response => Some(Outage::NoLeader),
+            () => Some(Outage::NoResponse),
+        };
+        let source = self.source.clone();
+        if let Some(scope) = self.scope(&views.resource) {
+            let nodes: Vec<_> = state.nodes.iter().map(|node| (&node.name, role(node))).collect();
+            scope.set_nodes(&views.resource, &nodes);
+            scope.set_outage(&source, outage);
+        }
+        let supply = match refusal {
             Some(error) => Shortage::Interrupted.because(&format!("cannot read /gossip: {error}"), ""),
             None => Supply::Available,
         };
         self.set(&views.resource, Need::Gossip, supply);
-        if let Some(leader) = unpolled.iter().find(|member| member.role == MemberRole::Leader) {
-            self.lose_leader(&views.resource, &leader.node);
+        if let Some(leader) = state.leader().filter(|leader| !leader.is_polled()) {
+            self.lose_leader(&views.resource, leader);
         }
     }
 
-    fn lose_leader(&mut self, cluster: &Resource, leader: &str) {
-        let reason = format!("the source does not poll the leader, {leader}");
-        let supply = Shortage::Missing.because(&reason, POLL_ALL);
+    fn lose_leader(&mut self, cluster: &Resource, leader: &NodeState) {
+        let supply = if leader.presence == Presence::NotReachableFromHere {
+            Shortage::Interrupted.because(UNREACHABLE, "")
+        } else {
+            Shortage::Missing.because(&format!("the source does not poll the leader, {}", leader.name), POLL_ALL)
+        };
         for &need in Kind::all_needs().iter().filter(|need| need.is_of_cluster() && need.is_scraped()) {
             if self.supply(cluster, need).and_then(Supply::shortage) < Some(Shortage::Off) {
                 self.set(cluster, need, supply.clone());
@@ -160,12 +170,13 @@ impl CoverageTracker {
     }
 }
 
-/// Returns the live members that are none of the polled nodes. That is only certain if all of those respond.
-fn unpolled(views: &ClusterViews) -> impl Iterator<Item = &Member> {
-    let is_other =
-        |node: &NodeView, member: &Member| node.view.iter().flat_map(|view| &view.own).any(|own| *own != member.node);
-    let members = views.nodes.iter().take(1).flat_map(|node| &node.view).flat_map(|view| &view.members);
-    members.filter(move |member| member.alive && views.nodes.iter().all(|node| is_other(node, member)))
+fn role(node: &NodeState) -> Role {
+    match node.presence {
+        Presence::Up => Role::Up,
+        Presence::NotPolled => Role::Unpolled,
+        Presence::NotReachableFromHere => Role::Unreachable,
+        _ => Role::Down,
+    }
 }
 
 fn reason(sample: &Sample) -> &str {

@@ -183,7 +183,7 @@ fn time_in_which_a_node_is_down_does_not_count() {
     let down = [gossip(&[("a", false)])];
     run.play(10, &[has("a", MEMORY)]);
     run.play(7_200, &down);
-    assert_eq!(run.result("memory-usage"), "watched");
+    assert_eq!(run.result("memory-usage"), "not watched");
     run.play(10, &[lacks("a", MEMORY, Shortage::Missing)]);
     run.play(600, &down);
     assert_eq!(run.play(30, &[lacks("a", MEMORY, Shortage::Missing)]), None);
@@ -292,7 +292,7 @@ fn consumers_are_lost_when_the_leader_is_not_polled() {
 
     run.play(60, &[gossip(&[("a", false)])]);
     assert_eq!(run.result("memory-usage"), "not watched b", "an outage does not improve the coverage");
-    run.play(60, &[gossip(&[("a", true)])]);
+    run.play(60, &[gossip(&[("a", true)]), has("a", MEMORY)]);
     assert_eq!(run.result("memory-usage"), "watched", "the member has left");
 }
 
@@ -301,4 +301,20 @@ fn cluster_with_only_a_log_is_not_watched_for_outages() {
     let mut run = Run::new();
     run.play(10, &[has("a", LOG)]);
     assert_eq!(run.result("cluster-unavailable"), "not watched");
+}
+
+#[test]
+fn an_outage_only_reduces_the_coverage() {
+    let mut run = Run::new();
+    let Signal::Views(mut views) = gossip(&[("a", true), ("b", true)]) else { unreachable!() };
+    views.nodes[0].view.as_mut().unwrap().members.push(leader("a"));
+    let healthy = [Signal::Views(views), has("a", LOG)];
+    let results = |run: &Run| ["node-fatal", "subscription-parked"].map(|kind| run.result(kind));
+    run.play(10, &[of_cluster("subscription-parked", &Supply::Available)]);
+    for outage in [[("a", false), ("b", false)], [("a", true), ("b", false)]] {
+        run.play(10, &healthy);
+        assert_eq!(results(&run), ["not watched b", "watched"]);
+        assert_eq!(run.play(600, &[gossip(&outage), has("a", LOG)]), None, "the outage has an issue of its own");
+        assert_eq!(results(&run), ["not watched b", "not watched"]);
+    }
 }

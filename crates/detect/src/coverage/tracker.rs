@@ -15,8 +15,8 @@ use super::part::Entry;
 use super::progress;
 use super::result::{Coverage, CoverageLine, CoverageState, scope_of};
 use super::scope::Scope;
-use crate::BlindSpot;
 use crate::not_measured::loss_sample;
+use crate::{BlindSpot, ClusterRounds};
 
 /// The most clusters and machines, and the most nodes and volumes in each. The detectors have the same limit.
 const MAX_RESOURCES: usize = 100_000;
@@ -39,6 +39,7 @@ pub struct CoverageTracker {
     last_lines: Arc<[CoverageLine]>,
     /// The source of the signals that are being processed.
     pub(super) source: Name,
+    pub(super) rounds: ClusterRounds,
     /// The resource of the last log line.
     pub(super) last_log: Resource,
     /// The milliseconds since the start, without steps of the clock and pauses of the program.

@@ -8,6 +8,10 @@ pub const COMMIT_WAIT: &str = "kurrentdb.commit_wait_seconds";
 pub const HAS_COMMITTED: &str = "kurrentdb.has_committed";
 /// The share of the log that a starting node has in its index.
 pub const INDEX_REBUILD: &str = "kurrentdb.index_rebuild_progress";
+/// The number of starts of a node in the last 15 minutes.
+pub const RECENT_STARTS: &str = "kurrentdb.recent_starts";
+/// 1 for such a node if it has returned with another address, which is in the label `address`.
+pub const NEW_ADDRESS: &str = "kurrentdb.new_address";
 /// The seconds for which a node has run the `task` `merge` or `scavenge`.
 pub const MAINTENANCE: &str = "kurrentdb.maintenance_seconds";
 /// The seconds for which the queue `name` has been busy with one message.

@@ -1,4 +1,4 @@
-use tidegate_event::{Detail, NodeView, View};
+use tidegate_event::{Detail, Member, MemberRole, NodeView, View};
 
 use super::*;
 use crate::test_util::{at, cause, cluster, details, leader, open_issue, verdicts};
@@ -7,7 +7,7 @@ use crate::test_util::{at, cause, cluster, details, leader, open_issue, verdicts
 fn round(minute: i64, leaders: &[&str]) -> Signal {
     let view = View { digest: 0, own: None, seeds: 0, members: leaders.iter().copied().map(leader).collect() };
     let nodes = ["a", "b"].map(|node| NodeView { node: node.into(), view: Ok(view.clone()) });
-    Signal::Views(ClusterViews { resource: cluster(), at: at(minute * 60), expected: Some(3), nodes: nodes.into() })
+    Signal::Views(ClusterViews { resource: cluster(), at: at(minute * 60), expected: None, nodes: nodes.into() })
 }
 
 fn play(detector: &mut UnstableLeadership, rounds: &[(i64, &str)]) -> Vec<Finding> {
@@ -141,14 +141,16 @@ fn changes_in_quick_succession_count_once() {
 fn play_instances(settings: UnstableLeadershipBuilder, script: &str) -> Vec<String> {
     let member = |(place, instance): (usize, &str)| Member {
         role: if place == 0 { MemberRole::Leader } else { MemberRole::Follower },
-        details: vec![Detail { name: INSTANCE.into(), value: instance.into() }],
+        details: vec![Detail { name: Detail::INSTANCE.into(), value: instance.into() }],
         ..leader(&instance[..1])
     };
     let mut detector = settings.build().expect("valid");
     let mut findings = Vec::new();
     for (minute, instances) in (0..).zip(script.split('|')) {
         let Signal::Views(mut views) = round(minute, &[]) else { panic!("a round") };
-        views.nodes[0].view.as_mut().expect("a view").members = instances.split(' ').enumerate().map(member).collect();
+        for view in views.nodes.iter_mut().flat_map(|node| &mut node.view) {
+            view.members = instances.split(' ').enumerate().map(member).collect();
+        }
         detector.observe(&Signal::Views(views), &mut findings);
     }
     verdicts(&findings)

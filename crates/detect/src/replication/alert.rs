@@ -1,6 +1,6 @@
 use chrono::TimeDelta;
 use tidegate_event::figure::{bytes, span};
-use tidegate_event::{Member, MemberRole, Name, Reading, Resource};
+use tidegate_event::{MemberRole, Name, NodeState, Reading, Resource};
 
 use super::ReplicationLagBuilder;
 use super::follower::{Behind, Lag};
@@ -17,7 +17,7 @@ const RATE_AFTER: i64 = 60_000;
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Nodes<'a> {
     pub(super) resource: &'a Resource,
-    pub(super) member: &'a Member,
+    pub(super) member: &'a NodeState,
     pub(super) leader: &'a Name,
 }
 
@@ -54,11 +54,11 @@ impl Nodes<'_> {
 
     /// `The node is catching up, 3.2 GiB behind leader a`.
     fn is_behind(&self, settings: &ReplicationLagBuilder, lag: Lag) -> String {
-        let state = match self.member.role {
+        let state = match self.member.role.unwrap_or(MemberRole::Follower) {
             MemberRole::CatchingUp => "catching up, ".to_owned(),
-            MemberRole::Follower if self.member.read_only => "a read-only replica, ".to_owned(),
+            MemberRole::Follower if self.member.is_read_only => "a read-only replica, ".to_owned(),
             MemberRole::Follower | MemberRole::Leader => String::new(),
-            _ => format!("in state {}, ", self.member.state),
+            _ => format!("in state {}, ", self.member.state.as_deref().unwrap_or_default()),
         };
         format!("The node is {state}{} behind leader {}", distinct_bytes(lag.bytes(), &limits(settings)), self.leader)
     }

@@ -79,6 +79,6 @@ impl ReplicationLagBuilder {
         self.common.check()?;
         let rules = Rules::new(self.in_time(self.open), self.in_time(self.close));
         let nodes = Resources::new(ReplicationLag::KIND, self.common.stale_after, MAX_NODES);
-        Ok(ReplicationLag { settings: self, rules, nodes })
+        Ok(ReplicationLag { settings: self, rules, rounds: crate::ClusterRounds::default(), nodes })
     }
 }

@@ -1,6 +1,8 @@
 //! Rounds of gossip with log positions.
 
-use tidegate_event::{NodeView, Severity, View, ViewError, ViewErrorKind};
+use std::collections::BTreeMap;
+
+use tidegate_event::{ClusterViews, Member, NodeView, Severity, View, ViewError, ViewErrorKind};
 
 use super::*;
 use crate::Rule;
@@ -34,7 +36,8 @@ fn response(name: &str, state: &str, written: impl Into<Option<u64>>) -> NodeVie
         details: Vec::new(),
     };
     // Positions that a node reports for others must be ignored.
-    let other = Member { node: "z".into(), written: Some(1), read_only: false, ..own.clone() };
+    let other =
+        Member { node: "z".into(), role: MemberRole::Follower, written: Some(1), read_only: false, ..own.clone() };
     let view = View { digest: 1, own: Some(name.into()), seeds: 0, members: vec![other, own] };
     NodeView { node: name.into(), view: Ok(view) }
 }

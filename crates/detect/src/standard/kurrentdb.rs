@@ -10,8 +10,8 @@ use super::{CLOSE_AFTER, Standard, Unit, Usage, clause, measured};
 use crate::figure::{capitalized, decimal, distinct, on};
 use crate::kinds::commands::ERRORS;
 use crate::kinds::metrics::{
-    GC_PAUSE, GC_PAUSE_BEFORE_ELECTION, LONG_GC_PAUSE, METRICS_MISSING, METRICS_MISSING_REASON, QUEUE_BLOCKED,
-    SINGLE_GC_PAUSE,
+    GC_PAUSE, GC_PAUSE_BEFORE_ELECTION, LONG_GC_PAUSE, METRICS_MISSING, METRICS_MISSING_REASON, NEW_ADDRESS,
+    QUEUE_BLOCKED, RECENT_STARTS, SINGLE_GC_PAUSE,
 };
 use crate::list;
 use crate::remedy::NEW_LICENSE;
@@ -79,7 +79,8 @@ impl Threshold {
     /// Returns the settings of `node-restarting`: the starts of each node in the last 15 minutes. Opens at 3, closes at 0.
     /// Severity: error.
     pub fn node_restarting() -> ThresholdBuilder {
-        Self::builder("node-restarting", Measure::value("kurrentdb.recent_starts", "{start}"), Rule::at_once(2.0))
+        let measure = Measure::value(RECENT_STARTS, "{start}").with_reason(NEW_ADDRESS, "address");
+        Self::builder("node-restarting", measure, Rule::at_once(2.0))
             .with_close(Rule::at_once(1.0))
             .with_severity(Severity::Error)
             .with_stale_after(Duration::from_secs(100))
@@ -205,7 +206,8 @@ impl Wording for Restarting {
     }
 
     fn cause(&self, figures: &Figures<'_>) -> String {
-        format!("Starts within 15 min: {}.", number(figures.value))
+        let address = figures.reason.map(|address| format!(" The node has a new address, which is now {address}."));
+        format!("Starts within 15 min: {}.{}", number(figures.value), address.unwrap_or_default())
     }
 }
 

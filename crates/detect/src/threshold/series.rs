@@ -43,9 +43,9 @@ impl Series {
         self.details.as_deref().unwrap_or(&NO_DETAILS)
     }
 
-    /// Returns the last value of a series without an issue, if it is above the limit.
-    pub(super) fn pending(&self) -> Option<Quotient> {
-        self.sequence.since().and(self.details().reported)
+    /// Returns since when a series without an issue has been above the threshold, and its last value.
+    pub(super) fn pending(&self) -> Option<(i64, Quotient)> {
+        self.sequence.since().zip(self.details().reported)
     }
 
     fn is_exempt(&self, at: i64) -> bool {

@@ -27,7 +27,9 @@ use tidegate_delivery::{
     store_error as failed,
 };
 use tidegate_detect::internal::CoverageTracker;
-use tidegate_detect::{Condition, Detector, Finding, IssueDetails, Ledger, PendingIssue, Ratios, RuleStatus};
+use tidegate_detect::{
+    ClusterRounds, Condition, Detector, Finding, IssueDetails, Ledger, PendingIssue, Ratios, RuleStatus,
+};
 use tidegate_event::internal::{Audience, PLATFORM, SUPPLY, set_problem};
 use tidegate_event::{
     EpisodeId, Event, IssueEvent, IssueKey, Name, Notification, Origin, Resource, Sample, Severity, Signal,
@@ -63,6 +65,7 @@ pub(super) struct Issues {
     /// The findings that the ledger has not seen yet.
     findings: Vec<Finding>,
     ratios: Ratios,
+    rounds: ClusterRounds,
     readings: Readings,
     alerts: Alerts,
     refusal_issue: RefusalIssue,
@@ -132,6 +135,7 @@ impl Issues {
             coverage: CoverageTracker::new(parts.enabled_kinds.iter().map(|kind| &**kind)),
             detected,
             findings: Vec::new(),
+            rounds: ClusterRounds::default(),
             ratios: Ratios::standard(),
             readings: parts.readings.clone(),
             alerts: Alerts::new(parts.alerts.clone()),
@@ -198,6 +202,10 @@ impl Issues {
     /// Processes a signal. Adds the samples that it completes, such as the disk usage, to `ratios`.
     pub(super) fn take(&mut self, signal: &Signal, ratios: &mut Vec<Sample>) -> Effects {
         let mut effects = Effects::default();
+        if let Some(round) = self.rounds.observe(signal) {
+            self.ledger.observe_gossip(round.views);
+            effects.changes.extend(self.stories.clusters.observe(&round));
+        }
         match signal {
             Signal::Event(Event::Metric(sample)) if sample.audience == Audience::Sinks || *sample.name == *SUPPLY => {}
             Signal::Event(Event::Metric(sample)) if *sample.name == *PLATFORM => self.ledger.observe(sample),
@@ -219,12 +227,7 @@ impl Issues {
                 self.observe(signal, ratios, &mut effects);
                 self.retire(resource, why, &mut effects);
             }
-            Signal::Views(views) => {
-                self.ledger.observe_gossip(views);
-                self.observe(signal, ratios, &mut effects);
-                effects.changes.extend(self.stories.clusters.observe(views));
-            }
-            Signal::Event(_) | Signal::Gap { .. } => self.observe(signal, ratios, &mut effects),
+            Signal::Event(_) | Signal::Views(_) | Signal::Gap { .. } => self.observe(signal, ratios, &mut effects),
         }
         effects
     }

@@ -57,6 +57,7 @@ impl Engine {
                 drop(reply.send(self.issues.pending(&cluster)));
                 self.step(|engine| engine.issues.take_findings());
             }
+            Request::Cursor(source, reply) => drop(reply.send(self.sources.cursor_by_name(&source))),
             Request::Rules(reply) => {
                 drop(reply.send(self.issues.rules()));
                 self.step(|engine| engine.issues.take_findings());

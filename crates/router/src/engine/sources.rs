@@ -242,6 +242,10 @@ impl Sources {
         self.all.get(source)?.cursor.clone()
     }
 
+    pub(super) fn cursor_by_name(&self, name: &Name) -> Option<Cursor> {
+        self.cursor(self.all.iter().position(|source| source.name == *name)?)
+    }
+
     pub(super) fn opened(&mut self, source: usize, now: DateTime<Utc>) {
         if let Some(source) = self.all.get_mut(source) {
             source.opened_at = Some(now);

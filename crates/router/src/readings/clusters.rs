@@ -7,12 +7,12 @@ use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
 use tidegate_detect::kinds::FigureInput;
-use tidegate_event::{ClusterViews, Name, Resource, Sample};
+use tidegate_event::{ClusterState, ClusterViews, Name, Presence, Resource, Sample};
 
 use super::daily::Daily;
 use super::days::KEPT_DAYS;
 use super::meters::{LogMeter, NodeMeters, Timed, Volume};
-use super::{ClusterFigures, KEEP, MAX_NODES, VolumeFigures, gossip};
+use super::{ClusterFigures, KEEP, MAX_NODES, VolumeFigures};
 
 #[derive(Debug, Default)]
 pub(super) struct Clusters {
@@ -40,21 +40,21 @@ impl Clusters {
         }
     }
 
-    pub(super) fn add_round(&mut self, round: &ClusterViews, leaders: &[Name]) {
+    pub(super) fn add_round(&mut self, round: &ClusterViews, state: &ClusterState) {
         let resource = key(round.resource.cluster.as_ref());
         let Some(cluster) = entry(&mut self.all, resource.clone()) else { return };
         cluster.at = round.at;
         self.daily.watch(&resource, round.at);
         let former = cluster.leader.take();
-        let Some((name, member)) = gossip::leader(round, leaders) else { return };
-        let leading = resource.clone().with_node(name.clone());
+        let Some(leader) = state.leader().filter(|leader| leader.presence == Presence::Up) else { return };
+        let leading = resource.clone().with_node(leader.name.clone());
         let has_changed = former.as_ref() != Some(&leading) && cluster.log.growth.current(round.at).is_some();
         if has_changed && let Some(node) = self.nodes.get_mut(&leading) {
             // Its count as a follower is not the rate of the clients, for example while it catches up.
             node.events = Timed::default();
         }
         cluster.leader = Some(leading);
-        if let Some(position) = member.written {
+        if let Some(position) = leader.written {
             let skipped = cluster.log.add(round.at, position);
             self.daily.add_position(&resource, round.at, position, skipped);
         }

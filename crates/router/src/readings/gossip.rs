@@ -1,10 +1,12 @@
 //! The latest gossip of a node.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_detect::ClusterRound;
 use tidegate_detect::kinds::REPLICATION_LAG;
-use tidegate_event::{ClusterViews, Member, Name, NodeView, Sample};
+use tidegate_event::{ClusterState, Member, Name, NodeView, Sample};
 
 const MAX_MEMBERS: usize = 32;
 /// How long the report of a lost peer is kept: two rounds. Behind a broken link, a node lists the other one as alive for
@@ -18,8 +20,8 @@ pub(super) struct Gossip {
     /// The node's own entry in its last response.
     pub(super) member: Option<Member>,
     pub(super) view: Vec<Member>,
-    /// The leaders of the cluster in the last round.
-    pub(super) leaders: Vec<Name>,
+    /// The state of the cluster after the last round.
+    pub(super) state: Option<Arc<ClusterState>>,
     /// The first failed round since the last response, and the last error.
     pub(super) failure: Option<(DateTime<Utc>, String)>,
     /// When the node last listed each peer as dead although both responded.
@@ -49,10 +51,11 @@ impl Pauses {
 }
 
 impl Gossip {
-    pub(super) fn add(&mut self, polled: &NodeView, round: &ClusterViews, leaders: &[Name]) {
+    pub(super) fn add(&mut self, polled: &NodeView, round: &ClusterRound<'_>) {
+        let ClusterRound { views: round, state, .. } = round;
         self.at = round.at;
         self.inherited_at = None;
-        self.leaders = leaders.iter().take(MAX_MEMBERS).cloned().collect();
+        self.state = Some(Arc::clone(state));
         self.lost.retain(|_, at| (round.at - *at).abs() <= KEEP_LOST);
         let view = match &polled.view {
             Ok(view) => view,
@@ -66,28 +69,16 @@ impl Gossip {
         self.failure = None;
         self.member = view.own_member().cloned();
         self.view = view.members.iter().take(MAX_MEMBERS).cloned().collect();
-        for dead in self.view.iter().filter(|member| !member.alive) {
-            if let Some((peer, _)) = own_entries(round).find(|(_, own)| own.node == dead.node) {
-                self.lost.insert(peer.clone(), round.at);
-            }
-        }
+        let lost = state.broken_links.iter().filter(|(reporter, _)| *reporter == polled.node);
+        self.lost.extend(lost.map(|(_, peer)| (peer.clone(), round.at)));
     }
 }
 
 /// Returns the replication lag of each node that has responded; none unless there is exactly one leader.
-pub(super) fn lags(round: &ClusterViews, leaders: &[Name]) -> impl Iterator<Item = Sample> {
-    let end = leader(round, leaders).and_then(|(_, leader)| leader.written);
-    own_entries(round).filter_map(move |(node, own)| {
-        let bytes = end?.saturating_sub(own.written?) as f64;
-        Sample::new(REPLICATION_LAG, round.resource.clone().with_node(node.clone()), bytes, "By", round.at).ok()
+pub(super) fn lags(round: &ClusterRound<'_>) -> impl Iterator<Item = Sample> {
+    let ClusterRound { views, state, .. } = round;
+    state.nodes.iter().filter_map(|node| {
+        let bytes = state.lag(node)? as f64;
+        Sample::new(REPLICATION_LAG, views.resource.clone().with_node(node.name.clone()), bytes, "By", views.at).ok()
     })
-}
-
-/// Returns the polled name and the own entry of the leader; `None` unless there is exactly one, and it has responded.
-pub(super) fn leader<'a>(round: &'a ClusterViews, leaders: &[Name]) -> Option<(&'a Name, &'a Member)> {
-    own_entries(round).find(|(_, own)| matches!(leaders, [leader] if *leader == own.node))
-}
-
-fn own_entries(round: &ClusterViews) -> impl Iterator<Item = (&Name, &Member)> {
-    round.nodes.iter().filter_map(|polled| Some((&polled.node, polled.view.as_ref().ok()?.own_member()?)))
 }

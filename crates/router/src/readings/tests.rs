@@ -1,5 +1,5 @@
 use tidegate_detect::{Detector, Rule, Threshold};
-use tidegate_event::{MemberRole, NodeView, View, ViewError, ViewErrorKind};
+use tidegate_event::{ClusterViews, MemberRole, NodeView, View, ViewError, ViewErrorKind};
 
 use super::*;
 

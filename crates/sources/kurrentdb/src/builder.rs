@@ -8,9 +8,9 @@ use tidegate_base::{Clock, Secret, SystemClock};
 use tidegate_event::{Name, Resource};
 use tidegate_scrape::TlsFiles;
 
+use crate::address::Address;
 use crate::client::Credentials;
-use crate::gossip::{Intervals, NODE_LIMIT};
-use crate::gossip_polling::GossipSettings;
+use crate::gossip::{GossipSettings, Intervals, NODE_LIMIT};
 use crate::metrics_polling::{MetricsSettings, TIMEOUT};
 use crate::node::Node;
 use crate::node_client::{NodeClient, is_exposed};
@@ -43,6 +43,7 @@ pub struct KurrentDbBuilder {
     confirm: Option<Duration>,
     metrics_interval: Option<Duration>,
     discover: bool,
+    removed: Vec<String>,
     expected_nodes: Option<u32>,
     pace: f64,
     has_paced_timeouts: bool,
@@ -69,6 +70,7 @@ impl KurrentDbBuilder {
             confirm: None,
             metrics_interval: Some(METRICS_INTERVAL),
             discover: false,
+            removed: Vec::new(),
             expected_nodes: None,
             pace: 1.0,
             has_paced_timeouts: false,
@@ -177,8 +179,15 @@ impl KurrentDbBuilder {
         self
     }
 
-    /// Sets the expected number of voting nodes, without read-only replicas. Default: the largest number seen in three
-    /// consecutive healthy rounds.
+    /// Sets the nodes that were removed on purpose, as `host:port`. Their issues close if they are dead when the source
+    /// is opened. The gossip cannot show whether a dead read-only replica was removed. Default: none.
+    pub fn with_removed(mut self, nodes: impl IntoIterator<Item = impl Into<String>>) -> Self {
+        self.removed = nodes.into_iter().map(Into::into).collect();
+        self
+    }
+
+    /// Sets the expected number of voting nodes, without read-only replicas. Default: the server's `ClusterSize` if the
+    /// user may read it, or else the largest number seen in three consecutive healthy rounds.
     pub fn with_expected_nodes(mut self, nodes: u32) -> Self {
         self.expected_nodes = Some(nodes);
         self
@@ -250,6 +259,7 @@ impl KurrentDbBuilder {
         self.check_names()?;
         self.check_ranges()?;
         let nodes = self.parse_nodes()?;
+        let removed = self.removed.iter().map(|text| parse_removed(text)).collect::<Result<_, _>>()?;
         let client = self.connections.client(&self.tls)?;
         let (credentials, allow_http) = (self.credentials, self.allow_http);
         let pace = self.pace;
@@ -259,16 +269,17 @@ impl KurrentDbBuilder {
         let client = Arc::new(client);
         let cluster = Resource::new().with_cluster(Name::from(self.cluster));
         let paced = |interval: Duration| Duration::try_from_secs_f64(interval.as_secs_f64() / pace).unwrap_or(interval);
-        let gossip = self.gossip_interval.map(|interval| GossipSettings {
+        let interval = self.gossip_interval.unwrap_or(GOSSIP_INTERVAL);
+        let gossip = Arc::new(GossipSettings {
             cluster: cluster.clone(),
-            nodes: nodes.clone(),
+            nodes,
             intervals: Intervals {
                 regular: interval,
                 confirm: self.confirm.unwrap_or(CONFIRM.min(interval / 2)),
                 pace,
             },
             expected_voters: self.expected_nodes,
-            estimates_size: true,
+            removed,
             discover: self.discover,
             named: BTreeSet::new(),
         });
@@ -285,7 +296,16 @@ impl KurrentDbBuilder {
             physical_memory: self.physical_memory,
             measured_elsewhere: BTreeSet::new(),
         });
-        Ok(KurrentDb::new(Inner { name: self.name, cluster, nodes, gossip, metrics, client, platform: self.platform }))
+        Ok(KurrentDb::new(Inner {
+            name: self.name,
+            cluster,
+            gossip,
+            polls_gossip: self.gossip_interval.is_some(),
+            memory: None,
+            metrics,
+            client,
+            platform: self.platform,
+        }))
     }
 
     fn check_names(&self) -> Result<(), KurrentDbError> {
@@ -367,6 +387,17 @@ impl KurrentDbBuilder {
         };
         Err(KurrentDbError::new(kind, "nodes", message))
     }
+}
+
+/// Parses the name of a node as alerts show it, or its URL.
+fn parse_removed(text: &str) -> Result<Address, KurrentDbError> {
+    let url = if text.contains("://") { text.to_owned() } else { format!("https://{text}") };
+    Node::parse(&url).map(|node| node.address).map_err(|_| {
+        // The text before `@` may be a password.
+        let found = text.rsplit('@').next().unwrap_or_default().escape_debug();
+        let message = format!("removed has the invalid address `{found}`; expected one such as `10.0.0.4:2113`");
+        KurrentDbError::new(KurrentDbErrorKind::InvalidNode, "removed", message)
+    })
 }
 
 impl fmt::Debug for KurrentDbBuilder {

@@ -1,26 +1,41 @@
 //! Gossip: the members of the cluster as each node sees them.
 
-mod assembly;
 mod comparison;
+mod entries;
+mod members;
+mod memory;
 mod own_cluster;
 mod path_recording;
 mod positions;
 mod recording;
-mod replacements;
+mod reported_size;
 mod request;
 mod response;
+mod rounds;
 mod schedule;
-mod targets;
+mod settings;
+mod size;
+mod starts;
 #[cfg(test)]
 mod tests;
+pub(crate) mod tracker;
+mod views;
 
-pub(crate) use assembly::{AssembledViews, NodeGossip, ViewAssembler};
 pub use path_recording::PathResponse;
 pub(crate) use path_recording::path_responses;
-pub(crate) use positions::{Positions, Progress};
 pub(crate) use recording::responses;
 pub use recording::{GossipError, GossipErrorKind, GossipResponse};
 pub(crate) use request::PolledNode;
-pub(crate) use response::{Gossip, GossipMember};
+pub(crate) use response::Gossip;
+pub(crate) use rounds::{NODE_LIMIT, Retry, RoundPoller};
 pub(crate) use schedule::{Intervals, Outcome, Schedule};
-pub(crate) use targets::{NODE_LIMIT, Targets};
+pub(crate) use settings::GossipSettings;
+use tidegate_event::{Name, ViewError};
+pub(crate) use tracker::Round;
+
+/// A node and its gossip, or the reason why it has none.
+pub(crate) type NodeGossip = (Name, Result<Gossip, ViewError>);
+
+fn successes(responses: &[NodeGossip]) -> impl Iterator<Item = &Gossip> + Clone {
+    responses.iter().filter_map(|(_, gossip)| gossip.as_ref().ok())
+}

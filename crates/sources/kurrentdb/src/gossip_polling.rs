@@ -1,4 +1,4 @@
-//! Runs the rounds of gossip.
+//! Schedules the gossip rounds, and converts their results to signals.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -6,40 +6,25 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use futures::future::{join, join_all};
-use tidegate_detect::internal::{HAS_COMMITTED, has_link_report, leader};
-use tidegate_detect::{ClusterConsensus, ConsensusCheck};
+use tidegate_detect::ClusterConsensus;
+use tidegate_detect::internal::{
+    COMMIT_WAIT, HAS_COMMITTED, INDEX_REBUILD, NEW_ADDRESS, RECENT_STARTS, WRITER_BLOCKED,
+};
 use tidegate_event::internal::ADVICE;
-use tidegate_event::{ClusterViews, Name, Resource, Sample, SampleKind, Signal};
+use tidegate_event::{ClusterState, ClusterViews, Commits, Cursor, Name, Resource, Sample, SampleKind, Signal};
 use tidegate_http::tls::Expiry;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-use crate::cursor::Learned;
-use crate::gossip::{Intervals, NodeGossip, Outcome, Positions, Progress, Schedule, Targets, ViewAssembler};
-use crate::last_gossip::LastGossip;
+use crate::gossip::{GossipSettings, Intervals, Retry, Round, RoundPoller, Schedule};
+use crate::latest::Latest;
 use crate::list::Origin;
 use crate::node::Node;
 use crate::node_client::NodeClient;
 use crate::probe::review_gossip;
-use crate::starts::Starts;
 
-/// How long the start of a node counts in the metric `kurrentdb.recent_starts`.
-const START_WINDOW: Duration = Duration::from_mins(15);
 /// The setup of the cluster is reviewed once in this number of rounds.
 const REVIEW_ROUNDS: u64 = 10;
-
-#[derive(Debug, Clone)]
-pub(crate) struct GossipSettings {
-    pub(crate) cluster: Resource,
-    pub(crate) nodes: Vec<Node>,
-    pub(crate) intervals: Intervals,
-    pub(crate) expected_voters: Option<u32>,
-    /// Whether dead members can count as replaced while the size of the cluster is unknown.
-    pub(crate) estimates_size: bool,
-    pub(crate) discover: bool,
-    /// The nodes that other sources monitor too.
-    pub(crate) named: BTreeSet<Name>,
-}
 
 /// Polls the gossip of all nodes of a cluster. It moves into the task that waits for the next round and returns with
 /// the result.
@@ -47,11 +32,10 @@ pub(crate) struct GossipPoller {
     cluster: Resource,
     intervals: Intervals,
     client: Arc<NodeClient>,
-    last_gossip: Arc<LastGossip>,
-    assembler: ViewAssembler,
-    starts: Starts,
-    positions: Positions,
-    targets: Targets,
+    latest: Arc<Latest>,
+    poller: RoundPoller,
+    /// When the source has run for long enough to report that a node has no recent start; `None` afterwards.
+    starts_known_at: Option<Instant>,
     schedule: Schedule,
     /// The nodes whose certificates were read in the current regular interval.
     read_certificates: Vec<Node>,
@@ -65,7 +49,8 @@ pub(crate) struct GossipPoller {
 /// The result of a round.
 pub(crate) struct GossipRound {
     pub(crate) signals: Vec<Signal>,
-    pub(crate) learned: Learned,
+    /// `None` if it has not changed.
+    pub(crate) cursor: Option<Cursor>,
     /// The nodes that are polled from now on.
     pub(crate) nodes: Vec<Node>,
 }
@@ -73,21 +58,18 @@ pub(crate) struct GossipRound {
 impl GossipPoller {
     /// Creates the poller. `phase` (0 to 1) shifts its regular rounds, and `trigger` starts a round at once.
     pub(crate) fn new(
-        settings: GossipSettings,
+        settings: Arc<GossipSettings>,
         client: Arc<NodeClient>,
-        last_gossip: Arc<LastGossip>,
-        learned: Learned,
+        latest: Arc<Latest>,
+        cursor: Option<&Cursor>,
         phase: f64,
         trigger: Arc<Notify>,
     ) -> Self {
-        let GossipSettings { cluster, nodes, intervals, expected_voters, estimates_size, discover, named } = settings;
+        let (cluster, intervals) = (settings.cluster.clone(), settings.intervals);
+        let poller = RoundPoller::new(settings, Arc::clone(&client), cursor);
         Self {
-            assembler: ViewAssembler::new(cluster.clone(), expected_voters, learned.voters)
-                .with_estimate(estimates_size),
-            starts: Starts::new(intervals.real(START_WINDOW)).with_saved(learned.started),
-            positions: Positions::new(intervals.pace),
-            targets: Targets::new(cluster.clone(), nodes, discover, learned.discovered, named)
-                .without_replaced(learned.replaced),
+            starts_known_at: Instant::now().checked_add(poller.tracker.start_window()),
+            poller,
             schedule: Schedule::new(intervals, phase, trigger).with_ramp(&client.client.ramp),
             read_certificates: Vec::new(),
             plain: BTreeSet::new(),
@@ -96,7 +78,7 @@ impl GossipPoller {
             cluster,
             intervals,
             client,
-            last_gossip,
+            latest,
         }
     }
 
@@ -108,63 +90,73 @@ impl GossipPoller {
     }
 
     async fn poll(&mut self) -> GossipRound {
+        let is_regular = self.schedule.is_regular_due();
+        if is_regular {
+            self.read_certificates.clear();
+        }
         let unread = self.take_unread_certificates();
         let began = Instant::now();
-        let (at, steady) = (self.client.clock.system_time(), self.client.clock.steady_time());
         let client = &*Arc::clone(&self.client);
         let certificates = join_all(unread.iter().map(|node| client.certificate_expiry(node)));
-        let (responses, certificates) = join(self.targets.poll(client, &mut self.assembler), certificates).await;
+        let overloaded = self.latest.lock().overloaded.clone();
+        let retry = if is_regular || self.rounds == 0 { Retry::All } else { Retry::Nodes };
+        let (round, certificates) = join(self.poller.poll(retry, overloaded), certificates).await;
 
-        let advice = self.advice(&responses, at);
-        let round = self.assembler.assemble(at, responses);
-        self.positions.leader_has_failures =
-            leader(&round.check).is_some_and(|node| self.last_gossip.of(node).has_failures);
-        let progress = self.positions.of_round(&round.entries, leader(&round.check), round.views.expected, steady);
         let was_frequent = self.schedule.is_rechecking();
-        self.schedule.finish_round(began, outcome(&round.check, &progress));
+        self.schedule.finish_round(began, round.outcome);
         let is_frequent = was_frequent || self.schedule.is_rechecking();
-        self.last_gossip.learn(&round.views);
-        self.targets.update(&round, client, &mut self.assembler);
-
-        let nodes = self.targets.nodes();
-        let mut signals = if is_frequent { self.timing(at) } else { Vec::new() };
-        signals.extend(self.position_samples(progress, is_frequent, at));
-        signals.extend(self.recent_starts(&round.views, steady));
+        let (at, nodes) = (round.views.at, self.poller.nodes());
+        let advice = self.advice(&round);
+        let mut signals = self.retirements(&round.ended);
+        signals.extend(if is_frequent { self.timing(at) } else { Vec::new() });
+        signals.extend(self.position_samples(&round.state, is_frequent, at));
+        signals.extend(self.recent_starts(&round));
         signals.extend(self.missing_certificates(&nodes, &round.views));
-        signals.push(Signal::Views(round.views));
+        let state = Arc::new(round.state);
+        self.publish(&state, &nodes, at);
+        signals.extend(state.into_signals(round.views));
         let dates = unread.iter().zip(certificates).filter(|(node, _)| nodes.contains(node));
         signals.extend(dates.filter_map(|(node, expiry)| self.certificate_expiry(node, expiry?, at)));
         signals.extend(advice);
-        signals.extend(self.targets.take_signals());
-        let learned = Learned {
-            started: self.starts.recent(steady),
-            voters: self.assembler.learned_voters(),
-            discovered: self.targets.discovered(),
-            replaced: self.targets.replaced.clone(),
-        };
-        GossipRound { signals, learned, nodes }
+        GossipRound { signals, cursor: self.poller.tracker.take_cursor(), nodes }
+    }
+
+    fn publish(&self, state: &Arc<ClusterState>, nodes: &[Node], at: DateTime<Utc>) {
+        let mut latest = self.latest.lock();
+        (latest.at, latest.state) = (at, Arc::clone(state));
+        latest.untrusted = self.poller.untrusted(nodes);
+        latest.overloaded.retain(|name| nodes.iter().any(|node| node.name == *name));
+    }
+
+    /// Returns the signals that close the issues of names that are no longer polled. A name may be used again later.
+    fn retirements(&self, ended: &[(Name, String)]) -> Vec<Signal> {
+        let mut signals = Vec::new();
+        for (node, why) in ended {
+            tracing::info!(cluster = %self.cluster, %node, why, "no longer polling this address as a node");
+            let resource = self.cluster.clone().with_node(node.clone());
+            signals.push(Signal::Retired { resource: resource.clone(), why: why.clone() });
+            signals.push(Signal::Restored { resource });
+        }
+        signals
     }
 
     /// Returns the sample with the advice, if a review is due. After the last piece of advice, it is empty once.
-    fn advice(&mut self, responses: &[NodeGossip], at: DateTime<Utc>) -> Option<Signal> {
+    fn advice(&mut self, round: &Round) -> Option<Signal> {
         let is_due = self.rounds.is_multiple_of(REVIEW_ROUNDS);
         self.rounds += 1;
         if !is_due {
             return None;
         }
-        let advice = review_gossip(&self.cluster, responses);
+        let advice = review_gossip(round);
         let had_advice = std::mem::replace(&mut self.has_advice, !advice.is_empty());
-        let sample = Sample::new(ADVICE, self.cluster.clone(), advice.len() as f64, "1", at).ok()?;
+        let sample = Sample::new(ADVICE, self.cluster.clone(), advice.len() as f64, "1", round.views.at).ok()?;
         let labels = [("text", advice.join("\n"))].into_iter().collect();
         (had_advice || self.has_advice).then(|| sample.with_labels(labels).into())
     }
 
     /// Returns the nodes whose certificates this round reads. Each needs a new connection, so frequent rounds skip them.
     fn take_unread_certificates(&mut self) -> Vec<Node> {
-        if self.schedule.is_regular_due() {
-            self.read_certificates.clear();
-        }
-        let mut nodes = self.targets.nodes();
+        let mut nodes = self.poller.nodes();
         nodes.retain(|node| !self.read_certificates.contains(node));
         self.read_certificates.extend_from_slice(&nodes);
         nodes
@@ -181,13 +173,24 @@ impl GossipPoller {
     }
 
     /// Returns the samples about the positions in the log. Only alerts mention commits, so a healthy cluster omits them.
-    fn position_samples(&self, progress: Progress, is_frequent: bool, at: DateTime<Utc>) -> Vec<Signal> {
-        let samples = progress.samples.into_iter().filter(|(name, ..)| is_frequent || *name != HAS_COMMITTED);
-        let sample = |(name, node, value)| {
-            let resource = Resource { node, ..self.cluster.clone() };
+    fn position_samples(&self, state: &ClusterState, is_frequent: bool, at: DateTime<Utc>) -> Vec<Signal> {
+        let mut values = Vec::new();
+        for node in &state.nodes {
+            values.extend(node.index_progress.map(|share| (INDEX_REBUILD, Some(&node.name), share)));
+            values.extend(node.blocked_for.map(|time| (WRITER_BLOCKED, Some(&node.name), time.as_secs_f64())));
+        }
+        match &state.commits {
+            Commits::Waiting { nodes, waited } => {
+                values.extend(nodes.iter().map(|node| (COMMIT_WAIT, Some(node), waited.as_secs_f64())));
+            }
+            Commits::Seen if is_frequent => values.push((HAS_COMMITTED, None, 1.0)),
+            _ => {}
+        }
+        let sample = |(name, node, value): (_, Option<&Name>, _)| {
+            let resource = Resource { node: node.cloned(), ..self.cluster.clone() };
             Origin { resource: &resource, at }.gauge(name, &[], value)
         };
-        samples.filter_map(sample).map(Signal::from).collect()
+        values.into_iter().filter_map(sample).map(Signal::from).collect()
     }
 
     fn certificate_expiry(&self, node: &Node, expiry: Expiry, at: DateTime<Utc>) -> Option<Signal> {
@@ -213,23 +216,21 @@ impl GossipPoller {
     }
 
     /// Returns the samples for the issue `node-restarting`.
-    fn recent_starts(&mut self, views: &ClusterViews, steady: DateTime<Utc>) -> Vec<Signal> {
-        let sample = |(node, starts): (Name, usize)| {
-            let resource = self.cluster.clone().with_node(node);
-            Sample::new("kurrentdb.recent_starts", resource, starts as f64, "{start}", views.at).ok()
+    fn recent_starts(&mut self, round: &Round) -> Vec<Signal> {
+        let mut samples = Vec::new();
+        let mut add = |node: &Name, successor: Option<&str>, starts: usize| {
+            let (resource, at) = (self.cluster.clone().with_node(node.clone()), round.views.at);
+            let origin = Origin { resource: &resource, at };
+            samples.extend(successor.and_then(|address| origin.gauge(NEW_ADDRESS, &[("address", address)], 1.0)));
+            samples.extend(Sample::new(RECENT_STARTS, resource, starts as f64, "{start}", at));
         };
-        self.starts.of_round(views, steady).into_iter().filter_map(sample).map(Signal::from).collect()
-    }
-}
-
-fn outcome(check: &ConsensusCheck, progress: &Progress) -> Outcome {
-    if has_link_report(check) {
-        Outcome::BrokenLink
-    } else if check.is_bad() || progress.is_blocked {
-        Outcome::Bad
-    } else if progress.has_open_write {
-        Outcome::OpenWrite
-    } else {
-        Outcome::Good
+        round.starts.iter().for_each(|count| add(&count.name, count.successor.as_deref(), count.starts));
+        // This closes an issue from before the source was opened, if its cursor was lost.
+        if self.starts_known_at.take_if(|at| *at <= Instant::now() && round.state.leader().is_some()).is_some() {
+            let quiet =
+                round.state.nodes.iter().filter(|node| round.starts.iter().all(|count| count.name != node.name));
+            quiet.for_each(|node| add(&node.name, None, 0));
+        }
+        samples.into_iter().map(Signal::from).collect()
     }
 }

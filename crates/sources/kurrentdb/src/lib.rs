@@ -23,7 +23,7 @@
 //!
 //! # Gossip
 //! In each round (every 30 s), the source requests the gossip of all nodes at the same time, with a time limit of 5 s.
-//! The detector `cluster-consensus` evaluates the resulting [views](tidegate_event::Signal::Views). After a round that is
+//! It sends the resulting [state](tidegate_event::ClusterState) and [views](tidegate_event::Signal::Views). After a round that is
 //! bad [by the detector's rules](tidegate_detect::ConsensusCheck), a round follows every 3 s until two in a row are good.
 //! The detector reports a fault that lasts for [`confirm`](KurrentDbBuilder::with_confirm) (15 s), the time in which a
 //! node restarts. A request for metrics that fails, or takes more than 3 s, starts a round at once. A write that is not
@@ -31,7 +31,7 @@
 //!
 //! - **Equal views** have the same members with the same process, state, liveness, type, epoch, priority, address and
 //!   version. The comparison ignores times and positions, the order of members, the case of IDs and hosts, fields that
-//!   a version of KurrentDB omits, and placeholders for seeds, which are only counted.
+//!   a version of KurrentDB omits, and placeholders for seeds.
 //! - **Names**: a member has the address under which it is polled, once it has responded. Until then it has the address
 //!   that it advertises to clients. An address that leads to any node, such as a Kubernetes Service, names none.
 //! - **Other clusters**: gossip contains no cluster ID. Responses belong to one cluster if they share a process or an
@@ -39,8 +39,9 @@
 //!   if it has a leader, or an epoch with the same number and another ID.
 //! - **Credentials** are sent only after a 401, since a node that is starting responds with 503 to any request
 //!   with credentials. A `Retry-After` of up to 6 s is honoured once until the node responds.
-//! - **Expected size**: the number of voters is [configured](KurrentDbBuilder::with_expected_nodes) or the largest one
-//!   seen in three consecutive healthy rounds. The cursor keeps it while the configured nodes stay the same.
+//! - **Size**: the number of voters is [configured](KurrentDbBuilder::with_expected_nodes), or else the server's
+//!   `ClusterSize`, the largest one seen in three consecutive healthy rounds, or an estimate.
+//! - **Members** stay until they are replaced or [removed](KurrentDbBuilder::with_removed). The cursor keeps them.
 //! - **Certificates**: in each regular round, a new TLS connection to each node reads the expiry date of its certificate, even
 //!   if it has expired. The sample `kurrentdb.certificate.not_after` has the date in seconds since 1970. If an intermediate
 //!   or root certificate expires first, the sample has its date, and its name in the label `authority`.
@@ -73,7 +74,6 @@ mod builder;
 mod client;
 mod connectors;
 mod consumers;
-mod cursor;
 mod deprecated;
 mod derived;
 mod error;
@@ -82,7 +82,7 @@ mod error;
 pub mod fuzzing;
 mod gossip;
 mod gossip_polling;
-mod last_gossip;
+mod latest;
 mod license;
 mod list;
 pub mod metrics;
@@ -94,7 +94,6 @@ mod poller;
 mod probe;
 mod projections;
 mod source;
-mod starts;
 mod stop_check;
 mod subscriptions;
 mod supplies;

@@ -7,19 +7,19 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tidegate_detect::internal::{FAILED_CALLS_REASON, METRICS_MISSING, METRICS_MISSING_REASON};
 use tidegate_event::internal::{Audience, METRICS_PART, Need, Request};
-use tidegate_event::{Name, Resource, Sample, Signal, text};
+use tidegate_event::{Name, Presence, Resource, Sample, Signal, text};
 use tidegate_scrape::SeriesTracker;
 use tokio::time::{Instant, sleep_until};
 
 use crate::client::Response;
 use crate::connectors::Connectors;
 use crate::derived::{BlockedQueues, FailedCalls, Maintenance, Pauses, SecondaryIndex};
-use crate::last_gossip::LastGossip;
+use crate::latest::Latest;
 use crate::license::LicensePoller;
 use crate::list::{self, List, Origin};
 use crate::metrics::{Figure, MissingFigure, Reader, ReaderOptions, Scrape, is_of_leader};
 use crate::node::Node;
-use crate::node_client::{Endpoint, NodeClient};
+use crate::node_client::{Endpoint, INFO, NodeClient};
 use crate::projections::{Leader, Projections, REASON_LIMIT};
 use crate::subscriptions::Subscriptions;
 use crate::supplies::{self, Reporter, Supplies};
@@ -86,7 +86,7 @@ pub(crate) struct MetricsPoller {
     /// The time of the request after the next one.
     following: Instant,
     client: Arc<NodeClient>,
-    last_gossip: Arc<LastGossip>,
+    latest: Arc<Latest>,
     license: LicensePoller,
     /// The consumers, while the node is the leader.
     leader: Option<Box<(Projections, Subscriptions, Connectors)>>,
@@ -117,7 +117,7 @@ impl MetricsPoller {
         settings: &MetricsSettings,
         node: Node,
         client: Arc<NodeClient>,
-        last_gossip: Arc<LastGossip>,
+        latest: Arc<Latest>,
         phase: f64,
     ) -> Self {
         let (now, phase) = (Instant::now(), phase.clamp(0.0, 1.0));
@@ -145,7 +145,7 @@ impl MetricsPoller {
             has_paused: true,
             node,
             client,
-            last_gossip,
+            latest,
             reported_missing: Vec::new(),
             has_warned: false,
             has_responded: false,
@@ -211,14 +211,16 @@ impl MetricsPoller {
     fn fail(&mut self, reason: String, at: DateTime<Utc>) -> Vec<Signal> {
         let signals = vec![self.gap(&reason)];
         self.maintenance = Maintenance::default();
-        let gossip = self.last_gossip.of(&self.node.name);
+        let has_gossip = self.latest.read(&self.node.name, |node| Some(node.presence == Presence::Up));
+        let round = self.latest.lock().at;
         // The gossip reports a node that is down. Only a round after the first failure shows that the node is up.
-        let is_up = |first| gossip.round.is_none_or(|(round, has_responded)| has_responded && round > first);
+        let is_up = |first| has_gossip.is_none_or(|has_responded| has_responded && round > first);
         if !self.has_responded && !self.failed_at.is_some_and(is_up) {
             self.reporter = Reporter::default();
             return signals;
         }
-        let is_leader = if gossip.round.is_some() { gossip.is_leader } else { self.leader.take().is_some() };
+        let is_leader =
+            if has_gossip.is_some() { self.latest.is_leader(&self.node.name) } else { self.leader.take().is_some() };
         self.finish(signals, &supplies::of_failure(&reason, &self.reader, is_leader), Some(reason), at)
     }
 
@@ -245,11 +247,13 @@ impl MetricsPoller {
                 subscriptions.start_loading(at);
             }
             subscriptions.complete(&mut samples, &self.client, &self.node, origin, self.pace).await;
-            let written = self.last_gossip.of(&self.node.name).written;
+            let written = self.latest.read(&self.node.name, |node| node.written);
+            let untrusted = self.latest.lock().untrusted.clone();
             let leader = Leader {
                 client: &self.client,
                 node: &self.node,
                 nodes: &self.nodes,
+                untrusted: &untrusted,
                 written,
                 has_new_events: subscriptions.has_new_events,
             };
@@ -266,10 +270,11 @@ impl MetricsPoller {
         // These precede the samples whose alerts they explain or replace.
         let maintenance = self.maintenance.measure(&statuses, origin);
         let blocked = self.blocked_queues.measure(&samples, origin, self.pace);
-        let pause = self.pauses.measure(&samples, self.last_gossip.of(&self.node.name).epoch, origin, self.pace);
+        let epoch = self.latest.read(&self.node.name, |node| node.epoch.clone());
+        let pause = self.pauses.measure(&samples, epoch, origin, self.pace);
         let failed = self.failed_calls.measure(&samples, origin, self.pace);
         let has_failed_calls = failed.iter().any(|sample| *sample.name == *FAILED_CALLS_REASON);
-        self.last_gossip.set_has_failures(self.node.name.clone(), has_failed_calls || !blocked.is_empty());
+        self.latest.set_overloaded(&self.node.name, has_failed_calls || !blocked.is_empty());
         samples.extend(failed);
         samples.extend(self.secondary_index.measure(&samples, origin, self.pace));
         signals.reserve(samples.len() + originals.len() + supplies.len() + 2);
@@ -286,7 +291,7 @@ impl MetricsPoller {
     fn is_leader(&self, scrape: &Scrape) -> bool {
         match scrape.role() {
             Some(role) => &**role == "Leader",
-            None if self.last_gossip.of(&self.node.name).is_leader => true,
+            None if self.latest.is_leader(&self.node.name) => true,
             None => self.leader.is_some() || scrape.samples.iter().any(|sample| is_of_leader(&sample.name)),
         }
     }
@@ -294,13 +299,17 @@ impl MetricsPoller {
     /// Requests the metrics once.
     async fn scrape(&mut self, at: DateTime<Utc>) -> Result<Scrape, String> {
         let response = self.request().await?;
-        if let Some(version) = self.last_gossip.of(&self.node.name).version {
+        if let Some(version) = self.latest.read(&self.node.name, |node| node.version.clone()) {
             self.reader.set_version(&version);
         }
         self.reader.read(&response.body, &response.content_type, at).map_err(|error| error.to_string())
     }
 
     async fn request(&mut self) -> Result<Response, String> {
+        if self.latest.lock().untrusted.contains(&self.node.name) {
+            let error = self.latest.read(&self.node.name, |node| Some(node.error.as_ref()?.to_string()));
+            return Err(error.unwrap_or_else(|| "the node has not joined the cluster".to_owned()));
+        }
         let request = self.client.get(&self.node, &self.endpoint, true);
         let response = self.watchdog.watch(request, self.client.pace).await.map_err(|error| error.to_string())?;
         self.has_responded = true;
@@ -357,6 +366,14 @@ impl MetricsPoller {
         let why = format!("cannot read /metrics: {reason}");
         Signal::Gap { resource: self.resource.clone().with_part(METRICS_PART), why }
     }
+}
+
+/// Requests the metrics of a node during a gossip round, which must not wait for long.
+pub(crate) async fn scrape_once(client: &NodeClient, node: &Node) -> Option<Scrape> {
+    let endpoint = Endpoint { timeout: INFO.timeout, ..METRICS };
+    let response = client.get(node, &endpoint, true).await.ok().filter(|response| response.status.is_success())?;
+    let mut reader = Reader::new(ReaderOptions::new(Resource::new()));
+    reader.read(&response.body, &response.content_type, client.clock.system_time()).ok()
 }
 
 /// Returns whether no part of the response was skipped.

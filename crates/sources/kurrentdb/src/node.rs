@@ -23,7 +23,7 @@ const PORT: u16 = 2113;
 impl Node {
     pub(crate) fn new(address: Address, is_plain: bool) -> Self {
         let scheme = if is_plain { "http" } else { "https" };
-        Self { name: address.to_string().into(), base_url: format!("{scheme}://{address}"), is_plain, address }
+        Self { name: address.name(), base_url: format!("{scheme}://{address}"), is_plain, address }
     }
 
     /// Parses `http(s)://host:port`. The port is optional.

@@ -82,9 +82,14 @@ impl NodeClient {
     /// Requests a JSON document with credentials. The error is the reason why the node does not send one.
     pub(crate) async fn get_json(&self, node: &Node, endpoint: &Endpoint<'_>) -> Result<Value, String> {
         let response = self.get(node, endpoint, true).await.map_err(|error| error.to_string())?;
+        self.read_json(node, endpoint, &response)
+    }
+
+    /// Parses the response to a request with credentials.
+    pub(crate) fn read_json(&self, node: &Node, endpoint: &Endpoint<'_>, response: &Response) -> Result<Value, String> {
         // Other responses may have an empty list, which would be wrong.
         if response.status != StatusCode::OK {
-            return Err(self.describe_failure(node, endpoint, &response, self.can_authenticate(node)));
+            return Err(self.describe_failure(node, endpoint, response, self.can_authenticate(node)));
         }
         serde_json::from_slice(&response.body).map_err(|_| UNKNOWN_FORMAT.to_owned())
     }

@@ -8,9 +8,8 @@ use tokio::sync::Notify;
 use tokio::task::{AbortHandle, Id, JoinSet};
 
 use crate::client::Credentials;
-use crate::cursor::Learned;
 use crate::gossip_polling::{GossipPoller, GossipRound};
-use crate::last_gossip::LastGossip;
+use crate::latest::Latest;
 use crate::list::Origin;
 use crate::metrics_polling::MetricsPoller;
 use crate::node::Node;
@@ -25,10 +24,9 @@ use crate::watchdog::Watchdog;
 pub(crate) struct Poller {
     inner: Arc<Inner>,
     tasks: JoinSet<Polled>,
-    learned: Learned,
     /// Starts a round of gossip at once.
     trigger: Arc<Notify>,
-    last_gossip: Arc<LastGossip>,
+    latest: Arc<Latest>,
     /// The nodes that are polled.
     nodes: Arc<[Node]>,
     /// The task for each node's metrics. A node that is removed and discovered again gets a new task, and the result of
@@ -49,24 +47,23 @@ impl Poller {
         let report =
             |(need, supply): (Need, Supply)| supply.report(need, &inner.cluster, inner.client.clock.system_time());
         let mut poller = Self {
-            learned: from.and_then(|cursor| Learned::parse(cursor, inner.nodes_hash())).unwrap_or_default(),
             inner: Arc::clone(inner),
             tasks: JoinSet::new(),
             trigger: Arc::default(),
-            last_gossip: Arc::default(),
+            latest: Arc::default(),
             nodes: Arc::new([]),
             metrics_tasks: BTreeMap::new(),
             settings: inner.turned_off().into_iter().filter_map(report).chain(platform(inner)).collect(),
         };
-        if let Some(settings) = inner.gossip.clone() {
+        if inner.polls_gossip {
+            let settings = Arc::clone(&inner.gossip);
             let client = Arc::clone(&inner.client);
-            let last_gossip = Arc::clone(&poller.last_gossip);
+            let latest = Arc::clone(&poller.latest);
             let trigger = Arc::clone(&poller.trigger);
-            let gossip =
-                GossipPoller::new(settings, client, last_gossip, poller.learned.clone(), inner.phase(), trigger);
+            let gossip = GossipPoller::new(settings, client, latest, from, inner.phase(), trigger);
             poller.poll_gossip(Box::new(gossip));
         } else {
-            poller.measure(inner.nodes.clone());
+            poller.measure(inner.gossip.nodes.clone());
         }
         poller
     }
@@ -83,8 +80,8 @@ impl Poller {
         for (index, node) in nodes.into_iter().enumerate() {
             if !self.metrics_tasks.contains_key(&node.name) {
                 let phase = (inner.phase() + index as f64 / count).fract();
-                let (client, last_gossip) = (Arc::clone(&inner.client), Arc::clone(&self.last_gossip));
-                let mut metrics = MetricsPoller::new(settings, node, client, last_gossip, phase);
+                let (client, latest) = (Arc::clone(&inner.client), Arc::clone(&self.latest));
+                let mut metrics = MetricsPoller::new(settings, node, client, latest, phase);
                 metrics.watchdog = Watchdog::new(Arc::clone(&self.trigger));
                 self.poll_metrics(Box::new(metrics));
             }
@@ -144,13 +141,7 @@ impl Poller {
     fn finish_round(&mut self, round: GossipRound) -> Intake {
         // The versions of the nodes decide the meaning of some metrics, so these follow the first round.
         self.measure(round.nodes);
-        let intake = self.intake(round.signals);
-        // Each cursor costs a write to the disk, so only changes are sent.
-        if self.learned == round.learned {
-            return intake;
-        }
-        self.learned = round.learned;
-        intake.with_cursor(self.learned.to_cursor(self.inner.nodes_hash()))
+        Intake { cursor: round.cursor, ..self.intake(round.signals) }
     }
 }
 

@@ -64,6 +64,8 @@ pub(crate) struct Leader<'a> {
     pub(crate) client: &'a NodeClient,
     pub(crate) node: &'a Node,
     pub(crate) nodes: &'a [Node],
+    /// The nodes that must not receive credentials.
+    pub(crate) untrusted: &'a [Name],
     /// The end of its log in its last gossip.
     pub(crate) written: Option<u64>,
     /// Whether a subscription has seen a new event of a client since the last scrape.

@@ -1,3 +1,4 @@
+use std::collections::BTreeSet;
 use std::fmt;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
@@ -8,14 +9,12 @@ use futures::StreamExt;
 use futures::stream::{self, BoxStream};
 use tidegate_base::Secret;
 use tidegate_event::internal::{Kind, NOT_MEASURED, Need, Shortage};
-use tidegate_event::{Cursor, Name, Resource};
+use tidegate_event::{ClusterState, Cursor, Name, Resource};
 use tidegate_scrape::Filter;
 use tidegate_source::{Inspection, Intake, Source, SourceError};
-use tokio::time::timeout;
 
 use crate::client::Credentials;
-use crate::gossip::{path_responses, responses};
-use crate::gossip_polling::GossipSettings;
+use crate::gossip::{GossipSettings, Retry, RoundPoller, path_responses, responses};
 use crate::metrics::{Reader, why_unread};
 use crate::metrics_polling::MetricsSettings;
 use crate::node::Node;
@@ -29,13 +28,11 @@ use crate::{GossipResponse, KurrentDbBuilder, PathResponse};
 
 /// The interval of a [short run](KurrentDb::for_short_run). Nodes exchange their gossip as often.
 const SHORT_INTERVAL: Duration = Duration::from_secs(2);
-/// Its time for finding the members.
-const DISCOVERY_TIME: Duration = Duration::from_millis(2_500);
 
 /// A source that polls the gossip and the metrics of a KurrentDB cluster. Cheap to clone.
 ///
-/// Its cursor holds the learned size of the cluster and the discovered nodes. It ignores acks: a lost round or measurement is replaced by the
-/// next one.
+/// Its cursor holds the size and the members of the cluster. It ignores acks: a lost round or measurement is replaced by
+/// the next one.
 #[derive(Clone)]
 pub struct KurrentDb {
     pub(crate) inner: Arc<Inner>,
@@ -45,8 +42,11 @@ pub struct KurrentDb {
 pub(crate) struct Inner {
     pub(crate) name: String,
     pub(crate) cluster: Resource,
-    pub(crate) nodes: Vec<Node>,
-    pub(crate) gossip: Option<GossipSettings>,
+    pub(crate) gossip: Arc<GossipSettings>,
+    /// Whether the open source polls the gossip. The checks always do.
+    pub(crate) polls_gossip: bool,
+    /// The cursor of a running source, for the checks.
+    pub(crate) memory: Option<Cursor>,
     pub(crate) metrics: Option<MetricsSettings>,
     pub(crate) client: Arc<NodeClient>,
     pub(crate) platform: Platform,
@@ -71,13 +71,14 @@ impl KurrentDb {
     /// Returns the configured resources: the cluster and its nodes, by `host:port`. The router closes issues of
     /// resources that are no longer configured.
     pub fn resources(&self) -> Vec<Resource> {
-        let nodes = self.inner.nodes.iter().map(|node| self.inner.cluster.clone().with_node(node.name.clone()));
+        let nodes = self.inner.gossip.nodes.iter().map(|node| self.inner.cluster.clone().with_node(node.name.clone()));
         std::iter::once(self.inner.cluster.clone()).chain(nodes).collect()
     }
 
     /// Returns the time between two rounds of gossip; `None` if gossip is disabled.
     pub fn gossip_interval(&self) -> Option<Duration> {
-        self.inner.gossip.as_ref().map(|settings| settings.intervals.real(settings.intervals.regular))
+        let intervals = self.inner.gossip.intervals;
+        self.inner.polls_gossip.then(|| intervals.real(intervals.regular))
     }
 
     /// Returns the time between two requests for a node's metrics; `None` if metrics are disabled.
@@ -90,9 +91,7 @@ impl KurrentDb {
     pub fn yielding(mut self, nodes: impl IntoIterator<Item = impl Into<Name>>) -> Self {
         let nodes: Vec<Name> = nodes.into_iter().map(Into::into).collect();
         let inner = Arc::make_mut(&mut self.inner);
-        if let Some(settings) = &mut inner.gossip {
-            settings.named.extend(nodes.iter().cloned());
-        }
+        Arc::make_mut(&mut inner.gossip).named.extend(nodes.iter().cloned());
         if let Some(settings) = &mut inner.metrics {
             settings.measured_elsewhere.extend(nodes);
         }
@@ -101,26 +100,34 @@ impl KurrentDb {
 
     /// Returns a source for a run of some seconds without other sources: it polls every 2 s, and measures all nodes itself.
     #[doc(hidden)]
-    pub async fn for_short_run(mut self) -> Self {
+    pub fn for_short_run(mut self) -> Self {
         let inner = Arc::make_mut(&mut self.inner);
-        // A short run has not seen the complete cluster, so it would take dead members for replaced ones.
-        if inner.gossip.as_ref().is_some_and(|settings| settings.discover)
-            && let Ok(Some((nodes, size))) = timeout(DISCOVERY_TIME, stop_check::members(inner)).await
-            && let Some(settings) = &mut inner.gossip
-        {
-            settings.expected_voters = Some(size);
-            inner.nodes = nodes;
-        }
-        if let Some(settings) = &mut inner.gossip {
-            settings.intervals.regular = SHORT_INTERVAL;
-            // If the discovery was too slow, each dead member counts.
-            settings.estimates_size = false;
-        }
+        Arc::make_mut(&mut inner.gossip).intervals.regular = SHORT_INTERVAL;
         if let Some(settings) = &mut inner.metrics {
             settings.interval = SHORT_INTERVAL;
             settings.measured_elsewhere.clear();
         }
         self
+    }
+
+    /// Lets [`ok_to_stop`](Self::ok_to_stop), [`state`](Self::state) and [`inspect`](Self::inspect) start from the cursor of a
+    /// running source. It has the members that have left the gossip.
+    pub fn remembering(mut self, cursor: Cursor) -> Self {
+        Arc::make_mut(&mut self.inner).memory = Some(cursor);
+        self
+    }
+
+    /// Sets the expected number of voting nodes from a flag, unless the configured one is larger.
+    #[doc(hidden)]
+    pub fn with_size(mut self, voters: u32) -> Self {
+        let settings = Arc::make_mut(&mut Arc::make_mut(&mut self.inner).gossip);
+        settings.expected_voters = settings.expected_voters.max(Some(voters));
+        self
+    }
+
+    /// Returns the state of the cluster after one gossip round.
+    pub async fn state(&self) -> ClusterState {
+        Box::pin(self.inner.round_poller().poll(Retry::All, BTreeSet::new())).await.state
     }
 
     /// Replaces the credentials, such as by those from a prompt.
@@ -136,7 +143,7 @@ impl KurrentDb {
     /// A yes takes 6 s. In that time, all other voting nodes must be alive, follow the same leader, and flush its log to
     /// their disks. If in doubt, the result is no.
     pub async fn ok_to_stop(&self, node: &str) -> StopCheck {
-        stop_check::run(&self.inner, node).await
+        Box::pin(stop_check::run(&self.inner, node)).await
     }
 
     /// Returns a sentence for each figure that detectors need, but that is certain to be missing, such as the number of
@@ -152,7 +159,7 @@ impl KurrentDb {
         excluded.retain(|(need, _)| matches!(need, Need::Metric(_)));
         let excluded =
             supplies::notes(&excluded).into_iter().map(|missing| format!("{missing} ({})", self.inner.cluster));
-        self.inner.nodes.iter().flat_map(of_node).chain(excluded).collect()
+        self.inner.gossip.nodes.iter().flat_map(of_node).chain(excluded).collect()
     }
 
     /// Returns the kinds of issue that the source can never measure with its settings, so that their open issues can close.
@@ -178,11 +185,16 @@ impl KurrentDb {
         why_unread(metric, &Filter::new(&settings.include, &settings.exclude))
     }
 
-    /// Polls each configured node once. A failure is a node whose gossip or metrics cannot be read. A note is a figure that
-    /// detectors need, but that a node does not report because of its version or configuration. The advice is about the
+    /// Polls each node once. A failure is a node that is down, or whose gossip or metrics cannot be read. A note is a figure
+    /// that detectors need, but that a node does not report because of its version or configuration. The advice is about the
     /// cluster's versions, insecure mode, number of voting nodes and clocks.
     pub async fn inspect(&self) -> Inspection {
-        inspect(&self.inner).await
+        self.inspect_with_state().await.0
+    }
+
+    /// Returns the result of [`inspect`](Self::inspect), and the state that it has found.
+    pub async fn inspect_with_state(&self) -> (Inspection, ClusterState) {
+        Box::pin(inspect(&self.inner)).await
     }
 
     /// Returns the failures and the notes of [`inspect`](Self::inspect) in one list.
@@ -193,7 +205,7 @@ impl KurrentDb {
     /// Requests the gossip of each configured node at `interval`, without end. Unlike a round of gossip, a node that does
     /// not respond delays no other.
     pub fn gossip_responses(&self, interval: Duration) -> BoxStream<'static, GossipResponse> {
-        responses(&self.inner.nodes, &self.inner.client, interval)
+        responses(&self.inner.gossip.nodes, &self.inner.client, interval)
     }
 
     /// Requests the metrics of each configured node and the leader's lists at the
@@ -201,7 +213,7 @@ impl KurrentDb {
     /// of the followers once a minute. The stream is empty if metrics are disabled.
     pub fn path_responses(&self) -> BoxStream<'static, PathResponse> {
         match &self.inner.metrics {
-            Some(settings) => path_responses(&self.inner.nodes, &self.inner.client, settings),
+            Some(settings) => path_responses(&self.inner.gossip.nodes, &self.inner.client, settings),
             None => stream::empty().boxed(),
         }
     }
@@ -213,7 +225,7 @@ impl Inner {
         let reader = self.reader();
         let off = |key| Shortage::Off.because(&format!("the source has `{key} = false`"), "remove that key");
         let supply = |need: Need| match (need, &reader) {
-            (Need::Gossip, _) if self.gossip.is_none() => Some(off("gossip")),
+            (Need::Gossip, _) if !self.polls_gossip => Some(off("gossip")),
             (_, None) if need.is_scraped() => Some(off("metrics")),
             (Need::Metric(metric), Some(reader)) if reader.excludes(metric) => Some(supplies::excluded(metric)),
             _ => None,
@@ -223,7 +235,7 @@ impl Inner {
 
     /// Returns the reader of the first node; `None` if metrics are disabled.
     fn reader(&self) -> Option<Reader> {
-        Some(self.metrics.as_ref()?.reader(self.nodes.first()?))
+        Some(self.metrics.as_ref()?.reader(self.gossip.nodes.first()?))
     }
 
     /// Returns a number from 0 to 1 that is the same at every start, to spread requests to clusters that start
@@ -235,13 +247,9 @@ impl Inner {
         (hasher.finish() >> 11) as f64 / (1_u64 << 53) as f64
     }
 
-    /// Returns a hash of the configured nodes. A cursor is valid only for the same nodes.
-    pub(crate) fn nodes_hash(&self) -> u64 {
-        let mut hasher = DefaultHasher::new();
-        let mut names: Vec<_> = self.nodes.iter().map(|node| &node.name).collect();
-        names.sort();
-        names.hash(&mut hasher);
-        hasher.finish()
+    /// Returns the poller for a check.
+    pub(crate) fn round_poller(&self) -> RoundPoller {
+        RoundPoller::new(Arc::clone(&self.gossip), Arc::clone(&self.client), self.memory.as_ref())
     }
 }
 

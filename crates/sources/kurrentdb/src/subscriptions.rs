@@ -6,10 +6,11 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use futures::future::join_all;
+use http::StatusCode;
 use serde_json::Value;
 use tidegate_detect::internal::MIN_CHECKPOINT;
 use tidegate_event::Sample;
-use tidegate_event::internal::Request;
+use tidegate_event::internal::{Request, Shortage};
 
 use crate::consumers::Consumers;
 use crate::list::{Key, Names, Origin};
@@ -106,8 +107,17 @@ impl Subscriptions {
         self.measure(samples, origin.at);
         let has_problem = self.last.iter().any(|(key, one)| one.has_problem() && !self.consumers.is_deleted(key));
         if is_due || has_problem || !self.unread.is_empty() {
-            let list = client.get_json(node, &SUBSCRIPTIONS).await;
-            samples.extend(self.read_list(&list, origin));
+            match client.get(node, &SUBSCRIPTIONS, true).await.map_err(|error| error.to_string()) {
+                // With subscriptions in the metrics, a proxy blocks the path.
+                Ok(response) if response.status == StatusCode::NOT_FOUND && !self.consumers.has_series() => {
+                    self.consumers
+                        .retry_later(Shortage::NotApplicable.because("the leader has no list of subscriptions", ""));
+                }
+                response => {
+                    let list = response.and_then(|response| client.read_json(node, &SUBSCRIPTIONS, &response));
+                    samples.extend(self.read_list(&list, origin));
+                }
+            }
         }
         samples.extend(self.read_details(client, node, origin).await);
         self.consumers.remove_deleted(samples);

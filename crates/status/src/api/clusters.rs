@@ -1,8 +1,9 @@
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use axum::http::StatusCode;
 use serde::Serialize;
-use tidegate_event::{IssueEvent, Name, Origin, Resource, Severity};
+use tidegate_event::{ClusterSize, ClusterState, IssueEvent, Name, Origin, Resource, Severity};
 use tidegate_router::{ClusterFigures, CoverageLine, CoverageState, Snapshot};
 
 use super::paging::{Page, Paging};
@@ -32,7 +33,11 @@ pub(crate) struct Cluster {
     pub(crate) severity: Option<Severity>,
     /// The nodes that currently lead. More than one is a fault.
     pub(crate) leaders: Vec<Name>,
+    /// `None` without current gossip.
+    pub(crate) size: Option<ClusterSize>,
     pub(crate) nodes: Vec<Node>,
+    #[serde(skip)]
+    pub(crate) state: Option<Arc<ClusterState>>,
 }
 
 /// The health report of a cluster, for its page, the API and `tidegate health`.
@@ -45,6 +50,8 @@ pub(crate) struct Details {
     pub(crate) subscriptions: Vec<Consumer>,
     /// The first ones: open issues before pending ones, tidegate's own before other alerts, then by severity.
     pub(crate) problems: Vec<Problem>,
+    /// The values that have only just exceeded a threshold. They do not change the verdict.
+    pub(crate) observations: Vec<Problem>,
     pub(crate) figures: ClusterFigures,
     pub(crate) advice: Vec<String>,
     pub(crate) not_watched: Vec<CoverageLine>,
@@ -83,11 +90,17 @@ pub(crate) async fn find(monitor: &Monitor, name: Option<Name>) -> Result<Detail
     details(monitor, &snapshot, name, parts).await
 }
 
-/// Returns a cluster that is known to exist, even if it has no data.
-pub(crate) async fn read(monitor: &Monitor, name: Option<Name>) -> Result<Details, Refusal> {
+/// Returns clusters that are known to exist, even if they have no data.
+pub(crate) async fn read(monitor: &Monitor, names: &[&str]) -> Result<Vec<Details>, Refusal> {
     let snapshot = monitor.snapshot().await?;
-    let parts = all(monitor, &snapshot).remove(&name).unwrap_or_default();
-    details(monitor, &snapshot, name, parts).await
+    let mut all = all(monitor, &snapshot);
+    let mut found = Vec::new();
+    for name in names {
+        let name = Some(Name::from(*name));
+        let parts = all.remove(&name).unwrap_or_default();
+        found.push(details(monitor, &snapshot, name, parts).await?);
+    }
+    Ok(found)
 }
 
 async fn details(
@@ -103,13 +116,15 @@ async fn details(
     let consumers = consumers::list(monitor, &cluster, &parts.issues);
     let (subscriptions, projections): (Vec<_>, Vec<_>) =
         consumers.into_iter().partition(|consumer| consumer.stream.is_some());
-    let mut problems = Problem::list(&parts.issues, monitor.pending_issues(cluster.name.clone()).await?);
+    let pending = monitor.pending_issues(cluster.name.clone()).await?;
+    let (mut problems, mut observations) = Problem::list(&parts.issues, pending, &cluster);
     let not_watched = not_watched(snapshot, &cluster);
     let verdict = Verdict::new(&cluster, &problems, &not_watched);
     problems.truncate(MAX_ISSUES);
+    observations.truncate(MAX_ISSUES);
     let figures = monitor.handle.readings().figures(cluster.name.as_ref(), monitor.now());
     let advice = advice::list(&figures, &projections, monitor.now());
-    Ok(Details { verdict, cluster, projections, subscriptions, problems, figures, advice, not_watched })
+    Ok(Details { verdict, cluster, projections, subscriptions, problems, observations, figures, advice, not_watched })
 }
 
 fn not_watched(snapshot: &Snapshot, cluster: &Cluster) -> Vec<CoverageLine> {
@@ -166,6 +181,8 @@ impl Parts<'_> {
         let statuses: Vec<_> = self.nodes.iter().filter_map(|node| monitor.handle.readings().node(node)).collect();
         let nodes = nodes::list(&statuses, &self.issues, monitor.handle.rule_names(), monitor.now());
         let leaders = nodes.iter().filter(|node| node.is_leader).filter_map(|node| node.name.clone()).collect();
-        Cluster { name, open_issues: self.issues.len(), severity: highest(&self.issues), leaders, nodes }
+        let state = nodes::cluster_state(&statuses, monitor.now());
+        let size = state.as_ref().map(|state| state.size.clone());
+        Cluster { name, open_issues: self.issues.len(), severity: highest(&self.issues), leaders, size, nodes, state }
     }
 }

@@ -68,7 +68,7 @@ pub(super) fn with_flags(text: &str) -> String {
         ("`expected_nodes`", "--expected-nodes"),
         ("physical_cores", "--cores"),
         ("physical_memory", "--memory"),
-        ("Check `nodes`, or set `discover = true`", "List the addresses of all nodes"),
+        ("List all nodes in `nodes`, or set `discover = true`", "List the addresses of all nodes"),
     ];
     replacements.into_iter().fold(text.to_owned(), |text, (key, flag)| text.replace(key, flag))
 }

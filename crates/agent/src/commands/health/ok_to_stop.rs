@@ -1,5 +1,6 @@
 //! `tidegate health --ok-to-stop`.
 
+use std::path::Path;
 use std::time::Duration;
 
 use serde_json::json;
@@ -10,6 +11,7 @@ use tokio::time::{Instant, sleep};
 use crate::args::HealthArgs;
 use crate::failure::Failure;
 use crate::report::print;
+use crate::run::requests::clusters;
 
 /// The time between two checks.
 const PAUSE: Duration = Duration::from_secs(2);
@@ -17,20 +19,24 @@ const PAUSE: Duration = Duration::from_secs(2);
 pub(super) async fn run(
     cluster: &KurrentDb,
     node: &str,
+    state_dir: Option<&Path>,
     args: &HealthArgs,
     screen: &Screen,
 ) -> Result<String, Failure> {
     // The text before `@` may be a password.
     let node = node.rsplit('@').next().unwrap_or(node);
     let started = Instant::now();
-    let mut check = cluster.ok_to_stop(node).await;
+    let mut check = check_once(cluster, node, state_dir).await;
     while !check.is_ok() && !check.is_final && started.elapsed() < args.wait.unwrap_or_default() {
         screen.print(format!("Waiting ({} s): {}\n", started.elapsed().as_secs(), escape(&check.reasons.join(" "))));
         sleep(PAUSE).await;
-        check = cluster.ok_to_stop(node).await;
+        check = check_once(cluster, node, state_dir).await;
     }
     let text = if args.json {
-        json!({ "node": node, "ok_to_stop": check.is_ok(), "reasons": check.reasons, "notes": check.notes }).to_string()
+        let StopCheck { reasons, notes, assumed_size, .. } = &check;
+        let is_ok = check.is_ok();
+        json!({ "node": node, "ok_to_stop": is_ok, "reasons": reasons, "notes": notes, "assumed_size": assumed_size })
+            .to_string()
     } else {
         describe(node, &check)
     };
@@ -38,9 +44,17 @@ pub(super) async fn run(
     if check.is_ok() { Ok(String::new()) } else { Err(Failure::Reported) }
 }
 
+async fn check_once(cluster: &KurrentDb, node: &str, state_dir: Option<&Path>) -> StopCheck {
+    let remembering = clusters::with_memory(state_dir, cluster).await;
+    let mut check = remembering.as_ref().unwrap_or(cluster).ok_to_stop(node).await;
+    check.notes.extend(remembering.err());
+    check
+}
+
 fn describe(node: &str, check: &StopCheck) -> String {
     let verdict = if check.is_ok() {
-        format!("Yes, {node} may stop: the other voting nodes are alive and have caught up.")
+        let assumption = check.assumed_size.map(|size| format!(", assuming {size} voting nodes")).unwrap_or_default();
+        format!("Yes, {node} may stop{assumption}: the other voting nodes are alive and have caught up.")
     } else {
         format!("No, do not stop {node}.")
     };

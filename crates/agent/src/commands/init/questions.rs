@@ -11,7 +11,7 @@ use super::settings::{PASSWORD_FILE, Settings};
 use crate::prompt;
 
 /// Asks for all settings.
-pub(super) fn ask(settings: &mut Settings, registry: &Registry) -> io::Result<()> {
+pub(super) async fn ask(settings: &mut Settings, registry: &Registry) -> io::Result<()> {
     let mut dialogue = Dialogue { settings, registry };
     let question = "Addresses of your KurrentDB nodes, such as https://node1:2113 (empty: only monitor this machine)";
     dialogue.ask(question, |settings, answer| {
@@ -21,7 +21,7 @@ pub(super) fn ask(settings: &mut Settings, registry: &Registry) -> io::Result<()
     let default = if dialogue.settings.nodes.is_empty() { "none" } else { "kurrentdb" };
     dialogue.ask_text(&format!("Name of the cluster (empty: {default})"), |settings| &mut settings.cluster)?;
     if !dialogue.settings.nodes.is_empty() {
-        dialogue.ask_about_nodes()?;
+        dialogue.ask_about_nodes().await?;
     }
     while dialogue.ask_for_integration()? {}
     Ok(())
@@ -41,7 +41,7 @@ struct Dialogue<'a> {
 }
 
 impl Dialogue<'_> {
-    fn ask_about_nodes(&mut self) -> io::Result<()> {
+    async fn ask_about_nodes(&mut self) -> io::Result<()> {
         if !self.settings.has_user_in_nodes() {
             self.ask_text("Database user (empty: none)", |settings| &mut settings.user)?;
         }
@@ -55,6 +55,14 @@ impl Dialogue<'_> {
                 // The configuration file may be in another folder.
                 let path = std::path::absolute(expand_home(answer)?).map_err(|error| error.to_string())?;
                 settings.ca_file = Some(path.display().to_string());
+                Ok(())
+            })?;
+        }
+        self.settings.size = self.settings.read_size(self.registry).await;
+        if self.settings.size.is_none() {
+            self.ask("Number of voting nodes, the server's ClusterSize (empty: estimate it)", |settings, answer| {
+                settings.size =
+                    Some(answer.parse().map_err(|_| format!("{answer:?} is not a number of nodes, such as 3"))?);
                 Ok(())
             })?;
         }

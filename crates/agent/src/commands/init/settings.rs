@@ -3,8 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::path::PathBuf;
+use std::time::Duration;
 
-use tidegate::config::{Config, ConfigError, Registry};
+use tidegate::base::Secret;
+use tidegate::config::{Config, ConfigError, Plan, Registry};
+use tokio::time::timeout;
 
 use super::integration::Integration;
 use crate::args::InitArgs;
@@ -14,6 +17,9 @@ pub(super) const STATUS_ADDRESS: &str = "127.0.0.1:2115";
 
 /// The file with the password of the database user.
 pub(super) const PASSWORD_FILE: &str = "kurrentdb-password";
+
+/// Enough for a gossip round in which a node does not respond.
+const SIZE_TIMEOUT: Duration = Duration::from_secs(7);
 
 const DETECTORS: &str = "# [detector.disk-usage]               # other limits; `tidegate check --verbose` lists them\n\
      # open = { above = \"85%\" }\n";
@@ -42,6 +48,8 @@ pub(super) struct Settings {
     pub(super) cluster: Option<String>,
     pub(super) user: Option<String>,
     pub(super) ca_file: Option<String>,
+    /// The number of voting nodes.
+    pub(super) size: Option<u32>,
     pub(super) cores: Option<u32>,
     pub(super) memory: Option<String>,
     pub(super) integrations: Vec<Integration>,
@@ -52,17 +60,34 @@ pub(super) struct Settings {
 impl Settings {
     /// Returns the settings of the command line.
     pub(super) fn new(args: InitArgs, registry: &Registry) -> Result<Self, String> {
-        let InitArgs { file, nodes, host, cluster, user, ca_file, cores, memory, integrations } = args;
+        let InitArgs { file, nodes, host, cluster, user, ca_file, expected_nodes: size, cores, memory, integrations } =
+            args;
         // The configuration file may be in another folder.
         let ca_file = ca_file.map(std::path::absolute).transpose().map_err(|error| error.to_string())?;
         let ca_file = ca_file.map(|path| path.display().to_string());
         let integrations = integrations.iter().map(|text| Integration::parse(text, registry));
         let integrations = integrations.collect::<Result<_, _>>()?;
-        Ok(Self { file, nodes, host, cluster, user, ca_file, cores, memory, integrations, ..Self::default() })
+        Ok(Self { file, nodes, host, cluster, user, ca_file, size, cores, memory, integrations, ..Self::default() })
     }
 
     /// Builds the configuration, and returns its warnings or errors. The files with the secrets need not exist.
     pub(super) fn validate(&self, registry: &Registry) -> Result<Vec<String>, String> {
+        Ok(self.build(registry)?.warnings().iter().map(|warning| warning.message().to_owned()).collect())
+    }
+
+    /// Returns the server's `ClusterSize`, if the nodes respond and the user may read it.
+    pub(super) async fn read_size(&self, registry: &Registry) -> Option<u32> {
+        let mut cluster = self.build(registry).ok()?.sources().iter().find_map(|source| source.kurrentdb().cloned())?;
+        if let Some(user) = &self.user {
+            let saved = || Secret::from_file(self.secret_path(PASSWORD_FILE));
+            let password = self.secrets.get(PASSWORD_FILE).cloned().map_or_else(saved, Secret::literal);
+            password.reveal().ok()?;
+            cluster = cluster.with_login(user.clone(), password);
+        }
+        timeout(SIZE_TIMEOUT, cluster.state()).await.ok()?.size.reported?.try_into().ok()
+    }
+
+    fn build(&self, registry: &Registry) -> Result<Plan, String> {
         let mut settings = self.clone();
         if settings.integrations.is_empty() {
             settings.integrations.push(Integration::console());
@@ -71,8 +96,7 @@ impl Settings {
         let answer = |file: &str| self.secrets.get(file).filter(|_| file != PASSWORD_FILE);
         let text = settings.text_with(|file, sample| quote(answer(file).map_or(sample, String::as_str)));
         let built = Config::parse(&self.file.display().to_string(), text).and_then(|config| config.build(registry));
-        let plan = built.map_err(|errors| errors.iter().map(ConfigError::message).collect::<Vec<_>>().join("\n"))?;
-        Ok(plan.warnings().iter().map(|warning| warning.message().to_owned()).collect())
+        built.map_err(|errors| errors.iter().map(ConfigError::message).collect::<Vec<_>>().join("\n"))
     }
 
     /// Returns whether the connection string has a user.
@@ -159,6 +183,7 @@ impl Settings {
             format!("cluster = {}\n", quote(self.cluster.as_deref().unwrap_or("kurrentdb"))),
             format!("nodes = [{}]\n", nodes.join(", ")),
             optional("discover", discovers.then(|| "true".to_owned()), "true"),
+            optional("expected_nodes", self.size.map(|size| size.to_string()), "3"),
             optional("credentials", self.user.as_deref().map(credentials), &credentials("tidegate")),
             optional("ca_file", self.ca_file.as_deref().map(quote), "\"ca.crt\""),
             optional("physical_cores", self.cores.map(|cores| cores.to_string()), "4"),

@@ -1,11 +1,12 @@
-//! Finds the restarts and new versions of nodes and the changes of the leader in the gossip, and saves them.
+//! Saves the changes of each cluster for its timeline.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
-use tidegate_detect::ClusterConsensus;
-use tidegate_event::{ClusterViews, Detail, IssueKey, Member, Name, Resource, View, time};
+use tidegate_detect::ClusterRound;
+use tidegate_detect::internal::ClusterHistory;
+use tidegate_event::{ClusterChange, IssueKey, Name, Resource, time};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
 use super::{TimelineEntry, TimelineKind};
@@ -14,10 +15,8 @@ use crate::saved::record::Record;
 /// The start of the record names.
 const CLUSTERS: &str = "timeline/";
 const MAX_CLUSTERS: usize = 1_000;
-/// The limits for each cluster. Each change rewrites the record of its cluster.
+/// The limit for each cluster. Each change rewrites the record of its cluster.
 const MAX_CHANGES: usize = 200;
-const MAX_MEMBERS: usize = 32;
-const MAX_NAMES: usize = 4 * MAX_MEMBERS;
 /// After this time without gossip, the time of a change is uncertain.
 const GAP: TimeDelta = TimeDelta::minutes(5);
 /// A cluster without gossip for this time makes room for another.
@@ -37,29 +36,18 @@ struct Cluster {
     /// Whether `at` is from this run of the router.
     #[serde(skip)]
     is_monitored: bool,
-    leader: Option<Leader>,
-    nodes: Recent,
-    /// The IDs of the nodes' processes. Other nodes may list an old one for a while.
-    instances: Recent,
-    /// The last version of each of `nodes`.
-    #[serde(default)]
-    versions: BTreeMap<Name, Name>,
-    changes: VecDeque<ClusterChange>,
+    /// Only used for a source that sends no state.
+    #[serde(flatten)]
+    history: ClusterHistory,
+    changes: VecDeque<SavedChange>,
 }
 
 impl Record for Cluster {
     const SPACE: Space = Space::Catalog;
 }
 
-#[derive(Debug, Serialize, Deserialize)]
-struct Leader {
-    node: Name,
-    /// Until a node has responded once, its address is its name.
-    address: Option<Name>,
-}
-
-#[derive(Debug, Serialize, Deserialize)]
-struct ClusterChange {
+#[derive(Debug, Default, Serialize, Deserialize)]
+struct SavedChange {
     #[serde(with = "time")]
     at: DateTime<Utc>,
     node: Name,
@@ -68,12 +56,11 @@ struct ClusterChange {
     /// The former and the new version.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     versions: Option<(Name, Name)>,
+    /// The former address of a node that has restarted with a new one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    replaces: Option<Name>,
     is_after_gap: bool,
 }
-
-/// The names that were seen last.
-#[derive(Debug, Default, Serialize, Deserialize)]
-struct Recent(VecDeque<Name>);
 
 impl ClusterLog {
     /// Reads the records. An unreadable one is replaced after the next gossip of its cluster.
@@ -87,7 +74,8 @@ impl ClusterLog {
     }
 
     /// Returns the changes to save after a round of gossip; usually none.
-    pub fn observe(&mut self, views: &ClusterViews) -> Vec<Change> {
+    pub fn observe(&mut self, round: &ClusterRound<'_>) -> Vec<Change> {
+        let views = round.views;
         let mut changes = Vec::new();
         let Some(name) = &views.resource.cluster else { return changes };
         if self.clusters.len() >= MAX_CLUSTERS && !self.clusters.contains_key(name) {
@@ -97,7 +85,7 @@ impl ClusterLog {
         }
         let new = || Cluster { name: name.clone(), ..Cluster::default() };
         let cluster = self.clusters.entry(name.clone()).or_insert_with(new);
-        if cluster.observe(views) {
+        if cluster.observe(round) {
             changes.push(cluster.put(key(name)));
         }
         changes
@@ -106,79 +94,37 @@ impl ClusterLog {
 
 impl Cluster {
     /// Returns whether the record has changed.
-    fn observe(&mut self, views: &ClusterViews) -> bool {
-        let is_after_gap = !self.is_monitored || views.at - self.at > GAP;
-        let change = |node: &Name, former_leader| ClusterChange {
-            at: views.at,
-            node: node.clone(),
-            former_leader,
-            versions: None,
-            is_after_gap,
-        };
-        let responses = views.nodes.iter().filter_map(|node| node.view.as_ref().ok());
-        let members: Vec<&Member> = responses.clone().flat_map(|view| view.members.iter().take(MAX_MEMBERS)).collect();
-        if members.is_empty() {
+    fn observe(&mut self, round: &ClusterRound<'_>) -> bool {
+        let ClusterRound { views, state, .. } = round;
+        if views.nodes.iter().all(|node| node.view.is_err()) {
             return false;
         }
+        let is_after_gap = !self.is_monitored || views.at - self.at > GAP;
         self.at = views.at;
         self.is_monitored = true;
-
-        let mut has_changed = false;
-        for member in &members {
-            let is_new = member.detail("instance").is_some_and(|instance| self.instances.add(instance));
-            if is_new && self.nodes.0.contains(&member.node) {
-                self.changes.push_back(change(&member.node, None));
-            }
-            has_changed |= is_new;
-        }
-        // Afterwards, because the first views of a node may disagree about its instance.
-        for member in &members {
-            has_changed |= self.nodes.add(&member.node);
-        }
-
-        for (node, version) in responses.filter_map(own_version) {
-            let former = self.versions.insert(node.clone(), version.clone());
-            has_changed |= former.as_ref() != Some(version);
-            if let Some(former) = former.filter(|former| former != version) {
-                self.changes
-                    .push_back(ClusterChange { versions: Some((former, version.clone())), ..change(node, None) });
-            }
-        }
-        self.versions.retain(|node, _| self.nodes.0.contains(node));
-
-        if let [leader] = ClusterConsensus::leaders(views).as_slice()
-            && let Some(member) = members.iter().find(|member| member.node == *leader)
-        {
-            let address = member.detail("address");
-            let former = self.leader.replace(Leader { node: member.node.clone(), address: address.cloned() });
-            has_changed |= former.as_ref().is_none_or(|former| former.node != member.node);
-            let is_other = |former: &Leader| {
-                former.node != member.node && (address.is_none() || former.address.as_ref() != address)
-            };
-            self.changes.extend(former.filter(is_other).map(|former| change(&member.node, Some(former.node))));
-        }
+        let before = self.history.clone();
+        let changes = if round.is_derived { self.history.observe(views, state) } else { state.changes.clone() };
+        let has_changed = !changes.is_empty() || self.history != before;
+        let saved = changes.into_iter().filter_map(SavedChange::new);
+        self.changes.extend(saved.map(|change| SavedChange { at: views.at, is_after_gap, ..change }));
         self.changes.drain(..self.changes.len().saturating_sub(MAX_CHANGES));
         has_changed
     }
 }
 
-impl Recent {
-    /// Returns whether the name is new.
-    fn add(&mut self, name: &Name) -> bool {
-        let known = self.0.iter().position(|known| known == name).and_then(|index| self.0.remove(index));
-        self.0.push_back(name.clone());
-        if self.0.len() > MAX_NAMES {
-            self.0.pop_front();
-        }
-        known.is_none()
+impl SavedChange {
+    fn new(change: ClusterChange) -> Option<Self> {
+        let of = |node| Self { node, ..Self::default() };
+        Some(match change {
+            ClusterChange::Restarted(node) => of(node),
+            ClusterChange::Replaced { node, by } => Self { replaces: Some(node), ..of(by) },
+            ClusterChange::NewLeader { node, former } => Self { former_leader: Some(former), ..of(node) },
+            ClusterChange::NewVersion { node, former, version } => {
+                Self { versions: Some((former, version)), ..of(node) }
+            }
+            _ => return None,
+        })
     }
-}
-
-/// Returns the name and version of the responding node. Other nodes may list its former version for a while.
-fn own_version(view: &View) -> Option<(&Name, &Name)> {
-    let own = view.own.as_ref()?;
-    let member = view.members.iter().take(MAX_MEMBERS).find(|member| member.node == *own)?;
-    Some((own, member.detail(Detail::VERSION)?))
 }
 
 /// Returns the name of a record. The ID of an issue has a limited length, unlike the name of a cluster.
@@ -194,8 +140,8 @@ pub(super) async fn entries(state: &dyn StateStore, cluster: &str) -> Result<Vec
     Ok(record.into_iter().flat_map(|cluster| cluster.changes).map(entry).collect())
 }
 
-fn entry(change: ClusterChange) -> TimelineEntry {
-    let ClusterChange { at, node, former_leader, versions, is_after_gap } = change;
+fn entry(change: SavedChange) -> TimelineEntry {
+    let SavedChange { at, node, former_leader, versions, replaces, is_after_gap } = change;
     let entry = match (former_leader, versions) {
         (Some(former), _) => {
             TimelineEntry::new(TimelineKind::LeaderChanged, at, format!("{node} has replaced {former} as the leader"))
@@ -203,7 +149,13 @@ fn entry(change: ClusterChange) -> TimelineEntry {
         (None, Some((former, new))) => {
             TimelineEntry::new(TimelineKind::VersionChanged, at, format!("{node} has changed from {former} to {new}"))
         }
-        (None, None) => TimelineEntry::new(TimelineKind::Restarted, at, format!("{node} has restarted")),
+        (None, None) => {
+            let summary = match replaces {
+                Some(former) => format!("{node} has started in place of {former}"),
+                None => format!("{node} has restarted"),
+            };
+            TimelineEntry::new(TimelineKind::Restarted, at, summary)
+        }
     };
     let details =
         is_after_gap.then(|| "Noticed after a gap in the monitoring; it may have happened earlier.".to_owned());
@@ -212,7 +164,8 @@ fn entry(change: ClusterChange) -> TimelineEntry {
 
 #[cfg(test)]
 mod tests {
-    use tidegate_event::{MemberRole, NodeView};
+    use tidegate_detect::ClusterRounds;
+    use tidegate_event::{ClusterViews, Detail, Member, MemberRole, NodeView, Signal, View};
 
     use super::*;
 
@@ -227,7 +180,8 @@ mod tests {
             written: None,
             details: vec![Detail { name: Detail::VERSION.into(), value: version.into() }],
         };
-        let view = View { digest: 0, own: Some(reporter.into()), seeds: 0, members: vec![member] };
+        let peer = Member { node: "b".into(), details: Vec::new(), ..member.clone() };
+        let view = View { digest: 0, own: Some(reporter.into()), seeds: 0, members: vec![member, peer] };
         let nodes = vec![NodeView { node: reporter.into(), view: Ok(view) }];
         ClusterViews { resource: Resource::new(), at: DateTime::UNIX_EPOCH, expected: None, nodes }
     }
@@ -241,7 +195,9 @@ mod tests {
         for (reporter, version, is_saved) in
             [("a", "24.10.14", true), ("a", "26.1.0", true), ("b", "24.10.14", false), ("a", "26.1.0", false)]
         {
-            assert_eq!(cluster.observe(&gossip(reporter, version)), is_saved, "{reporter}: {version}");
+            let signal = Signal::Views(gossip(reporter, version));
+            let round = ClusterRounds::default().observe(&signal).expect("a round");
+            assert_eq!(cluster.observe(&round), is_saved, "{reporter}: {version}");
             cluster = serde_json::from_slice(&serde_json::to_vec(&cluster).expect("JSON")).expect("readable");
         }
         let summaries: Vec<_> = cluster.changes.into_iter().map(|change| entry(change).summary).collect();

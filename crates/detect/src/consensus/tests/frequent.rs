@@ -80,7 +80,12 @@ fn each_start_gets_the_time_of_a_restart_until_it_is_a_crash_loop() {
     let mut findings = play(&mut detector, pattern("xxxx"));
     for (starts, second) in [(1.0, 12), (2.0, 24), (3.0, 36)] {
         assert_eq!(findings, []);
-        observe(&mut detector, &Sample::new(STARTS_METRIC, node("c"), starts, "1", at(second)).expect("finite").into());
+        observe(
+            &mut detector,
+            &Sample::new(crate::kinds::metrics::RECENT_STARTS, node("c"), starts, "1", at(second))
+                .expect("finite")
+                .into(),
+        );
         findings = play_from(&mut detector, second, pattern("xxxx"));
     }
     assert_eq!(verdicts(&findings)[0], "39 met");
@@ -156,4 +161,15 @@ fn healed_partition_stays_the_fault_of_the_node_that_was_cut_off() {
     let findings = play(&mut detector(), rounds.chain(pattern(".....")));
     assert!(findings.iter().all(|finding| *finding.key.resource() == node("b")), "{findings:?}");
     assert_eq!(verdicts(&findings).last().map(String::as_str), Some("117 cleared"));
+}
+
+#[test]
+fn running_nodes_get_time_to_agree_after_an_outage() {
+    let leaderless = || agree(&["a Unknown", "b Unknown", "c Unknown"]);
+    let mut converging = healthy();
+    converging[1] = response("b", 2, &["a Unknown", "b Follower", "c Follower"]);
+    let mut detector = detector();
+    play(&mut detector, std::iter::repeat_with(leaderless).take(10));
+    let findings = play_from(&mut detector, 30, std::iter::repeat_n(converging, 5));
+    assert_eq!(of_node(findings, "b"), ["42 met"]);
 }

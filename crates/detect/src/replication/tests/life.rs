@@ -236,7 +236,7 @@ fn closes_when_the_node_has_left_the_cluster() {
     let no_member = |second| {
         Step::Signal(round(second, vec![response("a", "Leader", FAR), failure("b"), response("z", "Follower", FAR)]))
     };
-    let down = |second| Step::Signal(round(second, vec![response("a", "Leader", FAR), failure("b"), failure("z")]));
+    let down = |second| Step::Signal(round(second, vec![response("a", "Leader", FAR), failure("b")]));
     check(vec![
         ("not polled", then(each(630, 900, without)), &["600 met", "720 cleared"]),
         ("no member", then(each(630, 900, no_member)), &["600 met", "720 cleared"]),

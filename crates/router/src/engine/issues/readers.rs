@@ -3,7 +3,7 @@
 use foldhash::HashMap;
 use tidegate_detect::{Detector, Inputs};
 use tidegate_event::internal::{LOGS_READABLE, SERIES_ENDED};
-use tidegate_event::{Event, Name, Signal};
+use tidegate_event::{ClusterState, Event, Name, Signal};
 
 /// The most names of metrics that are kept.
 const MAX_METRICS: usize = 20_000;
@@ -29,7 +29,7 @@ impl Readers {
         let positions = |reads: &dyn Fn(&Inputs) -> bool| -> Vec<usize> {
             inputs.iter().enumerate().filter(|(_, inputs)| reads(inputs)).map(|(position, _)| position).collect()
         };
-        let markers = [SERIES_ENDED, LOGS_READABLE].map(Name::from);
+        let markers = [SERIES_ENDED, LOGS_READABLE, ClusterState::METRIC].map(Name::from);
         let names = inputs.iter().filter_map(Inputs::metrics).flatten().chain(&markers);
         let metric =
             |name: &Name| Metric { readers: positions(&|inputs| inputs.has_metric(name)), was_received: false };

@@ -20,6 +20,8 @@ pub(crate) struct Comparison {
     by_internal: bool,
     /// The client addresses of several members, as behind one gateway.
     shared: BTreeSet<Address>,
+    /// The client address of each member, from its own view if it has responded. The views differ while it changes.
+    clients: BTreeMap<Address, Address>,
     fields: BTreeMap<Address, OptionalFields>,
 }
 
@@ -34,12 +36,17 @@ struct OptionalFields {
 impl Comparison {
     pub(crate) fn new<'a>(views: impl Iterator<Item = &'a Gossip> + Clone) -> Self {
         let by_internal = views.clone().flat_map(|view| &view.members).all(|member| member.internal.is_some());
-        let mut comparison = Self { by_internal, shared: BTreeSet::new(), fields: BTreeMap::new() };
+        let mut comparison =
+            Self { by_internal, shared: BTreeSet::new(), clients: BTreeMap::new(), fields: BTreeMap::new() };
         for view in views {
             let mut seen = BTreeSet::new();
             let shared = view.members.iter().map(|member| &member.client).filter(|client| !seen.insert(*client));
             comparison.shared.extend(shared.cloned());
             for member in &view.members {
+                let key = comparison.key(member);
+                if view.server.as_ref() == Some(&member.client) || !comparison.clients.contains_key(key) {
+                    comparison.clients.insert(key.clone(), member.client.clone());
+                }
                 let present = OptionalFields {
                     epoch: member.epoch.is_some(),
                     priority: member.priority.is_some(),
@@ -82,22 +89,17 @@ impl Comparison {
         }
     }
 
-    /// Returns whether only one member advertises the address `client`.
-    pub(crate) fn is_unique(&self, client: &Address) -> bool {
-        !self.shared.contains(client)
-    }
-
-    /// Returns the default name of a member: its client address if unique.
-    pub(crate) fn name(&self, member: &GossipMember) -> Name {
-        let address = if self.is_unique(&member.client) { &member.client } else { self.key(member) };
-        address.to_string().into()
+    /// Returns the address that identifies a member: the one for clients, unless other members advertise it too.
+    pub(crate) fn address<'a>(&'a self, member: &'a GossipMember) -> &'a Address {
+        let key = self.key(member);
+        self.clients.get(key).filter(|client| !self.shared.contains(client)).unwrap_or(key)
     }
 
     /// Converts a member for the detector.
     pub(crate) fn member(&self, member: &GossipMember, name: Name) -> Member {
         Member {
             node: name,
-            state: member.state.as_str().into(),
+            state: texts::name(&member.state),
             role: member.role(),
             alive: member.alive,
             read_only: member.read_only,
@@ -113,16 +115,19 @@ impl Comparison {
             number => format!("{number} ({} at {})", short(&epoch.id), epoch.position),
         });
         let pairs = [
-            ("epoch", epoch),
-            ("instance", Some(short(&properties.instance).to_owned())),
+            (Detail::EPOCH, epoch),
+            (Detail::INSTANCE, Some(short(&properties.instance).to_owned())),
             (Detail::VERSION, properties.version),
             ("priority", properties.priority.map(|priority| priority.to_string())),
-            ("address", Some(properties.client.to_string())),
+            (Detail::ADDRESS, Some(properties.client.to_string())),
         ];
         let detail = |(name, value): (&str, Option<String>)| {
             Some(Detail { name: texts::name(name), value: texts::name(&value?) })
         };
-        pairs.into_iter().filter_map(detail).collect()
+        // The status page keeps all views, and `collect` would reserve room for eight.
+        let mut details = Vec::with_capacity(pairs.len());
+        details.extend(pairs.into_iter().filter_map(detail));
+        details
     }
 }
 
@@ -131,7 +136,7 @@ impl Comparison {
 pub(crate) struct Properties {
     key: Address,
     client: Address,
-    instance: String,
+    instance: Name,
     state: String,
     alive: bool,
     read_only: bool,
@@ -140,6 +145,7 @@ pub(crate) struct Properties {
     version: Option<String>,
 }
 
-fn short(id: &str) -> &str {
+/// Returns the start of an ID, as the views have it.
+pub(super) fn short(id: &str) -> &str {
     id.char_indices().nth(ID_LENGTH).map_or(id, |(end, _)| &id[..end])
 }

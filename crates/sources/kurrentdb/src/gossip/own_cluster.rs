@@ -6,6 +6,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
+use tidegate_event::Name;
+
 use super::response::{Gossip, GossipMember};
 use crate::address::Address;
 
@@ -18,7 +20,7 @@ const ROUNDS_TO_REPLACE: u32 = 5;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Identity {
     /// The IDs of the members' processes.
-    instances: BTreeSet<String>,
+    instances: BTreeSet<Name>,
     /// The addresses of the members. A single one may have been reassigned to another cluster.
     addresses: BTreeSet<Address>,
     epochs: BTreeSet<(i64, String)>,

@@ -1,10 +1,10 @@
 //! Follows the positions of the members in the log, to find blocked writers, writes that wait and index rebuilds.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_detect::internal::{COMMIT_WAIT, HAS_COMMITTED, INDEX_REBUILD, WRITER_BLOCKED};
-use tidegate_event::Name;
+use tidegate_event::{Commits, Name};
 
 use super::response::{Epoch, GossipMember};
 
@@ -39,8 +39,11 @@ pub(crate) struct Positions {
 /// The result of a round.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct Progress {
-    /// The samples for the detectors: the metric, the node if it is not about the cluster, and the value.
-    pub(crate) samples: Vec<(&'static str, Option<Name>, f64)>,
+    pub(crate) commits: Commits,
+    /// How long each blocked writer has flushed nothing.
+    pub(crate) blocked: BTreeMap<Name, Duration>,
+    /// The share of the log in each index that is being rebuilt.
+    pub(crate) rebuilt: BTreeMap<Name, f64>,
     /// Whether a writer or a write has not moved since the last round.
     pub(crate) is_blocked: bool,
     /// Whether a write is not committed yet. That is normal in a single round.
@@ -92,7 +95,7 @@ impl Positions {
         &mut self,
         entries: &Entries,
         leader: Option<&Name>,
-        voters: Option<u32>,
+        voters: usize,
         at: DateTime<Utc>,
     ) -> Progress {
         let mut progress = Progress::default();
@@ -101,10 +104,10 @@ impl Positions {
         for (name, member) in entries.iter().filter(|(_, member)| member.alive) {
             if is_starting(member) {
                 let share = self.rebuilt(name, member, at);
-                progress.samples.extend(share.map(|share| (INDEX_REBUILD, Some(name.clone()), share)));
+                progress.rebuilt.extend(share.map(|share| (name.clone(), share)));
             } else if let Some(seconds) = self.blocked(name, member, at) {
                 progress.is_blocked |= seconds > 0.0;
-                progress.samples.push((WRITER_BLOCKED, Some(name.clone()), seconds));
+                progress.blocked.insert(name.clone(), duration(seconds));
             }
         }
         if let Some(leader) = leader {
@@ -147,7 +150,7 @@ impl Positions {
         &mut self,
         name: &Name,
         entries: &Entries,
-        voters: Option<u32>,
+        voters: usize,
         at: DateTime<Utc>,
         progress: &mut Progress,
     ) -> Option<()> {
@@ -178,9 +181,11 @@ impl Positions {
             .and_then(|(since, _)| Some((vec![name.clone()], has_waited(since)?)));
         if let Some((nodes, seconds)) = unflushed.or(uncommitted) {
             progress.is_blocked |= seconds > 0.0;
-            progress.samples.extend(nodes.into_iter().map(|node| (COMMIT_WAIT, Some(node), seconds)));
+            if !nodes.is_empty() {
+                progress.commits = Commits::Waiting { nodes, waited: duration(seconds) };
+            }
         } else if leader.committed_after.is_some_and(|then| (at - then).as_seconds_f64() * self.pace <= RECENT) {
-            progress.samples.push((HAS_COMMITTED, None, 1.0));
+            progress.commits = Commits::Seen;
         }
         Some(())
     }
@@ -223,18 +228,21 @@ impl Leader {
     }
 }
 
+fn duration(seconds: f64) -> Duration {
+    Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX)
+}
+
 fn is_starting(member: &GossipMember) -> bool {
     member.state == "Initializing"
 }
 
 /// Returns the position that a majority has on its disks. Dead members do not count, because the gossip keeps replaced ones.
-fn flushed_by_majority(entries: &Entries, voters: Option<u32>) -> Option<u64> {
+fn flushed_by_majority(entries: &Entries, voters: usize) -> Option<u64> {
     let live = entries.values().filter(|member| member.alive && !member.read_only);
     let mut positions: Vec<Option<u64>> = live.map(|member| member.flushed).collect();
     positions.sort_unstable_by(|a, b| b.cmp(a));
     // There is a leader, so the live members are a majority, even if the expected size is too large.
-    let voters =
-        voters.map(|voters| voters as usize).filter(|voters| voters / 2 < positions.len()).unwrap_or(positions.len());
+    let voters = if voters / 2 < positions.len() { voters } else { positions.len() };
     *positions.get(voters / 2)?
 }
 

@@ -25,9 +25,16 @@ const LONGEST_WAIT: Duration = Duration::from_secs(6);
 
 /// A node whose gossip is polled.
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub(crate) struct PolledNode {
     pub(crate) node: Node,
-    requires_credentials: bool,
+    /// Whether it may receive credentials.
+    pub(super) is_trusted: bool,
+    /// Whether a valid certificate or `allow_http` is enough for that, if its gossip requires them.
+    pub(super) trusts_certificate: bool,
+    pub(super) requires_credentials: bool,
+    /// The error of the last request, if that was a timeout.
+    pub(super) timeout: Option<ViewError>,
     /// A `Retry-After` was honoured since the last success.
     has_waited: bool,
 }
@@ -39,7 +46,14 @@ struct Attempt {
 
 impl PolledNode {
     pub(crate) fn new(node: Node) -> Self {
-        Self { node, requires_credentials: false, has_waited: false }
+        Self {
+            node,
+            is_trusted: true,
+            trusts_certificate: false,
+            requires_credentials: false,
+            timeout: None,
+            has_waited: false,
+        }
     }
 
     /// Requests the gossip. Retries once if the response has a short `Retry-After`.
@@ -53,8 +67,9 @@ impl PolledNode {
             sleep(*wait).await;
             attempt = self.attempt(client).await;
         }
-        let response = attempt.result.map_err(|error| view_error(&error))?;
-        let gossip = self.read(&response, attempt.authenticated, client)?;
+        let response = attempt.result.map_err(|error| view_error(&error));
+        self.timeout = response.as_ref().err().filter(|error| error.kind == ViewErrorKind::TimedOut).cloned();
+        let gossip = self.read(&response?, attempt.authenticated, client)?;
         self.has_waited = false;
         Ok(gossip)
     }
@@ -71,7 +86,8 @@ impl PolledNode {
 
     /// Sends the request without credentials first: with them, a node that is starting responds with 503 to everything.
     async fn attempt(&mut self, client: &NodeClient) -> Attempt {
-        let can_authenticate = client.can_authenticate(&self.node);
+        let is_trusted = self.is_trusted || (self.trusts_certificate && (!self.node.is_plain || client.allow_http));
+        let can_authenticate = is_trusted && client.can_authenticate(&self.node);
         if !(can_authenticate && self.requires_credentials) {
             let result = client.get(&self.node, &GOSSIP, false).await;
             let status = result.as_ref().map(|response| response.status);
@@ -91,6 +107,10 @@ impl PolledNode {
             200 => {
                 let malformed = |message| ViewError { kind: ViewErrorKind::Malformed, message };
                 return Gossip::parse(&response.body).map_err(malformed);
+            }
+            401 if !authenticated && client.can_authenticate(&self.node) => {
+                let message = "it requires credentials before it shows that it is a member".to_owned();
+                return Err(ViewError { kind: ViewErrorKind::Unauthorized, message });
             }
             401 => ViewErrorKind::Unauthorized,
             404 | 408 | 500.. => ViewErrorKind::Unavailable,

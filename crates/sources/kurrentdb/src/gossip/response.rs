@@ -3,7 +3,7 @@
 
 use chrono::{DateTime, Utc};
 use serde_json::{Map, Value};
-use tidegate_event::MemberRole;
+use tidegate_event::{MemberRole, Name};
 
 use crate::address::Address;
 
@@ -17,20 +17,28 @@ const NO_VERSION: [&str; 3] = ["unknown_version", "old_version", ""];
 pub(crate) struct Gossip {
     /// The address that the responding node advertises to clients.
     pub(crate) server: Option<Address>,
-    /// The number of placeholders for seeds, which are not members.
-    pub(crate) seeds: u32,
+    pub(crate) seeds: Vec<Seed>,
     pub(crate) members: Vec<GossipMember>,
+}
+
+/// The placeholder for a configured address at which the node has found no member.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Seed {
+    pub(crate) address: Option<Address>,
+    pub(crate) alive: bool,
 }
 
 /// A member of the cluster. Optional fields are missing in some versions of KurrentDB.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct GossipMember {
     /// The ID of the member's process, new at each start.
-    pub(crate) instance: String,
+    pub(crate) instance: Name,
     pub(crate) state: String,
     pub(crate) alive: bool,
     pub(crate) read_only: bool,
     pub(crate) internal: Option<Address>,
+    /// The internal addresses of the dead entries that were merged into this one.
+    pub(crate) superseded: Vec<Address>,
     /// The address that the member advertises to clients.
     pub(crate) client: Address,
     pub(crate) epoch: Option<Epoch>,
@@ -75,6 +83,16 @@ impl GossipMember {
         }
     }
 
+    /// Returns whether it leads or follows a leader.
+    pub(crate) fn is_settled(&self) -> bool {
+        matches!(self.role(), MemberRole::Leader | MemberRole::Follower | MemberRole::CatchingUp)
+    }
+
+    /// Returns a key that sorts entries from old to new. The time comes last, because an election renews it.
+    pub(crate) fn recency(&self) -> (Option<i64>, Option<u64>, Option<DateTime<Utc>>) {
+        (self.epoch.as_ref().map(|epoch| epoch.number), self.written, self.stamp)
+    }
+
     pub(crate) fn is_live_leader(&self) -> bool {
         self.alive && self.role() == MemberRole::Leader
     }
@@ -87,6 +105,11 @@ impl Gossip {
         own.next().filter(|_| own.next().is_none())
     }
 
+    /// Returns whether the responding node has a leader, so that its view is complete.
+    pub(crate) fn follows_leader(&self) -> bool {
+        self.own_member().is_none_or(GossipMember::is_settled) && self.members.iter().any(GossipMember::is_live_leader)
+    }
+
     /// # Errors
     /// The field with the problem, the value found and the expected one.
     pub(crate) fn parse(body: &[u8]) -> Result<Self, String> {
@@ -95,12 +118,15 @@ impl Gossip {
         let Some(Value::Array(list)) = root.get("members") else {
             return Err(root.error("members", "a list"));
         };
-        let (mut members, mut seeds) = (Vec::with_capacity(list.len()), 0);
+        let (mut members, mut seeds) = (Vec::with_capacity(list.len()), Vec::new());
         for (number, value) in list.iter().enumerate() {
             let fields = Fields::new(value, format!("members[{number}]."))?;
             match member(&fields)? {
                 Some(member) => members.push(member),
-                None => seeds += 1,
+                None => seeds.push(Seed {
+                    address: fields.address("httpEndPointIp", "httpEndPointPort").ok().flatten(),
+                    alive: fields.flag("isAlive") != Ok(Some(false)),
+                }),
             }
         }
         Ok(Self { server: root.address("serverIp", "serverPort")?, seeds, members })
@@ -124,7 +150,8 @@ fn member(fields: &Fields<'_>) -> Result<Option<GossipMember>, String> {
     let client = fields.required(client, "httpEndPointIp", "text")?;
     let version = fields.text("esVersion")?.filter(|version| !NO_VERSION.contains(version));
     Ok(Some(GossipMember {
-        instance,
+        instance: instance.into(),
+        superseded: Vec::new(),
         state: state.to_owned(),
         alive,
         read_only: fields.flag("isReadOnlyReplica")?.unwrap_or(false),

@@ -1,4 +1,4 @@
-//! Tests of gossip responses through the view assembler and the real detector.
+//! Tests of gossip responses through the tracker and the real detector.
 
 mod assembly;
 mod comparison;
@@ -6,11 +6,16 @@ mod own_cluster;
 mod response;
 mod situations;
 
-use chrono::{DateTime, Utc};
-use tidegate_detect::{ClusterConsensus, Condition, Detector, Finding, IssueDetails};
-use tidegate_event::{ClusterViews, Resource, Signal, ViewError, ViewErrorKind};
+use std::sync::Arc;
+use std::time::Duration;
 
-use super::{AssembledViews, Gossip, NodeGossip, ViewAssembler};
+use chrono::DateTime;
+use tidegate_detect::internal::check_round;
+use tidegate_detect::{ClusterConsensus, Condition, Detector, Finding, IssueDetails};
+use tidegate_event::{ClusterViews, Resource, ViewError, ViewErrorKind};
+
+use super::tracker::{ClusterTracker, Observations};
+use super::{Gossip, GossipSettings, Intervals, NodeGossip, Round};
 
 const HEALTHY: [&str; 3] = ["healthy-3.node1", "healthy-3.node2", "healthy-3.node3"];
 const REPLICA: [&str; 4] =
@@ -36,32 +41,59 @@ fn responses(files: &[&str]) -> Vec<NodeGossip> {
     files.iter().enumerate().map(response).collect()
 }
 
-/// The view assembler and the detector `cluster-consensus`.
+/// The tracker and the detector `cluster-consensus`.
 struct Pipeline {
-    assembler: ViewAssembler,
+    tracker: ClusterTracker,
+    seen: Observations,
     detector: ClusterConsensus,
-    time: DateTime<Utc>,
 }
 
 impl Pipeline {
     fn new(expected: Option<u32>) -> Self {
+        let at = DateTime::from_timestamp(1_790_000_000, 0).expect("a time");
+        let settings = GossipSettings {
+            cluster: Resource::new().with_cluster("orders"),
+            nodes: Vec::new(),
+            intervals: Intervals { regular: Duration::from_secs(30), confirm: Duration::from_secs(15), pace: 1.0 },
+            expected_voters: expected,
+            discover: false,
+            removed: Vec::new(),
+            named: [].into(),
+        };
         Self {
-            assembler: ViewAssembler::new(Resource::new().with_cluster("orders"), expected, None),
+            tracker: ClusterTracker::new(Arc::new(settings), None),
+            seen: Observations { at, steady: at, ..Observations::default() },
             detector: ClusterConsensus::builder().build().expect("valid"),
-            time: DateTime::from_timestamp(1_790_000_000, 0).expect("a time"),
         }
     }
 
-    fn views(&mut self, responses: Vec<NodeGossip>) -> ClusterViews {
-        self.assembler.assemble(self.time, responses).views
+    /// Runs a round without the detector. The next round is 15 s later.
+    fn track(&mut self, mut responses: Vec<NodeGossip>) -> Round {
+        self.tracker.screen(&mut responses);
+        let round = self.tracker.track(responses, &self.seen);
+        self.seen.at += Duration::from_secs(15);
+        self.seen.steady = self.seen.at;
+        round
     }
 
-    /// Runs a round and returns the findings. The next round is 15 s later.
+    fn views(&mut self, responses: Vec<NodeGossip>) -> ClusterViews {
+        self.track(responses).views
+    }
+
+    fn learned_voters(&self) -> Option<usize> {
+        self.tracker.size.saved.learned_voters()
+    }
+
+    /// Runs a round and returns the findings.
     fn round(&mut self, responses: Vec<NodeGossip>) -> Vec<Finding> {
-        let AssembledViews { views, check, .. } = self.assembler.assemble(self.time, responses);
-        self.time += std::time::Duration::from_secs(15);
+        let Round { views, mut state, .. } = self.track(responses);
+        // A repeated fixture looks like a blocked writer.
+        state.nodes.iter_mut().for_each(|node| node.blocked_for = None);
+        let check = check_round(&views, &state);
         let mut findings = Vec::new();
-        self.detector.observe(&Signal::Views(views), &mut findings);
+        for signal in Arc::new(state).into_signals(views) {
+            self.detector.observe(&signal, &mut findings);
+        }
         let opens = findings.iter().any(|finding| matches!(finding.condition, Condition::Met(_)));
         assert!(!opens || check.is_bad(), "the check agrees with the detector");
         findings

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use chrono::TimeDelta;
-use tidegate_event::{MemberRole, Name, Resource};
+use tidegate_event::{ClusterState, MemberRole, Name, NodeState};
 
 use super::info::Info;
 use super::releases::{FLAWS, Flaw};
-use crate::gossip::{Gossip, NodeGossip};
+use crate::gossip::{Gossip, NodeGossip, Round};
 use crate::version::Version;
 
 /// The largest difference between two clocks that gets no advice. The `Date` header has whole seconds, and the server
@@ -25,19 +25,25 @@ pub(super) struct Responses {
 type NodesByVersion = BTreeMap<Version, Vec<String>>;
 
 /// Returns one piece of advice for each finding.
-pub(super) fn review(cluster: &Resource, nodes: &[Responses]) -> Vec<String> {
+pub(super) fn review(round: &Round, nodes: &[Responses]) -> Vec<String> {
+    let cluster = &round.views.resource;
     let versions = versions(nodes);
     let mut findings = vec![mixed_versions(&versions)];
     findings.extend(FLAWS.iter().map(|flaw| flawed_versions(flaw, &versions)));
-    findings.extend([insecure_mode(nodes), even_voters(nodes), different_clocks(nodes)]);
+    findings.extend([
+        insecure_mode(nodes),
+        even_voters(&round.state),
+        dead_replicas(&round.dead_replicas),
+        different_clocks(nodes),
+    ]);
     findings.into_iter().flatten().map(|finding| format!("{cluster} {finding}.")).collect()
 }
 
 /// Returns the advice that needs only a round of gossip.
-pub(crate) fn review_gossip(cluster: &Resource, round: &[NodeGossip]) -> Vec<String> {
+pub(crate) fn review_gossip(round: &Round) -> Vec<String> {
     let responses =
         |(node, gossip): &NodeGossip| Responses { node: node.clone(), gossip: gossip.clone().ok(), info: None };
-    review(cluster, &round.iter().map(responses).collect::<Vec<_>>())
+    review(round, &round.responses.iter().map(responses).collect::<Vec<_>>())
 }
 
 /// Returns the known versions of the living members, also of those that are not configured.
@@ -89,26 +95,19 @@ fn insecure_mode(nodes: &[Responses]) -> Option<String> {
     (!names.is_empty()).then(|| format!("runs in insecure mode on {}. {remedy}", names.join(", ")))
 }
 
-fn even_voters(nodes: &[Responses]) -> Option<String> {
+fn even_voters(state: &ClusterState) -> Option<String> {
     // While a node is unavailable or being replaced, the gossip does not show the intended size.
-    let views: Vec<Vec<String>> = nodes.iter().map(|one| steady_voters(one.gossip.as_ref()?)).collect::<Option<_>>()?;
-    let voters = views.iter().max_by_key(|voters| voters.len())?;
+    let is_steady =
+        |node: &NodeState| node.error.is_none() && matches!(node.role, Some(MemberRole::Leader | MemberRole::Follower));
+    let voters: Vec<&str> = state.voters().map(|node| is_steady(node).then_some(&*node.name)).collect::<Option<_>>()?;
     let count = voters.len();
     let remedy = "It survives no more failures than with one node less, so add a voting node or restore a missing one";
     (count > 0 && count.is_multiple_of(2)).then(|| format!("has {count} voting nodes: {}. {remedy}", voters.join(", ")))
 }
 
-/// Returns the sorted names of the voting members; `None` unless each is a living leader or follower.
-fn steady_voters(gossip: &Gossip) -> Option<Vec<String>> {
-    let mut names = Vec::new();
-    for member in gossip.members.iter().filter(|member| !member.read_only) {
-        if !(member.alive && matches!(member.role(), MemberRole::Leader | MemberRole::Follower)) {
-            return None;
-        }
-        names.push(member.client.to_string());
-    }
-    names.sort();
-    Some(names)
+fn dead_replicas(names: &[Name]) -> Option<String> {
+    let remedy = "Start them, unless they were removed on purpose";
+    (!names.is_empty()).then(|| format!("lists dead read-only replicas: {}. {remedy}", names.join(", ")))
 }
 
 fn different_clocks(nodes: &[Responses]) -> Option<String> {

@@ -7,6 +7,7 @@ use tidegate_event::Name;
 
 use super::{Leader, STATISTICS};
 use crate::client::RequestErrorKind;
+use crate::node::Node;
 use crate::node_client::{INFO, UNKNOWN_FORMAT};
 
 /// The result of a request for the list.
@@ -52,15 +53,19 @@ fn read(body: &[u8]) -> Listing {
 
 /// Checks whether projections are turned off on the leader only. Followers forward the list, so only `/info` shows that.
 async fn compare_nodes(leader: &Leader<'_>) -> Listing {
-    let infos = join_all(leader.nodes.iter().map(|node| leader.client.get_json(node, &INFO))).await;
-    let is_on = |info: &Result<Value, _>| info.as_ref().is_ok_and(|info| info["features"]["projections"] == true);
+    let infos = join_all(leader.nodes.iter().map(|node| info(leader, node))).await;
+    let is_on = |info: &Option<Value>| info.as_ref().is_some_and(|info| info["features"]["projections"] == true);
     let on: Vec<&Name> =
         leader.nodes.iter().zip(&infos).filter(|(_, info)| is_on(info)).map(|(node, _)| &node.name).collect();
     match on.as_slice() {
-        [] if infos.iter().any(Result::is_err) => Listing::OffOnLeader,
+        [] if infos.iter().any(Option::is_none) => Listing::OffOnLeader,
         [] => Listing::Disabled,
         // A proxy may block the path.
         _ if on.contains(&&leader.node.name) => Listing::Unknown(StatusCode::NOT_FOUND.to_string()),
         _ => Listing::Down("off"),
     }
+}
+
+async fn info(leader: &Leader<'_>, node: &Node) -> Option<Value> {
+    if leader.untrusted.contains(&node.name) { None } else { leader.client.get_json(node, &INFO).await.ok() }
 }

@@ -137,7 +137,7 @@ async fn another_node_behind_the_only_address_is_no_restart() {
     for index in [1, 2, 0, 1] {
         service.lead_to(&nodes, index);
         let signals = intakes.next().await.signals;
-        let [Signal::Views(views)] = &*signals else { panic!("more than a round: {signals:?}") };
+        let [_state, Signal::Views(views)] = &*signals else { panic!("more than a round: {signals:?}") };
         assert_eq!(names(views), addresses(&nodes.servers[index..=index]));
     }
 }

@@ -189,10 +189,11 @@ async fn honours_retry_after_once_until_the_node_responds() {
     assert_eq!(requests().await, 1, "no retry without the header");
 }
 
-/// Returns for each request to the first node whether it had credentials.
+/// Returns for each gossip request to the first node whether it had credentials.
 fn authenticated(nodes: &ThreeNodes) -> Vec<bool> {
     let received = nodes.servers[0].received();
-    received.iter().map(|received| received.request.headers().contains_key("authorization")).collect()
+    let gossip = received.iter().filter(|received| received.request.uri().path() == "/gossip");
+    gossip.map(|received| received.request.headers().contains_key("authorization")).collect()
 }
 
 #[tokio::test(start_paused = true)]
@@ -206,7 +207,7 @@ async fn sends_credentials_only_if_required() {
         assert!(intakes.view(0).await.is_ok());
     }
     assert_eq!(authenticated(&nodes)[1..], [false, true, true], "at once in the second round");
-    assert_eq!(nodes.servers[0].received()[2].request.headers()["authorization"], "Basic b3BzOnMzY3JldA==");
+    assert_eq!(nodes.servers[0].received()[3].request.headers()["authorization"], "Basic b3BzOnMzY3JldA==");
     // The node restarts, and rejects credentials until it has loaded its users.
     nodes.servers[0].script([Fault::Instead(starting()), Fault::None]);
     assert!(intakes.view(0).await.is_ok());
@@ -247,7 +248,8 @@ async fn cursor_keeps_the_size_of_the_cluster_while_its_nodes_stay_the_same() {
         cursors.push(intakes.next().await.cursor);
     }
     let cursor = cursors[2].clone().expect("learned in the third round");
-    assert_eq!(cursors.iter().flatten().count(), 1, "sent once: {cursors:?}");
+    let changes: Vec<bool> = cursors.iter().map(Option::is_some).collect();
+    assert_eq!(changes, [true, false, true, false, false], "the members, then the size");
     for (builder, expected) in
         [(nodes.builder(), Some(3)), (nodes.builder().with_nodes([nodes.servers[0].url()]), None)]
     {
@@ -258,13 +260,12 @@ async fn cursor_keeps_the_size_of_the_cluster_while_its_nodes_stay_the_same() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn discovers_nodes_and_removes_them_after_they_have_left() {
+async fn discovers_nodes_and_keeps_them_after_they_have_left_the_gossip() {
     let nodes = ThreeNodes::start().await;
     let names = |views: &ClusterViews| views.nodes.iter().map(|node| node.node.to_string()).collect::<Vec<_>>();
     let all: Vec<String> = nodes.servers.iter().map(|server| server.address().to_string()).collect();
     let first_node = || nodes.builder().with_nodes([nodes.servers[0].url()]);
     let mut intakes = Intakes::open(first_node().with_discover(true)).await;
-    assert_eq!(names(&intakes.views().await), all[..1]);
     let mut discovered = names(&intakes.views().await);
     discovered.sort();
     let mut sorted = all.clone();
@@ -279,10 +280,10 @@ async fn discovers_nodes_and_removes_them_after_they_have_left() {
     }
     nodes.set_gossip(&["dead-node-removed.node1", "dead-node-removed.node2"]);
     let _ = intakes.views().await;
-    assert_eq!(names(&intakes.views().await), all[..2].to_vec());
+    assert_eq!(intakes.views().await.nodes.len(), 3, "nothing has replaced the third node");
     nodes.set_all("/gossip", &text(503, ""));
     let _ = intakes.views().await;
-    assert_eq!(intakes.views().await.nodes.len(), 2, "nothing is removed while no node responds");
+    assert_eq!(intakes.views().await.nodes.len(), 3, "nothing is removed while no node responds");
 
     nodes.set_gossip(&HEALTHY);
     let mut intakes = Intakes::open(first_node()).await;

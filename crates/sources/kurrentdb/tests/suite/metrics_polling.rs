@@ -250,16 +250,16 @@ fn metrics_requests(server: &Server, start: Instant) -> usize {
 async fn receive_credentials(builder: KurrentDbBuilder) -> Vec<bool> {
     let nodes = ThreeNodes::start().await;
     let servers: Vec<&Server> = nodes.servers.iter().collect();
-    let gossip = String::from_utf8(gossip_body(HEALTHY[0], &servers).to_vec()).expect("UTF-8");
     let advertise = |gossip: String, server: &&Server| {
         let port = server.address().port();
         let client = |ip: &str| format!("\"httpEndPointIp\":\"{ip}\",\"httpEndPointPort\":{port}");
-        gossip.replace(&client("127.0.0.1"), &client("0.0.0.0"))
+        let own = |ip: &str| format!("\"serverIp\":\"{ip}\",\"serverPort\":{port}");
+        gossip.replace(&client("127.0.0.1"), &client("0.0.0.0")).replace(&own("127.0.0.1"), &own("0.0.0.0"))
     };
-    let gossip = servers[1..].iter().fold(gossip, advertise);
-    assert_eq!(gossip.matches("0.0.0.0").count(), 2, "{gossip}");
-    nodes.set_all("/gossip", &text(401, ""));
-    nodes.pages[0].set("/gossip", json(gossip.into()));
+    for (pages, file) in nodes.pages.iter().zip(HEALTHY) {
+        let gossip = String::from_utf8(gossip_body(file, &servers).to_vec()).expect("UTF-8");
+        pages.set("/gossip", json(servers[1..].iter().fold(gossip, advertise).into()));
+    }
     nodes.set_all("/metrics", &text(401, ""));
     let builder = builder.with_nodes([nodes.servers[0].url()]).with_discover(true);
     let mut intakes = Intakes::open(builder).await;
@@ -300,9 +300,9 @@ async fn removed_and_rediscovered_node_is_polled_once_per_interval() {
     // The node leaves and is back a round later, before the next request for its metrics.
     nodes.set_gossip(&["dead-node-removed.node1", "dead-node-removed.node2", "dead-node-removed.node1"]);
     nodes.pages[2].set("/gossip", text(503, ""));
-    let _ = intakes.views().await;
-    nodes.set_gossip(&HEALTHY);
     assert_eq!(intakes.views().await.nodes.len(), 2, "removed");
+    nodes.set_gossip(&HEALTHY);
+    let _ = intakes.views().await;
     let back = Instant::now();
     while back.elapsed() < seconds(600) {
         assert_eq!(intakes.views().await.nodes.len(), 3, "polled again");

@@ -205,7 +205,7 @@ async fn advises_on_an_even_number_of_voters_only_in_a_steady_cluster() {
     let four = replica.replace(r#""isReadOnlyReplica":true"#, r#""isReadOnlyReplica":false"#);
     let four = four.replace(r#""ReadOnlyReplica""#, r#""Follower""#);
     let start = |gossip| node(gossip, text(404, ""));
-    let expected = "cluster orders has 4 voting nodes: node1, node2, node3, node4. It survives no more failures than with \
+    let expected = "cluster orders has 4 voting nodes: a, node2, node3, node4. It survives no more failures than with \
                     one node less, so add a voting node or restore a missing one.";
     assert_eq!(advice(&[start(&four).await]).await, [expected]);
 

@@ -93,9 +93,11 @@ async fn dead_members_count_after_they_have_left_the_gossip() {
     let expected = ["Only 2 of 5 voting nodes would be left."];
     assert_eq!(scene.check(2).await.reasons, expected, "by ClusterSize");
     scene.cluster.forbid(OPTIONS);
-    for source in [scene.source(5), scene.source(3).with_expected_nodes(5)] {
-        assert_eq!(check(source, &scene.cluster.address(2)).await.reasons, expected);
-    }
+    let target = scene.cluster.address(2);
+    assert_eq!(check(scene.source(3).with_expected_nodes(5), &target).await.reasons, expected);
+    let mut missing = [4, 5].map(|node| format!("Node {} is missing.", scene.cluster.address(node)));
+    missing.sort();
+    assert_eq!(check(scene.source(5), &target).await.reasons, [&missing[0], &missing[1], expected[0]]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -156,4 +158,24 @@ async fn all_other_members_must_be_polled() {
     let [polled, other] = [2, 3].map(|node| scene.cluster.address(node));
     assert_no(&check(scene.source(2), &polled).await, &format!("No polled address leads to node {other}."));
     assert_yes(&check(scene.source(2), &other).await, &[]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_leader_whose_disk_hangs_may_stop_but_no_follower() {
+    let scene = Scene::start(3, 0).await;
+    scene.cluster.hang_disk(1);
+    scene.cluster.advance(seconds(10));
+    assert_yes(&scene.check(1).await, &["is blocked"]);
+    let expected = format!("Node {} has not flushed its last write to its disk.", scene.cluster.address(1));
+    assert_eq!(scene.check(2).await.reasons, [expected]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_larger_of_two_sizes_counts() {
+    let scene = Scene::start(5, 0).await;
+    scene.kill(4);
+    scene.kill(5);
+    let result = check(scene.source(3).with_expected_nodes(3), &scene.cluster.address(2)).await;
+    assert_no(&result, "Only 2 of 5");
+    assert!(result.notes.concat().contains("`expected_nodes` is 3, but the server's ClusterSize is 5."), "{result:?}");
 }

@@ -1,11 +1,14 @@
-//! Derives the health of each node from its own gossip, that of its peers, and the age of its readings.
+//! Combines the state of a cluster with the readings and issues of its nodes.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::Serialize;
 use tidegate_event::internal::Kind;
-use tidegate_event::{Detail, IssueEvent, Member, Name, Origin, Sample, Severity, time};
+use tidegate_event::{
+    ClusterState, Detail, IssueEvent, Member, Name, NodeState, Origin, Presence, Sample, Severity, time,
+};
 use tidegate_router::NodeStatus;
 
 use crate::api::optional_time;
@@ -21,11 +24,11 @@ const GOSSIP_AGE: TimeDelta = TimeDelta::seconds(100);
 pub(crate) enum Health {
     /// It responds with its gossip. A machine without gossip has current readings.
     Up,
-    /// It is not polled, and a peer lists it as alive.
+    /// A peer lists it as alive. It is not polled, or its advertised address cannot be reached from here.
     NotPolled,
     /// Its gossip cannot be read, and its peers do not agree that it is dead.
     Unreachable,
-    /// It does not respond, and all peers that list it do so as dead.
+    /// It does not respond, and its peers list it as dead or no longer at all.
     Dead,
     /// There is no current data.
     #[default]
@@ -41,6 +44,8 @@ pub(crate) struct Node {
     /// The highest severity of its open issues.
     pub(crate) severity: Option<Severity>,
     pub(crate) health: Health,
+    #[serde(skip)]
+    pub(crate) presence: Presence,
     /// The current state in the cluster, such as `Leader`: its own report, or else that of a peer.
     pub(crate) state: Option<Name>,
     pub(crate) read_only: bool,
@@ -93,10 +98,12 @@ pub(crate) struct Latest {
     pub(crate) current: bool,
 }
 
-/// The names of the polled nodes, by their names in the gossip.
-struct Names<'a>(BTreeMap<&'a Name, &'a Name>);
+/// Returns the current state of the cluster of these nodes.
+pub(super) fn cluster_state(statuses: &[NodeStatus], now: DateTime<Utc>) -> Option<Arc<ClusterState>> {
+    statuses.iter().filter(|status| is_gossip_current(status, now)).find_map(|status| status.cluster_state.clone())
+}
 
-/// Returns the nodes by name: those with readings, those in the gossip of a peer, and those with an issue of tidegate.
+/// Returns the nodes by name: those with readings, the members of the cluster, and those with an issue of tidegate.
 ///
 /// The issues of `rules` and of scraped targets add no node: it has no readings, and would be shown as having no data.
 pub(super) fn list(
@@ -105,27 +112,23 @@ pub(super) fn list(
     rules: &BTreeSet<Name>,
     now: DateTime<Utc>,
 ) -> Vec<Node> {
-    let names = Names::new(statuses);
+    let state = cluster_state(statuses, now).unwrap_or_default();
     let mut nodes: BTreeMap<Option<Name>, Node> = BTreeMap::new();
-    let mut reports: BTreeMap<&Name, Vec<&Member>> = BTreeMap::new();
     for status in statuses {
-        nodes.insert(status.resource.node.clone(), Node::new(status, &names, now));
+        nodes.insert(status.resource.node.clone(), Node::new(status, &state, now));
     }
-    for status in statuses.iter().filter(|status| is_gossip_current(status, now)) {
-        for member in peers(status) {
-            let name = names.of(&member.node);
-            nodes.entry(Some(name.clone())).or_insert_with(|| Node::without_data(name, status.at));
-            reports.entry(name).or_default().push(member);
-        }
+    let round_at = statuses.iter().filter_map(|status| status.polled_at).max().unwrap_or(now);
+    for member in &state.nodes {
+        let node = nodes.entry(Some(member.name.clone())).or_insert_with(|| Node::without_data(&member.name, round_at));
+        node.add_state(member, &state);
     }
-    for (name, reports) in reports {
-        nodes.entry(Some(name.clone())).and_modify(|node| node.add_reports(&reports));
-    }
-    for leader in statuses.iter().filter(|status| is_gossip_current(status, now)).flat_map(|status| &status.leaders) {
-        nodes.entry(Some(names.of(leader).clone())).and_modify(|node| node.is_leader = true);
-    }
+    // The issue about a crash loop keeps the first address of its node.
+    let name_of = |issue: &IssueEvent, nodes: &BTreeMap<Option<Name>, Node>| match &issue.key.resource().node {
+        name if nodes.contains_key(name) => name.clone(),
+        name => name.as_ref().map(|name| state.node(name).map_or(name, |node| &node.name).clone()),
+    };
     for issue in issues {
-        let name = &issue.key.resource().node;
+        let name = name_of(issue, &nodes);
         let kind = issue.key.kind();
         let adds_node = issue.key.origin() == Origin::Own
             && !rules.contains(kind)
@@ -135,7 +138,7 @@ pub(super) fn list(
         }
     }
     for issue in issues {
-        if let Some(node) = nodes.get_mut(&issue.key.resource().node) {
+        if let Some(node) = nodes.get_mut(&name_of(issue, &nodes)) {
             node.open_issues += 1;
             node.severity = node.severity.max(Some(issue.severity));
         }
@@ -164,19 +167,8 @@ fn peers(status: &NodeStatus) -> impl Iterator<Item = &Member> {
     status.view.iter().filter(|other| Some(*other) != status.member.as_ref())
 }
 
-impl<'a> Names<'a> {
-    fn new(statuses: &'a [NodeStatus]) -> Self {
-        let names = |status: &'a NodeStatus| Some((&status.last_member.as_ref()?.node, status.resource.node.as_ref()?));
-        Self(statuses.iter().filter_map(names).collect())
-    }
-
-    fn of(&self, member: &'a Name) -> &'a Name {
-        self.0.get(member).copied().unwrap_or(member)
-    }
-}
-
 impl Node {
-    fn new<'a>(status: &'a NodeStatus, names: &Names<'a>, now: DateTime<Utc>) -> Self {
+    fn new(status: &NodeStatus, cluster: &ClusterState, now: DateTime<Utc>) -> Self {
         let latest = |sample: &Sample| Latest {
             current: is_current(sample.at, status.interval_after(sample), status.failing_since, now),
             sample: sample.clone(),
@@ -184,24 +176,18 @@ impl Node {
         let readings: Vec<Latest> = status.samples.iter().map(latest).collect();
         let is_polled = status.polled_at.is_some();
         let has_gossip = is_gossip_current(status, now);
-        let health = match () {
-            () if has_gossip && status.error.is_some() => Health::Unreachable,
-            () if has_gossip || (!is_polled && readings.iter().any(|latest| latest.current)) => Health::Up,
-            () => Health::NoData,
-        };
-        let peer = |member: &'a Member| {
-            let name = names.of(&member.node).clone();
+        let is_measured = !is_polled && readings.iter().any(|latest| latest.current);
+        let peer = |member: &Member| {
+            let name = cluster.node(&member.node).map_or(&member.node, |node| &node.name).clone();
             let recently_lost = status.lost_peers.contains(&name);
             Peer { name, state: member.state.clone(), alive: member.alive, recently_lost }
         };
         let mut sees: Vec<Peer> = peers(status).filter(|_| has_gossip).map(peer).collect();
         sees.sort_by(|a, b| a.name.cmp(&b.name));
-        let own = status.member.as_ref().filter(|_| has_gossip);
         let last = status.last_member.as_ref();
         Self {
             name: status.resource.node.clone(),
-            health,
-            state: own.map(|own| own.state.clone()),
+            health: if is_measured { Health::Up } else { Health::NoData },
             read_only: last.is_some_and(|last| last.read_only),
             version: last.and_then(|last| last.detail(Detail::VERSION)).cloned(),
             sees,
@@ -212,7 +198,7 @@ impl Node {
             readings,
             metrics_interval: status.metrics_interval(),
             is_member: is_polled,
-            gossip_at: status.polled_at.filter(|_| health == Health::Up),
+            gossip_at: status.polled_at.filter(|_| has_gossip && status.error.is_none()),
             has_data: true,
             ..Self::default()
         }
@@ -233,22 +219,35 @@ impl Node {
         Self { name: Some(name.clone()), at, ..Self::default() }
     }
 
-    /// Completes a node without gossip of its own by its entries in the gossip of its peers.
-    fn add_reports(&mut self, reports: &[&Member]) {
-        if self.gossip_at.is_some() {
-            return;
-        }
-        let alive = reports.iter().find(|member| member.alive);
-        self.health = match alive {
-            None => Health::Dead,
-            Some(_) if self.is_member => self.health,
-            Some(_) => Health::NotPolled,
+    fn add_state(&mut self, node: &NodeState, cluster: &ClusterState) {
+        self.health = match node.presence {
+            Presence::Up => Health::Up,
+            Presence::NotPolled | Presence::NotReachableFromHere => Health::NotPolled,
+            Presence::Unreadable => Health::Unreachable,
+            Presence::Dead | Presence::Missing => Health::Dead,
+            _ => Health::NoData,
         };
+        self.presence = node.presence;
         self.is_member = true;
-        self.state = alive.map(|member| member.state.clone());
-        self.read_only |= reports.iter().any(|member| member.read_only);
-        if self.version.is_none() {
-            self.version = reports.iter().find_map(|member| member.detail(Detail::VERSION)).cloned();
+        self.is_leader = cluster.leaders.contains(&node.member);
+        self.state.clone_from(&node.state);
+        self.read_only |= node.is_read_only;
+        self.version = node.version.clone().or(self.version.take());
+        if let Some(error) = node.error.as_ref().filter(|_| node.presence == Presence::NotReachableFromHere) {
+            self.error = Some(format!("its advertised address cannot be reached from here: {error}"));
         }
+    }
+
+    /// Returns the peers' report about a node that has not responded.
+    pub(crate) fn peer_report(&self) -> Option<String> {
+        let reason = match self.presence {
+            Presence::Up => return None,
+            Presence::Dead => return Some("Its peers list it as dead.".to_owned()),
+            Presence::Missing => return Some("Its peers no longer list it.".to_owned()),
+            Presence::NotPolled => "Not polled. ",
+            Presence::NotReachableFromHere => "Its advertised address cannot be reached from here. ",
+            _ => "",
+        };
+        Some(format!("{reason}A peer lists it as {}.", self.state.as_ref()?))
     }
 }

@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use chrono::{DateTime, Utc};
 use serde::Serialize;
+use tidegate_detect::internal::SetupWarning;
 use tidegate_event::internal::NOT_MEASURED;
-use tidegate_event::{EpisodeId, IssueEvent, Name, Resource, Severity};
+use tidegate_event::{ClusterState, EpisodeId, IssueEvent, Name, Presence, Resource, Severity};
 use tidegate_router::{CoverageLine, PendingIssue};
 
 use super::{Cluster, Health, rank};
@@ -28,7 +29,7 @@ pub(crate) struct Verdict {
     pub(crate) problems: usize,
 }
 
-/// An open or a pending issue. A pending one has none of the optional fields.
+/// An open or a pending issue. A pending one has no episode, and rarely a cause and a remedy.
 #[derive(Debug, Serialize)]
 pub(crate) struct Problem {
     pub(crate) kind: Name,
@@ -46,13 +47,36 @@ pub(crate) struct Problem {
 }
 
 impl Problem {
-    /// Returns the open issues in their order, then the other pending ones by severity.
-    pub(super) fn list(open: &[&IssueEvent], mut pending: Vec<(Name, PendingIssue)>) -> Vec<Self> {
+    /// Returns the problems and the observations. The open issues keep their order, and pending ones follow by severity.
+    pub(super) fn list(
+        open: &[&IssueEvent],
+        mut pending: Vec<(Name, PendingIssue)>,
+        cluster: &Cluster,
+    ) -> (Vec<Self>, Vec<Self>) {
+        pending.sort_by_key(|(_, issue)| (issue.is_observation, rank(Some(issue.severity))));
         let mut listed: BTreeSet<_> =
             open.iter().map(|issue| (issue.key.kind().clone(), issue.key.resource().clone())).collect();
         pending.retain(|(kind, issue)| listed.insert((kind.clone(), issue.resource.clone())));
-        pending.sort_by_key(|(_, issue)| rank(Some(issue.severity)));
-        open.iter().copied().map(Self::open).chain(pending.into_iter().map(Self::pending)).collect()
+        let (observations, pending): (Vec<_>, Vec<_>) =
+            pending.into_iter().partition(|(_, issue)| issue.is_observation);
+        let pending = pending.into_iter().map(|issue| Self::pending(issue).with_setup_texts(cluster));
+        let problems = open.iter().copied().map(Self::open).chain(pending).collect();
+        (problems, observations.into_iter().map(Self::pending).collect())
+    }
+
+    /// Adds the cause and the remedy of a setup warning. `tidegate health` ends before its issue would open.
+    fn with_setup_texts(mut self, cluster: &Cluster) -> Self {
+        let resource = self.resource.without_part();
+        let warning = SetupWarning::ALL.into_iter().find(|warning| warning.resource(&resource) == self.resource);
+        if let Some(details) = warning.and_then(|warning| warning.details(&resource, cluster.state.as_ref()?)) {
+            (self.cause, self.remedy) = (Some(details.cause), Some(details.remedy));
+        }
+        self
+    }
+
+    /// Returns whether it is about the monitoring, and not about the cluster itself.
+    fn is_lack_of_data(&self) -> bool {
+        &*self.kind == NOT_MEASURED || SetupWarning::is_issue(&self.kind, &self.resource)
     }
 
     fn open(issue: &IssueEvent) -> Self {
@@ -91,22 +115,45 @@ impl Verdict {
     pub(super) fn new(cluster: &Cluster, problems: &[Problem], not_watched: &[CoverageLine]) -> Self {
         let problems: Vec<&Problem> = problems.iter().filter(|problem| !problem.recovered).collect();
         let name = cluster.name.as_deref().unwrap_or_default();
-        let unknown = |reason| (State::Unknown, format!("The health of cluster {name} is unknown: {reason}."));
+        let unknown = |reason: &str| (State::Unknown, format!("The health of cluster {name} is unknown: {reason}."));
         let has_node = |health| cluster.nodes.iter().any(|node| node.health == health);
         let (state, text) = if !has_node(Health::Up) {
             unknown("no node can be read")
-        } else if problems.iter().any(|problem| &*problem.kind != NOT_MEASURED) {
+        } else if problems.iter().any(|problem| !problem.is_lack_of_data()) {
             let noun = if problems.len() == 1 { "problem" } else { "problems" };
             (State::Problem, format!("Cluster {name} has {} {noun}.", problems.len()))
-        } else if !problems.is_empty() {
+        } else if let Some(reason) = cluster.state.as_deref().and_then(unknown_membership) {
+            unknown(&reason)
+        } else if problems.iter().any(|problem| &*problem.kind == NOT_MEASURED) {
             unknown("some metrics cannot be read")
+        } else if !problems.is_empty() {
+            unknown("tidegate cannot see all nodes")
         } else if has_node(Health::NoData) || has_node(Health::Unreachable) || has_node(Health::Dead) {
             unknown("a node has no current data")
         } else if not_watched.iter().any(CoverageLine::awaits_data) {
             unknown("some metrics have not arrived yet")
+        } else if not_watched.iter().any(|line| line.lacks_list) {
+            unknown("the leader's projections or subscriptions cannot be read")
+        } else if let Some(size) = cluster.size.as_ref().filter(|size| size.is_assumed()) {
+            (State::Healthy, format!("Cluster {name} is healthy. This assumes {} voting nodes.", size.voters))
         } else {
             (State::Healthy, format!("Cluster {name} is healthy."))
         };
         Self { state, text, problems: problems.len() }
+    }
+}
+
+/// Returns the reason why the state does not show that all voting nodes work.
+fn unknown_membership(state: &ClusterState) -> Option<String> {
+    let voters = state.size.voters;
+    let read = state.voters().filter(|node| node.presence == Presence::Up).count();
+    if state.size.is_in_doubt {
+        Some("nodes may be missing".to_owned())
+    } else if let Some(reported) = state.size.contradiction() {
+        Some(format!("its configured size is {voters}, but the server reports {reported}"))
+    } else if state.nodes.iter().any(|node| node.presence == Presence::NotReachableFromHere) {
+        Some("some advertised addresses cannot be reached from here".to_owned())
+    } else {
+        (read < voters).then(|| format!("tidegate has read only {read} of {voters} voting nodes"))
     }
 }

@@ -10,7 +10,8 @@ const BLOCKED: Checkpoints = (950, 900, 800);
 fn entries(second: i64, members: &[Checkpoints]) -> Entries {
     let member = |(name, (written, flushed, indexed)): (&str, &Checkpoints)| {
         let member = GossipMember {
-            instance: name.to_owned(),
+            instance: name.into(),
+            superseded: Vec::new(),
             state: "Follower".to_owned(),
             alive: true,
             read_only: false,
@@ -34,20 +35,27 @@ fn last(rounds: impl IntoIterator<Item = Entries>) -> Vec<String> {
     last_of(Positions::new(1.0), None, rounds)
 }
 
-fn last_of(mut positions: Positions, voters: Option<u32>, rounds: impl IntoIterator<Item = Entries>) -> Vec<String> {
+fn last_of(mut positions: Positions, voters: Option<usize>, rounds: impl IntoIterator<Item = Entries>) -> Vec<String> {
     let mut progress = Progress::default();
     for (second, entries) in (0..).step_by(30).zip(rounds) {
         progress = positions.of_round(
             &entries,
             Some(&"a".into()),
-            voters,
+            voters.unwrap_or(3),
             DateTime::from_timestamp(second, 0).expect("a time"),
         );
     }
-    let text = |(name, node, value): (&str, Option<Name>, f64)| {
-        format!("{} {} {value}", name.trim_start_matches("kurrentdb."), node.as_deref().unwrap_or("cluster"))
+    let rebuilt = progress.rebuilt.iter().map(|(node, share)| format!("index_rebuild_progress {node} {share}"));
+    let blocked =
+        progress.blocked.iter().map(|(node, time)| format!("writer_blocked_seconds {node} {}", time.as_secs_f64()));
+    let commits = match &progress.commits {
+        Commits::Waiting { nodes, waited } => {
+            nodes.iter().map(|node| format!("commit_wait_seconds {node} {}", waited.as_secs_f64())).collect()
+        }
+        Commits::Seen => vec!["has_committed cluster 1".to_owned()],
+        _ => Vec::new(),
     };
-    progress.samples.into_iter().map(text).collect()
+    rebuilt.chain(blocked).chain(commits).collect()
 }
 
 fn after(rounds: &[&[Checkpoints]]) -> Vec<String> {

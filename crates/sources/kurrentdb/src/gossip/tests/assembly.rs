@@ -10,10 +10,10 @@ const TWO: [&str; 2] = ["dead-node-removed.node1", "dead-node-removed.node2"];
 fn with_learned_size() -> Pipeline {
     let mut pipeline = Pipeline::new(None);
     for round in 0..3 {
-        assert_eq!(pipeline.assembler.learned_voters(), None, "round {round}");
+        assert_eq!(pipeline.learned_voters(), None, "round {round}");
         let _ = pipeline.round(responses(&HEALTHY));
     }
-    assert_eq!(pipeline.assembler.learned_voters(), Some(3));
+    assert_eq!(pipeline.learned_voters(), Some(3));
     pipeline
 }
 
@@ -21,11 +21,11 @@ fn with_learned_size() -> Pipeline {
 fn expects_the_size_of_three_healthy_rounds() {
     let mut pipeline = with_learned_size();
     let issue = pipeline.issue_after_two_rounds(|| responses(&TWO)).expect("bad");
-    assert_eq!(issue.summary, "A member is missing; cluster orders has a leader");
+    assert_eq!(issue.summary, "Node node3.kdb.example.net:2113 is missing; cluster orders has a leader");
     for _ in 0..9 {
         let _ = pipeline.round(responses(&TWO));
     }
-    assert_eq!(pipeline.assembler.learned_voters(), Some(3), "a smaller size is never learned");
+    assert_eq!(pipeline.learned_voters(), Some(3), "a smaller size is never learned");
 }
 
 /// Returns the responses of `HEALTHY` after two more followers have joined.
@@ -35,7 +35,7 @@ fn five() -> Vec<NodeGossip> {
         let follower = gossip.members.iter().find(|member| member.state == "Follower").cloned().expect("a follower");
         for number in [4, 5] {
             let client = Address::new(&format!("node{number}.kdb.example.net"), 2113);
-            let instance = format!("{number}{number}{number}");
+            let instance = format!("{number}{number}{number}").into();
             let internal = follower.internal.as_ref().map(|_| client.clone());
             gossip.members.push(GossipMember { instance, internal, client, ..follower.clone() });
         }
@@ -47,12 +47,14 @@ fn five() -> Vec<NodeGossip> {
 fn grown_cluster_is_healthy_and_sets_the_expected_size() {
     let mut pipeline = with_learned_size();
     for round in 0..3 {
-        assert_eq!(pipeline.assembler.learned_voters(), Some(3), "round {round}");
+        assert_eq!(pipeline.learned_voters(), Some(3), "round {round}");
         assert_eq!(pipeline.round(five()), [], "round {round}");
     }
-    assert_eq!(pipeline.assembler.learned_voters(), Some(5));
-    let issue = pipeline.issue_after_two_rounds(|| responses(&HEALTHY)).expect("bad");
-    assert!(issue.cause.contains("3 voting members instead of 5"), "{}", issue.cause);
+    assert_eq!(pipeline.learned_voters(), Some(5));
+    let issues = pipeline.issues_after_two_rounds(|| responses(&HEALTHY));
+    let expected =
+        [4, 5].map(|number| format!("Node node{number}.kdb.example.net:2113 is missing; cluster orders has a leader"));
+    assert_eq!(issues.into_iter().map(|issue| issue.summary).collect::<Vec<_>>(), expected);
 }
 
 #[test]
@@ -80,11 +82,11 @@ fn single_node_that_gains_members_need_not_lead() {
     for _ in 0..3 {
         assert_eq!(pipeline.round(alone()), []);
     }
-    assert_eq!(pipeline.assembler.learned_voters(), Some(1));
+    assert_eq!(pipeline.learned_voters(), Some(1));
     for round in 0..3 {
         assert_eq!(pipeline.round(follower()), [], "round {round}");
     }
-    assert_eq!(pipeline.assembler.learned_voters(), Some(3));
+    assert_eq!(pipeline.learned_voters(), Some(3));
 }
 
 #[test]
@@ -93,7 +95,7 @@ fn bad_round_restarts_the_count_of_healthy_ones() {
     for files in [HEALTHY, HEALTHY, ["healthy-3.node1", "-", "healthy-3.node3"], HEALTHY, HEALTHY] {
         let _ = pipeline.round(responses(&files));
     }
-    assert_eq!(pipeline.assembler.learned_voters(), None);
+    assert_eq!(pipeline.learned_voters(), None);
 }
 
 #[test]
@@ -102,7 +104,8 @@ fn configured_size_has_precedence_and_replicas_do_not_count() {
     for _ in 0..3 {
         let _ = pipeline.round(responses(&REPLICA));
     }
-    let AssembledViews { views, check, .. } = pipeline.assembler.assemble(pipeline.time, responses(&REPLICA));
+    let Round { views, state, .. } = pipeline.track(responses(&REPLICA));
+    let check = check_round(&views, &state);
     assert_eq!(views.expected, Some(5));
     assert!(check.cause().contains("3 voting members instead of 5"), "{}", check.cause());
 }
@@ -140,7 +143,8 @@ fn members_behind_one_client_address_have_their_internal_names() {
         gossip.members.iter_mut().for_each(|member| member.client = gateway.clone());
     }
     let mut pipeline = Pipeline::new(None);
-    let AssembledViews { views, check, .. } = pipeline.assembler.assemble(pipeline.time, all);
+    let Round { views, state, .. } = pipeline.track(all);
+    let check = check_round(&views, &state);
     assert!(!check.is_bad(), "{}", check.cause());
     assert_eq!(members(&views, 0), ["10.20.0.11:2113", "10.20.0.12:2113", "10.20.0.13:2113"]);
 }
@@ -172,8 +176,7 @@ fn replaced_node_is_no_fault_while_the_others_list_it_as_dead() {
         for expected in [Some(3), None] {
             assert_eq!(Pipeline::new(expected).issue_after_two_rounds(with_replaced), None);
         }
-        let mut short_run = Pipeline::new(None);
-        short_run.assembler = short_run.assembler.with_estimate(false);
-        assert!(short_run.issue_after_two_rounds(with_replaced).is_some(), "without a size, each dead member counts");
+        let size = Pipeline::new(None).track(with_replaced()).state.size;
+        assert!(size.is_in_doubt, "without a size and uptimes, the dead member may be missing");
     }
 }

@@ -66,7 +66,7 @@ fn accepts_missing_and_unknown_values() {
     }
     assert_eq!(gossip("v22.10-healthy-3.node1").members[0].version, None);
     let seeds = gossip("starting-placeholders.node3");
-    assert_eq!((seeds.seeds, seeds.members.len()), (2, 1));
+    assert_eq!((seeds.seeds.len(), seeds.members.len()), (2, 1));
     assert_eq!(gossip("single-node.node1").members[0].written, Some(9_360));
 }
 

@@ -5,23 +5,23 @@ use std::collections::BTreeMap;
 use tidegate_event::{ClusterViews, Member, MemberRole, Name, View, ViewError};
 
 /// The results of a round, sorted by the name of the node.
-pub(super) struct Responses<'a> {
-    pub(super) all: Vec<Response<'a>>,
-    pub(super) failed: Vec<(&'a Name, &'a ViewError)>,
+pub(crate) struct Responses<'a> {
+    pub(crate) all: Vec<Response<'a>>,
+    pub(crate) failed: Vec<(&'a Name, &'a ViewError)>,
 }
 
 /// A node that has responded.
 #[derive(Clone, Copy)]
-pub(super) struct Response<'a> {
+pub(crate) struct Response<'a> {
     /// The name under which it was polled.
-    pub(super) node: &'a Name,
+    pub(crate) node: &'a Name,
     /// The name under which views list it.
-    pub(super) own: &'a Name,
-    pub(super) view: &'a View,
+    pub(crate) own: &'a Name,
+    pub(crate) view: &'a View,
 }
 
 impl<'a> Responses<'a> {
-    pub(super) fn of(views: &'a ClusterViews) -> Self {
+    pub(crate) fn of(views: &'a ClusterViews) -> Self {
         let mut all = Vec::new();
         let mut failed = Vec::new();
         for polled in &views.nodes {
@@ -37,17 +37,17 @@ impl<'a> Responses<'a> {
     }
 
     /// Returns whether a member was polled in this round.
-    pub(super) fn is_polled(&self, member: &Name) -> bool {
+    pub(crate) fn is_polled(&self, member: &Name) -> bool {
         self.all.iter().any(|response| response.own == member) || self.failed.iter().any(|(node, _)| *node == member)
     }
 
     /// Returns whether any view lists a member.
-    pub(super) fn is_listed(&self, member: &Name) -> bool {
+    pub(crate) fn is_listed(&self, member: &Name) -> bool {
         self.all.iter().any(|response| response.member(member).is_some())
     }
 
     /// Groups the nodes by equal views, the largest group first.
-    pub(super) fn groups(&self) -> Vec<Vec<Name>> {
+    pub(crate) fn groups(&self) -> Vec<Vec<Name>> {
         let mut groups: BTreeMap<u128, Vec<Name>> = BTreeMap::new();
         for response in &self.all {
             groups.entry(response.view.digest).or_default().push(response.node.clone());
@@ -59,7 +59,7 @@ impl<'a> Responses<'a> {
 }
 
 /// Returns the members for which `predicate` holds in a view, each with the nodes that report it.
-pub(super) fn reported<'a>(
+pub(crate) fn reported<'a>(
     responses: &[Response<'a>],
     predicate: impl Fn(&Member) -> bool,
 ) -> BTreeMap<&'a Name, Vec<Name>> {
@@ -72,30 +72,39 @@ pub(super) fn reported<'a>(
     members
 }
 
-pub(super) fn is_live_leader(member: &Member) -> bool {
+pub(crate) fn is_live_leader(member: &Member) -> bool {
     member.alive && member.role == MemberRole::Leader
 }
 
 impl<'a> Response<'a> {
-    pub(super) fn member(&self, name: &Name) -> Option<&'a Member> {
+    pub(crate) fn member(&self, name: &Name) -> Option<&'a Member> {
         self.view.members.iter().find(|member| member.node == *name)
     }
 
-    pub(super) fn lists_as_dead(&self, name: &Name) -> bool {
+    /// Returns its own entry. A single node often lists itself under another name.
+    pub(crate) fn own_member(&self) -> Option<&'a Member> {
+        self.view.own_member().or(self
+            .view
+            .members
+            .first()
+            .filter(|_| self.view.own.is_none() && self.view.members.len() == 1))
+    }
+
+    pub(crate) fn lists_as_dead(&self, name: &Name) -> bool {
         self.member(name).is_some_and(|member| !member.alive)
     }
 
     /// Returns the live leaders in its view.
-    pub(super) fn leaders(&self) -> impl Iterator<Item = &'a Name> + use<'a> {
+    pub(crate) fn leaders(&self) -> impl Iterator<Item = &'a Name> + use<'a> {
         self.view.members.iter().filter(|member| is_live_leader(member)).map(|member| &member.node)
     }
 
     /// Returns the number of voting members in its view, including dead ones.
-    pub(super) fn voters(&self) -> usize {
+    pub(crate) fn voters(&self) -> usize {
         self.view.members.iter().filter(|member| !member.read_only).count()
     }
 
-    pub(super) fn live_voters(&self) -> usize {
+    pub(crate) fn live_voters(&self) -> usize {
         self.view.members.iter().filter(|member| member.alive && !member.read_only).count()
     }
 }

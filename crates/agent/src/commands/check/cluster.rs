@@ -1,0 +1,49 @@
+//! The size and the leader of a cluster, for `tidegate check --probe`.
+
+use std::path::Path;
+
+use tidegate::detect::internal::SetupWarning;
+use tidegate::event::{ClusterState, Presence, SizeSource};
+use tidegate::source::Inspection;
+use tidegate::sources::kurrentdb::KurrentDb;
+
+use crate::run::requests::clusters;
+
+/// The result of probing a cluster.
+pub(super) struct Probe {
+    pub(super) inspection: Inspection,
+    /// The line about its members; `None` without gossip.
+    pub(super) summary: Option<String>,
+    /// Whether no voting node is missing or left out.
+    pub(super) is_complete: bool,
+}
+
+pub(super) async fn probe(cluster: &KurrentDb, state_dir: Option<&Path>) -> Probe {
+    let remembering = clusters::with_memory(state_dir, cluster).await;
+    let (mut inspection, state) = remembering.as_ref().unwrap_or(cluster).inspect_with_state().await;
+    if cluster.gossip_interval().is_none() || state.nodes.iter().all(|node| !node.is_alive()) {
+        return Probe { inspection, summary: None, is_complete: true };
+    }
+    let warning = SetupWarning::Size.details(cluster.cluster(), &state);
+    inspection
+        .advice
+        .extend(warning.map(|warning| format!("{}. {} {}", warning.summary, warning.cause, warning.remedy)));
+    let missing = state.size.voters.saturating_sub(state.voters().count());
+    if missing > 0 {
+        inspection.failures.push(format!("the gossip lacks {missing} of {} voting nodes", state.size.voters));
+    }
+    let is_complete = !state.size.is_in_doubt && state.nodes.iter().all(|node| node.presence == Presence::Up);
+    Probe { inspection, summary: Some(summary(&state)), is_complete }
+}
+
+fn summary(state: &ClusterState) -> String {
+    let origin = match state.size.source {
+        _ if state.size.is_in_doubt => "in doubt",
+        SizeSource::Configured => "configured",
+        SizeSource::Reported => "reported by the server",
+        _ => "assumed",
+    };
+    let alive = state.voters().filter(|node| node.is_alive()).count();
+    let leader = state.leader().map_or("no leader".to_owned(), |leader| format!("leader {}", leader.name));
+    format!("size {} ({origin}), {alive} alive, {leader}", state.size.voters)
+}

@@ -1,0 +1,76 @@
+//! Passes the running agent's health reports and cluster members to `tidegate health` and `tidegate check --probe`.
+
+use std::path::Path;
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use tidegate::event::Cursor;
+use tidegate::router::Handle;
+use tidegate::source::Source as _;
+use tidegate::sources::kurrentdb::KurrentDb;
+use tidegate::status::{HealthReport, StatusPage};
+
+use crate::failure::chain;
+use crate::run::{control, requests};
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum Request {
+    Reports { clusters: Vec<String>, json: bool },
+    Cursor { source: String },
+}
+
+/// A health report in its printed form.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Report {
+    pub(crate) is_healthy: bool,
+    pub(crate) text: String,
+}
+
+impl Report {
+    pub(crate) fn new(report: &HealthReport, as_json: bool) -> Result<Self, String> {
+        let text = if as_json { to_json(report)? + "\n" } else { report.to_string() };
+        Ok(Self { is_healthy: report.is_healthy(), text })
+    }
+}
+
+pub(super) async fn answer(handle: Option<&Handle>, request: Request) -> Result<String, String> {
+    let handle = handle.ok_or("the agent is not running")?;
+    match request {
+        Request::Cursor { source } => to_json(&handle.cursor(&source).await.map_err(|error| chain(&error))?),
+        Request::Reports { clusters, json } => {
+            let names: Vec<&str> = clusters.iter().map(String::as_str).collect();
+            let reports = HealthReport::read_all(handle.clone(), &names, StatusPage::new()).await?;
+            let printed = reports.iter().map(|report| report.has_data().then(|| Report::new(report, json)).transpose());
+            to_json(&printed.collect::<Result<Vec<_>, _>>()?)
+        }
+    }
+}
+
+fn to_json(value: &impl Serialize) -> Result<String, String> {
+    serde_json::to_string(value).map_err(|error| error.to_string())
+}
+
+/// Returns the agent's report on each cluster that it polls. The list is empty if no agent runs in the state directory.
+pub(crate) async fn reports(
+    dir: Option<&Path>,
+    clusters: Vec<String>,
+    json: bool,
+) -> Result<Vec<Option<Report>>, String> {
+    send(dir, Request::Reports { clusters, json }).await
+}
+
+/// Returns the cluster with the members that a running agent remembers.
+pub(crate) async fn with_memory(dir: Option<&Path>, cluster: &KurrentDb) -> Result<KurrentDb, String> {
+    let cursor: Option<Cursor> = send(dir, Request::Cursor { source: cluster.name().to_owned() }).await?;
+    Ok(cursor.into_iter().fold(cluster.clone(), KurrentDb::remembering))
+}
+
+/// The error is a note for the user: an agent seems to run, but its data is unavailable.
+async fn send<T: DeserializeOwned + Default>(dir: Option<&Path>, request: Request) -> Result<T, String> {
+    let Some(dir) = dir.filter(|dir| control::may_have_socket(dir)) else { return Ok(T::default()) };
+    let response = control::send(dir, &requests::Request::Clusters(request)).await.flatten();
+    let parsed = response.and_then(|text| serde_json::from_str(&text).map_err(|error| error.to_string()));
+    parsed.map_err(|reason| {
+        format!("The result leaves out the issues and members that the agent has recorded: {reason}.")
+    })
+}

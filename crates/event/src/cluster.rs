@@ -1,0 +1,151 @@
+//! The state of a cluster after a gossip round.
+
+mod node;
+mod size;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+pub use self::node::{NodeState, Presence};
+pub use self::size::{ClusterSize, SizeSource};
+use crate::{ClusterViews, Name, Sample, Signal};
+
+/// The size, members, leader and commits of a cluster, as all parts of tidegate use them.
+///
+/// A source sends it directly before the [views](ClusterViews) of each round. Detectors read it with
+/// `tidegate_detect::ClusterRounds`.
+#[derive(Debug, Clone, Default, PartialEq)]
+#[non_exhaustive]
+pub struct ClusterState {
+    /// The number of voting nodes that the cluster should have.
+    pub size: ClusterSize,
+    /// The members that lead a majority, by their names in the views. More than one is a fault.
+    pub leaders: Vec<Name>,
+    /// Whether the views name different leaders, with or without a majority.
+    pub is_leader_disputed: bool,
+    /// Whether writes complete.
+    pub commits: Commits,
+    /// The members and the polled addresses, sorted by name.
+    pub nodes: Vec<NodeState>,
+    /// The dead members that the gossip still lists, although they were removed or replaced.
+    pub removed: Vec<Name>,
+    /// The pairs of nodes of which the first lists the second as dead, although both respond.
+    pub broken_links: Vec<(Name, Name)>,
+    /// The changes since the previous round.
+    pub changes: Vec<ClusterChange>,
+}
+
+/// The progress of the writes in a cluster.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Commits {
+    /// There was no recent write, or the source reports no log positions.
+    #[default]
+    Idle,
+    /// The leader has recently committed a write.
+    Seen,
+    /// A write is not committed.
+    Waiting {
+        /// The nodes that it waits for: the leader, or else followers.
+        nodes: Vec<Name>,
+        /// How long it has waited; zero if only a later round can show that.
+        waited: Duration,
+    },
+}
+
+/// A difference between two gossip rounds.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ClusterChange {
+    /// A node runs a new process.
+    Restarted(Name),
+    /// A member with another address has taken the place of a node.
+    Replaced {
+        /// The former member.
+        node: Name,
+        /// The new member.
+        by: Name,
+    },
+    /// A node was removed, for example because the cluster has become smaller.
+    Left(Name),
+    /// Another node leads.
+    NewLeader {
+        /// The new leader.
+        node: Name,
+        /// The former leader.
+        former: Name,
+    },
+    /// A node runs another version.
+    NewVersion {
+        /// The node.
+        node: Name,
+        /// Its former version.
+        former: Name,
+        /// Its new version.
+        version: Name,
+    },
+}
+
+impl ClusterState {
+    /// The name of the sample that carries a state. No sink receives it.
+    pub const METRIC: &'static str = "tidegate.cluster_state";
+
+    /// Returns the signals of a round: the sample with this state, then the views.
+    pub fn into_signals(self: Arc<Self>, views: ClusterViews) -> [Signal; 2] {
+        [Sample::of_cluster(self, &views).into(), Signal::Views(views)]
+    }
+
+    /// Returns the node with this name, or else with this current or former address.
+    pub fn node(&self, name: &str) -> Option<&NodeState> {
+        let named = self.nodes.iter().find(|node| *node.name == *name);
+        named.or_else(|| self.nodes.iter().find(|node| node.names().any(|other| **other == *name)))
+    }
+
+    /// Returns the leader, if exactly one node leads a majority.
+    pub fn leader(&self) -> Option<&NodeState> {
+        let [leader] = self.leaders.as_slice() else { return None };
+        self.nodes.iter().find(|node| node.member == *leader)
+    }
+
+    /// Returns the nodes that vote, including dead ones. A member that is polled at two addresses occurs once.
+    pub fn voters(&self) -> impl Iterator<Item = &NodeState> + Clone {
+        let is_first = |(index, node): &(usize, &NodeState)| {
+            self.nodes.iter().take(*index).all(|earlier| earlier.member != node.member)
+        };
+        self.nodes.iter().enumerate().filter(is_first).map(|(_, node)| node).filter(|node| !node.is_read_only)
+    }
+
+    /// Returns how many bytes a node is behind the leader; `None` unless both have responded.
+    pub fn lag(&self, node: &NodeState) -> Option<u64> {
+        Some(self.leader()?.own_position()?.saturating_sub(node.own_position()?))
+    }
+
+    /// Returns whether a node has restarted or left since it ran the process `instance`.
+    pub fn has_ended(&self, instance: &Name) -> bool {
+        self.nodes.iter().all(|node| node.instance.as_ref() != Some(instance))
+    }
+
+    /// Changes the names of the nodes, for a source that also changes them in the views.
+    pub fn rename(&mut self, rename: impl Fn(&mut Name)) {
+        let mut names: Vec<&mut Name> = self.leaders.iter_mut().chain(&mut self.removed).collect();
+        for node in &mut self.nodes {
+            names.extend([&mut node.name, &mut node.member].into_iter().chain(&mut node.unreached_peers));
+        }
+        names.extend(self.broken_links.iter_mut().flat_map(|(from, to)| [from, to]));
+        if let Commits::Waiting { nodes, .. } = &mut self.commits {
+            names.extend(nodes);
+        }
+        for change in &mut self.changes {
+            match change {
+                ClusterChange::Restarted(node) | ClusterChange::Left(node) | ClusterChange::NewVersion { node, .. } => {
+                    names.push(node);
+                }
+                ClusterChange::Replaced { node, by: other } | ClusterChange::NewLeader { node, former: other } => {
+                    names.extend([node, other]);
+                }
+            }
+        }
+        names.into_iter().for_each(rename);
+        self.nodes.sort_by(|a, b| a.name.cmp(&b.name));
+    }
+}

@@ -1,0 +1,58 @@
+use serde::Serialize;
+
+use crate::Name;
+
+/// The number of voting nodes that a cluster should have.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct ClusterSize {
+    /// The number of voting nodes, without read-only replicas.
+    pub voters: usize,
+    /// The origin of that number.
+    pub source: SizeSource,
+    /// The largest `ClusterSize` of the nodes, if the user may read it.
+    pub reported: Option<usize>,
+    /// Whether the gossip has shown signs of further nodes.
+    #[serde(rename = "in_doubt")]
+    pub is_in_doubt: bool,
+    /// The dead addresses that are either missing nodes or outdated.
+    pub suspects: Vec<Name>,
+}
+
+/// The origin of a cluster's size, in order of precedence.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum SizeSource {
+    /// The configuration.
+    Configured,
+    /// The server's setting.
+    Reported,
+    /// Earlier rounds in which the cluster was healthy.
+    Learned,
+    /// The members in the gossip.
+    #[default]
+    Estimated,
+}
+
+impl ClusterSize {
+    /// Creates a size without any doubt.
+    pub fn new(voters: usize, source: SizeSource) -> Self {
+        Self { voters, source, ..Self::default() }
+    }
+
+    /// Returns whether the cluster could be larger without any sign. A node that leads alone proves a size of 1.
+    pub fn is_assumed(&self) -> bool {
+        matches!(self.source, SizeSource::Learned | SizeSource::Estimated) && self.voters > 1
+    }
+
+    /// Returns the server's size if it differs from the configured one.
+    pub fn contradiction(&self) -> Option<usize> {
+        self.reported.filter(|reported| *reported != self.voters)
+    }
+
+    /// Returns the size for a decision that could stop all writes: the larger of two, and an assumed one rounded up to odd.
+    pub fn for_stop_check(&self) -> usize {
+        if self.is_assumed() { self.voters | 1 } else { self.voters.max(self.reported.unwrap_or_default()) }
+    }
+}

@@ -1,0 +1,265 @@
+//! The members of a cluster, including those that have left the gossip. Times are seconds since 1970.
+//!
+//! A node that returns with another address is a new member. Nothing links it to the former one, which stays in the gossip
+//! for 30 minutes. So the dead members beyond the size of the cluster count as replaced.
+
+mod names;
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use tidegate_event::{ClusterChange, Name, NodeState};
+
+pub(super) use self::names::Standby;
+use super::entries::Entries;
+use super::response::GossipMember;
+use crate::address::Address;
+
+/// The time in which a new member can replace a dead one. A new pod can start before the old one is listed as dead.
+const NEW_FOR: i64 = 60;
+/// The most former addresses of a member.
+const FORMER_LIMIT: usize = 8;
+/// The most removed addresses that are kept after they have left the gossip. A node may still have one as a seed.
+const REMOVED_LIMIT: usize = 32;
+
+#[derive(Debug, Default, Hash, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Members {
+    list: Vec<KnownMember>,
+    /// The addresses of removed and replaced members, oldest first.
+    removed: Vec<Address>,
+    /// The addresses that are not polled as nodes.
+    standby: BTreeMap<Name, Standby>,
+}
+
+#[derive(Debug, Hash, Serialize, Deserialize)]
+pub(super) struct KnownMember {
+    /// The address that it advertises to clients, or its internal one behind a shared gateway.
+    pub(super) address: Address,
+    /// Its internal and former addresses, oldest first.
+    others: Vec<Address>,
+    pub(super) is_read_only: bool,
+    /// The address at which it is polled.
+    pub(super) polled_as: Option<Name>,
+    /// The process that has last responded there.
+    responded: Option<Name>,
+    dead_since: Option<i64>,
+    /// When it has joined, while it can still replace a member.
+    joined_at: Option<i64>,
+}
+
+/// The effects of a round on the members.
+#[derive(Debug, Default)]
+pub(super) struct Turnover {
+    pub(super) changes: Vec<ClusterChange>,
+    /// The names whose issues must close, with the reason.
+    pub(super) ended: Vec<(Name, String)>,
+    /// The members that were already dead when this round first listed them, in the order of their deaths.
+    found_dead: Vec<Address>,
+}
+
+impl KnownMember {
+    pub(super) fn name(&self) -> Name {
+        self.polled_as.clone().unwrap_or_else(|| self.address.name())
+    }
+
+    pub(super) fn is_alive(&self) -> bool {
+        self.dead_since.is_none()
+    }
+
+    /// Returns the part of its state that does not depend on the round.
+    pub(super) fn to_state(&self) -> NodeState {
+        let mut node = NodeState::new(self.name());
+        node.is_read_only = self.is_read_only;
+        node.addresses = self.addresses().map(Address::name).filter(|address| *address != node.name).collect();
+        node
+    }
+
+    pub(super) fn has_address(&self, address: &Address) -> bool {
+        self.addresses().any(|known| known == address)
+    }
+
+    fn addresses(&self) -> impl Iterator<Item = &Address> {
+        std::iter::once(&self.address).chain(&self.others)
+    }
+
+    fn add_address(&mut self, address: &Address) {
+        if !self.has_address(address) {
+            self.others.push(address.clone());
+            self.others.drain(..self.others.len().saturating_sub(FORMER_LIMIT));
+        }
+    }
+
+    /// Returns its polled address, unless the gossip has that too. Such a name may outlast the member.
+    fn alias(&self) -> Option<Name> {
+        self.polled_as.clone().filter(|name| self.addresses().all(|address| address.name() != *name))
+    }
+}
+
+impl Members {
+    pub(super) fn iter(&self) -> impl Iterator<Item = &KnownMember> + Clone {
+        self.list.iter()
+    }
+
+    pub(super) fn voters(&self) -> impl Iterator<Item = &KnownMember> + Clone {
+        self.iter().filter(|member| !member.is_read_only)
+    }
+
+    pub(super) fn get(&self, address: &Address) -> Option<&KnownMember> {
+        self.iter().find(|member| member.address == *address)
+    }
+
+    /// Returns whether a current or former member has had this address.
+    pub(super) fn has_address(&self, address: &Address) -> bool {
+        self.removed.contains(address) || self.iter().any(|member| member.has_address(address))
+    }
+
+    /// Adds the new members of a round, and records which ones are alive.
+    pub(super) fn update(&mut self, entries: &Entries<'_>, now: i64, turnover: &mut Turnover) {
+        let is_first_round = self.list.is_empty();
+        // A single view can list a replaced member as alive for a moment.
+        self.removed.retain(|address| !entries.get(address).is_some_and(|entry| entry.is_alive_for_all));
+        let excess = self.removed.len().saturating_sub(REMOVED_LIMIT);
+        self.removed.extract_if(.., |address| !entries.contains_key(address)).take(excess).for_each(drop);
+        for (&address, entry) in entries {
+            if self.get(address).is_none() && !self.removed.contains(address) {
+                self.add(address, entry.best, (entry.best.alive && !is_first_round).then_some(now));
+                turnover.found_dead.extend((!entry.best.alive).then(|| address.clone()));
+            }
+        }
+        turnover.found_dead.sort_by_key(|address| entries.get(address).map(|entry| entry.best.recency()));
+        for member in &mut self.list {
+            let entry = entries.get(&member.address).map(|entry| entry.best);
+            if let Some(entry) = entry {
+                member.is_read_only = entry.read_only;
+                entry.superseded.iter().chain(&entry.internal).for_each(|address| member.add_address(address));
+            }
+            let is_alive = entry.is_some_and(|entry| entry.alive);
+            member.dead_since = (!is_alive).then(|| member.dead_since.unwrap_or(now));
+        }
+    }
+
+    fn add(&mut self, address: &Address, entry: &GossipMember, joined_at: Option<i64>) {
+        self.list.push(KnownMember {
+            address: address.clone(),
+            others: Vec::new(),
+            is_read_only: entry.read_only,
+            polled_as: None,
+            responded: None,
+            dead_since: None,
+            joined_at,
+        });
+    }
+
+    /// Ends the time in which the new members can replace others.
+    pub(super) fn settle(&mut self, now: i64) {
+        for member in &mut self.list {
+            member.joined_at.take_if(|joined| (now - *joined).abs() > NEW_FOR);
+        }
+    }
+
+    /// Removes the dead voters beyond `size`. Without a leader, the views are too incomplete to remove a known one.
+    pub(super) fn remove_excess_voters(&mut self, size: usize, has_leader: bool, turnover: &mut Turnover) {
+        let found_dead = std::mem::take(&mut turnover.found_dead);
+        let is_known_voter = |member: &KnownMember| !member.is_read_only && !found_dead.contains(&member.address);
+        for address in &found_dead {
+            if self.voters().count() <= size || self.get(address).is_none_or(|member| member.is_read_only) {
+                continue;
+            }
+            // This member has started and died between two rounds.
+            let restarted = self.last_died(is_known_voter);
+            turnover.changes.extend(restarted.map(|member| ClusterChange::Restarted(member.name())));
+            if let Some(name) = self.take(address).and_then(|member| member.polled_as) {
+                turnover.ended.push(removal(name));
+            }
+        }
+        while has_leader && self.voters().count() > size {
+            let new = self.newcomer(|member| !member.is_read_only);
+            // Two different lasting names are two different nodes.
+            let has_alias = new.as_ref().and_then(|new| self.get(new)?.alias()).is_some();
+            let dead = self.last_died(|member| is_known_voter(member) && !(has_alias && member.alias().is_some()));
+            let Some(dead) = dead.or(self.last_died(is_known_voter)).map(|member| member.address.clone()) else {
+                break;
+            };
+            match new {
+                Some(new) => self.replace(&dead, &new, turnover),
+                None => self.remove(&dead, turnover),
+            }
+        }
+    }
+
+    /// Removes the dead replicas that were never polled, and the discovered ones whose place a new replica has taken.
+    pub(super) fn remove_replicas(&mut self, is_configured: impl Fn(&Name) -> bool, turnover: &mut Turnover) {
+        self.list.retain(|member| !member.is_read_only || member.is_alive() || member.polled_as.is_some());
+        let is_discovered =
+            |member: &KnownMember| member.is_read_only && member.polled_as.iter().any(|name| !is_configured(name));
+        while let Some(new) = self.newcomer(is_discovered)
+            && let Some(dead) = self.last_died(is_discovered).map(|member| member.address.clone())
+        {
+            self.replace(&dead, &new, turnover);
+        }
+    }
+
+    /// Removes a dead member that the configuration lists as removed.
+    pub(super) fn remove_by_name(&mut self, address: &Address, turnover: &mut Turnover) {
+        let name = address.name();
+        let found = self.iter().find(|member| member.name() == name || member.has_address(address));
+        match found.map(|member| (member.address.clone(), member.is_alive())) {
+            Some((_, true)) => {}
+            Some((member, false)) => self.remove(&member, turnover),
+            None if self.removed.contains(address) => {}
+            None => {
+                self.removed.push(address.clone());
+                self.standby.insert(name.clone(), Standby::Removed);
+                turnover.ended.push(removal(name));
+            }
+        }
+    }
+
+    /// A new member most likely replaces the one that has just died.
+    fn last_died(&self, is_selected: impl Fn(&KnownMember) -> bool) -> Option<&KnownMember> {
+        self.iter().filter(|member| !member.is_alive() && is_selected(member)).max_by_key(|member| member.dead_since)
+    }
+
+    fn newcomer(&self, is_selected: impl Fn(&KnownMember) -> bool) -> Option<Address> {
+        let new = self.iter().filter(|member| member.is_alive() && member.joined_at.is_some() && is_selected(member));
+        new.max_by_key(|member| member.joined_at).map(|member| member.address.clone())
+    }
+
+    fn remove(&mut self, address: &Address, turnover: &mut Turnover) {
+        if let Some(name) = self.take(address).map(|member| member.name()) {
+            turnover.changes.push(ClusterChange::Left(name.clone()));
+            turnover.ended.push(removal(name));
+        }
+    }
+
+    fn replace(&mut self, dead: &Address, new: &Address, turnover: &mut Turnover) {
+        let Some((former, member)) = self.take(dead).zip(self.get_mut(new)) else { return };
+        member.joined_at = None;
+        member.polled_as = member.polled_as.take().or_else(|| former.alias());
+        former.others.iter().chain([&former.address]).for_each(|address| member.add_address(address));
+        let (node, by) = (former.name(), member.name());
+        if node == by {
+            self.standby.remove(&node);
+        } else {
+            turnover.ended.push((node.clone(), format!("The new member {by} has taken the place of {node}.")));
+            turnover.changes.push(ClusterChange::Replaced { node, by });
+        }
+    }
+
+    fn take(&mut self, address: &Address) -> Option<KnownMember> {
+        let member = self.list.extract_if(.., |member| member.address == *address).next()?;
+        self.removed.push(address.clone());
+        self.standby.extend(member.polled_as.clone().map(|name| (name, Standby::Removed)));
+        Some(member)
+    }
+
+    fn get_mut(&mut self, address: &Address) -> Option<&mut KnownMember> {
+        self.list.iter_mut().find(|member| member.address == *address)
+    }
+}
+
+fn removal(name: Name) -> (Name, String) {
+    let reason = format!("{name} has been removed from the cluster.");
+    (name, reason)
+}

@@ -1,0 +1,101 @@
+//! The cursor of the source, which has everything that it remembers about its cluster.
+//!
+//! The format is `voters=N nodes=HASH started= JSON`. Earlier releases read only the learned size, and wrote
+//! `voters=N nodes=HASH` with the optional lists `discovered=`, `replaced=` and `started=`.
+
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+
+use serde::{Deserialize, Serialize};
+use tidegate_detect::internal::ClusterHistory;
+use tidegate_event::{Cursor, Name};
+
+use super::GossipSettings;
+use super::members::{Members, Standby};
+use super::size::SizeMemory;
+use super::starts::Starts;
+
+const JSON_START: &str = " started= ";
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Memory {
+    configured: Vec<Name>,
+    pub(super) members: Members,
+    pub(super) size: SizeMemory,
+    pub(super) history: ClusterHistory,
+    pub(super) starts: Starts,
+}
+
+/// The borrowed form of [`Memory`].
+#[derive(Hash, Serialize)]
+pub(super) struct Snapshot<'a> {
+    pub(super) configured: Vec<Name>,
+    pub(super) members: &'a Members,
+    pub(super) size: &'a SizeMemory,
+    pub(super) history: &'a ClusterHistory,
+    pub(super) starts: &'a Starts,
+}
+
+impl Snapshot<'_> {
+    pub(super) fn fingerprint(&self) -> u64 {
+        hash(self)
+    }
+
+    pub(super) fn to_cursor(&self) -> Option<Cursor> {
+        let voters = self.size.learned_voters().unwrap_or_default();
+        let json = serde_json::to_string(self).ok()?;
+        Some(Cursor::new(format!("voters={voters} nodes={:x}{JSON_START}{json}", hash(&self.configured))))
+    }
+}
+
+impl Memory {
+    /// Parses a cursor, and adapts it to the settings; `None` if it is not one of this source.
+    pub(super) fn restore(cursor: &Cursor, settings: &GossipSettings) -> Option<Self> {
+        let Some((_, json)) = cursor.as_str().split_once(JSON_START) else {
+            return Self::parse_lists(cursor.as_str(), settings);
+        };
+        let mut memory: Self = serde_json::from_str(json).ok()?;
+        let is_known = |name: &Name| memory.configured.contains(name) || memory.members.polled_at(name).is_some();
+        let is_related = settings.nodes.iter().any(|node| is_known(&node.name));
+        if !is_related {
+            memory.members.forget(settings);
+            memory.size = SizeMemory::learned(memory.size.learned_voters().filter(|_| settings.discover));
+        } else if !settings.discover && memory.configured.iter().any(|name| !settings.lists(name)) {
+            // Without discovery, deleting nodes from the list is the way to declare a smaller cluster.
+            memory.size.forget_size();
+            memory.members.remove_unlisted(settings, &memory.configured);
+        }
+        memory.members.reconfigure(settings, &memory.configured);
+        Some(memory)
+    }
+
+    /// Parses the cursor of an earlier release.
+    fn parse_lists(text: &str, settings: &GossipSettings) -> Option<Self> {
+        let field = |key: &str| text.split(' ').find_map(|field| field.strip_prefix(key));
+        let list = |key| field(key).unwrap_or_default().split_terminator(',');
+        let voters: usize = field("voters=")?.parse().ok()?;
+        let has_same_nodes = u64::from_str_radix(field("nodes=")?, 16).ok()? == hash(&settings.sorted_names());
+        let is_valid = voters > 0 && (has_same_nodes || field("discovered=").is_some());
+        let mut memory = Self { size: SizeMemory::learned(is_valid.then_some(voters)), ..Self::default() };
+        let discovered = if has_same_nodes && settings.discover { Standby::Unconfirmed } else { Standby::Outdated };
+        for name in list("discovered=").map(Name::from).filter(|name| !settings.lists(name)) {
+            memory.members.set_standby(name, discovered);
+        }
+        for name in list("replaced=").filter(|_| has_same_nodes) {
+            memory.members.set_standby(name.into(), Standby::Removed);
+        }
+        for start in list("started=") {
+            if let [seconds, instance, node] = start.splitn(3, '/').collect::<Vec<_>>()[..]
+                && let Ok(seconds) = seconds.parse::<u32>()
+            {
+                memory.history.add_process(&node.into(), &instance.into());
+                memory.starts.add(&node.into(), i64::from(seconds) * 1_000);
+            }
+        }
+        Some(memory)
+    }
+}
+
+fn hash(value: &impl std::hash::Hash) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::new().hash_one(value)
+}

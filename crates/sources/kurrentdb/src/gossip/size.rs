@@ -1,0 +1,255 @@
+//! Decides how many voting nodes a cluster should have.
+//!
+//! Only users in `$ops` can read the size. For others, the only sign of a missing node can be a dead seed, which leaves the
+//! gossip after 30 minutes. So such addresses are saved until something explains them.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use tidegate_event::{ClusterSize, ClusterState, Presence, SizeSource};
+
+use super::entries::Entries;
+use super::members::{KnownMember, Members};
+use super::response::Gossip;
+use crate::address::Address;
+
+/// The number of consecutive rounds with the same number of live voters after which that number is expected.
+const ROUNDS_TO_LEARN: u32 = 3;
+/// The seconds after which a leader has proved that it has a majority. Without one, it steps down within 4 s.
+const LASTING: f64 = 15.0;
+/// The seconds in which the gossip notices a death. A new pod can start before that.
+const NOTICE_TIME: f64 = 10.0;
+/// The uptime in seconds up to which a member can be a replacement. The gossip drops a dead one after 30 minutes.
+const NEW_MEMBER: f64 = 3_600.0;
+/// The most suspects, and the most harmless seeds.
+const ADDRESS_LIMIT: usize = 32;
+
+/// The part of the [`SizeTracker`] that is saved.
+#[derive(Debug, Default, Hash, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct SizeMemory {
+    /// The learned or estimated size.
+    assumed: Option<usize>,
+    is_learned: bool,
+    /// The dead addresses that may be missing nodes, and the size if they are.
+    suspects: Vec<Address>,
+    possible: usize,
+    /// The seeds that are second addresses of members, or outdated.
+    harmless: Vec<Address>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct SizeTracker {
+    pub(super) saved: SizeMemory,
+    pub(super) configured: Option<usize>,
+    reported: Option<usize>,
+    /// The seeds that were alive in the last round.
+    live_seeds: Vec<Address>,
+    steady: Steady,
+}
+
+/// The latest rounds with a leader and the same number of live voters.
+#[derive(Debug, Default)]
+struct Steady {
+    voters: usize,
+    rounds: u32,
+    healthy_rounds: u32,
+    /// Since when the leader has responded, in seconds.
+    led_since: Option<f64>,
+}
+
+impl SizeMemory {
+    pub(super) fn learned(voters: Option<usize>) -> Self {
+        Self { assumed: voters, is_learned: voters.is_some(), ..Self::default() }
+    }
+
+    pub(super) fn learned_voters(&self) -> Option<usize> {
+        self.assumed.filter(|_| self.is_learned)
+    }
+
+    /// Forgets the size, but not the signs of missing nodes.
+    pub(super) fn forget_size(&mut self) {
+        (self.assumed, self.is_learned) = (None, false);
+    }
+
+    /// Records that an address is no missing node.
+    pub(super) fn explain(&mut self, address: &Address) {
+        self.suspects.retain(|suspect| suspect != address);
+        add(&mut self.harmless, address);
+    }
+}
+
+impl SizeTracker {
+    pub(super) fn new(saved: SizeMemory, configured: Option<usize>) -> Self {
+        Self { saved, configured, ..Self::default() }
+    }
+
+    /// Records the server's size. It counts as learned if it becomes unreadable.
+    pub(super) fn set_reported(&mut self, reported: Option<usize>) {
+        self.reported = reported;
+        if reported.is_some() {
+            (self.saved.assumed, self.saved.is_learned) = (reported, true);
+        }
+    }
+
+    /// Returns the number of voters beyond which dead ones count as removed. Of two sizes, the larger one hides no fault.
+    pub(super) fn limit(&self) -> Option<usize> {
+        self.certain().or(self.saved.assumed)
+    }
+
+    fn certain(&self) -> Option<usize> {
+        self.configured.max(self.reported)
+    }
+
+    /// Processes the views that have a leader. `uptimes`: those of the live voters in seconds, as far as they are known.
+    pub(super) fn observe(&mut self, views: &[&Gossip], entries: &Entries<'_>, members: &Members, uptimes: &[f64]) {
+        let has_joined = |suspect: &mut Address| members.voters().any(|one| one.is_alive() && one.has_address(suspect));
+        if self.saved.suspects.extract_if(.., has_joined).count() > 0 && self.certain().is_none() {
+            // That node replaces no other.
+            let voters = members.voters().count().min(self.saved.possible);
+            self.saved.is_learned &= self.saved.assumed >= Some(voters);
+            self.saved.assumed = self.saved.assumed.map(|assumed| assumed.max(voters));
+        }
+        if views.is_empty() {
+            return;
+        }
+        self.observe_seeds(views, members);
+        if self.limit().is_none() {
+            self.estimate(entries, members, uptimes);
+        }
+    }
+
+    fn observe_seeds(&mut self, views: &[&Gossip], members: &Members) {
+        let mut seeds: BTreeMap<&Address, bool> = BTreeMap::new();
+        for seed in views.iter().flat_map(|view| &view.seeds) {
+            if let Some(address) = seed.address.as_ref().filter(|address| !members.has_address(address)) {
+                *seeds.entry(address).or_default() |= seed.alive;
+            }
+        }
+        seeds.retain(|address, _| !self.saved.harmless.contains(address));
+        // A node lists all its seeds as alive for a moment after its start.
+        let were_alive = std::mem::take(&mut self.live_seeds);
+        let is_alive_for_all = |address: &Address| {
+            views.iter().flat_map(|view| &view.seeds).all(|seed| seed.alive || seed.address.as_ref() != Some(address))
+        };
+        for (&address, &is_alive) in &seeds {
+            match (is_alive, is_alive_for_all(address)) {
+                (false, _) => add(&mut self.saved.suspects, address),
+                (true, true) if were_alive.contains(address) => self.saved.explain(address),
+                (true, true) => self.live_seeds.push(address.clone()),
+                (true, false) => {}
+            }
+        }
+        // Dead members are not added, because a dead seed may be the second address of one.
+        let dead = seeds.values().filter(|is_alive| !**is_alive).count();
+        if dead > 0 {
+            self.saved.possible = self.saved.possible.max(live_voters(members) + dead);
+        }
+    }
+
+    /// Estimates the size in the first round with a leader. Nearly all clusters have an odd size.
+    ///
+    /// A node that returns with another address leaves a dead member behind. So each new member can replace one that has died
+    /// before the latest start. Its own start would not do, because an election renews the times of dead members.
+    fn estimate(&mut self, entries: &Entries<'_>, members: &Members, uptimes: &[f64]) {
+        let is_alive = |member: &&KnownMember| entries.get(&member.address).is_some_and(|entry| entry.is_alive_for_all);
+        let (live, dead): (Vec<_>, Vec<_>) = members.voters().partition(is_alive);
+        let now = entries.values().find(|entry| entry.best.is_live_leader()).and_then(|leader| leader.best.stamp);
+        let time_dead =
+            |member: &&KnownMember| Some((now? - entries.get(&member.address)?.best.stamp?).as_seconds_f64());
+        let new: Vec<f64> = uptimes.iter().copied().filter(|uptime| *uptime < NEW_MEMBER).collect();
+        let has_later_start = |time: &f64| new.iter().any(|uptime| *uptime < time + NOTICE_TIME);
+        let replaced = dead.iter().filter_map(time_dead).filter(has_later_start).take(new.len()).count();
+        let listed = live.len() + dead.len() - replaced;
+        let size = match () {
+            () if dead.is_empty() && self.saved.suspects.is_empty() => listed,
+            () if !dead.is_empty() && new.is_empty() && uptimes.len() >= live.len() => listed,
+            () => live.len() | 1,
+        };
+        self.saved.assumed = Some(size);
+        if listed > size {
+            self.saved.possible = self.saved.possible.max(listed);
+            for member in dead {
+                add(&mut self.saved.suspects, &member.address);
+            }
+        }
+    }
+
+    /// Returns the size. `listed`: the number of configured addresses that belong to different voters, or may.
+    pub(super) fn size(&self, members: &Members, listed: usize) -> ClusterSize {
+        let SizeMemory { assumed, is_learned, possible, suspects, .. } = &self.saved;
+        let live = live_voters(members);
+        let mut size = match (self.configured, self.reported, *assumed) {
+            (Some(voters), ..) => ClusterSize::new(voters, SizeSource::Configured),
+            (_, Some(voters), _) => ClusterSize::new(voters, SizeSource::Reported),
+            (.., Some(voters)) if *is_learned => ClusterSize::new(voters.max(live), SizeSource::Learned),
+            // A node that leads alone has no further voters. An even number of addresses probably includes a replica.
+            (.., Some(1)) => ClusterSize::new(live.max(1), SizeSource::Estimated),
+            (.., Some(voters)) => {
+                ClusterSize::new(voters.max(live).max(listed.saturating_sub(1) | 1), SizeSource::Estimated)
+            }
+            _ => ClusterSize::new(members.voters().count().max(listed), SizeSource::Estimated),
+        };
+        size.reported = self.reported;
+        let suspects: Vec<_> = suspects.iter().filter(|one| members.get(one).is_none()).map(Address::name).collect();
+        let is_even = !is_learned && *assumed == Some(size.voters) && size.voters.is_multiple_of(2);
+        size.is_in_doubt = size.is_assumed() && (is_even || (*possible > size.voters && !suspects.is_empty()));
+        if size.is_in_doubt || members.voters().count() < size.voters {
+            size.suspects = suspects;
+        }
+        size
+    }
+
+    /// Returns whether the next round can explain a suspect.
+    pub(super) fn is_settling(&self) -> bool {
+        self.live_seeds.iter().any(|seed| self.saved.suspects.contains(seed))
+    }
+
+    /// Learns from the result of a round. `now`: the time of the nodes, in seconds.
+    pub(super) fn learn(&mut self, state: &ClusterState, members: &Members, is_healthy: bool, now: f64) {
+        let live = live_voters(members);
+        if state.leader().is_none() || self.steady.voters != live {
+            self.steady = Steady { voters: live, ..Steady::default() };
+        }
+        let Some(leader) = state.leader() else { return };
+        let is_certain = self.certain().is_some();
+        let Self { steady, saved, .. } = self;
+        steady.rounds = steady.rounds.saturating_add(1);
+        steady.healthy_rounds = if is_healthy { steady.healthy_rounds.saturating_add(1) } else { 0 };
+        steady.led_since = (leader.presence == Presence::Up).then(|| steady.led_since.unwrap_or(now));
+        if steady.rounds < ROUNDS_TO_LEARN {
+            return;
+        }
+        if !is_certain && saved.assumed < Some(live) {
+            (saved.assumed, saved.is_learned) = (Some(live), false);
+        }
+        let is_plausible = is_certain || (live % 2 == 1 && !state.size.is_in_doubt);
+        if steady.healthy_rounds >= ROUNDS_TO_LEARN && is_plausible {
+            (saved.assumed, saved.is_learned) = (Some(live), true);
+        }
+        // The live voters of a lasting leader are a majority, so the size is at most twice their number, less one.
+        let has_lasted = live > 1 && steady.led_since.is_some_and(|since| now - since >= LASTING);
+        if has_lasted && !is_certain && saved.assumed >= Some(2 * live - 1) {
+            saved.assumed = Some(2 * live - 1);
+            if state.size.is_in_doubt {
+                for suspect in std::mem::take(&mut saved.suspects) {
+                    saved.explain(&suspect);
+                }
+            }
+        }
+        if saved.suspects.is_empty() || live >= saved.possible {
+            (saved.suspects, saved.possible) = (Vec::new(), 0);
+        }
+    }
+}
+
+fn live_voters(members: &Members) -> usize {
+    members.voters().filter(|member| member.is_alive()).count()
+}
+
+fn add(addresses: &mut Vec<Address>, address: &Address) {
+    if !addresses.contains(address) {
+        addresses.push(address.clone());
+        addresses.drain(..addresses.len().saturating_sub(ADDRESS_LIMIT));
+    }
+}

@@ -1,0 +1,249 @@
+//! Turns the responses of each round into the state of the cluster. It sends no requests.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use chrono::{DateTime, Utc};
+use tidegate_detect::ConsensusCheck;
+use tidegate_detect::internal::{ClusterHistory, check_round, cluster_state, to_ms};
+use tidegate_event::{ClusterChange, ClusterSize, ClusterState, ClusterViews, Cursor, Name, ViewError};
+
+use super::comparison::Comparison;
+use super::members::{KnownMember, Members, Turnover};
+use super::memory::{Memory, Snapshot};
+use super::own_cluster::OwnCluster;
+use super::positions::Positions;
+use super::response::{Gossip, GossipMember};
+use super::size::SizeTracker;
+use super::starts::{StartCount, Starts};
+use super::{GossipSettings, NodeGossip, Outcome, entries, successes, views};
+use crate::address::Address;
+
+mod screening;
+
+/// How long the start of a node counts.
+const START_WINDOW: Duration = Duration::from_mins(15);
+
+/// Decides the size, members, leader, restarts and commits of a cluster.
+#[derive(Debug)]
+pub(crate) struct ClusterTracker {
+    pub(crate) settings: Arc<GossipSettings>,
+    pub(super) members: Members,
+    pub(super) size: SizeTracker,
+    history: ClusterHistory,
+    starts: Starts,
+    positions: Positions,
+    own_cluster: OwnCluster,
+    /// Whether a node has responded since the source was opened.
+    has_responses: bool,
+    /// The fingerprint of the last cursor.
+    saved: u64,
+}
+
+/// The inputs of a round besides the gossip.
+#[derive(Debug, Default)]
+pub(crate) struct Observations {
+    pub(crate) at: DateTime<Utc>,
+    /// The same time by a clock that never steps.
+    pub(crate) steady: DateTime<Utc>,
+    pub(crate) reported_size: Option<usize>,
+    /// The uptimes of the voters in seconds, if the tracker [needs them](ClusterTracker::needs_uptimes).
+    pub(crate) uptimes: Vec<f64>,
+    /// The advertised addresses that have never responded.
+    pub(crate) unreachable: BTreeMap<Address, ViewError>,
+    /// The nodes whose metrics show failing calls or a blocked queue.
+    pub(crate) overloaded: BTreeSet<Name>,
+}
+
+/// The result of a round.
+#[derive(Debug)]
+pub(crate) struct Round {
+    pub(crate) state: ClusterState,
+    pub(crate) views: ClusterViews,
+    pub(crate) outcome: Outcome,
+    /// The responses, without removed members.
+    pub(crate) responses: Vec<NodeGossip>,
+    pub(crate) starts: Vec<StartCount>,
+    /// The names whose issues must close, with the reason.
+    pub(crate) ended: Vec<(Name, String)>,
+    /// The dead replicas that were never polled. Nothing shows whether they were removed.
+    pub(crate) dead_replicas: Vec<Name>,
+}
+
+impl ClusterTracker {
+    pub(crate) fn new(settings: Arc<GossipSettings>, cursor: Option<&Cursor>) -> Self {
+        let memory = cursor.and_then(|cursor| Memory::restore(cursor, &settings)).unwrap_or_default();
+        Self {
+            members: memory.members,
+            size: SizeTracker::new(memory.size, settings.expected_voters.map(|voters| voters as usize)),
+            history: memory.history,
+            starts: memory.starts,
+            positions: Positions::new(settings.intervals.pace),
+            own_cluster: OwnCluster::default(),
+            has_responses: false,
+            saved: 0,
+            settings,
+        }
+    }
+
+    /// Returns the cursor if it has changed. Each one costs a write to the disk.
+    pub(crate) fn take_cursor(&mut self) -> Option<Cursor> {
+        let Self { members, history, starts, .. } = &*self;
+        let configured = self.settings.sorted_names();
+        let snapshot = Snapshot { configured, members, size: &self.size.saved, history, starts };
+        let fingerprint = snapshot.fingerprint();
+        let cursor = (fingerprint != self.saved).then(|| snapshot.to_cursor())?;
+        self.saved = fingerprint;
+        cursor
+    }
+
+    /// Returns whether only the uptimes can show if the dead voters in these responses were replaced.
+    pub(super) fn needs_uptimes(&self, responses: &[NodeGossip]) -> bool {
+        let mut members = successes(responses).filter(|gossip| gossip.follows_leader()).flat_map(|one| &one.members);
+        self.size.limit().is_none() && members.any(|member| !member.alive && !member.read_only)
+    }
+
+    /// Processes the [screened](Self::screen) responses of a round.
+    pub(crate) fn track(&mut self, mut responses: Vec<NodeGossip>, seen: &Observations) -> Round {
+        let comparison = Comparison::new(successes(&responses));
+        let has_responses = successes(&responses).next().is_some();
+        let mut turnover = Turnover::default();
+        self.size.set_reported(seen.reported_size);
+        if has_responses {
+            self.update_members(&comparison, &responses, seen, &mut turnover);
+            self.members.rename_responses(&mut responses);
+        }
+        let (removed, dead_replicas) = self.delete_removed(&comparison, &mut responses);
+        let size = self.size(&responses);
+        let nodes = views::build(&comparison, &responses, &self.members);
+        let expected = views::expected_voters(&size, self.size.saved.learned_voters(), &nodes);
+        let views = ClusterViews { resource: self.settings.cluster.clone(), at: seen.at, expected, nodes };
+
+        let remembered = self.members.iter().map(|member| {
+            let mut node = member.to_state();
+            node.error = seen.unreachable.get(&member.address).cloned();
+            node
+        });
+        let mut state = cluster_state(&views, size, remembered.collect());
+        state.removed = removed;
+        state.changes = merge(self.history.observe(&views, &state), std::mem::take(&mut turnover.changes));
+        let progress = self.add_positions(&comparison, &responses, seen, &mut state);
+        let window = to_ms(self.start_window());
+        let now = seen.steady.timestamp_millis();
+        let starts = if has_responses { self.starts.count(&mut state, now, window) } else { Vec::new() };
+
+        let check = check_round(&views, &state);
+        let seconds = now as f64 / 1_000.0 * self.settings.intervals.pace;
+        self.size.learn(&state, &self.members, !check.is_bad(), seconds);
+        if !check.is_bad() {
+            self.members.end_outdated(&self.settings, &mut turnover);
+        }
+        let outcome = self.outcome(&state, &check, progress);
+        Round { state, views, outcome, responses, starts, ended: turnover.ended, dead_replicas }
+    }
+
+    /// Returns how long a start counts, in real time.
+    pub(crate) fn start_window(&self) -> Duration {
+        self.settings.intervals.real(START_WINDOW)
+    }
+
+    fn update_members(
+        &mut self,
+        comparison: &Comparison,
+        responses: &[NodeGossip],
+        seen: &Observations,
+        turnover: &mut Turnover,
+    ) {
+        let entries = entries::collect(comparison, responses);
+        self.members.update(&entries, seen.steady.timestamp(), turnover);
+        self.members.learn_names(responses, &entries, &self.settings, turnover);
+        // Only once, so that a node that has returned is monitored again.
+        if !std::mem::replace(&mut self.has_responses, true) {
+            for address in &self.settings.removed {
+                self.members.remove_by_name(address, turnover);
+                self.size.saved.explain(address);
+            }
+        }
+        let led: Vec<&Gossip> = successes(responses).filter(|gossip| gossip.follows_leader()).collect();
+        self.size.observe(&led, &entries, &self.members, &seen.uptimes);
+        if let Some(limit) = self.size.limit() {
+            self.members.remove_excess_voters(limit.max(self.size(responses).voters), !led.is_empty(), turnover);
+        }
+        self.members.remove_replicas(|name| self.settings.lists(name), turnover);
+        if !led.is_empty() {
+            self.members.settle(seen.steady.timestamp());
+        }
+    }
+
+    fn size(&self, responses: &[NodeGossip]) -> ClusterSize {
+        let is_voter = |(name, gossip): &&NodeGossip| match self.members.polled_at(name) {
+            Some(KnownMember { is_read_only, .. }) => !is_read_only,
+            None => gossip.is_err() && self.members.standby(name).is_none(),
+        };
+        let listed = responses.iter().filter(|(name, _)| self.settings.lists(name)).filter(is_voter).count();
+        self.size.size(&self.members, listed)
+    }
+
+    /// Deletes the entries that are no members. Returns their names, and those of the replicas that were never polled.
+    fn delete_removed(&self, comparison: &Comparison, responses: &mut [NodeGossip]) -> (Vec<Name>, Vec<Name>) {
+        let (mut removed, mut replicas) = (BTreeSet::new(), BTreeSet::new());
+        for gossip in responses.iter_mut().flat_map(|(_, gossip)| gossip) {
+            for entry in gossip.members.extract_if(.., |entry| self.members.get(comparison.address(entry)).is_none()) {
+                let address = comparison.address(&entry);
+                removed.insert(address.name());
+                replicas.extend((entry.read_only && !self.members.has_address(address)).then(|| address.name()));
+            }
+        }
+        (removed.into_iter().collect(), replicas.into_iter().collect())
+    }
+
+    fn add_positions(
+        &mut self,
+        comparison: &Comparison,
+        responses: &[NodeGossip],
+        seen: &Observations,
+        state: &mut ClusterState,
+    ) -> Outcome {
+        let entries = entries::collect(comparison, responses).into_iter();
+        let entries: BTreeMap<Name, GossipMember> =
+            entries.map(|(address, entry)| (self.members.name_of(address), entry.best.clone())).collect();
+        let leader = state.leader();
+        self.positions.leader_has_failures = leader.is_some_and(|leader| seen.overloaded.contains(&leader.name));
+        let leader = leader.map(|leader| &leader.member);
+        let progress = self.positions.of_round(&entries, leader, state.size.voters, seen.steady);
+        for node in &mut state.nodes {
+            let Some(entry) = entries.get(&node.member) else { continue };
+            (node.written, node.flushed, node.reported_at) = (entry.written, entry.flushed, entry.stamp);
+            node.blocked_for = progress.blocked.get(&node.member).copied();
+            node.index_progress = progress.rebuilt.get(&node.member).copied();
+        }
+        state.commits = progress.commits;
+        match () {
+            () if progress.is_blocked => Outcome::Bad,
+            () if progress.has_open_write => Outcome::OpenWrite,
+            () => Outcome::Good,
+        }
+    }
+
+    fn outcome(&self, state: &ClusterState, check: &ConsensusCheck, of_positions: Outcome) -> Outcome {
+        if !state.broken_links.is_empty() {
+            Outcome::BrokenLink
+        } else if check.is_bad() || self.size.is_settling() {
+            Outcome::Bad
+        } else {
+            of_positions
+        }
+    }
+}
+
+/// Combines the changes of the processes and the members. A replacement at a reused address is only one start.
+fn merge(mut processes: Vec<ClusterChange>, mut members: Vec<ClusterChange>) -> Vec<ClusterChange> {
+    for change in &members {
+        if let ClusterChange::Replaced { by, .. } = change {
+            processes.retain(|change| !matches!(change, ClusterChange::Restarted(node) if node == by));
+        }
+    }
+    members.append(&mut processes);
+    members
+}

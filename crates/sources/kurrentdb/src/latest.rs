@@ -1,0 +1,44 @@
+//! Passes the latest results between the gossip task and the metrics tasks of a cluster.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use chrono::{DateTime, Utc};
+use tidegate_event::{ClusterState, Name, NodeState};
+
+#[derive(Debug, Default)]
+pub(crate) struct Latest(Mutex<Results>);
+
+#[derive(Debug, Default)]
+pub(crate) struct Results {
+    /// The time of the last round, and the state after it.
+    pub(crate) at: DateTime<Utc>,
+    pub(crate) state: Arc<ClusterState>,
+    /// The discovered addresses that must not receive credentials.
+    pub(crate) untrusted: Vec<Name>,
+    /// The nodes whose last metrics have shown failing calls or a blocked queue.
+    pub(crate) overloaded: BTreeSet<Name>,
+}
+
+impl Latest {
+    pub(crate) fn lock(&self) -> MutexGuard<'_, Results> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Reads a value of a node; `None` if the last round does not have it.
+    pub(crate) fn read<T>(&self, name: &Name, value: impl FnOnce(&NodeState) -> Option<T>) -> Option<T> {
+        self.lock().state.node(name).and_then(value)
+    }
+
+    pub(crate) fn is_leader(&self, name: &Name) -> bool {
+        self.lock().state.leader().is_some_and(|leader| leader.name == *name)
+    }
+
+    pub(crate) fn set_overloaded(&self, name: &Name, is_overloaded: bool) {
+        if is_overloaded {
+            self.lock().overloaded.insert(name.clone());
+        } else {
+            self.lock().overloaded.remove(name);
+        }
+    }
+}
