@@ -3,13 +3,15 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use tidegate_base::Random;
+use tidegate_base::{Clock, Random};
 use tidegate_event::{IssueEvent, Notice};
-use tidegate_router::RouterBuilder;
+use tidegate_router::{Handle, RouterBuilder};
 use tidegate_simulated::Cluster;
-use tokio::time::{Instant, timeout};
+use tidegate_status::{HealthReport, StatusPage};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::console::{Events, ScriptedClock, router, text};
+use crate::expected::Expected;
 use crate::incident::Incident;
 use crate::setup::{RECORDED, Setup};
 
@@ -30,10 +32,23 @@ impl Alert {
     }
 }
 
-/// Returns the alerts of an agent that starts `offset` seconds after the first second, up to the last line.
-pub(crate) fn replay(incident: &Incident, setup: &Setup, offset: f64) -> Vec<Alert> {
+/// Returns the alerts of an agent that starts `offset` seconds after the first second, and its wrong verdicts.
+pub(crate) fn replay(incident: &Incident, expected: &Expected, offset: f64) -> (Vec<Alert>, Vec<String>) {
+    let setup = &expected.setup;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
-    let events = runtime.expect("a runtime").block_on(run(incident, setup, 1.0 + offset, |router| router));
+    let mut errors = Vec::new();
+    let check_verdict = async |handle: &Handle, clock: ScriptedClock| {
+        let at = (clock.now() - incident.started).num_seconds();
+        // The metrics begin with the recording, and each node needs a request.
+        let Some(is_healthy) = expected.is_healthy_at(at).filter(|_| at as f64 > offset + 20.0) else { return };
+        let reports = HealthReport::read_all(handle.clone(), &["orders"], StatusPage::new().with_clock(clock)).await;
+        let report = reports.expect("a running router").remove(0);
+        if report.is_healthy() != is_healthy {
+            errors.push(format!("at {at} s: {}", report.to_string().lines().take(2).collect::<String>()));
+        }
+    };
+    let running = run_observed(incident, setup, 1.0 + offset, |router| router, check_verdict);
+    let events = runtime.expect("a runtime").block_on(running);
     let mut alerts: BTreeMap<_, Alert> = BTreeMap::new();
     for event in events {
         let at = ((event.at - incident.started).num_milliseconds() + 500).div_euclid(1_000);
@@ -44,7 +59,7 @@ pub(crate) fn replay(incident: &Incident, setup: &Setup, offset: f64) -> Vec<Ale
             alert.texts.push((at, text(&event).replace(&setup.network(), RECORDED)));
         }
     }
-    alerts.into_values().filter(|alert| !alert.texts.is_empty()).collect()
+    (alerts.into_values().filter(|alert| !alert.texts.is_empty()).collect(), errors)
 }
 
 /// Returns the events that the console receives from the second `start` on. The time must be paused.
@@ -54,6 +69,17 @@ pub(crate) async fn run(
     start: f64,
     configure: impl FnOnce(RouterBuilder) -> RouterBuilder,
 ) -> Vec<IssueEvent> {
+    run_observed(incident, setup, start, configure, async |_, _| {}).await
+}
+
+/// Like [`run`], and calls `observe` every 5 s.
+async fn run_observed(
+    incident: &Incident,
+    setup: &Setup,
+    start: f64,
+    configure: impl FnOnce(RouterBuilder) -> RouterBuilder,
+    mut observe: impl AsyncFnMut(&Handle, ScriptedClock),
+) -> Vec<IssueEvent> {
     let clock = ScriptedClock(incident.started + Duration::from_secs_f64(start) - BEFORE, Instant::now());
     let recording = incident.recording_from(start, &setup.network());
     let cluster = Cluster::builder().with_cluster("orders").with_recording(recording);
@@ -62,7 +88,16 @@ pub(crate) async fn run(
     let events = Events::default();
     let router = router(clock, &events).with_source_watching(cluster.clone(), cluster.resources());
     let router = configure(router).with_random(Random::seeded(1)).build().expect("valid settings");
-    let ended = timeout(BEFORE + Duration::from_secs_f64(incident.end() - start), router.run()).await;
-    assert!(ended.is_err(), "the router has stopped: {ended:?}");
+    let handle = router.handle();
+    let observing = async {
+        loop {
+            sleep(Duration::from_secs(5)).await;
+            observe(&handle, clock).await;
+        }
+    };
+    tokio::select! {
+        ended = router.run() => panic!("the router has stopped: {ended:?}"),
+        _ = timeout(BEFORE + Duration::from_secs_f64(incident.end() - start), observing) => {}
+    }
     std::mem::take(&mut events.lock().expect("no panic"))
 }

@@ -11,12 +11,17 @@ use crate::setup::Setup;
 /// The right alerts of an incident.
 pub(crate) struct Expected {
     pub(crate) name: String,
+    pub(crate) recording: String,
+    pub(crate) is_plain_user: bool,
     pub(crate) setup: Setup,
     alerts: Vec<ExpectedAlert>,
     may: Vec<Regex>,
     never: Vec<Never>,
     /// Times, each with the most alerts that are open then.
     open_at: Vec<(i64, usize)>,
+    /// The periods in which the verdict is "healthy", and those in which it is not.
+    healthy: Vec<RangeInclusive<i64>>,
+    unhealthy: Vec<RangeInclusive<i64>>,
 }
 
 struct ExpectedAlert {
@@ -39,6 +44,10 @@ impl Expected {
         let table = DeTable::parse(include_str!("expected.toml")).expect("TOML").into_inner();
         let expected = |name: &str, value: &DeValue<'_>| Self {
             name: name.to_owned(),
+            recording: field(value, "recording").and_then(DeValue::as_str).unwrap_or(name).to_owned(),
+            is_plain_user: field(value, "plain_user").is_some(),
+            healthy: list(value, "healthy").map(period).collect(),
+            unhealthy: list(value, "unhealthy").map(period).collect(),
             setup: setup(value),
             alerts: list(value, "alert").map(ExpectedAlert::new).collect(),
             may: list(value, "may").map(pattern).collect(),
@@ -46,6 +55,12 @@ impl Expected {
             open_at: list(value, "open_at").map(open_limit).collect(),
         };
         table.iter().map(|(name, value)| expected(name.get_ref(), value.get_ref())).collect()
+    }
+
+    /// Returns whether the verdict must be "healthy" at a time; `None` if that is not checked.
+    pub(crate) fn is_healthy_at(&self, at: i64) -> Option<bool> {
+        let is_in = |periods: &[RangeInclusive<i64>]| periods.iter().any(|period| period.contains(&at));
+        (is_in(&self.healthy) || is_in(&self.unhealthy)).then(|| is_in(&self.healthy))
     }
 
     /// Returns a sentence for each alert that is missing or wrong.
@@ -157,8 +172,12 @@ fn list<'a>(table: &'a DeValue<'a>, name: &str) -> impl Iterator<Item = &'a DeVa
 }
 
 fn range(table: &DeValue<'_>, name: &str) -> Option<RangeInclusive<i64>> {
-    let mut seconds = list(table, name).map(number);
-    Some(seconds.next()?..=seconds.next().expect("two times"))
+    field(table, name).map(period)
+}
+
+fn period(times: &DeValue<'_>) -> RangeInclusive<i64> {
+    let times = times.as_array().expect("two times");
+    number(times[0].get_ref())..=number(times[1].get_ref())
 }
 
 fn number(value: &DeValue<'_>) -> i64 {

@@ -39,6 +39,11 @@ impl Incident {
         Self { started: started.expect("`started` in the first line"), lines }
     }
 
+    /// Removes the responses that only a user in `$ops` gets.
+    pub(crate) fn remove_options(&mut self) {
+        self.lines.retain(|line| !line.rest.contains("\"/info/options\""));
+    }
+
     /// Returns the second of the last line.
     pub(crate) fn end(&self) -> f64 {
         self.lines.last().map_or(0.0, |line| line.at)

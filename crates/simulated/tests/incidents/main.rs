@@ -35,6 +35,9 @@ use incident::Incident;
 /// The seconds between two rounds of gossip.
 const OFFSETS: usize = 30;
 
+/// Held while an incident listens on its recorded addresses.
+static NETWORK: Mutex<()> = Mutex::new(());
+
 #[test]
 fn each_incident_causes_the_expected_alerts() {
     let selected = env::var("INCIDENT").ok();
@@ -68,11 +71,15 @@ fn each_incident_causes_the_expected_alerts() {
 
 /// Replays an incident at `count` offsets, and prints the result. Returns whether all alerts are right.
 fn check(expected: &Expected, count: usize) -> bool {
-    let incident = Incident::read(&expected.name);
+    let mut incident = Incident::read(&expected.recording);
+    if expected.is_plain_user {
+        incident.remove_options();
+    }
+    let _network = expected.setup.discover.then(|| NETWORK.lock());
     let (mut right, mut report) = (0, String::new());
     for offset in (0..count).map(|index| index * OFFSETS / count) {
-        let alerts = alerts::replay(&incident, &expected.setup, offset as f64);
-        let errors = expected.errors(&alerts);
+        let (alerts, mut errors) = alerts::replay(&incident, expected, offset as f64);
+        errors.extend(expected.errors(&alerts));
         right += usize::from(errors.is_empty());
         for error in errors {
             let _ = writeln!(report, "  offset {offset}: {error}");

@@ -1,6 +1,6 @@
 //! The settings of the source for an incident, and the services in front of its nodes.
 
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::SocketAddr;
 
 use tidegate_simulated::{Cluster, ClusterBuilder};
 use tokio::net::TcpListener;
@@ -28,11 +28,11 @@ impl Setup {
     /// Starts the services, and creates the cluster.
     pub(crate) async fn build(&self, mut cluster: ClusterBuilder) -> Cluster {
         let mut services = Vec::new();
-        for hosts in &self.services {
+        for (number, hosts) in (51..).zip(&self.services) {
             assert!(self.discover, "`services` requires `discover`");
             let nodes = hosts.iter().map(|host| format!("{}{host}:2113", self.network()).parse().expect("an address"));
             let nodes: Vec<SocketAddr> = nodes.collect();
-            let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.expect("a free port");
+            let listener = TcpListener::bind(format!("{}{number}:2113", self.network())).await.expect("a free address");
             services.push(listener.local_addr().expect("an address"));
             tokio::spawn(forward(listener, move || nodes.clone()));
         }

@@ -67,6 +67,11 @@ def thin(line: Line) -> Line | None:
         kept = MEMBER_FIELDS | {"timeStamp"} if is_replaced else MEMBER_FIELDS
         members[:] = [{name: value for name, value in member.items() if name in kept} for member in members]
         members.sort(key=lambda member: (member["httpEndPointIp"], member["httpEndPointPort"]))
+    elif path == "/info/options":
+        if line.get("status") == 200:
+            options = json.loads(line["body"])
+            sizes = [{"name": one["name"], "value": one["value"]} for one in options if one["name"] == "ClusterSize"]
+            line["body"] = compact(sizes)
     elif path not in {None, "/metrics"} and not LISTS.fullmatch(path):
         return None
     elif path == "/metrics" and line.get("status") == 200:

@@ -1,0 +1,93 @@
+//! Plays random histories of random clusters. The alerts, the page, `health`, `--ok-to-stop` and `check --probe` must then
+//! agree with the mock's own state, or report that they cannot tell.
+//!
+//! ```text
+//! SEEDS=0..2000 cargo test -p tidegate-simulated -p tidegate-features --test agreement -- --nocapture
+//! ```
+//!
+//! A single seed, such as `SEEDS=7..8`, also prints all answers.
+// Only Linux has all of 127.0.0.0/8.
+#![cfg(target_os = "linux")]
+
+mod agent;
+#[path = "../shared/console.rs"]
+#[expect(dead_code, reason = "this test reads the open issues, not the console")]
+mod console;
+mod oracle;
+mod plan;
+#[path = "../shared/service.rs"]
+mod service;
+mod surfaces;
+mod world;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use agent::Agent;
+use oracle::Judgement;
+use plan::{Interruption, Plan};
+use surfaces::Answers;
+use world::World;
+
+/// The time after each step, which includes a regular gossip round.
+const STEP: Duration = Duration::from_secs(45);
+/// The further time in which the last issues open or close.
+const SETTLING: Duration = Duration::from_secs(30);
+
+#[test]
+fn all_surfaces_agree_with_the_cluster() {
+    let range = std::env::var("SEEDS").unwrap_or_else(|_| "0..30".to_owned());
+    let (first, end) = range.split_once("..").expect("SEEDS is a range, such as 0..100");
+    let seeds = first.parse::<u32>().expect("a number")..end.parse().expect("a number");
+    let mut totals: BTreeMap<String, usize> = BTreeMap::new();
+    let mut wrong = Vec::new();
+    for seed in seeds.clone() {
+        let plan = Plan::new(seed);
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
+        let Judgement { errors, remarks } = runtime.expect("a runtime").block_on(play(&plan, seeds.len() == 1));
+        if !errors.is_empty() {
+            println!("{plan:?}\n  {errors:?}");
+            wrong.push(seed);
+        }
+        for line in errors.iter().map(|error| format!("WRONG {error}")).chain(remarks) {
+            *totals.entry(line).or_default() += 1;
+        }
+    }
+    for (line, count) in totals {
+        println!("{count:5}  {line}");
+    }
+    assert!(wrong.is_empty(), "{} of {} seeds have a wrong answer: {wrong:?}", wrong.len(), seeds.len());
+}
+
+async fn play(plan: &Plan, prints_answers: bool) -> Judgement {
+    let mut world = World::start(plan).await;
+    let mut agent = Agent::new(&world);
+    let (unseen, seen) = plan.steps.split_at(plan.first_start);
+    for (step, _) in unseen {
+        world.apply(*step).await;
+        world.run(STEP).await;
+    }
+    world.forget_evidence();
+    agent.start();
+    world.run(if plan.has_time_to_learn { 2 * STEP } else { STEP }).await;
+    for (step, interruption) in seen {
+        if *interruption == Some(Interruption::Restart) {
+            agent.stop().await;
+        }
+        world.apply(*step).await;
+        world.run(plan.interrupt_after).await;
+        match interruption {
+            Some(Interruption::Reload) => agent.stop().await,
+            Some(Interruption::Failover) => agent.lose().await,
+            Some(Interruption::Restart) | None => {}
+        }
+        agent.start();
+        world.run(STEP).await;
+    }
+    world.run(SETTLING).await;
+    let answers = world.run_during(Box::pin(Answers::collect(&world, &agent))).await;
+    if prints_answers {
+        println!("{:?}\n{answers:#?}", world.cluster);
+    }
+    oracle::judge(&world, &answers)
+}
