@@ -187,7 +187,7 @@ pub(crate) enum Command {
     ///
     /// For example: {program} health https://node1:2113 --user ops
     ///
-    /// Measures for 11 s and changes nothing. It needs no running agent, and with an address no configuration file. The
+    /// Prints the running agent's report, or else measures for 11 s. With an address, it needs no configuration file. The
     /// password comes from --password-file, the variable TIDEGATE_PASSWORD, or a prompt.
     ///
     /// Exit codes: 0 healthy, or the node may stop; 1 a problem, too little data, or the node must keep running; 2 invalid arguments or configuration.

@@ -22,7 +22,7 @@ pub use subsystem::PART as SUBSYSTEM_PART;
 mod acknowledgements;
 mod backlog;
 mod consumer;
-mod metrics;
+pub(crate) mod metrics;
 mod problem;
 mod projection;
 mod round;

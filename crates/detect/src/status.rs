@@ -1,6 +1,6 @@
 //! The present values of a detector, for the status page and the commands.
 
-use chrono::{DateTime, TimeDelta, Utc};
+use chrono::{DateTime, Utc};
 use tidegate_event::{Name, Reading, Resource, Severity};
 
 /// The present values of a [`Detector`](crate::Detector).
@@ -111,11 +111,5 @@ impl PendingIssue {
     /// Creates a pending issue.
     pub fn new(resource: Resource, severity: Severity, summary: impl Into<String>) -> Self {
         Self { resource, severity, summary: summary.into(), is_observation: false }
-    }
-
-    /// Sets how long a value with spikes has exceeded its threshold. It is an observation for the first minute.
-    #[must_use]
-    pub fn with_duration(self, duration: TimeDelta) -> Self {
-        Self { is_observation: duration < TimeDelta::minutes(1), ..self }
     }
 }

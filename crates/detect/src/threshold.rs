@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use chrono::{DateTime, TimeDelta, Utc};
+use chrono::{DateTime, Utc};
 use tidegate_event::figure::time;
 use tidegate_event::internal::Kind;
 use tidegate_event::{Event, IssueEvent, Name, Resource, Sample, Severity, Signal};
@@ -32,6 +32,9 @@ pub(crate) use refinements::Refinements;
 pub use rule::Rule;
 pub(crate) use wording::limits;
 pub use wording::{Figures, Wording};
+
+/// The milliseconds for which a value with spikes is only an observation.
+const SPIKE: i64 = 60_000;
 
 /// A detector that compares a metric with a limit, separately for each resource.
 ///
@@ -271,8 +274,8 @@ impl Detector for Threshold {
             let (since, value) = series.pending()?;
             let figures = self.figures(resource, value, Some(series.details()));
             let pending = PendingIssue::new(resource.clone(), figures.severity, self.wording.summary(&figures));
-            let duration = TimeDelta::milliseconds(self.series.now().unwrap_or(since) - since);
-            Some(if has_spikes { pending.with_duration(duration) } else { pending })
+            let is_new = self.series.now().is_none_or(|now| now - since < SPIKE);
+            Some(PendingIssue { is_observation: has_spikes && is_new, ..pending })
         };
         self.series.without_issue(cluster).filter_map(pending).collect()
     }

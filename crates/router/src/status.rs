@@ -17,6 +17,9 @@ pub struct Snapshot {
     pub retired: Vec<(Resource, String)>,
     /// The kinds of issue that are watched, by cluster or machine. It has those for which a source has sent data.
     pub coverage: Vec<Coverage>,
+    /// Whether each polled cluster gets a coverage, which takes a moment after a start.
+    #[doc(hidden)]
+    pub tracks_coverage: bool,
     /// The sources, in the order in which they were added. The [source of alerts](crate::RouterBuilder::with_alert_source) is last.
     pub sources: Vec<SourceStatus>,
     /// The integrations, by name.

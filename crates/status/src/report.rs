@@ -28,8 +28,7 @@ const NO_HISTORY: &str =
 pub struct HealthReport {
     #[serde(flatten)]
     details: Details,
-    /// Empty for the report of a running agent.
-    not_checked: &'static str,
+    not_checked: String,
     #[serde(skip)]
     now: DateTime<Utc>,
 }
@@ -42,7 +41,11 @@ impl HealthReport {
     pub async fn read_all(handle: Handle, clusters: &[&str], page: StatusPage) -> Result<Vec<Self>, String> {
         let monitor = Monitor::new(handle, page, None);
         let found = clusters::read(&monitor, clusters).await.map_err(|_| "the detectors do not respond")?;
-        Ok(found.into_iter().map(|details| Self { details, not_checked: "", now: monitor.now() }).collect())
+        let now = monitor.now();
+        Ok(found
+            .into_iter()
+            .map(|details| Self { not_checked: limits_of_agent(&details, now), details, now })
+            .collect())
     }
 
     /// Reads the report of a router that has run for some seconds, and adds the advice of an inspection.
@@ -62,7 +65,12 @@ impl HealthReport {
             NO_LOGS.clone_into(&mut line.reason);
             line.fix.clear();
         }
-        Ok(Self { details, not_checked: NO_HISTORY, now })
+        Ok(Self { details, not_checked: NO_HISTORY.to_owned(), now })
+    }
+
+    /// Returns whether the router has only just started, so that the report will soon be more complete.
+    pub fn awaits_data(&self) -> bool {
+        self.details.verdict.awaits_data
     }
 
     /// Returns whether the router has polled the cluster.
@@ -82,7 +90,7 @@ impl HealthReport {
             problems.iter().take(ENTRIES).enumerate()
         {
             writeln!(f, "  {severity}{}: {}", if *pending { ", pending" } else { "" }, line(summary))?;
-            for detail in cause.as_deref().into_iter().chain(remedy.as_deref()).filter(|_| number == 0) {
+            for detail in cause.as_deref().into_iter().chain(remedy.as_deref()).filter(|_| number == 0 || *pending) {
                 writeln!(f, "    {}", line(detail))?;
             }
         }
@@ -151,13 +159,18 @@ impl fmt::Display for HealthReport {
         let errors =
             cluster.nodes.iter().filter_map(|node| Some(format!("{}: {}", node.name.as_ref()?, node.error.as_ref()?)));
         let kinds = not_watched.iter().map(gap);
-        let gaps: Vec<String> = errors.chain(kinds).collect();
-        if !gaps.is_empty() || !self.not_checked.is_empty() {
-            writeln!(f, "Not checked:")?;
-            write_entries(f, &gaps)?;
-        }
-        if self.not_checked.is_empty() { Ok(()) } else { writeln!(f, "  {}", self.not_checked) }
+        writeln!(f, "Not checked:")?;
+        write_entries(f, &errors.chain(kinds).collect::<Vec<_>>())?;
+        writeln!(f, "  {}", self.not_checked)
     }
+}
+
+fn limits_of_agent(details: &Details, now: DateTime<Utc>) -> String {
+    let polled = details.cluster.nodes.iter().filter(|node| node.is_member).map(|node| node.at).min();
+    let age = polled.map_or(0, |at| (now - at).num_seconds().max(0));
+    format!(
+        "Changes since the running agent's last poll, up to {age} s ago. For clocks and insecure mode, run `check --probe`."
+    )
 }
 
 fn gap(line: &CoverageLine) -> String {

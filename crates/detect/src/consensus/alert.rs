@@ -49,8 +49,9 @@ impl Alerts<'_> {
         let summary = format!("{}; {}", fault.headline(node), self.headline());
         let mut remedy = fault.remedy(node, self.check.is_single_node());
         if self.state.node(node).is_some_and(|node| node.is_read_only && node.is_down()) {
-            remedy =
-                format!("{remedy} If you have removed this replica, add it to `removed` of the source, and reload.");
+            remedy = format!(
+                "{remedy} If you have removed this replica, set `removed = [\"{node}\"]` in the source, and reload."
+            );
         }
         self.details(&summary, fault.cause(node), &remedy)
     }

@@ -217,6 +217,9 @@ impl ClusterFault {
     /// Returns the next step.
     pub(super) fn remedy(&self) -> &'static str {
         match self {
+            Self::Voters { found, expected, .. } if found > expected => {
+                "Set `expected_nodes` to the ClusterSize of the nodes, or stop the nodes that you have removed."
+            }
             Self::Voters { .. } => {
                 "Check that every node runs. If the size of the cluster has changed, set `expected_nodes` of the source."
             }

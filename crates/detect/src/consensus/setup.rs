@@ -43,6 +43,9 @@ impl SetupWarning {
     /// Returns the cause with which its issue closes.
     pub(super) fn recovery(self, state: &ClusterState) -> String {
         match self {
+            Self::Size if state.size.is_assumed() => {
+                format!("tidegate now assumes {} voting nodes.", state.size.voters)
+            }
             Self::Size => format!("The cluster size is {}.", state.size.voters),
             Self::Discovery => "tidegate reaches all running nodes that it polls.".to_owned(),
         }
@@ -51,9 +54,12 @@ impl SetupWarning {
 
 fn contradiction(cluster: &Resource, state: &ClusterState) -> Option<IssueDetails> {
     let reported = state.size.contradiction()?;
-    let details = IssueDetails::new(Severity::Warning, format!("The configured size of {cluster} is not the server's"))
-        .with_cause(format!("`expected_nodes` is {}, but the server's ClusterSize is {reported}.", state.size.voters))
-        .with_remedy(format!("Set `expected_nodes` to {reported}, or correct ClusterSize on all nodes."));
+    let details = IssueDetails::new(
+        Severity::Warning,
+        format!("The configured size of {cluster} differs from the server's ClusterSize"),
+    )
+    .with_cause(format!("`expected_nodes` is {}, but the server's ClusterSize is {reported}.", state.size.voters))
+    .with_remedy(format!("Set `expected_nodes` to {reported}, or correct ClusterSize on all nodes."));
     Some(details)
 }
 
@@ -63,8 +69,8 @@ fn doubt(cluster: &Resource, state: &ClusterState) -> Option<IssueDetails> {
     let sign = match size.suspects.as_slice() {
         [] => format!("The gossip has {voters} voting nodes, but nearly all clusters have an odd number."),
         suspects => format!(
-            "In addition to {voters} voting nodes, the gossip has listed {} as dead. Such an address is either a \
-             missing node or outdated.",
+            "In addition to {voters} voting nodes, the gossip has listed {} as dead. Either nodes are down, \
+             or the gossip has outdated addresses.",
             list(suspects)
         ),
     };
@@ -78,10 +84,10 @@ fn unreachable(cluster: &Resource, state: &ClusterState) -> Option<IssueDetails>
     let nodes = || state.nodes.iter().filter(|node| node.presence == Presence::NotReachableFromHere);
     let error = nodes().next()?.error.as_ref()?.message.trim_end_matches('.');
     let names: Vec<Name> = nodes().map(|node| node.name.clone()).collect();
-    let summary = format!("Nodes of {cluster} cannot be reached from here at their advertised addresses");
+    let summary = format!("Advertised addresses of {cluster} are unreachable for tidegate");
     let details = IssueDetails::new(Severity::Warning, summary)
         .with_cause(format!(
-            "The gossip lists {} as alive, but tidegate has never reached them: {error}. Their metrics are not monitored.",
+            "The gossip lists {} as alive, but tidegate has never had a response: {error}. Such nodes are not measured.",
             list(&names)
         ))
         .with_remedy(

@@ -62,6 +62,11 @@ impl CoverageTracker {
         Self { enabled: Kinds::named(enabled), ..Self::default() }
     }
 
+    /// Returns whether clusters have a coverage.
+    pub fn is_enabled(&self) -> bool {
+        !self.enabled.is_empty()
+    }
+
     /// Returns the coverage at the last tick, sorted by resource.
     pub fn list(&self) -> Vec<Coverage> {
         let assessed = self.scopes.iter().filter(|(_, one)| !one.lines.is_empty());

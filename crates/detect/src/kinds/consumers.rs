@@ -9,13 +9,12 @@ use super::Trend;
 use crate::clock::LONGEST_DELAY;
 use crate::list;
 use crate::stalled::MIN_CHECKPOINT;
+use crate::stalled::metrics::{DELETED, Role, role};
 
 /// The limit for the memory: about 25 MB.
 const MAX_CONSUMERS: usize = 50_000;
 /// How long a consumer without new data is listed.
 const KEEP: TimeDelta = TimeDelta::hours(1);
-/// From this number on, the last event stands for the end of a stream that is hard-deleted.
-const DELETED: f64 = 9e18;
 
 /// The cluster, the stream of a subscription, and the name.
 type Key = (Option<Name>, Option<Name>, Name);
@@ -100,8 +99,8 @@ impl Consumers {
 
     /// Records a sample. Ignores those of other metrics.
     pub fn observe(&mut self, sample: &Sample) {
-        let set: fn(&mut ConsumerStatus, &Sample) = match &*sample.name {
-            "kurrentdb.projection_status" => |consumer, sample| {
+        let set: fn(&mut ConsumerStatus, &Sample) = match role(&sample.name) {
+            None if &*sample.name == "kurrentdb.projection_status" => |consumer, sample| {
                 let state = sample.labels.value("status");
                 if sample.value() > 0.0 {
                     consumer.state = state.cloned();
@@ -110,18 +109,16 @@ impl Consumers {
                 }
             },
             // The server reports a negative value or 0 if it has not computed the progress.
-            "kurrentdb.projection_progress" => |consumer, sample| {
+            Some(Role::Share) => |consumer, sample| {
                 consumer.progress = Some(sample.value()).filter(|share| *share > 0.0);
             },
-            "kurrentdb.persistent_sub_connections" => |consumer, sample| consumer.connections = Some(sample.value()),
-            "kurrentdb.persistent_sub_parked_messages" => |consumer, sample| consumer.parked = Some(sample.value()),
-            "kurrentdb.persistent_sub_checkpointed_event_number"
-            | "kurrentdb.persistent_sub_checkpointed_event_commit_position" => |consumer, sample| {
+            Some(Role::Connections) => |consumer, sample| consumer.connections = Some(sample.value()),
+            Some(Role::Parked) => |consumer, sample| consumer.parked = Some(sample.value()),
+            Some(Role::Checkpoint | Role::AllCheckpoint) => |consumer, sample| {
                 consumer.checkpoint = Some(sample.value());
                 consumer.update_backlog(sample);
             },
-            "kurrentdb.persistent_sub_last_known_event_number"
-            | "kurrentdb.persistent_sub_last_known_event_commit_position" => |consumer, sample| {
+            Some(Role::End) => |consumer, sample| {
                 consumer.last_known = Some(sample.value());
                 consumer.update_backlog(sample);
             },

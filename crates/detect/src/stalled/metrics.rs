@@ -6,7 +6,7 @@ use crate::kinds::metrics::{MAX_RETRIES, MESSAGE_TIMEOUT, MISSED_WRITE, RETRY_ME
 
 /// What a metric shows about a consumer. A consumer has at most one metric of each role.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Role {
+pub(crate) enum Role {
     /// The processed or delivered events. A new leader counts from 0.
     Processed,
     /// How far a projection has read.
@@ -75,11 +75,15 @@ pub(super) const METRICS: [(&str, Role, &str); 22] = [
 ];
 
 /// From this number on, the last event of a subscription stands for the end of a stream that is hard-deleted.
-pub(super) const DELETED: f64 = 9e18;
+pub(crate) const DELETED: f64 = 9e18;
 
 /// Returns the index of a metric in [`METRICS`].
 pub(super) fn index(name: &str) -> Option<usize> {
     METRICS.iter().position(|(metric, ..)| *metric == name)
+}
+
+pub(crate) fn role(name: &str) -> Option<Role> {
+    index(name).map(|index| METRICS[index].1)
 }
 
 /// A value of each metric. A missing one is NaN, because `Option` would double the size.

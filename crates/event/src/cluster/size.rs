@@ -12,6 +12,9 @@ pub struct ClusterSize {
     pub source: SizeSource,
     /// The largest `ClusterSize` of the nodes, if the user may read it.
     pub reported: Option<usize>,
+    /// The number of nodes that have voted together, if that exceeds the configured size.
+    #[serde(skip)]
+    pub observed: Option<usize>,
     /// Whether the gossip has shown signs of further nodes.
     #[serde(rename = "in_doubt")]
     pub is_in_doubt: bool,
@@ -53,6 +56,10 @@ impl ClusterSize {
 
     /// Returns the size for a decision that could stop all writes: the larger of two, and an assumed one rounded up to odd.
     pub fn for_stop_check(&self) -> usize {
-        if self.is_assumed() { self.voters | 1 } else { self.voters.max(self.reported.unwrap_or_default()) }
+        if self.is_assumed() {
+            self.voters | 1
+        } else {
+            self.voters.max(self.reported.or(self.observed).unwrap_or_default())
+        }
     }
 }

@@ -202,6 +202,7 @@ impl Engine {
             self.issues.ledger().open().cloned().chain(self.integrations.groups()).collect();
         issues.sort_by(|a, b| a.key.cmp(&b.key));
         Snapshot {
+            tracks_coverage: self.issues.tracks_coverage(),
             issues,
             retired: self.issues.retired(),
             coverage: self.issues.coverage(),

@@ -345,8 +345,9 @@ impl Series {
         let value = self.last.filter(|_| self.rank(settings).0 == SeriesState::Pending)?;
         let reading = figure::reading(&settings.reading(self.unit, value));
         let summary = format!("{}: {reading} on {}", settings.alert.name(), self.resource());
-        let duration = chrono::TimeDelta::milliseconds(self.measured - self.sequence.since()?);
-        Some(PendingIssue::new(self.resource(), settings.alert.severity(), summary).with_duration(duration))
+        let mut pending = PendingIssue::new(self.resource(), settings.alert.severity(), summary);
+        pending.is_observation = self.sequence.count() == 1;
+        Some(pending)
     }
 
     pub(super) fn status(&self, settings: &Settings) -> SeriesStatus {

@@ -179,8 +179,8 @@ impl KurrentDbBuilder {
         self
     }
 
-    /// Sets the nodes that were removed on purpose, as `host:port`. Their issues close if they are dead when the source
-    /// is opened. The gossip cannot show whether a dead read-only replica was removed. Default: none.
+    /// Sets the read-only replicas that were removed on purpose, as `host:port`. The gossip lists a removed replica like
+    /// one that has failed. Default: none.
     pub fn with_removed(mut self, nodes: impl IntoIterator<Item = impl Into<String>>) -> Self {
         self.removed = nodes.into_iter().map(Into::into).collect();
         self
@@ -302,6 +302,7 @@ impl KurrentDbBuilder {
             gossip,
             polls_gossip: self.gossip_interval.is_some(),
             memory: None,
+            least_size: None,
             metrics,
             client,
             platform: self.platform,

@@ -47,6 +47,7 @@ pub(crate) struct Inner {
     pub(crate) polls_gossip: bool,
     /// The cursor of a running source, for the checks.
     pub(crate) memory: Option<Cursor>,
+    pub(crate) least_size: Option<u32>,
     pub(crate) metrics: Option<MetricsSettings>,
     pub(crate) client: Arc<NodeClient>,
     pub(crate) platform: Platform,
@@ -117,11 +118,10 @@ impl KurrentDb {
         self
     }
 
-    /// Sets the expected number of voting nodes from a flag, unless the configured one is larger.
+    /// Sets the size for the checks from a flag, unless the configured or the remembered one is larger.
     #[doc(hidden)]
     pub fn with_size(mut self, voters: u32) -> Self {
-        let settings = Arc::make_mut(&mut Arc::make_mut(&mut self.inner).gossip);
-        settings.expected_voters = settings.expected_voters.max(Some(voters));
+        Arc::make_mut(&mut self.inner).least_size = Some(voters);
         self
     }
 
@@ -249,7 +249,11 @@ impl Inner {
 
     /// Returns the poller for a check.
     pub(crate) fn round_poller(&self) -> RoundPoller {
-        RoundPoller::new(Arc::clone(&self.gossip), Arc::clone(&self.client), self.memory.as_ref())
+        let mut poller = RoundPoller::new(Arc::clone(&self.gossip), Arc::clone(&self.client), self.memory.as_ref());
+        if let Some(voters) = self.least_size {
+            poller.tracker.raise_size(voters as usize);
+        }
+        poller
     }
 }
 

@@ -119,7 +119,11 @@ async fn details(
     let pending = monitor.pending_issues(cluster.name.clone()).await?;
     let (mut problems, mut observations) = Problem::list(&parts.issues, pending, &cluster);
     let not_watched = not_watched(snapshot, &cluster);
-    let verdict = Verdict::new(&cluster, &problems, &not_watched);
+    // After a reload, the readings are those of the former router, and the detectors have no data yet.
+    let is_assessed =
+        !snapshot.tracks_coverage || snapshot.coverage.iter().any(|one| one.resource.cluster == cluster.name);
+    let awaits_data = (cluster.state.is_some() && !is_assessed) || not_watched.iter().any(CoverageLine::awaits_data);
+    let verdict = Verdict::new(&cluster, &problems, &not_watched, awaits_data);
     problems.truncate(MAX_ISSUES);
     observations.truncate(MAX_ISSUES);
     let figures = monitor.handle.readings().figures(cluster.name.as_ref(), monitor.now());

@@ -21,6 +21,7 @@ pub(super) struct Probe {
 pub(super) async fn probe(cluster: &KurrentDb, state_dir: Option<&Path>) -> Probe {
     let remembering = clusters::with_memory(state_dir, cluster).await;
     let (mut inspection, state) = remembering.as_ref().unwrap_or(cluster).inspect_with_state().await;
+    inspection.advice.extend(remembering.err());
     if cluster.gossip_interval().is_none() || state.nodes.iter().all(|node| !node.is_alive()) {
         return Probe { inspection, summary: None, is_complete: true };
     }
@@ -31,6 +32,10 @@ pub(super) async fn probe(cluster: &KurrentDb, state_dir: Option<&Path>) -> Prob
     let missing = state.size.voters.saturating_sub(state.voters().count());
     if missing > 0 {
         inspection.failures.push(format!("the gossip lacks {missing} of {} voting nodes", state.size.voters));
+    }
+    let alive = state.voters().filter(|node| node.is_alive()).count();
+    if alive > state.size.voters {
+        inspection.failures.push(format!("{alive} voting nodes run, but the size is {}", state.size.voters));
     }
     let is_complete = !state.size.is_in_doubt && state.nodes.iter().all(|node| node.presence == Presence::Up);
     Probe { inspection, summary: Some(summary(&state)), is_complete }

@@ -1,6 +1,7 @@
 //! Passes the running agent's health reports and cluster members to `tidegate health` and `tidegate check --probe`.
 
 use std::path::Path;
+use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -9,9 +10,15 @@ use tidegate::router::Handle;
 use tidegate::source::Source as _;
 use tidegate::sources::kurrentdb::KurrentDb;
 use tidegate::status::{HealthReport, StatusPage};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::failure::chain;
 use crate::run::{control, requests};
+
+/// How long the agent waits for its first measurements after a start or a reload.
+const FIRST_DATA: Duration = Duration::from_secs(3);
+/// How long a command waits for the agent before it goes on alone.
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Request {
@@ -39,10 +46,21 @@ pub(super) async fn answer(handle: Option<&Handle>, request: Request) -> Result<
         Request::Cursor { source } => to_json(&handle.cursor(&source).await.map_err(|error| chain(&error))?),
         Request::Reports { clusters, json } => {
             let names: Vec<&str> = clusters.iter().map(String::as_str).collect();
-            let reports = HealthReport::read_all(handle.clone(), &names, StatusPage::new()).await?;
+            let reports = read_reports(handle, &names).await?;
             let printed = reports.iter().map(|report| report.has_data().then(|| Report::new(report, json)).transpose());
             to_json(&printed.collect::<Result<Vec<_>, _>>()?)
         }
+    }
+}
+
+async fn read_reports(handle: &Handle, clusters: &[&str]) -> Result<Vec<HealthReport>, String> {
+    let began = Instant::now();
+    loop {
+        let reports = HealthReport::read_all(handle.clone(), clusters, StatusPage::new()).await?;
+        if began.elapsed() >= FIRST_DATA || !reports.iter().any(HealthReport::awaits_data) {
+            return Ok(reports);
+        }
+        sleep(FIRST_DATA / 12).await;
     }
 }
 
@@ -68,7 +86,8 @@ pub(crate) async fn with_memory(dir: Option<&Path>, cluster: &KurrentDb) -> Resu
 /// The error is a note for the user: an agent seems to run, but its data is unavailable.
 async fn send<T: DeserializeOwned + Default>(dir: Option<&Path>, request: Request) -> Result<T, String> {
     let Some(dir) = dir.filter(|dir| control::may_have_socket(dir)) else { return Ok(T::default()) };
-    let response = control::send(dir, &requests::Request::Clusters(request)).await.flatten();
+    let response = timeout(TIMEOUT, control::send(dir, &requests::Request::Clusters(request))).await;
+    let response = response.unwrap_or_else(|_| Err("the agent does not respond".to_owned())).flatten();
     let parsed = response.and_then(|text| serde_json::from_str(&text).map_err(|error| error.to_string()));
     parsed.map_err(|reason| {
         format!("The result leaves out the issues and members that the agent has recorded: {reason}.")

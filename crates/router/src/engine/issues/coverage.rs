@@ -14,6 +14,10 @@ impl Issues {
         self.coverage.list()
     }
 
+    pub(in crate::engine) fn tracks_coverage(&self) -> bool {
+        self.coverage.is_enabled()
+    }
+
     pub(in crate::engine) fn coverage_tracker(&mut self) -> &mut CoverageTracker {
         &mut self.coverage
     }

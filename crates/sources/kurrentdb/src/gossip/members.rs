@@ -11,12 +11,17 @@ use serde::{Deserialize, Serialize};
 use tidegate_event::{ClusterChange, Name, NodeState};
 
 pub(super) use self::names::Standby;
+use super::GossipSettings;
 use super::entries::Entries;
 use super::response::GossipMember;
 use crate::address::Address;
 
-/// The time in which a new member can replace a dead one. A new pod can start before the old one is listed as dead.
+/// The time in which the gossip notices a death. A new pod can start before that.
+pub(super) const NOTICE_TIME: i64 = 10;
+/// The time in which a new member can replace a dead one.
 const NEW_FOR: i64 = 60;
+/// The longest time from the death of a replica to the start of its replacement. Replicas have no size that would show one.
+const REPLICA_GAP: i64 = 300;
 /// The most former addresses of a member.
 const FORMER_LIMIT: usize = 8;
 /// The most removed addresses that are kept after they have left the gossip. A node may still have one as a seed.
@@ -41,10 +46,12 @@ pub(super) struct KnownMember {
     pub(super) is_read_only: bool,
     /// The address at which it is polled.
     pub(super) polled_as: Option<Name>,
-    /// The process that has last responded there.
+    /// A configured address that last led to it, but is not polled. Commands accept it as a name.
+    unused_alias: Option<Name>,
+    /// The process that last responded at the polled address.
     responded: Option<Name>,
     dead_since: Option<i64>,
-    /// When it has joined, while it can still replace a member.
+    /// When it joined, while it can still replace a member.
     joined_at: Option<i64>,
 }
 
@@ -72,6 +79,7 @@ impl KnownMember {
         let mut node = NodeState::new(self.name());
         node.is_read_only = self.is_read_only;
         node.addresses = self.addresses().map(Address::name).filter(|address| *address != node.name).collect();
+        node.addresses.extend(self.unused_alias.clone());
         node
     }
 
@@ -134,6 +142,12 @@ impl Members {
                 member.is_read_only = entry.read_only;
                 entry.superseded.iter().chain(&entry.internal).for_each(|address| member.add_address(address));
             }
+            // A new pod can get the former IP address of another one.
+            let others =
+                || entries.iter().filter(|(address, entry)| ***address != member.address && entry.is_alive_for_all);
+            member.others.retain(|former| {
+                !others().any(|(address, entry)| *address == former || entry.best.internal.as_ref() == Some(former))
+            });
             let is_alive = entry.is_some_and(|entry| entry.alive);
             member.dead_since = (!is_alive).then(|| member.dead_since.unwrap_or(now));
         }
@@ -145,6 +159,7 @@ impl Members {
             others: Vec::new(),
             is_read_only: entry.read_only,
             polled_as: None,
+            unused_alias: None,
             responded: None,
             dead_since: None,
             joined_at,
@@ -158,72 +173,80 @@ impl Members {
         }
     }
 
-    /// Removes the dead voters beyond `size`. Without a leader, the views are too incomplete to remove a known one.
-    pub(super) fn remove_excess_voters(&mut self, size: usize, has_leader: bool, turnover: &mut Turnover) {
+    /// Removes the voters beyond `size` that were never seen alive, oldest first.
+    pub(super) fn remove_found_dead(&mut self, size: usize, turnover: &mut Turnover) {
         let found_dead = std::mem::take(&mut turnover.found_dead);
         let is_known_voter = |member: &KnownMember| !member.is_read_only && !found_dead.contains(&member.address);
         for address in &found_dead {
             if self.voters().count() <= size || self.get(address).is_none_or(|member| member.is_read_only) {
                 continue;
             }
-            // This member has started and died between two rounds.
+            // This member started and died between two rounds.
             let restarted = self.last_died(is_known_voter);
             turnover.changes.extend(restarted.map(|member| ClusterChange::Restarted(member.name())));
             if let Some(name) = self.take(address).and_then(|member| member.polled_as) {
                 turnover.ended.push(removal(name));
             }
         }
-        while has_leader && self.voters().count() > size {
-            let new = self.newcomer(|member| !member.is_read_only);
-            // Two different lasting names are two different nodes.
-            let has_alias = new.as_ref().and_then(|new| self.get(new)?.alias()).is_some();
-            let dead = self.last_died(|member| is_known_voter(member) && !(has_alias && member.alias().is_some()));
-            let Some(dead) = dead.or(self.last_died(is_known_voter)).map(|member| member.address.clone()) else {
-                break;
+    }
+
+    /// Replaces or removes the dead voters beyond `size`.
+    pub(super) fn remove_excess_voters(
+        &mut self,
+        size: usize,
+        now: i64,
+        settings: &GossipSettings,
+        turnover: &mut Turnover,
+    ) {
+        while self.voters().count() > size {
+            let dead = || self.voters().filter(|member| !member.is_alive());
+            let Some(new) = self.newcomer(|member| !member.is_read_only) else {
+                // After a resize, a node that is still configured or has died last is the most likely to be needed.
+                let removed = dead().min_by_key(|member| (settings.lists(&member.name()), member.dead_since));
+                let Some(address) = removed.map(|member| member.address.clone()) else { return };
+                self.remove(&address, turnover);
+                continue;
             };
-            match new {
-                Some(new) => self.replace(&dead, &new, turnover),
-                None => self.remove(&dead, turnover),
+            let has_alias = new.alias().is_some();
+            // The DNS name of one of the dead members will soon lead to the new one.
+            let is_recent = new.joined_at.is_some_and(|joined| (now - joined).abs() <= NEW_FOR);
+            if is_recent && !has_alias && dead().count() > 1 && dead().any(|member| member.alias().is_some()) {
+                return;
             }
+            // Two different lasting names are two different nodes.
+            let former = dead().max_by_key(|member| (!(has_alias && member.alias().is_some()), member.dead_since));
+            let Some(former) = former.map(|member| member.address.clone()) else { return };
+            self.replace(&former, &new.address.clone(), turnover);
         }
     }
 
-    /// Removes the dead replicas that were never polled, and the discovered ones whose place a new replica has taken.
-    pub(super) fn remove_replicas(&mut self, is_configured: impl Fn(&Name) -> bool, turnover: &mut Turnover) {
+    /// Removes the dead replicas that are configured as removed, were never polled, or have returned with a new address.
+    pub(super) fn remove_replicas(&mut self, settings: &GossipSettings, turnover: &mut Turnover) {
+        for removed in &settings.removed {
+            let is_named = |member: &KnownMember| member.address == *removed || member.name() == removed.name();
+            if let Some(member) = self.last_died(|member| member.is_read_only && is_named(member)) {
+                self.remove(&member.address.clone(), turnover);
+            }
+        }
         self.list.retain(|member| !member.is_read_only || member.is_alive() || member.polled_as.is_some());
         let is_discovered =
-            |member: &KnownMember| member.is_read_only && member.polled_as.iter().any(|name| !is_configured(name));
+            |member: &KnownMember| member.is_read_only && member.polled_as.iter().any(|name| !settings.lists(name));
         while let Some(new) = self.newcomer(is_discovered)
-            && let Some(dead) = self.last_died(is_discovered).map(|member| member.address.clone())
+            && let Some(dead) = self.last_died(is_discovered)
+            && let Some((joined, died)) = new.joined_at.zip(dead.dead_since)
+            && (-NOTICE_TIME..=REPLICA_GAP).contains(&(joined - died))
         {
-            self.replace(&dead, &new, turnover);
+            self.replace(&dead.address.clone(), &new.address.clone(), turnover);
         }
     }
 
-    /// Removes a dead member that the configuration lists as removed.
-    pub(super) fn remove_by_name(&mut self, address: &Address, turnover: &mut Turnover) {
-        let name = address.name();
-        let found = self.iter().find(|member| member.name() == name || member.has_address(address));
-        match found.map(|member| (member.address.clone(), member.is_alive())) {
-            Some((_, true)) => {}
-            Some((member, false)) => self.remove(&member, turnover),
-            None if self.removed.contains(address) => {}
-            None => {
-                self.removed.push(address.clone());
-                self.standby.insert(name.clone(), Standby::Removed);
-                turnover.ended.push(removal(name));
-            }
-        }
-    }
-
-    /// A new member most likely replaces the one that has just died.
     fn last_died(&self, is_selected: impl Fn(&KnownMember) -> bool) -> Option<&KnownMember> {
         self.iter().filter(|member| !member.is_alive() && is_selected(member)).max_by_key(|member| member.dead_since)
     }
 
-    fn newcomer(&self, is_selected: impl Fn(&KnownMember) -> bool) -> Option<Address> {
+    fn newcomer(&self, is_selected: impl Fn(&KnownMember) -> bool) -> Option<&KnownMember> {
         let new = self.iter().filter(|member| member.is_alive() && member.joined_at.is_some() && is_selected(member));
-        new.max_by_key(|member| member.joined_at).map(|member| member.address.clone())
+        new.max_by_key(|member| member.joined_at)
     }
 
     fn remove(&mut self, address: &Address, turnover: &mut Turnover) {
@@ -236,6 +259,7 @@ impl Members {
     fn replace(&mut self, dead: &Address, new: &Address, turnover: &mut Turnover) {
         let Some((former, member)) = self.take(dead).zip(self.get_mut(new)) else { return };
         member.joined_at = None;
+        member.unused_alias = former.alias().filter(|_| member.polled_as.is_some()).or(former.unused_alias.clone());
         member.polled_as = member.polled_as.take().or_else(|| former.alias());
         former.others.iter().chain([&former.address]).for_each(|address| member.add_address(address));
         let (node, by) = (former.name(), member.name());

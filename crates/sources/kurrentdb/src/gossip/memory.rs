@@ -19,7 +19,7 @@ const JSON_START: &str = " started= ";
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 pub(super) struct Memory {
-    configured: Vec<Name>,
+    pub(super) configured: Vec<Name>,
     pub(super) members: Members,
     pub(super) size: SizeMemory,
     pub(super) history: ClusterHistory,
@@ -55,15 +55,8 @@ impl Memory {
             return Self::parse_lists(cursor.as_str(), settings);
         };
         let mut memory: Self = serde_json::from_str(json).ok()?;
-        let is_known = |name: &Name| memory.configured.contains(name) || memory.members.polled_at(name).is_some();
-        let is_related = settings.nodes.iter().any(|node| is_known(&node.name));
-        if !is_related {
-            memory.members.forget(settings);
-            memory.size = SizeMemory::learned(memory.size.learned_voters().filter(|_| settings.discover));
-        } else if !settings.discover && memory.configured.iter().any(|name| !settings.lists(name)) {
-            // Without discovery, deleting nodes from the list is the way to declare a smaller cluster.
-            memory.size.forget_size();
-            memory.members.remove_unlisted(settings, &memory.configured);
+        if !settings.discover && settings.nodes.len() < memory.configured.len() {
+            memory.size.shrink(&memory.members.remove_deleted(settings, &memory.configured));
         }
         memory.members.reconfigure(settings, &memory.configured);
         Some(memory)

@@ -13,7 +13,7 @@ pub(crate) struct GossipSettings {
     pub(crate) intervals: Intervals,
     pub(crate) expected_voters: Option<u32>,
     pub(crate) discover: bool,
-    /// The nodes that were removed on purpose.
+    /// The replicas that were removed on purpose.
     pub(crate) removed: Vec<Address>,
     /// The nodes that other sources monitor too, so that they must keep their names.
     pub(crate) named: BTreeSet<Name>,

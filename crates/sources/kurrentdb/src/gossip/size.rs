@@ -6,19 +6,17 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use tidegate_event::{ClusterSize, ClusterState, Presence, SizeSource};
+use tidegate_event::{ClusterSize, ClusterState, MemberRole, Name, Presence, SizeSource};
 
 use super::entries::Entries;
-use super::members::{KnownMember, Members};
-use super::response::Gossip;
+use super::members::{KnownMember, Members, NOTICE_TIME};
+use super::response::{Gossip, GossipMember};
 use crate::address::Address;
 
 /// The number of consecutive rounds with the same number of live voters after which that number is expected.
 const ROUNDS_TO_LEARN: u32 = 3;
 /// The seconds after which a leader has proved that it has a majority. Without one, it steps down within 4 s.
 const LASTING: f64 = 15.0;
-/// The seconds in which the gossip notices a death. A new pod can start before that.
-const NOTICE_TIME: f64 = 10.0;
 /// The uptime in seconds up to which a member can be a replacement. The gossip drops a dead one after 30 minutes.
 const NEW_MEMBER: f64 = 3_600.0;
 /// The most suspects, and the most harmless seeds.
@@ -36,6 +34,15 @@ pub(super) struct SizeMemory {
     possible: usize,
     /// The seeds that are second addresses of members, or outdated.
     harmless: Vec<Address>,
+    excess: Option<Excess>,
+}
+
+/// The proof that the configured size is too small. A resize restarts all nodes, so it holds while one of them runs.
+#[derive(Debug, Hash, Serialize, Deserialize)]
+struct Excess {
+    configured: usize,
+    /// The processes that were the leader and its followers at the same time.
+    instances: Vec<Name>,
 }
 
 #[derive(Debug, Default)]
@@ -67,20 +74,33 @@ impl SizeMemory {
         self.assumed.filter(|_| self.is_learned)
     }
 
-    /// Forgets the size, but not the signs of missing nodes.
-    pub(super) fn forget_size(&mut self) {
-        (self.assumed, self.is_learned) = (None, false);
+    /// Lowers the size by the voters that were deleted from the configuration. The server may still count them.
+    pub(super) fn shrink(&mut self, deleted: &[Address]) {
+        let Some(size) = self.assumed.filter(|_| !deleted.is_empty()) else { return };
+        self.assumed = Some(size.saturating_sub(deleted.len()).max(1));
+        self.possible = self.possible.max(size);
+        for address in deleted {
+            add(&mut self.suspects, address);
+        }
+    }
+
+    fn explain_all(&mut self) {
+        for suspect in std::mem::take(&mut self.suspects) {
+            add(&mut self.harmless, &suspect);
+        }
+        self.possible = 0;
     }
 
     /// Records that an address is no missing node.
-    pub(super) fn explain(&mut self, address: &Address) {
+    fn explain(&mut self, address: &Address) {
         self.suspects.retain(|suspect| suspect != address);
         add(&mut self.harmless, address);
     }
 }
 
 impl SizeTracker {
-    pub(super) fn new(saved: SizeMemory, configured: Option<usize>) -> Self {
+    pub(super) fn new(mut saved: SizeMemory, configured: Option<usize>) -> Self {
+        saved.excess.take_if(|excess| Some(excess.configured) != configured);
         Self { saved, configured, ..Self::default() }
     }
 
@@ -98,7 +118,11 @@ impl SizeTracker {
     }
 
     fn certain(&self) -> Option<usize> {
-        self.configured.max(self.reported)
+        self.configured.max(self.reported).max(self.proven())
+    }
+
+    fn proven(&self) -> Option<usize> {
+        self.saved.excess.as_ref().filter(|_| self.reported.is_none()).map(|excess| excess.instances.len())
     }
 
     /// Processes the views that have a leader. `uptimes`: those of the live voters in seconds, as far as they are known.
@@ -132,35 +156,28 @@ impl SizeTracker {
         let is_alive_for_all = |address: &Address| {
             views.iter().flat_map(|view| &view.seeds).all(|seed| seed.alive || seed.address.as_ref() != Some(address))
         };
-        for (&address, &is_alive) in &seeds {
-            match (is_alive, is_alive_for_all(address)) {
-                (false, _) => add(&mut self.saved.suspects, address),
-                (true, true) if were_alive.contains(address) => self.saved.explain(address),
-                (true, true) => self.live_seeds.push(address.clone()),
-                (true, false) => {}
+        for &address in seeds.keys().filter(|address| is_alive_for_all(address)) {
+            if were_alive.contains(address) {
+                self.saved.explain(address);
+            } else {
+                self.live_seeds.push(address.clone());
             }
         }
-        // Dead members are not added, because a dead seed may be the second address of one.
-        let dead = seeds.values().filter(|is_alive| !**is_alive).count();
-        if dead > 0 {
-            self.saved.possible = self.saved.possible.max(live_voters(members) + dead);
+        seeds.retain(|_, is_alive| !*is_alive);
+        // A dead seed may be the second address of a dead member.
+        let is_explained = seeds.len() <= members.voters().filter(|member| !member.is_alive()).count();
+        if !is_explained && seeds.keys().any(|address| !self.saved.suspects.contains(address)) {
+            self.saved.possible = self.saved.possible.max(live_voters(members) + seeds.len());
+            seeds.into_keys().for_each(|address| add(&mut self.saved.suspects, address));
         }
     }
 
     /// Estimates the size in the first round with a leader. Nearly all clusters have an odd size.
-    ///
-    /// A node that returns with another address leaves a dead member behind. So each new member can replace one that has died
-    /// before the latest start. Its own start would not do, because an election renews the times of dead members.
     fn estimate(&mut self, entries: &Entries<'_>, members: &Members, uptimes: &[f64]) {
         let is_alive = |member: &&KnownMember| entries.get(&member.address).is_some_and(|entry| entry.is_alive_for_all);
         let (live, dead): (Vec<_>, Vec<_>) = members.voters().partition(is_alive);
-        let now = entries.values().find(|entry| entry.best.is_live_leader()).and_then(|leader| leader.best.stamp);
-        let time_dead =
-            |member: &&KnownMember| Some((now? - entries.get(&member.address)?.best.stamp?).as_seconds_f64());
         let new: Vec<f64> = uptimes.iter().copied().filter(|uptime| *uptime < NEW_MEMBER).collect();
-        let has_later_start = |time: &f64| new.iter().any(|uptime| *uptime < time + NOTICE_TIME);
-        let replaced = dead.iter().filter_map(time_dead).filter(has_later_start).take(new.len()).count();
-        let listed = live.len() + dead.len() - replaced;
+        let listed = live.len() + dead.len() - count_replaced(&dead, entries, new.clone());
         let size = match () {
             () if dead.is_empty() && self.saved.suspects.is_empty() => listed,
             () if !dead.is_empty() && new.is_empty() && uptimes.len() >= live.len() => listed,
@@ -191,6 +208,7 @@ impl SizeTracker {
             _ => ClusterSize::new(members.voters().count().max(listed), SizeSource::Estimated),
         };
         size.reported = self.reported;
+        size.observed = self.proven();
         let suspects: Vec<_> = suspects.iter().filter(|one| members.get(one).is_none()).map(Address::name).collect();
         let is_even = !is_learned && *assumed == Some(size.voters) && size.voters.is_multiple_of(2);
         size.is_in_doubt = size.is_assumed() && (is_even || (*possible > size.voters && !suspects.is_empty()));
@@ -232,15 +250,42 @@ impl SizeTracker {
         if has_lasted && !is_certain && saved.assumed >= Some(2 * live - 1) {
             saved.assumed = Some(2 * live - 1);
             if state.size.is_in_doubt {
-                for suspect in std::mem::take(&mut saved.suspects) {
-                    saved.explain(&suspect);
-                }
+                saved.explain_all();
             }
         }
         if saved.suspects.is_empty() || live >= saved.possible {
-            (saved.suspects, saved.possible) = (Vec::new(), 0);
+            saved.explain_all();
+        }
+        self.learn_excess(state, has_lasted);
+    }
+
+    fn learn_excess(&mut self, state: &ClusterState, has_lasted: bool) {
+        let running = || state.voters().filter(|node| node.is_alive());
+        let runs = |instance: &Name| running().any(|node| node.instance.as_ref() == Some(instance));
+        self.saved.excess.take_if(|excess| !excess.instances.iter().any(runs));
+        let voting = running().filter(|node| matches!(node.role, Some(MemberRole::Leader | MemberRole::Follower)));
+        let instances: Vec<Name> = voting.filter_map(|node| node.instance.clone()).collect();
+        if let Some(configured) = self.configured.filter(|_| has_lasted && Some(instances.len()) > self.certain()) {
+            self.saved.excess = Some(Excess { configured, instances });
         }
     }
+}
+
+/// Returns how many dead members can be the former addresses of the new members with these uptimes.
+fn count_replaced(dead: &[&KnownMember], entries: &Entries<'_>, mut uptimes: Vec<f64>) -> usize {
+    let now = entries.values().find(|entry| entry.best.is_live_leader()).and_then(|leader| leader.best.stamp);
+    let longest_uptime = |entry: &GossipMember| Some((now? - entry.stamp?).as_seconds_f64() + NOTICE_TIME as f64);
+    let mut dead: Vec<&GossipMember> =
+        dead.iter().filter_map(|member| Some(entries.get(&member.address)?.best)).collect();
+    dead.sort_by_key(|entry| std::cmp::Reverse(entry.stamp));
+    uptimes.sort_by(f64::total_cmp);
+    let mut replaced = 0;
+    for entry in dead {
+        // An election sets this state and renews the time. The member may then have died before any of the starts.
+        let start = uptimes.get(if entry.state == "Unknown" { 0 } else { replaced });
+        replaced += usize::from(start.is_some_and(|uptime| Some(*uptime) < longest_uptime(entry)));
+    }
+    replaced.min(uptimes.len())
 }
 
 fn live_voters(members: &Members) -> usize {

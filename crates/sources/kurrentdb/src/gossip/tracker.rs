@@ -37,6 +37,8 @@ pub(crate) struct ClusterTracker {
     own_cluster: OwnCluster,
     /// Whether a node has responded since the source was opened.
     has_responses: bool,
+    /// Whether all configured addresses have changed since the cursor was saved.
+    has_new_addresses: bool,
     /// The fingerprint of the last cursor.
     saved: u64,
 }
@@ -75,6 +77,7 @@ impl ClusterTracker {
     pub(crate) fn new(settings: Arc<GossipSettings>, cursor: Option<&Cursor>) -> Self {
         let memory = cursor.and_then(|cursor| Memory::restore(cursor, &settings)).unwrap_or_default();
         Self {
+            has_new_addresses: memory.configured.iter().all(|name| !settings.lists(name)),
             members: memory.members,
             size: SizeTracker::new(memory.size, settings.expected_voters.map(|voters| voters as usize)),
             history: memory.history,
@@ -85,6 +88,11 @@ impl ClusterTracker {
             saved: 0,
             settings,
         }
+    }
+
+    /// Sets the size from a flag, unless the configured or the remembered one is larger.
+    pub(crate) fn raise_size(&mut self, voters: usize) {
+        self.size.configured = self.size.limit().max(Some(voters));
     }
 
     /// Returns the cursor if it has changed. Each one costs a write to the disk.
@@ -158,20 +166,15 @@ impl ClusterTracker {
         let entries = entries::collect(comparison, responses);
         self.members.update(&entries, seen.steady.timestamp(), turnover);
         self.members.learn_names(responses, &entries, &self.settings, turnover);
-        // Only once, so that a node that has returned is monitored again.
-        if !std::mem::replace(&mut self.has_responses, true) {
-            for address in &self.settings.removed {
-                self.members.remove_by_name(address, turnover);
-                self.size.saved.explain(address);
-            }
-        }
+        self.has_responses = true;
         let led: Vec<&Gossip> = successes(responses).filter(|gossip| gossip.follows_leader()).collect();
         self.size.observe(&led, &entries, &self.members, &seen.uptimes);
-        if let Some(limit) = self.size.limit() {
-            self.members.remove_excess_voters(limit.max(self.size(responses).voters), !led.is_empty(), turnover);
-        }
-        self.members.remove_replicas(|name| self.settings.lists(name), turnover);
+        self.members.remove_replicas(&self.settings, turnover);
+        let Some(limit) = self.size.limit().map(|limit| limit.max(self.size(responses).voters)) else { return };
+        self.members.remove_found_dead(limit, turnover);
+        // Without a leader, the views are too incomplete to remove a known member.
         if !led.is_empty() {
+            self.members.remove_excess_voters(limit, seen.steady.timestamp(), &self.settings, turnover);
             self.members.settle(seen.steady.timestamp());
         }
     }

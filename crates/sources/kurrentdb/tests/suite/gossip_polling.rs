@@ -240,7 +240,7 @@ async fn errors_of_authentication_contain_no_secret() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn cursor_keeps_the_size_of_the_cluster_while_its_nodes_stay_the_same() {
+async fn cursor_keeps_the_size_of_the_cluster_also_with_fewer_addresses() {
     let nodes = ThreeNodes::start().await;
     let mut intakes = nodes.open().await;
     let mut cursors = Vec::new();
@@ -251,7 +251,7 @@ async fn cursor_keeps_the_size_of_the_cluster_while_its_nodes_stay_the_same() {
     let changes: Vec<bool> = cursors.iter().map(Option::is_some).collect();
     assert_eq!(changes, [true, false, true, false, false], "the members, then the size");
     for (builder, expected) in
-        [(nodes.builder(), Some(3)), (nodes.builder().with_nodes([nodes.servers[0].url()]), None)]
+        [(nodes.builder(), Some(3)), (nodes.builder().with_nodes([nodes.servers[0].url()]), Some(3))]
     {
         let source = builder.build().expect("valid");
         let mut intakes = Intakes::open_from(&source, Some(cursor.clone())).await;

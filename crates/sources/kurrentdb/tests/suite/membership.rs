@@ -95,6 +95,17 @@ impl Scene {
         self.pages[node].set("/gossip", super::json(gossip.to_string().into()));
     }
 
+    /// Lets the server `alias` respond like a node, as a DNS name or a forwarded port does.
+    fn forward(&self, alias: usize, node: usize) {
+        self.pages[alias].set("/gossip", self.pages[node].get(&tidegate_testkit::kurrentdb::get("/gossip")));
+    }
+
+    /// Reopens the source with the addresses of these servers.
+    async fn configure(&mut self, nodes: Range<usize>, change: impl FnOnce(KurrentDbBuilder) -> KurrentDbBuilder) {
+        let urls: Vec<String> = self.servers[nodes].iter().map(Server::url).collect();
+        self.reopen(|source| change(source.with_nodes(urls))).await;
+    }
+
     async fn reopen(&mut self, change: impl FnOnce(KurrentDbBuilder) -> KurrentDbBuilder) {
         let source = KurrentDb::builder("orders").with_nodes([self.servers[0].url()]).with_discover(true);
         let source = source.with_credentials("ops", Secret::literal("s3cret")).with_clock(self.clock.clone());
@@ -211,6 +222,7 @@ async fn a_dead_replica_stays_until_it_is_removed_or_replaced() {
     scene.reopen(|source| source.with_removed([&name])).await;
     assert_eq!(scene.round().await.nodes.len(), 3);
     assert_eq!(scene.retired, [name]);
+    scene.reopen(|source| source).await;
     scene.play("LFFR-").await;
     let state = scene.play("LFFr-").await;
     assert_eq!(scene.presence(&state, 3), Some(Presence::Dead), "it is monitored again after its return");
@@ -266,7 +278,9 @@ async fn another_server_at_an_advertised_address_receives_no_credentials() {
 async fn the_configured_address_decides_the_cluster() {
     let mut scene = Scene::start("LFF").await;
     scene.round().await;
-    let other = Scene::start("LFF").await;
+    let mut other = Scene::start("LFF").await;
+    other.starts.fill(9);
+    other.set("LFF");
     scene.reopen(|source| source.with_nodes([other.servers[0].url()])).await;
     let state = scene.round().await;
     assert!((0..3).all(|node| other.presence(&state, node) == Some(Presence::Up)), "{state:?}");
@@ -287,4 +301,123 @@ fn an_invalid_removed_address_is_an_error_without_its_password() {
     let source = KurrentDb::builder("orders").with_nodes(["http://127.0.0.1"]).with_removed(["ops:s3cret@node4:x"]);
     let error = source.build().expect_err("invalid");
     assert_eq!(error.to_string(), "removed has the invalid address `node4:x`; expected one such as `10.0.0.4:2113`");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_doubt_survives_another_address_and_ends_when_enough_nodes_run() {
+    let mut scene = Scene::start("LFFss---").await;
+    scene.round().await;
+    scene.set("LFF-----");
+    scene.forward(7, 1);
+    scene.configure(7..8, |source| source).await;
+    let state = scene.round().await;
+    assert!(state.size.is_in_doubt);
+    assert_eq!(state.node(&scene.name(7)).map(|node| &*node.name), Some(&*scene.name(1)), "the alias is a name");
+    assert!(!scene.play("LFFssFF-").await.size.is_in_doubt);
+}
+
+#[tokio::test(start_paused = true)]
+async fn voters_that_are_only_deleted_from_the_configuration_are_a_doubt() {
+    let mut scene = Scene::start("LFFFF").await;
+    scene.configure(0..5, |source| source.with_discover(false)).await;
+    scene.play("LFFFF").await;
+    scene.play("LFFff").await;
+    scene.configure(0..3, |source| source.with_discover(false)).await;
+    let state = scene.play("LFF--").await;
+    assert_eq!((state.nodes.len(), state.size.is_in_doubt), (3, true));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_lower_size_keeps_the_node_that_has_died_last() {
+    let mut scene = Scene::start("LFFFF").await;
+    for layout in ["LFFFF", "LFFff"] {
+        scene.play(layout).await;
+    }
+    scene.set("LFfff");
+    scene.reopen(|source| source.with_expected_nodes(3)).await;
+    let state = scene.round().await;
+    assert_eq!((state.nodes.len(), scene.presence(&state, 2)), (3, Some(Presence::Dead)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_configured_size_that_is_too_small_hides_no_death() {
+    let mut scene = Scene::start("LFFFF").await;
+    scene.reopen(|source| source.with_expected_nodes(3)).await;
+    scene.play("LFFFF").await;
+    let state = scene.play("LFFff").await;
+    assert_eq!((state.nodes.len(), state.size.for_stop_check()), (5, 5));
+    scene.starts[..3].fill(2);
+    assert_eq!(scene.play("LFFff").await.nodes.len(), 3, "all nodes have restarted, as for a resize");
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_additional_replica_replaces_no_other() {
+    let mut scene = Scene::start("LR-").await;
+    scene.round().await;
+    scene.play("LRR").await;
+    let state = scene.play("LrR").await;
+    assert_eq!(scene.presence(&state, 1), Some(Presence::Dead));
+}
+
+#[tokio::test(start_paused = true)]
+async fn aliases_stay_the_names_of_nodes_after_they_have_led_to_others() {
+    let mut scene = Scene::start("LFF---").await;
+    scene.configure(3..6, |source| source.with_discover(false)).await;
+    for (nodes, read) in [([0, 1, 2], 3), ([0, 1, 1], 2), ([0, 1, 2], 3), ([0, 2, 1], 3)] {
+        (3..6).zip(nodes).for_each(|(alias, node)| scene.forward(alias, node));
+        let state = scene.round().await;
+        assert_eq!((state.voters().count(), state.voters().filter(|node| node.is_polled()).count()), (3, read));
+        assert!((3..6).all(|alias| state.nodes.iter().any(|node| *node.name == *scene.name(alias))), "{state:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_new_pod_waits_for_its_name_if_two_are_dead() {
+    let mut scene = Scene::start("LFFFF------").await;
+    scene.configure(6..11, |source| source.with_discover(false)).await;
+    for (layout, fourth) in [("LFFFF-", 3), ("LFFfF-", 3), ("LFFff-", 3), ("LFFffF", 3), ("LFFffF", 5)] {
+        scene.set(layout);
+        (6..11).zip([0, 1, 2, fourth, 4]).for_each(|(alias, node)| scene.forward(alias, node));
+        let state = scene.round().await;
+        assert_eq!(scene.presence(&state, 10) == Some(Presence::Dead), layout.contains("ff"), "{layout}");
+    }
+    let state = scene.round().await;
+    assert_eq!((state.nodes.len(), scene.presence(&state, 9), scene.retired.len()), (5, Some(Presence::Up), 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_dead_node_is_not_hidden_by_its_address_leading_to_a_neighbour() {
+    let mut scene = Scene::start("LFF").await;
+    scene.round().await;
+    scene.set("LFf");
+    scene.forward(2, 1);
+    let state = scene.round().await;
+    assert_eq!(scene.presence(&state, 2), Some(Presence::Dead));
+}
+
+/// The cursor is a stored format. Add new formats, and keep these.
+#[tokio::test(start_paused = true)]
+async fn stored_cursors_keep_the_size_and_the_members() {
+    let lists = "voters=5 nodes=HASH discovered=@1,@2 replaced=old:1 started=60/1f/@1";
+    let json = r#"voters=5 nodes=HASH started= {"configured":["@0"],"members":{"list":[
+        {"address":"@0","others":[],"is_read_only":false,"polled_as":"@0","responded":"0-1","dead_since":60},
+        {"address":"@1","others":["old:2"],"is_read_only":false,"polled_as":"@1","responded":"1-1","joined_at":60},
+        {"address":"@2","others":[],"is_read_only":false,"polled_as":"@2","responded":"2-1","unused_alias":null}],
+        "removed":["old:1"],"standby":{"old:1":"removed","old:3":"outdated"}},
+        "size":{"assumed":5,"is_learned":true,"suspects":[],"possible":0,"harmless":[],"excess":{"configured":1,"instances":[]}},
+        "history":{"leader":{"node":"@1","address":null},"nodes":["@1"],"instances":["1-1"],"versions":{"@1":"26.0.3"}},
+        "starts":[{"name":"@1","node":"@1","times":[60000]}]}"#;
+    for stored in [lists, json] {
+        let mut scene = Scene::start("LFF").await;
+        scene.round().await;
+        let saved = scene.cursor.take().expect("a cursor");
+        let hash = saved.as_str().split(' ').find_map(|field| field.strip_prefix("nodes=")).expect("a hash");
+        let stored = (0..3)
+            .fold(stored.replace("HASH", hash), |text, node| text.replace(&format!("@{node}"), &scene.name(node)));
+        scene.cursor = Some(Cursor::new(stored.clone()));
+        scene.set("fLF");
+        scene.reopen(|source| source).await;
+        let state = scene.round().await;
+        assert_eq!((state.size.voters, scene.presence(&state, 1)), (5, Some(Presence::Up)), "{stored}");
+    }
 }

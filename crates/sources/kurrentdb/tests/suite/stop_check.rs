@@ -179,3 +179,16 @@ async fn the_larger_of_two_sizes_counts() {
     assert_no(&result, "Only 2 of 5");
     assert!(result.notes.concat().contains("`expected_nodes` is 3, but the server's ClusterSize is 5."), "{result:?}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_restart_before_two_deaths_replaces_neither() {
+    let scene = Scene::start(5, 0).await;
+    scene.cluster.forbid(OPTIONS);
+    scene.cluster.restart(2);
+    scene.cluster.advance(seconds(120));
+    scene.kill(4);
+    scene.cluster.restart(3);
+    scene.cluster.advance(seconds(30));
+    scene.kill(5);
+    assert_no(&scene.check(2).await, "Set `expected_nodes`");
+}

@@ -27,6 +27,9 @@ pub(crate) struct Verdict {
     pub(crate) text: String,
     /// The number of open and pending issues, without recovered ones.
     pub(crate) problems: usize,
+    /// Whether the first measurements since the start are incomplete.
+    #[serde(skip)]
+    pub(crate) awaits_data: bool,
 }
 
 /// An open or a pending issue. A pending one has no episode, and rarely a cause and a remedy.
@@ -112,7 +115,12 @@ impl Problem {
 }
 
 impl Verdict {
-    pub(super) fn new(cluster: &Cluster, problems: &[Problem], not_watched: &[CoverageLine]) -> Self {
+    pub(super) fn new(
+        cluster: &Cluster,
+        problems: &[Problem],
+        not_watched: &[CoverageLine],
+        awaits_data: bool,
+    ) -> Self {
         let problems: Vec<&Problem> = problems.iter().filter(|problem| !problem.recovered).collect();
         let name = cluster.name.as_deref().unwrap_or_default();
         let unknown = |reason: &str| (State::Unknown, format!("The health of cluster {name} is unknown: {reason}."));
@@ -127,10 +135,10 @@ impl Verdict {
         } else if problems.iter().any(|problem| &*problem.kind == NOT_MEASURED) {
             unknown("some metrics cannot be read")
         } else if !problems.is_empty() {
-            unknown("tidegate cannot see all nodes")
+            unknown("a warning about its setup is open")
         } else if has_node(Health::NoData) || has_node(Health::Unreachable) || has_node(Health::Dead) {
             unknown("a node has no current data")
-        } else if not_watched.iter().any(CoverageLine::awaits_data) {
+        } else if awaits_data {
             unknown("some metrics have not arrived yet")
         } else if not_watched.iter().any(|line| line.lacks_list) {
             unknown("the leader's projections or subscriptions cannot be read")
@@ -139,7 +147,7 @@ impl Verdict {
         } else {
             (State::Healthy, format!("Cluster {name} is healthy."))
         };
-        Self { state, text, problems: problems.len() }
+        Self { state, text, problems: problems.len(), awaits_data }
     }
 }
 

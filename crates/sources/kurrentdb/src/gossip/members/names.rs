@@ -4,12 +4,12 @@
 //! names no member, and is polled only while it is needed, so that no node is measured twice.
 
 use serde::{Deserialize, Serialize};
-use tidegate_event::Name;
+use tidegate_event::{Name, ViewError, ViewErrorKind};
 
 use super::{KnownMember, Members, Turnover};
 use crate::address::Address;
 use crate::gossip::entries::Entries;
-use crate::gossip::response::GossipMember;
+use crate::gossip::response::{Gossip, GossipMember};
 use crate::gossip::{GossipSettings, NodeGossip};
 use crate::node::Node;
 
@@ -32,7 +32,7 @@ impl Members {
     /// Returns the nodes of a round. The failure of one is a fault.
     pub(in crate::gossip) fn targets(&self, settings: &GossipSettings) -> Vec<Node> {
         let is_polled = |node: &&Node| match self.standby.get(&node.name) {
-            Some(Standby::Shared) => !settings.discover && self.has_unpolled(),
+            Some(Standby::Shared) => settings.nodes.len() > 1 && self.has_unpolled(),
             reason => reason != Some(&Standby::Removed),
         };
         let discovered = self.iter().filter(|member| member.polled_as.iter().any(|name| !settings.lists(name)));
@@ -85,11 +85,15 @@ impl Members {
         self.standby.retain(|name, _| !settings.lists(name) || former.contains(name));
     }
 
-    /// Removes the members whose addresses were deleted from the configuration. A live one returns in the next round.
-    pub(in crate::gossip) fn remove_unlisted(&mut self, settings: &GossipSettings, former: &[Name]) {
+    /// Removes the dead voters whose addresses were deleted from the configuration, and returns them.
+    pub(in crate::gossip) fn remove_deleted(&mut self, settings: &GossipSettings, former: &[Name]) -> Vec<Address> {
         let is_deleted = |name: &Name| former.contains(name) && !settings.lists(name);
-        let deleted = self.list.extract_if(.., |member| member.polled_as.as_ref().is_some_and(is_deleted));
-        self.removed.extend(deleted.filter(|member| !member.is_alive()).map(|member| member.address));
+        let deleted = self.voters().filter(|member| !member.is_alive() && member.polled_as.iter().any(is_deleted));
+        let deleted: Vec<Address> = deleted.map(|member| member.address.clone()).collect();
+        for address in &deleted {
+            self.take(address);
+        }
+        deleted
     }
 
     /// Forgets all members, because the configured addresses may lead to another cluster.
@@ -124,58 +128,75 @@ impl Members {
         }
         let responders =
             responses.iter().filter_map(|(name, gossip)| Some((name, gossip.as_ref().ok()?.own_member()?)));
-        let (direct, aliases): (Vec<_>, Vec<_>) = responders.partition(|(name, own)| **name == own.client.name());
-        for (name, own) in &direct {
-            self.link(name, own, entries, turnover);
-        }
-        for (name, own) in aliases {
-            // A member's own address can lead to another node for a while, such as with an outdated DNS entry.
-            let is_node = settings.named.contains(name) || self.iter().any(|member| member.address.name() == *name);
-            if self.standby(name) == Some(Standby::Shared) {
-                continue;
-            }
-            if !is_node && direct.iter().any(|(_, other)| other.instance == own.instance) {
-                self.share(name);
-                let why =
-                    format!("{name} is not a node of its own. The nodes behind it have issues under their own names.");
-                turnover.ended.push((name.clone(), why));
-            } else if !is_node && self.has_switched(name, own, entries) {
+        let responders: Vec<(&Name, &GossipMember)> = responders.collect();
+        for (name, own) in &responders {
+            if settings.nodes.len() == 1 && !settings.named.contains(*name) && self.has_switched(name, own, entries) {
                 tracing::warn!(cluster = %settings.cluster, address = %name,
                     "different nodes respond at this address; list a separate address for each node in `nodes`");
-                self.share(name);
+                self.share(name, own);
             } else {
-                self.link(name, own, entries, turnover);
+                self.release(name, own, turnover);
             }
+        }
+        let (direct, aliases): (Vec<_>, Vec<_>) =
+            responders.into_iter().partition(|(name, own)| **name == own.client.name());
+        for (name, own) in &direct {
+            self.set_name(name, own);
+        }
+        for (name, own) in aliases {
+            let is_duplicate = direct.iter().any(|(_, other)| other.instance == own.instance);
+            self.link_alias(name, own, is_duplicate, settings, turnover);
         }
         self.name_failing(responses);
     }
 
-    /// Returns whether an address has led to another process that the gossip still lists, as a load balancer does.
+    /// Returns whether an alias has led to another process that the gossip still lists, as a load balancer does.
     fn has_switched(&self, name: &Name, own: &GossipMember, entries: &Entries<'_>) -> bool {
         let is_new = self.get(&own.client).is_none_or(|member| member.joined_at.is_some());
-        let former = self.polled_at(name).filter(|former| former.address != own.client);
+        let former = self.polled_at(name).filter(|former| former.address != own.client && former.alias().is_some());
         !is_new && former.is_some_and(|former| has_same_process(former, entries))
     }
 
-    fn share(&mut self, name: &Name) {
-        self.unlink(name);
-        self.standby.insert(name.clone(), Standby::Shared);
-    }
-
-    fn link(&mut self, name: &Name, own: &GossipMember, entries: &Entries<'_>, turnover: &mut Turnover) {
-        let is_new = self.get(&own.client).is_some_and(|member| member.joined_at.is_some());
-        if let Some(former) = self.polled_at(name).filter(|former| former.address != own.client) {
-            if is_new && !former.is_alive() {
-                let dead = former.address.clone();
-                self.set_name(name, own);
-                return self.replace(&dead, &own.client, turnover);
-            }
-            if former.address.name() == *name || (former.is_alive() && has_same_process(former, entries)) {
-                return;
-            }
+    /// Takes a name from its member, if another member has responded there.
+    fn release(&mut self, name: &Name, own: &GossipMember, turnover: &mut Turnover) {
+        let Some(former) = self.polled_at(name).filter(|former| former.address != own.client) else { return };
+        if !former.is_alive() && self.get(&own.client).is_some_and(|member| member.joined_at.is_some()) {
+            let dead = former.address.clone();
+            self.set_name(name, own);
+            self.replace(&dead, &own.client, turnover);
+        } else if former.address.name() != *name {
             self.unlink(name);
         }
-        self.set_name(name, own);
+    }
+
+    /// Processes a response at another address than the advertised one. `is_duplicate`: the member has responded there too.
+    fn link_alias(
+        &mut self,
+        name: &Name,
+        own: &GossipMember,
+        is_duplicate: bool,
+        settings: &GossipSettings,
+        turnover: &mut Turnover,
+    ) {
+        let is_shared = self.standby(name) == Some(Standby::Shared);
+        // A member's own address can lead to another node for a while, such as with an outdated DNS entry.
+        let is_node = settings.named.contains(name) || self.iter().any(|member| member.address.name() == *name);
+        if (is_duplicate && !is_node) || (is_shared && settings.nodes.len() == 1) {
+            self.share(name, own);
+            let why =
+                format!("{name} is not a node of its own. The nodes behind it have issues under their own names.");
+            turnover.ended.extend((!is_shared).then(|| (name.clone(), why)));
+        } else if self.polled_at(name).is_none_or(|member| member.address == own.client) {
+            self.set_name(name, own);
+        }
+    }
+
+    fn share(&mut self, name: &Name, own: &GossipMember) {
+        self.unlink(name);
+        self.standby.insert(name.clone(), Standby::Shared);
+        if let Some(member) = self.get_mut(&own.client) {
+            member.unused_alias = Some(name.clone());
+        }
     }
 
     /// Names a member, unless it has a better name: its own address, or an alias at which its process has responded.
@@ -211,8 +232,19 @@ impl Members {
         }
     }
 
-    /// Gives the responses at standby addresses the names of their members, and drops those that add nothing.
+    /// Gives the responses at standby addresses the names of their members, and drops those that add nothing. A
+    /// response at the address of another member becomes a failure of that member.
     pub(in crate::gossip) fn rename_responses(&self, responses: &mut Vec<NodeGossip>) {
+        for (name, response) in &mut *responses {
+            if let Some(own) = response.as_ref().ok().and_then(Gossip::own_member)
+                && self
+                    .polled_at(name)
+                    .is_some_and(|member| member.address != own.client && member.address.name() == *name)
+            {
+                let message = format!("its address leads to node {}", self.name_of(&own.client));
+                *response = Err(ViewError { kind: ViewErrorKind::Malformed, message });
+            }
+        }
         let is_standby = |(name, gossip): &mut NodeGossip| match self.standby(name) {
             Some(Standby::Shared) => gossip.is_ok(),
             reason => reason.is_some(),
@@ -240,6 +272,7 @@ impl Members {
     fn unlink(&mut self, name: &Name) {
         for member in &mut self.list {
             member.polled_as.take_if(|polled| polled == name);
+            member.unused_alias.take_if(|alias| alias == name);
         }
     }
 }

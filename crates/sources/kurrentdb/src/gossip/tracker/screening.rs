@@ -8,6 +8,7 @@ use crate::gossip::entries::merge_superseded;
 use crate::gossip::members::Standby;
 use crate::gossip::own_cluster::Identity;
 use crate::gossip::response::{Gossip, GossipMember};
+use crate::gossip::size::SizeMemory;
 use crate::gossip::{NodeGossip, successes};
 
 impl ClusterTracker {
@@ -32,19 +33,20 @@ impl ClusterTracker {
         let configured = responses.iter().filter(|(name, _)| is_configured(name)).flat_map(|(_, gossip)| gossip);
         let processes: Vec<Name> = configured.flat_map(|one| &one.members).map(|one| one.instance.clone()).collect();
         let is_confirmed = |gossip: &Gossip| gossip.members.iter().any(|member| processes.contains(&member.instance));
-        let mut has_other_cluster = false;
+        let mut may_be_other = self.has_new_addresses;
         for (_, response) in responses.iter_mut().filter(|(name, _)| !is_configured(name)) {
             match response {
                 Ok(gossip) if is_confirmed(gossip) => {}
                 Ok(gossip) if self.is_unfamiliar(gossip) => reject(response),
-                Ok(_) => has_other_cluster = true,
+                Ok(_) => may_be_other = true,
                 Err(_) => {}
             }
         }
         let mut configured = responses.iter().filter(|(name, _)| is_configured(name)).flat_map(|(_, gossip)| gossip);
-        if has_other_cluster && !processes.is_empty() && configured.all(|gossip| self.is_unfamiliar(gossip)) {
+        if may_be_other && !processes.is_empty() && configured.all(|gossip| self.is_unfamiliar(gossip)) {
             responses.retain(|(name, _)| is_configured(name));
             self.members.forget(&self.settings);
+            self.size.saved = SizeMemory::default();
         }
     }
 
