@@ -50,7 +50,7 @@ const RETURNS_WITHIN: TimeDelta = TimeDelta::hours(1);
 ///   n1`, instead of the summary that was true while it was open. A summary that changes in more than its numbers is sent
 ///   after at most 30 s.
 /// - The events of an episode carry its [acknowledgement](Ledger::acknowledge), until the severity rises or its time is over.
-///   It does not expire while an unstable issue only waits to close.
+///   It does not expire while the issue [has recovered](IssueEvent::is_recovered).
 /// - Findings on a [retired](Ledger::retire) resource are ignored.
 ///
 /// Times are truncated to milliseconds, and never decrease within an episode. Equal findings and seeds give equal
@@ -82,7 +82,7 @@ impl Ledger {
     /// Returns whether a person can close an issue: it is stale or reports an absent series, so it may never close by itself.
     pub fn can_close(issue: &IssueEvent) -> bool {
         let is_unmeasured = issue.stale || issue.key.annotations().value(Self::ABSENT).is_some();
-        is_unmeasured && issue.key.origin() == Origin::Own && !issue.is_closed() && !Self::is_recovering(issue)
+        is_unmeasured && issue.key.origin() == Origin::Own && !issue.is_closed() && !issue.is_recovered()
     }
 
     /// Creates an empty ledger. `random` generates the ids of the episodes.
@@ -178,7 +178,9 @@ impl Ledger {
         Kind::named(kind).is_some_and(|kind| kind.symptom_of.is_some())
     }
 
-    /// Returns whether the problem of an open issue is gone. The issue stays open for a while, in case it returns.
+    /// Returns whether an unstable issue stays open only in case its problem returns.
+    ///
+    /// To decide whether to notify people, use [`IssueEvent::is_recovered`], which includes each wait before a close.
     pub fn is_recovering(issue: &IssueEvent) -> bool {
         issue.stability() == Stability::Recovering
     }

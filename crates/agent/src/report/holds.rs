@@ -2,7 +2,6 @@
 
 use chrono::{DateTime, Utc};
 use tidegate::base::{Clock, SystemClock};
-use tidegate::detect::Ledger;
 use tidegate::event::{IssueEvent, Origin};
 use tidegate::router::{Hold, Holds, Inhibitions, Integration, Mute, MuteWindow};
 
@@ -23,7 +22,7 @@ pub(crate) fn escalation(integration: &Integration, issue: &IssueEvent, start: D
     let due = integration.select(issue).ok()?.escalates_from(start)?;
     match issue.acknowledgement() {
         Some(_) => Some(Hold::Acknowledged),
-        None if Ledger::is_recovering(issue) => Some(Hold::Recovering),
+        None if issue.is_recovered() => Some(Hold::Recovering),
         None => (due > SystemClock::new().now()).then_some(Hold::Escalation(due)),
     }
 }

@@ -26,6 +26,8 @@ pub(super) enum Situation {
         acknowledgement: Option<Fingerprint>,
         /// Whether its message shows a recovery.
         is_recovered: bool,
+        /// Whether a member is neither acknowledged nor recovered.
+        needs_attention: bool,
     },
     /// All its members are held.
     Held { acknowledgement: Option<Fingerprint>, mute: Option<Fingerprint> },
@@ -101,8 +103,14 @@ pub(super) fn decide(
             let at = if acknowledgement == received.acknowledgement { at } else { now };
             due(purpose, reminder_due(received, situation, timing, now).map_or(at, |reminder| reminder.min(at)))
         }
-        // Its only message was sent in a moment in which the value was normal.
-        (Some(received), Situation::Open { is_recovered: false, acknowledgement: None, .. })
+        // Any event would end the acknowledgement at a pager, which pages. That waits until the problem returns.
+        (Some(received), Situation::Open { needs_attention: false, acknowledgement: None, .. })
+            if received.acknowledgement.is_some() =>
+        {
+            None
+        }
+        // Its last message shows a recovery, such as a replay, and the problem has returned.
+        (Some(received), Situation::Open { needs_attention: true, .. })
             if received.is_recovered && !limits.can_edit =>
         {
             due(Purpose::Remind, now)
@@ -140,11 +148,16 @@ pub(super) fn reminder_due(
     timing: &Timing,
     now: DateTime<Utc>,
 ) -> Option<DateTime<Utc>> {
-    let Situation::Open { acknowledgement: None, is_recovered: false, .. } = situation else { return None };
+    let Situation::Open { needs_attention: true, .. } = situation else { return None };
     if received.acknowledgement.is_some() {
         return Some(now);
     }
     Some(after(received.notified_at, timing.repeat_interval?, now))
+}
+
+/// Returns whether an open issue is neither acknowledged nor recovered.
+pub(super) fn needs_attention(issue: &IssueEvent) -> bool {
+    issue.acknowledgement().is_none() && !issue.is_recovered()
 }
 
 /// Returns the time of a message, or its deadline if that is earlier.

@@ -29,7 +29,7 @@ pub(super) struct Escalations {
 pub(super) enum Wait {
     /// It escalates at this time.
     Due(DateTime<Utc>),
-    /// It would escalate at this time, but is acknowledged or recovering. It needs no timer, because the end of that is an event.
+    /// It would escalate at this time, but is acknowledged or has recovered. It needs no timer, because the end of that is an event.
     Suspended(DateTime<Utc>),
     /// Its time has come, but an earlier step does not have it yet. It waits for that until this time at most.
     EarlierStep(DateTime<Utc>),

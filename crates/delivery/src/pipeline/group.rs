@@ -78,14 +78,18 @@ impl Group {
     /// Adds or updates an open member.
     pub(super) fn put(&mut self, event: &Arc<Event>, placement: &Placement, now: DateTime<Utc>, effects: &mut Effects) {
         let Some(issue) = as_issue(event) else { return };
-        let is_held = placement.is_held;
+        let is_held = placement.holds_member();
         let ended_at = self.listings.get_mut(&issue.key).and_then(|listing| listing.ended_at.take());
         if ended_at.is_some_and(|ended_at| !self.returns_in_time(issue, ended_at, now)) {
             effects.changes.extend(self.listings.expire(&issue.key));
         }
         self.listings.follow(issue, &mut effects.changes);
+        let keeps_end = placement.is_unannounced && !placement.is_held && self.members.has_reportable_end(&issue.key);
         let before = self.members.remove(&issue.key);
         self.members.insert(event, placement);
+        if keeps_end {
+            self.members.set_unannounced(&issue.key);
+        }
         if before.is_some() == is_held {
             self.listings.mark(&issue.key, !is_held);
         }
@@ -112,7 +116,7 @@ impl Group {
     /// Removes a member that has closed.
     pub(super) fn end(&mut self, issue: &IssueEvent, is_held: bool) {
         // Its inhibitor may have ended in the same request.
-        let is_held = is_held || self.members.is_held(&issue.key);
+        let is_held = is_held || self.members.is_silenced(&issue.key);
         self.leave(&issue.key);
         let listing = self.listings.get_mut(&issue.key);
         let is_listed = listing.as_ref().is_some_and(|listing| listing.until.is_none());
@@ -246,6 +250,7 @@ impl Group {
             has_changed: self.has_changed || self.is_pending(outbox),
             acknowledgement: self.members.acknowledgement().map(Fingerprint::of),
             is_recovered: self.members.are_recovered(),
+            needs_attention: self.members.need_attention(),
         }
     }
 

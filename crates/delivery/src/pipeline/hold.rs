@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use chrono::{DateTime, Utc};
-use tidegate_detect::Ledger;
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, figure};
 
 use super::incidents::Incidents;
@@ -23,7 +22,7 @@ pub enum Hold<'a> {
     Escalation(DateTime<Utc>),
     /// The integration has an `escalate_after`, and the issue is acknowledged.
     Acknowledged,
-    /// The integration has an `escalate_after`, and the issue stays open only in case its problem returns.
+    /// The integration has an `escalate_after`, and the issue has recovered.
     Recovering,
     /// The integration has an `escalate_after`, and this acknowledged issue is about the same incident.
     Duplicate(&'a IssueKey),
@@ -80,7 +79,7 @@ impl Holds {
     pub fn suspension(&self, issue: &IssueEvent) -> Option<Hold<'_>> {
         match issue.acknowledgement() {
             Some(_) => Some(Hold::Acknowledged),
-            None if Ledger::is_recovering(issue) => Some(Hold::Recovering),
+            None if issue.is_recovered() => Some(Hold::Recovering),
             None => self.incidents.acknowledged_cover(issue).map(Hold::Duplicate),
         }
     }

@@ -9,6 +9,7 @@ use foldhash::fast::FixedState;
 use tidegate_event::{Acknowledgement, EpisodeId, Event, IssueEvent, IssueKey, Labels, Name, Severity};
 
 use super::as_issue;
+use super::decide::needs_attention;
 use super::thread::Placement;
 use super::timers::Timers;
 
@@ -20,6 +21,10 @@ pub(super) struct Members {
     firing: BTreeMap<(Reverse<Severity>, IssueKey), Arc<Event>>,
     /// The firing members with an acknowledgement, by its time.
     acknowledged: BTreeSet<(DateTime<Utc>, IssueKey)>,
+    /// The number of firing members that are neither acknowledged nor recovered.
+    unattended: usize,
+    /// The members that are held only because they have recovered before the destination received them.
+    unannounced: BTreeSet<IssueKey>,
     /// The responses to the held members that have one.
     responses: HashMap<IssueKey, Response, FixedState>,
     /// The firing members that a later step waits for, each with the latest time for its first message.
@@ -47,11 +52,30 @@ impl Members {
         self.firing_count() > 0 && self.firing().all(IssueEvent::is_recovered)
     }
 
+    pub(super) fn need_attention(&self) -> bool {
+        self.unattended > 0
+    }
+
+    /// Records that a held member has had no other hold than its recovery.
+    pub(super) fn set_unannounced(&mut self, key: &IssueKey) {
+        self.unannounced.insert(key.clone());
+    }
+
+    /// Returns whether a member is muted or inhibited, or has recovered in that time. Its end is not reported then.
+    pub(super) fn is_silenced(&self, key: &IssueKey) -> bool {
+        self.is_held(key) && !self.unannounced.contains(key)
+    }
+
+    /// Returns whether a member is known and not silenced. After a restart, an earlier mute is unknown.
+    pub(super) fn has_reportable_end(&self, key: &IssueKey) -> bool {
+        self.all.contains_key(key) && !self.is_silenced(key)
+    }
+
     /// Adds a member that is not known yet.
     pub(super) fn insert(&mut self, event: &Arc<Event>, placement: &Placement) {
         let Some(issue) = as_issue(event) else { return };
-        self.all.insert(issue.key.clone(), (issue.episode, (!placement.is_held).then_some(issue.severity)));
-        if placement.is_held {
+        self.all.insert(issue.key.clone(), (issue.episode, (!placement.holds_member()).then_some(issue.severity)));
+        if placement.holds_member() {
             let response = Response { acknowledgement: issue.acknowledgement().cloned(), mute: placement.mute.clone() };
             if response.acknowledgement.is_some() || response.mute.is_some() {
                 self.responses.insert(issue.key.clone(), response);
@@ -60,6 +84,7 @@ impl Members {
         }
         self.firing.insert((Reverse(issue.severity), issue.key.clone()), Arc::clone(event));
         self.acknowledged.extend(issue.acknowledgement().map(|given| (given.at, issue.key.clone())));
+        self.unattended += usize::from(needs_attention(issue));
         self.labels.add(&issue.label_view());
         self.annotations.add(issue.key.annotations());
         if let Some(deadline) = placement.deadline {
@@ -72,6 +97,7 @@ impl Members {
     pub(super) fn remove(&mut self, key: &IssueKey) -> Option<Arc<Event>> {
         let (_, severity) = self.all.remove(key)?;
         self.responses.remove(key);
+        self.unannounced.remove(key);
         self.forget_deadline(key);
         let severity = severity?;
         let event = self.firing.remove(&(Reverse(severity), key.clone()))?;
@@ -79,6 +105,7 @@ impl Members {
         if let Some(given) = issue.acknowledgement() {
             self.acknowledged.remove(&(given.at, key.clone()));
         }
+        self.unattended -= usize::from(needs_attention(issue));
         self.labels.remove(&issue.label_view());
         self.annotations.remove(issue.key.annotations());
         Some(event)

@@ -435,13 +435,16 @@ impl<'a> Recipient<'a> {
         effects: &mut Effects,
     ) {
         let Some(issue) = as_issue(event) else { return };
-        let placement =
-            Placement { timing: path.selection.timing, is_held: path.hold.is_some(), mute: path.mute, deadline };
+        let is_unannounced = path.is_grouped
+            && issue.is_recovered()
+            && !self.state.groups.has_accepted(issue, path.identity.as_ref(), &self.lane.outbox, now);
+        let (timing, is_held) = (path.selection.timing, path.hold.is_some());
+        let placement = Placement { timing, is_held, is_unannounced, mute: path.mute, deadline };
         if !path.is_grouped {
             self.state.groups.remove(&issue.key);
             return self.put_single(event, placement, now);
         }
-        if placement.is_held && self.state.groups.delivery(issue, &self.lane.outbox).accepted.is_some() {
+        if placement.holds_member() && self.state.groups.delivery(issue, &self.lane.outbox).accepted.is_some() {
             effects.held_members.push((issue.key.clone(), self.integration.name().clone()));
         }
         self.state.groups.put(event, path.identity, &placement, now, effects);

@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::{Event, IssueEvent, Stability};
+use tidegate_event::{Event, IssueEvent};
 
-use super::decide::{Decision, Situation, by_deadline, closed_at, first_due};
+use super::decide::{Decision, Situation, by_deadline, closed_at, first_due, needs_attention};
 use super::duplicates::Duplicate;
 use super::thread::{Placement, Sending, Thread, advance};
 use super::{as_issue, closes};
@@ -32,8 +32,8 @@ impl Single {
         Self { latest: Arc::clone(latest), placement, duplicate: Duplicate::No, wake: None }
     }
 
-    pub(super) fn is_recovering(&self) -> bool {
-        self.last().is_some_and(|issue| issue.stability() == Stability::Recovering)
+    pub(super) fn is_recovered(&self) -> bool {
+        self.last().is_some_and(IssueEvent::is_recovered)
     }
 
     /// Plans the next delivery. Returns when to decide again, unless something changes before.
@@ -82,14 +82,17 @@ impl Thread for Single {
         let acknowledgement = self.last().and_then(IssueEvent::acknowledgement).map(Fingerprint::of);
         match self.last().zip(self.progress(outbox)) {
             Some((issue, _)) if issue.is_closed() => Situation::Ended(closed_at(issue)),
-            Some((issue, progress)) if !progress.is_held() => Situation::Open {
-                severity: issue.severity,
-                first_due: by_deadline(first_due(issue, &self.timing(), now), self.placement.deadline),
-                news: None,
-                has_changed: progress.pending().is_some(),
-                acknowledgement,
-                is_recovered: issue.is_recovered(),
-            },
+            Some((issue, progress)) if !progress.is_held() && !would_page_good_news(issue, progress) => {
+                Situation::Open {
+                    severity: issue.severity,
+                    first_due: by_deadline(first_due(issue, &self.timing(), now), self.placement.deadline),
+                    news: None,
+                    has_changed: progress.pending().is_some(),
+                    acknowledgement,
+                    is_recovered: issue.is_recovered(),
+                    needs_attention: needs_attention(issue),
+                }
+            }
             _ => Situation::Held { acknowledgement, mute: self.mute() },
         }
     }
@@ -112,4 +115,13 @@ impl Thread for Single {
         let next = next.filter(|next| next.purpose != Purpose::Close || self.progress(outbox).is_some_and(may_close));
         self.plan(next.map(|Decision { purpose, at }| Plan { purpose, at: Some(at) }), outbox, now);
     }
+}
+
+/// Returns whether an issue has recovered, but its event would be a first message, a rise or the end of an acknowledgement.
+fn would_page_good_news(issue: &IssueEvent, progress: Progress<'_>) -> bool {
+    issue.is_recovered()
+        && progress.received(issue).is_none_or(|received| {
+            let ends_acknowledgement = received.acknowledgement.is_some() && issue.acknowledgement().is_none();
+            received.severity < Some(issue.severity) || ends_acknowledgement
+        })
 }

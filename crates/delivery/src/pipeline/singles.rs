@@ -142,16 +142,16 @@ impl Singles {
         let is_covered = unsent.is_some_and(|unsent| self.is_covered(unsent, outbox));
         let Some(single) = self.all.get_mut(issue) else { return };
         single.duplicate = single.duplicate.next(issue, is_covered, now);
-        // Nobody needs a page for a problem that has ended while it was held.
-        let stays_held = unsent.is_some() && single.is_recovering() && progress.is_some_and(Progress::was_held);
+        // A problem that has ended while it was held needs no resolved message either.
+        let stays_held = unsent.is_some() && single.is_recovered() && progress.is_some_and(Progress::was_held);
         outbox.set_held(issue, single.placement.is_held || single.duplicate != Duplicate::No || stays_held, now);
     }
 
     /// Returns whether the destination has or gets another alert about the incident, of at least the same severity.
     fn is_covered(&self, issue: &IssueEvent, outbox: &Outbox) -> bool {
         let alert = |other: &IssueKey| {
-            let is_recovering = self.all.get(other).is_some_and(Single::is_recovering);
-            open_alert(outbox.episodes(other).last().filter(|_| !is_recovering)?)
+            let is_recovered = self.all.get(other).is_some_and(Single::is_recovered);
+            open_alert(outbox.episodes(other).last().filter(|_| !is_recovered)?)
         };
         find_cover(issue, alert).is_some()
     }

@@ -14,10 +14,18 @@ pub(crate) struct Placement {
     pub(crate) timing: Timing,
     /// Whether a mute or an inhibition holds it, or the delay after one.
     pub(crate) is_held: bool,
+    /// Whether it is a member that has recovered before the destination has accepted it with its severity.
+    pub(crate) is_unannounced: bool,
     /// The note about its mute, if the sink shows such notes.
     pub(crate) mute: Option<Name>,
     /// The latest time for the first message about it, so that this comes before the next step.
     pub(crate) deadline: Option<DateTime<Utc>>,
+}
+
+impl Placement {
+    pub(super) fn holds_member(&self) -> bool {
+        self.is_held || self.is_unannounced
+    }
 }
 
 /// One alert in a destination: that of a single issue, or that of a group.

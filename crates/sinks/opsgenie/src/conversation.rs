@@ -128,6 +128,8 @@ pub(crate) struct Conversation<'a> {
     omits_responders: bool,
     alias: String,
     prior: Option<AlertReceipt>,
+    /// Whether an earlier delivery has certainly created the alert.
+    exists: bool,
     context: Context<'a>,
     next: Next,
     /// The wait before the next request.
@@ -171,6 +173,9 @@ impl<'a> Conversation<'a> {
             has_risen || has_risen_member || (acknowledged.is_some() && issue.acknowledgement().is_none());
         let (next, remaining): (_, &[Change]) = match (exists, delivery.maybe_applied || has_other_key) {
             _ if issue.is_closed() => (Next::Change(Change::Close), &[]),
+            // A recovery only updates an alert that is open.
+            _ if issue.is_recovered() && is_jsm => (Next::Change(Change::Note), &[]),
+            _ if issue.is_recovered() => (Next::Change(UPDATE[0]), &UPDATE[1..]),
             // An acknowledged alert notifies nobody again, so a new one replaces it. Jira Service Management has no
             // request that takes an acknowledgement back.
             _ if pages_again => (Next::Change(Change::Close), &[]),
@@ -187,6 +192,7 @@ impl<'a> Conversation<'a> {
             omits_responders: false,
             alias,
             prior,
+            exists,
             context,
             next,
             after: Duration::ZERO,
@@ -341,6 +347,9 @@ impl<'a> Conversation<'a> {
         let is_jsm = self.context.classifier.flavor == Flavor::Jsm;
         let update: &[Change] = if is_jsm { &[Change::Note] } else { &UPDATE };
         let was_closed = self.results.applied.contains(&Change::Close);
+        if self.issue.is_recovered() && (self.results.not_open || !self.exists) {
+            return Some(self.accepted(&AlertReceipt { unconfirmed: true, ..self.receipt() }));
+        }
         if (self.results.not_open || was_closed) && !self.issue.is_closed() && !self.created {
             if was_closed && is_jsm {
                 // Jira Service Management may not report that the close was applied.

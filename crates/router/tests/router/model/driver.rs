@@ -10,6 +10,7 @@ use std::time::Duration;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::{Clock, Random};
 use tidegate_detect::IssueDetails;
+use tidegate_event::internal::set_within_limit;
 use tidegate_event::{Acknowledgement, EpisodeId, Event, IssueEvent, IssueKey, IssueState, Labels, Notice, Severity};
 use tidegate_router::{
     Alert, AlertSettings, Handle, ISSUE_DIGEST, InhibitRule, Integration, Mute, MuteMatcher, Policy, Route,
@@ -198,6 +199,13 @@ impl Driver<'_> {
                     raise(handle, id, Severity::Warning, round).await;
                 }
             }
+            Extra::Recover(id) => {
+                let Some(open) = observe(handle).await.remove(id) else { return };
+                let mut key = own_key(issue(id));
+                set_within_limit(&mut key, true);
+                let details = IssueDetails::new(open.severity, format!("{id} {} before", open.severity));
+                handle.raise(key, details).await.expect("a valid issue");
+            }
             Extra::SetClock(rounds) => _ = self.clock.ahead.fetch_add(rounds, Ordering::Relaxed),
             Extra::Reject(index, _) if index >= self.sinks.len() => {}
             Extra::Reject(index, rounds) => {
@@ -305,6 +313,7 @@ async fn drive(schedule: &Schedule) -> Trace {
                 alert: event.episode,
                 key: event.key.clone(),
                 is_accepted: call.accepted,
+                is_recovered: event.is_recovered(),
                 may_be_retry: call.batch[0].maybe_applied,
                 listed: if event.is_closed() { BTreeMap::new() } else { firing(event) },
                 message: (call.accepted && !is_repeated).then(|| message(call, &calls, round, destination)),
@@ -321,7 +330,12 @@ async fn observe(handle: &Handle) -> BTreeMap<&'static str, OpenIssue> {
         let is_acknowledged = event.acknowledgement().is_some();
         (
             issue(name(&event.label_view())).id,
-            OpenIssue { episode: event.episode, severity: event.severity, is_acknowledged },
+            OpenIssue {
+                episode: event.episode,
+                severity: event.severity,
+                is_acknowledged,
+                is_recovered: event.is_recovered(),
+            },
         )
     };
     snapshot.issues.iter().filter(is_scheduled).map(open).collect()
@@ -368,7 +382,9 @@ fn firing(event: &IssueEvent) -> BTreeMap<&'static str, Severity> {
     if **event.key.kind() == *ISSUE_DIGEST {
         let member = |line: &str| {
             let (severity, summary) = line.strip_prefix("- ")?.split_once(": ")?;
-            Some((issue(summary.split(' ').next()?).id, severity.parse().ok()?))
+            let mut words = summary.split(' ');
+            let id = issue(words.next()?).id;
+            Some((id, if severity == "recovered" { words.next()? } else { severity }.parse().ok()?))
         };
         return event.cause.lines().filter_map(member).collect();
     }

@@ -22,7 +22,7 @@ struct Case {
 
 type Check = fn(&Run<'_>) -> Vec<Case>;
 
-const CHECKS: [(&str, Check); 15] = [
+const CHECKS: [(&str, Check); 17] = [
     ("1: every rise rings", every_rise_rings),
     ("2: a click covers only what was shown", click_covers_what_was_shown),
     ("3: a rejected page escalates", rejected_page_escalates),
@@ -38,6 +38,8 @@ const CHECKS: [(&str, Check); 15] = [
     ("8: each close arrives", each_close_arrives),
     ("8: a new member of a rejected group is tried", new_member_is_tried),
     ("9: only news rings", only_news_rings),
+    ("10: good news never pages", good_news_never_pages),
+    ("10: a recovery keeps the acknowledgement of a pager", recovery_keeps_the_acknowledgement),
 ];
 
 /// `TIDEGATE_PROMISE=4` selects the checks whose name starts with this text.
@@ -358,8 +360,7 @@ fn only_news_rings(run: &Run<'_>) -> Vec<Case> {
     for request in &run.trace.requests {
         let Some(message) = &request.message else { continue };
         let Request { moment, destination, .. } = *request;
-        let has_restarted = run.steps().any(|(at, step)| at <= moment && matches!(step, Step::Crash | Step::Rename));
-        let is_certain = !has_restarted && run.works(destination, 0..=moment);
+        let is_certain = !run.has_restarted(moment) && run.works(destination, 0..=moment);
         let wants_end = |id: &&str| !run.schedule.route(issue(id)).omits_resolved;
         let is_news = match (run.schedule.destinations[destination].service, message.action) {
             (Service::ChatWithoutEdits, Action::Edit) => message.is_acknowledged,
@@ -370,4 +371,46 @@ fn only_news_rings(run: &Run<'_>) -> Vec<Case> {
         cases.push(case(is_news, moment, destination, ""));
     }
     cases
+}
+
+/// Each page must have a cause that has not recovered: an issue that is new or more severe, or one that nobody handles.
+fn good_news_never_pages(run: &Run<'_>) -> Vec<Case> {
+    let mut cases = Vec::new();
+    for (index, request) in run.trace.requests.iter().enumerate().filter(|(_, request)| request.is_accepted) {
+        let at = request.moment;
+        // A request can come just before the step of its moment.
+        let states = |id| [at, at / 2 * 2].map(|moment| run.issue(id, moment));
+        let has_recovered = |id| states(id).iter().all(|open| open.is_some_and(|open| open.is_recovered));
+        let Some(id) = request.listed.keys().find(|id| has_recovered(**id) || request.is_recovered) else { continue };
+        let before = previous(run, index);
+        let is_reminder = request.message.as_ref().is_some_and(|message| message.action == Action::Reminder);
+        let is_cause = |(id, severity): (&&'static str, _)| {
+            let is_news = before.and_then(|before| before.listed.get(id)) < Some(severity)
+                || before.is_some_and(|before| before.moment < run.start(id, at));
+            let is_unattended = states(id).iter().flatten().any(|open| !open.is_acknowledged);
+            // After a failure or a crash, the last page may be repeated.
+            let may_repeat = !run.works(request.destination, 0..=at) || run.has_restarted(at);
+            !has_recovered(id) && if is_reminder { is_unattended } else { is_news || may_repeat }
+        };
+        let has_cause = !request.is_recovered && request.listed.iter().any(is_cause);
+        cases.push(case(!request.rings() || has_cause, at, request.destination, id));
+    }
+    cases
+}
+
+/// A pager replaces its incident when an event ends the acknowledgement.
+fn recovery_keeps_the_acknowledgement(run: &Run<'_>) -> Vec<Case> {
+    let is_acknowledged = |request: &Request| Some(request.message.as_ref()?.is_acknowledged);
+    let check = |(index, request): (usize, &Request)| {
+        let was_acknowledged = request.is_recovered && is_acknowledged(previous(run, index)?)?;
+        was_acknowledged.then_some(case(is_acknowledged(request)?, request.moment, request.destination, ""))
+    };
+    run.trace.requests.iter().enumerate().filter_map(check).collect()
+}
+
+/// Returns the accepted request about the same alert that precedes the one at `index`.
+fn previous<'a>(run: &Run<'a>, index: usize) -> Option<&'a Request> {
+    let request = &run.trace.requests[index];
+    let is_same = |other: &&Request| (other.destination, other.alert) == (request.destination, request.alert);
+    run.trace.requests[..index].iter().filter(is_same).rfind(|other| other.is_accepted)
 }

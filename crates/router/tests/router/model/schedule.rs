@@ -116,6 +116,8 @@ pub(super) enum Extra {
     Button(&'static str),
     /// One request resolves this alert, and fires the inhibitor `down-a`.
     Together(&'static str),
+    /// The value of an open own issue returns to normal, and the issue waits to close.
+    Recover(&'static str),
     /// The machine's clock is set forward by some rounds, or back.
     SetClock(i32),
 }
@@ -188,7 +190,26 @@ impl Schedule {
             let opening = opening(random);
             schedule.steps.splice(..opening.len(), opening);
         }
+        if has_own_issues && random.one_in(2) {
+            schedule.add_recoveries(random);
+        }
         schedule
+    }
+
+    /// Replaces a third of the steps by recoveries, and by the holds and responses that can end during one.
+    fn add_recoveries(&mut self, random: &mut Random) {
+        for step in &mut self.steps {
+            let own = pick(random, &["own-b", "own-c"]);
+            *step = match random.below(30) {
+                0..5 => Step::Extra(Extra::Recover(own)),
+                5 => Step::Mute("b", pick(random, &[2, 4, 6])),
+                6 => Step::Acknowledge(own, pick(random, &[None, Some(2), Some(5)])),
+                7 => Step::Unacknowledge(own),
+                8 => Step::Fire(own, Severity::Warning),
+                9 => Step::Resolve(own),
+                _ => *step,
+            };
+        }
     }
 
     /// Returns the schedule with `other` in place of the restarts, and of the steps that end at a date.

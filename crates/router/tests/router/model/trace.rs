@@ -24,6 +24,7 @@ pub(super) struct OpenIssue {
     pub(super) episode: EpisodeId,
     pub(super) severity: Severity,
     pub(super) is_acknowledged: bool,
+    pub(super) is_recovered: bool,
 }
 
 #[derive(Debug)]
@@ -35,6 +36,8 @@ pub(super) struct Request {
     /// The same for all episodes of its issue or group.
     pub(super) key: IssueKey,
     pub(super) is_accepted: bool,
+    /// Whether its title shows a recovery.
+    pub(super) is_recovered: bool,
     pub(super) may_be_retry: bool,
     /// The issues that it lists as firing; none in a close.
     pub(super) listed: BTreeMap<&'static str, Severity>,
@@ -82,10 +85,10 @@ impl Run<'_> {
         (0..=moment).find(|earlier| episode(*earlier) == episode(moment)).unwrap_or(moment)
     }
 
-    /// Returns whether an issue is open, does not change and is not held throughout some moments.
+    /// Returns whether a problem exists, does not change and is not held throughout some moments.
     pub(super) fn is_steady(&self, id: &str, during: RangeInclusive<Moment>) -> bool {
         let first = self.issue(id, *during.start());
-        first.is_some()
+        first.is_some_and(|first| !first.is_recovered)
             && during.into_iter().all(|moment| self.issue(id, moment) == first && !self.may_be_held(id, moment))
     }
 
@@ -125,6 +128,10 @@ impl Run<'_> {
             }
             _ => false,
         })
+    }
+
+    pub(super) fn has_restarted(&self, until: Moment) -> bool {
+        self.steps().any(|(at, step)| at <= until && matches!(step, Step::Crash | Step::Rename))
     }
 
     /// Returns whether all destinations have worked up to a moment.
