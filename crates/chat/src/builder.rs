@@ -105,6 +105,7 @@ impl<C: Chat> ChatBuilder<C> {
             .with_rate(self.chat.rate())
             .with_update_interval(UPDATE_INTERVAL);
         let profile = if C::EDITS { profile.with_mute_notes() } else { profile.without_edits() };
+        let profile = if address.is_empty() { profile.with_unknown_destination() } else { profile };
         let url = Setting { key, secret: url };
         Ok(HttpSink::new(
             ChatDialect {

@@ -121,6 +121,10 @@ impl Detector for Limited {
         self.detector.step_clock(step);
     }
 
+    fn reports_silence(&self) -> bool {
+        self.detector.reports_silence()
+    }
+
     fn blind_spot(&self) -> Option<BlindSpot> {
         self.detector.blind_spot()
     }

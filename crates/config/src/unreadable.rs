@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use tidegate_base::Secret;
 use tidegate_base::error::describe;
+use tidegate_sink::{SinkError, SinkErrorKind};
 
 use crate::redact::redact;
 use crate::report::Problem;
@@ -90,14 +91,22 @@ pub(crate) fn refuse(section: &Section<'_>) -> Result<(), Refused> {
     result
 }
 
-/// Returns whether a key of a section is unreadable.
-pub(crate) fn has(section: &Section<'_>, key: &str) -> bool {
-    of_section(section).iter().any(|setting| setting.key == key)
+/// Returns the error of a sink that lacks a secret for its deliveries. Without its `ca_file`, it may still work.
+pub(crate) fn delivery_error(section: &Section<'_>) -> Option<SinkError> {
+    let UnreadableSetting { key, cause, .. } =
+        for_deliveries(section).into_iter().find(UnreadableSetting::is_secret)?;
+    Some(SinkError::new(SinkErrorKind::Unauthorized, format!("`{key}` is unusable: {cause}")))
 }
 
 /// Returns whether the sink of a section has all secrets and files for its deliveries.
 pub(crate) fn can_send(section: &Section<'_>) -> bool {
-    of_section(section).iter().all(|setting| LISTENER_SECRETS.contains(&(section.kind(), setting.key.as_str())))
+    for_deliveries(section).is_empty()
+}
+
+fn for_deliveries(section: &Section<'_>) -> Vec<UnreadableSetting> {
+    let mut settings = of_section(section);
+    settings.retain(|setting| !LISTENER_SECRETS.contains(&(section.kind(), setting.key.as_str())));
+    settings
 }
 
 fn of_section(section: &Section<'_>) -> Vec<UnreadableSetting> {

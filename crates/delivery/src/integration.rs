@@ -2,7 +2,7 @@ use std::fmt;
 use std::sync::{Arc, OnceLock};
 
 use tidegate_event::{Event, EventKind, IssueEvent, Name, Origin};
-use tidegate_sink::{EventKinds, Sink};
+use tidegate_sink::{EventKinds, Profile, Sink, SinkError};
 
 use crate::pipeline::route_ids;
 use crate::{Policy, RouterError, RouterErrorKind, Subscription, integration_of_group};
@@ -14,6 +14,10 @@ type Audiences = dyn Fn(&IssueEvent) -> String + Send + Sync;
 pub struct Integration {
     name: Name,
     sink: Arc<dyn Sink>,
+    /// The sink's profile with the saved destination, if its own is unknown.
+    saved_profile: Option<Box<Profile>>,
+    /// The error that it has before its first delivery.
+    failure: Option<Arc<SinkError>>,
     subscription: Subscription,
     policy: Policy,
     /// The node that stands for its shard in the keys of issues.
@@ -35,6 +39,8 @@ impl Integration {
         Self {
             name: name.into(),
             sink: Arc::new(sink),
+            saved_profile: None,
+            failure: None,
             subscription,
             policy: Policy::new(),
             shard: None,
@@ -67,6 +73,40 @@ impl Integration {
     #[doc(hidden)]
     pub fn in_shard(self, shard: Option<Name>) -> Self {
         Self { shard, route_ids: OnceLock::new(), ..self }
+    }
+
+    /// Lets it start as a failing integration, because a setting is unusable.
+    #[doc(hidden)]
+    pub fn with_failure(self, error: SinkError) -> Self {
+        Self { failure: Some(Arc::new(error)), ..self }
+    }
+
+    /// Returns the error that it [starts with](Self::with_failure).
+    #[doc(hidden)]
+    pub fn failure(&self) -> Option<&SinkError> {
+        self.failure.as_deref()
+    }
+
+    /// Continues the `former` destination if that of the sink is unknown.
+    #[doc(hidden)]
+    pub fn or_destination(self, former: Name) -> Self {
+        if self.sink.profile().is_destination_known() {
+            return self;
+        }
+        let profile = self.sink.profile().clone().with_destination(former);
+        Self { saved_profile: Some(Box::new(profile)), route_ids: OnceLock::new(), ..self }
+    }
+
+    /// Returns the sink's profile, with the destination that its deliveries are saved under.
+    #[doc(hidden)]
+    pub fn profile(&self) -> &Profile {
+        self.saved_profile.as_deref().unwrap_or_else(|| self.sink.profile())
+    }
+
+    /// Returns whether it sends alerts to people.
+    #[doc(hidden)]
+    pub fn alerts_people(&self) -> bool {
+        self.profile().is_for_people() && !self.subscription.is_muted() && self.event_kinds().contains(EventKind::Issue)
     }
 
     /// Returns whether its router shares its state with other machines.
@@ -111,7 +151,7 @@ impl Integration {
 
     pub(crate) fn route_ids(&self) -> &[Name] {
         self.route_ids.get_or_init(|| {
-            let destination = self.sink.profile().destination();
+            let destination = self.profile().destination();
             let scope =
                 self.shard.as_ref().map_or_else(|| destination.to_string(), |shard| format!("{destination}\n{shard}"));
             route_ids(&scope, &self.subscription).into()

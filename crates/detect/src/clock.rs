@@ -62,6 +62,17 @@ impl Order {
     }
 }
 
+/// Returns the time to add to earlier measurements if the clock was set back, so that the one at `at` follows the `last` one.
+///
+/// That is certain if the last one lies in the future of the tick at `now`, and the new one does not. This test also covers a step
+/// during a request or a restart, which a notification of the step would miss.
+#[inline]
+pub fn step_back(last: i64, at: i64, now: i64) -> Option<i64> {
+    /// Ticks are a second apart.
+    const TOLERANCE: i64 = 2_000;
+    (at <= now + TOLERANCE && now + TOLERANCE < last).then(|| at - last - 1)
+}
+
 /// The time for which the router has been down since the last measurement of a subject. It does not count towards a limit.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
 pub struct Pause(u32);

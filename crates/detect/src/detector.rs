@@ -92,6 +92,12 @@ pub trait Detector: Send {
         let _ = step;
     }
 
+    /// Returns whether its ticks must wait for new data after a freeze or a step of the clock.
+    #[doc(hidden)]
+    fn reports_silence(&self) -> bool {
+        true
+    }
+
     /// Drops the state of an issue that a person has closed, so that it opens again only if the problem is measured again.
     fn forget_issue(&mut self, issue: &IssueEvent) {
         let _ = issue;
@@ -122,6 +128,10 @@ impl<T: Detector + ?Sized> Detector for Box<T> {
 
     fn step_clock(&mut self, step: TimeDelta) {
         (**self).step_clock(step);
+    }
+
+    fn reports_silence(&self) -> bool {
+        (**self).reports_silence()
     }
 
     fn blind_spot(&self) -> Option<BlindSpot> {

@@ -3,7 +3,7 @@
 use tidegate_event::{ClusterState, ClusterViews, IssueEvent, Origin, Stability};
 
 use crate::ConsensusCheck;
-pub use crate::clock::{NEXT_TICK, Pause, to_ms};
+pub use crate::clock::{NEXT_TICK, Pause, step_back, to_ms};
 pub use crate::cluster::{ClusterHistory, cluster_state};
 pub use crate::consensus::{LINK_PAUSE, SetupWarning};
 pub use crate::coverage::CoverageTracker;

@@ -85,6 +85,12 @@ impl State for Leadership {
     fn skip(&mut self, pause: i64) {
         self.quiet_since = self.quiet_since.map(|since| since + pause);
     }
+
+    fn rewind(&mut self, step: i64) {
+        self.skip(step);
+        let changes = self.changes.iter_mut().map(|(at, _)| at).chain(&mut self.earlier_change);
+        changes.chain(self.leader.as_mut().map(|(_, at)| at)).for_each(|at| *at += step);
+    }
 }
 
 impl Leadership {

@@ -7,7 +7,7 @@ use chrono::{DateTime, Utc};
 use tidegate_event::internal::set_within_limit;
 use tidegate_event::{IssueEvent, IssueKey, Name, Resource, Signal};
 
-use crate::clock::{NEXT_TICK, Order, Pause, to_ms};
+use crate::clock::{NEXT_TICK, Order, Pause, step_back, to_ms};
 use crate::list::Entries;
 use crate::tracker::{Gap, Subject, Tracker};
 use crate::{BlindSpot, Condition, Finding};
@@ -34,6 +34,11 @@ pub(crate) trait State: Default {
     /// Leaves a time in which the router was down out of the durations that open and close the issue.
     fn skip(&mut self, pause: i64) {
         let _ = pause;
+    }
+
+    /// Adds a negative step of the clock to all its times.
+    fn rewind(&mut self, step: i64) {
+        self.skip(step);
     }
 
     /// Returns whether there is anything to save.
@@ -83,8 +88,8 @@ pub(crate) struct Times {
     pub(crate) at: i64,
     pub(crate) stale_after: i64,
     received_at: i64,
-    /// Whether there was a tick, so that `received_at` is certain.
-    is_ticking: bool,
+    /// The time of the last tick. Without one, `received_at` is uncertain.
+    now: Option<i64>,
 }
 
 impl<T: State> Resources<T> {
@@ -166,7 +171,7 @@ impl<T: State> Resources<T> {
     fn times(&mut self, at: i64) -> Times {
         let received_at = self.tracker.clock().received_at(at, self.stale_after);
         self.tracker.check_at(received_at + self.stale_after + 1);
-        Times { at, stale_after: self.stale_after, received_at, is_ticking: self.tracker.now().is_some() }
+        Times { at, stale_after: self.stale_after, received_at, now: self.tracker.now() }
     }
 
     /// Returns a blind spot for an hour after a resource was left out.
@@ -265,6 +270,13 @@ impl<T: State> Tracked<T> {
     /// Records a measurement. Returns whether it is newer than the last one.
     #[inline]
     pub(crate) fn advance(&mut self, times: Times) -> bool {
+        if let Some((last, now)) = self.last.zip(times.now)
+            && let Some(step) = step_back(last, times.at, now)
+        {
+            self.last = Some(last + step);
+            self.open = self.open.map(|at| at + step);
+            self.state.rewind(step);
+        }
         if let Some(last) = self.last.as_mut().filter(|last| **last < times.at)
             && let pause @ 1.. = self.pause.take(*last, times.at)
         {
@@ -285,7 +297,7 @@ impl<T: State> Tracked<T> {
     /// Records a log line. Lines may arrive in any order, and before the first tick also old ones, since the source
     /// continues where it stopped.
     pub(crate) fn advance_unordered(&mut self, times: Times) {
-        let received_at = if times.is_ticking { times.received_at } else { NEXT_TICK };
+        let received_at = if times.now.is_some() { times.received_at } else { NEXT_TICK };
         self.last = self.last.max(Some(times.at));
         self.received_at = received_at;
     }

@@ -71,6 +71,26 @@ impl Shard {
         ShardStatus::from_rows(&self.query(status::QUERY, &[(&self.name, Type::TEXT)]).await?)
     }
 
+    /// Returns a text that identifies the tables. It is the same on a physical replica, and differs in a restored dump.
+    pub async fn database_id(&self) -> Result<String, StoreError> {
+        let tables = "SELECT 'tidegate_shard'::regclass::oid::text, EXISTS (
+            SELECT FROM pg_proc WHERE proname = 'pg_control_system' AND has_function_privilege(oid, 'EXECUTE'))";
+        let mut parts: Vec<String> = Vec::new();
+        for row in self.query(tables, &[]).await? {
+            parts.push(column(&row, 0)?);
+            // A managed service may deny the function.
+            let database = if column(&row, 1)? {
+                "SELECT system_identifier || '/' || current_database() FROM pg_control_system()"
+            } else {
+                "SELECT current_database()::text"
+            };
+            for row in self.query(database, &[]).await? {
+                parts.push(column(&row, 0)?);
+            }
+        }
+        Ok(parts.join("/"))
+    }
+
     /// Registers `agent` as seen now, and returns the lease and the agents.
     pub async fn poll(&self, agent: &AgentInfo) -> Result<ShardStatus, StoreError> {
         let parameters: &Parameters<'_> = &[

@@ -221,7 +221,7 @@ impl Readings {
         self.lock().clusters.daily.take_changes(count)
     }
 
-    /// Removes the readings and the history of a resource, except for those of the `kept` resources in it.
+    /// Removes the readings of a resource, except for those of the `kept` resources in it.
     pub(crate) fn remove(&self, resource: &Resource, kept: &[&Resource]) {
         let is_removed = |other: &Resource| resource.covers(other) && !kept.iter().any(|kept| kept.covers(other));
         let mut state = self.lock();

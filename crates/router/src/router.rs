@@ -74,6 +74,7 @@ pub struct RouterBuilder {
     pub(crate) lease: LeaseWatch,
     pub(crate) shard: Option<Name>,
     pub(crate) agent: Option<Name>,
+    pub(crate) state_identity: String,
     pub(crate) is_takeover: bool,
     pub(crate) is_volatile: bool,
 }
@@ -106,6 +107,7 @@ impl Default for RouterBuilder {
             lease: LeaseWatch::default(),
             shard: None,
             agent: None,
+            state_identity: String::new(),
             is_takeover: false,
             is_volatile: true,
         }
@@ -256,9 +258,16 @@ impl RouterBuilder {
     /// Sets a name that no other router has, so that two routers with the same pager do not close each other's alerts.
     ///
     /// It becomes a part of the [ID in a pager](tidegate_event::IssueKey::pager_id) of own issues and groups without a cluster
-    /// or node. An open alert keeps its ID when the name changes. The routers of a shard need none.
+    /// or node. An open alert keeps its ID when the name changes. The routers of a shard must have the same name.
     pub fn with_unique_name(mut self, name: impl Into<Name>) -> Self {
         self.agent = Some(name.into());
+        self
+    }
+
+    /// Sets a text that stays the same across restarts, and differs for a copy of the state.
+    #[doc(hidden)]
+    pub fn with_state_identity(mut self, identity: impl Into<String>) -> Self {
+        self.state_identity = identity.into();
         self
     }
 

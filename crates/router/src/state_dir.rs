@@ -25,6 +25,8 @@ pub struct StateDir {
     bulk: Arc<DiskLog>,
     state: Arc<dyn StateStore>,
     records: Records,
+    /// The creation time of a subdirectory, which a copy does not keep. The directory itself can be a mount point.
+    identity: String,
 }
 
 impl StateDir {
@@ -61,7 +63,10 @@ impl StateDir {
                 journal = Some(open(Self::JOURNAL, DiskLogOptions::new().with_least_end(journal_end)).await?);
             }
         }
-        Ok(Self { journal, bulk, state, records })
+        let created = dir.join(Self::BULK).metadata().and_then(|metadata| metadata.created()).ok();
+        let age = created.and_then(|created| created.duration_since(std::time::UNIX_EPOCH).ok());
+        let identity = age.map(|age| age.as_micros().to_string()).unwrap_or_default();
+        Ok(Self { journal, bulk, state, records, identity })
     }
 
     /// Returns stores with this log for logs and metrics, and another state, such as one in a database.
@@ -69,7 +74,13 @@ impl StateDir {
     /// Keep `self`, which locks the folder.
     pub fn with_state(&self, state: impl StateStore + 'static) -> Self {
         let state = Arc::new(state);
-        Self { journal: None, bulk: Arc::clone(&self.bulk), records: Records::new(Arc::clone(&state)), state }
+        Self {
+            journal: None,
+            bulk: Arc::clone(&self.bulk),
+            records: Records::new(Arc::clone(&state)),
+            state,
+            identity: String::new(),
+        }
     }
 
     /// Returns the store of everything except logs and metrics.
@@ -94,6 +105,7 @@ impl StateDir {
     /// Makes `router` use these stores.
     pub fn attach(&self, router: RouterBuilder) -> RouterBuilder {
         let router = router.with_storage(Arc::clone(&self.bulk), Arc::clone(&self.state));
+        let router = router.with_state_identity(self.identity.clone());
         match &self.journal {
             Some(journal) => router.with_journal(Arc::clone(journal)),
             None => router,

@@ -111,7 +111,8 @@ impl MetricRule {
     fn sample(&mut self, sample: &Sample, sides: Sides, findings: &mut Vec<Finding>) {
         let at = sample.at.timestamp_millis();
         // Silence is measured by the ticks, because the source may have another clock.
-        let received = self.series.now().map_or(at, |now| at.clamp(now, now + SETTLE));
+        let now = self.series.now();
+        let received = now.map_or(at, |now| at.clamp(now, now + SETTLE));
         let settings = &self.settings;
         let id = identity::of_series(&sample.resource, settings.query.paired(&sample.labels));
         let has_room = self.series.has_room() && self.series.len() < settings.max_series.saturating_add(MAX_VANISHED);
@@ -128,6 +129,7 @@ impl MetricRule {
                 return false;
             }
             let was_waiting = series.is_waiting();
+            series.follow_clock(at, now);
             series.add(settings, sample, sides, received, findings);
             if series.is_waiting() && !was_waiting {
                 self.waiting.push(id);

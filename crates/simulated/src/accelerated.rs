@@ -101,6 +101,10 @@ impl<D: Detector> Detector for Accelerated<D> {
         self.detector.step_clock(step);
     }
 
+    fn reports_silence(&self) -> bool {
+        self.detector.reports_silence()
+    }
+
     fn blind_spot(&self) -> Option<BlindSpot> {
         self.detector.blind_spot()
     }

@@ -27,6 +27,8 @@ use crate::DeliveryId;
 #[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub struct Profile {
     destination: Name,
+    is_destination_known: bool,
+    is_for_people: bool,
     address_hash: Option<u32>,
     kinds: EventKinds,
     batch: usize,
@@ -62,6 +64,8 @@ impl Profile {
     pub fn new(destination: impl Into<Name>) -> Self {
         Self {
             destination: destination.into(),
+            is_destination_known: true,
+            is_for_people: true,
             address_hash: None,
             kinds: EventKinds::ALL,
             batch: 1,
@@ -79,6 +83,35 @@ impl Profile {
             has_mute_notes: false,
             has_exact_rejections: false,
         }
+    }
+
+    /// Declares that the destination depends on a secret that cannot be read now. A router then keeps the saved destination.
+    pub fn with_unknown_destination(mut self) -> Self {
+        self.is_destination_known = false;
+        self
+    }
+
+    /// Returns whether the destination is [known](Self::with_unknown_destination).
+    pub fn is_destination_known(&self) -> bool {
+        self.is_destination_known
+    }
+
+    /// Replaces the destination.
+    #[doc(hidden)]
+    pub fn with_destination(mut self, destination: Name) -> Self {
+        self.destination = destination;
+        self
+    }
+
+    /// Declares that the service only records events, such as a log. It cannot report the failure of another integration.
+    pub fn without_people(mut self) -> Self {
+        self.is_for_people = false;
+        self
+    }
+
+    /// Returns whether the service [notifies people](Self::without_people). Default: true.
+    pub fn is_for_people(&self) -> bool {
+        self.is_for_people
     }
 
     /// Declares a secret that selects the recipient within the destination, such as a routing key, and reads it.

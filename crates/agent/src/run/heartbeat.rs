@@ -9,7 +9,7 @@ use tidegate::base::{Clock, SystemClock};
 use tidegate::config::{self, Plan};
 use tidegate::event::{EventKind, Name};
 use tidegate::http::{Call, HttpTransport, Transport};
-use tidegate::router::{Handle, Health, Integration, Snapshot, SourceStatus};
+use tidegate::router::{Handle, Health, Integration, SINK_UNAVAILABLE, Snapshot, SourceStatus};
 use tokio::time::{Instant, MissedTickBehavior, interval_at, timeout};
 
 use crate::failure::Failure;
@@ -98,7 +98,19 @@ impl Heartbeat {
         let mut alerting = integrations.iter().filter(|one| receives_issues(one)).peekable();
         // An agent that only forwards logs sends heartbeats too.
         let is_silent = alerting.peek().is_some() && !alerting.any(|one| is_working(one.name()));
-        is_silent.then(|| "all integrations for alerts are unavailable".to_owned())
+        if is_silent {
+            return Some("all integrations for alerts are unavailable".to_owned());
+        }
+        let for_people = || integrations.iter().filter(|one| one.alerts_people());
+        let mut failures = snapshot.issues.iter().filter(|issue| **issue.key.kind() == *SINK_UNAVAILABLE);
+        failures.find_map(|issue| {
+            let name =
+                for_people().map(Integration::name).find(|name| issue.key.resource().part.as_ref() == Some(name))?;
+            let is_reported = issue.acknowledgement().is_some()
+                || for_people().any(|other| is_working(other.name()) && other.select(issue).is_ok());
+            (!is_working(name) && !is_reported)
+                .then(|| format!("integration {name} is unavailable, and no other one reports that to people"))
+        })
     }
 
     async fn send(&self) -> Result<(), String> {

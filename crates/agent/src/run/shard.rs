@@ -1,6 +1,7 @@
 //! The life cycle of an agent with `[shared_state]`: standby, active, and standby again when the lease is lost.
 
 mod contact;
+mod installation;
 mod machine;
 mod member;
 mod outage;

@@ -100,10 +100,6 @@ impl Builder<'_> {
         let secrets = self.report.secrets.take();
         credential::check(&section, &entry.metadata.credentials, self.registry);
         section.finish();
-        // Chats other than Slack derive their destination from the URL. The router keeps the alerts of an omitted integration.
-        if kind != "slack" && unreadable::has(&section, "webhook_url") {
-            return None;
-        }
         let mut sink = sink.ok()?;
         let kinds = accepted_kinds(&section, selected.as_deref(), sink.profile().kinds());
         if let Some(templates) = templates {
@@ -119,6 +115,7 @@ impl Builder<'_> {
         if fields.has_audiences() {
             integration = integration.with_audiences(move |issue| fields.audience(issue));
         }
+        let integration = unreadable::delivery_error(&section).into_iter().fold(integration, Integration::with_failure);
         let settings = section.public_texts();
         let can_send = unreadable::can_send(&section);
         Some(PlannedIntegration {

@@ -31,6 +31,21 @@ pub struct SavedLanes {
 }
 
 impl SavedLanes {
+    /// Gives an integration its saved destination if its own is unknown, so that it keeps its alerts.
+    ///
+    /// # Errors
+    /// When the state cannot be read.
+    #[doc(hidden)]
+    pub async fn locate(state: &dyn StateStore, integration: Integration) -> Result<Integration, StoreError> {
+        if integration.profile().is_destination_known() {
+            return Ok(integration);
+        }
+        Ok(match LaneRecord::find(state, &alerts_key(integration.name())).await? {
+            Some(saved) => integration.or_destination(saved.destination),
+            None => integration,
+        })
+    }
+
     /// Loads the deliveries, and adds the changes that this causes. `is_changing`: whether earlier changes of them are not
     /// saved yet.
     ///
@@ -66,7 +81,7 @@ impl SavedLanes {
         changes: &mut Vec<Change>,
     ) -> Result<(Self, Singles), StoreError> {
         let name = integration.name();
-        let profile = integration.sink().profile();
+        let profile = integration.profile();
         let prefix = format!("{name}/");
         let address_hash = profile.address_hash();
         let new = || LaneRecord { address_hash, ..LaneRecord::new(Position::START, profile.destination().clone()) };
@@ -136,7 +151,7 @@ impl BatchLane {
         changes: &mut Vec<Change>,
     ) -> Result<Option<Self>, StoreError> {
         let name = integration.name().clone();
-        let profile = integration.sink().profile();
+        let profile = integration.profile();
         let records = state.load(Space::Lane, &batch_key(&name)).await?;
         let read = |(key, bytes): &(String, Bytes)| Ok((key.clone(), LaneRecord::read(key, bytes)?));
         let mut records = records.iter().map(read).collect::<Result<Vec<_>, StoreError>>()?;

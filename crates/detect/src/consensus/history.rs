@@ -52,6 +52,11 @@ impl State for History {
         self.links = Links::default();
         self.outage.reset();
     }
+
+    fn rewind(&mut self, step: i64) {
+        self.outage.rewind(step);
+        self.outage_at.iter_mut().chain(self.starts.values_mut().map(|(_, at)| at)).for_each(|at| *at += step);
+    }
 }
 
 impl History {

@@ -27,6 +27,10 @@ impl Steps {
         }
     }
 
+    pub(super) fn rewind(&mut self, step: i64) {
+        self.last = self.last.map(|(at, used)| (at + step, used));
+    }
+
     /// Returns whether two steps are overdue, and the last one is older than `least`.
     pub(super) fn has_ended(&self, now: i64, least: i64) -> bool {
         self.last.zip(self.pause).is_some_and(|((at, _), pause)| now - at > least.max(pause.saturating_mul(2)))

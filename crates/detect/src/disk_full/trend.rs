@@ -90,6 +90,11 @@ impl Fit {
 }
 
 impl Points {
+    pub(super) fn rewind(&mut self, step: i64) {
+        self.next.begin += step;
+        self.points.iter_mut().for_each(|point| point.at += step);
+    }
+
     /// Adds a measurement. Returns whether it completed a point.
     pub(super) fn add(&mut self, at: i64, used: f64, each: i64, window: i64) -> bool {
         if self.next.count > 0 && at < self.next.begin {

@@ -89,6 +89,12 @@ impl State for Volume {
     fn skip(&mut self, pause: i64) {
         self.recovering.skip(pause);
     }
+
+    fn rewind(&mut self, step: i64) {
+        self.skip(step);
+        self.points.rewind(step);
+        self.steps.rewind(step);
+    }
 }
 
 impl Tracked<Volume> {

@@ -6,7 +6,6 @@ use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::{Name, Resource, Sample};
 
 use super::Trend;
-use crate::clock::LONGEST_DELAY;
 use crate::list;
 use crate::stalled::MIN_CHECKPOINT;
 use crate::stalled::metrics::{DELETED, Role, role};
@@ -133,7 +132,11 @@ impl Consumers {
             stream: stream.clone(),
             ..ConsumerStatus::default()
         });
-        if sample.at >= consumer.at || (consumer.at - sample.at).num_milliseconds() > LONGEST_DELAY {
+        // Only a former leader can be late. An older sample of the same node shows that the clock was set back.
+        if sample.at >= consumer.at
+            || consumer.node == sample.resource.node
+            || (consumer.at - sample.at).num_minutes() > 0
+        {
             if consumer.at != sample.at {
                 (consumer.checkpoint, consumer.last_known) = (None, None);
             }

@@ -122,6 +122,15 @@ impl State for Clients {
     /// A leak continues during missing data.
     fn reset(&mut self) {}
 
+    fn rewind(&mut self, step: i64) {
+        for growth in &mut self.growths {
+            growth.period = growth.period.map(|(began, lowest)| (began + step, lowest));
+        }
+        if let Some(leak) = &mut self.leak {
+            leak.grew_at = leak.grew_at.map(|at| at + step);
+        }
+    }
+
     fn restore(&mut self, saved: Self) {
         self.growths = saved.growths;
     }

@@ -85,6 +85,11 @@ impl State for Consumer {
         self.subscription.skip(pause);
     }
 
+    fn rewind(&mut self, step: i64) {
+        self.skip(step);
+        self.subscription.faulted_at = self.subscription.faulted_at.map(|at| at + step);
+    }
+
     /// Takes the values from the evidence, so that progress during the restart closes the issue.
     fn resume(&mut self, issue: &IssueEvent) {
         for reading in &issue.evidence {

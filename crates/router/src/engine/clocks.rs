@@ -46,6 +46,10 @@ impl Clocks {
             return None;
         }
         self.offset += step;
+        // The detectors need a tick to recognise a step back.
+        if step < TimeDelta::zero() && self.is_catching_up() {
+            self.advanced_at = Some(now - CATCH_UP);
+        }
         // A clock that keeps stepping must not stop the detectors.
         if step > CATCH_UP / 4 && self.advanced_at.is_none_or(|at| now - at > CATCH_UP * 2) {
             self.advanced_at = Some(now);

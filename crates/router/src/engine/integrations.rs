@@ -266,7 +266,10 @@ impl Integrations {
 
     /// Opens and closes the issues of unavailable integrations.
     pub(super) fn check(&mut self, now: DateTime<Utc>) -> Effects {
-        Effects::of_reports(self.all.values_mut().filter_map(|state| sink_issue::check(state, now, self.clock_offset)))
+        let severity = |state| sink_issue::severity(state, self.all.values(), now);
+        let severities: Vec<_> = self.all.values().map(severity).collect();
+        let check = |(state, severity)| sink_issue::check(state, severity, now, self.clock_offset);
+        Effects::of_reports(self.all.values_mut().zip(severities).filter_map(check))
     }
 
     /// Limits the memory of the lanes. Returns the changes of dead letters and history.

@@ -104,7 +104,7 @@ impl Issues {
         let closed = Closed::load(saved);
         let recaps = Recaps::load(&*state, saved).await;
         let recaps = recaps.map_err(|error| failed("cannot read the totals of the closed issues", error))?;
-        let progress = Progress::load(&*state, parts.clock.now()).await;
+        let progress = Progress::load(&*state, std::mem::take(&mut parts.state_identity), parts.clock.now()).await;
         let progress = progress.map_err(|error| failed("cannot read the progress of the detectors", error))?;
         let mut ledger = Ledger::new(parts.random.fork());
         ledger.set_steady_issues(parts.has_steady_issues);
@@ -121,8 +121,10 @@ impl Issues {
         for issue in issues.clone().filter(|issue| issue.is_closed() && is_measured(&issue.key)) {
             ledger.restore_close(issue);
         }
+        let last_event = issues.clone().map(|issue| issue.at).max();
+        let may_be_restored = progress.may_be_restored(last_event, catalog.is_shared != parts.shard.is_some());
         ledger.restore(issues.filter(|issue| !issue.is_closed() && !is_group(&issue.key)).cloned());
-        if progress.is_old() {
+        if may_be_restored {
             ledger.repeat_open();
         }
         Ok(Self {
@@ -138,7 +140,7 @@ impl Issues {
             rounds: ClusterRounds::default(),
             ratios: Ratios::standard(),
             readings: parts.readings.clone(),
-            alerts: Alerts::new(parts.alerts.clone()),
+            alerts: Alerts::new(parts.alerts.clone(), may_be_restored),
             refusal_issue: RefusalIssue::default(),
             closed,
             notifications: std::mem::take(&mut saved.notifications),
@@ -306,11 +308,15 @@ impl Issues {
         ended.into_iter().map(|(mute, author)| self.stories.log.mute_ended(mute, author, now)).collect()
     }
 
-    /// Passes the time to the ledger, and to the detectors unless the sources are catching up.
+    /// Passes the time to the ledger, and to the detectors. Silence is not reported while the sources are catching up.
     pub(super) fn tick(&mut self, is_catching_up: bool, now: DateTime<Utc>) -> Effects {
         let mut effects = Effects::default();
+        self.call_detectors(None, |detector, findings| {
+            if !is_catching_up || !detector.reports_silence() {
+                detector.tick(now, findings);
+            }
+        });
         if !is_catching_up {
-            self.call_detectors(None, |detector, findings| detector.tick(now, findings));
             self.check_blind_spots(now);
             self.check_coverage(now);
         }

@@ -72,7 +72,7 @@ impl Clusters {
         }
     }
 
-    /// Removes clusters, nodes and volumes, with their history.
+    /// Removes clusters, nodes and volumes.
     pub(super) fn remove(&mut self, is_removed: impl Fn(&Resource) -> bool) {
         self.all.retain(|cluster, _| !is_removed(cluster));
         self.nodes.retain(|resource, node| {
@@ -83,7 +83,7 @@ impl Clusters {
             }
             !is_removed(resource)
         });
-        self.daily.remove(|resource, _| is_removed(resource));
+        self.daily.release(is_removed);
     }
 
     /// Removes the unlisted nodes and the empty clusters that have had no data for an hour. Their history stays.

@@ -85,7 +85,14 @@ impl Daily {
         }
     }
 
-    pub(super) fn remove(&mut self, is_removed: impl Fn(&Resource, &History) -> bool) {
+    /// Removes the histories of former volumes if room is scarce. The others stay, because a removal may be a typing error.
+    pub(super) fn release(&mut self, is_former: impl Fn(&Resource) -> bool) {
+        if self.histories.len() > MAX_HISTORIES / 2 {
+            self.remove(|resource, _| resource.part.is_some() && is_former(resource));
+        }
+    }
+
+    fn remove(&mut self, is_removed: impl Fn(&Resource, &History) -> bool) {
         let removed = self.histories.extract_if(.., |resource, history| is_removed(resource, history));
         self.unsaved.extend(removed.map(|(resource, _)| resource));
     }

@@ -2,25 +2,28 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
+use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Clock;
+use tidegate_detect::{Measure, Rule, Threshold};
+use tidegate_event::{Sample, Signal};
 use tidegate_router::{Mute, MuteMatcher, Selector};
 
 use crate::alerts::{alert, ending, last, matchers, submit};
 use crate::mock_sink::MockSink;
-use crate::world::{Running, TokioClock, World, integration, run, wait};
+use crate::world::{LEVEL, Running, TokioClock, World, integration, resource, run, wait};
 
-/// A machine whose clock is ahead by some hours.
+/// A machine whose clock is ahead by some seconds.
 #[derive(Clone)]
 struct WrongClock {
     right: TokioClock,
-    hours: Arc<AtomicI64>,
+    seconds: Arc<AtomicI64>,
 }
 
 impl WrongClock {
     fn correct(&self) {
-        self.hours.store(0, Ordering::Relaxed);
+        self.seconds.store(0, Ordering::Relaxed);
     }
 }
 
@@ -30,13 +33,13 @@ impl Clock for WrongClock {
     }
 
     fn system_time(&self) -> DateTime<Utc> {
-        self.now() + TimeDelta::hours(self.hours.load(Ordering::Relaxed))
+        self.now() + TimeDelta::seconds(self.seconds.load(Ordering::Relaxed))
     }
 }
 
 async fn start(hours: i64) -> (World, MockSink, WrongClock, Running) {
     let (world, sink) = (World::new(), MockSink::new("ops"));
-    let clock = WrongClock { right: world.clock.clone(), hours: Arc::new(hours.into()) };
+    let clock = WrongClock { right: world.clock.clone(), seconds: Arc::new((hours * 3_600).into()) };
     let router = run(world.router().with_clock(clock.clone()).with_integration(integration("ops", &sink))).await;
     (world, sink, clock, router)
 }
@@ -74,4 +77,27 @@ async fn mute_keeps_its_length_when_the_clock_is_set_back() {
     assert_eq!(sink.accepted(), [""; 0]);
     wait(15).await;
     assert_eq!(sink.accepted(), ["Down a open"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn detector_keeps_counting_when_the_clock_is_set_back() {
+    for step in [3, 15, 45, 65, 90, 500, 86_400] {
+        let (world, sink) = (World::new(), MockSink::new("ops"));
+        let clock = WrongClock { right: world.clock.clone(), seconds: Arc::new(step.into()) };
+        let rule = Rule::consistently(2.0, Duration::from_mins(1));
+        let detector = Threshold::builder("load", Measure::value(LEVEL, "1"), rule).build().expect("valid");
+        let router = world.router_without_detector().with_clock(clock.clone()).with_detector(detector);
+        let router = run(router.with_integration(integration("ops", &sink))).await;
+        for second in (0..=70).step_by(10) {
+            let sample = Sample::new(LEVEL, resource("a"), 3.0, "1", clock.system_time()).expect("finite");
+            // This request began before the step.
+            if second == 30 {
+                clock.correct();
+            }
+            router.publish(Signal::from(sample)).await;
+            wait(10).await;
+            assert!(second >= 60 || sink.calls().is_empty(), "early after a step of {step} s");
+        }
+        assert_eq!(sink.accepted().len(), 1, "late after a step of {step} s");
+    }
 }

@@ -27,7 +27,9 @@ async fn send(router: RouterBuilder, resource: Resource, opens: bool) -> String 
 #[tokio::test(start_paused = true)]
 async fn ids_differ_unless_the_issue_has_a_cluster() {
     let open = |name, resource| send(World::new().router().with_unique_name(name), resource, true);
-    assert_ne!(open("production", Resource::new()).await, open("staging", Resource::new()).await);
+    for resource in [Resource::new(), Resource::new().with_node("shard:default")] {
+        assert_ne!(open("production", resource.clone()).await, open("staging", resource).await);
+    }
     assert_eq!(open("production", Resource::new().with_cluster("orders")).await, "backup_c.orders");
 }
 

@@ -38,16 +38,29 @@ async fn recovery_and_relapse_show_at_once_and_the_close_keeps_the_worst() {
     assert!(last(&sink).title().ends_with("is 9.0 (limit 2.0)"), "{}", last(&sink).title());
 }
 
-#[tokio::test(start_paused = true)]
-async fn only_the_first_new_start_after_a_restart_is_a_new_episode() {
+/// Lets an alert fire for ten minutes. After a crash and a pause, its sender reports three new starts.
+async fn after_restart(pause: u64, identity: &str) -> Vec<String> {
     let (world, sink) = (World::new(), MockSink::new("ops"));
-    for _ in 0..3 {
-        let router = run(builder(&world, &sink)).await;
-        let repeats = if sink.calls().is_empty() { 1 } else { 3 };
-        for _ in 0..repeats {
-            submit(&router, &[&alert(&world, "Down", "a", "")]).await;
-        }
-        router.crash().await;
+    let router = run(builder(&world, &sink).with_state_identity("original")).await;
+    let firing = alert(&world, "Down", "a", "");
+    for _ in 0..10 {
+        submit(&router, &[&firing]).await;
+        wait(60).await;
     }
-    assert_eq!(sink.accepted(), ["Down a open", "Down a closed", "Down a open"]);
+    router.crash().await;
+    wait(pause).await;
+    let router = run(builder(&world, &sink).with_state_identity(identity)).await;
+    for _ in 0..3 {
+        submit(&router, &[&alert(&world, "Down", "a", "")]).await;
+        wait(1).await;
+    }
+    sink.accepted()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_new_start_is_a_new_episode_only_after_a_restore() {
+    assert_eq!(after_restart(240, "original").await, ["Down a open"]);
+    for (pause, identity) in [(360, "original"), (2, "copy")] {
+        assert_eq!(after_restart(pause, identity).await, ["Down a open", "Down a closed", "Down a open"], "{identity}");
+    }
 }

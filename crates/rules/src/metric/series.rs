@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tidegate_detect::internal::{Gap, NEXT_TICK, Pause, Sequence, Subject, TARGET_FAILING, to_ms};
+use tidegate_detect::internal::{Gap, NEXT_TICK, Pause, Sequence, Subject, TARGET_FAILING, step_back, to_ms};
 use tidegate_detect::{Finding, PendingIssue, SeriesState, SeriesStatus};
 use tidegate_event::internal::METRICS_PART;
 use tidegate_event::{IssueEvent, Labels, Resource, Sample, Severity, figure};
@@ -143,11 +143,27 @@ impl Series {
         // The increase during a long pause does not show the present rate.
         let is_long = settings.query.rate.is_some_and(|over| to_ms(pause) > over.max(settings.stale_after) / 2);
         if is_long && !self.pause.is_too_long() {
-            match &mut self.input {
-                Input::Single(counter) => counter.skip_step(),
-                Input::Ratio(ratio) => ratio.skip_step(),
-            }
+            self.skip_step();
         }
+    }
+
+    fn skip_step(&mut self) {
+        match &mut self.input {
+            Input::Single(counter) => counter.skip_step(),
+            Input::Ratio(ratio) => ratio.skip_step(),
+        }
+    }
+
+    /// Moves its times if the clock was set back before the sample at `at`. `now`: the time of the last tick.
+    #[inline]
+    pub(super) fn follow_clock(&mut self, at: i64, now: Option<i64>) {
+        let last = if let Input::Single(counter) = &self.input { counter.at() } else { self.last_at };
+        let Some(step) = last.zip(now).and_then(|(last, now)| step_back(last, at, now)) else { return };
+        self.last_at = self.last_at.map(|last| last + step);
+        self.sequence.skip(step);
+        // As after a restart, the time since the last sample is unknown.
+        self.skip_step();
+        self.pause.extend(Duration::from_millis(1));
     }
 
     /// Leaves a time out of the silence since the last sample.

@@ -61,6 +61,7 @@ impl OtlpConfig {
             transport.check_endpoint(&endpoint, signal.path()).map_err(|error| error.for_address("endpoint"))?;
         }
         let profile = Profile::new(format!("otlp:{}", self.host()))
+            .without_people()
             .with_batch(BATCH)
             .with_issue_concurrency(CONCURRENCY)
             .with_update_interval(UPDATE_INTERVAL)

@@ -181,6 +181,10 @@ impl Detector for CheckDetector {
         findings.extend(self.check_deadline(false, now));
     }
 
+    fn reports_silence(&self) -> bool {
+        self.period.is_some()
+    }
+
     fn save_progress(&self) -> Option<String> {
         // A heartbeat check always saves, because the time of the save is the beginning of the next outage.
         if self.period.is_none() && self.attempts == Attempts::default() {

@@ -140,6 +140,10 @@ impl Detector for TargetDetector {
         self.0.step_clock(step);
     }
 
+    fn reports_silence(&self) -> bool {
+        self.0.reports_silence()
+    }
+
     fn pending(&self, cluster: &Resource) -> Vec<PendingIssue> {
         self.0.pending(cluster)
     }

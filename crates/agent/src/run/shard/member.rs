@@ -16,6 +16,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::contact::Contacts;
+use super::installation::Installation;
 use super::machine::{Holder, Leader, Machine, Times};
 use super::outage::Recipients;
 use super::roster::{self, Roster};
@@ -47,6 +48,7 @@ pub(crate) struct Member {
 struct View {
     machine: Machine,
     roster: Roster,
+    installation: Installation,
     contacts: Contacts,
     /// The address of the lease's holder in the last poll.
     holder: Option<String>,
@@ -67,6 +69,7 @@ impl Member {
         let view = View {
             machine: Machine::new(times, Instant::now()),
             roster: Roster::read(dir),
+            installation: Installation::read(dir),
             contacts: Contacts::default(),
             holder: None,
             active_peer: None,
@@ -117,6 +120,15 @@ impl Member {
     /// Keeps the lease renewed while the router stops and the next one starts.
     pub(crate) fn router_changes(&self) {
         self.update(|view| view.machine.router_changes(Instant::now()));
+    }
+
+    pub(super) fn database_id(&self) -> String {
+        self.view().installation.database.clone()
+    }
+
+    /// Returns a name that only the agents of this shard have.
+    pub(super) fn unique_name(&self) -> String {
+        self.view().installation.unique_name(&self.settings)
     }
 
     pub(super) fn lease(&self) -> watch::Receiver<Lease> {
@@ -191,6 +203,13 @@ impl Member {
         let status = self.shard.poll(&self.identity).await?;
         self.list(&status);
         roster::check_phase(&status)?;
+        // The address may lead to another database after a failure.
+        if self.error().is_some() || !self.view().has_polled {
+            match self.shard.database_id().await {
+                Ok(database) => self.view().installation.update(database),
+                Err(error) => tracing::warn!(error = chain(&error), "cannot identify the database"),
+            }
+        }
         let is_first = !std::mem::replace(&mut self.view().has_polled, true);
         // The database may have just returned, and the holder has not renewed yet.
         if is_first && status.holder.is_some() && status.is_free() && !self.leaders().await.is_empty() {

@@ -81,7 +81,7 @@ pub(super) async fn report(member: Arc<Member>) {
 /// Runs a router until the configuration changes or the outage has ended. Returns whether that end is delivered.
 async fn run_router(member: &Member, folder: &Path) -> Result<bool, RouterError> {
     let mut recipients = member.recipients.subscribe();
-    let router = recipients.borrow_and_update().clone().into_router();
+    let router = recipients.borrow_and_update().clone().into_router().with_unique_name(member.unique_name());
     let router = match StateDir::open(folder, BULK_BYTES).await {
         Ok(state) => state.attach(router),
         Err(error) => {

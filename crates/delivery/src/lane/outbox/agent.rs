@@ -21,7 +21,7 @@ impl Outbox {
 pub(super) fn of(subject: &Subject, agent: Option<u32>) -> Option<u32> {
     let Subject::Issue(key) = subject else { return None };
     let Resource { cluster, node, .. } = key.resource();
-    let is_local = |node: &str| ["localhost", "127.", "[::1]"].iter().any(|start| node.starts_with(start));
+    let is_local = |node: &str| ["localhost", "127.", "[::1]", "shard:"].iter().any(|start| node.starts_with(start));
     agent.filter(|_| key.origin() != Origin::Alert && cluster.is_none() && node.as_deref().is_none_or(is_local))
 }
 

@@ -74,9 +74,9 @@ impl Integrations {
         latest: Latest<'_>,
     ) -> Result<Effects, StoreError> {
         let now = self.stores.clock.now();
-        let integration = integration.in_shard(self.shard.clone());
-        let name = integration.name().clone();
         let state = &*self.stores.state;
+        let integration = SavedLanes::locate(state, integration.in_shard(self.shard.clone())).await?;
+        let name = integration.name().clone();
         let mut effects = Effects::default();
         let changes = &mut effects.changes;
         let (saved, singles) = SavedLanes::load_for_pipeline(
@@ -114,7 +114,12 @@ impl Integrations {
     }
 
     fn new_gate(&mut self, integration: &Integration) -> Gate {
-        Gate::new(integration.sink().profile(), integration.policy(), self.random.fork()).with_rejection_checks()
+        let mut gate =
+            Gate::new(integration.profile(), integration.policy(), self.random.fork()).with_rejection_checks();
+        if let Some(error) = integration.failure() {
+            gate.failed(error, self.stores.clock.now());
+        }
+        gate
     }
 
     pub(in crate::engine) async fn replace(
@@ -127,7 +132,8 @@ impl Integrations {
         let integration = integration.in_shard(self.shard.clone());
         let name = integration.name().clone();
         let before = self.find(&name)?;
-        if before.alerts.destination() != integration.sink().profile().destination() {
+        let integration = integration.or_destination(before.alerts.destination().clone());
+        if before.alerts.destination() != integration.profile().destination() {
             return self.add_new(integration, save, latest).await;
         }
         let mut effects = Effects::default();

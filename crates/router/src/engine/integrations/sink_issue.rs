@@ -2,14 +2,34 @@
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_detect::{Condition, IssueDetails};
-use tidegate_event::{IssueKey, Name, Resource, Severity};
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Resource, Severity};
 
 use super::state::IntegrationState;
 use crate::{Health, SINK_UNAVAILABLE};
 
-/// Returns the condition of the issue of an integration, if its health has changed.
+/// Returns the severity of an integration's issue. It is critical if a person must act, and nobody would receive an error.
+pub(super) fn severity<'a>(
+    state: &IntegrationState,
+    all: impl Iterator<Item = &'a IntegrationState>,
+    now: DateTime<Utc>,
+) -> Severity {
+    if !state.integration.alerts_people() || matches!(state.gate.health(), Health::Working | Health::Failing { .. }) {
+        return Severity::Error;
+    }
+    let others: Vec<_> =
+        all.filter(|other| other.integration.alerts_people() && !other.gate.is_unavailable(now)).collect();
+    let is_received = |severity: &Severity| {
+        let issue =
+            IssueEvent::new(issue_key(state.integration.name()), EpisodeId::new(now, [0; 10]), *severity, "", now);
+        others.iter().any(|other| other.integration.select(&issue).is_ok())
+    };
+    [Severity::Error, Severity::Critical].into_iter().find(is_received).unwrap_or(Severity::Error)
+}
+
+/// Returns the condition of the issue of an integration, if its health or the severity has changed.
 pub(super) fn check(
     state: &mut IntegrationState,
+    severity: Severity,
     now: DateTime<Utc>,
     clock_offset: TimeDelta,
 ) -> Option<(IssueKey, Condition)> {
@@ -18,17 +38,18 @@ pub(super) fn check(
     let is_unavailable = state.gate.is_unavailable(now);
     let has_worked = state.has_accepted || state.is_idle();
     let works_again = health == Health::Working && has_worked;
-    if state.reported.as_ref() == Some(&health) || !(is_unavailable || works_again) {
+    let is_reported = state.reported.as_ref().is_some_and(|reported| (&reported.0, reported.1) == (&health, severity));
+    if is_reported || !(is_unavailable || works_again) {
         return None;
     }
     let condition = if is_unavailable {
-        Condition::Met(unavailable(name, &health, state.gate.is_rejecting(), clock_offset))
+        Condition::Met(IssueDetails { severity, ..unavailable(name, &health, state.gate.is_rejecting(), clock_offset) })
     } else if state.has_accepted {
         Condition::cleared(format!("Integration {name} works again."))
     } else {
         Condition::cleared(format!("Integration {name} has no current error and nothing to send."))
     };
-    state.reported = Some(health);
+    state.reported = Some((health, severity));
     Some((issue_key(name), condition))
 }
 

@@ -81,7 +81,7 @@ pub(super) struct IntegrationState {
     pub(super) results: Results,
     last_health: Discriminant<Health>,
     /// Its health at the last finding about it.
-    pub(super) reported: Option<Health>,
+    pub(super) reported: Option<(Health, tidegate_event::Severity)>,
 }
 
 impl IntegrationState {

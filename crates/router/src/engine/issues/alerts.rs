@@ -38,6 +38,8 @@ const MAX_UNKNOWN_SEVERITIES: usize = 100;
 /// The alerts that are open or have ended recently.
 pub(super) struct Alerts {
     settings: AlertSettings,
+    /// Whether the state at the start may be from a backup.
+    may_be_restored: bool,
     open: HashMap<IssueKey, OpenAlert>,
     /// The [`size`] of all open alerts.
     bytes: usize,
@@ -66,7 +68,7 @@ struct OpenAlert {
     is_rendered: bool,
     /// The end with which one of several senders has resolved it, if no other has repeated it since.
     resolved_by_one: Option<DateTime<Utc>>,
-    /// The time of its last saved report, until a sender repeats it after the start.
+    /// The time of its last saved report, until a sender repeats it after a restore.
     unconfirmed_since: Option<DateTime<Utc>>,
 }
 
@@ -102,9 +104,10 @@ struct Report<'a> {
 }
 
 impl Alerts {
-    pub(super) fn new(settings: AlertSettings) -> Self {
+    pub(super) fn new(settings: AlertSettings, may_be_restored: bool) -> Self {
         Self {
             settings,
+            may_be_restored,
             open: HashMap::default(),
             bytes: 0,
             checks: BTreeSet::new(),
@@ -131,7 +134,7 @@ impl Alerts {
         }
         for issue in ledger.open().filter(|issue| issue.key.origin() == Origin::Alert) {
             if let Some(record) = self.ended.remove(&issue.key.id()) {
-                let unconfirmed_since = Some(record.updated_at);
+                let unconfirmed_since = self.may_be_restored.then_some(record.updated_at);
                 self.add_open(OpenAlert { unconfirmed_since, ..OpenAlert::new(issue.key.clone(), record) });
             }
         }

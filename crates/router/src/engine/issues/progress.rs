@@ -16,6 +16,10 @@ use crate::engine::effects::Effects;
 const PREFIX: &str = "progress/";
 /// The name under which the coverage is saved. No rule can have it.
 const COVERAGE: &str = "(coverage)";
+/// The name under which the identity of the state is saved while issues are open. Its time shows when the router last ran.
+const STATE: &str = "(state)";
+/// After a longer stop, the state may be an old snapshot of the same volume or database.
+const LONGEST_RESTART: TimeDelta = TimeDelta::minutes(5);
 /// The average rate at which one detector is saved, in bytes per second. Large texts are saved less often.
 const RATE: usize = 1 << 10;
 /// Less than the time between two ticks.
@@ -35,12 +39,14 @@ pub(super) struct Progress {
     loaded: BTreeMap<Name, (DateTime<Utc>, String)>,
     saves: BTreeMap<Name, Save>,
     started_at: DateTime<Utc>,
+    /// A text that differs for a copy of the state.
+    identity: String,
 }
 
 /// The saves of one detector.
 #[derive(Default)]
 struct Save {
-    /// The hash of the text in the state, and its time.
+    /// The hash of the text in the state, and its time. The hash is 0 for a text from before the start.
     last: Option<(u64, DateTime<Utc>)>,
     /// When the detector was last called, and the time until the next call.
     checked_at: DateTime<Utc>,
@@ -91,13 +97,17 @@ impl Issues {
         if is_last || self.progress.is_due(COVERAGE, now) {
             effects.later_changes.extend(self.progress.save(COVERAGE, self.coverage.save_progress(), is_last, now));
         }
+        if is_last || self.progress.is_state_due(now) {
+            let identity = self.ledger.open().next().map(|_| self.progress.identity.clone());
+            effects.later_changes.extend(self.progress.save(STATE, identity, is_last, now));
+        }
         effects
     }
 }
 
 impl Progress {
-    pub(super) async fn load(state: &dyn StateStore, now: DateTime<Utc>) -> Result<Self, StoreError> {
-        let mut progress = Self { loaded: BTreeMap::new(), saves: BTreeMap::new(), started_at: now };
+    pub(super) async fn load(state: &dyn StateStore, identity: String, now: DateTime<Utc>) -> Result<Self, StoreError> {
+        let mut progress = Self { loaded: BTreeMap::new(), saves: BTreeMap::new(), started_at: now, identity };
         for (key, value) in state.load(Space::Catalog, PREFIX).await? {
             let kind = Name::from(key.strip_prefix(PREFIX).unwrap_or_default());
             // An unreadable record only delays an alert, so it does not prevent the start.
@@ -107,15 +117,25 @@ impl Progress {
         Ok(progress)
     }
 
-    /// Returns whether the state may be from a backup, because it was last saved long before the start.
-    pub(super) fn is_old(&self) -> bool {
-        let saved_at = self.loaded.values().map(|(at, _)| *at).max();
-        saved_at.is_some_and(|at| self.started_at - at > LONGEST_INTERVAL)
+    /// Returns whether the state may be from a backup: it is a copy, or was last saved long before the start.
+    ///
+    /// `last_event`: the time of its latest event. `is_moved`: an import or export has moved it, which is no copy.
+    pub(super) fn may_be_restored(&self, last_event: Option<DateTime<Utc>>, is_moved: bool) -> bool {
+        let is_copy = !is_moved && self.loaded.get(STATE).is_some_and(|(_, identity)| *identity != self.identity);
+        let saved_at = self.loaded.values().map(|(at, _)| *at).chain(last_event).max();
+        is_copy || saved_at.is_some_and(|at| self.started_at - at > LONGEST_RESTART)
+    }
+
+    fn is_state_due(&self, now: DateTime<Utc>) -> bool {
+        self.saves
+            .get(STATE)
+            .and_then(|save| save.last)
+            .is_none_or(|(hash, at)| hash == 0 || (now - at).abs() >= REFRESH)
     }
 
     /// Returns the deletions for the kinds that no detector has any more.
     pub(super) fn remove_unknown(&mut self, is_known: impl Fn(&Name) -> bool) -> Vec<Change> {
-        let unknown = self.saves.extract_if(.., |kind, _| **kind != *COVERAGE && !is_known(kind));
+        let unknown = self.saves.extract_if(.., |kind, _| ![COVERAGE, STATE].contains(&&**kind) && !is_known(kind));
         unknown.map(|(kind, _)| Change::delete(Space::Catalog, key(&kind))).collect()
     }
 
