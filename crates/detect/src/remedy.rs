@@ -117,7 +117,7 @@ impl<'a> Target<'a> {
 
     /// Returns the command that posts to `path` on the node.
     pub(crate) fn post(&self, path: &str) -> String {
-        format!("curl -u admin -d '{{}}' {}", self.url(path))
+        format!("curl -u admin -f -d '{{}}' {}", self.url(path))
     }
 
     /// Returns the URL of `path` on the node, as a word for a shell. A segment such as `{projection}` stands for a label.
@@ -171,7 +171,7 @@ mod tests {
         let mut remedy = Remedy::command(|target| format!("Run {}", target.scavenge()));
         remedy.observe(&sample(TLS, node("a:2113"), 0.0));
         let volume = node("a:2113").with_part("/data");
-        assert_eq!(&*remedy.text_for(&volume), "Run curl -u admin -d '{}' http://a:2113/admin/scavenge");
+        assert_eq!(&*remedy.text_for(&volume), "Run curl -u admin -f -d '{}' http://a:2113/admin/scavenge");
         assert_eq!(&*remedy.text_for(&node("a")), "Run POST /admin/scavenge");
     }
 

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::{Cluster, Version};
 use crate::wire::header;
 
-const DEFAULT_PAGE_SIZE: usize = 100;
+const LARGEST_PAGE: usize = 100;
 
 /// The connectors of a cluster, by their ids.
 pub(crate) type Connectors = BTreeMap<String, Connector>;
@@ -32,7 +32,7 @@ enum Status {
 
 /// # Connectors
 ///
-/// Each method creates the connector if it is new. Without any, and before 24.10, `/connectors` has the status 404. Up
+/// Each method creates the connector if it is new. Before 24.10, `/connectors` has the status 404. Up
 /// to 25.1.0, it requires a request body, and a connector keeps its last error in all states.
 impl Cluster {
     /// Starts a connector.
@@ -62,13 +62,17 @@ impl Cluster {
     }
 }
 
-/// Returns the requested page; `None` if the request lacks a body that this version requires.
+/// Returns the requested page; `None` if the paging is invalid, or the request lacks a body that this version requires.
 pub(crate) fn page(connectors: &Connectors, version: Version, request: &Request<Bytes>) -> Option<String> {
     let is_old = version <= Version::V25_0;
-    let [number, size] = if is_old { paging_in_body(request)? } else { paging_in_query(request) };
-    let size = size.unwrap_or(DEFAULT_PAGE_SIZE);
-    let earlier_pages = number.unwrap_or(1).saturating_sub(1);
-    let shown = connectors.iter().skip(earlier_pages.saturating_mul(size)).take(size);
+    let (number, size) = match if is_old { paging_in_body(request)? } else { paging_in_query(request) } {
+        [None, None] => (1, LARGEST_PAGE),
+        [Some(number @ 1..), Some(size @ 1..=LARGEST_PAGE)] => (number, size),
+        _ => return None,
+    };
+    // The old offset is an error of the server.
+    let offset = if is_old { number.saturating_sub(size) } else { (number - 1).saturating_mul(size) };
+    let shown = connectors.iter().skip(offset).take(size);
     let items: Vec<Value> = shown.map(|(id, connector)| item(id, connector, is_old)).collect();
     Some(json!({ "totalSize": items.len(), "items": items }).to_string())
 }

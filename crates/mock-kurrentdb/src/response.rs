@@ -7,6 +7,7 @@ use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use http::{Method, Request, Response};
 
+use super::State;
 use super::exposition::{self, Format};
 use super::node::{HttpFault, Process};
 use super::world::World;
@@ -66,7 +67,7 @@ pub(crate) fn handle(world: &World, index: usize, request: &Request<Bytes>) -> R
     } else if user == User::Unknown {
         with_header(empty(401), "www-authenticate", "X-Basic realm=\"ESDB\"")
     } else if world.settings.forbidden.iter().any(|forbidden| forbidden == path) {
-        // Unlike invalid credentials, without a header. The server never responds with 403.
+        // Unlike invalid credentials, without a header.
         empty(401)
     } else if path == "/gossip" && (!runs || node.faults.http == Some(HttpFault::Blocked)) {
         after += GOSSIP_TIMEOUT;
@@ -99,27 +100,27 @@ fn user(world: &World, request: &Request<Bytes>) -> User {
 
 fn route(world: &World, index: usize, request: &Request<Bytes>, is_known: bool) -> Response<Bytes> {
     let (node, path, method) = (&world.nodes[index], request.uri().path(), request.method());
-    if let Some(page) = world.workload.as_ref().and_then(|workload| workload.page(path, &world.consumers)) {
-        return if is_known { body("application/json; charset=utf-8", page.to_string()) } else { empty(401) };
-    }
+    let page = world.workload.as_ref().and_then(|workload| workload.page(path, &world.consumers));
     match path {
-        "/gossip" | "/metrics" | "/info" | "/health/live" | "/license" | "/projections/any" | "/subscriptions"
-        | "/info/options" => {}
-        "/connectors" if node.version >= Version::V24_10 && !world.connectors.is_empty() => {}
+        "/gossip" | "/metrics" | "/info" | "/health/live" | "/projections/any" | "/subscriptions" | "/info/options" => {
+        }
+        "/connectors" | "/license" if node.version >= Version::V24_10 => {}
+        _ if page.is_some() => {}
         _ => return empty(404),
     }
     if method != Method::GET && !(method == Method::HEAD && path == "/health/live") {
         return with_header(empty(405), "allow", "GET");
     }
+    let has_leader = world.nodes.iter().any(|node| node.state == State::Leader);
     match path {
         "/health/live" => empty(if node.process == Process::Running { 204 } else { 503 }),
-        "/metrics" | "/license" | "/projections/any" | "/subscriptions" | "/connectors" | "/info/options"
-            if !is_known =>
-        {
-            empty(401)
-        }
+        "/connectors" if !is_known => empty(403),
+        _ if !is_known && !matches!(path, "/gossip" | "/info") => empty(401),
         "/metrics" => metrics(world, index, request),
         _ if !accepts(request, &["application/json", "application/*", "*/*"]) => empty(406),
+        "/projections/any" if !has_leader => empty(408),
+        _ if !has_leader && path.starts_with("/subscriptions") => empty(503),
+        _ if page.is_some() => body("application/json; charset=utf-8", page.unwrap_or_default().to_string()),
         "/gossip" => body("application/json; charset=utf-8", json::gossip(world, index)),
         "/info/options" => body("application/json; charset=utf-8", json::options(world)),
         "/projections/any" => body("application/json; charset=utf-8", projections::any(world)),
@@ -128,6 +129,10 @@ fn route(world: &World, index: usize, request: &Request<Bytes>, is_known: bool) 
             Some(page) => body("application/json; charset=utf-8", page),
             None => empty(400),
         },
+        // The validation of the key ends after the start.
+        "/license" if world.license.is_some() && node.process != Process::Running => {
+            empty(404).map(|_| r#""Unknown error""#.into())
+        }
         "/license" => world.license.map_or_else(
             || empty(404),
             |expiry| body("application/json; charset=utf-8", license::license(expiry, world.now)),

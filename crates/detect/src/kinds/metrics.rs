@@ -34,6 +34,8 @@ pub const TARGET_FAILING: &str = "tidegate.target_failing";
 pub const TARGET_FAILING_REASON: &str = "tidegate.target_failing_reason";
 /// 1 for a projection that reads the whole log, if it is behind most others, or has not followed a new write of a client.
 pub const MISSED_WRITE: &str = "kurrentdb.projection_missed_write";
+/// 1 while only the details of a subscription can show whether it is stalled, and the source has not read them.
+pub const DETAILS_MISSING: &str = "kurrentdb.persistent_sub_details_missing";
 /// The messages that wait for a consumer, from the details of a subscription. It is a lower bound.
 pub const WAITING_MESSAGES: &str = "kurrentdb.persistent_sub_waiting_messages";
 /// The replayed or repeated messages among them.

@@ -2,7 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::kinds::metrics::{MAX_RETRIES, MESSAGE_TIMEOUT, MISSED_WRITE, RETRY_MESSAGES, WAITING_MESSAGES};
+use crate::kinds::metrics::{
+    DETAILS_MISSING, MAX_RETRIES, MESSAGE_TIMEOUT, MISSED_WRITE, RETRY_MESSAGES, WAITING_MESSAGES,
+};
 
 /// What a metric shows about a consumer. A consumer has at most one metric of each role.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -46,10 +48,12 @@ pub(crate) enum Role {
     Timeout,
     /// See [`MAX_RETRIES`].
     MaxRetries,
+    /// See [`DETAILS_MISSING`].
+    DetailsMissing,
 }
 
 /// The metrics of all consumers, with the unit of their values. The saved progress depends on their order.
-pub(super) const METRICS: [(&str, Role, &str); 22] = [
+pub(super) const METRICS: [(&str, Role, &str); 23] = [
     ("kurrentdb.projection_events_processed_after_restart", Role::Processed, "{event}"),
     ("kurrentdb.projection_progress", Role::Share, "1"),
     ("kurrentdb.projection_running", Role::Running, "1"),
@@ -72,6 +76,7 @@ pub(super) const METRICS: [(&str, Role, &str); 22] = [
     (RETRY_MESSAGES, Role::Retry, "{message}"),
     (MESSAGE_TIMEOUT, Role::Timeout, "s"),
     (MAX_RETRIES, Role::MaxRetries, "1"),
+    (DETAILS_MISSING, Role::DetailsMissing, "1"),
 ];
 
 /// From this number on, the last event of a subscription stands for the end of a stream that is hard-deleted.

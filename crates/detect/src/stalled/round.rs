@@ -6,7 +6,7 @@ use tidegate_event::{Name, Reading, Sample};
 use super::metrics::{DELETED, METRICS, Role, Values};
 
 /// The roles that are not in the evidence: flags, and details that may be outdated.
-const HIDDEN: [Role; 8] = [
+const HIDDEN: [Role; 9] = [
     Role::Running,
     Role::Transition,
     Role::Unread,
@@ -15,6 +15,7 @@ const HIDDEN: [Role; 8] = [
     Role::Retry,
     Role::Timeout,
     Role::MaxRetries,
+    Role::DetailsMissing,
 ];
 
 #[derive(Debug, Default, Serialize, Deserialize)]

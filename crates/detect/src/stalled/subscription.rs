@@ -113,6 +113,11 @@ impl Subscription {
         if let Some(at) = self.faulted_at {
             return Some((if round.is_deleted() { Problem::StreamDeleted } else { Problem::Faulted }, at));
         }
+        // The backlog may have expired, or the group may allow long jobs.
+        let is_certain = self.has_input || round.get(Role::Unread).is_some() || round.is_deleted();
+        if round.get(Role::DetailsMissing).is_some() && !is_certain {
+            return None;
+        }
         // A job may take 90 % of the group's timeout, if it holds up no other.
         let allowed = round.latest(Role::Timeout).filter(|_| self.is_drained && round.in_flight() > 0.0);
         let is_long_job =

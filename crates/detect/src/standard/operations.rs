@@ -49,7 +49,7 @@ impl Threshold {
                 let stop = target.url("/admin/scavenge/current");
                 format!(
                     "Search the log of {} for SCAVENGING to see whether it makes progress. If not, stop it; the next one \
-                     continues there: curl -u admin -X DELETE {stop}",
+                     continues there: curl -u admin -f -X DELETE {stop}",
                     target.node()
                 )
             })

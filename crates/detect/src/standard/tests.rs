@@ -118,7 +118,7 @@ fn commands_name_the_node_and_the_subject() {
     }
     for (kind, command) in [
         ("disk-usage", "du -xhd1 '/mnt/cold storage' "),
-        ("certificate-expiry", "curl -u admin -d '{}' https://db1:2114/admin/reloadconfig"),
+        ("certificate-expiry", "curl -u admin -f -d '{}' https://db1:2114/admin/reloadconfig"),
         ("projection-faulted", " https://db1:2114/projection/%24by_category/command/enable"),
         ("projection-stalled", " https://db1:2114/projection/%24by_category/command/disable && "),
         ("subscription-parked", " https://db1:2114/subscriptions/%24all/audit%20eu/replayParked"),

@@ -6,7 +6,7 @@ use std::time::Duration;
 use chrono::{DateTime, TimeDelta};
 use http::StatusCode;
 use serde::Deserialize;
-use serde_json::Value;
+use serde_json::{Value, json};
 use tidegate_detect::internal::{CONNECTOR_FAILED, CONNECTOR_FAULT};
 use tidegate_event::internal::{Request, Shortage, Supply};
 use tidegate_event::{Sample, text};
@@ -20,14 +20,15 @@ use crate::supplies;
 use crate::version::Version;
 
 const CONNECTORS: Endpoint = Endpoint {
-    path: "/connectors?paging.page=1&paging.pageSize=10000",
+    path: Request::Connectors.path(),
     accept: "application/json",
     timeout: Duration::from_secs(5),
     limit: 8 << 20,
     not_found: "connectors are disabled on the node",
 };
-/// The same query, for the versions up to 25.1.0.
-const BODY: &str = r#"{"paging":{"page":1,"pageSize":10000}}"#;
+/// The largest page that the server accepts.
+const PAGE_SIZE: usize = 100;
+const MAX_PAGES: usize = 100;
 const NAMES: Names = Names {
     entry: "kurrentdb.connector_listed",
     count: "kurrentdb.connector_count",
@@ -46,7 +47,8 @@ pub(crate) struct Connectors {
     next: Instant,
     /// Whether a failure is repeated early. A new leader may not be ready yet.
     may_retry: bool,
-    body: &'static str,
+    /// Whether the server reads the paging from a request body, as versions up to 25.1.0 do.
+    needs_body: bool,
     list: List,
     /// Each known connector, with its error when it last had not failed.
     old_errors: BTreeMap<String, Option<Value>>,
@@ -76,7 +78,7 @@ impl Connectors {
         Self {
             next: Instant::now(),
             may_retry: true,
-            body: "",
+            needs_body: false,
             list: List::new(&NAMES),
             old_errors: BTreeMap::new(),
             supply: none(),
@@ -102,7 +104,7 @@ impl Connectors {
         self.next = Instant::now() + interval.div_f64(pace);
         let path = Request::Connectors.path();
         self.supply = match result {
-            Ok(Some(list)) => return self.measure(&list.items, version >= Some(CLEARS_ERRORS), origin),
+            Ok(Some(list)) => return self.measure(&list, version >= Some(CLEARS_ERRORS), origin),
             Ok(None) if self.old_errors.is_empty() => none(),
             Ok(None) => supplies::of_failed_request(path, CONNECTORS.not_found),
             // The cluster may have none, so this must open no issue.
@@ -114,18 +116,45 @@ impl Connectors {
         Vec::new()
     }
 
-    /// Returns `None` if the node has no such path.
-    async fn request(&mut self, client: &NodeClient, node: &Node) -> Result<Option<Page>, String> {
+    pub(crate) fn exist(&self) -> bool {
+        !self.old_errors.is_empty()
+    }
+
+    /// Reads all pages. Returns `None` if the node has no such path.
+    async fn request(&mut self, client: &NodeClient, node: &Node) -> Result<Option<Vec<Connector>>, String> {
+        let mut all = BTreeMap::new();
+        // Up to 25.1.0, the offset of a page is its number minus its size. So page 2 repeats page 1, and page 200 follows it.
+        let mut factor = 1;
+        let mut number = 1;
+        while number <= MAX_PAGES {
+            let Some(Page { items }) = self.request_page(client, node, number * factor).await? else { return Ok(None) };
+            let (known, is_last) = (all.len(), items.len() < PAGE_SIZE);
+            all.extend(items.into_iter().map(|connector| (connector.id.clone(), connector)));
+            if is_last {
+                return Ok(Some(all.into_values().collect()));
+            } else if all.len() > known {
+                number += 1;
+            } else if std::mem::replace(&mut factor, PAGE_SIZE) != 1 {
+                return Err("each page has the same connectors".to_owned());
+            }
+        }
+        Err(format!("the cluster has {} connectors or more", MAX_PAGES * PAGE_SIZE))
+    }
+
+    async fn request_page(&mut self, client: &NodeClient, node: &Node, number: usize) -> Result<Option<Page>, String> {
+        let path = format!("{}?paging.page={number}&paging.pageSize={PAGE_SIZE}", CONNECTORS.path);
+        let paging = json!({ "paging": { "page": number, "pageSize": PAGE_SIZE } }).to_string();
         loop {
-            let response = client.get_with_body(node, &CONNECTORS, true, self.body).await;
+            let body = if self.needs_body { &paging } else { "" };
+            let response = client.get_with_body(node, &Endpoint { path: &path, ..CONNECTORS }, true, body).await;
             let response = response.map_err(|error| error.to_string())?;
             self.may_retry &= response.status.is_server_error() || response.status == StatusCode::REQUEST_TIMEOUT;
             match response.status {
                 StatusCode::OK => return serde_json::from_slice(&response.body).map_err(|_| UNKNOWN_FORMAT.to_owned()),
                 StatusCode::NOT_FOUND => return Ok(None),
                 // Only then, because some proxies refuse a GET with a body.
-                StatusCode::BAD_REQUEST | StatusCode::UNSUPPORTED_MEDIA_TYPE if self.body.is_empty() => {
-                    self.body = BODY;
+                StatusCode::BAD_REQUEST | StatusCode::UNSUPPORTED_MEDIA_TYPE if !self.needs_body => {
+                    self.needs_body = true;
                 }
                 _ => return Err(client.describe_failure(node, &CONNECTORS, &response, client.can_authenticate(node))),
             }
@@ -194,7 +223,6 @@ fn none() -> Supply {
 #[cfg(test)]
 mod tests {
     use chrono::DateTime;
-    use serde_json::json;
     use tidegate_event::Resource;
 
     use super::*;

@@ -98,9 +98,9 @@ impl GossipPoller {
         let began = Instant::now();
         let client = &*Arc::clone(&self.client);
         let certificates = join_all(unread.iter().map(|node| client.certificate_expiry(node)));
-        let overloaded = self.latest.lock().overloaded.clone();
+        let calls = self.latest.take_calls();
         let retry = if is_regular || self.rounds == 0 { Retry::All } else { Retry::Nodes };
-        let (round, certificates) = join(self.poller.poll(retry, overloaded), certificates).await;
+        let (round, certificates) = join(self.poller.poll(retry, calls), certificates).await;
 
         let was_frequent = self.schedule.is_rechecking();
         self.schedule.finish_round(began, round.outcome);
@@ -125,7 +125,7 @@ impl GossipPoller {
         let mut latest = self.latest.lock();
         (latest.at, latest.state) = (at, Arc::clone(state));
         latest.untrusted = self.poller.untrusted(nodes);
-        latest.overloaded.retain(|name| nodes.iter().any(|node| node.name == *name));
+        latest.calls.overloaded.retain(|name| nodes.iter().any(|node| node.name == *name));
     }
 
     /// Returns the signals that close the issues of names that are no longer polled. A name may be used again later.

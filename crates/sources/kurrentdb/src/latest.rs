@@ -16,8 +16,16 @@ pub(crate) struct Results {
     pub(crate) state: Arc<ClusterState>,
     /// The discovered addresses that must not receive credentials.
     pub(crate) untrusted: Vec<Name>,
+    pub(crate) calls: Calls,
+}
+
+/// The signs in the metrics of whether the nodes serve their clients.
+#[derive(Debug, Default)]
+pub(crate) struct Calls {
     /// The nodes whose last metrics have shown failing calls or a blocked queue.
     pub(crate) overloaded: BTreeSet<Name>,
+    /// The nodes that have confirmed appends since the last round.
+    pub(crate) appending: BTreeSet<Name>,
 }
 
 impl Latest {
@@ -34,11 +42,19 @@ impl Latest {
         self.lock().state.leader().is_some_and(|leader| leader.name == *name)
     }
 
-    pub(crate) fn set_overloaded(&self, name: &Name, is_overloaded: bool) {
+    pub(crate) fn set_calls(&self, name: &Name, is_overloaded: bool, has_appended: bool) {
+        let calls = &mut self.lock().calls;
         if is_overloaded {
-            self.lock().overloaded.insert(name.clone());
+            calls.overloaded.insert(name.clone());
         } else {
-            self.lock().overloaded.remove(name);
+            calls.overloaded.remove(name);
         }
+        calls.appending.extend(has_appended.then(|| name.clone()));
+    }
+
+    /// Returns the signs for the next round.
+    pub(crate) fn take_calls(&self) -> Calls {
+        let calls = &mut self.lock().calls;
+        Calls { overloaded: calls.overloaded.clone(), appending: std::mem::take(&mut calls.appending) }
     }
 }

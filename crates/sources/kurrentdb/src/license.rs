@@ -106,12 +106,16 @@ async fn request(client: &NodeClient, node: &Node) -> Result<License, Supply> {
 
 /// Reads a response. Returns `None` for a key that could not be validated, which is no recovery.
 fn read(status: StatusCode, body: &[u8]) -> Option<License> {
-    // If the node has a key, the body of a 404 has the error.
+    // If the node has a key, the body of a 404 has the error. Until the validation has ended, that is "Unknown error",
+    // or "Unknown eror" in 24.10 and 25.0.
     if status == StatusCode::NOT_FOUND {
         return if body.is_empty() {
             Some(License::None)
         } else {
-            serde_json::from_slice(body).ok().map(License::Rejected)
+            serde_json::from_slice(body)
+                .ok()
+                .filter(|error: &String| !error.starts_with("Unknown er"))
+                .map(License::Rejected)
         };
     }
     let license: Value = serde_json::from_slice(body).ok().filter(|_| status == StatusCode::OK)?;
@@ -140,6 +144,13 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn a_pending_validation_is_no_rejection() {
+        let read = |error: &str| read(StatusCode::NOT_FOUND, json!(error).to_string().as_bytes());
+        assert!(read("Unknown error").is_none() && read("Unknown eror").is_none());
+        assert!(matches!(read("Invalid license: expired"), Some(License::Rejected(_))));
+    }
 
     #[test]
     fn reads_the_remaining_days_in_any_notation() {

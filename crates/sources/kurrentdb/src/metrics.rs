@@ -84,6 +84,7 @@ mod reader;
 mod scrape;
 mod standard_samples;
 mod statuses;
+mod surrogates;
 mod unread;
 
 pub(crate) use names::is_of_leader;

@@ -256,6 +256,8 @@ impl MetricsPoller {
                 untrusted: &untrusted,
                 written,
                 has_new_events: subscriptions.has_new_events,
+                own_events: if connectors.exist() { f64::INFINITY } else { subscriptions.own_events },
+                pace: self.pace,
             };
             projections.complete(&mut samples, &self.reader, &leader, origin).await;
             projections.add_supplies(&mut supplies);
@@ -274,7 +276,8 @@ impl MetricsPoller {
         let pause = self.pauses.measure(&samples, epoch, origin, self.pace);
         let failed = self.failed_calls.measure(&samples, origin, self.pace);
         let has_failed_calls = failed.iter().any(|sample| *sample.name == *FAILED_CALLS_REASON);
-        self.latest.set_overloaded(&self.node.name, has_failed_calls || !blocked.is_empty());
+        let has_appended = blocked.is_empty() && self.failed_calls.has_appended();
+        self.latest.set_calls(&self.node.name, has_failed_calls || !blocked.is_empty(), has_appended);
         samples.extend(failed);
         samples.extend(self.secondary_index.measure(&samples, origin, self.pace));
         signals.reserve(samples.len() + originals.len() + supplies.len() + 2);

@@ -123,7 +123,10 @@ impl NodeClient {
     ) -> String {
         let Endpoint { path, not_found, .. } = endpoint;
         let has_token = matches!(self.credentials, Some(Credentials::Bearer(_)));
-        let cause = match response.status.as_u16() {
+        // Only the connectors refuse an anonymous request with 403.
+        let is_unauthorized = response.status == StatusCode::FORBIDDEN && path == "/connectors";
+        let status = if is_unauthorized { StatusCode::UNAUTHORIZED } else { response.status };
+        let cause = match status.as_u16() {
             300..=399 => "redirects are not followed; use the node's own address".to_owned(),
             401 if has_token && authenticated => {
                 "the `bearer_token` has expired or is invalid, or the node does not use OAuth".to_owned()
@@ -144,6 +147,9 @@ impl NodeClient {
             408 => "the node is starting, or its main queue is blocked".to_owned(),
             // The OAuth plugin treats a token that it cannot parse as an internal error.
             500 if has_token && authenticated => "the `bearer_token` may not be a JWT".to_owned(),
+            503 if response.retry_after.is_none() && path.starts_with("/subscriptions") => {
+                "the leader has not loaded its subscriptions yet".to_owned()
+            }
             503 if authenticated => {
                 "the node cannot check credentials yet: it is starting, or has no leader to read the users from"
                     .to_owned()

@@ -5,7 +5,6 @@ mod info;
 mod releases;
 mod review;
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use futures::future::join_all;
@@ -17,6 +16,7 @@ use self::info::Info;
 pub(crate) use self::review::review_gossip;
 use self::review::{Responses, review};
 use crate::gossip::{PolledNode, Retry, Round};
+use crate::latest::Calls;
 use crate::latest::Latest;
 use crate::metrics_polling::MetricsPoller;
 use crate::node::Node;
@@ -27,7 +27,7 @@ use crate::supplies;
 /// Runs one gossip round, and requests the metrics and `/info` of each node.
 pub(crate) async fn inspect(inner: &Inner) -> (Inspection, ClusterState) {
     let mut poller = inner.round_poller();
-    let round = poller.poll(Retry::All, BTreeSet::new()).await;
+    let round = poller.poll(Retry::All, Calls::default()).await;
     let nodes: Arc<[Node]> = if inner.polls_gossip { poller.nodes() } else { inner.gossip.nodes.clone() }.into();
     let latest = Arc::new(Latest::default());
     latest.lock().state = Arc::new(round.state.clone());

@@ -12,8 +12,9 @@ use tidegate_event::internal::{Need, Request, Shortage, Supply};
 use tidegate_event::{Name, Sample, text};
 
 use self::subsystem::Listing;
-use self::writes::Writes;
+use self::writes::{Signs, Writes};
 use crate::consumers::Consumers;
+use crate::derived::count_appends;
 use crate::list::{Names, Origin};
 use crate::metrics::Reader;
 use crate::node::Node;
@@ -31,7 +32,9 @@ pub(crate) const STATISTICS: Endpoint = Endpoint {
     limit: 8 << 20,
     not_found: "projections are disabled on the node",
 };
+const STATUS: &str = "kurrentdb.projection_status";
 const PROGRESS: &str = "kurrentdb.projection_progress";
+const PENDING_WRITES: [&str; 2] = ["writePendingEventsBeforeCheckpoint", "writePendingEventsAfterCheckpoint"];
 /// The longest label `reason`.
 pub(crate) const REASON_LIMIT: usize = 300;
 
@@ -70,6 +73,10 @@ pub(crate) struct Leader<'a> {
     pub(crate) written: Option<u64>,
     /// Whether a subscription has seen a new event of a client since the last scrape.
     pub(crate) has_new_events: bool,
+    /// The most events that subscriptions and connectors can have written since then.
+    pub(crate) own_events: f64,
+    /// The speed of the node's time.
+    pub(crate) pace: f64,
 }
 
 impl Projections {
@@ -92,7 +99,7 @@ impl Projections {
         origin: Origin<'_>,
     ) {
         let is_due = self.consumers.observe(samples) || self.is_down == Some(true);
-        if is_due || samples.iter().any(|sample| reported_status(sample).is_some()) {
+        if is_due || samples.iter().any(|sample| &*sample.name == STATUS || reported_status(sample).is_some()) {
             let listing = subsystem::request(leader, self.consumers.has_series()).await;
             self.apply(&listing, samples, reader, leader, origin);
         }
@@ -111,6 +118,9 @@ impl Projections {
             Listing::Projections(projections) => {
                 let Some(statistics) = read(projections) else { return self.fail(UNKNOWN_FORMAT) };
                 self.without_position = without_position(&statistics);
+                if reader.includes(STATUS) {
+                    add_missing_statuses(samples, &statistics, origin);
+                }
                 correct(samples, &statistics, origin);
                 add_work(samples, &statistics, reader, leader, origin);
                 if reader.includes(PROGRESS) {
@@ -159,7 +169,20 @@ impl Projections {
             let text = projection["position"].as_str().filter(|text| is_running && is_in_whole_log(text));
             positions.extend(text.and_then(position).map(|position| (*name, position)));
         }
-        let missed = self.writes.missed_by(positions, samples, log_end(samples, leader), leader.has_new_events);
+        // A projection that works can emit any number of events.
+        let is_writing =
+            |projection: &&Value| PENDING_WRITES.iter().any(|field| projection[field].as_f64() > Some(0.0));
+        let may_emit =
+            self.consumers.has_changed() || self.without_position.is_some() || statistics.values().any(is_writing);
+        let signs = Signs {
+            seconds: origin.at.timestamp_millis() as f64 / 1_000.0 * leader.pace,
+            log_end: log_end(samples, leader),
+            appends: count_appends(samples, "successful"),
+            events: value(samples, "kurrentdb.io_events", ("activity", "written")),
+            own_events: if may_emit { f64::INFINITY } else { leader.own_events },
+            has_new_events: leader.has_new_events,
+        };
+        let missed = self.writes.missed_by(positions, signs);
         samples.extend(missed.into_iter().filter_map(|name| origin.gauge(MISSED_WRITE, &[("projection", name)], 1.0)));
     }
 
@@ -174,6 +197,9 @@ impl Projections {
         {
             *supply = lack.clone();
         }
+        if let Some(doubt) = self.writes.doubt() {
+            supplies::restrict(supplies, PROGRESS, &doubt);
+        }
     }
 
     /// Returns the sample that closes the issue of the subsystem, unless it was the last one.
@@ -186,7 +212,7 @@ impl Projections {
 /// Returns the projection and the status that a sample reports as present or absent.
 fn reported_status(sample: &Sample) -> Option<(&str, &str)> {
     let status = match &*sample.name {
-        "kurrentdb.projection_status" => sample.labels.value("status")?,
+        STATUS => sample.labels.value("status")?,
         "kurrentdb.projection_running" => "Running",
         _ => return None,
     };
@@ -217,6 +243,19 @@ fn read(projections: &[Value]) -> Option<Statistics<'_>> {
 fn transition(projection: &Value) -> Option<&'static str> {
     let status = projection["status"].as_str()?;
     TRANSITIONS.into_iter().find(|transition| status.starts_with(transition))
+}
+
+/// Adds the series `Faulted` for the projections beyond the server's limit on series.
+fn add_missing_statuses(samples: &mut Vec<Sample>, statistics: &Statistics<'_>, origin: Origin<'_>) {
+    if !samples.iter().any(|sample| &*sample.name == STATUS) {
+        return;
+    }
+    let statuses = samples.iter().filter_map(reported_status);
+    let reported: BTreeSet<&str> = statuses.filter(|(_, status)| *status == "Faulted").map(|(name, _)| name).collect();
+    let missing = statistics.iter().filter(|(name, one)| !reported.contains(**name) && one["mode"] == "Continuous");
+    let sample = |(name, _): (&&str, _)| origin.gauge(STATUS, &[("projection", name), ("status", "Faulted")], 0.0);
+    let added: Vec<Sample> = missing.filter_map(sample).collect();
+    samples.extend(added);
 }
 
 fn correct(samples: &mut Vec<Sample>, statistics: &Statistics<'_>, origin: Origin<'_>) {
@@ -258,13 +297,15 @@ fn add_work(
     for sample in samples.iter().filter(|sample| &*sample.name == PROGRESS) {
         let Some(name) = sample.labels.value("projection") else { continue };
         let Some(projection) = statistics.get(&**name) else { continue };
-        let writes = ["writePendingEventsBeforeCheckpoint", "writePendingEventsAfterCheckpoint"];
         let reads_whole_log = projection["position"].as_str().is_some_and(is_in_whole_log);
         let values = [
             ("kurrentdb.projection_log_end", log_end.filter(|_| reads_whole_log)),
             ("kurrentdb.projection_position", projection["position"].as_str().and_then(position)),
             ("kurrentdb.projection_buffered_events", projection["bufferedEvents"].as_f64()),
-            ("kurrentdb.projection_pending_writes", writes.iter().map(|field| projection[field].as_f64()).sum()),
+            (
+                "kurrentdb.projection_pending_writes",
+                PENDING_WRITES.iter().map(|field| projection[field].as_f64()).sum(),
+            ),
         ];
         let included = values.into_iter().filter(|(metric, _)| reader.includes(metric));
         work.extend(included.filter_map(|(metric, value)| origin.gauge(metric, &[("projection", name)], value?)));
@@ -281,9 +322,13 @@ fn add_work(
 
 /// Returns the end of the node's log in its metrics, or else in its gossip.
 fn log_end(samples: &[Sample], leader: &Leader<'_>) -> Option<f64> {
-    let is_writer = |sample: &&Sample| sample.labels.value("name").is_some_and(|name| &**name == "writer");
-    let writer = samples.iter().filter(|sample| &*sample.name == "kurrentdb.checkpoints").find(is_writer);
-    writer.map(Sample::value).or(leader.written.map(|written| written as f64))
+    value(samples, "kurrentdb.checkpoints", ("name", "writer")).or(leader.written.map(|written| written as f64))
+}
+
+/// Returns the value of the series of a metric that has a label.
+fn value(samples: &[Sample], metric: &str, (label, expected): (&str, &str)) -> Option<f64> {
+    let has_label = |sample: &&Sample| sample.labels.value(label).is_some_and(|found| &**found == expected);
+    samples.iter().filter(|sample| &*sample.name == metric).find(has_label).map(Sample::value)
 }
 
 /// Returns whether a position is that of a projection that reads the whole log: `C:1696584/P:1696584`. One that reads some

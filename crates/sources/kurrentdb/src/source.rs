@@ -1,4 +1,3 @@
-use std::collections::BTreeSet;
 use std::fmt;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
@@ -15,6 +14,7 @@ use tidegate_source::{Inspection, Intake, Source, SourceError};
 
 use crate::client::Credentials;
 use crate::gossip::{GossipSettings, Retry, RoundPoller, path_responses, responses};
+use crate::latest::Calls;
 use crate::metrics::{Reader, why_unread};
 use crate::metrics_polling::MetricsSettings;
 use crate::node::Node;
@@ -127,7 +127,7 @@ impl KurrentDb {
 
     /// Returns the state of the cluster after one gossip round.
     pub async fn state(&self) -> ClusterState {
-        Box::pin(self.inner.round_poller().poll(Retry::All, BTreeSet::new())).await.state
+        Box::pin(self.inner.round_poller().poll(Retry::All, Calls::default())).await.state
     }
 
     /// Replaces the credentials, such as by those from a prompt.

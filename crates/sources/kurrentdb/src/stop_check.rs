@@ -2,7 +2,6 @@
 
 mod rules;
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures::future::join;
@@ -10,6 +9,7 @@ use tidegate_event::{ClusterState, NodeState, Presence};
 use tokio::time::sleep;
 
 use crate::gossip::{Retry, RoundPoller};
+use crate::latest::Calls;
 use crate::metrics_polling::scrape_once;
 use crate::node::Node;
 use crate::source::Inner;
@@ -41,7 +41,7 @@ impl StopCheck {
 
 pub(crate) async fn run(inner: &Inner, name: &str) -> StopCheck {
     let mut poller = inner.round_poller();
-    let first = poller.poll(Retry::All, BTreeSet::new()).await.state;
+    let first = poller.poll(Retry::All, Calls::default()).await.state;
     if !first.nodes.iter().any(NodeState::is_alive) {
         return rules::judge(name, &first, &[]);
     }
@@ -59,7 +59,7 @@ async fn further_rounds(inner: &Inner, poller: &mut RoundPoller) -> Vec<ClusterS
     for _ in 0..FURTHER_ROUNDS {
         sleep(INTERVAL.div_f64(inner.client.pace)).await;
         // After another timeout, the other responses would be out of date.
-        states.push(poller.poll(Retry::None, BTreeSet::new()).await.state);
+        states.push(poller.poll(Retry::None, Calls::default()).await.state);
     }
     states
 }

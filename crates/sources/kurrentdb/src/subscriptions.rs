@@ -8,9 +8,10 @@ use chrono::{DateTime, Utc};
 use futures::future::join_all;
 use http::StatusCode;
 use serde_json::Value;
-use tidegate_detect::internal::MIN_CHECKPOINT;
+use tidegate_detect::internal::{DETAILS_MISSING, MIN_CHECKPOINT};
 use tidegate_event::Sample;
-use tidegate_event::internal::{Request, Shortage};
+use tidegate_event::internal::{Audience, Request, Shortage};
+use tokio::time::Instant;
 
 use crate::consumers::Consumers;
 use crate::list::{Key, Names, Origin};
@@ -26,7 +27,7 @@ pub(crate) const SUBSCRIPTIONS: Endpoint = Endpoint {
     timeout: Duration::from_secs(5),
     // Thousands of subscriptions.
     limit: 8 << 20,
-    not_found: "persistent subscriptions are disabled on the node",
+    not_found: "a proxy blocks the path",
 };
 
 const NAMES: Names = Names {
@@ -38,8 +39,12 @@ const NAMES: Names = Names {
 
 /// For this number of seconds after it has loaded the subscriptions, a leader may still report 0 parked messages.
 const LOADING: f64 = 60.0;
-/// The number of subscriptions whose details are read in one scrape.
-const DETAILS_PER_SCRAPE: usize = 16;
+/// The number of subscriptions whose details are read at the same time.
+const DETAILS_PER_BATCH: usize = 16;
+/// The most batches in one scrape, and the time in which they start. After the first, they have only unread details.
+const BATCHES: (usize, Duration) = (4, Duration::from_secs(1));
+/// The number of scrapes without a checkpoint after which the details are first read.
+const FIRST_DETAILS: u32 = 2;
 /// The number of scrapes between two requests for the details of a subscription.
 const DETAILS_INTERVAL: u32 = 4;
 /// The backlog below which the last known event is the end of the stream. By default, the server reads 500 events ahead.
@@ -55,6 +60,9 @@ pub(crate) struct Subscriptions {
     loaded_at: Option<DateTime<Utc>>,
     /// Whether the last scrape has shown a new event in a stream of a client.
     pub(crate) has_new_events: bool,
+    /// The most checkpoints and parked messages that the subscriptions have written between the last two scrapes.
+    pub(crate) own_events: f64,
+    measured_at: DateTime<Utc>,
 }
 
 /// The values that show whether a subscription may have an issue.
@@ -73,7 +81,16 @@ struct Subscription {
     position: f64,
     /// The number of scrapes with work and without a checkpoint, since the details were last read.
     stuck_for: u32,
-    has_details: bool,
+    details: Details,
+}
+
+/// The result of the requests for the details since a subscription became stuck.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+enum Details {
+    #[default]
+    Unread,
+    Failed,
+    Read,
 }
 
 impl Subscriptions {
@@ -84,6 +101,8 @@ impl Subscriptions {
             unread: BTreeSet::new(),
             loaded_at: None,
             has_new_events: false,
+            own_events: 0.0,
+            measured_at: DateTime::UNIX_EPOCH,
         }
     }
 
@@ -104,7 +123,7 @@ impl Subscriptions {
         pace: f64,
     ) {
         let is_due = self.consumers.observe(samples);
-        self.measure(samples, origin.at);
+        self.measure(samples, origin.at, pace);
         let has_problem = self.last.iter().any(|(key, one)| one.has_problem() && !self.consumers.is_deleted(key));
         if is_due || has_problem || !self.unread.is_empty() {
             match client.get(node, &SUBSCRIPTIONS, true).await.map_err(|error| error.to_string()) {
@@ -127,22 +146,50 @@ impl Subscriptions {
         }
     }
 
-    /// Reads the details of the subscriptions with the oldest checkpoints.
+    /// Reads the details that are due, unread ones first, and marks the subscriptions that still lack them.
     async fn read_details(&mut self, client: &NodeClient, node: &Node, origin: Origin<'_>) -> Vec<Sample> {
         let mut due: Vec<_> =
             self.last.iter_mut().filter(|(key, one)| one.needs_details() && !self.consumers.is_deleted(key)).collect();
-        due.sort_by_key(|(_, one)| Reverse(one.stuck_for));
-        let mut requests = Vec::new();
-        for (key, subscription) in due.into_iter().take(DETAILS_PER_SCRAPE) {
-            subscription.stuck_for = 0;
-            subscription.has_details = true;
-            requests.push(details::request(key, client, node, origin));
+        due.sort_by_key(|(_, one)| (one.details != Details::Unread, Reverse(one.stuck_for)));
+        let unread = due.iter().filter(|(_, one)| one.details == Details::Unread).count();
+        due.truncate(unread.max(DETAILS_PER_BATCH));
+        let (mut samples, start) = (Vec::new(), Instant::now());
+        for batch in due.chunks_mut(DETAILS_PER_BATCH).take(BATCHES.0) {
+            let responses = join_all(batch.iter().map(|(key, _)| details::request(key, client, node, origin))).await;
+            for ((_, subscription), response) in batch.iter_mut().zip(responses) {
+                let is_read = response.is_some() || subscription.details == Details::Read;
+                subscription.details = if is_read { Details::Read } else { Details::Failed };
+                subscription.stuck_for = 0;
+                samples.extend(response.into_iter().flatten());
+            }
+            if start.elapsed() > BATCHES.1 {
+                break;
+            }
         }
-        join_all(requests).await.into_iter().flatten().flatten().collect()
+        for mut mark in
+            self.undecided().filter_map(|(key, _)| origin.gauge(DETAILS_MISSING, &NAMES.labels_of(key), 1.0))
+        {
+            mark.audience = Audience::Detectors;
+            samples.push(mark);
+        }
+        samples
+    }
+
+    fn undecided(&self) -> impl Iterator<Item = (&Key, &Subscription)> {
+        self.last.iter().filter(|(key, one)| one.is_undecided() && !self.consumers.is_deleted(key))
     }
 
     pub(crate) fn add_supplies(&self, supplies: &mut Supplies) {
         supplies::add_list(supplies, Request::Subscriptions, &self.consumers.supply);
+        let lack = if self.undecided().any(|(_, one)| one.details == Details::Failed) {
+            let fix = "check that the configured user can read /subscriptions/STREAM/GROUP/info, also through a proxy";
+            Shortage::Partial.because("cannot read the details of some subscriptions with an old checkpoint", fix)
+        } else if self.undecided().next().is_some() {
+            Shortage::Partial.because("the details of some subscriptions with an old checkpoint are not read yet", "")
+        } else {
+            return;
+        };
+        supplies::restrict(supplies, "kurrentdb.persistent_sub_last_known_event_number", &lack);
     }
 
     /// Returns the samples of the subscriptions that have read nothing, and the list if it has changed.
@@ -160,7 +207,7 @@ impl Subscriptions {
         unread.chain(self.consumers.set_list(list.into_keys().collect(), &[], origin)).collect()
     }
 
-    fn measure(&mut self, samples: &[Sample], at: DateTime<Utc>) {
+    fn measure(&mut self, samples: &[Sample], at: DateTime<Utc>, pace: f64) {
         let mut current: BTreeMap<Key, Subscription> = BTreeMap::new();
         for sample in samples {
             if let Some(key) = NAMES.key(sample) {
@@ -168,9 +215,12 @@ impl Subscriptions {
             }
         }
         self.has_new_events = false;
+        self.own_events = 0.0;
+        let seconds = (at - std::mem::replace(&mut self.measured_at, at)).as_seconds_f64().abs() * pace;
         for (key, subscription) in &mut current {
             let Some(last) = self.last.get(key) else { continue };
             subscription.follow(last);
+            self.own_events += subscription.most_events_since(last, seconds);
             let was_at_end = last.end > 0.0 && last.end - last.position < READ_AHEAD;
             self.has_new_events |= was_at_end && subscription.end > last.end && !key.0.starts_with('$');
         }
@@ -209,12 +259,32 @@ impl Subscription {
             || self.checkpoint.is_some_and(|checkpoint| self.end - checkpoint >= MIN_CHECKPOINT);
         if has_work && self.position <= last.position {
             self.stuck_for = last.stuck_for.saturating_add(1);
-            self.has_details = last.has_details;
+            // The details do not show the messages that a consumer has returned since.
+            self.details = if self.connections == last.connections { last.details } else { Details::Unread };
+            if self.details != last.details {
+                self.stuck_for = self.stuck_for.max(FIRST_DETAILS);
+            }
         }
     }
 
     fn needs_details(&self) -> bool {
-        self.stuck_for >= if self.has_details { DETAILS_INTERVAL } else { 2 }
+        self.stuck_for >= if self.details == Details::Unread { FIRST_DETAILS } else { DETAILS_INTERVAL }
+    }
+
+    /// Returns whether the detector must wait for the details. If they fail, a missing or hanging consumer is evidence enough.
+    fn is_undecided(&self) -> bool {
+        match self.details {
+            Details::Unread => self.needs_details(),
+            Details::Failed => self.connections > Some(0.0) && self.in_flight == 0.0,
+            Details::Read => false,
+        }
+    }
+
+    /// Returns the most events that it has written: parked messages, and a checkpoint each second or each few messages.
+    fn most_events_since(&self, last: &Self, seconds: f64) -> f64 {
+        let delivered = (self.delivered - last.delivered).abs();
+        let checkpoints = if self.position > last.position { seconds + delivered / MIN_CHECKPOINT } else { 0.0 };
+        checkpoints + if self.parked + last.parked > 0.0 { delivered + last.in_flight } else { 0.0 }
     }
 
     fn waits_since(&self, last: &Self) -> bool {

@@ -13,6 +13,7 @@ use crate::version::Version;
 const REPEAT_AFTER: u8 = 20;
 /// The most series that the server keeps of one metric. Before 25.0, it drops further ones without a sign.
 const SERVER_SERIES: usize = 2_000;
+const AT_LIMIT: &str = "the server has reached its limit of";
 
 /// The supply of some needs.
 pub(crate) type Supplies = Vec<(Need, Supply)>;
@@ -23,6 +24,7 @@ pub(crate) struct Reporter {
     /// The hash of the last supplies.
     last: u64,
     repeat_in: u8,
+    has_overflow: bool,
 }
 
 impl Reporter {
@@ -30,12 +32,26 @@ impl Reporter {
         let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(supplies);
         let is_due = std::mem::replace(&mut self.last, hash) != hash || self.repeat_in == 0;
         self.repeat_in = if is_due { REPEAT_AFTER } else { self.repeat_in - 1 };
+        if is_due {
+            self.warn_of_overflow(supplies, origin);
+        }
         let cluster = Resource { node: None, ..origin.resource.clone() };
         let report = |(need, supply): &(Need, Supply)| {
             supply.report(*need, if need.is_of_cluster() { &cluster } else { origin.resource }, origin.at)
         };
         let due = supplies.iter().filter(|(_, supply)| is_due || supply.shortage() == Some(Shortage::Missing));
         due.filter_map(report).collect()
+    }
+
+    /// Logs an overflow once. The coverage opens no issue for one that is older than the agent.
+    fn warn_of_overflow(&mut self, supplies: &Supplies, origin: Origin<'_>) {
+        let overflow =
+            supplies.iter().filter_map(|(_, supply)| supply.lack()).find(|lack| lack.reason.starts_with(AT_LIMIT));
+        if let Some(lack) = overflow.filter(|_| !self.has_overflow) {
+            tracing::warn!(resource = %origin.resource, reason = %lack.reason, fix = %lack.fix,
+                "some subscriptions or projections are not measured");
+        }
+        self.has_overflow = overflow.is_some();
     }
 }
 
@@ -71,6 +87,15 @@ pub(crate) fn add_list(supplies: &mut Supplies, request: Request, list: &Supply)
         }
     }
     supplies.push((Need::Request(request), list.clone()));
+}
+
+/// Replaces the supply of an available metric, because its detector needs more than the metric.
+pub(crate) fn restrict(supplies: &mut Supplies, name: &str, lack: &Supply) {
+    for (need, supply) in supplies {
+        if matches!(need, Need::Metric(metric) if metric.names.contains(&name)) && *supply == Supply::Available {
+            *supply = lack.clone();
+        }
+    }
 }
 
 /// Returns the supply of a request that has failed.
@@ -117,7 +142,7 @@ fn of_metric(metric: &Metric, scrape: &Scrape, reader: &Reader) -> Supply {
     } else if count == 0 {
         not_reported(metric.name(), metric.option)
     } else if is_overflowing(series, reader.version()) {
-        let reason = format!("the server has reached its limit of {SERVER_SERIES} series of {}", metric.name());
+        let reason = format!("{AT_LIMIT} {SERVER_SERIES} series of {}", metric.name());
         Shortage::Missing.because(&reason, "delete unused projections and subscriptions, then restart the leader")
     } else {
         Supply::Available
@@ -126,8 +151,10 @@ fn of_metric(metric: &Metric, scrape: &Scrape, reader: &Reader) -> Supply {
 
 fn is_overflowing(series: &[Sample], version: Option<Version>) -> bool {
     // One of the server's slots is for a series without labels.
-    let is_full = (SERVER_SERIES - 1..=SERVER_SERIES).contains(&series.len()) && version < Some(Version(25, 0, 0));
-    is_full || series.iter().any(|sample| sample.labels.value("otel_metric_overflow").is_some())
+    let is_full = |metric: &[Sample]| (SERVER_SERIES - 1..=SERVER_SERIES).contains(&metric.len());
+    let mut metrics = series.chunk_by(|one, other| one.name == other.name);
+    (version < Some(Version(25, 0, 0)) && metrics.any(is_full))
+        || series.iter().any(|sample| sample.labels.value("otel_metric_overflow").is_some())
 }
 
 fn not_reported(subject: &str, option: &str) -> Supply {

@@ -26,6 +26,7 @@ struct Counts {
     all: Option<f64>,
     timeouts: f64,
     failed_appends: f64,
+    successful_appends: f64,
 }
 
 impl FailedCalls {
@@ -50,6 +51,17 @@ impl FailedCalls {
         let few = (share > 0.0 && !is_enough).then(|| origin.gauge(FEW_FAILED_CALLS, &[], 1.0)).flatten();
         reason.into_iter().chain(few).chain(origin.gauge(FAILED_CALLS, &[], share)).collect()
     }
+
+    /// Returns whether more appends have succeeded than calls have failed since the scrape before.
+    ///
+    /// One success is not enough: the server also confirms a repeated event without a commit.
+    pub(crate) fn has_appended(&self) -> bool {
+        let mut latest = self.counts.iter().rev().map(|(_, counts)| counts);
+        latest.next().zip(latest.next()).is_some_and(|(now, before)| {
+            let failed = (now.failed_appends - before.failed_appends).max(now.timeouts - before.timeouts);
+            now.successful_appends - before.successful_appends > failed
+        })
+    }
 }
 
 impl Counts {
@@ -62,6 +74,7 @@ impl Counts {
             all: calls("total"),
             timeouts: calls("deadline-exceeded").unwrap_or_default(),
             failed_appends: count_appends(samples, "failed"),
+            successful_appends: count_appends(samples, "successful"),
         }
     }
 

@@ -33,6 +33,8 @@ pub(crate) struct Positions {
     starting: BTreeMap<Name, (u64, DateTime<Utc>)>,
     /// Whether the metrics of the leader show failing calls or a blocked queue.
     pub(crate) leader_has_failures: bool,
+    /// Whether they show successful appends since the last round.
+    pub(crate) leader_has_appended: bool,
     leader: Option<Leader>,
 }
 
@@ -86,7 +88,14 @@ impl Moment {
 
 impl Positions {
     pub(crate) fn new(pace: f64) -> Self {
-        Self { pace, writers: BTreeMap::new(), starting: BTreeMap::new(), leader_has_failures: false, leader: None }
+        Self {
+            pace,
+            writers: BTreeMap::new(),
+            starting: BTreeMap::new(),
+            leader_has_failures: false,
+            leader_has_appended: false,
+            leader: None,
+        }
     }
 
     /// Evaluates a round. `leader`: the leader of the cluster, if it has exactly one. `voters`: the size of the cluster.
@@ -164,6 +173,10 @@ impl Positions {
         let leader = self.leader.insert(last.unwrap_or_else(|| Leader::new(name, written, indexed, at)));
         let has_grown = written > leader.written;
         leader.advance(entry, durable, now);
+        // An append without events is committed, but leaves the commit position as it is.
+        if self.leader_has_appended {
+            leader.uncommitted = None;
+        }
 
         progress.has_open_write = leader.open_write.is_some();
         let has_waited = |since: Moment| Some(now.since(since, self.pace)).filter(|seconds| *seconds > 0.0 || is_new);

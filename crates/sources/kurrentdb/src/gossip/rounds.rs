@@ -1,6 +1,6 @@
 //! Sends the requests of a gossip round, for the agent and for all commands.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures::future::join_all;
@@ -13,6 +13,7 @@ use super::response::{Gossip, GossipMember};
 use super::tracker::{ClusterTracker, Observations, Round};
 use super::{GossipSettings, NodeGossip, PolledNode, successes};
 use crate::address::Address;
+use crate::latest::Calls;
 use crate::metrics_polling::scrape_once;
 use crate::node::Node;
 use crate::node_client::NodeClient;
@@ -67,8 +68,8 @@ impl RoundPoller {
         nodes.iter().map(|node| &node.name).filter(|name| !self.is_trusted(name)).cloned().collect()
     }
 
-    /// Polls all nodes. `overloaded`: those whose metrics show failing calls or a blocked queue.
-    pub(crate) async fn poll(&mut self, retry: Retry, overloaded: BTreeSet<Name>) -> Round {
+    /// Polls all nodes.
+    pub(crate) async fn poll(&mut self, retry: Retry, calls: Calls) -> Round {
         let (at, steady) = (self.client.clock.system_time(), self.client.clock.steady_time());
         let mut responses = self.poll_known(retry).await;
         if self.tracker.settings.discover {
@@ -81,7 +82,7 @@ impl RoundPoller {
         let needs_uptimes = reported_size.is_none() && self.tracker.needs_uptimes(&responses);
         let uptimes = if needs_uptimes { uptimes(&self.client, &responders).await } else { Vec::new() };
         let unreachable = self.unreachable.clone();
-        self.tracker.track(responses, &Observations { at, steady, reported_size, uptimes, unreachable, overloaded })
+        self.tracker.track(responses, &Observations { at, steady, reported_size, uptimes, unreachable, calls })
     }
 
     /// Polls the nodes, and the other known addresses if they are needed. Only the failure of a node is a result.

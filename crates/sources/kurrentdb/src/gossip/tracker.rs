@@ -19,6 +19,7 @@ use super::size::SizeTracker;
 use super::starts::{StartCount, Starts};
 use super::{GossipSettings, NodeGossip, Outcome, entries, successes, views};
 use crate::address::Address;
+use crate::latest::Calls;
 
 mod screening;
 
@@ -54,8 +55,7 @@ pub(crate) struct Observations {
     pub(crate) uptimes: Vec<f64>,
     /// The advertised addresses that have never responded.
     pub(crate) unreachable: BTreeMap<Address, ViewError>,
-    /// The nodes whose metrics show failing calls or a blocked queue.
-    pub(crate) overloaded: BTreeSet<Name>,
+    pub(crate) calls: Calls,
 }
 
 /// The result of a round.
@@ -212,7 +212,8 @@ impl ClusterTracker {
         let entries: BTreeMap<Name, GossipMember> =
             entries.map(|(address, entry)| (self.members.name_of(address), entry.best.clone())).collect();
         let leader = state.leader();
-        self.positions.leader_has_failures = leader.is_some_and(|leader| seen.overloaded.contains(&leader.name));
+        self.positions.leader_has_failures = leader.is_some_and(|leader| seen.calls.overloaded.contains(&leader.name));
+        self.positions.leader_has_appended = leader.is_some_and(|leader| seen.calls.appending.contains(&leader.name));
         let leader = leader.map(|leader| &leader.member);
         let progress = self.positions.of_round(&entries, leader, state.size.voters, seen.steady);
         for node in &mut state.nodes {

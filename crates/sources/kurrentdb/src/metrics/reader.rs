@@ -8,6 +8,7 @@ use super::inputs;
 use super::names::{self, Metric};
 use super::standard_samples::{History, MachineValues, missing_cores};
 use super::statuses::Statuses;
+use super::surrogates;
 use super::{MetricsError, MetricsErrorKind, MissingFigure, ReaderOptions, Scrape};
 use crate::texts;
 use crate::version::Version;
@@ -93,7 +94,7 @@ impl Reader {
             let message = format!("{} bytes exceed the limit of {}", body.len(), Self::MOST_BYTES);
             return Err(MetricsError::new(MetricsErrorKind::TooLarge, message));
         }
-        self.convert(body, format, at)
+        self.convert(&surrogates::join(body), format, at)
     }
 
     fn convert(&mut self, body: &[u8], format: Format, at: DateTime<Utc>) -> Result<Scrape, MetricsError> {

@@ -33,7 +33,13 @@ pub(super) async fn request(leader: &Leader<'_>, has_series: bool) -> Listing {
     match response.status {
         StatusCode::OK => read(&response.body),
         StatusCode::NOT_FOUND if !has_series => compare_nodes(leader).await,
-        status if status == StatusCode::REQUEST_TIMEOUT || status.is_server_error() => Listing::Down("silent"),
+        // With `Retry-After`, the node cannot check the credentials.
+        status
+            if status == StatusCode::REQUEST_TIMEOUT
+                || (status.is_server_error() && response.retry_after.is_none()) =>
+        {
+            Listing::Down("silent")
+        }
         _ => {
             let authenticated = leader.client.can_authenticate(leader.node);
             Listing::Unknown(leader.client.describe_failure(leader.node, &STATISTICS, &response, authenticated))

@@ -12,7 +12,7 @@ use crate::node_client::{Endpoint, NodeClient};
 /// The characters that are encoded in a segment of a path.
 const SEGMENT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~').remove(b'$');
 
-/// Returns the samples of a subscription's details; `None` if they cannot be read. The detector then uses the metrics.
+/// Returns the samples of a subscription's details; `None` if they cannot be read.
 pub(super) async fn request(key: &Key, client: &NodeClient, node: &Node, origin: Origin<'_>) -> Option<Vec<Sample>> {
     let [stream, group] = [&key.0, key.1.as_ref()?].map(|name| utf8_percent_encode(name, SEGMENT));
     let path = format!("{}/{stream}/{group}/info", SUBSCRIPTIONS.path);

@@ -47,7 +47,9 @@ fn is_connector_state(signal: &Signal) -> bool {
 
 #[tokio::test(start_paused = true)]
 async fn only_servers_up_to_25_1_0_get_a_request_body() {
-    assert_eq!(bodies(Version::V24_10).await, [false, true, true]);
-    assert_eq!(bodies(Version::V25_0).await, [false, true, true]);
-    assert_eq!(bodies(Version::V26_1).await, [false, false]);
+    // Their second page repeats the first.
+    for version in [Version::V24_10, Version::V25_0] {
+        assert_eq!(bodies(version).await, [false, true, true, true, true, true, true]);
+    }
+    assert_eq!(bodies(Version::V26_1).await, [false; 4]);
 }

@@ -113,6 +113,11 @@ fn log_that_grows_without_a_commit_needs_failures_or_a_long_time() {
     let failing = || Positions { leader_has_failures: true, ..Positions::new(1.0) };
     assert_eq!(last(growing(31)), [""; 0], "a transaction");
     assert_eq!(last(growing(32)), ["commit_wait_seconds a 900"]);
+    assert_eq!(
+        last_of(Positions { leader_has_appended: true, ..failing() }, None, growing(32)),
+        [""; 0],
+        "empty appends"
+    );
     for voters in [None, Some(6)] {
         assert_eq!(last_of(failing(), voters, growing(3)), ["commit_wait_seconds a 30"]);
     }
