@@ -106,7 +106,9 @@ impl Integration {
     /// Returns whether it sends alerts to people.
     #[doc(hidden)]
     pub fn alerts_people(&self) -> bool {
-        self.profile().is_for_people() && !self.subscription.is_muted() && self.event_kinds().contains(EventKind::Issue)
+        !self.profile().is_log_service()
+            && !self.subscription.is_muted()
+            && self.event_kinds().contains(EventKind::Issue)
     }
 
     /// Returns whether its router shares its state with other machines.

@@ -28,7 +28,7 @@ use crate::DeliveryId;
 pub struct Profile {
     destination: Name,
     is_destination_known: bool,
-    is_for_people: bool,
+    is_log_service: bool,
     address_hash: Option<u32>,
     kinds: EventKinds,
     batch: usize,
@@ -65,7 +65,7 @@ impl Profile {
         Self {
             destination: destination.into(),
             is_destination_known: true,
-            is_for_people: true,
+            is_log_service: false,
             address_hash: None,
             kinds: EventKinds::ALL,
             batch: 1,
@@ -104,14 +104,14 @@ impl Profile {
     }
 
     /// Declares that the service only records events, such as a log. It cannot report the failure of another integration.
-    pub fn without_people(mut self) -> Self {
-        self.is_for_people = false;
+    pub fn for_log_service(mut self) -> Self {
+        self.is_log_service = true;
         self
     }
 
-    /// Returns whether the service [notifies people](Self::without_people). Default: true.
-    pub fn is_for_people(&self) -> bool {
-        self.is_for_people
+    /// Returns whether the service [only records events](Self::for_log_service). Default: false.
+    pub fn is_log_service(&self) -> bool {
+        self.is_log_service
     }
 
     /// Declares a secret that selects the recipient within the destination, such as a routing key, and reads it.

@@ -3,6 +3,7 @@
 use std::net::{TcpListener, TcpStream};
 
 use serde_json::{Value, json};
+use tidegate::config::Registry;
 use tidegate_testkit::server::{self, Server};
 
 use crate::common::http::{get, send};
@@ -130,4 +131,90 @@ async fn start_fails_without_a_required_secret() {
         assert_eq!(code, Some(2), "{output}");
         assert_contains(&output, &["cannot read the secret"]);
     }
+}
+
+/// The keys of each sink except the console. `LOST` is a missing secret, and `URL` a local server.
+const SINKS: [(&str, &str); 14] = [
+    (
+        "cloudwatch-logs",
+        "region = 'eu-west-1'; group_name = 'g'; endpoint = URL; access_key_id = LOST; secret_access_key = LOST",
+    ),
+    ("cloudwatch-metrics", "region = 'eu-west-1'; endpoint = URL; access_key_id = LOST; secret_access_key = LOST"),
+    ("discord", "webhook_url = LOST"),
+    ("email", "host = '127.0.0.1'; username = 'a'; password = LOST; from = 'a@example.com'; to = ['b@example.com']"),
+    ("gcp-logging", "project_id = 'my-project'; endpoint = URL; service_account_key = LOST"),
+    ("google-chat", "webhook_url = LOST"),
+    ("ntfy", "url = URL; topic = 'alerts'; token = LOST"),
+    ("opsgenie", "endpoint = URL; api_key = LOST"),
+    ("otlp", "endpoint = URL; headers = { Authorization = LOST }"),
+    ("pagerduty", "endpoint = URL; routing_key = LOST"),
+    ("slack", "channel_id = 'C0123456789'; endpoint = URL; token = LOST"),
+    ("teams", "webhook_url = LOST"),
+    ("telegram", "chat_id = -100; endpoint = URL; token = LOST"),
+    ("webhook", "url = URL; secret = LOST"),
+];
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn each_sink_without_its_secret_fails_and_escalates() {
+    for (sink, _) in Registry::standard().setups().filter(|(sink, _)| *sink != "console") {
+        assert!(SINKS.iter().any(|(listed, _)| *listed == sink), "add {sink}");
+    }
+    let (backup, service) = (receiver().await, receiver().await);
+    let section = |(sink, keys): (&str, &str)| {
+        let keys = keys
+            .replace("; ", "\n")
+            .replace("LOST", "{ file = 'lost' }")
+            .replace("URL", &format!("'{}'", service.url()));
+        format!(
+            "[[integration]]\nname = '{sink}'\nsink = '{sink}'\nsource = 'issues'\ncluster_ids = ['{sink}']\n{keys}\n"
+        )
+    };
+    let site =
+        Site::new(&format!("{SOURCE}{}{}escalate_after = '1h'\n", SINKS.map(section).concat(), webhook(&backup)));
+    let agent = start(&site).await;
+    post(&agent, SINKS.map(|(sink, _)| json!({ "alertname": "Down", "cluster": sink }))).await;
+    for kind in ["Down", "sink-unavailable"] {
+        wait_until(kind, || messages(&backup, "issue.opened", kind).len() == SINKS.len()).await;
+    }
+    let list = get(&agent.address(), "/api/v1/integrations").await.body;
+    assert_eq!(list.matches("\"paused\"").count(), SINKS.len(), "{list}");
+    agent.stop().await;
+    assert!(service.received().is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn chat_without_its_address_pages_and_keeps_its_alerts() {
+    let (pager, chat) = (receiver().await, Server::start(|_| server::text(202, "")).await);
+    let teams = "[[integration]]\nname = 'chat'\nsink = 'teams'\nwebhook_url = { file = 'url' }\n";
+    let site = Site::new(&format!("{SOURCE}{CONSOLE}{teams}{}min_severity = 'critical'\n", webhook(&pager)));
+    let count = |name: &str| {
+        chat.received().iter().filter(|one| String::from_utf8_lossy(one.request.body()).contains(name)).count()
+    };
+    let url = site.write("url", chat.url());
+    let agent = start(&site).await;
+    post(&agent, [json!({ "alertname": "Before" })]).await;
+    wait_until("the first alert", || count("Before") == 1).await;
+    agent.stop().await;
+
+    std::fs::remove_file(url).expect("removed");
+    let agent = start(&site).await;
+    assert_contains(&wait_for(&pager, "issue.opened", "sink-unavailable").await, &["`webhook_url` is unusable"]);
+    post(&agent, [json!({ "alertname": "During" })]).await;
+    site.write("url", chat.url());
+    wait_until("the second alert", || count("During") == 1).await;
+    wait_for(&pager, "issue.closed", "sink-unavailable").await;
+    agent.stop().await;
+    assert_eq!(count("Before"), 1);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn heartbeat_stops_if_only_the_console_reports_a_missing_secret() {
+    let service = receiver().await;
+    let url = service.url();
+    let teams = "[[integration]]\nname = 'chat'\nsink = 'teams'\nwebhook_url = { file = 'lost' }\n";
+    let site = Site::new(&format!("{SOURCE}{CONSOLE}{teams}[heartbeat]\nurl = '{url}'\ninterval = '3s'\n"));
+    let agent = start(&site).await;
+    wait_until("the reason", || agent.output().contains("no heartbeat was sent why=\"integration chat is unavailable"))
+        .await;
+    agent.stop().await;
 }

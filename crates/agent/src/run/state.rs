@@ -14,9 +14,11 @@ pub(crate) const LOGS: [&str; 2] = [StateDir::JOURNAL, StateDir::BULK];
 
 /// All files and folders in the state folder.
 #[cfg(unix)]
-const FILES: [&str; 15] = [
+const FILES: [&str; 17] = [
     "bulk",
     "control.sock",
+    "database-id",
+    "database-id.new",
     "integrations.new",
     "integrations.toml",
     "journal",

@@ -80,7 +80,7 @@ impl AlertLane {
 
     /// Applies a changed configuration with the same destination.
     pub fn configure(&mut self, integration: &Integration) {
-        let profile = integration.sink().profile();
+        let profile = integration.profile();
         self.outbox.configure(profile, integration.policy());
         self.subscription = integration.subscription().clone().limited_to(profile.kinds());
     }

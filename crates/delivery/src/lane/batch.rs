@@ -151,7 +151,7 @@ impl BatchLane {
     /// Applies a changed configuration.
     #[doc(hidden)]
     pub fn configure(&mut self, integration: &Integration) {
-        self.profile = integration.sink().profile().clone();
+        self.profile = integration.profile().clone();
         self.policy = integration.policy().clone();
         self.subscription = integration.subscription().clone().limited_to(self.profile.kinds());
     }

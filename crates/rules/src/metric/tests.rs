@@ -392,3 +392,18 @@ fn an_issue_that_is_shown_again_counts_once() {
     run.scrape(&[("m", "y", 200.0)]);
     assert_eq!(run.last().key.resource().part.as_deref(), Some(r#"k="y""#));
 }
+
+#[test]
+fn keeps_counting_when_the_clock_is_set_back() {
+    for query in [Query::value("m"), Query::rate("m", seconds(30))] {
+        for step in [40, 70, 90, 3_600] {
+            let run =
+                Run { second: 10_000, ..Run::new(rule(query.clone(), Limit::above(1.0).with_duration(seconds(75)))) };
+            let mut run = run.values(&[100.0, 200.0, 300.0, 400.0, 500.0]);
+            run.second -= step + 15;
+            let run = run.silence(1).values(&[600.0]);
+            assert_eq!(run.story(), "", "{query:?} {step}");
+            assert!(run.values(&[700.0, 800.0]).story().starts_with("open"), "{query:?} {step}");
+        }
+    }
+}

@@ -76,7 +76,7 @@ impl CloudWatchLogsBuilder {
             }
         }
         let profile = Profile::new(format!("cloudwatch-logs:{}:{group}", self.aws.place()))
-            .without_people()
+            .for_log_service()
             .with_kinds([EventKind::Issue, EventKind::Notification, EventKind::Log].into())
             .with_batch(MAX_EVENTS)
             .with_batch_bytes(BATCH_BYTES)

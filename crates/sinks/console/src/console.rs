@@ -33,7 +33,7 @@ pub struct Console {
 impl Console {
     /// Creates a sink that prints text to `screen`, with colours if it is a terminal.
     pub fn new(screen: Screen) -> Self {
-        let profile = Profile::new(screen.name().clone()).without_people().with_batch(BATCH).with_separate_updates();
+        let profile = Profile::new(screen.name().clone()).for_log_service().with_batch(BATCH).with_separate_updates();
         Self { profile, screen, json: false, colour: Colour::Auto, columns: None }
     }
 

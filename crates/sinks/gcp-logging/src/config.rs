@@ -66,7 +66,7 @@ impl GcpLoggingConfig {
         let endpoint = self.endpoint.unwrap_or_else(|| ENDPOINT.to_owned());
         transport.check_endpoint(&endpoint, PATH).map_err(|error| error.for_address("endpoint"))?;
         let profile = Profile::new(format!("gcp-logging:{project}:{log}"))
-            .without_people()
+            .for_log_service()
             .with_kinds([EventKind::Issue, EventKind::Notification, EventKind::Log].into())
             .with_batch(BATCH)
             .with_issue_concurrency(CONCURRENCY)

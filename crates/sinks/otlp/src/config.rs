@@ -61,7 +61,7 @@ impl OtlpConfig {
             transport.check_endpoint(&endpoint, signal.path()).map_err(|error| error.for_address("endpoint"))?;
         }
         let profile = Profile::new(format!("otlp:{}", self.host()))
-            .without_people()
+            .for_log_service()
             .with_batch(BATCH)
             .with_issue_concurrency(CONCURRENCY)
             .with_update_interval(UPDATE_INTERVAL)

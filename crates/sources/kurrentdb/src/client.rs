@@ -52,7 +52,7 @@ pub(crate) struct Request<'a> {
     pub(crate) url: &'a str,
     pub(crate) accept: &'static str,
     /// JSON, or empty.
-    pub(crate) body: &'static str,
+    pub(crate) body: &'a str,
     pub(crate) credentials: Option<&'a Credentials>,
     /// The time limit up to the last byte of the response.
     pub(crate) timeout: Duration,
@@ -107,7 +107,7 @@ impl Client {
             builder = builder.header(CONTENT_TYPE, "application/json");
         }
         let invalid = |error| RequestError::new(RequestErrorKind::Connection, format!("invalid request: {error}"));
-        let get = builder.body(Bytes::from(request.body)).map_err(invalid)?;
+        let get = builder.body(Bytes::copy_from_slice(request.body.as_bytes())).map_err(invalid)?;
         let resolved = self.http.resolve(get.uri().host().unwrap_or_default(), 0, DNS_TIMEOUT).await;
         resolved.map_err(|error| RequestError::from_transport(&error, &request))?;
         let response = self.http.limited_to(timeout, request.limit).send(get).await;

@@ -65,7 +65,7 @@ impl NodeClient {
         node: &Node,
         endpoint: &Endpoint<'_>,
         authenticate: bool,
-        body: &'static str,
+        body: &str,
     ) -> Result<Response, RequestError> {
         let request = Request {
             body,

@@ -9,7 +9,7 @@ use tidegate_delivery::{
     Action, AlertLane, BatchLane, Gate, Health, Integration, Next, READ_BYTES, Recipient, RecipientState, Replayed,
     Retention, Ticket, Unsaved,
 };
-use tidegate_event::Name;
+use tidegate_event::{Name, Severity};
 use tidegate_sink::{Delivery, Outcome, Probe, SinkError};
 use tidegate_store::{Change, Chunk, EventLog, Position, StoreError};
 use tokio::task::{AbortHandle, JoinSet};
@@ -81,7 +81,7 @@ pub(super) struct IntegrationState {
     pub(super) results: Results,
     last_health: Discriminant<Health>,
     /// Its health at the last finding about it.
-    pub(super) reported: Option<(Health, tidegate_event::Severity)>,
+    pub(super) reported: Option<(Health, Severity)>,
 }
 
 impl IntegrationState {

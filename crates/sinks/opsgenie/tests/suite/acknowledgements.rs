@@ -3,7 +3,7 @@
 use async_trait::async_trait;
 use bytes::Bytes;
 use http::{Request, Response};
-use tidegate_event::{Acknowledgement, IssueEvent, Notice};
+use tidegate_event::{Acknowledgement, IssueEvent, Notice, Stability};
 use tidegate_harness::pager::Lane;
 use tidegate_http::{HttpSink, Transport, TransportError};
 use tidegate_sink::{Outcome, Sink as _};
@@ -136,5 +136,19 @@ async fn a_more_severe_member_notifies_once_whichever_response_is_lost() {
             lane.deliver(acknowledged(group.update()).with_notice(Notice::HigherSeverity)).await;
             assert_eq!(lane.states(), ["closed", "closed", "acknowledged"], "{flavor} {lost}");
         }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_relapse_reopens_an_alert_that_someone_has_closed() {
+    for flavor in FLAVORS {
+        let mut lane = new_lane(flavor);
+        let disk = Episode::new("disk-usage");
+        lane.deliver(disk.open()).await;
+        assert!(lane.network.mock.close(&lane.network.mock.alerts()[0].id));
+        lane.deliver(disk.update().with_stability(Stability::Recovering)).await;
+        assert_eq!(lane.states(), ["closed"], "{flavor}");
+        lane.deliver(disk.update()).await;
+        assert_eq!(lane.states(), ["closed", "open"], "{flavor}");
     }
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tidegate_base::Secret;
-use tidegate_event::{Acknowledgement, IssueEvent, Notice};
+use tidegate_event::{Acknowledgement, IssueEvent, Notice, Stability};
 use tidegate_harness::pager::Lane;
 use tidegate_harness::simulation::world::{Level, World};
 use tidegate_http::HttpSink;
@@ -164,4 +164,16 @@ async fn a_more_severe_member_replaces_an_unacknowledged_incident_only_without_a
         lane.deliver(group.update().with_notice(Notice::HigherSeverity)).await;
         assert_eq!(lane.states(), expected);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_relapse_reopens_an_incident_that_someone_has_resolved() {
+    let mut lane = new_lane(None);
+    let disk = Episode::new("disk-usage");
+    lane.deliver(disk.open()).await;
+    assert!(lane.network.mock.resolve_by_hand(&disk.update().key.pager_id()));
+    lane.deliver(disk.update().with_stability(Stability::Recovering)).await;
+    assert_eq!(lane.states(), ["resolved"]);
+    lane.deliver(disk.update()).await;
+    assert_eq!(lane.states(), ["resolved", "triggered"]);
 }
