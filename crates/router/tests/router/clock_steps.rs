@@ -7,7 +7,7 @@ use std::time::Duration;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Clock;
 use tidegate_detect::{Measure, Rule, Threshold};
-use tidegate_event::{Sample, Signal};
+use tidegate_event::Sample;
 use tidegate_router::{Mute, MuteMatcher, Selector};
 
 use crate::alerts::{alert, ending, last, matchers, submit};
@@ -94,7 +94,7 @@ async fn detector_keeps_counting_when_the_clock_is_set_back() {
             if second == 30 {
                 clock.correct();
             }
-            router.publish(Signal::from(sample)).await;
+            router.publish(sample.into()).await;
             wait(10).await;
             assert!(second >= 60 || sink.calls().is_empty(), "early after a step of {step} s");
         }

@@ -124,7 +124,7 @@ impl NodeClient {
         let Endpoint { path, not_found, .. } = endpoint;
         let has_token = matches!(self.credentials, Some(Credentials::Bearer(_)));
         // Only the connectors refuse an anonymous request with 403.
-        let is_unauthorized = response.status == StatusCode::FORBIDDEN && path == "/connectors";
+        let is_unauthorized = response.status == StatusCode::FORBIDDEN && *path == "/connectors";
         let status = if is_unauthorized { StatusCode::UNAUTHORIZED } else { response.status };
         let cause = match status.as_u16() {
             300..=399 => "redirects are not followed; use the node's own address".to_owned(),

@@ -168,7 +168,9 @@ impl SizeTracker {
         let is_explained = seeds.len() <= members.voters().filter(|member| !member.is_alive()).count();
         if !is_explained && seeds.keys().any(|address| !self.saved.suspects.contains(address)) {
             self.saved.possible = self.saved.possible.max(live_voters(members) + seeds.len());
-            seeds.into_keys().for_each(|address| add(&mut self.saved.suspects, address));
+            for address in seeds.into_keys() {
+                add(&mut self.saved.suspects, address);
+            }
         }
     }
 
