@@ -17,7 +17,7 @@ use crate::scenario::{METRICS_INTERVAL, Report};
 use crate::{Recording, Scenario, Scene};
 
 /// The metrics of KurrentDB that the standard detectors use besides their needs. Others would flood metric services.
-const METRICS: [&str; 8] = [
+const METRICS: [&str; 9] = [
     "kurrentdb.projection_*",
     "kurrentdb.persistent_sub_*",
     "kurrentdb.proc_up_time_seconds",
@@ -25,6 +25,7 @@ const METRICS: [&str; 8] = [
     "kurrentdb.elections_count",
     "kurrentdb.grpc_method_duration_seconds_count",
     "kurrentdb.indexes_secondary_lag_seconds",
+    "kurrentdb.io_events",
     "kurrentdb.queue_busy_seconds",
 ];
 

@@ -177,7 +177,7 @@ async fn each_sink_without_its_secret_fails_and_escalates() {
         wait_until(kind, || messages(&backup, "issue.opened", kind).len() == SINKS.len()).await;
     }
     let list = get(&agent.address(), "/api/v1/integrations").await.body;
-    assert_eq!(list.matches("\"paused\"").count(), SINKS.len(), "{list}");
+    assert_eq!(list.matches(r#""health":"paused""#).count(), SINKS.len(), "{list}");
     agent.stop().await;
     assert!(service.received().is_empty());
 }

@@ -38,7 +38,7 @@ async fn issues_that_outlast_a_mute_are_sent_once_also_after_a_restart() {
     wait(60).await;
     assert_eq!(ops.accepted()[2..], ["level a open"]);
     assert_eq!(mutes(&router).await, Vec::<String>::new());
-    assert_eq!(world.records(Space::Catalog), Vec::<String>::new(), "the mute is deleted");
+    assert_eq!(world.records(Space::Catalog), ["progress/(state)"], "the mute is deleted");
     router.publish(world.level("a", 0.1)).await;
     wait(1).await;
     assert_eq!(ops.accepted()[3..], ["level a closed"]);

@@ -49,5 +49,9 @@ async fn next_router_has_its_own_limits_and_only_the_nodes_that_are_still_measur
     assert_eq!(router.handle.readings().nodes(world.now()), [resource("a")]);
     router.stop().await;
     let saved: Vec<_> = world.records(Space::Catalog).into_iter().filter(|key| key.starts_with("daily/")).collect();
-    assert_eq!(saved, [r#"daily/["orders","a","/data"]"#]);
+    assert_eq!(
+        saved,
+        [r#"daily/["orders","a","/data"]"#, r#"daily/["orders","b","/data"]"#],
+        "a history stays until it expires"
+    );
 }

@@ -83,10 +83,10 @@ fn retired_and_restored_volumes_start_again() {
 }
 
 #[test]
-fn starts_again_after_the_clock_was_set_back() {
-    let (mut detector, _) = opened();
-    assert_eq!(changes(&fill(&mut detector, 20, 50, |_| 60.0)), [""; 0]);
-    assert_eq!(changes(&fill(&mut detector, 50, 80, |_| 60.0)), ["53 warning", "65 cleared"]);
+fn continues_after_the_clock_was_set_back() {
+    let emptied = |minute| changes(&fill(&mut opened().0, minute, minute + 60, |_| 60.0));
+    assert_eq!(emptied(120), ["120 warning", "135 cleared"]);
+    assert_eq!(emptied(20), ["20 warning", "35 cleared"]);
 }
 
 #[test]

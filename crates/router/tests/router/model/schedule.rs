@@ -210,6 +210,11 @@ impl Schedule {
                 _ => *step,
             };
         }
+        // Random steps seldom let an acknowledgement expire during a recovery.
+        if random.one_in(2) {
+            let [fire, recover] = [Step::Fire("own-b", Severity::Critical), Step::Extra(Extra::Recover("own-b"))];
+            self.steps.extend([fire, Step::Wait, Step::Acknowledge("own-b", Some(5)), Step::Wait, recover]);
+        }
     }
 
     /// Returns the schedule with `other` in place of the restarts, and of the steps that end at a date.

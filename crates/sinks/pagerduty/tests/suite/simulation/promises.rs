@@ -78,6 +78,12 @@ fn check_episode(alerts: &[PagerDutyAlert], last: &IssueEvent, truth: &Truth) ->
         let open = alerts.iter().find(|alert| alert.is_open());
         return ensure(open.is_none(), || format!("promise 2: an open alert: {open:?}"));
     }
+    // A trigger could open a new incident for good news.
+    if last.is_recovered() {
+        let is_last = |trigger: &Value| trigger["payload"]["custom_details"]["event"] == last.sequence;
+        let triggered = alerts.iter().find(|alert| alert.triggers.iter().any(is_last));
+        return ensure(triggered.is_none(), || format!("promise 2: a trigger for a recovery: {triggered:?}"));
+    }
     // An alert resolved by hand after the last update stays resolved.
     let alert = alerts.last().ok_or("promise 2: there is no alert")?;
     ensure(alert.is_open() || alert.by_hand, || format!("promise 2: a resolved alert: {alert:?}"))?;
