@@ -44,8 +44,8 @@ const SPIKE: i64 = 60_000;
 /// - **Missing data**: without a measurement for `stale_after`, or after a [`Gap`](Signal::Gap), the state is unknown,
 ///   and consecutive samples are counted again. It never closes an issue. The time is that of the ticks, so a source
 ///   with a wrong clock does not count as silent.
-/// - **Order**: a sample that is not newer than the last one is ignored. If it is older by more than `stale_after` or
-///   10 minutes, the clock was set back, and counting starts again.
+/// - **Order**: a sample that is not newer than the last one is ignored, unless the ticks show that the clock was set
+///   back. If it is older by more than `stale_after` or 10 minutes, the source's clock was set back, and counting starts again.
 /// - **Invalid values**: a ratio with a negative numerator, or a denominator that is not positive, is ignored.
 /// - **Memory**: limited by [`with_max_series`](ThresholdBuilder::with_max_series). A series without an issue is
 ///   removed after an hour without measurements.
