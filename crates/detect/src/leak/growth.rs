@@ -96,7 +96,9 @@ impl Growth {
             self.peak = lowest;
         }
         let had_paused = std::mem::replace(&mut self.has_paused, !has_grown);
-        if has_grown || (self.periods > 0 && !had_paused) {
+        // After a fall, the old start would be too high a base for the next growth.
+        let is_pause = self.periods > 0 && !had_paused && lowest > self.start.midpoint(self.peak);
+        if has_grown || is_pause {
             self.periods += 1;
             self.lowest_load = self.lowest_load.into_iter().chain(load).reduce(f64::min);
         } else if !is_held {

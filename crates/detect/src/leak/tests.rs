@@ -40,6 +40,14 @@ fn leak_of_an_hourly_job_opens() {
 }
 
 #[test]
+fn leak_right_after_the_other_clients_have_left_is_measured_from_the_new_level() {
+    let calls = |minute: f64| if minute < 60.0 { 430.0 + minute / 10.0 } else { 40.0 + (minute - 60.0) * 3.0 };
+    let opened = play(&mut detector(), 0..331, calls);
+    assert_eq!(verdicts(&opened), ["19800 met"]);
+    assert!(cause(&opened[0]).contains("from 40 to 850"), "{opened:?}");
+}
+
+#[test]
 fn healthy_clients_are_quiet() {
     let cases: [fn(f64) -> f64; 4] = [
         |minute| if minute < 100.0 { 40.0 } else { 900.0 },

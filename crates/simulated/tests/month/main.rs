@@ -5,14 +5,14 @@
 //! the uneventful time between them. The cluster keeps running. Each month prints the hours that were observed.
 //!
 //! ```text
-//! TIDEGATE_SEEDS=100 cargo test -p tidegate-simulated --test month -- --nocapture
+//! TIDEGATE_SEEDS=100 cargo test -p tidegate-simulated --test month -- only_faults --nocapture
 //! ```
 //!
 //! | variable | meaning |
 //! |---|---|
 //! | `TIDEGATE_SEEDS` | the number of months. Default: 1 |
 //! | `TIDEGATE_SEED` | the seed of the first month. It also selects `discover` and `expected_nodes`. Default: 1 |
-//! | `DAYS` | plays only the first days. Default: 30 |
+//! | `FIRST_DAY`, `DAYS` | the first and the last day whose events are played. Default: 1 and 30 |
 //! | `ONLY` | plays only the routine or fault with this name |
 //! | `EVERY_SECOND` | lets the agent observe the uneventful time too |
 //! | `SHOW` | prints the plan and all alerts |
@@ -31,11 +31,19 @@ mod service;
 mod verdict;
 
 use std::env;
+use std::ops::RangeInclusive;
+use std::sync::Mutex;
 
 use plan::{DAY, HOUR};
 use player::Player;
 use tidegate_base::Random;
 use verdict::Verdict;
+
+/// The seeds that have found a bug, each with the days that show it.
+const ONCE_FAILED: [(u32, RangeInclusive<u32>); 1] = [
+    // A leak begins after the clients of the day have left.
+    (93, 24..=25),
+];
 
 #[test]
 fn only_faults_open_issues() {
@@ -43,18 +51,35 @@ fn only_faults_open_issues() {
     let months = number("TIDEGATE_SEEDS", 1);
     let mut total = Verdict::default();
     for seed in first..first + months {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
-        runtime.expect("a runtime").block_on(play(seed, &mut total));
+        run(seed, number("FIRST_DAY", 1)..=number("DAYS", 30), &mut total);
     }
     assert!(total.is_right(), "{total}");
 }
 
-/// Plays a month, and adds its result to `total`.
-async fn play(seed: u32, total: &mut Verdict) {
+#[test]
+fn days_that_once_failed_are_right() {
+    let mut total = Verdict::default();
+    for (seed, days) in ONCE_FAILED {
+        run(seed, days, &mut total);
+    }
+    assert!(total.is_right(), "{total}");
+}
+
+fn run(seed: u32, days: RangeInclusive<u32>, total: &mut Verdict) {
+    /// All clusters of a process have the same addresses.
+    static NETWORK: Mutex<()> = Mutex::new(());
+    let _network = NETWORK.lock();
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
+    runtime.expect("a runtime").block_on(play(seed, days, total));
+}
+
+/// Plays some days of a month, and adds the result to `total`.
+async fn play(seed: u32, days: RangeInclusive<u32>, total: &mut Verdict) {
     let mut random = Random::seeded(seed.into());
-    let end = number("DAYS", 30) * DAY;
+    let end = days.end() * DAY;
     let mut plan = plan::month(&mut random);
-    plan.retain(|stretch| stretch.start < end && env::var("ONLY").ok().is_none_or(|only| only == stretch.name));
+    plan.retain(|stretch| days.contains(&(stretch.start / DAY + 1)));
+    plan.retain(|stretch| env::var("ONLY").ok().is_none_or(|only| only == stretch.name));
     let mut player = Player::new(seed, random, env::var_os("EVERY_SECOND").is_some()).await;
     for stretch in &plan {
         player.play(stretch).await;
