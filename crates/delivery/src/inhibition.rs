@@ -110,7 +110,7 @@ impl Inhibitions {
 
     /// Returns the scopes in which an issue is a source.
     fn scopes_of(&self, issue: &IssueEvent) -> Vec<Scope> {
-        if issue.is_closed() || issue.is_recovered() || self.rules.is_empty() {
+        if issue.is_closed() || self.rules.is_empty() {
             return Vec::new();
         }
         let labels = issue.label_view();

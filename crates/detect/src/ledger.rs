@@ -133,6 +133,12 @@ impl Ledger {
         self.open.values_mut().for_each(|entry| entry.must_repeat = entry.last.key.origin() == Origin::Own);
     }
 
+    /// Returns whether an issue has had no finding since [`repeat_open`](Self::repeat_open).
+    #[doc(hidden)]
+    pub fn has_repeats(&self) -> bool {
+        self.open.values().any(|entry| entry.must_repeat)
+    }
+
     /// Moves the times of the open issues with a step of the machine's clock, so that their durations stay right.
     pub fn step_clock(&mut self, step: TimeDelta) {
         *self.clock_offset.get_or_insert_default() += step;
@@ -180,7 +186,7 @@ impl Ledger {
 
     /// Returns whether an unstable issue stays open only in case its problem returns.
     ///
-    /// To decide whether to notify people, use [`IssueEvent::is_recovered`], which includes each wait before a close.
+    /// To decide whether to notify people, use [`IssueEvent::waits_to_close`], which also covers values that are normal again.
     pub fn is_recovering(issue: &IssueEvent) -> bool {
         issue.stability() == Stability::Recovering
     }

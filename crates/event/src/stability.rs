@@ -26,9 +26,14 @@ impl IssueEvent {
         self
     }
 
-    /// Returns whether the problem of an open issue is gone, so that the issue only waits to close.
+    /// Returns whether the last measurement of an open issue showed no problem. Such an event must not page.
+    pub fn waits_to_close(&self) -> bool {
+        self.stability() == Stability::Recovering || (self.key.saved().within_limit && !self.is_closed())
+    }
+
+    /// Returns whether an issue [waits to close](Self::waits_to_close) and is still measured, so a message can show its recovery.
     pub fn is_recovered(&self) -> bool {
-        self.stability() == Stability::Recovering || (self.key.saved().within_limit && !self.is_closed() && !self.stale)
+        self.waits_to_close() && (!self.stale || self.stability() == Stability::Recovering)
     }
 
     /// Returns the line that follows a status such as `Resolved`. For a closed issue, that is the summary at its worst.

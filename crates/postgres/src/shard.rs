@@ -71,6 +71,11 @@ impl Shard {
         ShardStatus::from_rows(&self.query(status::QUERY, &[(&self.name, Type::TEXT)]).await?)
     }
 
+    /// Returns its database.
+    pub fn database(&self) -> &Database {
+        &self.database
+    }
+
     /// Returns a text that identifies the tables. It is the same on a physical replica, and differs in a restored dump.
     pub async fn database_id(&self) -> Result<String, StoreError> {
         let tables = "SELECT 'tidegate_shard'::regclass::oid::text, EXISTS (

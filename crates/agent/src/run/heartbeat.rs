@@ -108,8 +108,9 @@ impl Heartbeat {
                 for_people().map(Integration::name).find(|name| issue.key.resource().part.as_ref() == Some(name))?;
             let is_reported = issue.acknowledgement().is_some()
                 || for_people().any(|other| is_working(other.name()) && other.select(issue).is_ok());
-            (!is_working(name) && !is_reported)
-                .then(|| format!("integration {name} is unavailable, and no other one reports that to people"))
+            (!is_working(name) && !is_reported).then(|| {
+                format!("integration {name} is unavailable, and no other chat or pager receives the alert about it")
+            })
         })
     }
 

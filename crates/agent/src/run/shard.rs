@@ -1,7 +1,6 @@
 //! The life cycle of an agent with `[shared_state]`: standby, active, and standby again when the lease is lost.
 
 mod contact;
-mod installation;
 mod machine;
 mod member;
 mod outage;

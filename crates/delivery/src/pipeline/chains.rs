@@ -229,7 +229,7 @@ impl Chains {
     ) -> DateTime<Utc> {
         let before = self.all.get(&issue.key).map_or(OpenChain::new(issue), |chain| chain.open_of(issue));
         // The first step is notified only when the problem returns, and needs its time then.
-        let hold = if before.is_held && issue.is_recovered() { Some(StepHold::Mute) } else { shared_hold(steps) };
+        let hold = if before.is_held && issue.waits_to_close() { Some(StepHold::Mute) } else { shared_hold(steps) };
         let mut open = before.next(hold, restarts, now);
         if hold.is_none() && open.restarted_at.unwrap_or(received_at(issue)) > later(now, CLOCK_TOLERANCE) {
             open.restarted_at = Some(time::truncate(now));

@@ -157,7 +157,7 @@ pub(super) fn reminder_due(
 
 /// Returns whether an open issue is neither acknowledged nor recovered.
 pub(super) fn needs_attention(issue: &IssueEvent) -> bool {
-    issue.acknowledgement().is_none() && !issue.is_recovered()
+    issue.acknowledgement().is_none() && !issue.waits_to_close()
 }
 
 /// Returns the time of a message, or its deadline if that is earlier.

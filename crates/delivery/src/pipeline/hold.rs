@@ -79,7 +79,7 @@ impl Holds {
     pub fn suspension(&self, issue: &IssueEvent) -> Option<Hold<'_>> {
         match issue.acknowledgement() {
             Some(_) => Some(Hold::Acknowledged),
-            None if issue.is_recovered() => Some(Hold::Recovering),
+            None if issue.waits_to_close() => Some(Hold::Recovering),
             None => self.incidents.acknowledged_cover(issue).map(Hold::Duplicate),
         }
     }

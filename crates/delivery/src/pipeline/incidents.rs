@@ -26,7 +26,7 @@ impl Incidents {
         let mut others = self.open.remove(&host).unwrap_or_default();
         others.remove(key);
         let was_covering = self.acknowledged.remove(key).is_some();
-        let is_handled = issue.acknowledgement().is_some() && !issue.is_closed() && !issue.is_recovered();
+        let is_handled = issue.acknowledgement().is_some() && !issue.is_closed() && !issue.waits_to_close();
         let is_covering = is_handled && kind.is_cover();
         if is_covering {
             self.acknowledged.insert(key.clone(), (issue.episode, issue.severity));

@@ -436,7 +436,7 @@ impl<'a> Recipient<'a> {
     ) {
         let Some(issue) = as_issue(event) else { return };
         let is_unannounced = path.is_grouped
-            && issue.is_recovered()
+            && issue.waits_to_close()
             && !self.state.groups.has_accepted(issue, path.identity.as_ref(), &self.lane.outbox, now);
         let (timing, is_held) = (path.selection.timing, path.hold.is_some());
         let placement = Placement { timing, is_held, is_unannounced, mute: path.mute, deadline };

@@ -32,8 +32,8 @@ impl Single {
         Self { latest: Arc::clone(latest), placement, duplicate: Duplicate::No, wake: None }
     }
 
-    pub(super) fn is_recovered(&self) -> bool {
-        self.last().is_some_and(IssueEvent::is_recovered)
+    pub(super) fn waits_to_close(&self) -> bool {
+        self.last().is_some_and(IssueEvent::waits_to_close)
     }
 
     /// Plans the next delivery. Returns when to decide again, unless something changes before.
@@ -119,7 +119,7 @@ impl Thread for Single {
 
 /// Returns whether an issue has recovered, but its event would be a first message, a rise or the end of an acknowledgement.
 fn would_page_good_news(issue: &IssueEvent, progress: Progress<'_>) -> bool {
-    issue.is_recovered()
+    issue.waits_to_close()
         && progress.received(issue).is_none_or(|received| {
             let ends_acknowledgement = received.acknowledgement.is_some() && issue.acknowledgement().is_none();
             received.severity < Some(issue.severity) || ends_acknowledgement

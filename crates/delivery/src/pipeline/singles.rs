@@ -143,15 +143,15 @@ impl Singles {
         let Some(single) = self.all.get_mut(issue) else { return };
         single.duplicate = single.duplicate.next(issue, is_covered, now);
         // A problem that has ended while it was held needs no resolved message either.
-        let stays_held = unsent.is_some() && single.is_recovered() && progress.is_some_and(Progress::was_held);
+        let stays_held = unsent.is_some() && single.waits_to_close() && progress.is_some_and(Progress::was_held);
         outbox.set_held(issue, single.placement.is_held || single.duplicate != Duplicate::No || stays_held, now);
     }
 
     /// Returns whether the destination has or gets another alert about the incident, of at least the same severity.
     fn is_covered(&self, issue: &IssueEvent, outbox: &Outbox) -> bool {
         let alert = |other: &IssueKey| {
-            let is_recovered = self.all.get(other).is_some_and(Single::is_recovered);
-            open_alert(outbox.episodes(other).last().filter(|_| !is_recovered)?)
+            let waits_to_close = self.all.get(other).is_some_and(Single::waits_to_close);
+            open_alert(outbox.episodes(other).last().filter(|_| !waits_to_close)?)
         };
         find_cover(issue, alert).is_some()
     }

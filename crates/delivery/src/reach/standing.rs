@@ -80,7 +80,7 @@ impl Stage {
             if issue.is_closed() || holds.suspension(issue).is_some() { Self::Skipped } else { Self::Escalating }
         } else if delivery.accepted.is_none() && integration.select(issue).is_err() {
             Self::Excluded
-        } else if issue.is_recovered() {
+        } else if issue.waits_to_close() {
             if delivery.accepted.is_some() { Self::Delivered } else { Self::Held }
         } else if is_failing && delivery.due.is_none() {
             Self::Failing
@@ -157,7 +157,7 @@ impl Standing {
                 hold.to_string()
             }
             Some(hold @ Hold::Inhibited(_)) => hold.to_string(),
-            _ if issue.is_recovered() => "it has recovered, and is sent only if the problem returns".to_owned(),
+            _ if issue.waits_to_close() => "it has recovered, and is sent only if the problem returns".to_owned(),
             _ => "its group is muted, another alert covers the same incident, or the problem has ended".to_owned(),
         }
     }

@@ -93,7 +93,7 @@ impl Entry {
     /// Returns whether the time of the acknowledgement is over. It does not expire while the problem is gone, because a pager
     /// would open a new incident.
     pub(super) fn has_expired_acknowledgement(&self, now: DateTime<Utc>) -> bool {
-        !self.last.is_recovered() && self.acknowledged_until().is_some_and(|until| until <= now)
+        !self.last.waits_to_close() && self.acknowledged_until().is_some_and(|until| until <= now)
     }
 
     fn acknowledged_until(&self) -> Option<DateTime<Utc>> {

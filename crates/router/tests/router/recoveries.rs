@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use tidegate_detect::{Measure, Rule, Threshold};
-use tidegate_router::{Policy, RouterBuilder};
+use tidegate_router::{Policy, RouteSettings, RouterBuilder};
 
+use crate::acknowledgements::with_settings;
 use crate::alerts::{alert, last, submit};
 use crate::mock_sink::MockSink;
 use crate::world::{LEVEL, Running, World, integration, run, wait};
@@ -38,7 +39,20 @@ async fn recovery_and_relapse_show_at_once_and_the_close_keeps_the_worst() {
     assert!(last(&sink).title().ends_with("is 9.0 (limit 2.0)"), "{}", last(&sink).title());
 }
 
-/// Lets an alert fire for ten minutes. After a crash and a pause, its sender reports three new starts.
+#[tokio::test(start_paused = true)]
+async fn missing_data_after_a_recovery_pages_nobody() {
+    let (world, chat, pager) = (World::new(), MockSink::new("ops"), MockSink::new("pager"));
+    let later = RouteSettings::new().with_escalate_after(Duration::from_secs(25));
+    let router = run(builder(&world, &chat).with_integration(with_settings("pager", &pager, later))).await;
+    measure(&world, &router, &[3.0, 1.0]).await;
+    wait(900).await;
+    assert!(last(&chat).stale && !last(&chat).is_recovered());
+    assert_eq!(pager.accepted(), [""; 0]);
+    measure(&world, &router, &[3.0; 4]).await;
+    assert_eq!(pager.accepted(), ["core-load a open"]);
+}
+
+/// Lets an alert fire for ten minutes. After a crash, a pause and a reload, its sender reports three new starts.
 async fn after_restart(pause: u64, identity: &str) -> Vec<String> {
     let (world, sink) = (World::new(), MockSink::new("ops"));
     let router = run(builder(&world, &sink).with_state_identity("original")).await;
@@ -49,6 +63,9 @@ async fn after_restart(pause: u64, identity: &str) -> Vec<String> {
     }
     router.crash().await;
     wait(pause).await;
+    let router = run(builder(&world, &sink).with_state_identity(identity)).await;
+    wait(3).await;
+    router.stop().await;
     let router = run(builder(&world, &sink).with_state_identity(identity)).await;
     for _ in 0..3 {
         submit(&router, &[&alert(&world, "Down", "a", "")]).await;

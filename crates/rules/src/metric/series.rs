@@ -65,11 +65,13 @@ struct Issue {
     /// The reported reason why the issue is stale.
     stale: Option<String>,
     is_critical: bool,
+    /// Whether the last finding had a value that would close the issue.
+    is_normal: bool,
 }
 
 impl Issue {
     fn new(began: i64) -> Self {
-        Self { began, reported: None, stale: None, is_critical: false }
+        Self { began, reported: None, stale: None, is_critical: false, is_normal: false }
     }
 }
 
@@ -264,13 +266,15 @@ impl Series {
         let Some(issue) = self.issue.as_mut().filter(|_| !value.number.is_nan()) else { return };
         let is_beyond = settings.is_critical(value.number);
         let is_critical = if value.is_partial { issue.is_critical || (can_rise && is_beyond) } else { is_beyond };
+        let is_normal = settings.is_normal(value);
         let is_due = issue.reported.is_none_or(|(reported, reported_at)| {
             let has_changed = reported.total_cmp(&value.number).is_ne();
-            (has_changed && (at - reported_at).abs() >= REPORT_INTERVAL) || issue.is_critical != is_critical
+            (has_changed && (at - reported_at).abs() >= REPORT_INTERVAL)
+                || (issue.is_critical, issue.is_normal) != (is_critical, is_normal)
         });
         if is_due && (!value.is_partial || open.is_met(value.number)) {
             (issue.reported, issue.stale) = (Some((value.number, at)), None);
-            issue.is_critical = is_critical;
+            (issue.is_critical, issue.is_normal) = (is_critical, is_normal);
             let began = issue.began;
             findings.push(settings.met(self, value, is_critical, began, at));
         }

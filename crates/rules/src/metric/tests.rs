@@ -407,3 +407,10 @@ fn keeps_counting_when_the_clock_is_set_back() {
         }
     }
 }
+
+#[test]
+fn recovery_and_relapse_are_reported_at_once() {
+    let run = Run::new(depth().with_close(Limit::below(100.0).with_duration(seconds(300)))).values(&[500.0, 5.0]);
+    assert!(run.last().is_recovered());
+    assert!(!run.values(&[500.0]).last().is_recovered());
+}

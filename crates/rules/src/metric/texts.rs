@@ -110,9 +110,13 @@ impl Settings {
         let remedy = format!("Find out why the value has changed. If it is normal, adjust rule {name}.");
         let details = IssueDetails::new(severity, summary).with_cause(cause).with_remedy(remedy);
         let mut finding = self.open(resource, &series.labels, details.with_evidence([reading]), began, at);
-        let closes = matches!(self.trigger, Trigger::Limit { close, .. } if close.is_met(value.number));
-        set_within_limit(&mut finding.key, closes && !value.is_partial);
+        set_within_limit(&mut finding.key, self.is_normal(value));
         finding
+    }
+
+    /// Returns whether an issue with this value only waits to close.
+    pub(super) fn is_normal(&self, value: Value) -> bool {
+        !value.is_partial && matches!(self.trigger, Trigger::Limit { close, .. } if close.is_met(value.number))
     }
 
     pub(super) fn cleared(&self, series: &Series, value: Value, at: i64) -> Finding {

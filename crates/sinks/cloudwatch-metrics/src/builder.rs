@@ -51,6 +51,7 @@ impl CloudWatchMetricsBuilder {
         let namespace = self.config.namespace()?;
         let profile = Profile::new(format!("cloudwatch-metrics:{}:{namespace}", self.connection.place()))
             .with_kinds([EventKind::Metric, EventKind::Issue].into())
+            .for_log_service()
             .with_batch(BATCH)
             .with_batch_bytes(BATCH_BYTES)
             .with_exact_rejections()

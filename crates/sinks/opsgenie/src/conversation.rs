@@ -174,8 +174,8 @@ impl<'a> Conversation<'a> {
         let (next, remaining): (_, &[Change]) = match (exists, delivery.maybe_applied || has_other_key) {
             _ if issue.is_closed() => (Next::Change(Change::Close), &[]),
             // A recovery only updates an alert that is open.
-            _ if issue.is_recovered() && is_jsm => (Next::Change(Change::Note), &[]),
-            _ if issue.is_recovered() => (Next::Change(UPDATE[0]), &UPDATE[1..]),
+            _ if issue.waits_to_close() && is_jsm => (Next::Change(Change::Note), &[]),
+            _ if issue.waits_to_close() => (Next::Change(UPDATE[0]), &UPDATE[1..]),
             // An acknowledged alert notifies nobody again, so a new one replaces it. Jira Service Management has no
             // request that takes an acknowledgement back.
             _ if pages_again => (Next::Change(Change::Close), &[]),
@@ -347,7 +347,7 @@ impl<'a> Conversation<'a> {
         let is_jsm = self.context.classifier.flavor == Flavor::Jsm;
         let update: &[Change] = if is_jsm { &[Change::Note] } else { &UPDATE };
         let was_closed = self.results.applied.contains(&Change::Close);
-        if self.issue.is_recovered() && (self.results.not_open || !self.exists) {
+        if self.issue.waits_to_close() && (self.results.not_open || !self.exists) {
             return Some(self.accepted(&AlertReceipt { unconfirmed: true, ..self.receipt() }));
         }
         if (self.results.not_open || was_closed) && !self.issue.is_closed() && !self.created {

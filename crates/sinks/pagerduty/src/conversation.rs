@@ -78,8 +78,8 @@ impl<'a> Conversation<'a> {
         }
         let incident = match prior {
             // A `trigger` would open a new incident if someone has resolved this one. It cannot change the title anyway.
-            Some(prior) if self.issue.is_recovered() => prior,
-            None if self.issue.is_recovered() => return Ok(None),
+            Some(prior) if self.issue.waits_to_close() => prior,
+            None if self.issue.waits_to_close() => return Ok(None),
             _ if self.issue.notice() == Some(Notice::AcknowledgementEnded) => self.replace()?,
             None => self.open()?,
             Some(_) if self.delivery.raises_severity() => self.replace()?,

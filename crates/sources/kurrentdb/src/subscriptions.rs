@@ -183,7 +183,7 @@ impl Subscriptions {
         supplies::add_list(supplies, Request::Subscriptions, &self.consumers.supply);
         let lack = if self.undecided().any(|(_, one)| one.details == Details::Failed) {
             let fix = "check that the configured user can read /subscriptions/STREAM/GROUP/info, also through a proxy";
-            Shortage::Partial.because("cannot read the details of some subscriptions with an old checkpoint", fix)
+            Shortage::Missing.because("cannot read the details of some subscriptions with an old checkpoint", fix)
         } else if self.undecided().next().is_some() {
             Shortage::Partial.because("the details of some subscriptions with an old checkpoint are not read yet", "")
         } else {

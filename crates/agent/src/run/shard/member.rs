@@ -16,7 +16,6 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::contact::Contacts;
-use super::installation::Installation;
 use super::machine::{Holder, Leader, Machine, Times};
 use super::outage::Recipients;
 use super::roster::{self, Roster};
@@ -48,7 +47,8 @@ pub(crate) struct Member {
 struct View {
     machine: Machine,
     roster: Roster,
-    installation: Installation,
+    /// `None` until this agent has reached the database.
+    database_id: Option<String>,
     contacts: Contacts,
     /// The address of the lease's holder in the last poll.
     holder: Option<String>,
@@ -69,7 +69,7 @@ impl Member {
         let view = View {
             machine: Machine::new(times, Instant::now()),
             roster: Roster::read(dir),
-            installation: Installation::read(dir),
+            database_id: None,
             contacts: Contacts::default(),
             holder: None,
             active_peer: None,
@@ -122,13 +122,19 @@ impl Member {
         self.update(|view| view.machine.router_changes(Instant::now()));
     }
 
+    /// Returns the identity of the database, or its address if that is unknown.
     pub(super) fn database_id(&self) -> String {
-        self.view().installation.database.clone()
+        self.view().database_id.clone().unwrap_or_else(|| self.database_address())
     }
 
-    /// Returns a name that only the agents of this shard have.
-    pub(super) fn unique_name(&self) -> String {
-        self.view().installation.unique_name(&self.settings)
+    pub(super) fn database_address(&self) -> String {
+        self.shard.database().to_string()
+    }
+
+    /// Returns the name whose hash is in the pager keys. The token distinguishes two clones of a database.
+    pub(super) fn unique_name(&self, database: &str) -> String {
+        let token = self.settings.token().reveal().ok();
+        format!("{database} {} {}", self.settings.shard(), token.as_deref().unwrap_or_default())
     }
 
     pub(super) fn lease(&self) -> watch::Receiver<Lease> {
@@ -206,7 +212,7 @@ impl Member {
         // The address may lead to another database after a failure.
         if self.error().is_some() || !self.view().has_polled {
             match self.shard.database_id().await {
-                Ok(database) => self.view().installation.update(database),
+                Ok(database) => self.view().database_id = Some(database),
                 Err(error) => tracing::warn!(error = chain(&error), "cannot identify the database"),
             }
         }

@@ -81,7 +81,9 @@ pub(super) async fn report(member: Arc<Member>) {
 /// Runs a router until the configuration changes or the outage has ended. Returns whether that end is delivered.
 async fn run_router(member: &Member, folder: &Path) -> Result<bool, RouterError> {
     let mut recipients = member.recipients.subscribe();
-    let router = recipients.borrow_and_update().clone().into_router().with_unique_name(member.unique_name());
+    // An agent that starts during the outage has only the address of the database.
+    let name = member.unique_name(&member.database_address());
+    let router = recipients.borrow_and_update().clone().into_router().with_unique_name(name);
     let router = match StateDir::open(folder, BULK_BYTES).await {
         Ok(state) => state.attach(router),
         Err(error) => {

@@ -25,7 +25,8 @@ impl Term {
     /// Makes `router` depend on the lease, and report a missing standby.
     pub(crate) fn attach(&self, router: RouterBuilder) -> RouterBuilder {
         let router = router.with_lease(self.member.lease()).with_shard(self.member.settings.shard());
-        let router = router.with_unique_name(self.member.unique_name()).with_state_identity(self.member.database_id());
+        let database = self.member.database_id();
+        let router = router.with_unique_name(self.member.unique_name(&database)).with_state_identity(database);
         router.with_takeover(self.is_takeover).with_detector(StandbyWatch::new(Arc::clone(&self.member)))
     }
 }

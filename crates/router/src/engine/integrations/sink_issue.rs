@@ -7,6 +7,9 @@ use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Resource, Severity};
 use super::state::IntegrationState;
 use crate::{Health, SINK_UNAVAILABLE};
 
+/// How long a secret may be missing after the start without an issue. A sidecar may still be writing it.
+const SECRET_DELAY: TimeDelta = TimeDelta::seconds(20);
+
 /// Returns the severity of an integration's issue. It is critical if a person must act, and nobody would receive an error.
 pub(super) fn severity<'a>(
     state: &IntegrationState,
@@ -35,7 +38,9 @@ pub(super) fn check(
 ) -> Option<(IssueKey, Condition)> {
     let name = state.integration.name();
     let health = state.gate.health();
-    let is_unavailable = state.gate.is_unavailable(now);
+    let is_starting = state.integration.failure().is_some()
+        && matches!(health, Health::Paused { since, .. } if now - since < SECRET_DELAY);
+    let is_unavailable = state.gate.is_unavailable(now) && !is_starting;
     let has_worked = state.has_accepted || state.is_idle();
     let works_again = health == Health::Working && has_worked;
     let is_reported = state.reported.as_ref().is_some_and(|reported| (&reported.0, reported.1) == (&health, severity));

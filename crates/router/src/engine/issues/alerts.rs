@@ -143,6 +143,11 @@ impl Alerts {
         Ok(())
     }
 
+    /// Returns whether an alert from a restore has not been repeated yet.
+    pub(super) fn has_unconfirmed(&self) -> bool {
+        self.may_be_restored && self.open.values().any(|open| open.unconfirmed_since.is_some())
+    }
+
     /// Returns whether an issue is an open alert.
     pub(super) fn contains(&self, key: &IssueKey) -> bool {
         self.open.contains_key(key)

@@ -18,6 +18,8 @@ const PREFIX: &str = "progress/";
 const COVERAGE: &str = "(coverage)";
 /// The name under which the identity of the state is saved while issues are open. Its time shows when the router last ran.
 const STATE: &str = "(state)";
+/// The identity that is saved until the issues of a restore are confirmed, so that the next start is a restore too.
+const RESTORED: &str = "(restored)";
 /// After a longer stop, the state may be an old snapshot of the same volume or database.
 const LONGEST_RESTART: TimeDelta = TimeDelta::minutes(5);
 /// The average rate at which one detector is saved, in bytes per second. Large texts are saved less often.
@@ -98,10 +100,17 @@ impl Issues {
             effects.later_changes.extend(self.progress.save(COVERAGE, self.coverage.save_progress(), is_last, now));
         }
         if is_last || self.progress.is_state_due(now) {
-            let identity = self.ledger.open().next().map(|_| self.progress.identity.clone());
+            let identity = if self.is_restoring(now) { RESTORED } else { &self.progress.identity };
+            let identity = self.ledger.open().next().map(|_| identity.to_owned());
             effects.later_changes.extend(self.progress.save(STATE, identity, is_last, now));
         }
         effects
+    }
+
+    /// Returns whether an issue from a restore waits for its first report. One that is no longer measured never gets it.
+    fn is_restoring(&self, now: DateTime<Utc>) -> bool {
+        self.alerts.has_unconfirmed()
+            || (now - self.progress.started_at <= LONGEST_RESTART && self.ledger.has_repeats())
     }
 }
 

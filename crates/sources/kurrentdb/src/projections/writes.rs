@@ -10,7 +10,7 @@ const IDLE_RATE: f64 = 0.5;
 const BUSY_SCRAPES: u32 = 3;
 /// The number of scrapes with events of unknown origin after which the coverage reports them.
 const UNCLEAR_SCRAPES: u32 = 8;
-/// The server's default number of threads for projections. With more projections, another one shows a write.
+/// The server's default number of threads for projections. With more projections, another one shows a write unless all are frozen.
 const THREADS: usize = 3;
 
 #[derive(Debug, Default)]
@@ -53,18 +53,19 @@ impl Writes {
         self.busy = if events > Some(explained) && front <= last_front { self.busy.saturating_add(1) } else { 0 };
         let has_append = signs.appends > last.appends && has_events;
         let has_write = signs.has_new_events || front > last_front || has_append || self.busy >= BUSY_SCRAPES;
-        self.unclear =
-            if has_write || positions.len() > THREADS { 0 } else { self.unclear.saturating_add(has_events.into()) };
+        let is_clear = has_write || (positions.len() > THREADS && events <= Some(signs.own_events));
+        self.unclear = if is_clear { 0 } else { self.unclear.saturating_add(has_events.into()) };
         // Some projections also read links or deletions, so a few can stay ahead without a new write.
         let (_, middle) = positions[(positions.len() - 1) / 2];
         positions.retain(|(_, position)| *position <= last_front && (has_write || *position < middle));
         positions.into_iter().map(|(name, _)| name).collect()
     }
 
-    /// Returns why the projections may be frozen without a sign.
+    /// Returns why the projections may be frozen without an alert.
     pub(super) fn doubt(&self) -> Option<Supply> {
-        let reason = "the projections of the whole log stand still, and the new events may be the server's own";
-        (self.unclear >= UNCLEAR_SCRAPES).then(|| Shortage::Partial.because(reason, "enable the system projections"))
+        let reason = "the $all projections have not advanced, and the new events may be system events";
+        (self.unclear >= UNCLEAR_SCRAPES)
+            .then(|| Shortage::Partial.because(reason, "check that the system projections run"))
     }
 }
 

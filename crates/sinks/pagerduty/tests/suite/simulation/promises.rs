@@ -79,7 +79,7 @@ fn check_episode(alerts: &[PagerDutyAlert], last: &IssueEvent, truth: &Truth) ->
         return ensure(open.is_none(), || format!("promise 2: an open alert: {open:?}"));
     }
     // A trigger could open a new incident for good news.
-    if last.is_recovered() {
+    if last.waits_to_close() {
         let is_last = |trigger: &Value| trigger["payload"]["custom_details"]["event"] == last.sequence;
         let triggered = alerts.iter().find(|alert| alert.triggers.iter().any(is_last));
         return ensure(triggered.is_none(), || format!("promise 2: a trigger for a recovery: {triggered:?}"));
