@@ -137,7 +137,9 @@ fn a_lower_limit_has_its_own_close_and_critical_value() {
     let rule = rule.with_close(Limit::above(20.0).with_duration(seconds(15)));
     let run = Run::new(rule).values(&[10.0, 9.0, 2.0]);
     assert_eq!((run.story().as_str(), run.last().severity), ("open 15, open 30", Severity::Critical));
-    assert!(run.values(&[20.0, 21.0, 21.0]).story().ends_with("open 45, closed 75"));
+    let run = run.values(&[20.0, 21.0]);
+    assert!(run.last().is_recovered());
+    assert!(run.values(&[21.0]).story().ends_with("open 45, open 60, closed 75"));
 }
 
 #[test]

@@ -40,7 +40,9 @@ use tidegate_base::Random;
 use verdict::Verdict;
 
 /// The seeds that have found a bug, each with the days that show it.
-const ONCE_FAILED: [(u32, RangeInclusive<u32>); 1] = [
+const ONCE_FAILED: [(u32, RangeInclusive<u32>); 2] = [
+    // A harmless GC pause precedes the election of a rolling restart. Day 11 alone does not show it.
+    (26, 1..=11),
     // A leak begins after the clients of the day have left.
     (93, 24..=25),
 ];

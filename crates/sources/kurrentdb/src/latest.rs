@@ -17,6 +17,8 @@ pub(crate) struct Results {
     /// The discovered addresses that must not receive credentials.
     pub(crate) untrusted: Vec<Name>,
     pub(crate) calls: Calls,
+    /// When the metrics of a node last showed that it has just started.
+    pub(crate) last_start: Option<DateTime<Utc>>,
 }
 
 /// The signs in the metrics of whether the nodes serve their clients.

@@ -273,7 +273,7 @@ impl MetricsPoller {
         let maintenance = self.maintenance.measure(&statuses, origin);
         let blocked = self.blocked_queues.measure(&samples, origin, self.pace);
         let epoch = self.latest.read(&self.node.name, |node| node.epoch.clone());
-        let pause = self.pauses.measure(&samples, epoch, origin, self.pace);
+        let pause = self.pauses.measure(&samples, epoch, &mut self.latest.lock().last_start, origin, self.pace);
         let failed = self.failed_calls.measure(&samples, origin, self.pace);
         let has_failed_calls = failed.iter().any(|sample| *sample.name == *FAILED_CALLS_REASON);
         let has_appended = blocked.is_empty() && self.failed_calls.has_appended();

@@ -49,6 +49,8 @@ const FIRST_DETAILS: u32 = 2;
 const DETAILS_INTERVAL: u32 = 4;
 /// The backlog below which the last known event is the end of the stream. By default, the server reads 500 events ahead.
 const READ_AHEAD: f64 = 200.0;
+/// The number of the last event of a hard-deleted stream.
+const TOMBSTONE: f64 = i64::MAX as f64;
 
 /// The persistent subscriptions of a leader.
 pub(crate) struct Subscriptions {
@@ -176,7 +178,11 @@ impl Subscriptions {
     }
 
     fn undecided(&self) -> impl Iterator<Item = (&Key, &Subscription)> {
-        self.last.iter().filter(|(key, one)| one.is_undecided() && !self.consumers.is_deleted(key))
+        // A group that cannot read its stream has a problem regardless of its details.
+        let is_faulted = |key, one: &Subscription| one.end >= TOMBSTONE || self.unread.contains(key);
+        self.last
+            .iter()
+            .filter(move |(key, one)| one.is_undecided() && !is_faulted(*key, one) && !self.consumers.is_deleted(key))
     }
 
     pub(crate) fn add_supplies(&self, supplies: &mut Supplies) {
