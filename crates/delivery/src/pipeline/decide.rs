@@ -94,6 +94,12 @@ pub(super) fn decide(
         (None, Situation::Open { first_due, .. }) => due(Purpose::Escalate, first_due),
         (None, Situation::Ended(_)) => due(Purpose::Close, now),
         (Some(_), Situation::Ended(at)) => due(Purpose::Close, close_due(at, timing, now)),
+        // The severity has fallen again after a failed request, so the retry would list the members without a notification.
+        (Some(received), Situation::Open { severity, news: Some(news), .. })
+            if received.severity.is_none() && severity <= received.last_severity =>
+        {
+            due(announce(news, received, timing, limits, now).purpose, now)
+        }
         (Some(received), Situation::Open { severity, .. }) if Some(severity) > received.severity => {
             due(Purpose::RaiseSeverity, now)
         }

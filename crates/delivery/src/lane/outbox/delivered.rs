@@ -76,6 +76,8 @@ pub(crate) struct Continued {
 pub(crate) struct Received {
     /// `None` if a failed request may have closed the alert. That is less than any severity.
     pub(crate) severity: Option<Severity>,
+    /// The severity of the last accepted event, also after such a failure.
+    pub(crate) last_severity: Severity,
     /// When it accepted the last event.
     pub(crate) at: DateTime<Utc>,
     /// When it accepted the last event that was more than an edit.
@@ -110,10 +112,19 @@ impl Delivered {
     }
 
     pub(super) fn received(&self) -> Option<Received> {
-        let (_, at) = self.accepted?;
+        let (last_severity, at) = self.accepted?;
         let notified_at = self.notified_at.unwrap_or(at);
         let Self { raised_at, acknowledgement, mute, is_recovered, .. } = *self;
-        Some(Received { severity: self.severity(), at, notified_at, raised_at, acknowledgement, mute, is_recovered })
+        Some(Received {
+            severity: self.severity(),
+            last_severity,
+            at,
+            notified_at,
+            raised_at,
+            acknowledgement,
+            mute,
+            is_recovered,
+        })
     }
 }
 
@@ -123,6 +134,7 @@ impl Received {
         let acknowledgement = issue.acknowledgement().map(Fingerprint::of);
         Self {
             severity: Some(issue.severity),
+            last_severity: issue.severity,
             at,
             notified_at: at,
             raised_at: None,

@@ -68,6 +68,13 @@ fn router_keeps_its_promises() {
     }
 }
 
+#[test]
+fn new_members_page_if_the_severity_falls_again_during_an_outage() {
+    let schedule = &Schedule::extended(6_749);
+    let cases = each_episode_rings(&Run { schedule, trace: &driver::trace(schedule) });
+    assert!(!cases.is_empty() && cases.iter().all(|case| case.is_kept), "{cases:?}");
+}
+
 impl Request {
     fn describe(&self) -> String {
         let action = self.message.as_ref().map(|message| (message.action, message.is_acknowledged));
@@ -384,13 +391,21 @@ fn good_news_never_pages(run: &Run<'_>) -> Vec<Case> {
         let Some(id) = request.listed.keys().find(|id| has_recovered(**id) || request.is_recovered) else { continue };
         let before = previous(run, index);
         let is_reminder = request.message.as_ref().is_some_and(|message| message.action == Action::Reminder);
+        // Promise 5 requires a page when the acknowledgement of a lasting problem ends.
+        let was_acknowledged =
+            before.and_then(|before| before.message.as_ref()).is_some_and(|message| message.is_acknowledged);
         let is_cause = |(id, severity): (&&'static str, _)| {
             let is_news = before.and_then(|before| before.listed.get(id)) < Some(severity)
                 || before.is_some_and(|before| before.moment < run.start(id, at));
             let is_unattended = states(id).iter().flatten().any(|open| !open.is_acknowledged);
             // After a failure or a crash, the last page may be repeated.
             let may_repeat = !run.works(request.destination, 0..=at) || run.has_restarted(at);
-            !has_recovered(id) && if is_reminder { is_unattended } else { is_news || may_repeat }
+            !has_recovered(id)
+                && if is_reminder {
+                    is_unattended
+                } else {
+                    is_news || may_repeat || (was_acknowledged && is_unattended)
+                }
         };
         let has_cause = !request.is_recovered && request.listed.iter().any(is_cause);
         cases.push(case(!request.rings() || has_cause, at, request.destination, id));
