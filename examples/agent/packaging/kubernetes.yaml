@@ -69,9 +69,9 @@ spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
+        fsGroup: 10001
         runAsNonRoot: true
         runAsUser: 10001
-        fsGroup: 10001
       containers:
         - name: tidegate
           image: "tidegate:0.1.1"
@@ -82,22 +82,29 @@ spec:
               containerPort: 2115
           # A start can convert the state of an earlier version, for up to ten minutes.
           startupProbe:
-            httpGet: { path: /health/live, port: status }
-            timeoutSeconds: 5
             failureThreshold: 60
-          livenessProbe:
-            httpGet: { path: /health/live, port: status }
+            httpGet:
+              path: /health/live
+              port: status
             timeoutSeconds: 5
+          livenessProbe:
             failureThreshold: 6
+            httpGet:
+              path: /health/live
+              port: status
+            timeoutSeconds: 5
           securityContext:
             allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
             capabilities:
-              drop: ["ALL"]
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
             seccompProfile:
               type: RuntimeDefault
           readinessProbe:
-            httpGet: { path: /health/ready, port: status }
+            httpGet:
+              path: /health/ready
+              port: status
             timeoutSeconds: 5
           resources:
             limits:

@@ -1,8 +1,24 @@
 # See docs/kubernetes.md. Values named `config` are TOML, and are copied into the agent's file unchanged.
+
+# With false, the chart creates nothing.
+enabled: true
+# Resources are named RELEASE-tidegate. These replace "tidegate", or the whole name. A renamed agent gets an empty volume.
+nameOverride: ""
+fullnameOverride: ""
+namespaceOverride: ""
+# For all resources and pods, except volume claims. The label `app` is reserved for selectors.
+commonLabels: {}
+# For all resources, except pods and volume claims.
+commonAnnotations: {}
+
 image:
+  # If it names no registry, global.imageRegistry applies.
   repository: tidegate
   # Default: the appVersion of the chart.
   tag: ""
+  digest: ""
+  pullPolicy: ""
+# Default: global.imagePullSecrets.
 imagePullSecrets: []
 
 # 1, or 2 with the state in PostgreSQL. Two replicas need the keys postgres-url and agents-token.
@@ -24,7 +40,7 @@ kurrentdb:
     - https://kurrentdb-2.kurrentdb:2113
   # Needs the key kurrentdb-password. Use "" for an insecure cluster.
   username: tidegate
-  # The Secret with a private authority. Only caKey is mounted.
+  # The Secret with the CA certificate. Only caKey is mounted.
   caSecret: ""
   caKey: ca.crt
   # Further keys of the source, such as physical_memory.
@@ -48,10 +64,26 @@ status:
   config: ""
 
 intake:
-  # Accepts notifications and the alerts of Prometheus. Needs the key intake-token.
+  # Accepts notifications and Prometheus alerts. Needs the key intake-token.
   enabled: false
 
+serviceAccount:
+  # Default: true if there are annotations.
+  # create: true
+  # Default: the resource name for a created account, and otherwise the namespace's default account.
+  name: ""
+  annotations: {}
+  # tidegate does not call the Kubernetes API. EKS mounts its own token for IAM roles.
+  automount: false
+
 service:
+  type: ClusterIP
+  port: 2115
+  # nodePort: 32115
+  loadBalancerClass: ""
+  loadBalancerSourceRanges: []
+  labels: {}
+  annotations: {}
   # Creates one headless Service instead of two Services, as in kubernetes.yaml. It cannot be changed later.
   headless: false
 
@@ -61,41 +93,86 @@ ingress:
   className: ""
   # Default: the certificate of the Ingress controller.
   tlsSecret: ""
+  labels: {}
   annotations: {}
 
 serviceMonitor:
   enabled: false
   # Must match the serviceMonitorSelector of your Prometheus.
   labels: {}
+  interval: ""
+  scrapeTimeout: ""
+  relabelings: []
+  metricRelabelings: []
 
 storage:
   size: 2Gi
   className: ""
 
+# Further resources, such as a NetworkPolicy or an HTTPRoute. They are rendered as templates.
+extraManifests: []
+
+topologySpreadConstraints: []
+# Probes and security contexts are merged into the defaults.
+readinessProbe: {}
+
+# Pod settings. Each is also available under nodeAgents, which inherits only priorityClassName.
 resources:
   requests: { cpu: 50m, memory: 64Mi }
   limits: { memory: 256Mi }
+# For example: [{ name: HTTPS_PROXY, value: "http://proxy:3128" }]
+env: []
+envFrom: []
+# Further arguments of `tidegate run`, such as --log-format=json.
+extraArgs: []
+extraVolumes: []
+# Avoid subPath: Kubernetes does not update such a mount when its Secret changes.
+extraVolumeMounts: []
+extraContainers: []
+extraInitContainers: []
+podLabels: {}
 podAnnotations: {}
+# If the platform assigns the IDs, as OpenShift does, set runAsUser and fsGroup to null.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  fsGroup: 10001
+# Default: a read-only root filesystem, no capabilities, no privilege escalation, and the runtime's seccomp profile.
+securityContext: {}
+startupProbe: {}
+livenessProbe: {}
+terminationGracePeriodSeconds: 30
 priorityClassName: ""
 nodeSelector: {}
 tolerations: []
+# Two replicas require different machines, unless you set podAntiAffinity.
+affinity: {}
+hostAliases: []
+dnsPolicy: ""
+dnsConfig: {}
 
 nodeAgents:
   # Needs the key node-token.
   enabled: false
   # A namespace that allows hostPath volumes and root. Default: that of the release.
   namespace: ""
-  # Required: labels of the machines that run KurrentDB.
+  # Labels of the machines that run KurrentDB. Required, unless affinity.nodeAffinity selects them.
   nodeSelector: {}
   tolerations: []
   # A pattern for POD_NAMESPACE_CONTAINER-ID.log in /var/log/containers. The word NAMESPACE stands for that of the release.
-  # Use "" for no logs.
+  # Use "" for no logs. For Kurrent's operator, see examples/operator.yaml.
   logs: kurrentdb-[0-9]*_NAMESPACE_*.log
-  # One folder on each filesystem of the machine to monitor.
+  # One directory on each filesystem of the machine to monitor.
   volumes: [/var/log]
-  # Names of machines that must report, and of machines that you have removed.
+  # Machines that must report. List only machines with fixed names.
   expected: []
+  # Machines that you have removed without a replacement.
   removed: []
+  # The same keys as the top-level serviceAccount.
+  serviceAccount: {}
+  updateStrategy: {}
+  podSecurityContext:
+    runAsUser: 0
   resources:
     requests: { cpu: 20m, memory: 32Mi }
     limits: { memory: 256Mi }

@@ -80,6 +80,7 @@ spec:
   ports:
     - name: status
       port: 2115
+      targetPort: 2115
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -114,9 +115,9 @@ spec:
                 matchLabels:
                   app: tidegate
       securityContext:
+        fsGroup: 10001
         runAsNonRoot: true
         runAsUser: 10001
-        fsGroup: 10001
       containers:
         - name: tidegate
           image: "tidegate:0.1.1"
@@ -127,18 +128,23 @@ spec:
               containerPort: 2115
           # A start can convert the state of an earlier version, for up to ten minutes.
           startupProbe:
-            httpGet: { path: /health/live, port: status }
-            timeoutSeconds: 5
             failureThreshold: 60
-          livenessProbe:
-            httpGet: { path: /health/live, port: status }
+            httpGet:
+              path: /health/live
+              port: status
             timeoutSeconds: 5
+          livenessProbe:
             failureThreshold: 6
+            httpGet:
+              path: /health/live
+              port: status
+            timeoutSeconds: 5
           securityContext:
             allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
             capabilities:
-              drop: ["ALL"]
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
             seccompProfile:
               type: RuntimeDefault
           env:
@@ -150,7 +156,9 @@ spec:
               value: http://$(POD).tidegate-agents:2115
           # /health/ready fails on the active agent while the database does, but that agent still sends new alerts.
           readinessProbe:
-            httpGet: { path: /health/live, port: status }
+            httpGet:
+              path: /health/live
+              port: status
             timeoutSeconds: 5
           resources:
             limits:

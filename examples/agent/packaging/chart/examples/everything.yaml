@@ -31,6 +31,21 @@ storage:
   className: ssd
 podAnnotations: { team: databases }
 nodeSelector: { pool: monitoring }
+commonLabels: { team: databases }
+serviceAccount:
+  create: true
+  annotations: { eks.amazonaws.com/role-arn: "arn:aws:iam::123456789012:role/tidegate" }
+service: { type: NodePort, port: 80 }
+env: [{ name: TIDEGATE_LOG, value: info }]
+envFrom: [{ secretRef: { name: proxy } }]
+extraArgs: [--log-format=json]
+extraVolumes: [{ name: trust, configMap: { name: trust-bundle } }]
+extraVolumeMounts: [{ name: trust, mountPath: /run/trust }]
+topologySpreadConstraints:
+  - maxSkew: 1
+    topologyKey: topology.kubernetes.io/zone
+    whenUnsatisfiable: ScheduleAnyway
+    labelSelector: { matchLabels: { app: tidegate } }
 nodeAgents:
   enabled: true
   namespace: node-agents
@@ -39,3 +54,4 @@ nodeAgents:
   volumes: [/var/log, /mnt/index]
   expected: [db1, db2, db3]
   removed: [db0]
+  serviceAccount: { create: true }

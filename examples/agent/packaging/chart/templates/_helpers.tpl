@@ -1,45 +1,110 @@
-{{- define "tidegate.name" -}}
-{{ .Release.Name }}{{ if not (contains "tidegate" .Release.Name) }}-tidegate{{ end }}
+{{/*
+Template names are shared with a parent chart, so these differ from the names that `helm create` generates.
+`helm upgrade --reuse-values` ignores the new values.yaml, so any value added after 0.1.1 can be missing.
+*/}}
+
+{{- define "tidegate.resourceName" -}}
+{{- $suffix := .Values.nameOverride | default (.Chart.Name | lower | replace "_" "-") }}
+{{- /* An alias is always appended: it often equals the release name, which the parent chart uses. */}}
+{{- $alias := and (ne .Chart.Name "tidegate") (not .Values.nameOverride) }}
+{{- if .Values.fullnameOverride }}{{ .Values.fullnameOverride }}
+{{- else if and (contains $suffix .Release.Name) (not $alias) }}{{ .Release.Name }}
+{{- else }}{{ .Release.Name }}-{{ $suffix }}
+{{- end }}
+{{- end }}
+
+{{- define "tidegate.targetNamespace" -}}
+{{ .Values.namespaceOverride | default .Release.Namespace }}
 {{- end }}
 
 {{- define "tidegate.headless" -}}
-{{ include "tidegate.name" . }}{{ if not .Values.service.headless }}-agents{{ end }}
+{{ include "tidegate.resourceName" . }}{{ if not .Values.service.headless }}-agents{{ end }}
 {{- end }}
 
-{{- define "tidegate.container" -}}
-name: tidegate
-image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
-args: ["run", "--config", "/etc/tidegate/tidegate.toml", "--watch-config"]
-terminationMessagePolicy: FallbackToLogsOnError
-ports:
-  - name: status
-    containerPort: 2115
-# A start can convert the state of an earlier version, for up to ten minutes.
-startupProbe:
-  httpGet: { path: /health/live, port: status }
-  timeoutSeconds: 5
-  failureThreshold: 60
-livenessProbe:
-  httpGet: { path: /health/live, port: status }
-  timeoutSeconds: 5
-  failureThreshold: 6
-securityContext:
-  allowPrivilegeEscalation: false
-  readOnlyRootFilesystem: true
-  capabilities:
-    drop: ["ALL"]
-  seccompProfile:
-    type: RuntimeDefault
-{{- end }}
-
-{{/* Takes the optional fields of a pod, and omits the empty ones. */}}
-{{- define "tidegate.pod" -}}
-terminationGracePeriodSeconds: 30
-automountServiceAccountToken: false
-enableServiceLinks: false
+{{/* Renders the fields of a map that are not empty, each after a line break. */}}
+{{- define "tidegate.fields" -}}
 {{- range $key, $value := . }}
 {{- if $value }}
 {{ dict $key $value | toYaml }}
 {{- end }}
 {{- end }}
+{{- end }}
+
+{{/* Takes root and name, and optionally namespace, labels and annotations. */}}
+{{- define "tidegate.metadata" -}}
+{{- $values := .root.Values }}
+{{- $labels := mergeOverwrite (omit ($values.commonLabels | default dict) "app") (.labels | default dict) }}
+{{- $annotations := mergeOverwrite (dict) ($values.commonAnnotations | default dict) (.annotations | default dict) -}}
+name: {{ .name }}
+{{- include "tidegate.fields" (dict "namespace" (.namespace | default $values.namespaceOverride) "labels" $labels "annotations" $annotations) }}
+{{- end }}
+
+{{- define "tidegate.imageReference" -}}
+{{- $registry := (.Values.global).imageRegistry }}
+{{- with .Values.image }}
+{{- if and $registry (not (regexMatch `^(localhost|[^/]*[.:][^/]*)/` .repository)) }}{{ $registry }}/{{ end }}
+{{- .repository }}:{{ .tag | default $.Chart.AppVersion }}{{ with .digest }}@{{ . }}{{ end }}
+{{- end }}
+{{- end }}
+
+{{/* Renders a probe from a list of two maps: the defaults, and the fields that override them. */}}
+{{- define "tidegate.probe" -}}
+{{- $probe := mergeOverwrite (dict "httpGet" (dict "path" "/health/live" "port" "status") "timeoutSeconds" 5) (first .) (last . | default dict) }}
+{{- if pick $probe "exec" "tcpSocket" "grpc" }}{{ $probe = omit $probe "httpGet" }}{{ end }}
+{{- toYaml $probe }}
+{{- end }}
+
+{{/* The remaining templates take a workload: root, name, namespace, and values (the top level, or nodeAgents). */}}
+
+{{- define "tidegate.createdAccount" -}}
+{{- $account := .values.serviceAccount | default dict }}
+{{- if dig "create" $account.annotations $account }}{{ $account.name | default .name }}{{ end }}
+{{- end }}
+
+{{- define "tidegate.account" -}}
+{{- with include "tidegate.createdAccount" . }}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  {{- include "tidegate.metadata" (dict "root" $.root "name" . "namespace" $.namespace "annotations" $.values.serviceAccount.annotations) | nindent 2 }}
+{{- end }}
+{{- end }}
+
+{{- define "tidegate.podLabels" -}}
+{{ mergeOverwrite (dict) (.root.Values.commonLabels | default dict) (.values.podLabels | default dict) (dict "app" .name) | toYaml }}
+{{- end }}
+
+{{- define "tidegate.container" -}}
+name: tidegate
+image: {{ include "tidegate.imageReference" .root | quote }}
+args: ["run", "--config", "/etc/tidegate/tidegate.toml", "--watch-config"{{ range .values.extraArgs }}, {{ toJson . }}{{ end }}]
+terminationMessagePolicy: FallbackToLogsOnError
+ports:
+  - name: status
+    containerPort: 2115
+# A start can convert the state of an earlier version, for up to ten minutes.
+startupProbe: {{- include "tidegate.probe" (list (dict "failureThreshold" 60) .values.startupProbe) | nindent 2 }}
+livenessProbe: {{- include "tidegate.probe" (list (dict "failureThreshold" 6) .values.livenessProbe) | nindent 2 }}
+{{- $restricted := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL")) }}
+{{- /* The profile of a container would override that of its pod. */}}
+{{- $_ := set $restricted "seccompProfile" ((.values.podSecurityContext).seccompProfile | default (dict "type" "RuntimeDefault") | deepCopy) }}
+securityContext: {{- mergeOverwrite $restricted (.values.securityContext | default dict) | toYaml | nindent 2 }}
+{{- include "tidegate.fields" (dict "imagePullPolicy" .root.Values.image.pullPolicy "envFrom" .values.envFrom) }}
+{{- end }}
+
+{{- define "tidegate.pod" -}}
+{{- $pullSecrets := list }}
+{{- range .root.Values.imagePullSecrets | default (.root.Values.global).imagePullSecrets }}
+{{- $pullSecrets = append $pullSecrets (ternary (dict "name" .) . (kindIs "string" .)) }}
+{{- end -}}
+terminationGracePeriodSeconds: {{ dig "terminationGracePeriodSeconds" 30 (pick .values "terminationGracePeriodSeconds") }}
+automountServiceAccountToken: {{ (.values.serviceAccount).automount | default false }}
+enableServiceLinks: false
+{{- include "tidegate.fields" (pick .values "nodeSelector" "tolerations" "topologySpreadConstraints" "hostAliases" "dnsPolicy" "dnsConfig") }}
+{{- include "tidegate.fields" (dict
+  "imagePullSecrets" $pullSecrets
+  "initContainers" .values.extraInitContainers
+  "priorityClassName" (.values.priorityClassName | default .root.Values.priorityClassName)
+  "serviceAccountName" (include "tidegate.createdAccount" . | default (.values.serviceAccount).name)) }}
 {{- end }}

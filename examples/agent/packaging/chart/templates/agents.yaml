@@ -1,9 +1,11 @@
-{{- $name := include "tidegate.name" . }}
+{{- if ne (toString .Values.enabled) "false" }}
+{{- $name := include "tidegate.resourceName" . }}
+{{- $workload := dict "root" . "name" $name "values" .Values }}
 {{- $shared := gt (int .Values.replicas) 1 -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ $name }}
+  {{- include "tidegate.metadata" $workload | nindent 2 }}
 spec:
   serviceName: {{ include "tidegate.headless" . }}
   {{- if $shared }}
@@ -20,16 +22,18 @@ spec:
       app: {{ $name }}
   template:
     metadata:
-      labels:
-        app: {{ $name }}
+      labels: {{- include "tidegate.podLabels" $workload | nindent 8 }}
       annotations:
         # Covers only settings that need a restart. The agent reloads the others, and keeps running if they are invalid.
         checksum/restart: {{ list .Values.shard .Values.topLevel.config | toJson | sha256sum | trunc 16 | quote }}
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
-      {{- include "tidegate.pod" (pick .Values "imagePullSecrets" "priorityClassName" "nodeSelector" "tolerations") | nindent 6 }}
-      {{- if $shared }}
+      {{- include "tidegate.pod" $workload | nindent 6 }}
+      {{- if or $shared .Values.affinity }}
       affinity:
+        {{- with .Values.affinity }}{{ toYaml . | nindent 8 }}{{ end }}
+      {{- end }}
+      {{- if and $shared (not (hasKey (.Values.affinity | default dict) "podAntiAffinity")) }}
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
@@ -38,13 +42,14 @@ spec:
                   app: {{ $name }}
       {{- end }}
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        fsGroup: 10001
+        {{- .Values.podSecurityContext | default (dict "runAsNonRoot" true "runAsUser" 10001 "fsGroup" 10001) | toYaml | nindent 8 }}
       containers:
-        - {{ include "tidegate.container" . | indent 10 | trim }}
-          {{- if $shared }}
+        - {{ include "tidegate.container" $workload | indent 10 | trim }}
+          {{- if or $shared .Values.env }}
           env:
+            {{- with .Values.env }}{{ toYaml . | nindent 12 }}{{ end }}
+          {{- end }}
+          {{- if $shared }}
             - name: POD
               valueFrom:
                 fieldRef:
@@ -54,8 +59,8 @@ spec:
           # /health/ready fails on the active agent while the database does, but that agent still sends new alerts.
           {{- end }}
           readinessProbe:
-            httpGet: { path: /health/{{ ternary "live" "ready" $shared }}, port: status }
-            timeoutSeconds: 5
+            {{- $path := ternary "/health/live" "/health/ready" $shared }}
+            {{- include "tidegate.probe" (list (dict "httpGet" (dict "path" $path)) .Values.readinessProbe) | nindent 12 }}
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - { name: configuration, mountPath: /etc/tidegate }
@@ -67,6 +72,8 @@ spec:
             {{- range $index, $secret := .Values.extraSecrets }}
             - { name: extra-{{ $index }}, mountPath: {{ print "/run/secrets/extra/" $secret | quote }}, readOnly: true }
             {{- end }}
+            {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
+        {{- with .Values.extraContainers }}{{ toYaml . | nindent 8 }}{{ end }}
       volumes:
         - name: configuration
           configMap:
@@ -79,7 +86,7 @@ spec:
         - name: authority
           secret:
             secretName: {{ quote . }}
-            # Without the authority, the agent must still start and report the problem.
+            # Without the CA certificate, the agent must still start and report the problem.
             optional: true
             items:
               - { key: {{ quote $.Values.kurrentdb.caKey }}, path: ca.crt }
@@ -91,6 +98,7 @@ spec:
             optional: true
             defaultMode: 0440
         {{- end }}
+        {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
   volumeClaimTemplates:
     - metadata:
         name: state
@@ -102,15 +110,17 @@ spec:
         resources:
           requests:
             storage: {{ .Values.storage.size }}
+{{- include "tidegate.account" $workload }}
 {{- if $shared }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ $name }}
+  {{- include "tidegate.metadata" $workload | nindent 2 }}
 spec:
   maxUnavailable: 1
   selector:
     matchLabels:
       app: {{ $name }}
+{{- end }}
 {{- end }}

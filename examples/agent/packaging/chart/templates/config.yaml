@@ -1,8 +1,9 @@
+{{- if ne (toString .Values.enabled) "false" }}
 {{- /* toJson quotes text for TOML, which accepts the same escapes. */ -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ include "tidegate.name" . }}
+  {{- include "tidegate.metadata" (dict "root" . "name" (include "tidegate.resourceName" .)) | nindent 2 }}
 data:
   tidegate.toml: |
     state_dir = "/var/lib/tidegate"
@@ -63,3 +64,4 @@ data:
     {{- end }}
     {{- end }}
 {{ trim .Values.config | nindent 4 }}
+{{- end }}

@@ -1,12 +1,13 @@
-{{- $name := include "tidegate.name" . -}}
+{{- if ne (toString .Values.enabled) "false" }}
+{{- $name := include "tidegate.resourceName" . }}
+{{- $service := .Values.service }}
+{{- $custom := dict "labels" (omit ($service.labels | default dict) "app") "annotations" $service.annotations }}
+{{- $headless := dict "root" . "name" (include "tidegate.headless" .) "labels" (dict "app" $name "app.kubernetes.io/name" "tidegate") -}}
 # Gives each agent a DNS name, for other agents and for Prometheus.
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ include "tidegate.headless" . }}
-  labels:
-    app: {{ $name }}
-    app.kubernetes.io/name: tidegate
+  {{- include "tidegate.metadata" (merge $headless (ternary $custom (dict) (not (empty $service.headless)))) | nindent 2 }}
 spec:
   clusterIP: None
   # An agent that cannot save is not ready, but still sends new alerts.
@@ -22,8 +23,11 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ $name }}
+  {{- include "tidegate.metadata" (merge (dict "root" . "name" $name) $custom) | nindent 2 }}
 spec:
+  {{- if ne ($service.type | default "ClusterIP") "ClusterIP" }}
+  {{- include "tidegate.fields" (pick $service "type" "loadBalancerClass" "loadBalancerSourceRanges") | trim | nindent 2 }}
+  {{- end }}
   {{- if eq (int .Values.replicas) 1 }}
   publishNotReadyAddresses: true
   {{- end }}
@@ -31,7 +35,11 @@ spec:
     app: {{ $name }}
   ports:
     - name: status
-      port: 2115
+      port: {{ $service.port | default 2115 }}
+      targetPort: 2115
+      {{- with $service.nodePort }}
+      nodePort: {{ . }}
+      {{- end }}
 {{- end }}
 {{- with .Values.ingress }}
 {{- if .enabled }}
@@ -39,8 +47,7 @@ spec:
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
-  name: {{ $name }}
-  annotations: {{ toJson .annotations }}
+  {{- include "tidegate.metadata" (dict "root" $ "name" $name "labels" .labels "annotations" .annotations) | nindent 2 }}
 spec:
   {{- with .className }}
   ingressClassName: {{ quote . }}
@@ -67,8 +74,7 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
-  name: {{ $name }}
-  labels: {{ toJson .Values.serviceMonitor.labels }}
+  {{- include "tidegate.metadata" (dict "root" . "name" $name "labels" .Values.serviceMonitor.labels) | nindent 2 }}
 spec:
   # The rules in docs/prometheus/alerts.yml need job="tidegate".
   jobLabel: app.kubernetes.io/name
@@ -78,4 +84,6 @@ spec:
       app: {{ $name }}
   endpoints:
     - port: status
+      {{- with include "tidegate.fields" (omit .Values.serviceMonitor "enabled" "labels") }}{{ trim . | nindent 6 }}{{ end }}
+{{- end }}
 {{- end }}

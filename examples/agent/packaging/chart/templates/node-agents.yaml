@@ -1,13 +1,15 @@
-{{- $name := include "tidegate.name" . }}
+{{- if ne (toString .Values.enabled) "false" }}
+{{- $namespace := include "tidegate.targetNamespace" . }}
+{{- $name := include "tidegate.resourceName" . }}
 {{- with .Values.nodeAgents }}
 {{- if .enabled }}
 {{- /* Releases from several namespaces can share the machines, and the namespace of their node agents. */}}
-{{- $node := printf "%s-node-%s" $name (sha256sum $.Release.Namespace | trunc 5) -}}
+{{- $node := printf "%s-node-%s" $name (sha256sum $namespace | trunc 5) }}
+{{- $workload := dict "root" $ "name" $node "namespace" (.namespace | default $namespace) "values" . -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ $node }}
-  namespace: {{ .namespace | default $.Release.Namespace | quote }}
+  {{- include "tidegate.metadata" $workload | nindent 2 }}
 data:
   tidegate.toml: |
     state_dir = "/var/lib/tidegate"
@@ -27,7 +29,7 @@ data:
     type = "tail"
     cluster = {{ toJson $.Values.kurrentdb.cluster }}
     node = { env = "MACHINE" }
-    path = {{ print "/var/log/containers/" .logs | replace "NAMESPACE" $.Release.Namespace | toJson }}
+    path = {{ print "/var/log/containers/" .logs | replace "NAMESPACE" $namespace | toJson }}
     container_logs = true
     join_stack_traces = true
     {{- end }}
@@ -37,33 +39,41 @@ data:
     sink = "tidegate"
     urls = [
       {{- range until (int $.Values.replicas) }}
-      "http://{{ $name }}-{{ . }}.{{ include "tidegate.headless" $ }}.{{ $.Release.Namespace }}.svc:2115",
+      "http://{{ $name }}-{{ . }}.{{ include "tidegate.headless" $ }}.{{ $namespace }}.svc:2115",
       {{- end }}
     ]
     token = { file = "/run/secrets/tidegate/node-token" }
     allow_http = true
+{{- include "tidegate.account" $workload }}
 ---
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
-  name: {{ $node }}
-  namespace: {{ .namespace | default $.Release.Namespace | quote }}
+  {{- include "tidegate.metadata" $workload | nindent 2 }}
 spec:
+  {{- with .updateStrategy }}
+  updateStrategy: {{- toYaml . | nindent 4 }}
+  {{- end }}
   selector:
     matchLabels:
       app: {{ $node }}
   template:
     metadata:
-      labels:
-        app: {{ $node }}
+      labels: {{- include "tidegate.podLabels" $workload | nindent 8 }}
+      {{- with .podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
     spec:
-      {{- include "tidegate.pod" (merge (pick . "nodeSelector" "tolerations") (pick $.Values "imagePullSecrets" "priorityClassName")) | nindent 6 }}
-      # Root owns the container logs and the state folder.
-      securityContext:
-        runAsUser: 0
+      {{- include "tidegate.pod" $workload | nindent 6 }}
+      {{- with .affinity }}
+      affinity: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      # Root owns the container logs and the state directory.
+      securityContext: {{- .podSecurityContext | default (dict "runAsUser" 0) | toYaml | nindent 8 }}
       containers:
-        - {{ include "tidegate.container" $ | indent 10 | trim }}
+        - {{ include "tidegate.container" $workload | indent 10 | trim }}
           env:
+            {{- with .env }}{{ toYaml . | nindent 12 }}{{ end }}
             - name: MACHINE
               valueFrom:
                 fieldRef:
@@ -80,6 +90,8 @@ spec:
             {{- range $index, $path := .volumes }}
             - { name: volume-{{ $index }}, mountPath: {{ print "/host" $path | quote }}, readOnly: true, mountPropagation: HostToContainer }
             {{- end }}
+            {{- with .extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
+        {{- with .extraContainers }}{{ toYaml . | nindent 8 }}{{ end }}
       volumes:
         - name: configuration
           configMap:
@@ -102,5 +114,7 @@ spec:
         - name: volume-{{ $index }}
           hostPath: { path: {{ quote $path }}, type: Directory }
         {{- end }}
+        {{- with .extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
+{{- end }}
 {{- end }}
 {{- end }}

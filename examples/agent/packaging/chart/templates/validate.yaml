@@ -1,8 +1,20 @@
-{{- $name := include "tidegate.name" . }}
+{{- if ne (toString .Values.enabled) "false" }}
+{{- $name := include "tidegate.resourceName" . }}
 {{- if not (regexMatch "^[a-z][a-z0-9-]{0,51}$" $name) }}
-{{- fail (printf "the name %q must start with a letter and have at most 52 letters, digits and hyphens; use another release name" $name) }}
+{{- fail (printf "the name %q must start with a letter and have at most 52 letters, digits and hyphens; use another release name, or set fullnameOverride" $name) }}
+{{- end }}
+{{- /* Version 0.1.1 ignored the alias. Under a new name, the agent would start with an empty volume. */}}
+{{- if and .Release.IsUpgrade (ne .Chart.Name "tidegate") (not (or .Values.nameOverride .Values.fullnameOverride)) }}
+{{- $former := ternary .Release.Name (print .Release.Name "-tidegate") (contains "tidegate" .Release.Name) }}
+{{- if and (lookup "apps/v1" "StatefulSet" .Release.Namespace $former) (not (lookup "apps/v1" "StatefulSet" .Release.Namespace $name)) }}
+{{- fail (printf "the StatefulSet %q exists; set %s.fullnameOverride to this name to keep its state, or to %q for a new agent" $former .Chart.Name $name) }}
+{{- end }}
 {{- end }}
 {{- with .Values }}
+{{- $exposed := ne (.service.type | default "ClusterIP") "ClusterIP" }}
+{{- if and .service.headless (or $exposed (ne (.service.port | default 2115 | int) 2115)) }}
+{{- fail "service.headless allows only the type ClusterIP and the port 2115; remove service.type and service.port" }}
+{{- end }}
 {{- if not (regexMatch `(?m)^\s*\[\[\s*integration\s*\]\]` .config) }}
 {{- fail "config has no [[integration]], so no alerts would be sent; add one" }}
 {{- end }}
@@ -15,10 +27,11 @@
 {{- if and .ingress.enabled (not .ingress.host) }}
 {{- fail "ingress.host is empty; set it to the host name of the status page" }}
 {{- end }}
-{{- if and (or .ingress.enabled (gt (int .replicas) 1)) (not .status.token) }}
-{{- fail "status.token is false; set it to true for an Ingress or two replicas" }}
+{{- if and (or .ingress.enabled $exposed (gt (int .replicas) 1)) (not .status.token) }}
+{{- fail "status.token is false; set it to true for an Ingress, a NodePort, a LoadBalancer or two replicas" }}
 {{- end }}
-{{- if and .nodeAgents.enabled (not .nodeAgents.nodeSelector) }}
-{{- fail "nodeAgents.nodeSelector is empty; set it to the labels of the machines that run KurrentDB" }}
+{{- if and .nodeAgents.enabled (not (or .nodeAgents.nodeSelector (.nodeAgents.affinity).nodeAffinity)) }}
+{{- fail "nodeAgents.nodeSelector is empty; set it to the labels of the machines that run KurrentDB, or set nodeAgents.affinity.nodeAffinity" }}
+{{- end }}
 {{- end }}
 {{- end }}
