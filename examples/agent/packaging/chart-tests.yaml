@@ -1,0 +1,126 @@
+# Cases for .ci/manifests. For each kind, the chart must render resources with these fields.
+# A field with null must be absent, and so must a kind with [].
+pod settings of both workloads:
+  values:
+    <<: &settings
+      <<: &scheduling
+        affinity: { nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 1 }] } }
+        hostAliases: [{ ip: 127.0.0.2, hostnames: [db] }]
+        dnsPolicy: Default
+        dnsConfig: { searches: [example.com] }
+        priorityClassName: high
+        terminationGracePeriodSeconds: 0
+      serviceAccount: { name: existing, automount: true }
+      env: [{ name: HTTPS_PROXY, value: proxy }]
+      envFrom: [{ secretRef: { name: proxy } }]
+      extraArgs: [--log-format=json]
+      extraVolumes: [{ name: trust }]
+      extraVolumeMounts: [{ name: trust }]
+      extraContainers: [{ name: sidecar }]
+      extraInitContainers: [{ name: prepare }]
+      podLabels: { tier: pod }
+      podAnnotations: { note: text }
+      podSecurityContext: { runAsUser: 1000680000, seccompProfile: { type: Localhost } }
+      securityContext: { readOnlyRootFilesystem: false }
+      startupProbe: { tcpSocket: { port: status } }
+      livenessProbe: { timeoutSeconds: 9 }
+    nodeAgents: { <<: *settings, enabled: true }
+    image: { tag: "1", pullPolicy: Always }
+    global: { imageRegistry: example.com, imagePullSecrets: [first, { name: second }] }
+    commonLabels: { team: db, tier: common }
+    commonAnnotations: { owner: db }
+    namespaceOverride: other
+  expect:
+    ServiceAccount: []
+    StatefulSet: &workload
+      - metadata: { namespace: other, labels: { tier: common }, annotations: { owner: db } }
+        spec:
+          template:
+            metadata: { labels: { team: db, tier: pod }, annotations: { note: text } }
+            spec:
+              <<: *scheduling
+              serviceAccountName: existing
+              automountServiceAccountToken: true
+              imagePullSecrets: [{ name: first }, { name: second }]
+              securityContext: { runAsUser: 1000680000 }
+              volumes: [{ name: secrets }, { name: trust }]
+              initContainers: [{ name: prepare }]
+              containers:
+                - name: sidecar
+                - image: example.com/tidegate:1
+                  imagePullPolicy: Always
+                  args: [run, --log-format=json]
+                  env: [{ name: HTTPS_PROXY, value: proxy }]
+                  envFrom: [{ secretRef: { name: proxy } }]
+                  volumeMounts: [{ name: state }, { name: trust }]
+                  securityContext: { readOnlyRootFilesystem: false, capabilities: { drop: [ALL] }, seccompProfile: { type: Localhost } }
+                  startupProbe: { tcpSocket: { port: status }, httpGet: null }
+                  livenessProbe: { timeoutSeconds: 9, httpGet: { path: /health/live } }
+    DaemonSet: *workload
+
+two replicas keep their variables and anti-affinity:
+  values: { <<: *settings, replicas: 2, topologySpreadConstraints: [{ maxSkew: 1 }], readinessProbe: { periodSeconds: 3 } }
+  expect:
+    StatefulSet:
+      - spec:
+          template:
+            spec:
+              affinity: { nodeAffinity: {}, podAntiAffinity: {} }
+              topologySpreadConstraints: [{ maxSkew: 1 }]
+              containers: [{ env: [{ name: HTTPS_PROXY }, { name: POD }], readinessProbe: { periodSeconds: 3 } }]
+
+defaults can be removed:
+  values: { replicas: 2, affinity: { podAntiAffinity: {} }, podSecurityContext: { runAsUser: null, fsGroup: null } }
+  expect:
+    StatefulSet:
+      - spec:
+          template:
+            spec:
+              affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: null } }
+              securityContext: { runAsNonRoot: true, runAsUser: null, fsGroup: null }
+
+node agents do not get the IAM role:
+  values:
+    nameOverride: alerts
+    serviceAccount: { annotations: { eks.amazonaws.com/role-arn: role } }
+    nodeAgents: { enabled: true, nodeSelector: { pool: db }, updateStrategy: { type: OnDelete } }
+  expect:
+    ServiceAccount: [{ metadata: { name: tidegate-alerts, annotations: { eks.amazonaws.com/role-arn: role } } }]
+    StatefulSet: [{ spec: { template: { spec: { serviceAccountName: tidegate-alerts } } } }]
+    DaemonSet: [{ spec: { updateStrategy: { type: OnDelete }, template: { spec: { serviceAccountName: null } } } }]
+
+an existing account is not created:
+  values: { serviceAccount: { create: false, annotations: { note: text } } }
+  expect: { ServiceAccount: [] }
+
+labels change no selector or volume claim:
+  values: { fullnameOverride: alerts, commonLabels: { app: shop, team: db }, podLabels: { app: shop } }
+  expect:
+    StatefulSet:
+      - spec:
+          selector: { matchLabels: { app: alerts, team: null } }
+          template: { metadata: { labels: { app: alerts } } }
+          volumeClaimTemplates: [{ metadata: { labels: null } }]
+    Service: [{ metadata: { name: alerts, labels: { app: null, team: db } } }]
+
+an image keeps its own registry:
+  values: { image: { repository: "registry:5000/tidegate", tag: "1" }, global: { imageRegistry: example.com } }
+  expect:
+    StatefulSet: [{ spec: { template: { spec: { containers: [{ image: "registry:5000/tidegate:1" }] } } } }]
+
+network settings:
+  values:
+    service: { type: LoadBalancer, port: 80, nodePort: 32115, annotations: { note: text } }
+    serviceMonitor: { enabled: true, interval: 1m }
+    extraManifests: [{ kind: NetworkPolicy, metadata: { name: "{{ .Release.Name }}" } }]
+  expect:
+    Service:
+      - { metadata: { annotations: { note: text } }, spec: { type: LoadBalancer, ports: [{ port: 80, targetPort: 2115, nodePort: 32115 }] } }
+      - { metadata: { annotations: null }, spec: { clusterIP: None, type: null, ports: [{ port: 2115 }] } }
+    ServiceMonitor: [{ spec: { endpoints: [{ port: status, interval: 1m }] } }]
+    NetworkPolicy: [{ metadata: { name: tidegate } }]
+
+a single headless Service gets the annotations:
+  values: { service: { headless: true, annotations: { note: text } } }
+  expect:
+    Service: [{ metadata: { annotations: { note: text }, labels: { app: tidegate } } }]
