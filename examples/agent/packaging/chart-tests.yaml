@@ -25,8 +25,8 @@ pod settings of both workloads:
       startupProbe: { tcpSocket: { port: status } }
       livenessProbe: { timeoutSeconds: 9 }
     nodeAgents: { <<: *settings, enabled: true }
-    image: { tag: "1", pullPolicy: Always }
-    global: { imageRegistry: example.com, imagePullSecrets: [first, { name: second }] }
+    image: { repository: example.com/tidegate, tag: "1", pullPolicy: Always }
+    global: { imagePullSecrets: [first, { name: second }] }
     commonLabels: { team: db, tier: common }
     commonAnnotations: { owner: db }
     namespaceOverride: other
@@ -102,11 +102,6 @@ labels change no selector or volume claim:
           template: { metadata: { labels: { app: alerts } } }
           volumeClaimTemplates: [{ metadata: { labels: null } }]
     Service: [{ metadata: { name: alerts, labels: { app: null, team: db } } }]
-
-an image keeps its own registry:
-  values: { image: { repository: "registry:5000/tidegate", tag: "1" }, global: { imageRegistry: example.com } }
-  expect:
-    StatefulSet: [{ spec: { template: { spec: { containers: [{ image: "registry:5000/tidegate:1" }] } } } }]
 
 network settings:
   values:

@@ -12,7 +12,6 @@ commonLabels: {}
 commonAnnotations: {}
 
 image:
-  # If it names no registry, global.imageRegistry applies.
   repository: tidegate
   # Default: the appVersion of the chart.
   tag: ""

@@ -4,11 +4,10 @@ Template names are shared with a parent chart, so these differ from the names th
 */}}
 
 {{- define "tidegate.resourceName" -}}
-{{- $suffix := .Values.nameOverride | default (.Chart.Name | lower | replace "_" "-") }}
-{{- /* An alias is always appended: it often equals the release name, which the parent chart uses. */}}
-{{- $alias := and (ne .Chart.Name "tidegate") (not .Values.nameOverride) }}
+{{- /* Not the alias: under a new name, an upgraded agent would start with an empty volume. */}}
+{{- $suffix := .Values.nameOverride | default "tidegate" }}
 {{- if .Values.fullnameOverride }}{{ .Values.fullnameOverride }}
-{{- else if and (contains $suffix .Release.Name) (not $alias) }}{{ .Release.Name }}
+{{- else if contains $suffix .Release.Name }}{{ .Release.Name }}
 {{- else }}{{ .Release.Name }}-{{ $suffix }}
 {{- end }}
 {{- end }}
@@ -40,9 +39,7 @@ name: {{ .name }}
 {{- end }}
 
 {{- define "tidegate.imageReference" -}}
-{{- $registry := (.Values.global).imageRegistry }}
 {{- with .Values.image }}
-{{- if and $registry (not (regexMatch `^(localhost|[^/]*[.:][^/]*)/` .repository)) }}{{ $registry }}/{{ end }}
 {{- .repository }}:{{ .tag | default $.Chart.AppVersion }}{{ with .digest }}@{{ . }}{{ end }}
 {{- end }}
 {{- end }}

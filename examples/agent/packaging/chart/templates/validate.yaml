@@ -3,13 +3,6 @@
 {{- if not (regexMatch "^[a-z][a-z0-9-]{0,51}$" $name) }}
 {{- fail (printf "the name %q must start with a letter and have at most 52 letters, digits and hyphens; use another release name, or set fullnameOverride" $name) }}
 {{- end }}
-{{- /* Version 0.1.1 ignored the alias. Under a new name, the agent would start with an empty volume. */}}
-{{- if and .Release.IsUpgrade (ne .Chart.Name "tidegate") (not (or .Values.nameOverride .Values.fullnameOverride)) }}
-{{- $former := ternary .Release.Name (print .Release.Name "-tidegate") (contains "tidegate" .Release.Name) }}
-{{- if and (lookup "apps/v1" "StatefulSet" .Release.Namespace $former) (not (lookup "apps/v1" "StatefulSet" .Release.Namespace $name)) }}
-{{- fail (printf "the StatefulSet %q exists; set %s.fullnameOverride to this name to keep its state, or to %q for a new agent" $former .Chart.Name $name) }}
-{{- end }}
-{{- end }}
 {{- with .Values }}
 {{- $exposed := ne (.service.type | default "ClusterIP") "ClusterIP" }}
 {{- if and .service.headless (or $exposed (ne (.service.port | default 2115 | int) 2115)) }}
