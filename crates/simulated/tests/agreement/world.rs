@@ -38,6 +38,8 @@ pub(crate) struct World {
 
 impl World {
     pub(crate) async fn start(plan: &Plan) -> Self {
+        let seed = plan.seed;
+        let address = move |host| address(seed, host);
         let cluster = Cluster::builder().with_nodes(plan.voters).with_replicas(plan.replicas);
         let cluster = cluster.with_write_rate(if plan.is_busy { 4_096.0 } else { 0.0 });
         let cluster = cluster.with_random(Random::seeded(plan.seed.into())).build();
@@ -77,7 +79,7 @@ impl World {
             _ => nodes.collect(),
         };
         let mut source = KurrentDb::builder("orders")
-            .with_nodes(hosts.into_iter().map(|host| format!("http://{}", address(host))))
+            .with_nodes(hosts.into_iter().map(|host| format!("http://{}", address(plan.seed, host))))
             .with_discover(plan.discovers())
             .with_clock(self.clock);
         if plan.rights != Rights::NoUser {
@@ -114,7 +116,7 @@ impl World {
             if self.plan.has_pod_ips {
                 let host = &mut self.hosts.lock().expect("no panic")[node - 1];
                 *host += 10;
-                self.cluster.relocate(node, address(*host).ip());
+                self.cluster.relocate(node, address(self.plan.seed, *host).ip());
             }
             self.cluster.start(node);
             self.restarted.insert(node);
@@ -173,12 +175,13 @@ impl World {
     }
 }
 
-fn address(host: usize) -> SocketAddr {
-    format!("{}{host}:2113", own_network()).parse().expect("an address")
+/// Each seed has its own port. A closed connection of an earlier seed can delay a new one, which is a timeout in paused time.
+fn address(seed: u32, host: usize) -> SocketAddr {
+    format!("{}{host}:{}", own_network(), 10_000 + seed % 5_000).parse().expect("an address")
 }
 
 /// Returns the node that has or had an address; 0 for the balancer.
 pub(crate) fn number(address: &str) -> usize {
-    let host = address.trim_end_matches(":2113");
+    let host = address.split(':').next().expect("a host");
     host[host.len() - 1..].parse().expect("a digit")
 }
