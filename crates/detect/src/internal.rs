@@ -7,6 +7,7 @@ pub use crate::clock::{NEXT_TICK, Pause, step_back, to_ms};
 pub use crate::cluster::{ClusterHistory, cluster_state};
 pub use crate::consensus::{LINK_PAUSE, SetupWarning};
 pub use crate::coverage::CoverageTracker;
+pub use crate::essentials::Essentials;
 pub use crate::kinds::metrics::*;
 use crate::ledger::content::GONE;
 pub use crate::ledger::content::UNSTABLE;

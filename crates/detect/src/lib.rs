@@ -71,6 +71,7 @@ mod deprecated;
 mod detector;
 mod disk_full;
 mod error;
+mod essentials;
 mod figure;
 mod inputs;
 #[doc(hidden)]
@@ -84,6 +85,7 @@ mod list;
 mod log;
 mod not_measured;
 mod pair;
+mod pod;
 mod ratio;
 mod remedy;
 mod replication;

@@ -1,5 +1,7 @@
 //! Detectors for the logs of KurrentDB. They only remember nodes with an open issue.
 
+use std::borrow::Cow;
+
 use chrono::{DateTime, Utc};
 use tidegate_event::internal::{saved, with_reason};
 use tidegate_event::{IssueEvent, LogRecord, Name, Reading, Resource, figure, text};
@@ -7,7 +9,7 @@ use tidegate_event::{IssueEvent, LogRecord, Name, Reading, Resource, figure, tex
 use crate::clock::LONGEST_DELAY;
 use crate::ledger::content::without_notes;
 use crate::resources::{Resources, State};
-use crate::{Condition, Finding, IssueDetails};
+use crate::{Condition, Finding, IssueDetails, pod};
 
 mod archive;
 mod auto_scavenge;
@@ -119,6 +121,25 @@ impl LoggedIssue {
 }
 
 impl Resources<LoggedIssue> {
+    /// Returns the node that wrote a line. An issue that an earlier version has opened for a machine keeps that name.
+    fn writer<'a>(&self, record: &'a LogRecord) -> Cow<'a, Resource> {
+        if self.get(&record.resource).is_some() { Cow::Borrowed(&record.resource) } else { pod::writer(record) }
+    }
+
+    /// Returns whether the node that wrote a line has an open issue.
+    #[inline]
+    fn is_open_for(&self, record: &LogRecord) -> bool {
+        !self.is_empty() && self.get(&self.writer(record)).is_some()
+    }
+
+    /// Returns the name of a polled node in its open issue, which is that of its pod for a container log.
+    fn logged_name(&self, node: &Resource) -> Resource {
+        let is_its_pod = |other: &&Resource| {
+            other.node.as_ref().zip(node.node.as_ref()).is_some_and(|(other, address)| pod::is_pod_at(other, address))
+        };
+        self.of_cluster(node).into_iter().find(is_its_pod).unwrap_or(node).clone()
+    }
+
     fn finding_with_reason(&self, resource: &Resource, condition: Condition, at: DateTime<Utc>) -> Finding {
         let finding = self.finding(resource, condition, at);
         match self.get(resource).and_then(|node| node.state.reason.as_deref()) {
@@ -138,7 +159,8 @@ impl Resources<LoggedIssue> {
         findings: &mut Vec<Finding>,
     ) {
         let at = record.at.timestamp_millis();
-        let details = self.update(&record.resource, at, |node, times| {
+        let writer = self.writer(record);
+        let details = self.update(&writer, at, |node, times| {
             node.advance_unordered(times);
             if may_repeat && node.state.repeats(at) {
                 return None;
@@ -154,7 +176,7 @@ impl Resources<LoggedIssue> {
             Some(details)
         });
         let condition = details.map(Condition::Met);
-        findings.extend(condition.map(|condition| self.finding_with_reason(&record.resource, condition, record.at)));
+        findings.extend(condition.map(|condition| self.finding_with_reason(&writer, condition, record.at)));
     }
 
     /// Processes any other sign of a node: closes an open issue if `resolved` returns a cause, and reports it again after

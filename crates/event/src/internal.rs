@@ -6,6 +6,7 @@ pub use crate::kind::{
     API_INTEGRATIONS_FAILING, Incident, Kind, Machine, Metric, NOT_MEASURED, Need, Request, SETTING_UNUSABLE, TITLE,
 };
 pub use crate::level_names::{parse_level, parse_level_number};
+pub use crate::log::{NAMESPACE_FIELD, POD_FIELD};
 pub use crate::plain::{full, to_plain};
 pub use crate::sample::Audience;
 pub use crate::signal::{LOGS_PART, LOGS_READABLE, METRICS_PART};
@@ -110,6 +111,9 @@ pub fn saturate(value: f64) -> f64 {
 pub fn desaturate(value: f64) -> f64 {
     if value.abs() >= f64::MAX { f64::INFINITY.copysign(value) } else { value }
 }
+
+/// The start of the names of the essential metrics.
+pub const ESSENTIAL_PREFIX: &str = "tidegate.essential.";
 
 /// Returns whether a sample is only for detectors, such as an infinity, a [`Supply`], a [`PLATFORM`], [`ADVICE`], or the end of a
 /// series or of a gap.

@@ -5,6 +5,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Fields, Resource, time};
 
+/// The field with the pod of a container log. OpenTelemetry uses the same name.
+pub const POD_FIELD: &str = "k8s.pod.name";
+/// The field with the namespace of that pod.
+pub const NAMESPACE_FIELD: &str = "k8s.namespace.name";
+
 /// A log line.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct LogRecord {

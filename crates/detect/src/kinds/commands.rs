@@ -7,11 +7,10 @@ use std::collections::BTreeMap;
 use tidegate_event::internal::{Kind, PLATFORM, nodes};
 use tidegate_event::{ClusterViews, Detail, IssueKey, Name, Sample};
 
-use crate::consensus::host;
-use crate::remedy::shell_word;
+use crate::pod::Pod;
 
-/// The server logs without a priority, so `journalctl -p err` would show nothing.
-pub(crate) const ERRORS: &str = "journalctl -u kurrentdb -u eventstore -n 5000 | grep -E 'ERR|FTL'";
+/// The server logs without a priority, so `journalctl -p err` would show nothing. The pattern matches both console formats.
+pub(crate) const ERRORS: &str = "journalctl -u kurrentdb -u eventstore -n 5000 | grep -E 'ERR|FTL|@l...(Error|Fatal)'";
 pub(crate) const STATUS: &str = "systemctl status kurrentdb eventstore";
 pub(crate) const START: &str = "systemctl start kurrentdb || systemctl start eventstore";
 /// The part of [`ERRORS`] that prints the log.
@@ -65,8 +64,8 @@ impl Platforms {
 impl Platform {
     /// Returns the commands that print the log, show the status, and start the node of an issue.
     fn commands(&self, issue: &IssueKey) -> Option<[String; 3]> {
-        let host = match nodes(issue) {
-            [node] => Some(host(node)),
+        let node = match nodes(issue) {
+            [node] => Some(&**node),
             _ => None,
         };
         Some(match self.runs_on.as_deref() {
@@ -75,7 +74,8 @@ impl Platform {
                 ["docker logs -n 5000 CONTAINER 2>&1", "docker ps -a", "docker start CONTAINER"].map(str::to_owned)
             }
             Some("kubernetes") => {
-                let pod = host.and_then(pod).unwrap_or_else(|| "POD".to_owned());
+                let pod = node.and_then(|node| Pod::from_log(node).or_else(|| Pod::from_address(node)));
+                let pod = pod.map_or_else(|| "POD".to_owned(), Pod::arguments);
                 // The error is in the log of the former container.
                 let previous = if **issue.kind() == *"node-restarting" { " --previous" } else { "" };
                 [
@@ -93,18 +93,6 @@ impl Platform {
                 ]
             }
         })
-    }
-}
-
-/// Returns the arguments for the pod of a `StatefulSet`, whose host is `POD.SERVICE.NAMESPACE.svc` or a start of that.
-fn pod(host: &str) -> Option<String> {
-    let labels: Vec<&str> = host.split('.').collect();
-    // Unlike that of a Service, the name of such a pod ends with its number.
-    labels.first()?.rsplit_once('-')?.1.parse::<u32>().ok()?;
-    match labels[..] {
-        [pod, _, namespace, "svc", ..] => Some(format!("{} -n {}", shell_word(pod), shell_word(namespace))),
-        [pod] | [pod, _] => Some(shell_word(pod)),
-        _ => None,
     }
 }
 
@@ -146,7 +134,7 @@ mod tests {
     fn service_follows_the_version() {
         assert_eq!(
             adapted("systemd", &["24.10.14"], "a", ERRORS),
-            "journalctl -u eventstore -n 5000 | grep -E 'ERR|FTL'"
+            "journalctl -u eventstore -n 5000 | grep -E 'ERR|FTL|@l...(Error|Fatal)'"
         );
         assert_eq!(adapted("systemd", &["25.0.1", "26.1.0"], "a", START), "systemctl start kurrentdb");
         assert_eq!(adapted("systemd", &["24.10.14", "26.1.0"], "a", STATUS), STATUS);
@@ -154,10 +142,13 @@ mod tests {
 
     #[test]
     fn containers_get_their_own_commands() {
-        assert_eq!(adapted("docker", &[], "a", ERRORS), "docker logs -n 5000 CONTAINER 2>&1 | grep -E 'ERR|FTL'");
+        assert_eq!(
+            adapted("docker", &[], "a", ERRORS),
+            "docker logs -n 5000 CONTAINER 2>&1 | grep -E 'ERR|FTL|@l...(Error|Fatal)'"
+        );
         assert_eq!(
             adapted("kubernetes", &[], "db-1.db.shop.svc.cluster.local:2113", ERRORS),
-            "kubectl logs db-1 -n shop --previous --tail 5000 | grep -E 'ERR|FTL'"
+            "kubectl logs db-1 -n shop --previous --tail 5000 | grep -E 'ERR|FTL|@l...(Error|Fatal)'"
         );
         assert_eq!(adapted("kubernetes", &[], "10.0.0.1:2113", STATUS), "kubectl describe pod POD");
         assert_eq!(adapted("kubernetes", &[], "a;b-0:2113", STATUS), "kubectl describe pod 'a;b-0'");

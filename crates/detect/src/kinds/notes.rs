@@ -8,6 +8,7 @@ use tidegate_event::{IssueEvent, IssueKey, Resource, Sample};
 
 use super::metrics::MAINTENANCE;
 use crate::consensus::host;
+use crate::pod::is_pod_at;
 
 /// How long a task counts after its last sample. A node that crashes sends no more, and its alert must still name the task.
 const KEEP: TimeDelta = TimeDelta::minutes(10);
@@ -68,6 +69,8 @@ fn logged_reason<'a>(kind: &Kind, issue: &IssueKey, open: impl Iterator<Item = &
 /// Returns whether an issue concerns a node. A log source may name the node without its port.
 fn concerns(issue: &IssueKey, other: &Resource) -> bool {
     let Some(other_node) = other.node.as_deref() else { return false };
-    let is_same = |node: &str| node == other_node || host(node) == other_node || node == host(other_node);
+    let is_same = |node: &str| {
+        node == other_node || host(node) == other_node || node == host(other_node) || is_pod_at(other_node, node)
+    };
     issue.resource().cluster == other.cluster && nodes(issue).iter().any(|node| is_same(node))
 }

@@ -139,14 +139,14 @@ impl Outages {
             // `is_from_database` parses the fields, so it runs only for the few lines that can change an issue.
             Signal::Event(Event::Log(record)) => match problem(record) {
                 Some(problem) if is_from_database(record) => self.open(record, problem, findings),
-                None if self.nodes.get(&record.resource).is_some() && is_from_database(record) => {
-                    self.runs(&record.resource, record.at, Clock::Node, findings);
+                None if self.nodes.is_open_for(record) && is_from_database(record) => {
+                    self.runs(&self.nodes.writer(record), record.at, Clock::Node, findings);
                 }
                 _ => {}
             },
             Signal::Event(Event::Metric(sample)) => {
                 if !self.nodes.is_empty() && *sample.name == *UP_TIME {
-                    self.runs(&sample.resource, sample.at, Clock::Agent, findings);
+                    self.runs(&self.nodes.logged_name(&sample.resource), sample.at, Clock::Agent, findings);
                 }
             }
             Signal::Views(views) if !self.nodes.is_empty() => self.gossip(views, findings),
@@ -157,16 +157,17 @@ impl Outages {
     fn open(&mut self, record: &LogRecord, problem: Problem, findings: &mut Vec<Finding>) {
         let Common { severity, remedy, .. } = &self.settings.common;
         let own_remedy = problem.remedy.filter(|_| matches!(remedy, Remedy::Command { .. }));
+        let writer = self.nodes.writer(record);
         let line = quote(record);
         let reason = format!("{} {}", problem.cause, line.split(". ").next().unwrap_or_default());
         let details = |evidence| IssueDetails {
             severity: severity.unwrap_or(problem.severity),
-            summary: format!("{}{}", problem.summary, on(&record.resource)),
+            summary: format!("{}{}", problem.summary, on(&writer)),
             cause: format!("{} {line}", problem.cause),
-            remedy: own_remedy.map_or_else(|| remedy.text_for(&record.resource), Into::into),
+            remedy: own_remedy.map_or_else(|| remedy.text_for(&writer), Into::into),
             evidence,
         };
-        let earlier = self.nodes.get(&record.resource).and_then(|node| node.state.details.as_ref());
+        let earlier = self.nodes.get(&writer).and_then(|node| node.state.details.as_ref());
         let repeats =
             problem.repeats && earlier.is_none_or(|earlier| earlier.severity >= severity.unwrap_or(problem.severity));
         self.nodes.failure(record, repeats, Some(reason.into()), details, findings);
@@ -177,7 +178,7 @@ impl Outages {
         let responded = |view: &View| view.own_member().is_some_and(|member| member.alive);
         for node in views.nodes.iter().filter(|node| node.view.as_ref().is_ok_and(responded)) {
             let resource = views.resource.clone().with_node(node.node.clone());
-            self.runs(&resource, views.at, Clock::Agent, findings);
+            self.runs(&self.nodes.logged_name(&resource), views.at, Clock::Agent, findings);
         }
     }
 

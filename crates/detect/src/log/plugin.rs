@@ -73,12 +73,13 @@ impl PluginFailure {
     }
 
     fn line(&mut self, record: &LogRecord, findings: &mut Vec<Finding>) {
-        let is_open = !self.nodes.is_empty() && self.nodes.get(&record.resource).is_some();
+        let is_open = self.nodes.is_open_for(record);
         match (self.plugin.failure)(record, is_open) {
             Some(failure) if is_from_database(record) => {
+                let writer = self.nodes.writer(record);
                 let details = |evidence| IssueDetails {
                     severity: self.severity,
-                    summary: format!("{}{}", failure.summary, on(&record.resource)),
+                    summary: format!("{}{}", failure.summary, on(&writer)),
                     cause: format!("{} The node logged {}", failure.cause, quote(record)),
                     remedy: self.remedy.clone(),
                     evidence,
@@ -92,15 +93,15 @@ impl PluginFailure {
 
     fn sign(&mut self, sign: Sign<'_>, findings: &mut Vec<Finding>) {
         let (resource, at) = match sign {
-            Sign::Line(record) => (&record.resource, record.at),
-            Sign::UpTime(sample) => (&sample.resource, sample.at),
+            Sign::Line(record) => (self.nodes.writer(record).into_owned(), record.at),
+            Sign::UpTime(sample) => (self.nodes.logged_name(&sample.resource), sample.at),
         };
         let resolved = |issue: &mut LoggedIssue| {
             // Lines can arrive late.
             let is_later = issue.last < Some(at.timestamp_millis());
             is_later.then(|| (self.plugin.recovery)(sign, issue))?.map(str::to_owned)
         };
-        self.nodes.other_sign(resource, at, resolved, findings);
+        self.nodes.other_sign(&resource, at, resolved, findings);
     }
 }
 
@@ -117,7 +118,7 @@ impl Detector for PluginFailure {
     fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
         match signal {
             Signal::Event(Event::Log(record)) => self.line(record, findings),
-            Signal::Event(Event::Metric(sample)) if *sample.name == *UP_TIME => {
+            Signal::Event(Event::Metric(sample)) if !self.nodes.is_empty() && *sample.name == *UP_TIME => {
                 self.sign(Sign::UpTime(sample), findings);
             }
             other => self.nodes.observe(other, findings),

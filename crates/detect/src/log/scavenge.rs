@@ -76,12 +76,16 @@ impl ScavengeFailed {
         let is_one_of = |messages: &[&str]| messages.iter().any(|start| record.message.starts_with(start));
         let at = record.at.timestamp_millis();
         let has_failed = is_one_of(&FAILED);
+        if !has_failed && self.nodes.is_empty() {
+            return;
+        }
+        let writer = self.nodes.writer(record);
         if has_failed && !is_interrupted(record) {
             let severity = self.severity;
-            let remedy = self.remedy.text_for(&record.resource);
+            let remedy = self.remedy.text_for(&writer);
             let details = |evidence| IssueDetails {
                 severity,
-                summary: format!("Scavenge failed{}", on(&record.resource)),
+                summary: format!("Scavenge failed{}", on(&writer)),
                 cause: format!("The node logged the failure {}", quote(record)),
                 remedy,
                 evidence,
@@ -98,7 +102,7 @@ impl ScavengeFailed {
             issue.is_retried = (issue.is_retried || is_one_of(&BEGIN)) && !is_one_of(&STOPPED) && !has_failed;
             (ended || is_one_of(&COMPLETED)).then(|| format!("A later scavenge completed {}", quote(record)))
         };
-        self.nodes.other_sign(&record.resource, record.at, resolved, findings);
+        self.nodes.other_sign(&writer, record.at, resolved, findings);
     }
 }
 

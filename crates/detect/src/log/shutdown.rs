@@ -6,6 +6,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::{LogRecord, Resource};
 
 use super::is_interrupted;
+use crate::pod::writer;
 
 /// The time in which a shutdown ends.
 const DURATION: TimeDelta = TimeDelta::minutes(1);
@@ -30,7 +31,7 @@ impl Shutdowns {
         if record.message.starts_with("=====") && record.message.contains("] IS SHUT") {
             self.0.retain(|_, shutdown| (record.at - shutdown.at).abs() <= TimeDelta::days(1));
             self.0.insert(
-                record.resource.clone(),
+                writer(record).into_owned(),
                 Shutdown { process: process(record), at: record.at, last_line_at: record.at },
             );
         }
@@ -38,7 +39,7 @@ impl Shutdowns {
 
     /// Returns whether a shutdown has caused an error. One that causes the shutdown is logged before it.
     pub(super) fn explains(&mut self, error: &LogRecord) -> bool {
-        let Some(shutdown) = self.0.get_mut(&error.resource) else { return false };
+        let Some(shutdown) = self.0.get_mut(&writer(error)) else { return false };
         let is_during =
             shutdown.process == process(error) && (TimeDelta::zero()..=DURATION).contains(&(error.at - shutdown.at));
         let is_explained = is_during && (is_interrupted(error) || error.at - shutdown.last_line_at <= SAME_PROCESS);

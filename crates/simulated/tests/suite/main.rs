@@ -1,5 +1,6 @@
 //! Tests of the source and of the public interface.
 
+mod console_format;
 mod coverage;
 mod healthy;
 #[path = "../shared/monitor.rs"]

@@ -1,6 +1,8 @@
-//! The log format of KurrentDB.
+//! The log formats of KurrentDB.
 
+pub(crate) mod console;
 mod envelope;
+mod recognition;
 mod render;
 mod template;
 mod templates;
@@ -11,13 +13,15 @@ use chrono::{DateTime, Utc};
 use tidegate_event::{LogFlag, LogLevel, LogRecord, Name, Resource};
 
 use self::envelope::{Envelope, Outcome};
+pub(crate) use self::recognition::Recognition;
 use self::templates::Templates;
 use crate::decode::{LENGTH_LIMIT, decode, truncate, with_flag};
+use crate::level::is_included;
 use crate::time::Times;
 
 /// Parses KurrentDB's log lines: compact JSON with a message template, as written by Serilog (CLEF).
 ///
-/// It caches up to 2,048 parsed templates and 4 MiB.
+/// It also reads the plain console format. It caches up to 2,048 parsed templates and 4 MiB.
 ///
 /// ```
 /// use chrono::DateTime;
@@ -44,12 +48,20 @@ pub struct Clef {
     min_level: Option<LogLevel>,
     times: Times,
     templates: Templates,
+    pub(crate) recognition: Recognition,
 }
 
 impl Clef {
     /// Creates a parser for lines written by `resource`. If it has no node, the property `@host` of a line is used.
     pub fn new(resource: Resource) -> Self {
-        Self { resource, host: None, min_level: None, times: Times::default(), templates: Templates::default() }
+        Self {
+            resource,
+            host: None,
+            min_level: None,
+            times: Times::default(),
+            templates: Templates::default(),
+            recognition: Recognition::default(),
+        }
     }
 
     /// Sets the level below which [`read_wanted`](Clef::read_wanted) skips lines.
@@ -86,13 +98,23 @@ impl Clef {
         let (line, flag) = decode(line);
         let mut envelope = Envelope::default();
         match envelope.read(&line, self.min_level, &self.times, at) {
-            Outcome::Excluded => None,
-            outcome => Some(with_flag(self.record(&envelope, outcome, &line, at), flag)),
+            Outcome::Excluded => {
+                self.recognition.count(true);
+                None
+            }
+            outcome => {
+                let record = with_flag(self.record(&envelope, outcome, &line, at), flag);
+                self.recognition.count(!record.flags.contains(&LogFlag::Unparsed));
+                is_included(record.level, self.min_level).then_some(record)
+            }
         }
     }
 
     fn record(&mut self, envelope: &Envelope<'_>, outcome: Outcome, line: &str, at: DateTime<Utc>) -> LogRecord {
         if outcome != Outcome::Complete {
+            if let Some(record) = console::parse(line, &self.resource, &self.times, at) {
+                return record;
+            }
             let mut record = LogRecord::new(self.node(envelope), line, envelope.time.unwrap_or(at));
             record.level = envelope.level;
             return record.with_flag(LogFlag::Unparsed);

@@ -12,6 +12,8 @@ use super::cursor::FilePosition;
 use super::file_id::{Inode, Stamp, digest, is_removed};
 use super::follower::Opener;
 use super::handle::Handle;
+use super::pod::Pod;
+use crate::clef::Recognition;
 use crate::decode::LENGTH_LIMIT;
 use crate::parser::{End, Parser, is_container_log};
 
@@ -43,6 +45,8 @@ pub(super) struct LogFile {
     held_since: Option<Duration>,
     /// Whether a line that needs other settings was reported.
     has_reported_format: bool,
+    pub(super) recognition: Recognition,
+    pub(super) pod: Option<Pod>,
     /// Kept open while the file changes, so that a file that is removed can be read to its end.
     pub(super) handle: Option<Handle>,
 }
@@ -62,6 +66,8 @@ pub(super) enum Stop {
 impl LogFile {
     pub(super) fn new(position: FilePosition, now: Duration) -> Self {
         Self {
+            pod: Pod::of(Path::new(&position.path)),
+            recognition: Recognition::default(),
             position,
             gone_since: None,
             changed_at: now,
@@ -170,7 +176,9 @@ impl LogFile {
                 bytes = &with_line_feeds;
             }
             let (ready, end) = if is_end { self.ready(bytes, now, is_finished) } else { (bytes, End::Open) };
+            parser.swap_recognition(&mut self.recognition);
             let consumed = self.parse(parser, batch, ready, now, end);
+            parser.swap_recognition(&mut self.recognition);
             batch.bytes += consumed;
             let rest = bytes.get(consumed + self.position.sent..).unwrap_or_default();
             let has_all = rest.is_empty();
@@ -220,6 +228,14 @@ impl LogFile {
         tracing::warn!(file = self.position.path, "{problem}");
     }
 
+    #[inline]
+    fn add(&self, mut record: LogRecord, parser: &Parser, batch: &mut Batch) {
+        if let Some(pod) = self.pod.as_ref().filter(|_| parser.has_container_logs()) {
+            pod.add_to(&mut record);
+        }
+        batch.push(record);
+    }
+
     /// Parses the records in `bytes`. Returns the number of bytes consumed.
     fn parse(&mut self, parser: &mut Parser, batch: &mut Batch, bytes: &[u8], now: Now, end: End) -> usize {
         let has_mark = self.position.offset == 0 && bytes.starts_with(BYTE_ORDER_MARK);
@@ -250,10 +266,10 @@ impl LogFile {
                 if !record.flags.is_empty() && !self.has_reported_format {
                     self.report_format(&record, rest, parser);
                 }
-                batch.push(record);
+                self.add(record, parser, batch);
             }
             for record in parsed.others {
-                batch.push(record);
+                self.add(record, parser, batch);
             }
             let has_no_line_end = parsed.bytes == rest.len() && !parsed.is_truncated && rest.last() != Some(&b'\n');
             if has_no_line_end || parsed.is_incomplete {

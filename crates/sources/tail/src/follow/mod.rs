@@ -10,6 +10,7 @@ mod follower;
 mod handle;
 mod log_file;
 mod opening;
+mod pod;
 mod report;
 mod rotated;
 mod supply;

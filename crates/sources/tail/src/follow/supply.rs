@@ -8,6 +8,7 @@ use tidegate_event::internal::{Kind, Need, Shortage, Supply};
 use tidegate_event::{LogLevel, Resource, Signal};
 
 use super::follower::Follower;
+use super::log_file::LogFile;
 
 impl Follower {
     pub(crate) fn supplies(&mut self, at: DateTime<Utc>) -> Vec<Signal> {
@@ -31,6 +32,15 @@ impl Follower {
             let reason = format!("the source {} skips log lines of the level {level:?}", self.settings.name);
             return Shortage::Off.because(&reason, "lower its `min_level`, or add `log` to its `series`");
         }
+        if let Some(file) = self.file_with_unknown_format() {
+            let reason = format!("the lines of {} have an unknown format", file.position.path);
+            let fix = if self.settings.has_container_logs {
+                "use KurrentDB's JSON or plain console format"
+            } else {
+                "use KurrentDB's JSON or plain console format; for a container, set `container_logs = true`"
+            };
+            return Shortage::Missing.because(&reason, fix);
+        }
         let fix = "check `path` of the source, and the agent's permissions";
         if logs < self.reported.folders && self.is_reading() {
             return Shortage::Missing
@@ -43,28 +53,41 @@ impl Follower {
         Shortage::Missing.because(reason, fix)
     }
 
+    fn latest_files(&self) -> impl Iterator<Item = &LogFile> {
+        self.files.chunk_by(|a, b| a.position.group() == b.position.group()).filter_map(<[_]>::last)
+    }
+
+    fn file_with_unknown_format(&self) -> Option<&LogFile> {
+        // A pod can have other containers next to the database.
+        let is_sidecar = |file: &LogFile| {
+            file.pod.is_some()
+                && self.latest_files().any(|other| other.pod == file.pod && !other.recognition.is_unknown())
+        };
+        self.latest_files().find(|file| file.recognition.is_unknown() && !is_sidecar(file))
+    }
+
     /// Returns whether the latest file of each log can be read.
     fn is_reading(&self) -> bool {
-        let groups = self.files.chunk_by(|a, b| a.position.group() == b.position.group());
-        let mut latest = groups.filter_map(<[_]>::last);
         !self.reported.search
             && !self.files.is_empty()
-            && latest.all(|file| !self.reported.paths.contains(&file.position.path))
+            && self.latest_files().all(|file| !self.reported.paths.contains(&file.position.path))
     }
 
     /// Returns the configured node, or else a numbered resource for each node that seems to write the files.
     fn logs(&self) -> Vec<Resource> {
         let resource = &self.settings.resource;
+        let numbered = |number| resource.clone().with_part(format!("{} {number}", self.settings.name));
+        let pods: BTreeSet<_> = self.files.iter().filter_map(|file| file.pod.as_ref()).collect();
         if resource.node.is_some() || resource.cluster.is_none() {
-            return vec![resource.clone()];
+            // A machine can run several pods.
+            return std::iter::once(resource.clone()).chain((1..pods.len()).map(numbered)).collect();
         }
         // Each node has its own folder, or else its own container.
         let paths = self.files.iter().map(|file| Path::new(&file.position.path));
         let logs: BTreeSet<_> =
             paths.map(|path| (path.parent(), container(path).filter(|_| self.settings.has_container_logs))).collect();
-        (0..logs.len().max(1))
-            .map(|number| resource.clone().with_part(format!("{} {number}", self.settings.name)))
-            .collect()
+        let count = if pods.is_empty() { logs.len().max(1) } else { pods.len() };
+        (0..count).map(numbered).collect()
     }
 }
 

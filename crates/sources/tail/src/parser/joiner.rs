@@ -10,6 +10,7 @@ use tidegate_event::{LogFlag, LogRecord};
 use super::container::Part;
 use super::stack_trace::is_stack_trace;
 use super::{End, Line, Parsed, Parser, find_line, truncate};
+use crate::clef::console;
 use crate::decode::{LENGTH_LIMIT, decode, mark_truncated, with_flag};
 
 /// The longest time for which a split line delays the lines of the other stream, by the clock of the runtime.
@@ -36,7 +37,7 @@ impl Joiner {
 
     /// Parses the first record as [`Parser::next`], and those of the other stream between its parts.
     pub(super) fn next(&mut self, bytes: &[u8], end: End, at: DateTime<Utc>) -> Option<Parsed> {
-        let has_several_lines = self.joins_stack_traces || matches!(self.format, Parser::Text(_));
+        let mut has_several_lines = self.joins_stack_traces || matches!(self.format, Parser::Text(_));
         let mut drafts = SmallVec::<[Draft<'_>; 1]>::new();
         let mut consumed = 0;
         let mut partial_lines = 0;
@@ -67,10 +68,11 @@ impl Joiner {
                     partial_lines -= 1;
                     draft.append(&part);
                 }
-                Some(draft) if self.continues(&part.text) => draft.append_line(&part),
+                Some(draft) if self.continues(draft, &part.text) => draft.append_line(&part),
                 _ if consumed > 0 && partial_lines == 0 => break,
                 _ => drafts.push(Draft { joined: part, first_line: None }),
             }
+            has_several_lines = has_several_lines || self.format.is_console(&drafts.first()?.joined.text);
             partial_lines += usize::from(is_partial);
             consumed += line.with_end;
         }
@@ -90,7 +92,10 @@ impl Joiner {
     }
 
     /// Returns whether `line` belongs to the record before it.
-    fn continues(&self, line: &[u8]) -> bool {
+    fn continues(&self, record: &Draft<'_>, line: &[u8]) -> bool {
+        if self.format.is_console(&record.joined.text) {
+            return console::continues(line);
+        }
         matches!(&self.format, Parser::Text(text) if !text.is_first(line))
             || (self.joins_stack_traces && is_stack_trace(line))
     }
@@ -109,9 +114,12 @@ impl Joiner {
             return None;
         }
         let at = draft.joined.time.unwrap_or(at);
+        let is_console = self.format.is_console(text);
         let mut record = match draft.first_line {
             None => self.format.parse(text, at),
-            Some(_) if matches!(self.format, Parser::Text(_)) => self.format.parse(text.trim_ascii_end(), at),
+            Some(_) if is_console || matches!(self.format, Parser::Text(_)) => {
+                self.format.parse(text.trim_ascii_end(), at)
+            }
             Some(length) => {
                 let (first, trace) = text.split_at_checked(length)?;
                 self.parse_with_trace(first, trace.get(1..)?.trim_ascii_end(), at)
@@ -119,6 +127,9 @@ impl Joiner {
         }?;
         if draft.joined.time.is_some() {
             record.flags.remove(&LogFlag::NoTime);
+            if is_console {
+                record.at = console::correct_zone(record.at, at);
+            }
         }
         Some(record)
     }

@@ -16,6 +16,7 @@ pub(crate) use self::joiner::Joiner;
 pub(crate) use self::json::JsonParser;
 pub(crate) use self::text::{RecordStart, TextParser};
 use crate::Clef;
+use crate::clef::{Recognition, console};
 use crate::decode::{LENGTH_LIMIT, decode, mark_truncated, with_flag};
 
 pub(crate) enum Parser {
@@ -72,6 +73,20 @@ impl Parser {
         matches!(self, Parser::Joined(joiner) if joiner.has_container_logs)
     }
 
+    /// Exchanges the state of KurrentDB's parser with that of a file.
+    pub(crate) fn swap_recognition(&mut self, recognition: &mut Recognition) {
+        match self {
+            Parser::KurrentDb(clef) => std::mem::swap(&mut clef.recognition, recognition),
+            Parser::Joined(joiner) => joiner.format.swap_recognition(recognition),
+            Parser::Json(_) | Parser::Text(_) => {}
+        }
+    }
+
+    /// Returns whether `text` starts with a record in KurrentDB's console format.
+    fn is_console(&self, text: &[u8]) -> bool {
+        matches!(self, Parser::KurrentDb(_)) && console::is_first_line(text)
+    }
+
     /// Parses the first record in `bytes`, which start at a line. Returns `None` if the record may be incomplete.
     /// `at`: the time for lines without one.
     pub(crate) fn next(&mut self, bytes: &[u8], end: End, at: DateTime<Utc>) -> Option<Parsed> {
@@ -83,9 +98,11 @@ impl Parser {
             Line::TooLong => return Some(self.parse_start(truncate(bytes), at)),
             Line::Complete(line) => line,
         };
-        if let Parser::Text(text) = self {
-            return text.next(bytes, line, is_final, at);
-        }
+        let line = match self {
+            Parser::Text(text) => find_record(bytes, line, is_final, |line| !text.is_first(line))?,
+            _ if self.is_console(bytes) => find_record(bytes, line, is_final, console::continues)?,
+            _ => line,
+        };
         let text = bytes.get(..line.length)?;
         let record = if text.trim_ascii().is_empty() { None } else { self.parse(text, at) };
         Some(Parsed::new(line.with_end, record))
@@ -138,6 +155,39 @@ fn find_line(bytes: &[u8], is_final: bool) -> Option<Line> {
         }
         None => None,
     }
+}
+
+/// Returns the length of a record with several lines; `None` if it may be incomplete.
+fn find_record(
+    bytes: &[u8],
+    first: LineLength,
+    is_final: bool,
+    continues: impl Fn(&[u8]) -> bool,
+) -> Option<LineLength> {
+    let LineLength { mut length, mut with_end } = first;
+    loop {
+        let rest = bytes.get(with_end..)?;
+        if rest.is_empty() && is_final {
+            break;
+        }
+        // A record beyond the limit is split into several.
+        match find_line(rest, is_final) {
+            // An incomplete line that starts a record completes this one.
+            None if with_end + rest.len() <= LENGTH_LIMIT && continues(rest) => return None,
+            None | Some(Line::TooLong) => break,
+            Some(Line::Complete(line)) => {
+                if with_end + line.with_end > LENGTH_LIMIT || !continues(rest.get(..line.length)?) {
+                    break;
+                }
+                // Blank lines at the end of a record are dropped.
+                if !rest.get(..line.length)?.trim_ascii().is_empty() {
+                    length = with_end + line.length;
+                }
+                with_end += line.with_end;
+            }
+        }
+    }
+    Some(LineLength { length, with_end })
 }
 
 /// Returns the start of a long line, without a partial UTF-8 character at the end.

@@ -4,8 +4,7 @@ use chrono::{DateTime, Utc};
 use regex::bytes::Regex;
 use tidegate_event::{LogFlag, LogRecord, Resource};
 
-use super::{Line, LineLength, Parsed, find_line, plain};
-use crate::decode::LENGTH_LIMIT;
+use super::{Line, find_line, plain};
 use crate::level::{self, LevelFilter};
 use crate::time::Times;
 
@@ -57,36 +56,6 @@ impl TextParser {
         self.start.is_first(line)
     }
 
-    /// Parses the first record, as [`Parser::next`](super::Parser::next). `first` is its first line.
-    pub(super) fn next(&self, bytes: &[u8], first: LineLength, is_final: bool, at: DateTime<Utc>) -> Option<Parsed> {
-        let LineLength { mut length, mut with_end } = first;
-        loop {
-            let rest = bytes.get(with_end..)?;
-            if rest.is_empty() && is_final {
-                break;
-            }
-            // A record beyond the limit is split into several.
-            match find_line(rest, is_final) {
-                // An incomplete line that starts a record completes this one.
-                None if with_end + rest.len() <= LENGTH_LIMIT && !self.start.is_first(rest) => return None,
-                None | Some(Line::TooLong) => break,
-                Some(Line::Complete(line)) => {
-                    if with_end + line.with_end > LENGTH_LIMIT || self.start.is_first(rest.get(..line.length)?) {
-                        break;
-                    }
-                    // Blank lines at the end of a record are dropped.
-                    if !rest.get(..line.length)?.trim_ascii().is_empty() {
-                        length = with_end + line.length;
-                    }
-                    with_end += line.with_end;
-                }
-            }
-        }
-        let text = bytes.get(..length)?;
-        let record = if text.trim_ascii().is_empty() { None } else { self.parse(text, at) };
-        Some(Parsed::new(with_end, record))
-    }
-
     /// Parses a record. Returns `None` if it is below the minimum level.
     pub(super) fn parse(&self, text: &[u8], at: DateTime<Utc>) -> Option<LogRecord> {
         let mut record = plain(&self.resource, text, at);
@@ -136,6 +105,7 @@ mod tests {
 
     use super::super::{End, Parser};
     use super::*;
+    use crate::decode::LENGTH_LIMIT;
     use crate::time::Zone;
 
     fn parser(start: RecordStart) -> Parser {

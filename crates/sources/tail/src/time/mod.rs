@@ -60,6 +60,11 @@ impl Times {
         })
     }
 
+    /// Reads a time without a date, regardless of the configured format.
+    pub(crate) fn parse_time_of_day(&self, text: &str, at: DateTime<Utc>) -> Option<DateTime<Utc>> {
+        self.parse_as("%H:%M:%S%.f", text, at)
+    }
+
     fn parse_as(&self, format: &str, text: &str, at: DateTime<Utc>) -> Option<DateTime<Utc>> {
         let mut parsed = Parsed::new();
         let rest = parse_and_remainder(&mut parsed, text, StrftimeItems::new(format)).ok()?;

@@ -33,3 +33,17 @@ async fn log_is_missing_while_there_is_no_file() {
     next_shortage(&mut reader).await;
     assert_eq!(next_shortage(&mut reader).await, None);
 }
+
+#[tokio::test(start_paused = true)]
+async fn log_is_missing_while_its_format_is_unknown() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = folder.path().join("log20260725.json");
+    append(&path, "");
+    let mut reader = Reader::new(Tail::builder().with_path(folder.path()).with_coverage_reports(true));
+    next_shortage(&mut reader).await;
+    let unknown = "INFO started\n".repeat(5);
+    for (lines, expected) in [(&unknown, Some(Shortage::Missing)), (&super::line("known"), None), (&unknown, None)] {
+        append(&path, lines);
+        assert_eq!(next_shortage(&mut reader).await, expected, "{lines}");
+    }
+}

@@ -1,6 +1,7 @@
 //! Tests of the tail source with real files, in paused time.
 
 mod clef;
+mod console;
 mod containers;
 mod coverage;
 mod kills;
