@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use chrono::TimeDelta;
+use chrono::{DateTime, TimeDelta, Utc};
 use futures::stream::{self, BoxStream, StreamExt as _};
 use serde::{Deserialize, Serialize};
 use tidegate_base::{Clock, SystemClock};
@@ -123,7 +123,7 @@ impl Source for Agents {
         let next = |(agents, mut state, mut ticks): (Self, State, Interval)| async move {
             let intake = tokio::select! {
                 biased;
-                _ = ticks.tick() => Intake::new(state.nodes.samples(agents.clock.system_time())),
+                _ = ticks.tick() => state.tick(agents.clock.system_time()),
                 Some((batch, ack)) = async { agents.batches.lock().await.recv().await } => {
                     state.intake(batch, ack, &agents)
                 }
@@ -148,6 +148,13 @@ struct State {
 }
 
 impl State {
+    fn tick(&mut self, now: DateTime<Utc>) -> Intake {
+        let mut intake = Intake::new(self.nodes.remove_replaced(now));
+        intake.cursor = (!intake.signals.is_empty()).then(|| self.to_cursor());
+        intake.signals.extend(self.nodes.samples(now));
+        intake
+    }
+
     fn intake(&mut self, batch: Batch, ack: Ack, agents: &Agents) -> Intake {
         let is_live = batch.is_live();
         let intake = Intake::new(self.accept(batch, agents));

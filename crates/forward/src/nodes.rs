@@ -18,6 +18,12 @@ const MAX_NAME: usize = 255;
 const DELAY: Duration = Duration::from_secs(2);
 /// The further time for a pulse that travels with the log lines, in milliseconds. It covers the waits between retries.
 const QUEUE_DELAY_MS: u64 = 60_000;
+/// How long before a machine falls silent its replacement may start, in milliseconds. An upgrade adds the new machine first.
+const OVERLAP_MS: i64 = 3_600_000;
+/// Machines that run together and have joined within this time belong to one installation, in milliseconds.
+const INSTALLATION_MS: i64 = 3_600_000;
+/// How long a machine with a replacement may take to report again, in milliseconds. It may only be restarting.
+const RETURN_MS: u64 = 120_000;
 /// The part of the issue. It distinguishes the issue from that of another source for the same node.
 const PART: &str = "agent";
 /// The metrics that the detector `not-measured` reads.
@@ -47,6 +53,15 @@ struct Node {
     queued_pulse: Option<i64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     problem: Option<String>,
+    /// The time of the first pulse, in milliseconds; 0 in the state of earlier versions.
+    #[serde(default)]
+    joined_at: i64,
+    /// Whether it has taken the place of another machine. It does so only once.
+    #[serde(default)]
+    is_replacement: bool,
+    /// Since when it has been silent while a new machine reports, in milliseconds.
+    #[serde(skip)]
+    replaced_since: Option<i64>,
 }
 
 impl From<Vec<(Resource, Node)>> for Nodes {
@@ -72,11 +87,51 @@ impl Nodes {
         for resource in &expected.listed {
             self.0.entry(resource.clone()).or_default().is_listed = true;
         }
-        removed.into_iter().flat_map(|resource| self.close_issues(resource)).collect()
+        let close = |node| self.close_issues(format!("The configuration has removed the agent of {node}."), node);
+        removed.into_iter().flat_map(close).collect()
     }
 
-    fn close_issues(&self, node: Resource) -> [Signal; 2] {
-        let why = format!("The configuration has removed the agent of {node}.");
+    /// Removes each silent machine whose place a new one has taken. Returns the signals that close their issues.
+    pub(crate) fn remove_replaced(&mut self, now: DateTime<Utc>) -> Vec<Signal> {
+        let now = now.timestamp_millis();
+        let replacements = self.replacements(now);
+        for (resource, node) in &mut self.0 {
+            node.replaced_since = replacements.contains_key(resource).then(|| node.replaced_since.unwrap_or(now));
+        }
+        let mut signals = Vec::new();
+        for (old, new) in replacements {
+            if self
+                .0
+                .get(&old)
+                .and_then(|node| node.replaced_since)
+                .is_some_and(|since| now.abs_diff(since) >= RETURN_MS)
+            {
+                self.0.remove(&old);
+                signals.extend(self.close_issues(format!("The machine was replaced by {new}."), old));
+                self.0.entry(new).or_default().is_replacement = true;
+            }
+        }
+        signals
+    }
+
+    /// Pairs silent machines with new ones of the same cluster.
+    fn replacements(&self, now: i64) -> BTreeMap<Resource, Resource> {
+        // A name with a port is that of a database node, whose other issues must stay open.
+        let is_machine = |resource: &Resource| {
+            resource.cluster.is_some() && resource.node.as_ref().is_some_and(|name| !name.contains(':'))
+        };
+        let machines = self.0.iter().filter(|(resource, node)| !node.is_listed && is_machine(resource));
+        let (silent, mut reporting): (Vec<_>, Vec<_>) = machines.partition(|(_, node)| node.is_silent(now));
+        reporting.sort_by_key(|(_, node)| node.joined_at);
+        let pair = |(old, node): (&Resource, &Node)| {
+            let index =
+                reporting.iter().position(|(new, other)| new.cluster == old.cluster && other.can_replace(node))?;
+            Some((old.clone(), reporting.remove(index).0.clone()))
+        };
+        silent.into_iter().filter_map(pair).collect()
+    }
+
+    fn close_issues(&self, why: String, node: Resource) -> [Signal; 2] {
         // A node without a cluster covers the nodes with its name in all clusters.
         let covers_others = self.0.keys().any(|other| node.covers(other));
         let resource = if covers_others { node.with_part(PART) } else { node };
@@ -102,7 +157,8 @@ impl Nodes {
             tracing::warn!(node = %pulse.node, "too many nodes, or the name is too long; add this node to `nodes`");
             return;
         }
-        let node = self.0.entry(pulse.node).or_default();
+        let node =
+            self.0.entry(pulse.node).or_insert_with(|| Node { joined_at: now.timestamp_millis(), ..Node::default() });
         if is_current {
             let limit = pulse.period.min(MAX_PERIOD) * 3 + DELAY;
             node.pulse = Some((now.timestamp_millis(), u64::try_from(limit.as_millis()).unwrap_or(u64::MAX)));
@@ -114,7 +170,7 @@ impl Nodes {
     /// Returns the samples of all nodes for the detector `not-measured`.
     pub(crate) fn samples(&self, now: DateTime<Utc>) -> Vec<Signal> {
         let mut signals = Vec::new();
-        for (resource, node) in &self.0 {
+        for (resource, node) in self.0.iter().filter(|(_, node)| node.replaced_since.is_none()) {
             let sample = |name, value| Sample::new(name, resource.clone().with_part(PART), value, "1", now).ok();
             let reason = node.why_missing(now);
             let value = f64::from(u8::from(reason.is_some()));
@@ -127,12 +183,22 @@ impl Nodes {
 }
 
 impl Node {
+    fn is_silent(&self, now: i64) -> bool {
+        self.pulse.is_none_or(|(at, limit)| now.abs_diff(at) > limit)
+    }
+
+    fn can_replace(&self, old: &Self) -> bool {
+        let silent_since = old.pulse.map_or(old.joined_at, |(at, _)| at);
+        let came_in_advance = self.joined_at > (silent_since - OVERLAP_MS).max(old.joined_at + INSTALLATION_MS);
+        !self.is_replacement && (self.joined_at > silent_since || came_in_advance)
+    }
+
     fn why_missing(&self, now: DateTime<Utc>) -> Option<String> {
         let Some((at, limit)) = self.pulse else { return Some("the agent has never sent current data".to_owned()) };
         // The clock may have been set back.
         let age = |at| now.timestamp_millis().abs_diff(at);
         let time = |at| figure::time(DateTime::from_timestamp_millis(at).unwrap_or(DateTime::UNIX_EPOCH));
-        if age(at) > limit {
+        if self.is_silent(now.timestamp_millis()) {
             return Some(format!("the agent has sent no current data since {}", time(at)));
         }
         let late = self.queued_pulse.filter(|at| age(*at) > limit.saturating_add(QUEUE_DELAY_MS));

@@ -357,3 +357,33 @@ async fn the_sink_tries_the_urls_in_turn_and_keeps_events_that_no_agent_has_judg
     }
     assert_eq!(sink(&[503, 401]).deliver(&batch).await.expect_err("failed").kind(), SinkErrorKind::Unavailable);
 }
+
+/// Each node reports during a range of minutes. Returns those that are missing after four hours.
+async fn missing_after(agents: Agents, nodes: &[(&str, std::ops::Range<u64>)]) -> Vec<String> {
+    let mut central = Central::start(agents).await;
+    central.missing().await;
+    for minute in 0..240 {
+        central.clock.advance(60 * SECOND);
+        let reporting = nodes.iter().filter(|(_, minutes)| minutes.contains(&minute));
+        let pulses = reporting.map(|(name, _)| central.pulse(name, Some(10 * SECOND)));
+        let events = pulses.chain([central.line("a")]).collect();
+        central.send(1, 10 * minute, events).await;
+        central.missing().await;
+    }
+    central.missing().await.iter().filter_map(|line| Some(line.split_once(": ")?.0.to_owned())).collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn new_machine_replaces_one_that_has_fallen_silent() {
+    for (nodes, missing) in [
+        (&[("old", 0..5), ("new", 30..240)][..], &[][..]),
+        (&[("old", 0..100), ("new", 90..240)], &[]),
+        (&[("old", 0..30), ("installed-with-it", 1..240)], &["old"]),
+        (&[("old", 0..200), ("added-long-before", 90..240)], &["old"]),
+        (&[("a", 0..5), ("b", 0..5), ("new", 30..240)], &["b"]),
+        (&[("db1:2113", 0..5), ("db2:2113", 30..240)], &["db1:2113"]),
+    ] {
+        assert_eq!(missing_after(agents(), nodes).await, missing, "{nodes:?}");
+    }
+    assert_eq!(missing_after(agents().with_nodes([node("old")]), &[("old", 0..5), ("new", 30..240)]).await, ["old"]);
+}

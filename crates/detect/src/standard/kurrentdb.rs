@@ -14,7 +14,7 @@ use crate::kinds::metrics::{
     QUEUE_BLOCKED, RECENT_STARTS, SINGLE_GC_PAUSE,
 };
 use crate::list;
-use crate::remedy::NEW_LICENSE;
+use crate::remedy::{NEW_LICENSE, Target};
 use crate::threshold::{Refinements, limits};
 use crate::{Figures, Measure, Rule, Threshold, ThresholdBuilder, Wording};
 
@@ -74,6 +74,10 @@ impl Threshold {
             .with_wording(NotMeasured)
             .with_subject("state of the measurements")
             .with_remedy("Fix the error named in the cause, then test the source: tidegate check --probe")
+            .with_refinements(Refinements {
+                remedies: &[("the agent has sent no", start_node_agent)],
+                ..Refinements::default()
+            })
     }
 
     /// Returns the settings of `node-restarting`: the starts of each node in the last 15 minutes. Opens at 3, closes at 0.
@@ -379,4 +383,12 @@ impl Wording for Seconds {
     fn limit(&self, limit: f64) -> String {
         format!("{} s", decimal(limit))
     }
+}
+
+fn start_node_agent(target: &Target<'_>) -> String {
+    format!(
+        "Check that the node agent runs on {}, and can reach this agent. If the machine no longer exists, add it to \
+         `removed` of the source `agents`.",
+        target.node()
+    )
 }
