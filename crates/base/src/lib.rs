@@ -29,6 +29,8 @@ pub mod error;
 mod manual_clock;
 mod path;
 mod random;
+#[doc(hidden)]
+pub mod renewal;
 mod secret;
 pub mod setting;
 #[doc(hidden)]

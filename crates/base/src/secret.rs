@@ -3,9 +3,11 @@ use std::fs::File;
 use std::io::Read;
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use zeroize::Zeroizing;
+
+use crate::renewal::LastGood;
 
 /// The maximum size of a secret in a file: 64 KiB, far more than any token, key or certificate needs.
 const MAX_BYTES: u64 = 64 * 1024;
@@ -24,8 +26,21 @@ pub struct Secret {
 enum Origin {
     Literal(Arc<Zeroizing<String>>),
     Env(Arc<str>),
-    File(Arc<Path>),
+    File(Arc<SecretFile>),
 }
+
+struct SecretFile {
+    path: PathBuf,
+    last_good: OnceLock<LastGood<Arc<Zeroizing<String>>>>,
+}
+
+impl PartialEq for SecretFile {
+    fn eq(&self, other: &Self) -> bool {
+        self.path == other.path
+    }
+}
+
+impl Eq for SecretFile {}
 
 impl Secret {
     /// Creates a secret from its text.
@@ -40,8 +55,14 @@ impl Secret {
 
     /// Creates a secret that is stored in a file. Blanks, line breaks and quotes around it are ignored, and so are the
     /// `NAME=` and the comments of an environment file.
+    ///
+    /// The file is also read now. While a renewal has left it empty or with incomplete JSON, the last valid secret stays in use.
     pub fn from_file(path: impl Into<PathBuf>) -> Self {
-        Self { origin: Origin::File(path.into().into()) }
+        let secret =
+            Self { origin: Origin::File(Arc::new(SecretFile { path: path.into(), last_good: OnceLock::new() })) };
+        // The first use of a pager's key can be weeks later. It reports any error.
+        let _ = secret.reveal();
+        secret
     }
 
     /// Reads the secret.
@@ -51,20 +72,36 @@ impl Secret {
     /// empty or not UTF-8. The error names the variable or file and never contains the secret.
     pub fn reveal(&self) -> Result<Revealed, SecretError> {
         let text = match &self.origin {
-            Origin::Literal(value) => Zeroizing::clone(value),
+            Origin::Literal(value) => Arc::clone(value),
             Origin::Env(name) => {
                 let text = Zeroizing::new(std::env::var(&**name).map_err(|error| match error {
                     std::env::VarError::NotPresent => self.error(SecretErrorKind::Missing, None),
                     std::env::VarError::NotUnicode(_) => self.error(SecretErrorKind::NotText, None),
                 })?);
-                Zeroizing::new(bare(&text).to_owned())
+                Arc::new(Zeroizing::new(bare(&text).to_owned()))
             }
-            Origin::File(path) => self.read(path)?,
+            Origin::File(file) => self.read_renewed(file)?,
         };
         if text.is_empty() {
             return Err(self.error(SecretErrorKind::Empty, None));
         }
         Ok(Revealed(text))
+    }
+
+    /// Reads the file. A deleted one is an error, so that a token can be revoked.
+    fn read_renewed(&self, file: &SecretFile) -> Result<Arc<Zeroizing<String>>, SecretError> {
+        let text = Arc::new(self.read(&file.path)?);
+        let is_cut_json =
+            text.strip_prefix('{').is_some_and(|rest| rest.trim_start().starts_with('"') && !rest.ends_with('}'));
+        let result = match file.last_good.get() {
+            _ if text.is_empty() => Err(self.error(SecretErrorKind::Empty, None)),
+            Some(last) if is_cut_json && last.get() != text => Err(self.error(SecretErrorKind::Incomplete, None)),
+            _ => Ok(text),
+        };
+        match file.last_good.get() {
+            Some(last) => Ok(last.update(result)),
+            None => result.inspect(|text| _ = file.last_good.set(LastGood::new(Arc::clone(text)))),
+        }
     }
 
     fn read(&self, path: &Path) -> Result<Zeroizing<String>, SecretError> {
@@ -148,7 +185,7 @@ impl fmt::Display for Secret {
         match &self.origin {
             Origin::Literal(_) => f.write_str("a literal"),
             Origin::Env(name) => write!(f, "the environment variable {name}"),
-            Origin::File(path) => write!(f, "the file {}", path.display()),
+            Origin::File(file) => write!(f, "the file {}", file.path.display()),
         }
     }
 }
@@ -158,13 +195,13 @@ impl fmt::Debug for Secret {
         match &self.origin {
             Origin::Literal(_) => f.write_str("Secret(literal, ***)"),
             Origin::Env(name) => write!(f, "Secret(env {name}, ***)"),
-            Origin::File(path) => write!(f, "Secret(file {}, ***)", path.display()),
+            Origin::File(file) => write!(f, "Secret(file {}, ***)", file.path.display()),
         }
     }
 }
 
 /// The text of a secret, wiped from memory when dropped. `Debug` masks it, and there is no `Display`.
-pub struct Revealed(Zeroizing<String>);
+pub struct Revealed(Arc<Zeroizing<String>>);
 
 impl Deref for Revealed {
     type Target = str;
@@ -219,6 +256,9 @@ pub enum SecretErrorKind {
     /// The secret is empty.
     #[error("it is empty")]
     Empty,
+    /// The file has only the start of a JSON object.
+    #[error("it is incomplete")]
+    Incomplete,
 }
 
 #[cfg(test)]
@@ -235,8 +275,11 @@ mod tests {
             std::fs::write(&path, content).expect("written");
             assert_eq!(&*secret.reveal().expect("readable"), content);
         }
-        std::fs::write(&path, "\n").expect("written");
-        assert_eq!(secret.reveal().expect_err("empty").kind(), SecretErrorKind::Empty);
+        for unfinished in ["{\n  \"type\": \"serv", "", "TOKEN=", "\n"] {
+            std::fs::write(&path, unfinished).expect("written");
+            assert_eq!(&*secret.reveal().expect("the last valid one"), "two");
+        }
+        assert_eq!(Secret::from_file(&path).reveal().expect_err("empty").kind(), SecretErrorKind::Empty);
         std::fs::write(&path, [0xff, 0xfe]).expect("written");
         assert_eq!(secret.reveal().expect_err("not text").kind(), SecretErrorKind::NotText);
         std::fs::write(&path, vec![b'x'; 65 * 1024]).expect("written");

@@ -2,16 +2,14 @@
 //!
 //! A component reads its secrets at each use, so it is built as usual and fails until they are readable.
 
-use std::fs::File;
-use std::io;
 use std::path::{Path, PathBuf};
 
-use tidegate_base::Secret;
 use tidegate_base::error::describe;
+use tidegate_base::{Secret, renewal};
 use tidegate_sink::{SinkError, SinkErrorKind};
 
 use crate::redact::redact;
-use crate::report::Problem;
+use crate::report::{Problem, Report};
 use crate::{ConfigErrorKind, PathConfig, Refused, Section};
 
 const CA_FILE: &str = "ca_file";
@@ -47,7 +45,7 @@ impl UnreadableSetting {
         format!("`{}` of {}", self.key, self.section)
     }
 
-    /// Returns whether it is a secret. Other files are read only once, so a running component outlives their loss.
+    /// Returns whether it is a secret. A running component keeps the last valid content of other files.
     pub fn is_secret(&self) -> bool {
         matches!(self.origin, Origin::Secret(_))
     }
@@ -61,22 +59,42 @@ impl UnreadableSetting {
     pub fn has_recovered(&self) -> bool {
         match &self.origin {
             Origin::Secret(secret) => secret.reveal().is_ok(),
-            Origin::File(path) => open(path).is_ok(),
+            Origin::File(path) => renewal::read(path).is_ok(),
         }
     }
 }
 
 /// Hides an unreadable `ca_file` from the factory. Connections that need its authorities then fail.
 pub(crate) fn skip_ca_file(section: &mut Section<'_>) {
-    if !section.report.allows_unreadable || !WITH_EXTRA_AUTHORITIES.contains(&section.kind()) {
+    if !section.has(CA_FILE) || !WITH_EXTRA_AUTHORITIES.contains(&section.kind()) {
         return;
     }
-    let Some(path) = section.common::<PathConfig>(CA_FILE).map(PathBuf::from) else { return };
-    let Err(error) = open(&path) else { return };
+    // The factory reports an invalid value.
+    let ignored = Report::new(section.report.document);
+    let path = Section::new(&ignored, section.node, &[], "").common::<PathConfig>(CA_FILE);
+    let Some(path) = path.map(PathBuf::from) else { return };
+    if warn_if_empty(section, &path) || !section.report.allows_unreadable {
+        return;
+    }
+    let Err(error) = renewal::read(&path) else { return };
     let cause = format!("cannot read {}: {}", path.display(), describe(&error));
     let setting = UnreadableSetting::new(&section.label, CA_FILE, &cause, Origin::File(path));
     section.report.add_unreadable(section.span_of(CA_FILE), setting);
     section.common.push(CA_FILE);
+}
+
+/// Returns whether a `ca_file` is empty, and records a warning then.
+pub(crate) fn warn_if_empty(section: &Section<'_>, path: &Path) -> bool {
+    let is_empty = path.metadata().is_ok_and(|file| file.is_file() && file.len() == 0);
+    if is_empty {
+        let message = format!(
+            "`ca_file` {} is empty; add the CA certificate, or remove the key ({})",
+            path.display(),
+            section.label
+        );
+        section.report.warn(Problem::new(ConfigErrorKind::InvalidValue, section.span_of(CA_FILE), message));
+    }
+    is_empty
 }
 
 /// Records an error for each unreadable setting of a section.
@@ -112,12 +130,4 @@ fn for_deliveries(section: &Section<'_>) -> Vec<UnreadableSetting> {
 fn of_section(section: &Section<'_>) -> Vec<UnreadableSetting> {
     let all = section.report.unreadable.borrow();
     all.iter().filter(|setting| setting.section == section.label).cloned().collect()
-}
-
-fn open(path: &Path) -> io::Result<File> {
-    // Opening a named pipe would block.
-    if !path.metadata()?.is_file() {
-        return Err(io::Error::other("it is not a regular file"));
-    }
-    File::open(path)
 }

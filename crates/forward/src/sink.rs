@@ -1,10 +1,9 @@
 //! The sink of a node agent.
 
-use std::path::Path;
+use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
-use std::{fmt, fs, io};
 
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -26,8 +25,6 @@ const BATCH_BYTES: usize = 512 * 1024;
 const TIMEOUT: Duration = Duration::from_secs(20);
 /// The time limit for connecting, after which the next URL is tried.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
-/// The largest file of certificates, in bytes.
-const MAX_CA_BYTES: u64 = 1024 * 1024;
 
 /// The settings of `sink = "tidegate"`.
 #[derive(Debug, Deserialize)]
@@ -45,28 +42,14 @@ pub fn registration() -> Registration<ForwarderConfig> {
 }
 
 fn build(config: ForwarderConfig) -> Result<Forwarder, SettingError> {
-    let mut builder = HttpTransport::builder().with_connect_timeout(CONNECT_TIMEOUT);
-    if let Some(path) = config.ca_file.as_ref().map(PathConfig::get) {
-        let invalid =
-            || SettingError::new(SettingErrorKind::Invalid, "ca_file", format!("cannot use {}", path.display()));
-        let authorities = read_certificates(path).map_err(|error| invalid().with_source(error))?;
-        builder = builder.with_tls(tls::configure(&authorities, None).map_err(|error| invalid().with_source(error))?);
-    }
+    let tls = tls::from_files(config.ca_file.as_ref().map(PathConfig::get), None, None)?;
+    let builder = HttpTransport::builder().with_connect_timeout(CONNECT_TIMEOUT).with_tls(tls);
     let transport = builder.build_for_sink(TIMEOUT, config.allow_http)?;
     for url in &config.urls {
         let invalid = SettingError::new(SettingErrorKind::Invalid, "urls", "invalid URL in `urls`");
         transport.check_endpoint(url, PATH).map_err(|error| invalid.with_source(error))?;
     }
     Forwarder::new(config.urls, config.token, transport)
-}
-
-fn read_certificates(path: &Path) -> io::Result<Vec<u8>> {
-    // Checked before opening: a named pipe would block until another process writes to it.
-    let metadata = fs::metadata(path)?;
-    if !metadata.is_file() || !(1..=MAX_CA_BYTES).contains(&metadata.len()) {
-        return Err(io::Error::other("it must be a regular file of 1 byte to 1 MiB"));
-    }
-    fs::read(path)
 }
 
 /// A sink that sends log records to a central agent, in order.

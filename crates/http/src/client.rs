@@ -3,6 +3,7 @@ mod connector;
 mod cookies;
 mod exchange;
 mod failure;
+mod plain_servers;
 mod pool;
 mod port;
 mod proxy;
@@ -168,7 +169,12 @@ impl HttpTransport {
         timeout: Duration,
     ) -> Result<Response<Bytes>, TransportError> {
         let address = request.uri().clone();
-        let route = Route { address: &address, proxy: self.settings.proxies.select(&address)?, hints: self.hints };
+        let route = Route {
+            address: &address,
+            proxy: self.settings.proxies.select(&address)?,
+            hints: self.hints,
+            plain_servers: &self.settings.plain_servers,
+        };
         let forwarder = route.proxy.filter(|_| address.scheme() == Some(&Scheme::HTTP));
         if let Some(credentials) = forwarder.and_then(|proxy| proxy.credentials.clone()) {
             request.headers_mut().entry(PROXY_AUTHORIZATION).or_insert(credentials);

@@ -2,6 +2,7 @@
 
 mod chain;
 mod expiry;
+mod files;
 mod hints;
 mod verifier;
 
@@ -17,9 +18,14 @@ use rustls::{ClientConfig, RootCertStore};
 
 pub use self::chain::{Authorities, Expiry};
 pub use self::expiry::not_after;
+pub use self::files::from_files;
 pub(crate) use self::hints::{Hints, is_about_client_certificate};
 use self::verifier::SelfSigned;
 use crate::{TransportError, TransportErrorKind};
+
+/// The end of the error for a server that has never responded to plain HTTP.
+#[doc(hidden)]
+pub const TRY_HTTPS: &str = "; if the port uses TLS, the URL must begin with https://";
 
 /// A TLS client configuration.
 #[derive(Debug, Clone)]
@@ -68,7 +74,7 @@ pub fn configure_for_any_name(authorities: &[u8], identity: Option<Identity<'_>>
 
 fn build(authorities: &[u8], identity: Option<Identity<'_>>, any_name: bool) -> Result<Tls, TransportError> {
     let extra = certificates(authorities)?;
-    let authorities = Authorities(extra.as_slice().into());
+    let authorities = Authorities(chain::Configured::Fixed(extra.as_slice().into()));
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let builder = ClientConfig::builder_with_provider(Arc::clone(&provider))
         .with_safe_default_protocol_versions()
@@ -94,9 +100,7 @@ fn build(authorities: &[u8], identity: Option<Identity<'_>>, any_name: bool) -> 
 
 /// Reads a client certificate and its key. rustls's own check rejects X.509 version 1, which many servers accept.
 fn certified_key(identity: Identity<'_>, provider: &CryptoProvider) -> Result<CertifiedKey, TransportError> {
-    let key = PrivateKeyDer::from_pem_slice(&plain_pem(identity.key))
-        .map_err(|_| invalid("there is no private key; expected PEM, with a line -----BEGIN PRIVATE KEY-----"))?;
-    let key = provider.key_provider.load_private_key(key);
+    let key = provider.key_provider.load_private_key(private_key(identity.key)?);
     let key =
         key.map_err(|error| invalid("the private key is invalid or of an unsupported type").with_source(error))?;
     let chain = certificates(identity.certificates)?;
@@ -106,6 +110,11 @@ fn certified_key(identity: Identity<'_>, provider: &CryptoProvider) -> Result<Ce
         return Err(invalid("the certificate and its private key do not match"));
     }
     Ok(CertifiedKey::new(chain, key))
+}
+
+fn private_key(pem: &[u8]) -> Result<PrivateKeyDer<'static>, TransportError> {
+    PrivateKeyDer::from_pem_slice(&plain_pem(pem))
+        .map_err(|_| invalid("there is no private key; expected PEM, with a line -----BEGIN PRIVATE KEY-----"))
 }
 
 /// Returns the TLS error among the causes of `error`. rustls reports errors inside an `io::Error`, whose `source` skips

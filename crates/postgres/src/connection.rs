@@ -6,6 +6,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use futures_util::future::try_join3;
+use tidegate_base::Secret;
+use tidegate_base::renewal::{Build, LastGood};
 use tidegate_store::{StoreError, StoreErrorKind};
 use tokio::sync::Mutex;
 use tokio::task::AbortHandle;
@@ -14,8 +16,7 @@ use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Error, Row};
 
 use crate::error::Failure;
-use crate::tls::Connector;
-use crate::url::{self, Server};
+use crate::settings::Settings;
 use crate::{Database, schema};
 
 /// The start of each statement in a transaction. [`END_DEAD_SESSIONS`] ends no session without it.
@@ -35,26 +36,26 @@ pub(crate) type Parameters<'a> = [(&'a (dyn ToSql + Sync), Type)];
 
 /// The servers of a URL.
 pub(crate) struct Servers {
-    list: Vec<Server>,
-    tls: Connector,
+    url: Secret,
+    settings: LastGood<Arc<Settings>>,
     /// The server to try first. It moves on before each attempt, so cancelled calls reach every server too.
     first: AtomicUsize,
 }
 
 impl Servers {
-    pub(crate) fn new(url: &str) -> Result<Self, StoreError> {
-        let (list, files) = url::parse(url)?;
-        let tls = if list.iter().any(Server::uses_tls) { Connector::new(&files)? } else { Connector::default() };
-        Ok(Self { list, tls, first: AtomicUsize::new(0) })
+    pub(crate) fn new(url: Secret) -> Result<Self, StoreError> {
+        let settings = LastGood::new(Arc::new(Settings::read(&url, Build::First)?));
+        Ok(Self { url, settings, first: AtomicUsize::new(0) })
     }
 
     /// Connects to the first server that accepts writes. The error lists the failure of each server.
     pub(crate) async fn connect(&self) -> Result<Session, StoreError> {
+        let settings = self.settings.update(self.settings.get().renew(&self.url).map(Arc::new));
         let first = self.first.load(Ordering::Relaxed);
         let mut errors = Vec::new();
-        for (index, server) in self.list.iter().enumerate().cycle().skip(first).take(self.list.len()) {
+        for (index, server) in settings.list.iter().enumerate().cycle().skip(first).take(settings.list.len()) {
             self.first.store(index + 1, Ordering::Relaxed);
-            match Failure::limit(server.connect_limit, server.config.connect(self.tls.clone())).await {
+            match Failure::limit(server.connect_limit, server.config.connect(settings.tls.clone())).await {
                 Ok((client, connection)) => {
                     self.first.store(index, Ordering::Relaxed);
                     let task = tokio::spawn(connection).abort_handle();
@@ -79,9 +80,7 @@ impl Servers {
 
 impl fmt::Display for Servers {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let names: Vec<_> = self.list.iter().map(|server| server.name.as_str()).collect();
-        let database = self.list.first().and_then(|server| server.config.get_dbname());
-        write!(f, "{}/{}", names.join(","), database.unwrap_or_default())
+        self.settings.get().fmt(f)
     }
 }
 

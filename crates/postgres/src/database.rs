@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use tidegate_base::Secret;
 use tidegate_store::StoreError;
 
 use crate::connection::Servers;
@@ -39,6 +40,17 @@ impl Database {
     /// # Errors
     /// [`Invalid`](tidegate_store::StoreErrorKind::Invalid) if the URL or one of its files is invalid.
     pub fn new(url: &str) -> Result<Self, StoreError> {
+        Self::from_secret(Secret::literal(url))
+    }
+
+    /// Like [`new`](Self::new), with a URL that another program may renew.
+    ///
+    /// Each new connection reads the URL and its files again. If they have become invalid, or name other hosts or another
+    /// database, the last valid settings stay in use.
+    ///
+    /// # Errors
+    /// As for [`new`](Self::new), and if the secret cannot be read.
+    pub fn from_secret(url: Secret) -> Result<Self, StoreError> {
         Ok(Self { servers: Arc::new(Servers::new(url)?), timeout: Duration::from_secs(5) })
     }
 

@@ -43,6 +43,7 @@ mod parameters;
 mod passfile;
 mod records;
 mod schema;
+mod settings;
 mod shard;
 mod state;
 mod status;

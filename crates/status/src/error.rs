@@ -53,7 +53,7 @@ impl StatusError {
     }
 
     /// Creates the error for the certificate authorities of other agents.
-    pub(crate) fn authorities(source: tidegate_http::TransportError) -> Self {
+    pub(crate) fn authorities(source: impl std::error::Error + Send + Sync + 'static) -> Self {
         let context = "cannot use the certificate authorities for other agents".to_owned();
         Self { kind: StatusErrorKind::Certificate, context, source: Arc::new(io::Error::other(source)) }
     }

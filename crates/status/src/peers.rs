@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
+use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -11,6 +12,7 @@ use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 use tidegate_base::Secret;
 use tidegate_event::time;
+use tidegate_http::tls;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -103,9 +105,21 @@ impl Peers {
     /// # Errors
     /// [`Certificate`](crate::StatusErrorKind::Certificate) if `authorities` is invalid.
     pub fn new(name: impl Into<String>, token: Secret, authorities: &[u8]) -> Result<Self, StatusError> {
+        Self::with_tls(name.into(), token, tls::configure(authorities, None).map_err(StatusError::authorities)?)
+    }
+
+    /// Like [`new`](Self::new), with a CA file that each new connection reads again.
+    ///
+    /// # Errors
+    /// [`Certificate`](crate::StatusErrorKind::Certificate) if the file is unreadable or invalid.
+    pub fn from_ca_file(name: impl Into<String>, token: Secret, ca_file: Option<&Path>) -> Result<Self, StatusError> {
+        Self::with_tls(name.into(), token, tls::from_files(ca_file, None, None).map_err(StatusError::authorities)?)
+    }
+
+    fn with_tls(name: String, token: Secret, tls: tls::Tls) -> Result<Self, StatusError> {
         Ok(Self(Arc::new(Shared {
-            name: name.into(),
-            client: Client::new(Token::new(Area::Peers, Some(token)), authorities)?,
+            name,
+            client: Client::new(Token::new(Area::Peers, Some(token)), tls)?,
             position: watch::Sender::new(Position::Standby(None)),
             agents: watch::Sender::default(),
             alerts: KeptAlerts::default(),

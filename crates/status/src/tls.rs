@@ -1,19 +1,20 @@
 //! The certificate of the server, and the TLS handshake.
 
 use std::fmt;
-use std::fs::File;
-use std::io::{self, Read as _};
+use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use rustls::client::verify_server_cert_signed_by_trust_anchor;
+use rustls::ServerConfig;
 use rustls::crypto::ring::default_provider;
 use rustls::pki_types::pem::PemObject as _;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::ParsedCertificate;
-use rustls::{CertificateError, RootCertStore, ServerConfig};
+use tidegate_base::renewal::{self, Build, Renewed};
+use tidegate_base::{Clock as _, SystemClock};
+use tidegate_http::tls::{not_after, plain_pem};
 use tokio::io::{AsyncWriteExt as _, copy, sink};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -23,8 +24,6 @@ use tokio_rustls::server::TlsStream;
 use crate::StatusError;
 
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
-/// The largest file of certificates or of a key. A chain has a few kilobytes.
-const MAX_FILE: u64 = 1024 * 1024;
 /// The first byte of a TLS handshake.
 const HANDSHAKE: u8 = 0x16;
 const USE_HTTPS: &[u8] = b"HTTP/1.1 400 Bad Request\r\ncontent-type: text/plain\r\nconnection: close\r\n\r\n\
@@ -35,38 +34,49 @@ const USE_HTTPS: &[u8] = b"HTTP/1.1 400 Bad Request\r\ncontent-type: text/plain\
 /// Two values are equal if they have the same certificates.
 #[derive(Clone)]
 pub struct Tls {
+    current: Arc<Renewed<Certificate, StatusError>>,
+    /// The certificates that were read first.
+    chain: Arc<[CertificateDer<'static>]>,
+}
+
+#[derive(Clone)]
+struct Certificate {
     config: Arc<ServerConfig>,
     chain: Arc<[CertificateDer<'static>]>,
+}
+
+impl Certificate {
+    fn read(certificate: &Path, key: &Path, build: Build) -> Result<Self, StatusError> {
+        let unusable = |error| StatusError::file("certificate", certificate, error);
+        let chain = read_chain(certificate).map_err(unusable)?;
+        if build == Build::Renewal && expiry(&chain).is_some_and(|end| end < SystemClock::new().now()) {
+            return Err(unusable(invalid("it has expired")));
+        }
+        let config = read_key(key).and_then(|key| configure(chain.clone(), key, certificate));
+        let config = config.map_err(|error| StatusError::file("key", key, error))?;
+        Ok(Self { config: Arc::new(config), chain: chain.into() })
+    }
 }
 
 impl Tls {
     /// Reads two PEM files, which may be the same: the certificate of the server followed by its intermediate
     /// certificates, and its RSA, ECDSA or Ed25519 key without a password.
     ///
+    /// Each new connection uses the current files, unless they have become invalid or have an expired certificate.
+    ///
     /// # Errors
     /// [`Certificate`](crate::StatusErrorKind::Certificate) if a file is unreadable or invalid, or if the key does not
     /// belong to the certificate. An [expired](Self::expires_at) certificate is accepted.
     pub fn from_files(certificate: impl AsRef<Path>, key: impl AsRef<Path>) -> Result<Self, StatusError> {
-        let certificate = certificate.as_ref();
-        let key = key.as_ref();
-        let chain = read_chain(certificate).map_err(|error| StatusError::file("certificate", certificate, error))?;
-        let config = read_key(key).and_then(|key| configure(chain.clone(), key, certificate));
-        let config = config.map_err(|error| StatusError::file("key", key, error))?;
-        Ok(Self { config: Arc::new(config), chain: chain.into() })
+        let (certificate, key) = (certificate.as_ref().to_owned(), key.as_ref().to_owned());
+        let paths = vec![certificate.clone(), key.clone()];
+        let current = Renewed::new(paths, move |build| Certificate::read(&certificate, &key, build))?;
+        Ok(Self { chain: current.last().chain, current: Arc::new(current) })
     }
 
-    /// Returns the end of the certificate's validity; `None` if its dates are invalid.
+    /// Returns the end of the validity of the certificate in use; `None` if its dates are invalid.
     pub fn expires_at(&self) -> Option<DateTime<Utc>> {
-        // rustls reveals the date only in the error for an expired certificate.
-        let certificate = ParsedCertificate::try_from(self.chain.first()?).ok()?;
-        let end_of_time = UnixTime::since_unix_epoch(Duration::MAX);
-        let verified =
-            verify_server_cert_signed_by_trust_anchor(&certificate, &RootCertStore::empty(), &[], end_of_time, &[]);
-        let Err(rustls::Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. })) = verified
-        else {
-            return None;
-        };
-        DateTime::from_timestamp(not_after.as_secs().try_into().ok()?, 0)
+        expiry(&self.current.last().chain)
     }
 
     /// Performs the handshake; `None` if it fails or takes too long.
@@ -77,7 +87,7 @@ impl Tls {
             let mut first = [0];
             stream.peek(&mut first).await?;
             if first == [HANDSHAKE] {
-                return TlsAcceptor::from(Arc::clone(&self.config)).accept(stream).await;
+                return TlsAcceptor::from(self.current.current().config).accept(stream).await;
             }
             stream.write_all(USE_HTTPS).await?;
             stream.shutdown().await?;
@@ -102,6 +112,10 @@ impl fmt::Debug for Tls {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Tls").field("expires_at", &self.expires_at()).finish_non_exhaustive()
     }
+}
+
+fn expiry(chain: &[CertificateDer<'_>]) -> Option<DateTime<Utc>> {
+    DateTime::from_timestamp(not_after(chain.first()?)?.try_into().ok()?, 0)
 }
 
 fn read_chain(path: &Path) -> io::Result<Vec<CertificateDer<'static>>> {
@@ -130,14 +144,7 @@ fn read_key(path: &Path) -> io::Result<PrivateKeyDer<'static>> {
 }
 
 fn read(path: &Path) -> io::Result<Vec<u8>> {
-    // Opening a named pipe would block.
-    let metadata = path.metadata()?;
-    if !metadata.is_file() || metadata.len() > MAX_FILE {
-        return Err(invalid("expected a regular file of at most 1 MiB"));
-    }
-    let mut content = Vec::new();
-    File::open(path)?.take(MAX_FILE).read_to_end(&mut content)?;
-    Ok(tidegate_http::tls::plain_pem(&content))
+    Ok(plain_pem(&renewal::read(path)?))
 }
 
 fn configure(

@@ -37,8 +37,7 @@ const RELEASE: Duration = Duration::from_secs(3);
 /// Returns the database of a configuration. It connects at the first use.
 pub(crate) fn database(settings: &SharedState) -> Result<Database, Failure> {
     let invalid = |reason: String| Failure::Failed(format!("`shared_state.postgres`: {reason}"));
-    let url = settings.postgres().reveal().map_err(|error| invalid(chain(&error)))?;
-    Database::new(&url).map_err(|error| invalid(chain(&error)))
+    Database::from_secret(settings.postgres().clone()).map_err(|error| invalid(chain(&error)))
 }
 
 /// Returns the shard of a configuration.

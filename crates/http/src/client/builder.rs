@@ -8,6 +8,7 @@ use tidegate_base::setting::{SettingError, SettingErrorKind};
 
 use super::HttpTransport;
 use super::connector::Settings;
+use super::plain_servers::PlainServers;
 use super::pool::Pool;
 use super::proxy::Proxies;
 use super::resolver::Resolver;
@@ -222,6 +223,7 @@ impl HttpTransportBuilder {
             protocol,
             max_headers: if self.reads_pages { MAX_PAGE_HEADERS } else { MAX_HEADERS },
             expects_many_headers: false.into(),
+            plain_servers: PlainServers::default(),
             proxies,
             resolver,
             timeout,

@@ -26,6 +26,7 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use tower_service::Service;
 
+use super::plain_servers::PlainServers;
 use super::proxy::{Proxies, Proxy};
 use super::request::DEFAULT_USER_AGENT;
 use super::resolver::{DnsError, Resolver};
@@ -42,6 +43,7 @@ pub(super) struct Settings {
     pub(super) max_headers: usize,
     /// Whether a response may have exceeded hyper's default limit for headers.
     pub(super) expects_many_headers: AtomicBool,
+    pub(super) plain_servers: PlainServers,
     pub(super) proxies: Proxies,
     pub(super) resolver: Resolver,
     /// Covers the DNS lookup, the tunnel and the TLS handshake too.

@@ -103,12 +103,19 @@ impl HttpTransport {
             progress.may_be_sent = true;
             request = match self.attempt(address, stream, request, progress).await {
                 Ok(Attempt::Answered(mut response)) => {
+                    if is_new {
+                        self.settings.plain_servers.add(address);
+                    }
                     let has_length =
                         [CONTENT_LENGTH, TRANSFER_ENCODING].iter().any(|name| response.headers().contains_key(name));
                     if !has_length && traffic.has_ended_abruptly.load(Ordering::Relaxed) {
                         response.extensions_mut().insert(MayBeCut);
                     }
                     return Ok(response);
+                }
+                Err(failure) if progress.response.is_some() => {
+                    self.settings.plain_servers.add(address);
+                    return Err(failure.into());
                 }
                 _ if traffic.is_http2.load(Ordering::Relaxed) => return Err(Failure::Http2),
                 Ok(Attempt::Unsent(_, error)) if is_new => return Err(Failure::Unsent(error)),

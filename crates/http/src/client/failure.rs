@@ -8,6 +8,7 @@ use tidegate_base::error::root_cause;
 
 use super::connector::ConnectError;
 use super::peer;
+use super::plain_servers::PlainServers;
 use super::proxy::Proxy;
 use crate::tls::{self, Hints};
 use crate::{TransportError, TransportErrorKind as Kind, TransportReason as Reason};
@@ -33,6 +34,7 @@ pub(super) struct Route<'a> {
     pub(super) address: &'a Uri,
     pub(super) proxy: Option<&'a Proxy>,
     pub(super) hints: Hints,
+    pub(super) plain_servers: &'a PlainServers,
 }
 
 impl Route<'_> {
@@ -57,7 +59,11 @@ impl Route<'_> {
         if matches!(failure, Failure::Timeout) || is_timeout(failure) {
             return TransportError::new(Kind::TimedOut, format!("no complete response from {name} in time"));
         }
-        let error = caused(Kind::Interrupted, format!("no complete response from {name}"), root_cause(failure));
+        let mut cause = root_cause(failure);
+        if !matches!(failure, Failure::Http2) && self.plain_servers.may_require_tls(self.address) {
+            cause.push_str(tls::TRY_HTTPS);
+        }
+        let error = caused(Kind::Interrupted, format!("no complete response from {name}"), cause);
         if matches!(failure, Failure::Http2) {
             return error.with_reason(Reason::Http2);
         }

@@ -45,7 +45,8 @@ impl HttpTransport {
         let address = Uri::builder().scheme(Scheme::HTTP).authority(address.clone()).path_and_query("/").build();
         let address =
             address.map_err(|_| TransportError::new(TransportErrorKind::Invalid, "the address is invalid"))?;
-        let route = Route { address: &address, proxy: None, hints: self.hints };
+        let route =
+            Route { address: &address, proxy: None, hints: self.hints, plain_servers: &self.settings.plain_servers };
         let result = self.settings.try_connect(&address, has_tls).await;
         result.map_err(|error| route.connect_error(&error, &peer(&address)))
     }

@@ -25,7 +25,8 @@ where
     B: Body<Data: Send, Error: Into<Box<dyn Error + Send + Sync>>> + Send + 'static,
 {
     transport.check_uri(address)?;
-    let route = Route { address, proxy: None, hints: transport.hints };
+    let route =
+        Route { address, proxy: None, hints: transport.hints, plain_servers: &transport.settings.plain_servers };
     let stream = transport.settings.connect_directly(address).await;
     let stream = stream.map_err(|error| route.connect_error(&error, &peer(address)))?;
     let failed = |error| route.error(&Failure::Http(error));

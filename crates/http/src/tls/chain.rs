@@ -9,6 +9,7 @@ use tidegate_event::text;
 use webpki::{EndEntityCert, KeyUsage, anchor_from_trusted_cert};
 
 use super::expiry::Fields;
+use super::files::CaFile;
 
 /// The most certificates read from a server. Each can cost a verification.
 const MAX_CHAIN: usize = 16;
@@ -19,7 +20,13 @@ static SYSTEM: LazyLock<Vec<CertificateDer<'static>>> = LazyLock::new(super::ver
 
 /// The trusted certificate authorities: the machine's and the configured ones. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct Authorities(pub(super) Arc<[CertificateDer<'static>]>);
+pub struct Authorities(pub(super) Configured);
+
+#[derive(Debug, Clone)]
+pub(super) enum Configured {
+    Fixed(Arc<[CertificateDer<'static>]>),
+    File(Arc<CaFile>),
+}
 
 /// The certificate of a chain that expires first.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -40,7 +47,11 @@ impl Authorities {
         let chain = chain.get(..MAX_CHAIN).unwrap_or(chain);
         let own = Fields::read(chain.first()?)?;
         let sent: Vec<_> = chain.iter().filter_map(|certificate| Fields::read(certificate)).collect();
-        let trusted = self.0.iter().chain(SYSTEM.iter());
+        let configured = match &self.0 {
+            Configured::Fixed(certificates) => Arc::clone(certificates),
+            Configured::File(file) => file.certificates(),
+        };
+        let trusted = configured.iter().chain(SYSTEM.iter());
         let trusted = trusted.filter_map(|certificate| Some((certificate, Fields::read(certificate)?)));
         let roots: Vec<_> = trusted.filter(|(_, root)| sent.iter().any(|one| one.issuer == root.subject)).collect();
         let is_valid_at = |time| {
@@ -114,7 +125,8 @@ mod tests {
             (vec![issue(&middle, &root, 2040), issue(&middle, &root, 2060)], 2070, 2050, None),
             (vec![issue(&middle, &root, 2040), issue(&other, &root, 2060)], 2070, 2040, Some("middle")),
         ] {
-            let authorities = Authorities([issue(&root, &root, root_year), issue(&old, &old, 2021)].into());
+            let authorities =
+                Authorities(Configured::Fixed([issue(&root, &root, root_year), issue(&old, &old, 2021)].into()));
             let chain = [vec![issue(&server, &middle, 2050)], sent].concat();
             let expiry = authorities.first_expiry(&chain).expect("a date");
             let not_after = date_time_ymd(year, 1, 1).unix_timestamp().unsigned_abs();

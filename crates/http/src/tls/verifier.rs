@@ -62,7 +62,7 @@ fn encoded_authorities() -> Vec<CertificateDer<'static>> {
 #[derive(Debug)]
 pub(super) struct SelfSigned {
     inner: Arc<Verifier>,
-    configured: Vec<CertificateDer<'static>>,
+    pub(super) configured: Vec<CertificateDer<'static>>,
     /// Whether a certificate from a `configured` authority is valid for any name.
     any_name: bool,
     /// The machine's authorities. Few servers need them here, so they are read on first use.

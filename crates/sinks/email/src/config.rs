@@ -126,13 +126,7 @@ impl EmailConfig {
     }
 
     fn trust(&self) -> Result<Tls, SettingError> {
-        let mut authorities = Vec::new();
-        if let Some(path) = &self.ca_file {
-            let unreadable = || invalid("ca_file", format!("cannot read `ca_file` {}", path.display()));
-            authorities = std::fs::read(path).map_err(|error| unreadable().with_source(error))?;
-        }
-        tls::configure(&authorities, None)
-            .map_err(|error| invalid("ca_file", "`ca_file` is invalid").with_source(error))
+        tls::from_files(self.ca_file.as_deref(), None, None)
     }
 
     fn composer(&self) -> Result<Composer, SettingError> {

@@ -99,9 +99,7 @@ impl WebhookConfig {
 
     pub(crate) fn sink(self, options: Options) -> Result<WebhookSink, SettingError> {
         let mut transport = HttpTransport::builder().with_tls_hints("receiver");
-        if let Some(tls) = options.tls.read()? {
-            transport = transport.with_tls(tls);
-        }
+        transport = transport.with_tls(options.tls.read()?);
         // A redirect would pass the body to any host.
         if !options.format.has_secrets() {
             transport = transport.with_redirects();

@@ -103,16 +103,22 @@ impl Webhook {
             1 => "the secret is available and has a valid format".to_owned(),
             count => format!("the {count} secrets are available and have a valid format"),
         };
-        let responds = format!("{} responds ({} to a HEAD request)", self.host, response.status());
+        let status = response.status();
+        let responds = if status.is_success() {
+            format!("{} responds ({status} to a HEAD request)", self.host)
+        } else {
+            format!("{} responds", self.host)
+        };
         let probe = Probe::new().blind_to_credentials().with_proven(secrets).with_proven(responds);
         let clocks = "its clock agrees with this machine's";
         let probe = match date(response) {
             Some(_) => probe.with_proven(clocks),
             None => probe.with_unproven(format!("{clocks} (its response has no date)")),
         };
-        Ok(probe.with_unproven(match response.status().as_u16() {
-            404 | 410 => "it accepts events, although the path was not found (no event was sent)",
-            _ => "it accepts events at this path (no event was sent)",
+        Ok(probe.with_unproven(match status.as_u16() {
+            404 | 410 => "it accepts events, although the path was not found (no event was sent)".to_owned(),
+            200..300 => "it accepts events at this path (no event was sent)".to_owned(),
+            _ => format!("it accepts events at this path (it returned {status} to a HEAD request; no event was sent)"),
         }))
     }
 

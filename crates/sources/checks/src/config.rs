@@ -1,15 +1,13 @@
 //! The settings of a check.
 
-use std::path::Path;
 use std::time::Duration;
 
 use rustls::client::Resumption;
 use serde::Deserialize;
 use tidegate_base::Secret;
 use tidegate_base::setting::{PathConfig, SettingError, SettingErrorKind, duration};
-use tidegate_http::tls::{self, Identity};
+use tidegate_http::tls;
 use tidegate_http::{HttpTransport, HttpTransportBuilder};
-use zeroize::Zeroizing;
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_TIMEOUT: Duration = Duration::from_mins(5);
@@ -133,31 +131,14 @@ impl CheckConfig {
 
     /// Builds a transport with the TLS settings.
     pub(crate) fn transport(&self, builder: HttpTransportBuilder) -> Result<HttpTransport, SettingError> {
-        let read = |key, file: Option<&PathConfig>| file.map(|file| read(key, file.get())).transpose();
-        let authorities = read("ca_file", self.ca_file.as_ref())?.unwrap_or_default();
-        let certificates = read("client_certificate", self.client_certificate.as_ref())?;
-        let key = read("client_key", self.client_key.as_ref())?;
-        let mut tls =
-            tls::configure(&authorities, None).map_err(|error| invalid("ca_file", "is invalid").with_source(error))?;
-        match (certificates, key) {
-            (None, None) => {}
-            (Some(certificates), Some(key)) => {
-                tls = tls::configure(&authorities, Some(Identity { certificates: &certificates, key: &key }))
-                    .map_err(|error| invalid("client_certificate", "or `client_key` is invalid").with_source(error))?;
-            }
-            (Some(_), None) => return Err(invalid("client_certificate", "needs `client_key`; set both")),
-            (None, Some(_)) => return Err(invalid("client_key", "needs `client_certificate`; set both")),
-        }
+        let [ca_file, certificate, key] =
+            [&self.ca_file, &self.client_certificate, &self.client_key].map(|file| file.as_ref().map(PathConfig::get));
+        let mut tls = tls::from_files(ca_file, certificate, key)?;
         // A resumed session would hide that the certificate has expired or was renewed.
         tls.config.resumption = Resumption::disabled();
         let transport = builder.with_tls(tls).with_tls_hints("server").build();
         transport.map_err(|error| invalid("timeout", "is invalid").with_source(error))
     }
-}
-
-fn read(key: &'static str, path: &Path) -> Result<Zeroizing<Vec<u8>>, SettingError> {
-    let unreadable = |error| invalid(key, format!("cannot be read from {}", path.display())).with_source(error);
-    std::fs::read(path).map(Zeroizing::new).map_err(unreadable)
 }
 
 /// Returns an error whose message starts with the key.

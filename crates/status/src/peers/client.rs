@@ -39,10 +39,10 @@ pub(crate) struct Failure {
 }
 
 impl Client {
-    pub(super) fn new(token: Token, authorities: &[u8]) -> Result<Self, StatusError> {
+    pub(super) fn new(token: Token, tls: tidegate_http::tls::Tls) -> Result<Self, StatusError> {
         let transport = HttpTransport::builder()
             .with_tls_hints("agent")
-            .with_certificates(authorities)
+            .with_tls(tls)
             .with_connect_timeout(CONNECT_TIMEOUT)
             .with_http_allowed()
             .without_proxy()

@@ -73,9 +73,8 @@ pub(crate) fn forget_folder(dir: &Path) {
 /// Returns the client for the other agents.
 pub(super) fn peers(settings: &SharedState) -> Result<Peers, Failure> {
     let invalid = |reason: String| Failure::Failed(format!("`shared_state.ca_file`: {reason}"));
-    let read = |file: &Path| std::fs::read(file).map_err(|error| format!("cannot read {}: {error}", file.display()));
-    let authorities = settings.ca_file().map(read).transpose().map_err(invalid)?.unwrap_or_default();
-    Peers::new(settings.name(), settings.token().clone(), &authorities).map_err(|error| invalid(chain(&error)))
+    Peers::from_ca_file(settings.name(), settings.token().clone(), settings.ca_file())
+        .map_err(|error| invalid(chain(&error)))
 }
 
 /// Checks that agents can use the shard.

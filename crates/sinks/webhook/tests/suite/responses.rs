@@ -205,11 +205,14 @@ async fn probe_sends_no_event_and_checks_the_clock() {
         probe.proven(),
         [
             "the secret is available and has a valid format",
-            "receiver.example.com responds (405 Method Not Allowed to a HEAD request)",
+            "receiver.example.com responds",
             "its clock agrees with this machine's",
         ]
     );
-    assert_eq!(probe.unproven(), ["it accepts events at this path (no event was sent)"]);
+    assert_eq!(
+        probe.unproven(),
+        ["it accepts events at this path (it returned 405 Method Not Allowed to a HEAD request; no event was sent)"]
+    );
     let requests = transport.requests();
     assert_eq!((requests.len(), requests[0].method().as_str(), requests[0].body().len()), (1, "HEAD", 0));
 
