@@ -89,14 +89,8 @@ impl OtlpConfig {
     }
 
     fn transport(&self) -> Result<HttpTransport, SettingError> {
-        let mut builder = HttpTransport::builder();
-        if let Some(path) = self.ca_file.as_ref().map(PathConfig::get) {
-            let unusable = || invalid("ca_file", format!("cannot read certificates from {}", path.display()));
-            let pem = std::fs::read(path).map_err(|error| unusable().with_source(error))?;
-            builder = builder.with_certificates(pem);
-            builder.clone().build().map_err(|error| unusable().with_source(error))?;
-        }
-        builder.build_for_sink(self.timeout.unwrap_or(TIMEOUT), self.allow_http)
+        let tls = tidegate_http::tls::from_files(self.ca_file.as_ref().map(PathConfig::get), None, None)?;
+        HttpTransport::builder().with_tls(tls).build_for_sink(self.timeout.unwrap_or(TIMEOUT), self.allow_http)
     }
 
     /// Returns the host of the endpoint. The rest may be secret.
@@ -137,7 +131,7 @@ impl fmt::Debug for OtlpConfig {
 
 /// Returns the registration of `sink = "otlp"`.
 pub fn registration() -> Registration<OtlpConfig> {
-    let keys = r#"source = ["logs", "issues", "notifications"]    # add "metrics" if the endpoint accepts them
+    let keys = r#"source = ["logs", "issues", "notifications"]    # add "metrics" if the endpoint accepts them; for Prometheus, only "metrics"
 endpoint = {destination}
 # headers = { Authorization = { file = "otlp-authorization" } }
 "#;

@@ -36,6 +36,10 @@ impl Signal {
         if event.kind() == EventKind::Metric { Self::Metrics } else { Self::Logs }
     }
 
+    pub(crate) fn other(self) -> Self {
+        if self == Self::Logs { Self::Metrics } else { Self::Logs }
+    }
+
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Logs => "logs",

@@ -70,7 +70,7 @@ impl Reply {
             Verdict::Rejected if status != StatusCode::UNSUPPORTED_MEDIA_TYPE => Self::Rejected(reason()),
             Verdict::Rejected => Self::Failed(error(SinkErrorKind::Misconfigured).with_advice(USE_HTTP_PORT)),
             Verdict::Failed(kind) if status == StatusCode::NOT_FOUND => {
-                let advice = format!("check `endpoint`, or remove \"{}\" from `source`", signal.name());
+                let advice = format!("check `endpoint`, or {}", without(signal));
                 Self::NotFound(error(kind).with_advice(&advice))
             }
             Verdict::Failed(kind @ SinkErrorKind::Unauthorized) => {
@@ -78,6 +78,19 @@ impl Reply {
             }
             Verdict::Failed(kind) => Self::Failed(error(kind)),
         }
+    }
+}
+
+/// Returns the rejection of an event by an endpoint that supports only the other signal.
+pub(crate) fn unsupported(signal: Signal) -> Reply {
+    Reply::Rejected(Reason::new(format!("{SERVICE} has no path {}; {}", signal.path(), without(signal))))
+}
+
+/// Returns the setting that stops the requests for a signal.
+fn without(signal: Signal) -> &'static str {
+    match signal {
+        Signal::Logs => "set `source = [\"metrics\"]`, because issues and notifications are sent as logs too",
+        Signal::Metrics => "remove \"metrics\" from `source`",
     }
 }
 

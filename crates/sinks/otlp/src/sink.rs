@@ -16,7 +16,7 @@ use tidegate_http::{Call, HttpTransport, Transport as _, reveal, url_secrets};
 use tidegate_sink::{Delivery, Outcome, Probe, Profile, Reason, Sink, SinkError, SinkErrorKind};
 
 use crate::payload::{Signal, encode};
-use crate::response::{PROTOBUF, Reply, no_response};
+use crate::response::{PROTOBUF, Reply, no_response, unsupported};
 
 /// The time after which a call sends no further requests. A lane aborts a call after two minutes, and would then repeat the
 /// accepted items as well.
@@ -72,6 +72,11 @@ impl OtlpSink {
         Ok(Reply::read(response, signal, &secrets, self.clock.system_time()))
     }
 
+    /// Returns whether the endpoint has the path of a signal.
+    async fn accepts(&self, signal: Signal) -> bool {
+        self.export(signal, Vec::new()).await.is_ok_and(|reply| !matches!(reply, Reply::NotFound(_) | Reply::Failed(_)))
+    }
+
     /// Returns the outcome of each of the `items` in a request.
     fn outcome(&self, reply: Reply, items: usize) -> Outcome {
         match reply {
@@ -120,7 +125,11 @@ impl Sink for OtlpSink {
         while let Some((signal, mut indices)) = requests.pop_front() {
             let deliveries: Vec<&Delivery> = indices.iter().map(|index| &batch[*index]).collect();
             let body = encode(&deliveries, &self.resource_attributes);
-            let reply = self.export(signal, body).await.unwrap_or_else(Reply::Failed);
+            let mut reply = self.export(signal, body).await.unwrap_or_else(Reply::Failed);
+            // A failure would pause the other signal too.
+            if matches!(reply, Reply::NotFound(_)) && self.accepts(signal.other()).await {
+                reply = unsupported(signal);
+            }
             if matches!(reply, Reply::TooLarge(_)) && indices.len() > 1 {
                 requests.push_front((signal, indices.split_off(indices.len() / 2)));
                 requests.push_front((signal, indices));

@@ -73,9 +73,17 @@ async fn only_the_final_errors_of_the_server_are_not_retried() {
 #[tokio::test]
 async fn a_failure_of_metrics_does_not_repeat_the_logs() {
     let events = vec![sample::event(EventKind::Metric, 1), sample::event(EventKind::Log, 1)];
-    let outcomes = outcomes(events, [Fault::None, Fault::status(404)]).await;
+    let outcomes = outcomes(events, [Fault::None, Fault::status(404), Fault::status(404)]).await;
     let [Outcome::Failed(error), Outcome::Accepted(_)] = &outcomes[..] else { panic!("{outcomes:?}") };
     assert!(error.context().ends_with("remove \"metrics\" from `source`"), "{error}");
+}
+
+#[tokio::test]
+async fn endpoint_without_logs_still_gets_the_metrics() {
+    let events = vec![sample::event(EventKind::Issue, 1), sample::event(EventKind::Metric, 1)];
+    let outcomes = outcomes(events, [Fault::status(404)]).await;
+    let [Outcome::Rejected(reason), Outcome::Accepted(_)] = &outcomes[..] else { panic!("{outcomes:?}") };
+    assert!(reason.to_string().contains("set `source = [\"metrics\"]`"), "{reason}");
 }
 
 #[tokio::test]
