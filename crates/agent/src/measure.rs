@@ -66,16 +66,20 @@ pub(crate) fn measure(plan: &Plan, duration: Option<Duration>) -> BoxStream<'_, 
     stream::select_all(runs.map(|run| run.flat_map(stream::iter).boxed())).boxed()
 }
 
-/// Passes the signals of one round to `observe`. For a source that does not measure, that is its first intake.
-pub(crate) async fn observe_round(source: &ConfiguredSource, observe: impl Fn(&[Signal])) -> Result<(), SourceError> {
+/// Passes the signals and results of one round to `observe`. For a source that does not measure, that is its first intake.
+pub(crate) async fn observe_round(
+    source: &ConfiguredSource,
+    observe: impl Fn(&[Signal], Vec<Measured>),
+) -> Result<(), SourceError> {
     let mut run = Run::new(source, None);
     while let Some(intake) = run.intakes.try_next().await? {
-        observe(&intake.signals);
-        run.accept(intake.signals);
+        observe(&intake.signals, run.accept(intake.signals.clone()));
+        intake.ack.complete();
         if run.is_complete() || source.measure_interval().is_none() {
-            break;
+            return Ok(());
         }
     }
+    observe(&[], run.silent_nodes());
     Ok(())
 }
 

@@ -28,6 +28,7 @@ mod checks;
 mod fields;
 mod heartbeat;
 mod integration;
+mod metrics;
 mod mutes;
 mod named;
 #[cfg(feature = "forward")]

@@ -13,6 +13,7 @@ pub(crate) const INTEGRATION: &[&str] = &[
     "cluster_ids",
     "min_severity",
     "min_level",
+    METRICS,
     "muted",
     "update_interval",
     "new_issues_per_minute",
@@ -30,6 +31,8 @@ pub(crate) const INTEGRATION: &[&str] = &[
     "text",
     "test_every",
 ];
+
+pub(crate) const METRICS: &str = "metrics";
 
 /// Returns whether all tables of some sort share the key. Such keys hold no secrets.
 pub(crate) fn is_common(key: &str) -> bool {

@@ -78,6 +78,9 @@ fn expand_connections(section: &Section<'_>, keys: &mut KurrentDbKeys) -> Result
         };
         let file = |option: &str| connection.option(option).map(|path| section.path("nodes", path)).transpose();
         let files = (file("tlsCaFile")?, file("userCertFile")?, file("userKeyFile")?);
+        if let Some(path) = &files.0 {
+            crate::unreadable::warn_if_empty(section, path.get());
+        }
         keys.ca_file = keys.ca_file.take().or(files.0);
         keys.client_certificate = keys.client_certificate.take().or(files.1);
         keys.client_key = keys.client_key.take().or(files.2);
@@ -85,7 +88,9 @@ fn expand_connections(section: &Section<'_>, keys: &mut KurrentDbKeys) -> Result
             let problem = "`tlsVerifyCert=false` is not supported; set `ca_file` to the authority of the certificates";
             return Err(section.refuse_at("nodes", problem));
         }
-        if let Some((username, password)) = connection.credentials {
+        // Connection strings for insecure nodes often have a user, which these nodes ignore.
+        let is_exposed = connection.is_plain_to_other_machine() && !keys.allow_http;
+        if let Some((username, password)) = connection.credentials.filter(|_| !is_exposed) {
             if section.has("credentials") {
                 return Err(section.refuse_at("nodes", "`nodes` and `credentials` both have a user; remove one"));
             }

@@ -11,7 +11,9 @@ use tidegate_base::expand_home;
 use crate::ConfigErrorKind;
 #[cfg(feature = "source-kurrentdb")]
 use crate::PathConfig;
+use crate::keys::METRICS;
 use crate::read::{Scope, read};
+use crate::recorder::Recorder;
 use crate::report::{Problem, Refused, Report};
 use crate::tree::{Key, Node, Span, Value};
 
@@ -41,6 +43,8 @@ pub struct Section<'a> {
     pub(crate) external_url: String,
     pub(crate) rule: RefCell<String>,
     parsed: Cell<bool>,
+    /// Whether a custom sink has a setting `metrics`, which can be older than the common key.
+    pub(crate) has_own_metrics: Cell<bool>,
 }
 
 impl<'a> Section<'a> {
@@ -57,6 +61,7 @@ impl<'a> Section<'a> {
             external_url: String::new(),
             rule: RefCell::default(),
             parsed: Cell::new(false),
+            has_own_metrics: Cell::new(false),
         }
     }
 
@@ -93,7 +98,14 @@ impl<'a> Section<'a> {
         if let Some(recorder) = self.report.recorder {
             recorder.table::<T>(self.node);
         }
-        read(&self.scope(&self.common), self.node, None)
+        let mut hidden = self.common.clone();
+        if self.has(METRICS) && hidden.contains(&METRICS) {
+            let own_keys = Recorder::default();
+            own_keys.table::<T>(self.node);
+            self.has_own_metrics.set(own_keys.keys(self.node).contains_key(METRICS));
+            hidden.retain(|key| *key != METRICS || !self.has_own_metrics.get());
+        }
+        read(&self.scope(&hidden), self.node, None)
     }
 
     /// Records that the component cannot be built with these settings. Return the result from the factory.

@@ -12,6 +12,7 @@ mod inhibition;
 mod integration;
 mod issue_log;
 mod lane;
+mod metrics;
 mod mute;
 mod pipeline;
 mod policy;
@@ -20,6 +21,7 @@ mod replay;
 mod route;
 mod route_settings;
 mod saved;
+mod series_count;
 mod subscription;
 
 pub use error::{RouterError, RouterErrorKind};
@@ -27,12 +29,15 @@ pub use history::{About, Attempt, StoryEntry, StoryKind, TimelineEntry, Timeline
 pub use inhibition::{InhibitRule, Inhibitions};
 pub use integration::Integration;
 pub use lane::{DeadLetter, Health};
+pub use metrics::MetricSelection;
 pub use mute::{Mute, MuteDates, MuteMatcher, MuteSchedule, MuteWindow, NewMute, Silence};
 pub use policy::Policy;
 pub use replay::ReplayPlan;
 pub use route::Route;
 pub use route_settings::{RouteSettings, Timing};
 pub use saved::reader::{DeadLetters, History, KeptLetter, Records};
+#[doc(hidden)]
+pub use series_count::SeriesCount;
 pub use subscription::Subscription;
 pub use tidegate_matcher::{IssueFilter, Matcher, MatcherError, Matchers, Operator, Selector};
 

@@ -2,12 +2,14 @@ use std::collections::BTreeSet;
 
 use tidegate_event::internal::API_INTEGRATIONS_FAILING;
 use tidegate_event::internal::SETTING_UNUSABLE;
-use tidegate_event::{Event, EventKind, IssueEvent, Labels, LogLevel, LogRecord, Name, Origin, Resource, Severity};
+use tidegate_event::{
+    Event, EventKind, IssueEvent, Labels, LogLevel, LogRecord, Name, Origin, Resource, Sample, Severity,
+};
 use tidegate_sink::EventKinds;
 
 use crate::{
-    ALERTS_REFUSED, DETECTOR_FAILING, ISSUE_DIGEST, LISTENER_UNAVAILABLE, MONITORING_DOWN, Policy, Route,
-    RouteSettings, SINK_UNAVAILABLE, STANDBY_MISSING, STORE_FAILING, integration_of_group,
+    ALERTS_REFUSED, DETECTOR_FAILING, ISSUE_DIGEST, LISTENER_UNAVAILABLE, MONITORING_DOWN, MetricSelection, Policy,
+    Route, RouteSettings, SINK_UNAVAILABLE, STANDBY_MISSING, STORE_FAILING, integration_of_group,
 };
 
 /// Selects the events that an integration receives.
@@ -27,6 +29,7 @@ pub struct Subscription {
     clusters: BTreeSet<Name>,
     min_severity: Severity,
     min_level: Option<LogLevel>,
+    metrics: MetricSelection,
     routes: Vec<Route>,
     route_defaults: RouteSettings,
     muted: bool,
@@ -40,6 +43,7 @@ impl Subscription {
             clusters: BTreeSet::new(),
             min_severity: Severity::Info,
             min_level: None,
+            metrics: MetricSelection::default(),
             routes: Vec::new(),
             route_defaults: RouteSettings::new(),
             muted: false,
@@ -63,6 +67,22 @@ impl Subscription {
     pub fn with_min_level(mut self, level: LogLevel) -> Self {
         self.min_level = Some(level);
         self
+    }
+
+    /// Selects only some metrics. Default: all metrics of the sources.
+    pub fn with_metrics(mut self, metrics: MetricSelection) -> Self {
+        self.metrics = metrics;
+        self
+    }
+
+    /// Returns the selected metrics.
+    pub fn metrics(&self) -> &MetricSelection {
+        &self.metrics
+    }
+
+    /// Returns whether the selected clusters and metrics include a sample.
+    pub fn selects_sample(&self, sample: &Sample) -> bool {
+        self.refuse_cluster(&sample.resource).is_none() && self.metrics.includes(&sample.name)
     }
 
     /// Adds a route. With routes, only the issues and notifications that one of them selects are sent. The first one that
@@ -171,7 +191,9 @@ impl Subscription {
                 .or_else(|| self.refuse_cluster(&notification.resource))
                 .or_else(|| self.refuse_route(&notification.label_view(), notification.severity)),
             Event::Log(record) => self.refuse_level(record).or_else(|| self.refuse_cluster(&record.resource)),
-            Event::Metric(sample) => self.refuse_cluster(&sample.resource),
+            Event::Metric(sample) => self
+                .refuse_cluster(&sample.resource)
+                .or_else(|| (!self.metrics.includes(&sample.name)).then_some("its name is not among metrics")),
         }
     }
 

@@ -103,15 +103,15 @@ pub use test_messages::{TestError, send_test, send_test_until};
 pub use tidegate_delivery::{
     ALERT_GROUP, ALERTS_REFUSED, About, Attempt, DETECTOR_FAILING, DeadLetter, DeadLetters, Health, History,
     ISSUE_DIGEST, InhibitRule, Inhibitions, Integration, IssueFilter, KeptLetter, LISTENER_UNAVAILABLE,
-    MONITORING_DOWN, Matcher, MatcherError, Matchers, Mute, MuteDates, MuteMatcher, MuteSchedule, MuteWindow, NewMute,
-    Operator, Policy, Records, ReplayPlan, Route, RouteSettings, RouterError, RouterErrorKind, SINK_UNAVAILABLE,
-    SOURCE_UNAVAILABLE, STANDBY_MISSING, STORE_FAILING, Selector, Silence, StoryEntry, StoryKind, Subscription,
-    TimelineEntry, TimelineKind, Timing,
+    MONITORING_DOWN, Matcher, MatcherError, Matchers, MetricSelection, Mute, MuteDates, MuteMatcher, MuteSchedule,
+    MuteWindow, NewMute, Operator, Policy, Records, ReplayPlan, Route, RouteSettings, RouterError, RouterErrorKind,
+    SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STANDBY_MISSING, STORE_FAILING, Selector, Silence, StoryEntry, StoryKind,
+    Subscription, TimelineEntry, TimelineKind, Timing,
 };
 #[doc(hidden)]
 pub use tidegate_delivery::{
     Action, BatchLane, Gate, Hold, Holds, LONGEST_AUTHOR, OpenDeliveries, OpenDelivery, Reach, Recap, Recipients,
-    Selection, Stage, Standing, Ticket, Totals, Verdict, Worst, is_group,
+    Selection, SeriesCount, Stage, Standing, Ticket, Totals, Verdict, Worst, is_group,
 };
 #[doc(hidden)]
 #[allow(deprecated)]

@@ -136,6 +136,8 @@ pub struct IntegrationStatus {
     pub batch_waiting: usize,
     /// Their approximate size in memory.
     pub waiting_bytes: usize,
+    /// The number of metric series that it has selected in the last hour. Above 7,000, this is an estimate.
+    pub series: usize,
     /// The number of accepted events.
     pub delivered: u64,
     /// The number of rejected events, which are now dead letters.

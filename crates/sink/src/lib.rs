@@ -93,6 +93,7 @@ mod field;
 mod function;
 mod listener;
 mod outcome;
+mod price;
 mod profile;
 mod registration;
 mod setup;
@@ -106,6 +107,7 @@ pub use field::{Field, FieldValues};
 pub use function::{SinkFn, sink_fn};
 pub use listener::{Listener, OpenAlert, Reply, Responder, Response, ResponseAction};
 pub use outcome::{Outcome, Probe, Reason};
+pub use price::SeriesPrice;
 pub use profile::{EventKinds, Keeps, Profile, Rate};
 pub use registration::Registration;
 #[doc(hidden)]

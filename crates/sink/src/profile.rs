@@ -4,7 +4,7 @@ use std::time::Duration;
 use tidegate_base::Secret;
 use tidegate_event::{EventKind, Name};
 
-use crate::DeliveryId;
+use crate::{DeliveryId, SeriesPrice};
 
 /// The capabilities and limits of a sink. The router reads them to batch and pace deliveries.
 ///
@@ -45,6 +45,7 @@ pub struct Profile {
     has_whole_groups: bool,
     has_mute_notes: bool,
     has_exact_rejections: bool,
+    series_price: Option<Box<SeriesPrice>>,
 }
 
 /// What an update does at the service.
@@ -82,6 +83,7 @@ impl Profile {
             has_whole_groups: false,
             has_mute_notes: false,
             has_exact_rejections: false,
+            series_price: None,
         }
     }
 
@@ -94,6 +96,19 @@ impl Profile {
     /// Returns whether the destination is [known](Self::with_unknown_destination).
     pub fn is_destination_known(&self) -> bool {
         self.is_destination_known
+    }
+
+    /// Declares that the service bills for each series.
+    #[doc(hidden)]
+    pub fn with_series_price(mut self, price: SeriesPrice) -> Self {
+        self.series_price = Some(Box::new(price));
+        self
+    }
+
+    /// Returns the price, if the service bills for each series.
+    #[doc(hidden)]
+    pub fn series_price(&self) -> Option<&SeriesPrice> {
+        self.series_price.as_deref()
     }
 
     /// Replaces the destination.

@@ -57,7 +57,8 @@ fn check_names_the_file_and_its_problem() {
     let other_key = KeyPair::generate().expect("a key").serialize_pem();
     for (file, content, problem) in [
         ("tls.key", other_key.as_str(), "does not belong to the first certificate in"),
-        ("tls.key", "", "has no private key"),
+        ("tls.key", "", "it is empty"),
+        ("tls.key", "text", "has no private key"),
         ("tls.key", "-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n-----END ENCRYPTED PRIVATE KEY-----\n", "password"),
         ("tls.crt", other_key.as_str(), "has no certificate"),
         ("tls.crt", "-----BEGIN CERTIFICATE-----\nAAAA\n", "incomplete"),
@@ -114,6 +115,13 @@ async fn reload_renews_the_certificate_unless_the_new_one_is_invalid() {
     let second = issue(&site, 2101);
     site.succeed(&["reload"]);
     assert!(accepts(&second) && !accepts(&first));
+
+    // A renewal needs no reload.
+    let third = issue(&site, 2102);
+    assert!(accepts(&third));
+    issue(&site, 2003);
+    assert!(accepts(&third));
+    wait_until("the warning", || agent.output().contains("it has expired; the last valid value stays in use")).await;
     agent.stop().await;
 }
 

@@ -1,8 +1,9 @@
 //! `tidegate check`.
 
 mod cluster;
-mod coverage;
+mod round;
 mod rules;
+mod series;
 
 use std::path::Path;
 
@@ -10,6 +11,9 @@ use tidegate::config::ConfiguredSource;
 use tidegate::sinks::console::{Screen, escape};
 use tidegate_import::lost_destinations;
 
+use self::round::Round;
+use self::rules::Rules;
+use self::series::Series;
 use crate::args::CheckArgs;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -47,7 +51,7 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
     let integrations = configuration.integrations();
     let mut plan = configuration.plan;
     let kinds = plan.enabled_kinds();
-    let rules = rules::take(&mut plan);
+    let rules = Rules::take(&mut plan);
     let probing = async {
         let mut failures = Vec::new();
         if let Some(settings) = plan.shared_state()
@@ -55,16 +59,18 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
         {
             failures.push(format!("shard {}", settings.shard()));
         }
+        let mut round = Round::run(&plan, &kinds, rules, Series::new(&integrations)).await;
         for source in plan.sources() {
-            if !probe_source(source, plan.storage().dir(), screen).await {
+            if !probe_source(source, &round, plan.storage().dir(), screen).await {
                 failures.push(format!("source {}", escape(source.source().name())));
             }
         }
-        screen.say(coverage::probe(&plan, &kinds, args.verbose).await);
-        warnings.push_str(&rules::probe(rules, &plan, screen).await);
+        screen.say(round.coverage(&plan, args.verbose));
+        warnings.push_str(&round.rules.report(screen));
         let mut failed_integrations = 0_usize;
         for integration in &integrations {
             failed_integrations += usize::from(!probe(integration, "", screen).await);
+            warnings.extend(round.series.report(integration, screen));
         }
         if failed_integrations > 0 {
             failures.push(format!("{failed_integrations} of {} integrations", integrations.len()));
@@ -91,16 +97,20 @@ async fn left_open(configuration: &Configuration) -> String {
 }
 
 /// Queries the system that a source monitors and prints the result. Returns whether it can be read.
-async fn probe_source(source: &ConfiguredSource, state_dir: Option<&Path>, screen: &Screen) -> bool {
+async fn probe_source(source: &ConfiguredSource, round: &Round, state_dir: Option<&Path>, screen: &Screen) -> bool {
+    let name = source.source().name();
     let cluster::Probe { inspection, summary, is_complete } = if let Some(cluster) = source.kurrentdb() {
-        cluster::probe(cluster, state_dir).await
+        // Only a failure needs another request, which finds its cause.
+        let cluster = if round.failing.contains(name) { cluster.clone() } else { cluster.clone().without_metrics() };
+        cluster::probe(&cluster, state_dir).await
     } else {
         let Some(inspection) = source.inspect().await else { return true };
         cluster::Probe { inspection, summary: None, is_complete: true }
     };
-    screen.say(format!("{}:\n", source.source().name()));
+    screen.say(format!("{name}:\n"));
     let is_cluster = source.kurrentdb().is_some();
-    if inspection.failures.is_empty() && inspection.notes.is_empty() {
+    let lacks_data = !inspection.notes.is_empty() || (is_cluster && round.incomplete.contains(name));
+    if inspection.failures.is_empty() && !lacks_data {
         screen.say("  ok           all requests succeed\n");
     } else if inspection.failures.is_empty() && is_cluster {
         let nodes = if is_complete { "all nodes" } else { "the polled nodes" };

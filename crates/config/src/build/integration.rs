@@ -10,7 +10,7 @@ use tidegate_router::{Integration, Policy, Subscription};
 use tidegate_sink::{EventKinds, Sink};
 use tidegate_template::{TemplateError, Templates};
 
-use super::{Builder, Names, fields, routes};
+use super::{Builder, Names, fields, metrics, routes};
 use crate::configured_sink::{ConfiguredSink, Fields};
 use crate::credential;
 use crate::keys::INTEGRATION;
@@ -100,8 +100,10 @@ impl Builder<'_> {
         let secrets = self.report.secrets.take();
         credential::check(&section, &entry.metadata.credentials, self.registry);
         section.finish();
-        let mut sink = sink.ok()?;
-        let kinds = accepted_kinds(&section, selected.as_deref(), sink.profile().kinds());
+        let kinds =
+            sink.as_ref().ok().map(|sink| accepted_kinds(&section, selected.as_deref(), sink.profile().kinds()));
+        let metrics = metrics::read(&section, kinds);
+        let (mut sink, kinds) = sink.ok().zip(kinds)?;
         if let Some(templates) = templates {
             sink = Box::new(templates.apply(sink));
         }
@@ -109,7 +111,7 @@ impl Builder<'_> {
         let fields = Arc::new(Fields::new(declared, field_templates, &routes, text_mentions));
         let sink = ConfiguredSink::new(sink, Arc::clone(&fields))
             .with_limits(rate.map(RateConfig::get), concurrency.map(usize::from));
-        let subscription = subscription(kinds).with_route_defaults(route_defaults);
+        let subscription = subscription(kinds).with_metrics(metrics).with_route_defaults(route_defaults);
         let subscription = routes.into_iter().map(|(route, _)| route).fold(subscription, Subscription::with_route);
         let mut integration = Integration::new(section.name.as_str(), sink, subscription).with_policy(policy);
         if fields.has_audiences() {

@@ -1,6 +1,6 @@
 //! The folder and the sizes of the stores.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use tidegate_base::expand_home;
 
@@ -25,7 +25,9 @@ pub(super) fn read(report: &Report<'_>, root: &Table) -> Storage {
 
 /// Returns `state_dir`; `None` if it is empty.
 fn folder(report: &Report<'_>, root: &Table) -> Option<PathBuf> {
-    let Some(node) = root.get("state_dir") else { return Some(FOLDER.into()) };
+    let Some(node) = root.get("state_dir") else {
+        return Some(default_folder(&report.document.folder(), Path::new("/")));
+    };
     let text = Section::new(report, node, &[], "the file").value::<String>("state_dir")?;
     match expand_home(&text) {
         Ok(folder) => Some(folder).filter(|_| !text.is_empty()),
@@ -37,6 +39,14 @@ fn folder(report: &Report<'_>, root: &Table) -> Option<PathBuf> {
     }
 }
 
+/// Returns the state directory of the package for a file in its configuration directory, where the service cannot write.
+fn default_folder(config_dir: &Path, root: &Path) -> PathBuf {
+    let real = |path: &Path| path.join(".").canonicalize().ok();
+    let is_packaged = real(&root.join("etc/tidegate")).is_some_and(|packaged| real(config_dir) == Some(packaged));
+    let of_package = root.join("var/lib/tidegate");
+    if is_packaged && !config_dir.join(FOLDER).exists() && of_package.is_dir() { of_package } else { FOLDER.into() }
+}
+
 fn size(report: &Report<'_>, root: &Table, key: &str) -> u64 {
     let Some(node) = root.get(key) else { return SIZE };
     let size = Section::new(report, node, &[], "the file").value::<SizeConfig>(key);
@@ -46,4 +56,23 @@ fn size(report: &Report<'_>, root: &Table, key: &str) -> u64 {
         report.record(Problem::new(ConfigErrorKind::InvalidValue, &node.span, message));
     }
     bytes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn packaged_file_uses_the_service_directory_unless_it_has_a_state() {
+        let root = tempfile::tempdir().expect("a directory");
+        let root = root.path();
+        let after_creating = |path: &str| {
+            std::fs::create_dir_all(root.join(path)).expect("created");
+            default_folder(&root.join("etc/tidegate"), root)
+        };
+        assert_eq!(after_creating("etc/tidegate"), Path::new(FOLDER));
+        assert_eq!(after_creating("var/lib/tidegate"), root.join("var/lib/tidegate"));
+        assert_eq!(default_folder(root, root), Path::new(FOLDER));
+        assert_eq!(after_creating("etc/tidegate/tidegate-state"), Path::new(FOLDER));
+    }
 }

@@ -68,6 +68,11 @@ impl Connection {
         self.option(name).is_some_and(|value| value.eq_ignore_ascii_case("false"))
     }
 
+    /// Returns whether requests would cross the network without TLS.
+    pub(super) fn is_plain_to_other_machine(&self) -> bool {
+        self.nodes.iter().any(|node| tidegate_source_kurrentdb::exposes_credentials(node))
+    }
+
     /// Returns whether the nodes have certificates that clients do not verify.
     pub(super) fn trusts_any_certificate(&self) -> bool {
         !self.is_off("tls") && self.is_off("tlsVerifyCert")

@@ -131,3 +131,15 @@ fn the_setup_of_each_standard_sink_has_a_question_for_each_placeholder() {
         assert_eq!(keys.contains("SECRET"), setup.secret.is_some(), "{sink}");
     }
 }
+
+#[test]
+fn custom_sink_keeps_its_own_setting_metrics() {
+    #[derive(Deserialize)]
+    struct Keys {
+        metrics: bool,
+    }
+    let sink = |keys: Keys| Ok::<_, SettingError>(sink_fn(format!("metrics {}", keys.metrics), async |_| Ok(())));
+    let registry = Registry::new().with_registration(Registration::new("meter", sink));
+    let plan = build(&registry, "meter", "metrics = true").expect("valid");
+    assert_eq!(&**plan.integrations()[0].integration().sink().profile().destination(), "metrics true");
+}

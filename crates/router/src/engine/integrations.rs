@@ -18,7 +18,8 @@ use tidegate_delivery::{
     RouterError, SavedGroups, Standing, is_group, sooner, store_error as failed,
 };
 use tidegate_detect::Ledger;
-use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Name, Signal};
+use tidegate_detect::internal::Essentials;
+use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Name, Sample, Signal};
 use tidegate_source::Intake;
 use tidegate_store::{Change, Position};
 use tokio::runtime;
@@ -45,6 +46,7 @@ pub(super) type Finished = Result<Done, JoinError>;
 pub(super) struct Integrations {
     all: BTreeMap<Name, IntegrationState>,
     pipeline: Pipeline,
+    essentials: Essentials,
     /// Only for reading.
     stores: Stores,
     links: Links,
@@ -85,6 +87,7 @@ impl Integrations {
         let rules = std::mem::take(&mut parts.inhibit_rules);
         let integrations = Self {
             all: BTreeMap::new(),
+            essentials: Essentials::default(),
             pipeline: Pipeline::new(rules, ledger, parts.random.fork()).with_saved(&mut groups),
             stores,
             links: Links { guide: parts.guide.take(), external_url: parts.external_url.take() },
@@ -160,9 +163,30 @@ impl Integrations {
     }
 
     /// Returns the integrations that select a log record or sample.
-    pub(super) fn subscribers(&self, event: &Event) -> impl Iterator<Item = &Name> {
+    fn subscribers(&self, event: &Event) -> impl Iterator<Item = &Name> {
         let batches = self.all.iter().filter_map(|(name, integration)| Some((name, integration.batch.as_ref()?)));
         batches.filter(|(_, batch)| batch.takes(event)).map(|(name, _)| name)
+    }
+
+    /// Returns whether any integration selects a log record or sample. Counts the series of a sample.
+    pub(super) fn admit(&mut self, event: &Event) -> bool {
+        let Event::Metric(sample) = event else { return self.subscribers(event).next().is_some() };
+        let mut is_selected = false;
+        for state in self.all.values_mut().filter(|state| state.batch.as_ref().is_some_and(|batch| batch.takes(event)))
+        {
+            state.series.add(sample, state.integration.sink().profile());
+            is_selected = true;
+        }
+        is_selected
+    }
+
+    /// Returns the essential metrics that a sample completes, if any integration selects them.
+    pub(super) fn essentials(&mut self, sample: &Sample) -> Vec<Sample> {
+        let mut derived = Vec::new();
+        if self.all().any(|integration| integration.subscription().metrics().has_essential()) {
+            self.essentials.observe(sample, &mut derived);
+        }
+        derived
     }
 
     /// Returns the integrations that must read the intake before it is acknowledged: those that select its first line, if
@@ -264,8 +288,13 @@ impl Integrations {
         effects
     }
 
-    /// Opens and closes the issues of unavailable integrations.
+    /// Opens and closes the issues of unavailable integrations, and logs a warning for expensive ones.
     pub(super) fn check(&mut self, now: DateTime<Utc>) -> Effects {
+        for (integration, state) in &mut self.all {
+            if let Some(warning) = state.series.tick(state.integration.sink().profile(), now) {
+                tracing::warn!(%integration, "{warning}");
+            }
+        }
         let severity = |state| sink_issue::severity(state, self.all.values(), now);
         let severities: Vec<_> = self.all.values().map(severity).collect();
         let check = |(state, severity)| sink_issue::check(state, severity, now, self.clock_offset);

@@ -26,7 +26,7 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tidegate_delivery::{later, sooner};
 use tidegate_event::internal::is_only_for_detectors;
-use tidegate_event::{Event, Name, Signal};
+use tidegate_event::{Event, Name, Sample, Signal};
 use tidegate_source::Intake;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, MissedTickBehavior};
@@ -420,11 +420,11 @@ impl Engine {
         }
         self.apply(effects);
         for ratio in ratios {
-            self.take_line(Event::Metric(ratio), lines);
+            self.take_sample(ratio, lines);
         }
         match signal {
-            Signal::Event(Event::Metric(sample)) if is_only_for_detectors(&sample) => {}
-            Signal::Event(event @ (Event::Log(_) | Event::Metric(_))) => self.take_line(event, lines),
+            Signal::Event(Event::Metric(sample)) => self.take_sample(sample, lines),
+            Signal::Event(event @ Event::Log(_)) => self.take_line(event, lines),
             Signal::Event(Event::Notification(notification)) => {
                 let Some((changes, forgotten)) = self.issues.take_notification(&notification) else { return };
                 self.storage.add(changes);
@@ -438,8 +438,17 @@ impl Engine {
         }
     }
 
-    fn take_line(&self, event: Event, lines: &mut Lines) {
-        if self.integrations.subscribers(&event).next().is_some() {
+    fn take_sample(&mut self, sample: Sample, lines: &mut Lines) {
+        for essential in self.integrations.essentials(&sample) {
+            self.take_line(Event::Metric(essential), lines);
+        }
+        if !is_only_for_detectors(&sample) {
+            self.take_line(Event::Metric(sample), lines);
+        }
+    }
+
+    fn take_line(&mut self, event: Event, lines: &mut Lines) {
+        if self.integrations.admit(&event) {
             lines.events.push(Arc::new(event));
         }
     }

@@ -3,10 +3,12 @@ use std::time::Duration;
 use tidegate_aws::AwsConnection;
 use tidegate_base::setting::SettingError;
 use tidegate_event::EventKind;
-use tidegate_sink::{Keeps, Profile};
+use tidegate_sink::{Keeps, Profile, SeriesPrice};
 
 use crate::{CloudWatchMetrics, CloudWatchMetricsConfig, OnUnconfirmed};
 
+/// The monthly list prices of custom metrics in us-east-1, in US dollars.
+const PRICES: [(usize, f64); 4] = [(10_000, 0.30), (240_000, 0.10), (750_000, 0.05), (usize::MAX, 0.02)];
 /// The most samples of a delivery. Samples of the same series and minute are combined, so large batches need fewer
 /// requests.
 const BATCH: usize = 10_000;
@@ -52,6 +54,7 @@ impl CloudWatchMetricsBuilder {
         let profile = Profile::new(format!("cloudwatch-metrics:{}:{namespace}", self.connection.place()))
             .with_kinds([EventKind::Metric, EventKind::Issue].into())
             .for_log_service()
+            .with_series_price(SeriesPrice { tiers: &PRICES, labels: self.config.labels.clone() })
             .with_batch(BATCH)
             .with_batch_bytes(BATCH_BYTES)
             .with_exact_rejections()

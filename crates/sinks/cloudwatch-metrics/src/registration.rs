@@ -4,6 +4,7 @@ use tidegate_sink::Registration;
 use crate::CloudWatchMetricsConfig;
 
 const KEYS: &str = r#"source = ["metrics", "issues"]
+metrics = "essential"               # each series costs about $0.30 a month; `check --probe` shows the total
 region = {destination}
 namespace = "tidegate"
 "#;

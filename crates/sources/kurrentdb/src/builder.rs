@@ -22,7 +22,7 @@ use crate::{Connections, KurrentDb, KurrentDbError, KurrentDbErrorKind};
 const GOSSIP_INTERVAL: Duration = Duration::from_secs(30);
 /// Longer than a rolling restart takes a node away: up to 11 s with a small database.
 const CONFIRM: Duration = Duration::from_secs(15);
-const METRICS_INTERVAL: Duration = Duration::from_secs(15);
+pub(crate) const METRICS_INTERVAL: Duration = Duration::from_secs(15);
 /// A license has a term of months.
 const LICENSE_INTERVAL: Duration = Duration::from_hours(1);
 const SHORTEST_GOSSIP_INTERVAL: Duration = Duration::from_secs(1);
@@ -294,6 +294,7 @@ impl KurrentDbBuilder {
             has_original_names: self.has_original_names,
             physical_cores: self.physical_cores,
             physical_memory: self.physical_memory,
+            is_short_run: false,
             measured_elsewhere: BTreeSet::new(),
         });
         Ok(KurrentDb::new(Inner {
@@ -382,12 +383,21 @@ impl KurrentDbBuilder {
             (KurrentDbErrorKind::InvalidNode, format!("node `{}` is listed twice; remove one", twice.name))
         } else if let Some(node) = nodes.iter().find(|node| needs_tls && is_exposed(node)) {
             let problem = format!("the credentials would be sent to {} over plain HTTP", node.name);
-            (KurrentDbErrorKind::PlainHttp, format!("{problem}; use https://, or set `allow_http`"))
+            (
+                KurrentDbErrorKind::PlainHttp,
+                format!("{problem}; use https://, or set `allow_http`. For an insecure node, remove the user"),
+            )
         } else {
             return Ok(nodes);
         };
         Err(KurrentDbError::new(kind, "nodes", message))
     }
+}
+
+/// Returns whether credentials for this address need `allow_http`.
+#[doc(hidden)]
+pub fn exposes_credentials(address: &str) -> bool {
+    Node::parse(address).is_ok_and(|node| is_exposed(&node))
 }
 
 /// Parses the name of a node as alerts show it, or its URL.

@@ -101,7 +101,7 @@ mod texts;
 mod version;
 mod watchdog;
 
-pub use builder::KurrentDbBuilder;
+pub use builder::{KurrentDbBuilder, exposes_credentials};
 pub use client::Connections;
 pub use error::{KurrentDbError, KurrentDbErrorKind};
 pub use gossip::{GossipError, GossipErrorKind, GossipResponse, PathResponse};

@@ -49,6 +49,8 @@ pub(crate) struct MetricsSettings {
     pub(crate) include: Vec<String>,
     pub(crate) exclude: Vec<String>,
     pub(crate) has_original_names: bool,
+    /// Whether the second request, which rates need, comes at its earliest time.
+    pub(crate) is_short_run: bool,
     pub(crate) physical_cores: Option<u32>,
     pub(crate) physical_memory: Option<u64>,
     /// The nodes whose load, memory and disks another source measures.
@@ -120,7 +122,8 @@ impl MetricsPoller {
         latest: Arc<Latest>,
         phase: f64,
     ) -> Self {
-        let (now, phase) = (Instant::now(), phase.clamp(0.0, 1.0));
+        let now = Instant::now();
+        let phase = if settings.is_short_run { 0.5 } else { phase.clamp(0.0, 1.0) };
         let following = now + settings.interval.mul_f64(if phase < 0.5 { phase + 1.0 } else { phase });
         Self {
             resource: settings.resource(&node),

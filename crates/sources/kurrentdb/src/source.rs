@@ -12,6 +12,7 @@ use tidegate_event::{ClusterState, Cursor, Name, Resource};
 use tidegate_scrape::Filter;
 use tidegate_source::{Inspection, Intake, Source, SourceError};
 
+use crate::builder::METRICS_INTERVAL;
 use crate::client::Credentials;
 use crate::gossip::{GossipSettings, Retry, RoundPoller, path_responses, responses};
 use crate::latest::Calls;
@@ -99,15 +100,24 @@ impl KurrentDb {
         self
     }
 
-    /// Returns a source for a run of some seconds without other sources: it polls every 2 s, and measures all nodes itself.
+    /// Returns a source for a run of some seconds without other sources: it polls the gossip every 2 s, and measures all
+    /// nodes itself.
     #[doc(hidden)]
     pub fn for_short_run(mut self) -> Self {
         let inner = Arc::make_mut(&mut self.inner);
         Arc::make_mut(&mut inner.gossip).intervals.regular = SHORT_INTERVAL;
         if let Some(settings) = &mut inner.metrics {
-            settings.interval = SHORT_INTERVAL;
+            settings.interval = METRICS_INTERVAL;
+            settings.is_short_run = true;
             settings.measured_elsewhere.clear();
         }
+        self
+    }
+
+    /// Returns a source that requests no metrics.
+    #[doc(hidden)]
+    pub fn without_metrics(mut self) -> Self {
+        Arc::make_mut(&mut self.inner).metrics = None;
         self
     }
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use axum::http::StatusCode;
 use chrono::{DateTime, Utc};
 use serde::Serialize;
-use tidegate_event::{Name, Severity, time};
+use tidegate_event::{EventKind, Name, Severity, time};
 use tidegate_router::{Health, Integration as Configured, IntegrationStatus, send_test};
 
 use super::optional_time;
@@ -34,6 +34,12 @@ pub(crate) struct Integration {
     pub(crate) waiting: usize,
     /// The number of logs and metrics that wait.
     pub(crate) waiting_data: usize,
+    /// The number of metric series in the last hour, if it receives metrics.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) series: Option<usize>,
+    /// Their monthly cost at the list price, if the service bills for each series.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) monthly_cost_usd: Option<f64>,
     pub(crate) delivered: u64,
     pub(crate) rejected: u64,
     #[serde(serialize_with = "optional_time")]
@@ -78,6 +84,8 @@ impl Integration {
         };
         let (since, error) = problem.unzip();
         let (profile, subscription) = (configured.sink().profile(), configured.subscription());
+        let series = subscription.kinds().contains(EventKind::Metric).then_some(status.series);
+        let cost = profile.series_price().zip(series).map(|(price, series)| price.monthly_cost(series));
         Self {
             name: status.name.clone(),
             destination: profile.destination().clone(),
@@ -89,6 +97,8 @@ impl Integration {
             error,
             waiting: status.issues_waiting,
             waiting_data: status.batch_waiting,
+            series,
+            monthly_cost_usd: cost.map(|cost| (cost * 100.0).round() / 100.0),
             delivered: status.delivered,
             rejected: status.rejected,
             last_success: status.last_success,

@@ -1,6 +1,8 @@
 //! The cluster at the addresses on the command line, with the default detectors.
 
-use std::io::{self, IsTerminal};
+use std::fs::File;
+use std::io::{self, BufRead as _, BufReader, IsTerminal, Read as _};
+use std::path::Path;
 
 use serde_json::json;
 use tidegate::base::Secret;
@@ -8,10 +10,12 @@ use tidegate::config::{Config, ConfigErrors, Plan, Registry};
 use tidegate::sources::kurrentdb::KurrentDb;
 
 use crate::args::HealthArgs;
-use crate::failure::Failure;
+use crate::failure::{Failure, chain};
 use crate::prompt;
 
 const PASSWORD_VARIABLE: &str = "TIDEGATE_PASSWORD";
+/// The most bytes that are read from a pipe.
+const LONGEST_PASSWORD: u64 = 4096;
 
 /// A URL or a connection string.
 struct Address<'a> {
@@ -51,6 +55,9 @@ pub(super) fn read(args: &HealthArgs, registry: &Registry) -> Result<(Plan, Vec<
     let addresses: Vec<Address<'_>> = args.addresses.iter().map(|text| Address::parse(text)).collect();
     let config = Config::parse("the command line", file(args, &addresses));
     let plan = config.and_then(|config| config.build(registry)).map_err(|errors| usage(&errors))?;
+    if let Some(empty) = plan.warnings().iter().find(|warning| warning.message().starts_with("`ca_file`")) {
+        eprintln!("warning: {}", with_flags(empty.message().split(';').next().unwrap_or_default()));
+    }
     let mut clusters = super::clusters_of(&plan);
     if let Some((user, password)) = login(args, &addresses)? {
         password.reveal().map_err(|error| Failure::Usage(format!("cannot use the password: {error}")))?;
@@ -107,7 +114,7 @@ fn login(args: &HealthArgs, addresses: &[Address<'_>]) -> Result<Option<(String,
     }
     let user = args.user.clone().or_else(|| addresses.iter().find_map(|address| address.login).map(str::to_owned));
     let variable = || std::env::var_os(PASSWORD_VARIABLE).map(|_| Secret::from_env(PASSWORD_VARIABLE));
-    if let Some(password) = args.password_file.as_ref().map(Secret::from_file).or_else(variable) {
+    if let Some(password) = args.password_file.as_deref().map(password_from).transpose()?.or_else(variable) {
         return Ok(Some((user.unwrap_or_else(|| "admin".to_owned()), password)));
     }
     let user = match (user, io::stdin().is_terminal()) {
@@ -125,6 +132,26 @@ fn login(args: &HealthArgs, addresses: &[Address<'_>]) -> Result<Option<(String,
     }
     let password = answer(prompt::hidden_line(&format!("Password of {user} (not shown)")))?;
     Ok(Some((user, Secret::literal(password))))
+}
+
+/// Returns the password in a file, or the first line of a pipe, which can be read only once.
+fn password_from(path: &Path) -> Result<Secret, Failure> {
+    if !path.metadata().is_ok_and(|file| !file.is_file() && !file.is_dir()) {
+        return Ok(Secret::from_file(path));
+    }
+    let unusable = |reason: &str| {
+        Failure::Usage(format!(
+            "cannot read the password from {}: {reason}; you can also set {PASSWORD_VARIABLE}",
+            path.display()
+        ))
+    };
+    let mut line = String::new();
+    let read = File::open(path).and_then(|pipe| BufReader::new(pipe.take(LONGEST_PASSWORD)).read_line(&mut line));
+    read.map_err(|error| unusable(&chain(&error)))?;
+    match line.trim_start_matches('\u{feff}').trim() {
+        "" => Err(unusable("it is empty")),
+        password => Ok(Secret::literal(password)),
+    }
 }
 
 fn answer(line: io::Result<Vec<u8>>) -> Result<String, Failure> {

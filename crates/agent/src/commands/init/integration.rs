@@ -3,9 +3,16 @@
 use tidegate::config::Registry;
 use tidegate::sink::Setup;
 
+/// Jira Service Management uses the Opsgenie sink with other keys.
+const JIRA_NAMES: [&str; 3] = ["jsm", "jira", "jira-service-management"];
+const JIRA_SINK: &str = "opsgenie";
+const JIRA_KEYS: &str = "flavor = \"jsm\"                      # Jira Service Management\napi_key = {secret}\n";
+
 /// A sink and its destination, such as a channel.
 #[derive(Clone)]
 pub(super) struct Integration {
+    /// The start of its name in the configuration.
+    pub(super) service: String,
     pub(super) sink: String,
     pub(super) setup: Setup,
     pub(super) destination: String,
@@ -15,14 +22,34 @@ pub(super) struct Integration {
 impl Integration {
     /// Returns the integration of a file that has no other.
     pub(super) fn console() -> Self {
-        Self { sink: "console".to_owned(), setup: Setup::new(""), destination: String::new(), has_reminders: false }
+        Self {
+            service: "console".to_owned(),
+            sink: "console".to_owned(),
+            setup: Setup::new(""),
+            destination: String::new(),
+            has_reminders: false,
+        }
     }
 
     /// Returns an integration without a destination; `None` if the registry offers no such sink.
     pub(super) fn find(name: &str, registry: &Registry) -> Option<Self> {
-        let (sink, setup) = registry.setups().find(|(sink, _)| sink.eq_ignore_ascii_case(name))?;
+        let Some((sink, setup)) = registry.setups().find(|(sink, _)| sink.eq_ignore_ascii_case(name)) else {
+            return JIRA_NAMES.iter().any(|jira| jira.eq_ignore_ascii_case(name)).then(|| Self::jira(registry))?;
+        };
         let has_reminders = registry.notifies_people(sink);
-        Some(Self { sink: sink.to_owned(), setup: setup.clone(), destination: String::new(), has_reminders })
+        Some(Self {
+            service: sink.to_owned(),
+            sink: sink.to_owned(),
+            setup: setup.clone(),
+            destination: String::new(),
+            has_reminders,
+        })
+    }
+
+    fn jira(registry: &Registry) -> Option<Self> {
+        let question = "API key of the Jira Service Management integration";
+        let setup = Setup::new(JIRA_KEYS).with_secret(question, "key", "00000000-0000-0000-0000-{number}");
+        Some(Self { service: JIRA_NAMES[0].to_owned(), setup, ..Self::find(JIRA_SINK, registry)? })
     }
 
     pub(super) fn is_pager(&self) -> bool {
@@ -52,5 +79,9 @@ impl Integration {
 
 /// Returns the names of the sinks that `init` offers, separated by commas.
 pub(super) fn sink_names(registry: &Registry) -> String {
-    registry.setups().map(|(sink, _)| sink).collect::<Vec<_>>().join(", ")
+    let mut names: Vec<_> = registry.setups().map(|(sink, _)| sink).collect();
+    if names.contains(&JIRA_SINK) {
+        names.push(JIRA_NAMES[0]);
+    }
+    names.join(", ")
 }

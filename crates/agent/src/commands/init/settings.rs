@@ -21,6 +21,8 @@ pub(super) const PASSWORD_FILE: &str = "kurrentdb-password";
 /// Enough for a gossip round in which a node does not respond.
 const SIZE_TIMEOUT: Duration = Duration::from_secs(7);
 
+const STATE_DIR: &str = "# state_dir = \"/var/lib/tidegate\"     # the default for a file in /etc/tidegate; otherwise next to this file\n\n";
+
 const DETECTORS: &str = "# [detector.disk-usage]               # other limits; `tidegate check --verbose` lists them\n\
      # open = { above = \"85%\" }\n";
 
@@ -117,9 +119,9 @@ impl Settings {
 
     /// Returns the name of the file with the secret of an integration.
     pub(super) fn secret_file(&self, number: usize) -> Option<String> {
-        let Integration { sink, setup, .. } = self.integrations.get(number)?;
+        let Integration { service, sink, setup, .. } = self.integrations.get(number)?;
         let suffix = setup.secret?.suffix;
-        let owner = if setup.is_secret_shared { sink.clone() } else { self.name(sink, number) };
+        let owner = if setup.is_secret_shared { sink.clone() } else { self.name(service, number) };
         Some(format!("{owner}-{suffix}"))
     }
 
@@ -127,9 +129,9 @@ impl Settings {
         self.file.with_file_name(name)
     }
 
-    fn name(&self, sink: &str, number: usize) -> String {
-        let earlier = self.integrations.iter().take(number).filter(|other| other.sink == sink).count();
-        if earlier == 0 { sink.to_owned() } else { format!("{sink}-{}", earlier + 1) }
+    fn name(&self, service: &str, number: usize) -> String {
+        let earlier = self.integrations.iter().take(number).filter(|other| other.service == service).count();
+        if earlier == 0 { service.to_owned() } else { format!("{service}-{}", earlier + 1) }
     }
 
     pub(super) fn text(&self) -> String {
@@ -139,6 +141,7 @@ impl Settings {
     /// Returns the text of the file. `secret` returns the TOML value of a secret, from its file name and a sample.
     fn text_with(&self, secret: impl Fn(&str, &str) -> String) -> String {
         let mut text = format!("# The configuration of {PROGRAM}. To validate it: {PROGRAM} check\n\n");
+        text.push_str(STATE_DIR);
         // Writing to a String cannot fail.
         text.push_str("[status]                            # the status page and health checks\n");
         let _ = write!(text, "listen = \"{STATUS_ADDRESS}\"\n\n");
@@ -153,8 +156,8 @@ impl Settings {
             text.push_str(&self.kurrentdb(&secret(PASSWORD_FILE, "any password")));
         }
         for (number, integration) in self.integrations.iter().enumerate() {
-            let Integration { sink, setup, destination, .. } = integration;
-            let name = self.name(sink, number);
+            let Integration { service, sink, setup, destination, .. } = integration;
+            let name = self.name(service, number);
             let secret = secret(&self.secret_file(number).unwrap_or_default(), &setup.sample_secret(number));
             let keys = setup.keys_for_answer(destination, quote, &secret);
             let routes = self.routes(integration);

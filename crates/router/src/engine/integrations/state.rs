@@ -7,7 +7,7 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tidegate_delivery::{
     Action, AlertLane, BatchLane, Gate, Health, Integration, Next, READ_BYTES, Recipient, RecipientState, Replayed,
-    Retention, Ticket, Unsaved,
+    Retention, SeriesCount, Ticket, Unsaved,
 };
 use tidegate_event::{Name, Severity};
 use tidegate_sink::{Delivery, Outcome, Probe, SinkError};
@@ -79,6 +79,7 @@ pub(super) struct IntegrationState {
     /// Whether its service has accepted an event with the present settings, and has not begun to reject all events since.
     pub(super) has_accepted: bool,
     pub(super) results: Results,
+    pub(super) series: SeriesCount,
     last_health: Discriminant<Health>,
     /// Its health at the last finding about it.
     pub(super) reported: Option<(Health, Severity)>,
@@ -112,6 +113,7 @@ impl IntegrationState {
             sequence_length: 1,
             has_accepted: false,
             results: Results::default(),
+            series: SeriesCount::default(),
             last_health: discriminant(&Health::Working),
             reported: None,
         }
@@ -120,6 +122,7 @@ impl IntegrationState {
     /// Applies a changed configuration with the same destination. Running deliveries continue.
     pub(super) fn configure(&mut self, integration: Integration, settings: u64, gate: Gate, now: DateTime<Utc>) {
         self.settings = settings;
+        self.series = SeriesCount::default();
         self.has_accepted = false;
         self.alerts.configure(&integration);
         self.alerts.end_backoff(now);
@@ -402,6 +405,7 @@ impl IntegrationState {
             escalations: self.pipeline.escalations(),
             batch_waiting: batch.map_or(0, BatchLane::waiting),
             waiting_bytes: alerts.waiting_bytes() + batch.map_or(0, BatchLane::waiting_bytes),
+            series: self.series.get(),
             delivered: results.delivered,
             rejected: alerts.rejected() + batch.map_or(0, BatchLane::rejected),
             lost: batch.map_or(0, BatchLane::lost),

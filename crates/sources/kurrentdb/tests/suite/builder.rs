@@ -94,7 +94,7 @@ fn rejects_invalid_settings() {
         (builder().with_physical_memory(0), Kind::InvalidFigure, "physical_memory", "physical_memory is 0"),
         (builder().with_include([""]), Kind::InvalidPattern, "include", "include has an empty pattern"),
         (builder().with_ca_file("/nowhere/ca.pem"), Kind::File, "ca_file", "ca_file /nowhere/ca.pem cannot be read"),
-        (builder().with_ca_file("/"), Kind::File, "ca_file", "ca_file / cannot be read: not a regular file"),
+        (builder().with_ca_file("/"), Kind::File, "ca_file", "ca_file / cannot be read: it is not a regular file"),
     ] {
         assert!(!format!("{builder:?}").contains("s3cret"));
         let error = builder.build().expect_err(message);

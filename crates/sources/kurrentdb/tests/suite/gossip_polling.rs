@@ -139,12 +139,13 @@ async fn timeouts_and_failed_connections_have_distinct_errors() {
     assert_eq!(error.kind, ViewErrorKind::TimedOut);
     let message = "no complete response within 5 s; the node may be starting, or its main queue may be blocked";
     assert_eq!(error.message, message);
-    for point in [Point::Request, Point::HalfBody] {
+    let hint = "; if the port uses TLS, the URL must begin with https://";
+    for (point, hint) in [(Point::Request, hint), (Point::HalfBody, "")] {
         let error = error_for_fault(Fault::Close(point)).await;
         assert_eq!(error.kind, ViewErrorKind::Refused, "{error}");
-        assert_eq!(error.message, "the connection was closed before the response was complete");
+        assert_eq!(error.message, format!("the connection was closed before the response was complete{hint}"));
     }
-    assert_eq!(error_for_fault(Fault::Garbage).await.message, "the response is not HTTP");
+    assert_eq!(error_for_fault(Fault::Garbage).await.message, format!("the response is not HTTP{hint}"));
     let server = Server::start(|_| text(503, "")).await;
     let free_port = std::net::TcpListener::bind("127.0.0.1:0").expect("a port").local_addr().expect("an address");
     let nodes = [server.url(), format!("http://{free_port}")];

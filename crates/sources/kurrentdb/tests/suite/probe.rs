@@ -299,10 +299,11 @@ async fn token_is_read_for_each_request_and_never_shown() {
     let builder = KurrentDb::builder("orders").with_nodes([server.url()]);
     let source = builder.with_bearer_token(Secret::from_file(file.path())).build().expect("valid");
     for (token, cause) in [
+        ("", "cannot read the secret"),
         ("s3cret-old", "has expired"),
+        ("", "has expired"),
         ("s3cret-opaque", "may not be a JWT"),
         ("s3cret\ns3cret", "a single line"),
-        ("", "cannot read the secret"),
     ] {
         std::fs::write(file.path(), token).expect("written");
         let failure = source.inspect().await.failures.concat();

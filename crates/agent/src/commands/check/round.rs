@@ -1,0 +1,100 @@
+//! Runs each source once for all parts of `tidegate check --probe`, because a request for metrics can pause a database.
+
+use std::collections::BTreeSet;
+use std::sync::{Mutex, PoisonError};
+
+use futures::future::join_all;
+use tidegate::base::{Clock, SystemClock};
+use tidegate::config::{ConfiguredSource, Plan};
+use tidegate::detect::internal::CoverageTracker;
+use tidegate::event::internal::{METRICS_PART, SUPPLY, Shortage, Supply};
+use tidegate::event::{Event, Name, Signal};
+use tidegate::sinks::console::escape;
+
+use super::rules::Rules;
+use super::series::Series;
+use crate::failure::chain;
+use crate::measure::{Measured, observe_round};
+use crate::program::PROGRAM;
+use crate::report::coverage::describe;
+
+/// The results of one measurement.
+pub(super) struct Round {
+    pub(super) rules: Rules,
+    pub(super) series: Series,
+    /// The sources that could not read the metrics of a node.
+    pub(super) failing: BTreeSet<Name>,
+    /// The sources that lack data for a detector.
+    pub(super) incomplete: BTreeSet<Name>,
+    coverage: CoverageTracker,
+    errors: String,
+}
+
+impl Round {
+    /// `kinds`: those that are not turned off.
+    pub(super) async fn run(plan: &Plan, kinds: &[&str], rules: Rules, series: Series) -> Self {
+        let needs_samples = rules.is_needed() || series.is_needed();
+        let is_needed = |source: &&ConfiguredSource| {
+            source.kurrentdb().is_some()
+                || (!kinds.is_empty() && source.has_coverage())
+                || (needs_samples && source.measure_interval().is_some())
+        };
+        let round = Mutex::new(Self {
+            rules,
+            series,
+            failing: BTreeSet::new(),
+            incomplete: BTreeSet::new(),
+            coverage: CoverageTracker::new(kinds.iter().copied()),
+            errors: String::new(),
+        });
+        let lock = || round.lock().unwrap_or_else(PoisonError::into_inner);
+        let run = async |source: &ConfiguredSource| {
+            let name = Name::from(source.source().name());
+            let result = observe_round(source, |signals, results| lock().observe(&name, signals, results)).await;
+            let error = format!("The source {name} cannot be read: {}", escape(&chain(&result.err()?)));
+            lock().observe(&name, &[], vec![Measured::Missing(error.clone())]);
+            Some(error + "\n")
+        };
+        let errors = join_all(plan.sources().iter().filter(is_needed).map(run)).await.into_iter().flatten().collect();
+        Self { errors, ..round.into_inner().unwrap_or_else(PoisonError::into_inner) }
+    }
+
+    fn observe(&mut self, source: &Name, signals: &[Signal], results: Vec<Measured>) {
+        self.coverage.observe(source, signals);
+        if self.series.is_needed() {
+            for signal in signals {
+                self.series.observe(signal);
+            }
+        }
+        if signals.iter().any(reports_missing_data) {
+            self.incomplete.insert(source.clone());
+        }
+        for result in results {
+            let has_failed = match &result {
+                Measured::Gap(gap) => gap.resource.part.as_deref() == Some(METRICS_PART),
+                Measured::Missing(_) => true,
+                Measured::Samples(_) => false,
+            };
+            self.failing.extend(has_failed.then(|| source.clone()));
+            self.rules.observe(result);
+        }
+    }
+
+    /// Returns the coverage as text.
+    pub(super) fn coverage(&mut self, plan: &Plan, verbose: bool) -> String {
+        self.coverage.tick(SystemClock::new().now(), |_| false);
+        let text = self.errors.clone() + &describe(&self.coverage.list(), verbose, "--verbose");
+        if plan.sources().iter().any(|source| source.agents().is_some()) {
+            return format!(
+                "{text}This leaves out the data of node agents. `{PROGRAM} status` has their coverage too.\n"
+            );
+        }
+        text
+    }
+}
+
+fn reports_missing_data(signal: &Signal) -> bool {
+    let Signal::Event(Event::Metric(sample)) = signal else { return false };
+    let shortage = || Supply::read(sample)?.1.shortage();
+    *sample.name == *SUPPLY && shortage().is_some_and(|shortage| shortage != Shortage::NotApplicable)
+}
