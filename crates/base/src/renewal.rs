@@ -5,7 +5,7 @@ use std::fs::File;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use zeroize::Zeroizing;
 
@@ -93,6 +93,32 @@ impl<T: Clone, E: Error> Renewed<T, E> {
     /// Returns the last valid value without reading the files.
     pub fn last(&self) -> T {
         self.value.get()
+    }
+}
+
+/// The values that the process currently uses, by file. A reload during a renewal finds the last valid one here.
+#[derive(Debug)]
+pub struct InUse<T>(Mutex<Vec<(PathBuf, Weak<T>)>>);
+
+impl<T> InUse<T> {
+    /// Creates an empty list.
+    pub const fn empty() -> Self {
+        Self(Mutex::new(Vec::new()))
+    }
+
+    /// Returns the latest value of a file.
+    pub fn find(&self, path: &Path) -> Option<Arc<T>> {
+        let all = lock(&self.0);
+        all.iter().rev().filter(|(other, _)| other.as_os_str() == path).find_map(|(_, value)| value.upgrade())
+    }
+
+    /// Lists a value until it is dropped.
+    pub fn add(&self, path: &Path, value: T) -> Arc<T> {
+        let value = Arc::new(value);
+        let mut all = lock(&self.0);
+        all.retain(|(_, other)| other.strong_count() > 0);
+        all.push((path.to_owned(), Arc::downgrade(&value)));
+        value
     }
 }
 

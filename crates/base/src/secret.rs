@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 
 use zeroize::Zeroizing;
 
-use crate::renewal::LastGood;
+use crate::renewal::{InUse, LastGood};
 
 /// The maximum size of a secret in a file: 64 KiB, far more than any token, key or certificate needs.
 const MAX_BYTES: u64 = 64 * 1024;
@@ -58,8 +58,10 @@ impl Secret {
     ///
     /// The file is also read now. While a renewal has left it empty or with incomplete JSON, the last valid secret stays in use.
     pub fn from_file(path: impl Into<PathBuf>) -> Self {
-        let secret =
-            Self { origin: Origin::File(Arc::new(SecretFile { path: path.into(), last_good: OnceLock::new() })) };
+        static FILES: InUse<SecretFile> = InUse::empty();
+        let path = path.into();
+        let new = || FILES.add(&path, SecretFile { path: path.clone(), last_good: OnceLock::new() });
+        let secret = Self { origin: Origin::File(FILES.find(&path).unwrap_or_else(new)) };
         // The first use of a pager's key can be weeks later. It reports any error.
         let _ = secret.reveal();
         secret
@@ -279,7 +281,10 @@ mod tests {
             std::fs::write(&path, unfinished).expect("written");
             assert_eq!(&*secret.reveal().expect("the last valid one"), "two");
         }
-        assert_eq!(Secret::from_file(&path).reveal().expect_err("empty").kind(), SecretErrorKind::Empty);
+        assert_eq!(&*Secret::from_file(&path).reveal().expect("as in a reload"), "two");
+        drop(secret);
+        let secret = Secret::from_file(&path);
+        assert_eq!(secret.reveal().expect_err("empty").kind(), SecretErrorKind::Empty);
         std::fs::write(&path, [0xff, 0xfe]).expect("written");
         assert_eq!(secret.reveal().expect_err("not text").kind(), SecretErrorKind::NotText);
         std::fs::write(&path, vec![b'x'; 65 * 1024]).expect("written");

@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use tidegate_base::Revealed;
 use tidegate_event::{Name, Resource};
-use tidegate_source_kurrentdb::{Connections, KurrentDb, KurrentDbBuilder, Platform};
+use tidegate_source_kurrentdb::{KurrentDb, KurrentDbBuilder, Platform};
 
 use crate::service::refuse;
 use crate::{ConfiguredSource, DurationConfig, PathConfig, Refused, Registry, SecretConfig, Section, SizeConfig};
@@ -50,20 +50,18 @@ struct CredentialsKeys {
     password: SecretConfig,
 }
 
-/// All clusters of a configuration share their connections.
 pub(crate) fn register(registry: Registry) -> Registry {
-    let connections = Connections::new();
-    registry.with_source("kurrentdb", move |section| build(section, connections.clone()))
+    registry.with_source("kurrentdb", build)
 }
 
-fn build(section: &Section<'_>, connections: Connections) -> Result<ConfiguredSource, Refused> {
+fn build(section: &Section<'_>) -> Result<ConfiguredSource, Refused> {
     let mut keys: KurrentDbKeys = section.parse()?;
     expand_connections(section, &mut keys)?;
     check_unused(section, "gossip", keys.gossip, &["gossip_interval", "confirm", "removed"])?;
     let only_metrics =
         ["metrics_interval", "include", "exclude", "original_names", "physical_cores", "physical_memory"];
     check_unused(section, "metrics", keys.metrics, &only_metrics)?;
-    let builder = builder(section, keys)?.with_connections(connections);
+    let builder = builder(section, keys)?.with_connections(section.report.connections.clone());
     let source = builder.build().map_err(|error| refuse(section, &error, Some(error.key())))?;
     Ok(configured(source))
 }

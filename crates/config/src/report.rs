@@ -72,6 +72,9 @@ pub(crate) struct Report<'a> {
     pub(crate) unreadable: RefCell<Vec<UnreadableSetting>>,
     /// Records the types of the values that are read.
     pub(crate) recorder: Option<&'a Recorder>,
+    /// The connections of all clusters. A reload creates new ones, which read the machine's CA certificates again.
+    #[cfg(feature = "source-kurrentdb")]
+    pub(crate) connections: tidegate_source_kurrentdb::Connections,
 }
 
 impl<'a> Report<'a> {
@@ -87,6 +90,8 @@ impl<'a> Report<'a> {
             allows_unreadable: false,
             unreadable: RefCell::default(),
             recorder: None,
+            #[cfg(feature = "source-kurrentdb")]
+            connections: tidegate_source_kurrentdb::Connections::new(),
         }
     }
 

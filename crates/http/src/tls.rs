@@ -139,8 +139,7 @@ fn certificates(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, TransportErr
     let mut certificates = Vec::new();
     let mut trial = RootCertStore::empty();
     for certificate in CertificateDer::pem_slice_iter(&plain_pem(pem)) {
-        let certificate =
-            certificate.map_err(|error| invalid("the certificates are not valid PEM").with_source(error))?;
+        let certificate = certificate.map_err(|_| invalid("the certificates are incomplete or not valid PEM"))?;
         trial
             .add(certificate.clone())
             .map_err(|error| invalid("one of the certificates is not a valid authority").with_source(error))?;

@@ -155,6 +155,9 @@ async fn each_client_uses_renewed_files_and_outlives_unfinished_ones() {
         assert!(!server.is_reached_by(&client).await, "{component} trusts an unknown certificate");
         install(&site, &second, &keys, 100);
         assert!(server.is_reached_by(&client).await, "{component} after the renewal");
+        site.write("ca_file", "");
+        let reloaded = Client::new(&component, &keys, server.port, &site);
+        assert!(server.is_reached_by(&reloaded).await, "{component} after a reload with an empty file");
         fs::remove_file(site.path("ca_file")).expect("removed");
         assert!(server.is_reached_by(&client).await, "{component} without its file");
     }

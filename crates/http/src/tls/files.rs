@@ -10,7 +10,7 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::sign::CertifiedKey;
 use rustls::{DigitallySignedStruct, Error, SignatureScheme};
 use tidegate_base::error::describe;
-use tidegate_base::renewal::{self, Build, Renewed};
+use tidegate_base::renewal::{self, Build, InUse, Renewed};
 use tidegate_base::setting::{SettingError, SettingErrorKind};
 
 use super::chain::Configured;
@@ -35,7 +35,7 @@ pub fn from_files(
     let refuse = |key, message| SettingError::new(SettingErrorKind::Invalid, key, message);
     let mut tls = configure(&[], None).map_err(|error| refuse(CA_FILE, describe(&error)))?;
     if let Some(path) = ca_file {
-        let file = Arc::new(CaFile::open(path)?);
+        let file = CaFile::open(path)?;
         tls.config.dangerous().set_certificate_verifier(file.clone());
         tls.authorities = Authorities(Configured::File(file));
         tls.has_authorities = true;
@@ -59,7 +59,15 @@ pub fn from_files(
 pub(super) struct CaFile(Renewed<Arc<SelfSigned>, SettingError>);
 
 impl CaFile {
-    fn open(path: &Path) -> Result<Self, SettingError> {
+    fn open(path: &Path) -> Result<Arc<Self>, SettingError> {
+        static FILES: InUse<CaFile> = InUse::empty();
+        match FILES.find(path) {
+            Some(file) if is_empty_file(path) => Ok(file),
+            _ => Ok(FILES.add(path, Self::read(path)?)),
+        }
+    }
+
+    fn read(path: &Path) -> Result<Self, SettingError> {
         let path = path.to_owned();
         let paths = vec![path.clone()];
         let build = move |build| {
