@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use chrono::{DateTime, Utc};
-use tidegate_event::internal::{saved, with_reason};
+use tidegate_event::internal::{MACHINE_LABEL, configured_resource, saved, with_reason};
 use tidegate_event::{IssueEvent, LogRecord, Name, Reading, Resource, figure, text};
 
 use crate::clock::LONGEST_DELAY;
@@ -59,6 +59,8 @@ struct LoggedIssue {
     details: Option<IssueDetails>,
     /// The cause in one sentence, for the issues that this one explains.
     reason: Option<Name>,
+    /// The configured node, if the issue belongs to a pod on it.
+    machine: Option<Name>,
     /// The number of lines that reported the problem.
     lines: f64,
     /// When the time without another such line began, by each [`Clock`]: the last one, or the first other sign of the node
@@ -93,6 +95,7 @@ impl State for LoggedIssue {
         });
         self.opened_before_start = Some(issue.opened_at.timestamp_millis());
         self.reason.clone_from(&saved(&issue.key).reason);
+        self.machine = configured_resource(&issue.key).and_then(|machine| machine.node);
         self.lines = issue.evidence.first().map_or(1.0, |lines| lines.value);
     }
 }
@@ -141,7 +144,10 @@ impl Resources<LoggedIssue> {
     }
 
     fn finding_with_reason(&self, resource: &Resource, condition: Condition, at: DateTime<Utc>) -> Finding {
-        let finding = self.finding(resource, condition, at);
+        let mut finding = self.finding(resource, condition, at);
+        if let Some(machine) = self.get(resource).and_then(|node| node.state.machine.clone()) {
+            finding.key = finding.key.with_extra_labels([(MACHINE_LABEL, machine)].into_iter().collect());
+        }
         match self.get(resource).and_then(|node| node.state.reason.as_deref()) {
             Some(reason) => Finding { key: with_reason(finding.key, reason), ..finding },
             None => finding,
@@ -173,6 +179,7 @@ impl Resources<LoggedIssue> {
             }
             node.state.details = Some(details.clone());
             node.state.reason = reason;
+            node.state.machine = record.resource.node.clone().filter(|_| *writer != record.resource);
             Some(details)
         });
         let condition = details.map(Condition::Met);

@@ -11,7 +11,7 @@ pub use crate::plain::{full, to_plain};
 pub use crate::sample::Audience;
 pub use crate::signal::{LOGS_PART, LOGS_READABLE, METRICS_PART};
 pub use crate::supply::{Lack, SUPPLY, Shortage, Supply};
-use crate::{IssueEvent, IssueKey, Name, Sample};
+use crate::{IssueEvent, IssueKey, Name, Resource, Sample};
 
 /// Returns an address as it is safe in a link; `None` unless it is one of HTTP or HTTPS.
 pub fn web_address(text: &str) -> Option<String> {
@@ -90,6 +90,16 @@ pub fn nodes(key: &IssueKey) -> &[Name] {
         Some(node) => std::slice::from_ref(node),
         None => key.transient().nodes.as_deref().unwrap_or_default(),
     }
+}
+
+/// The label with the configured node, in an issue whose resource is a pod.
+pub const MACHINE_LABEL: &str = "machine";
+
+/// Returns the resource of an issue as the configuration names it, if that differs. Routes and mutes match this name.
+pub fn configured_resource(key: &IssueKey) -> Option<Resource> {
+    let machine = key.extra_labels().value(MACHINE_LABEL)?;
+    let is_pod = Kind::of(key)?.needs_log() && key.resource().node.as_ref()?.contains('/');
+    is_pod.then(|| key.resource().clone().with_node(machine.clone()))
 }
 
 /// The metric that marks a series which the last response of its target had, and this one lacks. It has the resource and the

@@ -1,5 +1,6 @@
 //! Where an issue comes from, and its view as labels.
 
+use crate::internal::configured_resource;
 use crate::{IssueEvent, IssueKey, Labels, Name, Notification, Resource, Severity};
 
 /// The origin of an issue.
@@ -34,7 +35,10 @@ impl IssueKey {
     /// Returns the [view as labels](IssueEvent::label_view), with a `severity` only if it is known.
     pub fn label_view(&self, severity: Option<Severity>) -> Labels {
         match self.origin() {
-            Origin::Own => own_labels(self.kind(), self.resource(), severity, self.extra_labels()),
+            Origin::Own => {
+                let configured = configured_resource(self);
+                own_labels(self.kind(), configured.as_ref().unwrap_or(self.resource()), severity, self.extra_labels())
+            }
             Origin::Alert | Origin::Group => self.labels().clone(),
         }
     }

@@ -56,6 +56,9 @@ struct Node {
     /// The time of the first pulse, in milliseconds; 0 in the state of earlier versions.
     #[serde(default)]
     joined_at: i64,
+    /// Outside of Kubernetes, a new machine may be unrelated to a dead one.
+    #[serde(default)]
+    is_in_kubernetes: bool,
     /// Whether it has taken the place of another machine. It does so only once.
     #[serde(default)]
     is_replacement: bool,
@@ -120,7 +123,8 @@ impl Nodes {
         let is_machine = |resource: &Resource| {
             resource.cluster.is_some() && resource.node.as_ref().is_some_and(|name| !name.contains(':'))
         };
-        let machines = self.0.iter().filter(|(resource, node)| !node.is_listed && is_machine(resource));
+        let machines =
+            self.0.iter().filter(|(resource, node)| node.is_in_kubernetes && !node.is_listed && is_machine(resource));
         let (silent, mut reporting): (Vec<_>, Vec<_>) = machines.partition(|(_, node)| node.is_silent(now));
         reporting.sort_by_key(|(_, node)| node.joined_at);
         let pair = |(old, node): (&Resource, &Node)| {
@@ -159,6 +163,7 @@ impl Nodes {
         }
         let node =
             self.0.entry(pulse.node).or_insert_with(|| Node { joined_at: now.timestamp_millis(), ..Node::default() });
+        node.is_in_kubernetes = pulse.is_in_kubernetes;
         if is_current {
             let limit = pulse.period.min(MAX_PERIOD) * 3 + DELAY;
             node.pulse = Some((now.timestamp_millis(), u64::try_from(limit.as_millis()).unwrap_or(u64::MAX)));

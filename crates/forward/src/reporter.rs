@@ -96,7 +96,8 @@ impl NodeReporter {
                 pulse.interval = pulse.interval.max(interval);
                 pulse.problem = pulse.problem.take().or(problem);
             } else {
-                pulses.push(Pulse { node, at, period, interval, problem });
+                let is_in_kubernetes = std::env::var_os("KUBERNETES_SERVICE_HOST").is_some();
+                pulses.push(Pulse { node, at, period, interval, problem, is_in_kubernetes });
             }
         }
         let signals: Vec<_> = pulses.into_iter().filter_map(Pulse::into_signal).collect();

@@ -98,7 +98,15 @@ impl Central {
     }
 
     fn pulse(&self, name: &str, interval: Option<Duration>) -> Event {
-        let pulse = Pulse { node: node(name), at: self.clock.now(), period: 10 * SECOND, interval, problem: None };
+        let is_in_kubernetes = !name.starts_with("vm");
+        let pulse = Pulse {
+            node: node(name),
+            at: self.clock.now(),
+            period: 10 * SECOND,
+            interval,
+            problem: None,
+            is_in_kubernetes,
+        };
         events(pulse.into_signal().into_iter().collect()).remove(0)
     }
 }
@@ -381,6 +389,7 @@ async fn new_machine_replaces_one_that_has_fallen_silent() {
         (&[("old", 0..30), ("installed-with-it", 1..240)], &["old"]),
         (&[("old", 0..200), ("added-long-before", 90..240)], &["old"]),
         (&[("a", 0..5), ("b", 0..5), ("new", 30..240)], &["b"]),
+        (&[("vm1", 0..5), ("vm2", 30..240)], &["vm1"]),
         (&[("db1:2113", 0..5), ("db2:2113", 30..240)], &["db1:2113"]),
     ] {
         assert_eq!(missing_after(agents(), nodes).await, missing, "{nodes:?}");

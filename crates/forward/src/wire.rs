@@ -63,14 +63,17 @@ pub(crate) struct Pulse {
     pub(crate) interval: Option<Duration>,
     /// The error of a source that fails.
     pub(crate) problem: Option<String>,
+    /// Whether the agent runs in Kubernetes, which replaces machines.
+    pub(crate) is_in_kubernetes: bool,
 }
 
 impl Pulse {
     pub(crate) fn into_signal(self) -> Option<Signal> {
         let interval = self.interval.map(|interval| ("interval_ms", interval.as_millis().to_string()));
         let problem = self.problem.map(|problem| ("problem", text::line(&problem, MAX_TEXT)));
+        let platform = self.is_in_kubernetes.then(|| ("runs_on", "kubernetes".to_owned()));
         let sample = Sample::new(PULSE, self.node, self.period.as_secs_f64(), "s", self.at).ok()?;
-        Some(sample.with_labels(interval.into_iter().chain(problem).collect()).into())
+        Some(sample.with_labels(interval.into_iter().chain(problem).chain(platform).collect()).into())
     }
 
     pub(crate) fn of(event: &Event) -> Option<Self> {
@@ -82,6 +85,7 @@ impl Pulse {
             period: Duration::try_from_secs_f64(sample.value()).unwrap_or_default(),
             interval: interval.map(Duration::from_millis),
             problem: sample.labels.value("problem").map(|problem| text::line(problem, MAX_TEXT)),
+            is_in_kubernetes: sample.labels.value("runs_on").is_some_and(|platform| &**platform == "kubernetes"),
         })
     }
 }

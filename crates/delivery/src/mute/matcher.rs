@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use tidegate_event::internal::{API_INTEGRATIONS_FAILING, Kind};
+use tidegate_event::internal::{API_INTEGRATIONS_FAILING, Kind, configured_resource};
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Labels, Name, Origin, Resource};
 
 use crate::{
@@ -129,10 +129,11 @@ impl MuteMatcher {
 
     fn matches_criteria(&self, issue: &IssueKey, labels: &Labels, integration: Option<&str>) -> bool {
         let sees_labels = issue.origin() == Origin::Alert || (self.own_issues && issue.origin() == Origin::Own);
+        let covers_machine = || configured_resource(issue).is_some_and(|machine| self.resource.covers(&machine));
         !self.is_empty()
             && self.kind.as_ref().is_none_or(|kind| kind == issue.kind())
             && self.integration.as_deref().zip(integration).is_none_or(|(muted, name)| muted == name)
-            && (self.resource.is_empty() || self.resource.covers(issue.resource()))
+            && (self.resource.is_empty() || self.resource.covers(issue.resource()) || covers_machine())
             && (self.labels.is_empty() || (sees_labels && self.labels.matches(labels)))
     }
 

@@ -24,6 +24,7 @@ fn issue_names_the_pod_unless_the_source_names_the_database_node() {
     let platform = Sample::new(tidegate_event::internal::PLATFORM, cluster(), 1.0, "1", at(0)).expect("finite");
     ledger.observe(&platform.with_labels([("runs_on", "kubernetes")].into_iter().collect()));
     let event = ledger.apply(finding).expect("opened");
+    assert_eq!(event.label_view().value("instance").map(|name| &**name), Some("worker-2"), "routes keep their meaning");
     assert!(event.remedy.contains("kubectl describe pod db-1 -n shop"), "{}", event.remedy);
 }
 

@@ -17,6 +17,10 @@ impl Recognition {
         self.unknown_lines = if is_known { 0 } else { self.unknown_lines.saturating_add(1) };
     }
 
+    pub(crate) fn is_known(self) -> bool {
+        self.has_known_line && !self.is_unknown()
+    }
+
     pub(crate) fn is_unknown(self) -> bool {
         self.unknown_lines >= if self.has_known_line { LATER_LINES } else { FIRST_LINES }
     }

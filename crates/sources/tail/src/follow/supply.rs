@@ -60,8 +60,7 @@ impl Follower {
     fn file_with_unknown_format(&self) -> Option<&LogFile> {
         // A pod can have other containers next to the database.
         let is_sidecar = |file: &LogFile| {
-            file.pod.is_some()
-                && self.latest_files().any(|other| other.pod == file.pod && !other.recognition.is_unknown())
+            file.pod.is_some() && self.latest_files().any(|other| other.pod == file.pod && other.recognition.is_known())
         };
         self.latest_files().find(|file| file.recognition.is_unknown() && !is_sidecar(file))
     }
