@@ -8,6 +8,7 @@ use wildmatch::WildMatch;
 /// let selection = MetricSelection::new(["essential", "kurrentdb.gc_*"]);
 /// assert!(selection.includes("tidegate.essential.load"));
 /// assert!(selection.includes("kurrentdb_gc_heap_size_bytes"));
+/// assert!(MetricSelection::new(["kurrentdb.io_events_total"]).includes("kurrentdb.io_events"));
 /// assert!(!selection.includes("system.load.1m"));
 /// assert!(!MetricSelection::new(["*"]).includes("tidegate.essential.load"));
 /// ```
@@ -32,8 +33,12 @@ impl MetricSelection {
                 word if word.eq_ignore_ascii_case("all") => selection.has_all = true,
                 word if word.eq_ignore_ascii_case("essential") => selection.essential.push(WildMatch::new("*")),
                 pattern if pattern.starts_with(ESSENTIAL_PREFIX) => selection.essential.push(WildMatch::new(pattern)),
-                // The server's own names have `_` where tidegate's have a dot.
-                pattern => selection.of_sources.push(WildMatch::new(&pattern.replace('.', "?"))),
+                pattern => {
+                    // The server's own names have `_` where tidegate's have a dot.
+                    let pattern = pattern.replace('.', "?");
+                    let counter = pattern.strip_suffix("_total").filter(|start| !start.ends_with('*'));
+                    selection.of_sources.push(WildMatch::new(counter.unwrap_or(&pattern)));
+                }
             }
         }
         selection

@@ -11,6 +11,8 @@ use crate::kinds::FigureInput;
 const MAX_SUBJECTS: usize = 100_000;
 /// The longest time between two counts that give a rate.
 const LONGEST_PAUSE: TimeDelta = TimeDelta::minutes(15);
+/// The last event number of a deleted stream is `i64::MAX`.
+const DELETED: f64 = 9e18;
 
 /// Derives the essential metrics from the samples of sources, and from their [`Ratios`](crate::Ratios).
 #[derive(Debug, Default)]
@@ -79,7 +81,7 @@ impl Essentials {
     fn distance(&mut self, sample: &Sample, position: f64) -> Option<f64> {
         let key = (sample.resource.clone(), sample.labels.clone());
         if let Some((_, other)) = self.positions.remove(&key).filter(|(at, _)| *at == sample.at) {
-            return Some((position + other).max(0.0));
+            return Some((position + other).max(0.0)).filter(|distance| *distance < DELETED);
         }
         if self.positions.len() >= MAX_SUBJECTS {
             self.positions.clear();
@@ -140,5 +142,6 @@ mod tests {
         let [end, checkpoint] = ["persistent_sub_last_known_event_number", "persistent_sub_checkpointed_event_number"];
         let inputs = [(end, 0, "x", 7.0), (checkpoint, 15, "x", 10.0), (end, 15, "y", 99.0), (end, 15, "x", 14.0)];
         assert_eq!(derive(&inputs), [(cluster(), 4.0)]);
+        assert_eq!(derive(&[(checkpoint, 0, "x", 10.0), (end, 0, "x", i64::MAX as f64)]), []);
     }
 }

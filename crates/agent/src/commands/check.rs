@@ -110,7 +110,9 @@ async fn probe_source(source: &ConfiguredSource, round: &Round, state_dir: Optio
     screen.say(format!("{name}:\n"));
     let is_cluster = source.kurrentdb().is_some();
     let lacks_data = !inspection.notes.is_empty() || (is_cluster && round.incomplete.contains(name));
-    if inspection.failures.is_empty() && !lacks_data {
+    if inspection.failures.is_empty() && is_cluster && round.failing.contains(name) {
+        screen.say("  warning      a request for metrics has failed; the coverage lists the missing data\n");
+    } else if inspection.failures.is_empty() && !lacks_data {
         screen.say("  ok           all requests succeed\n");
     } else if inspection.failures.is_empty() && is_cluster {
         let nodes = if is_complete { "all nodes" } else { "the polled nodes" };

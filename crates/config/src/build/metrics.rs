@@ -48,7 +48,12 @@ impl<'de> Visitor<'de> for EntriesVisitor {
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<Entries, A::Error> {
-        Vec::deserialize(SeqAccessDeserializer::new(list)).map(Entries)
+        let entries: Vec<String> = Vec::deserialize(SeqAccessDeserializer::new(list))?;
+        // Other words can be metrics, such as `up`.
+        for typo in entries.iter().filter(|entry| !suggestion(entry, ["essential"]).is_empty()) {
+            Self.visit_str::<A::Error>(typo)?;
+        }
+        Ok(Entries(entries))
     }
 }
 

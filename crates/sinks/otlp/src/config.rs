@@ -85,6 +85,7 @@ impl OtlpConfig {
             transport,
             clock: SystemClock::new(),
             partial: Mutex::default(),
+            paths: Default::default(),
         })
     }
 

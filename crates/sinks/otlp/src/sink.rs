@@ -23,6 +23,8 @@ use crate::response::{PROTOBUF, Reply, no_response, unsupported};
 const CALL_TIME: TimeDelta = TimeDelta::seconds(30);
 /// The shortest time between two warnings about partial successes.
 const WARNING_INTERVAL: TimeDelta = TimeDelta::minutes(1);
+/// The time after which a missing path is requested again.
+const PATH_INTERVAL: TimeDelta = TimeDelta::minutes(1);
 /// The shortest word of a header that is masked. Shorter ones are tenants or ordinary words.
 const SHORTEST_SECRET: usize = 6;
 
@@ -37,6 +39,18 @@ pub struct OtlpSink {
     pub(crate) transport: HttpTransport,
     pub(crate) clock: SystemClock,
     pub(crate) partial: Mutex<PartialSuccesses>,
+    /// One for each signal.
+    pub(crate) paths: [Mutex<PathState>; 2],
+}
+
+/// Whether the endpoint has the path of a signal.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum PathState {
+    #[default]
+    Unknown,
+    /// It has accepted events, so a 404 is a temporary failure.
+    Present,
+    MissingUntil(DateTime<Utc>),
 }
 
 /// The partial successes since the start.
@@ -70,6 +84,26 @@ impl OtlpSink {
         let response = self.transport.send(call.with_optional_body().build()?).await.map_err(no_response)?;
         let secrets: Vec<&str> = secrets.iter().map(String::as_str).collect();
         Ok(Reply::read(response, signal, &secrets, self.clock.system_time()))
+    }
+
+    /// Sends events. Rejects them if the endpoint supports only the other signal, which a failure would pause too.
+    async fn send(&self, signal: Signal, deliveries: &[&Delivery]) -> Reply {
+        let path = || self.paths[signal as usize].lock().unwrap_or_else(PoisonError::into_inner);
+        let before = *path();
+        let now = self.clock.steady_time();
+        if matches!(before, PathState::MissingUntil(end) if now < end) {
+            return unsupported(signal);
+        }
+        let body = encode(deliveries, &self.resource_attributes);
+        let reply = self.export(signal, body).await.unwrap_or_else(Reply::Failed);
+        if matches!(reply, Reply::Accepted | Reply::Partial { .. }) {
+            *path() = PathState::Present;
+        }
+        if matches!(reply, Reply::NotFound(_)) && before != PathState::Present && self.accepts(signal.other()).await {
+            *path() = PathState::MissingUntil(now + PATH_INTERVAL);
+            return unsupported(signal);
+        }
+        reply
     }
 
     /// Returns whether the endpoint has the path of a signal.
@@ -124,12 +158,7 @@ impl Sink for OtlpSink {
         let start = self.clock.steady_time();
         while let Some((signal, mut indices)) = requests.pop_front() {
             let deliveries: Vec<&Delivery> = indices.iter().map(|index| &batch[*index]).collect();
-            let body = encode(&deliveries, &self.resource_attributes);
-            let mut reply = self.export(signal, body).await.unwrap_or_else(Reply::Failed);
-            // A failure would pause the other signal too.
-            if matches!(reply, Reply::NotFound(_)) && self.accepts(signal.other()).await {
-                reply = unsupported(signal);
-            }
+            let reply = self.send(signal, &deliveries).await;
             if matches!(reply, Reply::TooLarge(_)) && indices.len() > 1 {
                 requests.push_front((signal, indices.split_off(indices.len() / 2)));
                 requests.push_front((signal, indices));

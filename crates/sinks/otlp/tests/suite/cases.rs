@@ -87,6 +87,22 @@ async fn endpoint_without_logs_still_gets_the_metrics() {
 }
 
 #[tokio::test]
+async fn missing_path_is_remembered_unless_it_has_worked_before() {
+    let batch: Vec<_> = lines(1).into_iter().map(sample::delivery).collect();
+    for has_worked in [false, true] {
+        let server = serve(&Collector::default()).await;
+        server.script(has_worked.then_some(Fault::None).into_iter().chain([Fault::status(404)]));
+        let sink = sink(&server.url());
+        sink.deliver(&batch).await.expect("outcomes");
+        let second = sink.deliver(&batch).await.expect("outcomes").remove(0);
+        assert!(
+            matches!((has_worked, &second), (true, Outcome::Failed(_)) | (false, Outcome::Rejected(_))),
+            "{second:?}"
+        );
+    }
+}
+
+#[tokio::test]
 async fn no_line_overtakes_a_failed_one() {
     let outcomes = outcomes(lines(2), [Fault::status(413), Fault::status(503)]).await;
     assert!(matches!(outcomes[..], [Outcome::Failed(_), Outcome::Untouched]), "{outcomes:?}");
