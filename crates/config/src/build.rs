@@ -6,11 +6,11 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 use tidegate_detect::Detector;
 use tidegate_event::Resource;
-use tidegate_event::internal::Kind;
+use tidegate_event::internal::{Kind, ResourceLabels};
 use tidegate_router::{AlertSettings, MuteWindow};
 
 use crate::document::Document;
-use crate::keys::{DETECTOR, SOURCE};
+use crate::keys::{LABELS, SOURCE};
 use crate::read::text_of;
 use crate::registry::ALERTMANAGER;
 use crate::report::{Problem, Report};
@@ -28,11 +28,13 @@ mod checks;
 mod fields;
 mod heartbeat;
 mod integration;
+mod labels;
 mod metrics;
 mod mutes;
 mod named;
 #[cfg(feature = "forward")]
 mod node_agents;
+mod overrides;
 mod routes;
 mod rules;
 mod server;
@@ -82,11 +84,12 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
     let intake_token = builder.intake_token(&status);
     let heartbeat = builder.heartbeat();
     let mut alerts = None;
-    let (mut sources, intervals) = builder.sources(&mut alerts);
+    let mut labels = ResourceLabels::default();
+    let (mut sources, intervals) = builder.sources(&mut alerts, &mut labels);
     if status.tls.is_some() && alerts.is_some() && intake_token.is_none() {
         builder.warn_of_tls_without_token();
     }
-    let (mut detectors, mut rules) = builder.detectors(&sources, intervals);
+    let (mut detectors, mut rules) = builder.detectors(&sources, intervals, &labels);
     let mut named = named::NamedDetectors::default();
     builder.rules(&sources, intervals, &mut named);
     builder.checks(&mut sources, &mut named);
@@ -107,6 +110,7 @@ pub(crate) fn build(report: Report<'_>, root: &Table, registry: &Registry) -> Re
     };
     Ok(Plan {
         sources,
+        labels,
         detectors,
         rules,
         configured,
@@ -277,11 +281,15 @@ impl<'a> Builder<'a> {
         }
     }
 
-    fn sources(&self, alerts: &mut Option<AlertSettings>) -> (Vec<ConfiguredSource>, Intervals) {
+    fn sources(
+        &self,
+        alerts: &mut Option<AlertSettings>,
+        labels: &mut ResourceLabels,
+    ) -> (Vec<ConfiguredSource>, Intervals) {
         let (mut sources, mut intervals, mut names) = (Vec::new(), Intervals::default(), Names::new("source"));
         let mut clusters = BTreeMap::new();
         for node in self.tables("source") {
-            let Some(source) = self.source(node, &mut names, alerts) else { continue };
+            let Some(source) = self.source(node, &mut names, alerts, labels) else { continue };
             self.check_gossip(node, &source, &mut clusters);
             self.check_targets(node, &source, &sources);
             intervals.measure = intervals.measure.max(source.measure_interval);
@@ -318,13 +326,19 @@ impl<'a> Builder<'a> {
         }
     }
 
-    fn source(&self, node: &Node, names: &mut Names, alerts: &mut Option<AlertSettings>) -> Option<ConfiguredSource> {
+    fn source(
+        &self,
+        node: &Node,
+        names: &mut Names,
+        alerts: &mut Option<AlertSettings>,
+        labels: &mut ResourceLabels,
+    ) -> Option<ConfiguredSource> {
         let mut section = Section::new(self.report, node, SOURCE, "this source");
         let kind = section.required::<String>("type", "\"host\"");
         let name = if section.has("name") {
             section.common::<String>("name")
         } else {
-            kind.as_deref().map(|kind| names.for_source(&section, kind))
+            kind.as_deref().map(|kind| source_name(kind, section.find("cluster"), names.lines.contains_key(kind)))
         };
         if let Some(name) = name {
             section.label = format!("source `{}`", name.escape_debug());
@@ -339,6 +353,7 @@ impl<'a> Builder<'a> {
         let Some(factory) = self.registry.sources.get(kind) else {
             if kind.eq_ignore_ascii_case(ALERTMANAGER) {
                 self.alert_source(&section, alerts);
+                self.labels(&section, &[], labels);
             } else {
                 self.unknown_type("source", &word, self.registry.source_types().iter(), section.span_of("type"));
             }
@@ -348,6 +363,11 @@ impl<'a> Builder<'a> {
         unreadable::skip_ca_file(&mut section);
         let source = factory(&section).ok();
         section.finish();
+        match &source {
+            Some(source) => self.labels(&section, &source.resources, labels),
+            None if section.is_own(LABELS) => {}
+            None => section.declare::<BTreeMap<String, String>>(LABELS),
+        }
         source
     }
 
@@ -356,6 +376,7 @@ impl<'a> Builder<'a> {
         &self,
         sources: &[ConfiguredSource],
         intervals: Intervals,
+        labels: &ResourceLabels,
     ) -> (Vec<Box<dyn Detector>>, BTreeMap<String, String>) {
         let empty = Node { span: 0..0, value: Value::Table(Table::default()) };
         let table = match self.root.get("detector") {
@@ -389,15 +410,9 @@ impl<'a> Builder<'a> {
                 self.refuse_detector(node, kind);
                 continue;
             }
-            let mut section = Section::new(self.report, node, DETECTOR, &format!("detector `{kind}`"));
-            section.intervals = intervals;
-            kind.clone_into(&mut section.kind);
-            kind.clone_into(&mut section.name);
-            let enabled = section.common::<bool>("enabled").unwrap_or(true);
-            let detector = (entry.build)(&section);
-            section.finish();
-            detectors.extend(detector.ok().filter(|_| enabled).map(|detector| limit_to_sources(detector, sources)));
-            rules.insert(kind.clone(), section.rule.take());
+            let Some(built) = self.detector(kind, node, intervals, labels) else { continue };
+            detectors.extend(built.detector.map(|detector| limit_to_sources(detector, sources)));
+            rules.insert(kind.clone(), built.rule);
         }
         (detectors, rules)
     }
@@ -423,6 +438,18 @@ impl<'a> Builder<'a> {
     }
 }
 
+/// Returns the default name of a source: its type, or if that is taken, its type and its cluster.
+pub(crate) fn source_name(kind: &str, cluster: Option<&Node>, is_taken: bool) -> String {
+    let Some(cluster) = cluster.filter(|_| is_taken).and_then(|node| text_of(node).ok()?) else {
+        return kind.to_owned();
+    };
+    format!("{kind}-{cluster}")
+        .chars()
+        .map(|letter| if is_of_name(letter) { letter } else { '-' })
+        .take(MAX_NAME)
+        .collect()
+}
+
 fn is_of_name(letter: char) -> bool {
     letter.is_ascii_alphanumeric() || matches!(letter, '.' | '_' | '-')
 }
@@ -436,18 +463,6 @@ struct Names {
 impl Names {
     fn new(sort: &'static str) -> Self {
         Self { sort, lines: BTreeMap::new() }
-    }
-
-    /// Returns the default name of a source: its type, or if that is taken, its type and its cluster.
-    fn for_source(&self, section: &Section<'_>, kind: &str) -> String {
-        let cluster = section.find("cluster").and_then(|node| text_of(node).ok()?);
-        match cluster.filter(|_| self.lines.contains_key(kind)) {
-            Some(cluster) => {
-                let name = format!("{kind}-{cluster}");
-                name.chars().map(|letter| if is_of_name(letter) { letter } else { '-' }).take(MAX_NAME).collect()
-            }
-            None => kind.to_owned(),
-        }
     }
 
     /// Rejects an invalid or duplicate name.

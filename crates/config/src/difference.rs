@@ -1,6 +1,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use crate::build::source_name;
+use crate::read::text_of;
 use crate::tree::{Node, Table, Value};
 
 /// A section that differs between two configuration files.
@@ -44,7 +46,7 @@ impl fmt::Display for ChangedSection {
 /// Compares the values of two files. Comments, blanks and the order of keys and sections make no difference.
 pub(crate) fn changes(before: &Table, after: &Table) -> Vec<ChangedSection> {
     let (before, after) = (sections(before), sections(after));
-    let all: BTreeSet<_> = before.keys().chain(after.keys()).copied().collect();
+    let all: BTreeSet<_> = before.keys().chain(after.keys()).cloned().collect();
     let changed = all.into_iter().filter_map(|section| {
         let difference = match (before.get(&section), after.get(&section)) {
             (Some(before), Some(after)) if before == after => return None,
@@ -53,44 +55,58 @@ pub(crate) fn changes(before: &Table, after: &Table) -> Vec<ChangedSection> {
             (_, None) => Difference::Removed,
         };
         let (key, name) = section;
-        Some(ChangedSection { key: key.to_owned(), name: name.to_owned(), difference })
+        Some(ChangedSection { key: key.to_owned(), name, difference })
     });
     changed.collect()
 }
 
 /// Returns the sections of a file by key and name.
-fn sections(root: &Table) -> BTreeMap<(&str, &str), &Node> {
+fn sections(root: &Table) -> BTreeMap<(&str, String), &Node> {
     let mut sections = BTreeMap::new();
     for (key, node) in &root.entries {
         let key = key.name.as_str();
         match &node.value {
             // These have no name.
             Value::List(nodes) if !matches!(key, "mute" | "inhibit") => {
-                sections.extend(nodes.iter().map(|node| ((key, name(node)), node)));
+                for node in nodes {
+                    let name = name(node, |name| sections.contains_key(&(key, name.to_owned())));
+                    sections.insert((key, name), node);
+                }
             }
             Value::Table(table) if key == "detector" => {
-                sections.extend(table.entries.iter().map(|(kind, node)| ((key, kind.name.as_str()), node)));
+                sections.extend(table.entries.iter().map(|(kind, node)| ((key, kind.name.clone()), node)));
             }
             _ => {
-                sections.insert((key, ""), node);
+                sections.insert((key, String::new()), node);
             }
         }
     }
     sections
 }
 
-/// Returns the name of a source or integration. The default name of a source is its type.
-fn name(node: &Node) -> &str {
-    let Value::Table(table) = &node.value else { return "" };
-    match table.get("name").or_else(|| table.get("type")).map(|node| &node.value) {
-        Some(Value::Text(name)) => name,
-        _ => "",
-    }
+/// Returns the name of a section in a list. Only a source has a default.
+fn name(node: &Node, is_taken: impl Fn(&str) -> bool) -> String {
+    let Value::Table(table) = &node.value else { return String::new() };
+    let text = |key| Some(text_of(table.get(key)?).ok()??.to_string());
+    let default = || text("type").map(|kind| source_name(&kind, table.get("cluster"), is_taken(&kind)));
+    text("name").or_else(default).unwrap_or_default()
 }
 
 #[cfg(test)]
 mod tests {
     use crate::Config;
+
+    #[test]
+    fn sources_without_a_name_are_compared_one_by_one() {
+        let config = |[first, second]: [u8; 2]| {
+            let source = |cluster, size| {
+                format!("[[source]]\ntype = 'kurrentdb'\ncluster = '{cluster}'\nexpected_nodes = {size}\n")
+            };
+            Config::parse("tidegate.toml", source("orders", first) + &source("billing", second)).expect("valid TOML")
+        };
+        let changed = |sizes| config(sizes).changes_since(&config([3, 3])).remove(0).name;
+        assert_eq!([[5, 3], [3, 5]].map(changed), ["kurrentdb", "kurrentdb-billing"]);
+    }
 
     #[test]
     fn only_other_values_are_changes() {

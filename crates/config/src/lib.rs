@@ -34,7 +34,7 @@
 //!   |
 //! 4 | min_sevirity = ***
 //!   | ^^^^^^^^^^^^
-//!   = help: valid keys: format, color, colour, name, description, source, sink, cluster_ids, min_severity, min_level, muted, update_interval, new_issues_per_minute, rate, concurrency, linger, group_by, group_wait, group_interval, repeat_interval, escalate_after, send_resolved, own_issues, route, text, test_every
+//!   = help: valid keys: format, color, colour, name, description, source, sink, cluster_ids, tenant_scope, min_severity, min_level, muted, update_interval, new_issues_per_minute, rate, concurrency, linger, group_by, group_wait, group_interval, repeat_interval, escalate_after, send_resolved, own_issues, route, text, test_every
 //!
 //! error: `linger` of integration `ops`: found a whole number; expected a duration in quotes, such as "30s"
 //!  --> tidegate.toml:5:10
@@ -111,6 +111,7 @@
 //! | `description` | none | a note for operators |
 //! | `source` | issues and notifications | event kinds to deliver: `"issues"`, `"notifications"`, `"logs"`, `"metrics"` |
 //! | `cluster_ids` | all | clusters whose events are delivered |
+//! | `tenant_scope` | none | name of a tenant; makes `cluster_ids` strict |
 //! | `min_severity` | `"info"` | lowest severity of issues and notifications: `"info"`, `"warning"`, `"error"`, `"critical"` |
 //! | `min_level` | all | lowest level of logs: `"verbose"`, `"debug"`, `"information"` (or `"info"`), `"warning"`, `"error"`, `"fatal"` |
 //! | `muted` | `false` | deliver no new issues and no notifications |

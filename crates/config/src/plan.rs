@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tidegate_base::Secret;
 use tidegate_detect::Detector;
-use tidegate_event::internal::Kind;
+use tidegate_event::internal::{Kind, ResourceLabels};
 use tidegate_event::{EventKind, Guide};
 use tidegate_router::{AlertSettings, InhibitRule, Integration, MuteWindow, Router, RouterBuilder};
 
@@ -15,6 +15,7 @@ use crate::{ConfigError, ConfiguredSource, SharedState, UnreadableSetting};
 /// The components of a valid configuration, built but not running yet.
 pub struct Plan {
     pub(crate) sources: Vec<ConfiguredSource>,
+    pub(crate) labels: ResourceLabels,
     pub(crate) detectors: Vec<Box<dyn Detector>>,
     /// The rules of the detectors in words, by kind.
     pub(crate) rules: BTreeMap<String, String>,
@@ -114,6 +115,12 @@ impl Plan {
     /// Returns the sources, in the order of the file.
     pub fn sources(&self) -> &[ConfiguredSource] {
         &self.sources
+    }
+
+    /// Returns the labels of the sources.
+    #[doc(hidden)]
+    pub fn labels(&self) -> &ResourceLabels {
+        &self.labels
     }
 
     /// Iterates over the kinds of all active detectors, including those that are active by default.
@@ -291,6 +298,10 @@ impl Plan {
         let router = self.guide.into_iter().fold(router, RouterBuilder::with_guide);
         let router = self.external_url.into_iter().fold(router, RouterBuilder::with_external_url);
         let router = self.acknowledgement_timeout.into_iter().fold(router, RouterBuilder::with_acknowledgement_timeout);
+        let router = self
+            .labels
+            .iter()
+            .fold(router, |router, (resource, labels)| router.with_labels(resource.clone(), labels.clone()));
         let agents = self.sources.iter().filter(|one| one.has_node_agents);
         let router = router.with_measured(agents.flat_map(|one| one.measured.iter().cloned()));
         let router =

@@ -6,6 +6,7 @@ use serde_json::{Map, Value, json};
 
 use crate::build::{build, kinds_schema};
 use crate::document::Document;
+use crate::keys::OVERRIDE;
 use crate::recorder::{Recorder, one_of};
 use crate::report::Report;
 use crate::tree::{self, Node};
@@ -42,8 +43,7 @@ impl Registry {
                     list(nodes.iter().map(|node| table(recorder.keys(node), &[])).collect())
                 }
                 (tree::Value::Table(detectors), "detector") => {
-                    let schema =
-                        |(kind, node): &(tree::Key, Node)| (kind.name.clone(), table(recorder.keys(node), &[]));
+                    let schema = |(kind, node): &(tree::Key, Node)| (kind.name.clone(), detector(recorder.keys(node)));
                     table(detectors.entries.iter().map(schema).collect(), &[])
                 }
                 (tree::Value::Table(_), _) => table(recorder.keys(node), &[]),
@@ -79,6 +79,14 @@ impl Registry {
         };
         nodes.iter().map(schema).collect()
     }
+}
+
+fn detector(mut keys: Map<String, Value>) -> Value {
+    let mut of_override = keys.clone();
+    of_override.insert("match".to_owned(), json!({ "type": "string" }));
+    of_override.insert("except".to_owned(), list(vec![json!({ "type": "string" })]));
+    keys.entry(OVERRIDE).or_insert_with(|| list(vec![table(of_override, &["match"])]));
+    table(keys, &[])
 }
 
 fn table(keys: Map<String, Value>, required: &[&str]) -> Value {

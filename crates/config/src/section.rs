@@ -11,7 +11,7 @@ use tidegate_base::expand_home;
 use crate::ConfigErrorKind;
 #[cfg(feature = "source-kurrentdb")]
 use crate::PathConfig;
-use crate::keys::METRICS;
+use crate::keys::YIELDING;
 use crate::read::{Scope, read};
 use crate::recorder::Recorder;
 use crate::report::{Problem, Refused, Report};
@@ -43,8 +43,8 @@ pub struct Section<'a> {
     pub(crate) external_url: String,
     pub(crate) rule: RefCell<String>,
     parsed: Cell<bool>,
-    /// Whether a custom sink has a setting `metrics`, which can be older than the common key.
-    pub(crate) has_own_metrics: Cell<bool>,
+    /// The common keys that the component has read as its own settings.
+    own_keys: RefCell<Vec<&'static str>>,
 }
 
 impl<'a> Section<'a> {
@@ -61,7 +61,7 @@ impl<'a> Section<'a> {
             external_url: String::new(),
             rule: RefCell::default(),
             parsed: Cell::new(false),
-            has_own_metrics: Cell::new(false),
+            own_keys: RefCell::default(),
         }
     }
 
@@ -98,14 +98,20 @@ impl<'a> Section<'a> {
         if let Some(recorder) = self.report.recorder {
             recorder.table::<T>(self.node);
         }
-        let mut hidden = self.common.clone();
-        if self.has(METRICS) && hidden.contains(&METRICS) {
-            let own_keys = Recorder::default();
-            own_keys.table::<T>(self.node);
-            self.has_own_metrics.set(own_keys.keys(self.node).contains_key(METRICS));
-            hidden.retain(|key| *key != METRICS || !self.has_own_metrics.get());
-        }
+        let is_own = |key: &&str| {
+            let recorder = Recorder::default();
+            recorder.table::<T>(self.node);
+            recorder.keys(self.node).contains_key(*key)
+        };
+        let is_used = |key: &&str| self.common.contains(key) && (self.has(key) || self.report.recorder.is_some());
+        self.own_keys.replace(YIELDING.into_iter().filter(is_used).filter(is_own).collect());
+        let hidden: Vec<_> = self.common.iter().copied().filter(|key| !self.is_own(key)).collect();
         read(&self.scope(&hidden), self.node, None)
+    }
+
+    /// Returns whether the component has read a common key as its own setting.
+    pub(crate) fn is_own(&self, key: &str) -> bool {
+        self.own_keys.borrow().contains(&key)
     }
 
     /// Records that the component cannot be built with these settings. Return the result from the factory.

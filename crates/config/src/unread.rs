@@ -1,9 +1,10 @@
 //! Closes the issues whose input no source reads any more, such as after `metrics = false`. They would be stale for ever.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_detect::internal::{COVERAGE_LOST, LINES, SUBSYSTEM_PART};
+use tidegate_detect::internal::{COVERAGE_LOST, LINES, SUBSYSTEM_PART, Variation};
 use tidegate_detect::{BlindSpot, Condition, Detector, Finding, Inputs, PendingIssue, RuleStatus};
 use tidegate_event::internal::{Kind, NOT_MEASURED, Need};
 use tidegate_event::{Event, IssueEvent, IssueKey, Resource, Signal};
@@ -103,6 +104,10 @@ impl Detector for Limited {
             findings.push(Finding::new(key, Condition::cleared(self.extent.cause), now));
         }
         self.detector.tick(now, findings);
+    }
+
+    fn variation(&self) -> Option<Arc<dyn Variation>> {
+        self.detector.variation()
     }
 
     fn metric_limit(&self) -> Option<(&str, f64)> {

@@ -62,6 +62,9 @@ pub enum RouterErrorKind {
     /// The router has stopped, and an integration has not delivered all its events.
     #[error("not everything was delivered")]
     Undelivered,
+    /// A service has not accepted the close of an alert.
+    #[error("alerts are still open")]
+    AlertsOpen,
 }
 
 impl RouterError {

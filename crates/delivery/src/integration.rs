@@ -18,6 +18,8 @@ pub struct Integration {
     saved_profile: Option<Box<Profile>>,
     /// The error that it has before its first delivery.
     failure: Option<Arc<SinkError>>,
+    /// Whether its saved alerts belong to someone else, even if the destination is the same.
+    pub(crate) has_new_recipient: bool,
     subscription: Subscription,
     policy: Policy,
     /// The node that stands for its shard in the keys of issues.
@@ -41,6 +43,7 @@ impl Integration {
             sink: Arc::new(sink),
             saved_profile: None,
             failure: None,
+            has_new_recipient: false,
             subscription,
             policy: Policy::new(),
             shard: None,
@@ -85,6 +88,18 @@ impl Integration {
     #[doc(hidden)]
     pub fn failure(&self) -> Option<&SinkError> {
         self.failure.as_deref()
+    }
+
+    /// Sets whether it starts as with another destination.
+    #[doc(hidden)]
+    pub fn with_new_recipient(self, has_new_recipient: bool) -> Self {
+        Self { has_new_recipient, ..self }
+    }
+
+    /// Returns whether its secret address, such as a routing key, is known to differ from the one with this hash.
+    #[doc(hidden)]
+    pub fn has_other_address(&self, hash: Option<u32>) -> bool {
+        self.profile().address_hash().zip(hash).is_some_and(|(own, other)| own != other)
     }
 
     /// Continues the `former` destination if that of the sink is unknown.

@@ -1,16 +1,15 @@
 use std::collections::BTreeSet;
 
-use tidegate_event::internal::API_INTEGRATIONS_FAILING;
-use tidegate_event::internal::SETTING_UNUSABLE;
 use tidegate_event::{
     Event, EventKind, IssueEvent, Labels, LogLevel, LogRecord, Name, Origin, Resource, Sample, Severity,
 };
 use tidegate_sink::EventKinds;
 
-use crate::{
-    ALERTS_REFUSED, DETECTOR_FAILING, ISSUE_DIGEST, LISTENER_UNAVAILABLE, MONITORING_DOWN, MetricSelection, Policy,
-    Route, RouteSettings, SINK_UNAVAILABLE, STANDBY_MISSING, STORE_FAILING, integration_of_group,
-};
+use crate::{ISSUE_DIGEST, MetricSelection, Policy, Route, RouteSettings, SINK_UNAVAILABLE, integration_of_group};
+
+mod scope;
+
+const OTHER_CLUSTER: &str = "its cluster is not among cluster_ids";
 
 /// Selects the events that an integration receives.
 ///
@@ -27,6 +26,7 @@ use crate::{
 pub struct Subscription {
     kinds: EventKinds,
     clusters: BTreeSet<Name>,
+    tenant: Option<Name>,
     min_severity: Severity,
     min_level: Option<LogLevel>,
     metrics: MetricSelection,
@@ -41,6 +41,7 @@ impl Subscription {
         Self {
             kinds: kinds.into(),
             clusters: BTreeSet::new(),
+            tenant: None,
             min_severity: Severity::Info,
             min_level: None,
             metrics: MetricSelection::default(),
@@ -51,10 +52,22 @@ impl Subscription {
     }
 
     /// Selects only events of these clusters; an empty list selects all. Failures of detectors, stores and other
-    /// integrations are always included.
+    /// integrations are included too. [`with_tenant_scope`](Self::with_tenant_scope) changes both.
     pub fn with_clusters<N: Into<Name>>(mut self, clusters: impl IntoIterator<Item = N>) -> Self {
         self.clusters = clusters.into_iter().map(Into::into).collect();
         self
+    }
+
+    /// Makes the scope strict: only the events of the [listed clusters](Self::with_clusters), and the failures of the other
+    /// integrations with the same `tenant`. An empty list then selects no cluster.
+    pub fn with_tenant_scope(mut self, tenant: impl Into<Name>) -> Self {
+        self.tenant = Some(tenant.into());
+        self
+    }
+
+    /// Returns the tenant, if the [scope is strict](Self::with_tenant_scope).
+    pub fn tenant(&self) -> Option<&Name> {
+        self.tenant.as_ref()
     }
 
     /// Selects only issues and notifications of at least this severity.
@@ -140,7 +153,7 @@ impl Subscription {
         self.kinds
     }
 
-    /// Returns the clusters; empty for all.
+    /// Returns the clusters. Without a [tenant](Self::tenant), none stands for all.
     pub fn clusters(&self) -> impl Iterator<Item = &Name> {
         self.clusters.iter()
     }
@@ -205,17 +218,9 @@ impl Subscription {
             SINK_UNAVAILABLE if resource.part.as_deref() == Some(integration) => {
                 Some("an integration does not receive alerts about itself")
             }
-            // Failures of agents, detectors, integrations and stores concern all clusters.
-            ALERTS_REFUSED
-            | API_INTEGRATIONS_FAILING
-            | DETECTOR_FAILING
-            | LISTENER_UNAVAILABLE
-            | MONITORING_DOWN
-            | SINK_UNAVAILABLE
-            | SETTING_UNUSABLE
-            | STANDBY_MISSING
-            | STORE_FAILING => self.refuse_alert(issue.severity),
-            _ => self.refuse_alert(issue.severity).or_else(|| self.refuse_cluster(resource)),
+            _ => {
+                self.refuse_alert(issue.severity).or_else(|| (!self.covers_issue(&issue.key)).then_some(OTHER_CLUSTER))
+            }
         }
     }
 
@@ -242,9 +247,7 @@ impl Subscription {
     }
 
     fn refuse_cluster(&self, resource: &Resource) -> Option<&'static str> {
-        let cluster = resource.cluster.as_ref();
-        let taken = self.clusters.is_empty() || cluster.is_some_and(|cluster| self.clusters.contains(cluster));
-        (!taken).then_some("its cluster is not among cluster_ids")
+        (!self.covers_cluster(resource.cluster.as_ref())).then_some(OTHER_CLUSTER)
     }
 
     /// Returns the reason why `event` is filtered out as the first of its episode; `None` if it is selected.

@@ -1,8 +1,10 @@
+use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::{IssueEvent, IssueKey, Name, Reading, Resource, Severity, Signal};
 
+use crate::variation::Variation;
 use crate::{BlindSpot, Inputs, PendingIssue, RuleStatus};
 
 /// Detects one kind of issue.
@@ -52,6 +54,12 @@ pub trait Detector: Send {
 
     /// Returns a metric and the limit above which the issue opens, for the charts of the status page. Default: `None`.
     fn metric_limit(&self) -> Option<(&str, f64)> {
+        None
+    }
+
+    /// Returns how its settings differ between resources; `None` if they do not.
+    #[doc(hidden)]
+    fn variation(&self) -> Option<Arc<dyn Variation>> {
         None
     }
 
@@ -116,6 +124,10 @@ impl<T: Detector + ?Sized> Detector for Box<T> {
 
     fn metric_limit(&self) -> Option<(&str, f64)> {
         (**self).metric_limit()
+    }
+
+    fn variation(&self) -> Option<Arc<dyn Variation>> {
+        (**self).variation()
     }
 
     fn status(&self) -> Option<RuleStatus> {

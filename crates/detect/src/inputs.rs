@@ -44,6 +44,12 @@ impl Inputs {
         Self { marker: Some(name), ..self }
     }
 
+    /// Adds the inputs of another detector.
+    pub fn union(self, other: Self) -> Self {
+        let metrics = self.metrics.zip(other.metrics).map(|(own, others)| own.into_iter().chain(others).collect());
+        Self { metrics, marker: self.marker.or(other.marker), has_logs: self.has_logs || other.has_logs }
+    }
+
     /// Adds all log records.
     pub fn with_logs(mut self) -> Self {
         self.has_logs = true;

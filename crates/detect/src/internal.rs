@@ -18,6 +18,7 @@ pub use crate::stalled::{MIN_CHECKPOINT, SUBSYSTEM_PART};
 pub use crate::standard::{Standard, Unit, thresholds};
 pub use crate::tracker::{Gap, Subject, Tick, Tracker};
 pub use crate::uncovered::Uncovered;
+pub use crate::variation::{Variation, issue_resources};
 
 /// Returns the stability of an event that was saved without one. Earlier versions recorded it only at the end of the cause.
 pub fn former_stability(issue: &IssueEvent) -> Stability {

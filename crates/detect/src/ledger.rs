@@ -3,7 +3,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
-use tidegate_event::internal::{self, Kind, SteadyTimes, set_steady_times, steady_times};
+use tidegate_event::internal::{self, Kind, Part, ResourceLabels, SteadyTimes, saved, set_steady_times, steady_times};
 use tidegate_event::{
     Acknowledgement, ClusterViews, EpisodeId, IssueEvent, IssueKey, Name, Origin, Resource, Sample, Stability, time,
 };
@@ -69,6 +69,7 @@ pub struct Ledger {
     closed_at: BTreeMap<IssueKey, DateTime<Utc>>,
     notes: Notes,
     platforms: Platforms,
+    labels: ResourceLabels,
     /// The sum of the steps of the machine's clock; `None` before the first.
     clock_offset: Option<TimeDelta>,
 }
@@ -98,6 +99,7 @@ impl Ledger {
             closed_at: BTreeMap::new(),
             notes: Notes::default(),
             platforms: Platforms::default(),
+            labels: ResourceLabels::default(),
             clock_offset: None,
         }
     }
@@ -203,6 +205,30 @@ impl Ledger {
         self.platforms.observe_gossip(views);
     }
 
+    /// Returns the labels that it adds to findings.
+    #[doc(hidden)]
+    pub fn labels_mut(&mut self) -> &mut ResourceLabels {
+        &mut self.labels
+    }
+
+    /// Updates the selected open issues whose resource has other labels now.
+    #[doc(hidden)]
+    pub fn relabel(&mut self, is_selected: impl Fn(&IssueKey) -> bool, at: DateTime<Utc>) -> Vec<IssueEvent> {
+        // The failure of an integration belongs to the tenant that it had at that time.
+        let is_of_integration = |key: &IssueKey| Kind::of(key).is_some_and(|kind| kind.part == Part::Integration);
+        let mut changed = Vec::new();
+        for (key, entry) in self.open.iter_mut().filter(|(key, _)| is_selected(key) && !is_of_integration(key)) {
+            let labels = saved(&self.labels.apply(entry.last.key.clone())).source_labels.clone();
+            if labels != saved(&entry.last.key).source_labels {
+                let mut content = Content::latest(entry);
+                content.saved.source_labels = labels;
+                entry.pending = Some(content);
+                changed.push(key.clone());
+            }
+        }
+        changed.iter().filter_map(|key| self.emit_pending(key, at)).collect()
+    }
+
     /// Processes a finding. Returns the resulting event, if there is one now.
     pub fn apply(&mut self, finding: Finding) -> Option<IssueEvent> {
         let at = finding.at;
@@ -220,6 +246,7 @@ impl Ledger {
             return None;
         }
         let Finding { key, mut condition, at } = finding;
+        let key = self.labels.apply(key);
         if let Condition::Met(details) = &mut condition
             && let Some(remedy) = self.platforms.adapt(&key, &details.remedy)
         {

@@ -100,6 +100,7 @@ mod test_util;
 mod threshold;
 mod tracker;
 mod uncovered;
+mod variation;
 
 pub use cluster::{ClusterRound, ClusterRounds};
 pub use consensus::{ClusterConsensus, ClusterConsensusBuilder, ConsensusCheck};

@@ -319,7 +319,7 @@ impl<T: State> Tracked<T> {
     }
 
     /// Returns whether there was a measurement or an issue, and no data is missing since.
-    fn is_active(&self) -> bool {
+    pub(crate) fn is_active(&self) -> bool {
         self.has_data() && self.unknown.is_none()
     }
 

@@ -17,6 +17,7 @@ use crate::{
 };
 pub use acknowledgements::MIN_CHECKPOINT;
 use consumer::{Consumer, Kind, Stall, Verdict};
+use services::Services;
 pub use subsystem::PART as SUBSYSTEM_PART;
 
 mod acknowledgements;
@@ -26,6 +27,7 @@ pub(crate) mod metrics;
 mod problem;
 mod projection;
 mod round;
+mod services;
 mod subscription;
 mod subsystem;
 #[cfg(test)]
@@ -45,7 +47,8 @@ const MAX_CONSUMERS: usize = 100_000;
 ///   all, one issue opens after 3 minutes.
 /// - A persistent [subscription](Self::subscription) **opens** after 10 minutes in which events wait and none is delivered, in
 ///   which its consumer acknowledges nothing, or in which the low points of its backlog rise.
-///   It opens at once if the leader logs a fault.
+///   It opens at once if the leader logs a fault. Subscriptions with the same group name that stop together list each other,
+///   and the router sends one alert for them.
 /// - **Closes** with progress, when a projection has no more work or is stopped, or when the consumer is deleted. After a
 ///   restart of a projection, that must last for a minute.
 /// - **Missing data**: after a minute without measurements, the state is unknown, and the 10 minutes begin again.
@@ -56,6 +59,7 @@ pub struct Stalled {
     settings: StalledBuilder,
     scope: Scope,
     consumers: Resources<Consumer>,
+    services: Services,
     /// The detector for all projections together.
     subsystem: Option<Threshold>,
 }
@@ -146,7 +150,7 @@ impl StalledBuilder {
         let scope = Scope { parts: vec![self.subject.part.into()], is_cluster: true };
         let consumers = Resources::new(self.subject.kind, self.common.stale_after, MAX_CONSUMERS);
         let subsystem = (self.subject.consumer == Kind::Projection).then(|| subsystem::threshold(&self)).transpose()?;
-        Ok(Stalled { settings: self, scope, consumers, subsystem })
+        Ok(Stalled { settings: self, scope, consumers, services: Services::default(), subsystem })
     }
 }
 
@@ -170,6 +174,11 @@ impl Stalled {
         let kind = self.settings.subject.consumer;
         let verdict = self.consumers.update(&resource, sample.at.timestamp_millis(), |consumer, times| {
             let verdict = consumer.advance(times).then(|| consumer.finish_round(kind, open_after, times.at));
+            if verdict.is_some()
+                && let Some(has_stopped) = consumer.state.has_stopped
+            {
+                self.services.update(&resource, has_stopped);
+            }
             consumer.state.add(metric, sample);
             verdict
         });
@@ -178,7 +187,9 @@ impl Stalled {
             Some(Verdict::Met(stall)) => Condition::Met(self.details(&resource, stall, sample)),
             Some(Verdict::Recovered(cause)) => Condition::cleared(cause),
         };
-        findings.push(self.consumers.finding(&resource, condition, sample.at));
+        let mut finding = self.consumers.finding(&resource, condition, sample.at);
+        self.services.complete(&mut finding);
+        findings.push(finding);
     }
 
     /// Records the fault of a subscription. Its next round opens the issue.
@@ -233,6 +244,10 @@ impl Detector for Stalled {
                 self.sample(sample, findings);
             }
             Signal::Event(Event::Metric(sample)) => self.settings.common.remedy.observe(sample),
+            Signal::Event(Event::Issue(issue)) if **issue.key.kind() == *SUBSCRIPTION.kind => {
+                self.services.resume(issue);
+                self.consumers.observe(signal, findings);
+            }
             other => self.consumers.observe(other, findings),
         }
     }
@@ -247,6 +262,7 @@ impl Detector for Stalled {
             )
         };
         self.consumers.tick(now, why, findings);
+        self.services.retain(|one| self.consumers.get(one).is_some_and(|one| one.is_open() || one.is_active()));
         if let Some(subsystem) = &mut self.subsystem {
             subsystem.tick(now, findings);
         }

@@ -17,6 +17,12 @@ pub struct Saved {
     /// The labels of an own issue, such as those of its series.
     #[serde(skip_serializing_if = "Labels::is_empty")]
     pub extra_labels: Labels,
+    /// The labels that the configuration sets for its resource. The extra labels take precedence.
+    #[serde(skip_serializing_if = "Labels::is_empty")]
+    pub source_labels: Labels,
+    /// The ID that it shares with the issues of its kind and cluster that its cause lists.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub incident: Option<Name>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) group: Option<Arc<GroupContent>>,
     /// The acknowledgement of the episode.

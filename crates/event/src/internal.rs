@@ -3,15 +3,18 @@
 pub use crate::attachments::{Saved, SteadyTimes, WorstState};
 pub use crate::encoded_labels::EncodedLabels;
 pub use crate::kind::{
-    API_INTEGRATIONS_FAILING, Incident, Kind, Machine, Metric, NOT_MEASURED, Need, Request, SETTING_UNUSABLE, TITLE,
+    API_INTEGRATIONS_FAILING, Incident, Kind, Machine, Metric, NOT_MEASURED, Need, Part, Request, SETTING_UNUSABLE,
+    TITLE,
 };
 pub use crate::level_names::{parse_level, parse_level_number};
 pub use crate::log::{NAMESPACE_FIELD, POD_FIELD};
+pub use crate::origin::BASE_LABELS;
 pub use crate::plain::{full, to_plain};
+pub use crate::resource_labels::{ResourceLabels, TENANT_LABEL};
 pub use crate::sample::Audience;
 pub use crate::signal::{LOGS_PART, LOGS_READABLE, METRICS_PART};
 pub use crate::supply::{Lack, SUPPLY, Shortage, Supply};
-use crate::{IssueEvent, IssueKey, Name, Resource, Sample};
+use crate::{IssueEvent, IssueKey, Labels, Name, Resource, Sample};
 
 /// Returns an address as it is safe in a link; `None` unless it is one of HTTP or HTTPS.
 pub fn web_address(text: &str) -> Option<String> {
@@ -39,6 +42,20 @@ pub fn with_saved(mut key: IssueKey, saved: Saved) -> IssueKey {
 /// Returns a key with the [reason](Saved::reason) for the issues that it explains.
 pub fn with_reason(mut key: IssueKey, reason: &str) -> IssueKey {
     key.saved_mut().reason = Some(reason.into());
+    key
+}
+
+/// Returns a key with its [source labels](Saved::source_labels).
+pub fn with_source_labels(mut key: IssueKey, labels: Labels) -> IssueKey {
+    if key.saved().source_labels != labels {
+        key.saved_mut().source_labels = labels;
+    }
+    key
+}
+
+/// Returns a key with its [incident](Saved::incident).
+pub fn with_incident(mut key: IssueKey, incident: Name) -> IssueKey {
+    key.saved_mut().incident = Some(incident);
     key
 }
 

@@ -151,7 +151,8 @@ impl IssueKey {
     /// Returns the bytes of its names, without regard to sharing.
     pub(crate) fn text_bytes(&self) -> usize {
         let Inner { kind, resource, labels, saved, .. } = &*self.inner;
-        let pairs = labels.text_bytes() + saved.annotations.text_bytes() + saved.extra_labels.text_bytes();
+        let all = [labels, &saved.annotations, &saved.extra_labels, &saved.source_labels];
+        let pairs: usize = all.into_iter().map(Labels::text_bytes).sum();
         let group = self.group().map_or(0, GroupContent::text_bytes);
         kind.len() + resource.text_bytes() + pairs + group
     }
@@ -263,6 +264,10 @@ struct Wire {
     #[serde(default)]
     extra_labels: Labels,
     #[serde(default)]
+    source_labels: Labels,
+    #[serde(default)]
+    incident: Option<Name>,
+    #[serde(default)]
     group: Option<GroupContent>,
     #[serde(default)]
     acknowledgement: Option<Acknowledgement>,
@@ -305,6 +310,8 @@ impl<'de> Deserialize<'de> for IssueKey {
         *key.saved_mut() = Saved {
             annotations: wire.annotations,
             extra_labels: wire.extra_labels,
+            source_labels: wire.source_labels,
+            incident: wire.incident,
             group: wire.group.map(Arc::new),
             acknowledgement: wire.acknowledgement.map(Arc::new),
             stability: wire.stability,

@@ -2,6 +2,7 @@
 
 mod incident;
 mod need;
+mod part;
 
 use std::sync::LazyLock;
 
@@ -10,6 +11,7 @@ use self::incident::{
     CONSUMER, DISK, LAG, MISSING_METRICS, NODE_DOWN, NODE_FATAL, NODE_RESTARTING, OVERLOAD, PARKED, Scope,
 };
 pub use self::need::{Machine, Metric, Need, Request};
+pub use self::part::Part;
 use crate::{IssueKey, LogLevel, Origin, Resource};
 
 /// The kind of the issue for a shard whose active agent cannot load the integrations of the API.
@@ -51,13 +53,19 @@ const KINDS: &[Kind] = &[
         .caused_by_restart()
         .part_of(NODE_DOWN),
     Kind::reserved("cluster-unavailable", "Outage of").needs(&[Need::Gossip]).explained_by(LOGGED_STOP),
-    Kind::new("connector-failed", "Failed").needs(&[Need::Request(Request::Connectors)]),
+    Kind::new("connector-failed", "Failed").about(Part::Connector).needs(&[Need::Request(Request::Connectors)]),
     Kind::reserved("core-load", "High load on")
         .with_spikes()
         .needs(&[Need::Machine(Machine::Cores), Need::Machine(Machine::Load)]),
     Kind::reserved("detector-failing", "Failure of detector"),
-    Kind::reserved("disk-full-soon", "Fast growth of disk").needs(&[Need::Machine(Machine::Volumes)]).part_of(DISK),
-    Kind::reserved("disk-usage", "High usage of disk").needs(&[Need::Machine(Machine::Volumes)]).part_of(DISK),
+    Kind::reserved("disk-full-soon", "Fast growth of disk")
+        .about(Part::Volume)
+        .needs(&[Need::Machine(Machine::Volumes)])
+        .part_of(DISK),
+    Kind::reserved("disk-usage", "High usage of disk")
+        .about(Part::Volume)
+        .needs(&[Need::Machine(Machine::Volumes)])
+        .part_of(DISK),
     Kind::reserved("gc-pause", "Long garbage collection pauses on")
         .with_spikes()
         .needs(&[Need::Metric(&Metric::new(&["kurrentdb.gc_pause_duration_max_seconds"], "GcPauseDuration"))]),
@@ -65,7 +73,7 @@ const KINDS: &[Kind] = &[
     Kind::reserved("license-expiry", "License expiry of")
         .needs(&[Need::Request(Request::License)])
         .unrelated_to_maintenance(),
-    Kind::reserved("listener-unavailable", "Lost connection of integration"),
+    Kind::reserved("listener-unavailable", "Lost connection of integration").about(Part::Integration),
     Kind::reserved("log-truncation", "Log truncation on").needs(&[Need::Log(LogLevel::Information)]),
     Kind::reserved("memory-usage", "High memory usage on").with_spikes().needs(&[Need::Machine(Machine::Memory)]),
     Kind::reserved("monitoring-down", "Monitoring outage of shard"),
@@ -78,17 +86,19 @@ const KINDS: &[Kind] = &[
         .explained_by(LOGGED_STOP)
         .part_of(NODE_RESTARTING),
     Kind::reserved(NOT_MEASURED, "Missing metrics of").part_of(MISSING_METRICS),
-    Kind::reserved("projection-faulted", "Faulted").needs(&[
+    Kind::reserved("projection-faulted", "Faulted").about(Part::Projection).needs(&[
         Need::Request(Request::Projections),
         Need::Metric(&Metric::of_projections(&["kurrentdb.projection_status"])),
     ]),
     Kind::reserved("projection-stalled", "Stalled")
+        .about(Part::Projection)
         .needs(&[
             Need::Request(Request::Projections),
             Need::Metric(&Metric::of_projections(&["kurrentdb.projection_progress"])),
         ])
         .part_of(CONSUMER),
     Kind::reserved("projection-state-size", "Large state of")
+        .about(Part::Projection)
         .needs(&[Need::Metric(
             &Metric::of_projections(&["kurrentdb.projection_state_size_bound"])
                 .since(25, 1)
@@ -110,15 +120,17 @@ const KINDS: &[Kind] = &[
             .with_occasional("kurrentdb.indexes_secondary_lag_seconds"),
     )]),
     Kind::new(SETTING_UNUSABLE, "Unusable setting of"),
-    Kind::reserved("sink-unavailable", "Failed deliveries to integration"),
+    Kind::reserved("sink-unavailable", "Failed deliveries to integration").about(Part::Integration),
     Kind::reserved("source-unavailable", "Failure of source"),
     Kind::reserved("standby-missing", "Missing standby of shard"),
     Kind::new("storage-errors", "Storage errors on").needs(&[Need::Log(LogLevel::Error)]),
     Kind::reserved("store-failing", "Failure of tidegate's storage"),
     Kind::reserved("subscription-parked", "Parked messages of")
+        .about(Part::Subscription)
         .needs(&[Need::Metric(&Metric::of_subscriptions(&["kurrentdb.persistent_sub_parked_messages"]))])
         .part_of(PARKED),
     Kind::reserved("subscription-stalled", "Stalled")
+        .about(Part::Subscription)
         .needs(&[
             Need::Request(Request::Subscriptions),
             Need::Metric(&Metric::of_subscriptions(&[
@@ -133,9 +145,9 @@ const KINDS: &[Kind] = &[
         .part_of(CONSUMER),
     Kind::reserved("target-incomplete", "Incomplete metrics of").needs(&[Need::Target]).only_with_source(),
     Kind::reserved("target-unavailable", "Missing metrics of").needs(&[Need::Target]).only_with_source(),
-    Kind::reserved("test-failed", "Failed test of integration"),
+    Kind::reserved("test-failed", "Failed test of integration").about(Part::Integration),
     Kind::reserved("unstable-leadership", "Frequent leader changes in").needs(&[Need::Gossip]).caused_by_restart(),
-    Kind::reserved("volume-missing", "Unusable volume").needs(&[Need::NamedVolumes]),
+    Kind::reserved("volume-missing", "Unusable volume").about(Part::Volume).needs(&[Need::NamedVolumes]),
 ];
 
 /// A kind of issue of the detectors, the router or the agent.
@@ -146,6 +158,8 @@ pub struct Kind {
     pub name: &'static str,
     /// The text before the resource in the title of an issue whose problem has ended, such as `High load on`.
     pub title: &'static str,
+    /// The meaning of the part of its resource.
+    pub part: Part,
     /// The incident that such an issue can be a part of.
     pub incident: Option<Incident>,
     /// The data that its detector needs. Empty for the kinds about tidegate itself.
@@ -174,6 +188,7 @@ impl Kind {
         Self {
             name,
             title,
+            part: Part::Other,
             incident: None,
             needs: &[],
             fallback: None,
@@ -194,6 +209,10 @@ impl Kind {
 
     const fn needs(self, needs: &'static [Need]) -> Self {
         Self { needs, ..self }
+    }
+
+    const fn about(self, part: Part) -> Self {
+        Self { part, ..self }
     }
 
     const fn or_else(self, fallback: Need) -> Self {

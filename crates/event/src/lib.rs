@@ -61,6 +61,7 @@ mod notification;
 mod origin;
 mod plain;
 mod resource;
+mod resource_labels;
 mod sample;
 mod severity;
 mod signal;

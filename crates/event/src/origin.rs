@@ -1,7 +1,10 @@
 //! Where an issue comes from, and its view as labels.
 
-use crate::internal::configured_resource;
+use crate::internal::{Kind, configured_resource};
 use crate::{IssueEvent, IssueKey, Labels, Name, Notification, Resource, Severity};
+
+/// The labels that any own issue can have.
+pub const BASE_LABELS: [&str; 6] = ["alertname", "severity", "cluster", "instance", "part", "origin"];
 
 /// The origin of an issue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -37,10 +40,17 @@ impl IssueKey {
         match self.origin() {
             Origin::Own => {
                 let configured = configured_resource(self);
-                own_labels(self.kind(), configured.as_ref().unwrap_or(self.resource()), severity, self.extra_labels())
+                own_labels(self.kind(), configured.as_ref().unwrap_or(self.resource()), severity, self.further_labels())
             }
             Origin::Alert | Origin::Group => self.labels().clone(),
         }
+    }
+
+    /// Returns the labels of the source, of the part and of the detector. Later ones take precedence.
+    fn further_labels(&self) -> impl Iterator<Item = (&str, Name)> {
+        let of_part = self.resource().part.as_deref().and_then(|part| Some(Kind::of(self)?.part.labels(part)));
+        let of_part = of_part.into_iter().flatten().map(|(name, value)| (name, Name::from(value)));
+        pairs(&self.saved().source_labels).chain(of_part).chain(pairs(self.extra_labels()))
     }
 }
 
@@ -49,7 +59,8 @@ impl IssueEvent {
     ///
     /// An alert has exactly the labels that its sender has set. An own issue has `alertname` (the kind), `severity`,
     /// `cluster`, `instance` (the node), `part` and `origin="tidegate"`, and its [extra labels](IssueKey::with_extra_labels)
-    /// with other names.
+    /// with other names. It also has the labels of its source, and a built-in one has `subscription`, `stream`, `projection`,
+    /// `connector` or `volume` where they apply.
     pub fn label_view(&self) -> Labels {
         self.key.label_view(Some(self.severity))
     }
@@ -58,19 +69,22 @@ impl IssueEvent {
 impl Notification {
     /// Returns the labels that routes see: those of an [own issue](IssueEvent::label_view).
     pub fn label_view(&self) -> Labels {
-        own_labels(&self.kind, &self.resource, Some(self.severity), &Labels::new())
+        own_labels(&self.kind, &self.resource, Some(self.severity), std::iter::empty())
     }
 }
 
-fn own_labels(kind: &Name, resource: &Resource, severity: Option<Severity>, extra: &Labels) -> Labels {
-    let labels = [
-        ("alertname", Some(kind.clone())),
-        ("severity", severity.map(|severity| severity.as_str().into())),
-        ("cluster", resource.cluster.clone()),
-        ("instance", resource.node.clone()),
-        ("part", resource.part.clone()),
-        ("origin", Some("tidegate".into())),
-    ];
-    let own = labels.into_iter().filter_map(|(name, value)| Some((name, value?)));
-    extra.iter().map(|(name, value)| (&**name, value.clone())).chain(own).collect()
+fn pairs(labels: &Labels) -> impl Iterator<Item = (&str, Name)> {
+    labels.iter().map(|(name, value)| (&**name, value.clone()))
+}
+
+fn own_labels<'a>(
+    kind: &Name,
+    resource: &Resource,
+    severity: Option<Severity>,
+    further: impl Iterator<Item = (&'a str, Name)>,
+) -> Labels {
+    let Resource { cluster, node, part } = resource.clone();
+    let severity = severity.map(|severity| severity.as_str().into());
+    let values = [Some(kind.clone()), severity, cluster, node, part, Some("tidegate".into())];
+    further.chain(BASE_LABELS.into_iter().zip(values).filter_map(|(name, value)| Some((name, value?)))).collect()
 }

@@ -70,6 +70,8 @@ fn plain_key(full: &IssueEvent) -> IssueKey {
     *key.saved_mut() = Saved {
         annotations: Labels::new(),
         extra_labels: Labels::new(),
+        source_labels: Labels::new(),
+        incident: None,
         group: saved.group.as_deref().map(plain_group).map(Arc::new),
         acknowledgement: saved.acknowledgement.as_deref().map(plain_acknowledgement).map(Arc::new),
         stability: saved.stability,
@@ -91,7 +93,8 @@ fn plain_acknowledgement(given: &Acknowledgement) -> Acknowledgement {
 /// Returns the key of `full` without any annotations, and with the other attachments of `plain`.
 fn without_annotations(full: &IssueEvent, plain: &IssueKey) -> IssueKey {
     let mut key = full.key.clone();
-    *key.saved_mut() = Saved { extra_labels: full.key.extra_labels().clone(), ..plain.saved().clone() };
+    let Saved { extra_labels, source_labels, .. } = full.key.saved().clone();
+    *key.saved_mut() = Saved { extra_labels, source_labels, ..plain.saved().clone() };
     *key.transient_mut() = plain.transient().clone();
     let Some(group) = full.key.group() else { return key };
     let exact = |alert: &GroupedAlert| GroupedAlert { labels: alert.labels.clone(), ..plain_alert(alert) };

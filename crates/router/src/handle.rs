@@ -6,14 +6,14 @@ use std::time::Duration;
 use tidegate_delivery::{LONGEST_AUTHOR, OpenDeliveries, load_notification, validate_name};
 use tidegate_detect::{Condition, IssueDetails, PendingIssue, RuleStatus};
 use tidegate_event::{
-    Cursor, EpisodeId, Event, Guide, IssueEvent, IssueKey, Name, Notification, Resource, Signal, text,
+    Cursor, EpisodeId, Event, Guide, IssueEvent, IssueKey, Labels, Name, Notification, Resource, Signal, text,
 };
 use tidegate_source::{Ack, Intake};
 use tidegate_store::{EventLog, StateStore};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::Instant;
 
-use crate::engine::{AcknowledgementChange, Episodes, Scope};
+use crate::engine::{AcknowledgementChange, Episodes, Scope, SourceState};
 use crate::intake_queue::{Input, IntakeQueue};
 use crate::listener_task::Target;
 use crate::{AlertStatus, Integration, Mute, MuteWindow, Readings, Records, RouterError, RouterErrorKind, Snapshot};
@@ -21,6 +21,7 @@ use crate::{AlertStatus, Integration, Mute, MuteWindow, Readings, Records, Route
 mod acknowledgements;
 mod alerts;
 mod log_lines;
+mod reconfigure;
 mod stale;
 
 pub use log_lines::LogLines;
@@ -58,14 +59,22 @@ pub(crate) enum Request {
     Integrations(oneshot::Sender<Vec<Integration>>),
     /// Starts no more deliveries. The response is whether the running ones have ended.
     Pause(oneshot::Sender<bool>),
+    /// The same for one integration. The response has it once they have ended.
+    Suspend(Name, oneshot::Sender<Result<Option<Integration>, RouterError>>),
+    /// Responds once the deliveries are saved.
+    Save(oneshot::Sender<Result<(), RouterError>>),
 }
 
-/// A change of the integrations or maintenance windows.
+/// A change of the sources, integrations or maintenance windows.
 #[derive(Debug)]
 pub(crate) enum Command {
     Add(Box<Integration>),
     Replace(Box<Integration>),
     Remove(Name),
+    AddSource(Box<SourceState>),
+    ReplaceSource(Box<SourceState>),
+    RemoveSource(Name),
+    SetLabels(Resource, Labels),
     Retell(Name),
     Redeliver(Name),
     Replay(Name),
@@ -154,6 +163,9 @@ impl Handle {
 
     /// Submits `signals` like a source. Returns once their events are durable.
     ///
+    /// A repeated notification is delivered once. If another cluster has used its id, or another kind or resource has with
+    /// the same revision, it is delivered with a suffix on its id.
+    ///
     /// # Errors
     /// When `signals` contains an issue ([`RouterErrorKind::InvalidEvent`]); use [`raise`](Self::raise) for issues. All other
     /// signals are processed. When the router stops first: the signals can be published again.
@@ -202,6 +214,8 @@ impl Handle {
 
     /// Adds an integration. It receives the currently open issues and all later events.
     ///
+    /// After a restart, add it again: it [continues](Self::finish_restore) with its queue.
+    ///
     /// # Errors
     /// When the name is invalid or in use, when a removed integration with this name still finishes its deliveries
     /// ([`RouterErrorKind::Busy`]), or when the stores cannot be read.
@@ -211,6 +225,7 @@ impl Handle {
 
     /// Replaces the integration with the same name. If the destination is the same, it continues at its position, with
     /// its receipts. A new destination receives the open issues and the events that wait; nothing changes in the old one.
+    /// Another destination or key receives no event outside the new clusters and routes.
     ///
     /// # Errors
     /// When there is no such integration, or the stores cannot be read. Nothing has changed then.
@@ -218,7 +233,8 @@ impl Handle {
         self.change(Command::Replace(Box::new(integration))).await
     }
 
-    /// Removes an integration and its stored state, including its dead letters. Nothing changes in its destination.
+    /// Removes an integration and its stored state, including its dead letters. Nothing changes in its destination; see
+    /// [`close_and_remove`](Self::close_and_remove).
     ///
     /// # Errors
     /// When there is no such integration.

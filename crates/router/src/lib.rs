@@ -1,7 +1,7 @@
 //! Runs sources, detectors and sinks: turns signals into events, stores them, and delivers them to each integration.
 //!
 //! A [`Router`] is built from sources, detectors and [`Integration`]s: a sink with a [`Subscription`], which selects
-//! its events, and a [`Policy`]. While it runs, its [`Handle`] publishes signals, changes integrations, retires
+//! its events, and a [`Policy`]. While it runs, its [`Handle`] publishes signals, changes sources and integrations, retires
 //! resources and returns the current state.
 //!
 //! ```
@@ -75,6 +75,7 @@ mod handle;
 mod intake_queue;
 mod lease;
 mod listener_task;
+mod overrides;
 mod readings;
 mod response_times;
 mod router;
@@ -90,11 +91,12 @@ pub use alert::{Alert, AlertSettings};
 pub use calls::Calls;
 pub use handle::{Handle, LogLines};
 pub use lease::Lease;
+pub use overrides::Overrides;
 pub use readings::{ClusterFigures, DailyPoint, NodeStatus, Readings, VolumeFigures};
 pub use response_times::ResponseTimes;
 pub use router::{OWN_KINDS, Router, RouterBuilder};
 #[doc(hidden)]
-pub use sink_calls::is_in_sink_call;
+pub use sink_calls::{close_alert, is_in_sink_call};
 #[cfg(feature = "disk")]
 pub use state_dir::StateDir;
 pub use status::{AlertStatus, IntegrationStatus, Leftover, Snapshot, SourceStatus};

@@ -3,8 +3,9 @@ use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_detect::internal::Variation;
 use tidegate_detect::kinds::{ConsumerStatus, Consumers, FigureInput, NODE_METRICS, REPLICATION_LAG};
-use tidegate_detect::{ClusterConsensus, ClusterRound, ClusterRounds};
+use tidegate_detect::{ClusterConsensus, ClusterRound, ClusterRounds, Detector};
 use tidegate_event::internal::ADVICE;
 use tidegate_event::{ClusterState, Event, IssueEvent, Member, Name, Resource, Sample, Signal, time};
 use tidegate_store::{Change, Space, StateStore, StoreError};
@@ -99,13 +100,16 @@ impl NodeStatus {
     }
 }
 
+type Limit = (f64, Option<Arc<dyn Variation>>);
+
 #[derive(Debug, Default)]
 struct State {
     nodes: BTreeMap<Resource, Node>,
     rounds: ClusterRounds,
     consumers: Consumers,
     clusters: Clusters,
-    limits: BTreeMap<Name, f64>,
+    /// By metric: the threshold of each detector, and its overrides.
+    limits: BTreeMap<Name, Vec<Limit>>,
     swept_at: DateTime<Utc>,
 }
 
@@ -178,7 +182,13 @@ impl Readings {
 
     /// Returns the lowest limit that a detector has for a metric.
     pub fn limit(&self, metric: &str) -> Option<f64> {
-        self.lock().limits.get(metric).copied()
+        self.lock().limits.get(metric)?.iter().map(|(limit, _)| *limit).reduce(f64::min)
+    }
+
+    /// Like [`limit`](Self::limit), with the [overrides](crate::Overrides) for a resource.
+    pub fn limit_at(&self, resource: &Resource, metric: &str) -> Option<f64> {
+        let own = |(limit, overrides): &Limit| overrides.as_ref().map_or(Some(*limit), |it| it.threshold(resource));
+        self.lock().limits.get(metric)?.iter().filter_map(own).reduce(f64::min)
     }
 
     /// Returns the projections of a cluster by name, then its persistent subscriptions by stream.
@@ -233,12 +243,13 @@ impl Readings {
         state.clusters.remove(is_removed);
     }
 
-    pub(crate) fn set_limits<'a>(&self, limits: impl IntoIterator<Item = (&'a str, f64)>) {
+    pub(crate) fn set_limits(&self, detectors: &[Box<dyn Detector>]) {
         let mut state = self.lock();
         state.limits.clear();
-        for (metric, limit) in limits {
-            let lowest = state.limits.entry(metric.into()).or_insert(limit);
-            *lowest = lowest.min(limit);
+        for detector in detectors {
+            if let Some((metric, limit)) = detector.metric_limit() {
+                state.limits.entry(metric.into()).or_default().push((limit, detector.variation()));
+            }
         }
     }
 

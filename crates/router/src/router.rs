@@ -9,7 +9,8 @@ use futures_util::future::BoxFuture;
 use tidegate_base::{Clock, Random, SystemClock};
 use tidegate_delivery::validate_name;
 use tidegate_detect::Detector;
-use tidegate_event::{Guide, Name, Resource};
+use tidegate_event::internal::ResourceLabels;
+use tidegate_event::{Guide, Labels, Name, Resource};
 use tidegate_source::Source;
 use tidegate_store::{EventLog, MemoryLog, MemoryState, StateStore};
 use tokio::runtime;
@@ -46,7 +47,10 @@ const BULK_BYTES: usize = 64 * 1024 * 1024;
 ///
 /// By default, everything is stored in memory: logs and metrics up to 64 MiB, issues and notifications as the
 /// [`Policy`](crate::Policy) of each integration says.
+#[expect(clippy::struct_excessive_bools, reason = "independent settings")]
 pub struct RouterBuilder {
+    pub(crate) labels: ResourceLabels,
+    pub(crate) is_complete: bool,
     pub(crate) sources: Vec<SourceState>,
     pub(crate) detectors: Vec<Box<dyn Detector>>,
     pub(crate) integrations: Vec<Integration>,
@@ -82,6 +86,8 @@ pub struct RouterBuilder {
 impl Default for RouterBuilder {
     fn default() -> Self {
         Self {
+            labels: ResourceLabels::default(),
+            is_complete: false,
             sources: Vec::new(),
             detectors: Vec::new(),
             integrations: Vec::new(),
@@ -139,6 +145,19 @@ impl RouterBuilder {
         resources: impl IntoIterator<Item = Resource>,
     ) -> Self {
         self.with_source_state(source, resources, true)
+    }
+
+    /// Sets labels for the own issues of a cluster, node or part, such as `team`. Routes, mutes and templates see them.
+    pub fn with_labels(mut self, resource: Resource, labels: Labels) -> Self {
+        self.labels.set(resource, labels);
+        self
+    }
+
+    /// Declares that the builder has all sources and integrations, also those that the handle added before a restart. The
+    /// router then does not [wait for them](Handle::finish_restore).
+    pub fn with_complete_configuration(mut self) -> Self {
+        self.is_complete = true;
+        self
     }
 
     /// Adds resources that are still measured, such as by node agents. Their issues stay open when no source names them any more.

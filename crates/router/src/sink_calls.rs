@@ -7,6 +7,9 @@ use tidegate_sink::{Delivery, Outcome, Probe, Sink, SinkError, SinkErrorKind};
 
 use crate::guard::guarded;
 
+/// The longest wait for a service that limits the rate of closes.
+const LONGEST_WAIT: Duration = Duration::from_mins(1);
+
 tokio::task_local! {
     static IN_SINK_CALL: ();
 }
@@ -56,6 +59,29 @@ impl SinkCaller {
                 let context = format!("the sink did not respond within {} s", self.timeout.as_secs());
                 Err(SinkError::new(SinkErrorKind::Unconfirmed, context))
             }
+        }
+    }
+}
+
+/// Closes an alert. Waits as long as the service requests.
+///
+/// # Errors
+/// The reason why it is still open.
+#[doc(hidden)]
+pub async fn close_alert(integration: &Integration, alert: &Delivery) -> Result<(), String> {
+    let mut attempts = 0;
+    loop {
+        let outcomes = SinkCaller::new(integration).deliver(std::slice::from_ref(alert)).await;
+        let error = match outcomes.map(|mut outcomes| outcomes.pop()) {
+            Ok(Some(Outcome::Accepted(_))) => return Ok(()),
+            Ok(Some(Outcome::Rejected(reason))) => return Err(reason.to_string()),
+            Ok(Some(Outcome::Untouched) | None) => return Err("it was not sent".to_owned()),
+            Ok(Some(Outcome::Failed(error))) | Err(error) => error,
+        };
+        attempts += 1;
+        match error.retry_after().filter(|wait| attempts < 5 && *wait <= LONGEST_WAIT) {
+            Some(wait) => tokio::time::sleep(wait).await,
+            None => return Err(error.words()),
         }
     }
 }

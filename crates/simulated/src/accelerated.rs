@@ -3,6 +3,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_detect::internal::Variation;
 use tidegate_detect::{BlindSpot, Detector, Finding, Inputs, PendingIssue, RuleStatus};
 use tidegate_event::{Event, IssueEvent, Resource, Signal};
 
@@ -79,6 +80,10 @@ impl<D: Detector> Detector for Accelerated<D> {
     /// Returns all inputs, because every sample advances the simulated time.
     fn inputs(&self) -> Inputs {
         Inputs::all()
+    }
+
+    fn variation(&self) -> Option<Arc<dyn Variation>> {
+        self.detector.variation()
     }
 
     fn metric_limit(&self) -> Option<(&str, f64)> {

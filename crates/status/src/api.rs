@@ -10,10 +10,10 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, delete, get, post};
 use axum::{Extension, Router};
 use chrono::{DateTime, Utc};
+use serde::Serialize;
 use serde::de::value::{Error, StrDeserializer};
 use serde::de::{DeserializeOwned, IntoDeserializer};
-use serde::{Serialize, Serializer};
-use tidegate_event::time;
+use tidegate_health::internal::optional_time;
 
 use crate::connections::Stop;
 use crate::intake::{quoted, read_body};
@@ -209,11 +209,6 @@ pub(crate) fn respond(result: Result<impl Serialize, Refusal>) -> Result<Respons
 pub(crate) fn deserialize_id<T: DeserializeOwned>(id: &str) -> Option<T> {
     let id: StrDeserializer<'_, Error> = id.into_deserializer();
     T::deserialize(id).ok()
-}
-
-#[allow(clippy::ref_option)] // required by serde
-fn optional_time<S: Serializer>(at: &Option<DateTime<Utc>>, serializer: S) -> Result<S::Ok, S::Error> {
-    at.map(time::format).serialize(serializer)
 }
 
 /// Returns a text that sorts later times first.

@@ -134,7 +134,6 @@ mod notifications;
 mod page;
 mod peers;
 mod proxy;
-mod report;
 mod response;
 mod serve;
 mod standby;
@@ -151,9 +150,10 @@ pub use error::{StatusError, StatusErrorKind};
 pub use integration_store::{IntegrationError, IntegrationStore, StoredIntegration};
 pub use notifications::Notifications;
 pub use peers::{AgentRole, AgentStatus, PeerRole, Peers};
-#[doc(hidden)]
-pub use report::HealthReport;
 pub use serve::{Bound, Status};
 pub use standby::Standby;
 pub use status_page::StatusPage;
+#[doc(hidden)]
+#[doc(hidden)]
+pub use tidegate_health::HealthReport;
 pub use tls::Tls;

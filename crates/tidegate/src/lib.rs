@@ -46,7 +46,7 @@
 //! | read from another system | the trait [`Source`]; start at [`source`] | `server::Server` |
 //! | find another kind of problem | the trait [`Detector`]; start at [`detect`] | `sample` |
 //!
-//! `examples/service` in the repository has all of them in one axum service.
+//! `examples/service` in the repository has all of them in one axum service. `examples/platform` serves many tenants.
 //!
 //! Each module is also a crate of its own, and some examples use that name: for `tidegate_sink::Profile`, write
 //! `tidegate::sink::Profile`. The crates that the traits need are [re-exported](#reexports), such as `tidegate::chrono`.
@@ -101,6 +101,8 @@ pub use tidegate_event as event;
 #[cfg(feature = "forward")]
 #[doc(inline)]
 pub use tidegate_forward as forward;
+#[doc(inline)]
+pub use tidegate_health as health;
 /// Feature `http`.
 #[cfg(feature = "http")]
 #[doc(inline)]
@@ -149,6 +151,23 @@ pub use tidegate_source::Source;
 #[doc(no_inline)]
 pub use async_trait::async_trait;
 pub use {bytes, chrono, futures_util as futures, serde_json};
+
+/// Returns all detectors of the agent with their default settings.
+///
+/// Unlike [`detect::standard`], it has `node-fatal` and `scavenge-failed` for the logs of KurrentDB, and with the feature
+/// `source-prometheus` the detectors for its targets.
+pub fn all_detectors() -> Vec<Box<dyn Detector>> {
+    let mut all = detect::standard();
+    all.push(Box::new(detect::ScavengeFailed::new()));
+    all.extend(detect::NodeFatal::builder().build().map(|detector| Box::new(detector) as _));
+    #[cfg(feature = "source-prometheus")]
+    for builder in
+        [sources::prometheus::TargetDetector::unavailable(), sources::prometheus::TargetDetector::incomplete()]
+    {
+        all.extend(builder.build().map(|threshold| Box::new(sources::prometheus::TargetDetector::new(threshold)) as _));
+    }
+    all
+}
 
 /// Sources, one feature each.
 pub mod sources {

@@ -43,6 +43,7 @@ mod simulate;
 mod slack;
 mod status;
 mod stored;
+mod teams;
 mod test_messages;
 mod tls;
 mod unusable;

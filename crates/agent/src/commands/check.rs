@@ -1,6 +1,7 @@
 //! `tidegate check`.
 
 mod cluster;
+mod overrides;
 mod round;
 mod rules;
 mod series;
@@ -12,7 +13,6 @@ use tidegate::sinks::console::{Screen, escape};
 use tidegate_import::lost_destinations;
 
 use self::round::Round;
-use self::rules::Rules;
 use self::series::Series;
 use crate::args::CheckArgs;
 use crate::context::Context;
@@ -51,7 +51,7 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
     let integrations = configuration.integrations();
     let mut plan = configuration.plan;
     let kinds = plan.enabled_kinds();
-    let rules = Rules::take(&mut plan);
+    let detectors = plan.take_detectors();
     let probing = async {
         let mut failures = Vec::new();
         if let Some(settings) = plan.shared_state()
@@ -59,7 +59,7 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
         {
             failures.push(format!("shard {}", settings.shard()));
         }
-        let mut round = Round::run(&plan, &kinds, rules, Series::new(&integrations)).await;
+        let mut round = Round::run(&plan, &kinds, detectors, Series::new(&integrations)).await;
         for source in plan.sources() {
             if !probe_source(source, &round, plan.storage().dir(), screen).await {
                 failures.push(format!("source {}", escape(source.source().name())));
@@ -67,6 +67,7 @@ pub(crate) async fn run(args: CheckArgs, context: &Context) -> Result<String, Fa
         }
         screen.say(round.coverage(&plan, args.verbose));
         warnings.push_str(&round.rules.report(screen));
+        warnings.push_str(&round.unused_overrides(&plan));
         let mut failed_integrations = 0_usize;
         for integration in &integrations {
             failed_integrations += usize::from(!probe(integration, "", screen).await);

@@ -8,11 +8,11 @@ use std::time::Duration;
 
 use futures::future::{join, join_all};
 use tidegate::config::{Config, Plan, Registry};
+use tidegate::health::HealthReport;
 use tidegate::router::Leftover;
 use tidegate::router::{Handle, Router};
 use tidegate::sinks::console::escape;
 use tidegate::sources::kurrentdb::KurrentDb;
-use tidegate::status::HealthReport;
 use tokio::time::{sleep, timeout};
 
 use crate::args::HealthArgs;

@@ -173,6 +173,10 @@ fn read_plan(args: &SimulateArgs, registry: &Registry) -> Result<(Plan, String),
         // Writing to a String cannot fail.
         let _ = writeln!(text, "warning: {} is muted and receives nothing", planned.integration().name());
     }
+    for planned in plan.integrations().iter().filter(|planned| planned.integration().subscription().tenant().is_some())
+    {
+        let _ = writeln!(text, "warning: {} has `tenant_scope` and receives nothing", planned.integration().name());
+    }
     for planned in plan.integrations().iter().filter(|planned| planned.integration().sink().listener().is_some()) {
         let name = planned.integration().name();
         let _ = writeln!(

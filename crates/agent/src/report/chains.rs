@@ -12,7 +12,7 @@ use tidegate::sink::Keeps;
 use tidegate::sinks::console::escape;
 
 use crate::program::PROGRAM;
-use crate::report::route::{list, own_issue};
+use crate::report::route::{labelled, list, own_issue};
 use crate::report::unrouted::fixed_kinds;
 
 pub(crate) fn warnings(plan: &Plan) -> String {
@@ -142,7 +142,9 @@ fn detected(plan: &Plan, severity: Severity, now: DateTime<Utc>) -> impl Iterato
     // No detector has the severity `info` by default.
     let kinds = move || fixed_kinds(plan).filter(move |_| severity > Severity::Info);
     let resources = plan.sources().iter().flat_map(ConfiguredSource::resources);
-    resources.flat_map(move |resource| kinds().map(move |kind| own_issue(kind, resource.clone(), severity, now)))
+    resources.flat_map(move |resource| {
+        kinds().map(move |kind| labelled(plan, own_issue(kind, resource.clone(), severity, now)))
+    })
 }
 
 fn alerts(plan: &Plan, severity: Severity, now: DateTime<Utc>) -> Vec<IssueEvent> {

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use chrono::{DateTime, Utc};
 use tidegate::base::{Clock, SystemClock};
-use tidegate::config::Registry;
+use tidegate::config::{Plan, Registry};
 use tidegate::event::{EpisodeId, IssueEvent, IssueKey, Labels, Resource, Severity};
 use tidegate::router::{AlertSettings, Holds, Integration, Selection};
 use tidegate::sinks::console::escape;
@@ -29,6 +29,11 @@ pub(crate) fn issue(labels: Labels, alerts: &AlertSettings, registry: &Registry)
 /// Returns a made-up issue of tidegate.
 pub(crate) fn own_issue(kind: &str, resource: Resource, severity: Severity, now: DateTime<Utc>) -> IssueEvent {
     IssueEvent::new(IssueKey::new(kind, resource), EpisodeId::new(now, [0; 10]), severity, "", now)
+}
+
+/// Adds the labels that the sources of `plan` give an issue.
+pub(crate) fn labelled(plan: &Plan, issue: IssueEvent) -> IssueEvent {
+    IssueEvent { key: plan.labels().apply(issue.key), ..issue }
 }
 
 pub(crate) fn describe(issue: &IssueEvent, integrations: &[Integration], holds: &Holds) -> String {

@@ -198,6 +198,9 @@ fn integration(planned: &PlannedIntegration) -> String {
     if !clusters.is_empty() {
         let _ = write!(text, " of {}", clusters.join(", "));
     }
+    if let Some(tenant) = subscription.tenant() {
+        let _ = write!(text, "{} (tenant {tenant})", if clusters.is_empty() { " of no cluster" } else { "" });
+    }
     let _ = write!(text, " to {}", integration.sink().profile().destination());
     text.push_str(&settings(subscription.route_defaults()));
     if !subscription.routes().is_empty() {

@@ -14,7 +14,7 @@ use tidegate::router::{
 use tidegate::sinks::console::escape;
 
 use crate::report::chains;
-use crate::report::route::own_issue;
+use crate::report::route::{labelled, own_issue};
 
 /// The most kinds that a warning names.
 const MAX_KINDS: usize = 5;
@@ -54,7 +54,7 @@ pub(crate) fn fixed_kinds(plan: &Plan) -> impl Iterator<Item = &str> {
 fn lost<'a>(plan: &Plan, kinds: impl IntoIterator<Item = &'a str>, resources: &[&Resource]) -> BTreeSet<&'a str> {
     let now = SystemClock::new().now();
     let is_received = |kind: &str, resource: &Resource| {
-        let issues = Severity::ALL.map(|severity| own_issue(kind, resource.clone(), severity, now));
+        let issues = Severity::ALL.map(|severity| labelled(plan, own_issue(kind, resource.clone(), severity, now)));
         plan.integrations().iter().any(|one| issues.iter().any(|issue| one.integration().select(issue).is_ok()))
     };
     kinds.into_iter().filter(|kind| !resources.iter().any(|resource| is_received(kind, resource))).collect()

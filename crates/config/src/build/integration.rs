@@ -163,11 +163,16 @@ fn is_empty_list(node: &Node) -> bool {
 /// Reads the filter. The event kinds follow once the sink is built.
 fn subscription(section: &Section<'_>) -> impl FnOnce(EventKinds) -> Subscription + use<> {
     let clusters = section.common::<Vec<String>>("cluster_ids").unwrap_or_default();
+    let tenant = section.common::<String>("tenant_scope");
+    if tenant.as_ref().is_some_and(|tenant| tenant.trim().is_empty()) {
+        section.refuse_at("tenant_scope", "`tenant_scope` is empty; set the name of the tenant, such as \"acme\"");
+    }
     let severity = section.common::<Severity>("min_severity");
     let level = section.common::<LogLevel>("min_level");
     let muted = section.common("muted").unwrap_or_default();
     move |kinds| {
         let mut subscription = Subscription::new(kinds).with_clusters(clusters).with_mute(muted);
+        subscription = tenant.into_iter().fold(subscription, Subscription::with_tenant_scope);
         if let Some(severity) = severity {
             subscription = subscription.with_min_severity(severity);
         }

@@ -18,7 +18,7 @@ const EXPECTED: &str = "\"essential\", \"all\", or a list of patterns such as [\
 
 /// Reads the selection, after the sink has read its keys. `kinds`: those that the integration receives, if known.
 pub(super) fn read(section: &Section<'_>, kinds: Option<EventKinds>) -> MetricSelection {
-    let entries = (!section.has_own_metrics.get()).then(|| section.common(METRICS)).flatten();
+    let entries = (!section.is_own(METRICS)).then(|| section.common(METRICS)).flatten();
     let Some(Entries(entries)) = entries else { return MetricSelection::default() };
     if entries.is_empty() {
         section.refuse_at(METRICS, format!("`metrics` is an empty list; expected {EXPECTED}"));

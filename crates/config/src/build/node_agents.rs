@@ -80,7 +80,9 @@ impl Builder<'_> {
             // The central agent would ignore a batch that another one has overtaken.
             let order = ("concurrency", "batches are sent in order");
             let filter = "the central agent needs the samples of all sources";
-            for (key, reason) in [order, ("source", filter), ("cluster_ids", filter), ("metrics", filter)] {
+            for (key, reason) in
+                [order, ("source", filter), ("cluster_ids", filter), ("tenant_scope", filter), ("metrics", filter)]
+            {
                 if section.has(key) {
                     section
                         .refuse_at(key, format!("the sink `tidegate` does not support `{key}`: {reason}; remove it"));

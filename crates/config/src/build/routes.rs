@@ -49,6 +49,12 @@ impl Builder<'_> {
                 self.report.warn(Problem::new(ConfigErrorKind::InvalidValue, section.span_of("match"), message));
             } else if keys.r#match.is_none() && keys.except.is_none() {
                 taken_from = Some(lowest);
+            } else if let Some(taken) = taken_from
+                && declared.iter().any(|field| field.selects_recipients && section.has(field.key))
+            {
+                let message =
+                    format!("this route gets no {taken} alerts, because an earlier one takes them all; move it up");
+                self.report.warn(Problem::new(ConfigErrorKind::InvalidValue, section.span_of("match"), message));
             }
             let route = Route::new(selector(&section, keys.r#match.as_deref(), keys.except.as_deref()));
             let route = keys.min_severity.into_iter().fold(route, Route::with_min_severity);

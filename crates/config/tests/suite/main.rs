@@ -5,6 +5,7 @@ mod documented;
 mod errors;
 mod fields;
 mod guides;
+mod overrides;
 mod pager;
 mod plan;
 mod registration;

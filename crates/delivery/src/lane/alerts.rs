@@ -14,6 +14,7 @@ use super::{DeadLetter, Gate, Next, Outbox, Progress, Stamp, Subject, Ticket, Un
 use crate::deprecated::Standalone;
 use crate::pipeline::Singles;
 use crate::saved::record::Record;
+use crate::saved::removed::is_digest;
 use crate::{Events, Integration, Policy, Subscription};
 
 /// Delivers the issues and notifications of one integration: one event at a time for each subject, repeated until it is
@@ -233,9 +234,18 @@ impl AlertLane {
     /// Adds the notifications and closes that wait in the lane of a former destination. The pipeline adds the open issues.
     #[doc(hidden)]
     pub fn take_waiting(&mut self, former: &Self, now: DateTime<Utc>) {
-        for event in former.outbox.final_events() {
-            self.outbox.put_again(event, 0, now);
+        for event in former.outbox.final_events().filter(|event| !self.subscription.is_foreign(event)) {
+            // The close of a digest names issues, but not their clusters.
+            if self.subscription.has_all_clusters() || !is_digest(event) {
+                self.outbox.put_again(event, 0, now);
+            }
         }
+    }
+
+    /// Returns whether a notification or close waits that is outside the scope of `subscription`.
+    #[doc(hidden)]
+    pub fn has_foreign(&self, subscription: &Subscription) -> bool {
+        self.outbox.final_events().any(|event| subscription.is_foreign(event))
     }
 
     /// Sends the open alerts that the destination may have again, like a replay. `events`: the saved events.

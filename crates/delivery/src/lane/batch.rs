@@ -179,6 +179,13 @@ impl BatchLane {
         self.record(first)
     }
 
+    /// Reads the undelivered events again, so that a narrower filter applies to them. Returns the change that saves this.
+    #[doc(hidden)]
+    pub fn filter_again(&mut self) -> Change {
+        let salt = self.rewound.map_or(0, |rewound| rewound.salt);
+        self.rewind(self.cursor(), self.position.max(self.attempted_to), salt)
+    }
+
     /// Returns whether it delivers an event.
     #[doc(hidden)]
     pub fn takes(&self, event: &Event) -> bool {

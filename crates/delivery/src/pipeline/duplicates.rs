@@ -1,4 +1,4 @@
-//! Holds a single issue while the destination has an alert of another kind about the same incident.
+//! Holds a single issue while the destination has another alert about the same incident.
 //!
 //! Each integration decides for itself, so that an issue that is muted or filtered out hides no other.
 

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tidegate_event::internal::Kind;
-use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Resource, Severity};
+use tidegate_event::internal::{Kind, saved};
+use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Resource, Severity};
 
 /// The open issues that can have duplicates.
 #[derive(Debug, Clone, Default)]
@@ -48,9 +48,20 @@ impl Incidents {
 
     /// Returns the acknowledged issue that covers an issue.
     pub(super) fn acknowledged_cover(&self, issue: &IssueEvent) -> Option<&IssueKey> {
-        let cover = find_cover(issue, |key| self.acknowledged.get(key).copied())?;
+        let Some(cover) = find_cover(issue, |key| self.acknowledged.get(key).copied()) else {
+            let incident = Some(shared_incident(&issue.key)?);
+            let severe = self.acknowledged.iter().filter(|(_, (_, severity))| *severity >= issue.severity);
+            return severe.map(|(key, _)| key).find(|key| shared_incident(key) == incident);
+        };
         self.acknowledged.get_key_value(&cover).map(|(key, _)| key)
     }
+}
+
+/// The cluster and the ID of an incident that issues of one kind share.
+pub(super) type SharedIncident = (Option<Name>, Name);
+
+pub(super) fn shared_incident(issue: &IssueKey) -> Option<SharedIncident> {
+    saved(issue).incident.clone().map(|id| (issue.resource().cluster.clone(), id))
 }
 
 /// Returns an issue of another kind about the same incident, of at least the same severity. `look_up` returns the episode and

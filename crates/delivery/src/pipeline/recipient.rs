@@ -12,6 +12,7 @@ use tidegate_event::{EpisodeId, Event, EventKind, IssueEvent, IssueKey, Name, Se
 use super::decide::received_at;
 use super::escalations::{Escalation, Escalations, FAILING_FOR, Step, StepDelivery, StepHold, Wait};
 use super::groups::Groups;
+use super::incidents::shared_incident;
 use super::releases::Releases;
 use super::saved::close_abandoned;
 use super::{
@@ -366,7 +367,7 @@ impl<'a> Recipient<'a> {
         if delay.is_zero() || self.has_alert(issue, path.identity.as_ref(), now) {
             return None;
         }
-        if holds.suspension(issue).is_some() {
+        if holds.suspension(issue).is_some_and(|hold| !self.is_of_other_team(&hold, issue)) {
             return Some(Wait::Suspended(escalation.due(delay)));
         }
         if !escalation.has_reached(delay, now) {
@@ -375,6 +376,14 @@ impl<'a> Recipient<'a> {
         let is_queued = self.lane.has_issue(&issue.key, issue.episode) || self.state.groups.contains(&issue.key);
         let end = if let Some(Wait::EarlierStep(end)) = before { end } else { later(now, FAILING_FOR) };
         (escalation.has_pending_before(delay) && !is_queued && now < end).then_some(Wait::EarlierStep(end))
+    }
+
+    /// Returns whether a hold is the acknowledgement of another subscription, which has other recipients here.
+    fn is_of_other_team(&self, hold: &Hold<'_>, issue: &IssueEvent) -> bool {
+        let Hold::Duplicate(cover) = hold else { return false };
+        let cover = IssueEvent { key: IssueKey::clone(cover), ..issue.clone() };
+        cover.key.kind() == issue.key.kind()
+            && self.integration.recipients_of(&cover) != self.integration.recipients_of(issue)
     }
 
     /// Returns the way of an issue; `None` if the integration does not receive it. An issue stays on the way of its first
@@ -439,7 +448,8 @@ impl<'a> Recipient<'a> {
             && issue.waits_to_close()
             && !self.state.groups.has_accepted(issue, path.identity.as_ref(), &self.lane.outbox, now);
         let (timing, is_held) = (path.selection.timing, path.hold.is_some());
-        let placement = Placement { timing, is_held, is_unannounced, mute: path.mute, deadline };
+        let recipients = shared_incident(&issue.key).and_then(|_| self.integration.recipients_of(issue));
+        let placement = Placement { timing, is_held, is_unannounced, mute: path.mute, deadline, recipients };
         if !path.is_grouped {
             self.state.groups.remove(&issue.key);
             return self.put_single(event, placement, now);

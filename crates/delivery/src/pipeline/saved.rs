@@ -7,7 +7,7 @@ use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 use tidegate_base::Random;
 use tidegate_detect::Ledger;
-use tidegate_event::{EpisodeId, Event, IssueKey};
+use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
 use super::chains::Chains;
@@ -126,6 +126,16 @@ impl SavedGroups {
         saved.group.listings.restore(member.key.clone(), listing);
         saved.ended.extend(member.is_closed().then(|| Arc::clone(event)));
         true
+    }
+
+    /// Records the close of a member while its group is unclaimed.
+    pub fn observe(&mut self, member: &IssueEvent) {
+        for saved in self.groups.values_mut().take_while(|_| member.is_closed()) {
+            if let Some(listing) = saved.group.listings.get_mut(&member.key).filter(|it| it.member == member.episode) {
+                listing.ended_at = Some(member.at);
+                saved.ended.push(Arc::new(member.clone().into()));
+            }
+        }
     }
 
     /// Returns the state of an integration, with the groups that its lane has. `may_know`: its destination may have received

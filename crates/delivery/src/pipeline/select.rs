@@ -1,8 +1,10 @@
 //! Whether an integration receives an issue, and by which route.
 
+use std::hash::BuildHasher;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
+use foldhash::fast::FixedState;
 use tidegate_event::{Event, EventKind, IssueEvent, IssueKey, Labels, Name, Origin, Resource};
 
 use super::decide::{first_due, was_due};
@@ -67,6 +69,12 @@ impl Integration {
         self.digest_key(self.audiences.as_ref().map(|audience| audience(issue)).as_deref())
     }
 
+    /// Returns the hash of the route and the audience of an issue; `None` if it is not selected.
+    pub(super) fn recipients_of(&self, issue: &IssueEvent) -> Option<u64> {
+        let audience = self.audiences.as_ref().map(|audience| audience(issue));
+        Some(FixedState::default().hash_one((self.select(issue).ok()?.route, audience)))
+    }
+
     /// Returns the key of the digest for an audience.
     pub(super) fn digest_key(&self, audience: Option<&str>) -> IssueKey {
         let name = self.name();
@@ -92,7 +100,8 @@ impl Integration {
 pub(crate) fn route_ids(destination: &str, subscription: &Subscription) -> Vec<Name> {
     // The teams of one Opsgenie account have the same destination, and must not share an alert.
     let clusters: Vec<&str> = subscription.clusters().map(|cluster| &**cluster).collect();
-    let filters = format!("{} {}", subscription.min_severity(), clusters.join(" "));
+    let tenant = subscription.tenant().map(|tenant| format!("\n{tenant}")).unwrap_or_default();
+    let filters = format!("{} {}{tenant}", subscription.min_severity(), clusters.join(" "));
     let id = |route: &Route| {
         let mut names = route.settings().group_by(subscription.route_defaults()).unwrap_or_default().to_vec();
         names.sort();

@@ -1,6 +1,6 @@
 //! The issues that one integration receives on their own.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
@@ -9,7 +9,7 @@ use tidegate_event::{Event, IssueEvent, IssueKey};
 
 use super::decide::{closed_at, returns_in_time};
 use super::duplicates::{Duplicate, open_alert};
-use super::incidents::find_cover;
+use super::incidents::{SharedIncident, find_cover, shared_incident};
 use super::single::Single;
 use super::thread::{Placement, Thread as _};
 use super::timers::Timers;
@@ -22,6 +22,8 @@ use crate::{Subscription, Timing, sooner};
 #[derive(Debug, Default)]
 pub struct Singles {
     all: HashMap<IssueKey, Single, FixedState>,
+    /// The issues of each shared incident that are not held. The others are their duplicates.
+    unheld: BTreeMap<SharedIncident, BTreeSet<IssueKey>>,
     pub(super) timers: Timers<IssueKey>,
 }
 
@@ -39,6 +41,7 @@ impl Singles {
     pub(crate) fn update(&mut self, event: &Arc<Event>, placement: Placement, outbox: &mut Outbox, now: DateTime<Utc>) {
         let Some(issue) = as_issue(event) else { return };
         outbox.set_mute(&issue.key, placement.mute.clone());
+        self.set_unheld(&issue.key, false);
         let single = self.all.entry(issue.key.clone()).or_insert_with(|| Single::new(event, placement.timing));
         single.latest = Arc::clone(event);
         single.placement = placement;
@@ -54,6 +57,22 @@ impl Singles {
         let Some(issue) = as_issue(event) else { return };
         let single = || Single::new(event, subscription.timing(outbox.policy(), issue));
         self.all.entry(issue.key.clone()).or_insert_with(single);
+        if shared_incident(&issue.key).is_some() && outbox.progress(issue).is_some_and(|it| it.unsent().is_none()) {
+            self.set_unheld(&issue.key, true);
+        }
+    }
+
+    /// Sets whether an issue can cover the others of its shared incident, if it has one.
+    fn set_unheld(&mut self, issue: &IssueKey, is_unheld: bool) {
+        let Some(incident) = self.all.get(issue).and_then(|single| shared_incident(&single.last()?.key)) else {
+            return;
+        };
+        let mut issues = self.unheld.remove(&incident).unwrap_or_default();
+        issues.remove(issue);
+        issues.extend(is_unheld.then(|| issue.clone()));
+        if !issues.is_empty() {
+            self.unheld.insert(incident, issues);
+        }
     }
 
     /// Continues the issues that the outbox has restored. `events`: their last events.
@@ -144,7 +163,9 @@ impl Singles {
         single.duplicate = single.duplicate.next(issue, is_covered, now);
         // A problem that has ended while it was held needs no resolved message either.
         let stays_held = unsent.is_some() && single.waits_to_close() && progress.is_some_and(Progress::was_held);
-        outbox.set_held(issue, single.placement.is_held || single.duplicate != Duplicate::No || stays_held, now);
+        let is_held = single.placement.is_held || single.duplicate != Duplicate::No || stays_held;
+        outbox.set_held(issue, is_held, now);
+        self.set_unheld(issue, !is_held);
     }
 
     /// Returns whether the destination has or gets another alert about the incident, of at least the same severity.
@@ -153,7 +174,19 @@ impl Singles {
             let waits_to_close = self.all.get(other).is_some_and(Single::waits_to_close);
             open_alert(outbox.episodes(other).last().filter(|_| !waits_to_close)?)
         };
-        find_cover(issue, alert).is_some()
+        let shared_alert = |member: &IssueKey| {
+            let own = self.all.get(member).filter(|own| !own.placement.is_held && !own.waits_to_close())?;
+            let last = own.last().filter(|last| !last.is_closed())?;
+            // After a restart, the other issue may have no route yet.
+            let has_same_recipients = |other: &&IssueKey| {
+                let recipients = self.all.get(other).and_then(|other| other.placement.recipients);
+                *other != member && (recipients.is_none() || recipients == own.placement.recipients)
+            };
+            let others = self.unheld.get(&shared_incident(&last.key)?)?.iter().filter(has_same_recipients);
+            others.filter_map(alert).find(|(_, severity)| *severity >= last.severity)
+        };
+        find_cover(issue, |other| alert(other).or_else(|| shared_alert(other))).is_some()
+            || shared_alert(&issue.key).is_some()
     }
 
     /// Drops the needless closes of an issue, plans its next delivery, and sets its timer.
@@ -164,6 +197,7 @@ impl Singles {
         }
         closes::drop_needless(issue, &single.timing(), outbox, now);
         let Some(progress) = current(issue, outbox) else {
+            self.set_unheld(issue, false);
             self.all.remove(issue);
             return;
         };

@@ -20,6 +20,8 @@ pub(crate) struct Placement {
     pub(crate) mute: Option<Name>,
     /// The latest time for the first message about it, so that this comes before the next step.
     pub(crate) deadline: Option<DateTime<Utc>>,
+    /// The hash of its route and audience, if it shares an incident with other issues of its kind.
+    pub(crate) recipients: Option<u64>,
 }
 
 impl Placement {

@@ -93,7 +93,7 @@ impl SavedLanes {
         retention.restore(Space::History, &state.load(Space::History, &prefix).await?);
         if saved.is_some() {
             removed.remove(name);
-        } else if let Some((lane, renamed)) = removed.take_over(state, name, profile.destination(), changes).await? {
+        } else if let Some((lane, renamed)) = removed.take_over(state, integration, changes).await? {
             saved = Some(LaneRecord { address_hash: lane.address_hash, ..new() });
             records = renamed;
             is_changing = true;
@@ -102,7 +102,14 @@ impl SavedLanes {
             || AlertLane::new(name.clone(), integration.subscription().clone(), profile, integration.policy());
         let mut alerts = new_lane();
         let mut singles = Singles::default();
-        let is_moved = saved.as_ref().is_some_and(|saved| saved.destination != *profile.destination());
+        let mut queued = records.iter().filter_map(|(key, _)| events.get(key.strip_prefix(&prefix)?));
+        // Another key with the same scope is a rotation. With another scope, it is another team.
+        let is_moved = saved.as_ref().is_some_and(|saved| {
+            saved.destination != *profile.destination()
+                || integration.has_new_recipient
+                || (integration.has_other_address(saved.address_hash)
+                    && queued.any(|event| integration.subscription().is_foreign(event)))
+        });
         let is_known = saved.is_some() && !is_moved;
         if let Some(saved) = saved.filter(|_| is_known) {
             let (restored, unreadable) = alerts.restore(&records, events, now);

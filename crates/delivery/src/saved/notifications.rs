@@ -1,7 +1,8 @@
 use std::collections::{BTreeMap, HashMap};
+use std::fmt::Write as _;
 
 use serde::{Deserialize, Serialize};
-use tidegate_event::Notification;
+use tidegate_event::{IssueKey, Notification};
 use tidegate_store::{Change, Space, StateStore};
 
 use crate::lane::{NOTIFICATIONS, hash};
@@ -39,32 +40,94 @@ pub async fn load_notification(state: &dyn StateStore, id: &str) -> Result<Optio
 /// The last revision of each notification, so that a repeated one is not delivered again.
 #[derive(Debug, Default)]
 pub struct Notifications {
-    /// The revision and number of each notification, by the hash of its id.
-    known: HashMap<u128, (u32, u64), foldhash::fast::FixedState>,
+    /// By the hash of the id.
+    known: HashMap<u128, Known, foldhash::fast::FixedState>,
     /// The hashes, by number.
     order: BTreeMap<u64, u128>,
 }
 
+#[derive(Debug, Clone, Copy)]
+struct Known {
+    revision: u32,
+    number: u64,
+    /// The hashes of its cluster, and of its kind and resource.
+    cluster: Option<u64>,
+    topic: Option<u64>,
+}
+
+impl Known {
+    fn of(record: &NotificationRecord) -> Self {
+        let notification = record.notification.as_ref();
+        Self {
+            revision: record.revision,
+            number: record.number,
+            cluster: notification.and_then(cluster),
+            topic: notification.map(topic),
+        }
+    }
+}
+
+fn cluster(notification: &Notification) -> Option<u64> {
+    notification.resource.cluster.as_deref().map(short_hash)
+}
+
+fn topic(notification: &Notification) -> u64 {
+    short_hash(&IssueKey::new(notification.kind.clone(), notification.resource.clone()).id())
+}
+
+fn short_hash(text: &str) -> u64 {
+    u64::try_from(hash(text) >> 64).unwrap_or_default()
+}
+
 impl Notifications {
+    /// Adds a suffix to an id that another notification has, so that it neither replaces that one nor counts as its repetition.
+    pub fn distinguish(&self, notification: &mut Notification) {
+        let taken = self.find(notification).and_then(|known| known.cluster);
+        // Writing to a String cannot fail.
+        if let Some(own) = taken.and_then(|taken| cluster(notification).filter(|own| *own != taken)) {
+            let _ = write!(notification.id, "-{own:016x}");
+        }
+        // A later revision may change the kind or the node.
+        let taken = self
+            .find(notification)
+            .filter(|known| known.revision == notification.revision)
+            .and_then(|known| known.topic);
+        if let Some(own) = taken.and_then(|taken| Some(topic(notification)).filter(|own| *own != taken)) {
+            let _ = write!(notification.id, "-{own:016x}");
+        }
+    }
+
+    fn find(&self, notification: &Notification) -> Option<&Known> {
+        self.known.get(&hash(&notification.id))
+    }
+
+    /// Returns the position of a notification among all; `None` unless it is the last revision.
+    pub fn number(&self, notification: &Notification) -> Option<u64> {
+        self.find(notification).filter(|known| known.revision == notification.revision).map(|known| known.number)
+    }
+
+    /// Returns the position of the next notification.
+    pub fn next_number(&self) -> u64 {
+        self.order.last_key_value().map_or(0, |(number, _)| number + 1)
+    }
+
     /// Restores a saved record.
     pub(crate) fn restore(&mut self, key: &str, record: &NotificationRecord) {
         let hash = key.strip_prefix(NOTIFICATIONS).and_then(|hash| u128::from_str_radix(hash, 16).ok());
         if let Some(hash) = hash {
             self.order.insert(record.number, hash);
-            self.known.insert(hash, (record.revision, record.number));
+            self.known.insert(hash, Known::of(record));
         }
     }
 
     /// Returns whether the notification has a higher revision than the known one.
     pub fn is_new(&self, notification: &Notification) -> bool {
-        let known = self.known.get(&hash(&notification.id));
-        known.is_none_or(|(revision, _)| notification.revision > *revision)
+        self.find(notification).is_none_or(|known| notification.revision > known.revision)
     }
 
     /// Returns whether there is a higher revision.
     pub fn has_newer(&self, notification: &Notification) -> bool {
-        let known = self.known.get(&hash(&notification.id));
-        known.is_some_and(|(revision, _)| *revision > notification.revision)
+        self.find(notification).is_some_and(|known| known.revision > notification.revision)
     }
 
     /// Remembers a notification. Returns the changes that save this, and the hash of the oldest one if it is forgotten.
@@ -79,13 +142,13 @@ impl Notifications {
         revision: u32,
         notification: Option<Notification>,
     ) -> (Vec<Change>, Option<u128>) {
-        let number = self.order.last_key_value().map_or(0, |(number, _)| number + 1);
-        if let Some((_, before)) = self.known.insert(hash, (revision, number)) {
-            self.order.remove(&before);
+        let record = NotificationRecord { number: self.next_number(), revision, notification };
+        if let Some(before) = self.known.insert(hash, Known::of(&record)) {
+            self.order.remove(&before.number);
         }
-        self.order.insert(number, hash);
+        self.order.insert(record.number, hash);
         let forgotten = (self.order.len() > LIMIT).then(|| self.order.pop_first()).flatten().map(|(_, hash)| hash);
-        let mut changes = vec![NotificationRecord { number, revision, notification }.put(key(hash))];
+        let mut changes = vec![record.put(key(hash))];
         if let Some(hash) = forgotten {
             self.known.remove(&hash);
             changes.push(Change::delete(Space::Snapshot, key(hash)));

@@ -1,25 +1,54 @@
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use bytes::Bytes;
-use tidegate_event::{EpisodeId, Event, Name};
+use tidegate_event::{EpisodeId, Event, IssueEvent, Name};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
-use crate::lane::{ISSUES, LaneRecord, alerts_key};
+use crate::lane::{ISSUES, LaneRecord, Stamp, Subject, alerts_key};
 use crate::saved::reader::owner;
 use crate::saved::record::Record;
-use crate::{Events, Integration};
+use crate::{Events, ISSUE_DIGEST, Integration};
 
-/// Integrations that were removed from the configuration. Their alerts may still be open, so their deliveries stay saved
-/// until an integration with the same name or destination closes them.
+/// Integrations that have saved deliveries, but are not configured. Their alerts may still be open, so these deliveries stay
+/// until an integration with the same name, or a renamed one, continues them.
 #[derive(Debug, Default)]
 pub struct RemovedIntegrations {
-    /// The records of the lanes and the known episodes, by integration.
-    integrations: BTreeMap<Name, (LaneRecord, BTreeSet<EpisodeId>)>,
+    integrations: BTreeMap<Name, Removed>,
+}
+
+#[derive(Debug)]
+struct Removed {
+    lane: LaneRecord,
+    /// The last event of each delivery. The state can be behind.
+    events: Events,
+}
+
+impl Removed {
+    fn alerts(&self) -> usize {
+        self.events.keys().filter(|name| name.starts_with(ISSUES)).count()
+    }
+
+    /// Returns the deliveries that an integration with another name may continue: those to its address, within its scope.
+    fn inheritable(&self, heir: &Integration) -> BTreeSet<String> {
+        if self.lane.destination != *heir.profile().destination() || heir.has_other_address(self.lane.address_hash) {
+            return BTreeSet::new();
+        }
+        let (own, foreign): (Vec<_>, Vec<_>) =
+            self.events.iter().partition(|(_, event)| !heir.subscription().is_foreign(event));
+        own.into_iter()
+            .filter(|(_, event)| foreign.is_empty() || !is_digest(event))
+            .map(|(name, _)| name.clone())
+            .collect()
+    }
+}
+
+pub(crate) fn is_digest(event: &Event) -> bool {
+    matches!(event, Event::Issue(issue) if **issue.key.kind() == *ISSUE_DIGEST)
 }
 
 impl RemovedIntegrations {
-    /// Finds the removed integrations with deliveries of known issues. Adds the deletion of the remaining state of all
-    /// others, except for their dead letters.
+    /// Finds the removed integrations. Adds the deletion of their state, except for their alerts and dead letters.
     ///
     /// # Errors
     /// When the state cannot be read.
@@ -30,24 +59,22 @@ impl RemovedIntegrations {
         changes: &mut Vec<Change>,
     ) -> Result<Self, StoreError> {
         let is_removed = |key: &str| integrations.iter().all(|one| **one.name() != *owner(key));
-        let mut open: BTreeMap<Name, BTreeSet<EpisodeId>> = BTreeMap::new();
+        let mut queues: BTreeMap<Name, Events> = BTreeMap::new();
         for (key, _) in state.load(Space::Key, "").await?.into_iter().filter(|(key, _)| is_removed(key)) {
-            let name = key.split_once('/').map(|(_, name)| name).filter(|name| name.starts_with(ISSUES));
-            if let Some(Event::Issue(issue)) = name.and_then(|name| events.get(name)).map(|event| &**event) {
-                open.entry(owner(&key).into()).or_default().insert(issue.episode);
-            } else {
+            let found = key.split_once('/').and_then(|(_, name)| events.get_key_value(name));
+            if let Some((name, event)) = found {
+                queues.entry(owner(&key).into()).or_default().insert(name.clone(), Arc::clone(event));
+            }
+            if found.is_none_or(|(name, _)| !name.starts_with(ISSUES)) {
                 changes.push(Change::delete(Space::Key, key));
             }
         }
         let mut removed = Self::default();
-        for (integration, episodes) in open {
-            if let Some(lane) = LaneRecord::find(state, &alerts_key(&integration)).await? {
-                tracing::warn!(%integration, destination = %lane.destination, alerts = episodes.len(),
-                    "a removed integration may have open alerts; add it again to close them");
-                removed.integrations.insert(integration, (lane, episodes));
-            }
+        for (integration, events) in queues {
+            let lane = LaneRecord::find(state, &alerts_key(&integration)).await?;
+            removed.integrations.extend(lane.map(|lane| (integration, Removed { lane, events })));
         }
-        let kept: BTreeSet<String> = removed.integrations.keys().map(|name| alerts_key(name)).collect();
+        let kept: BTreeSet<String> = removed.with_alerts().map(|(name, _)| alerts_key(name)).collect();
         for space in [Space::Lane, Space::History] {
             let keys = state.load(space, "").await?.into_iter().map(|(key, _)| key);
             let old = keys.filter(|key| is_removed(key) && !kept.contains(key));
@@ -61,33 +88,83 @@ impl RemovedIntegrations {
         self.integrations.is_empty()
     }
 
+    fn with_alerts(&self) -> impl Iterator<Item = (&Name, &Removed)> {
+        self.integrations.iter().filter(|(_, removed)| removed.alerts() > 0)
+    }
+
+    /// Logs those that may have open alerts.
+    pub fn warn(&self) {
+        for (integration, removed) in self.with_alerts() {
+            tracing::warn!(%integration, destination = %removed.lane.destination, alerts = removed.alerts(),
+                "a removed integration may have open alerts; add it again to close them");
+        }
+    }
+
     /// Returns whether the last event of an episode must stay saved.
     pub fn needs(&self, episode: EpisodeId) -> bool {
-        self.integrations.values().any(|(_, episodes)| episodes.contains(&episode))
+        let name = format!("{ISSUES}{episode}");
+        self.integrations.values().any(|removed| removed.events.contains_key(&name))
+    }
+
+    /// Records a later event of an issue or a group.
+    pub fn observe_issue(&mut self, issue: &IssueEvent) {
+        if !self.is_empty() && self.needs(issue.episode) {
+            self.observe(&Arc::new(issue.clone().into()));
+        }
+    }
+
+    /// Records a later event of a delivery.
+    pub fn observe(&mut self, event: &Arc<Event>) {
+        let Some(subject) = Subject::of(event).filter(|_| !self.is_empty()) else { return };
+        let name = subject.record(Stamp::of(event).episode);
+        for last in self.integrations.values_mut().filter_map(|removed| removed.events.get_mut(&name)) {
+            *last = Arc::clone(event);
+        }
+    }
+
+    /// Returns the events of the deliveries that an integration may continue.
+    pub fn events_for(&self, integration: &Integration) -> Events {
+        let former = self
+            .integrations
+            .get(integration.name())
+            .or_else(|| self.integrations.get(&self.predecessor(integration)?.0));
+        former.map(|removed| removed.events.clone()).unwrap_or_default()
     }
 
     pub(crate) fn remove(&mut self, integration: &str) {
         self.integrations.remove(integration);
     }
 
-    /// Moves the deliveries of a removed integration with the same `destination` to a new one. Returns the record of its lane,
-    /// and the deliveries with their new keys.
+    /// Returns the likely former name of an integration, and the deliveries that it continues.
+    fn predecessor(&self, integration: &Integration) -> Option<(Name, BTreeSet<String>)> {
+        let all =
+            self.integrations.iter().rev().map(|(name, removed)| (name, removed, removed.inheritable(integration)));
+        let (name, _, inherited) =
+            all.max_by_key(|(_, removed, own)| (own.len() == removed.events.len(), own.len()))?;
+        (!inherited.is_empty()).then(|| (name.clone(), inherited))
+    }
+
+    /// Moves the deliveries of a renamed integration. Returns the record of its lane, and the deliveries with their new keys.
     pub(crate) async fn take_over(
         &mut self,
         state: &dyn StateStore,
-        name: &Name,
-        destination: &Name,
+        integration: &Integration,
         changes: &mut Vec<Change>,
     ) -> Result<Option<(LaneRecord, Vec<(String, Bytes)>)>, StoreError> {
-        let mut same = self.integrations.iter().filter(|(_, (lane, _))| lane.destination == *destination);
-        let Some((before, lane)) = same.next().map(|(before, (lane, _))| (before.clone(), lane.clone())) else {
-            return Ok(None);
-        };
-        let records = state.load(Space::Key, &format!("{before}/")).await?;
-        changes.push(Change::delete(Space::Lane, alerts_key(&before)));
+        let Some((before, inherited)) = self.predecessor(integration) else { return Ok(None) };
+        let name = integration.name();
+        let prefix = format!("{before}/");
+        let mut records = state.load(Space::Key, &prefix).await?;
+        records.retain(|(key, _)| key.strip_prefix(&prefix).is_some_and(|record| inherited.contains(record)));
+        let Some(removed) = self.integrations.get_mut(&before) else { return Ok(None) };
+        let lane = removed.lane.clone();
+        removed.events.retain(|record, _| !inherited.contains(record));
+        if removed.events.is_empty() {
+            changes.push(Change::delete(Space::Lane, alerts_key(&before)));
+            self.remove(&before);
+        }
         changes.extend(records.iter().map(|(key, _)| Change::delete(Space::Key, key.clone())));
         tracing::info!(integration = %name, %before, "the integration continues the alerts of a removed one");
-        self.remove(&before);
         let renamed = |(key, value): (String, Bytes)| (format!("{name}{}", &key[before.len()..]), value);
         Ok(Some((lane, records.into_iter().map(renamed).collect())))
     }

@@ -18,15 +18,21 @@ pub(super) const UNREACHABLE: &str = "the advertised addresses cannot be reached
 type Supplies = BTreeMap<Resource, Supply>;
 
 /// Returns the coverage of a cluster or machine, and records its losses. `detector` returns whether a detector works there.
-pub(super) fn assess(name: &Resource, scope: &mut Scope, detector: impl Fn(&Kind) -> Supply) -> Vec<CoverageLine> {
+pub(super) fn assess(
+    name: &Resource,
+    scope: &mut Scope,
+    detector: impl Fn(&Kind, &Resource) -> Supply,
+) -> Vec<CoverageLine> {
     let mut lines = Vec::new();
     for kind in Kind::ALL.iter().filter(|kind| !kind.needs.is_empty()) {
         let mut supplies = supplies(name, scope, kind.needs);
         let has_fallback = kind.fallback.is_some_and(|need| is_available(name, scope, need));
         let uses_fallback = has_fallback && replace_missing(&mut supplies);
-        let detector = detector(kind);
-        for supply in supplies.values_mut().filter(|supply| supply.shortage() < detector.shortage()) {
-            *supply = detector.clone();
+        for (resource, supply) in &mut supplies {
+            let detector = detector(kind, resource);
+            if supply.shortage() < detector.shortage() {
+                *supply = detector;
+            }
         }
         record(scope, kind, &supplies, uses_fallback);
         let lacks_list = kind.needs.iter().any(|need| is_unread_list(name, scope, *need));

@@ -16,7 +16,8 @@ use super::progress;
 use super::result::{Coverage, CoverageLine, CoverageState, scope_of};
 use super::scope::Scope;
 use crate::not_measured::loss_sample;
-use crate::{BlindSpot, ClusterRounds};
+use crate::variation::Variation;
+use crate::{BlindSpot, ClusterRounds, Detector};
 
 /// The most clusters and machines, and the most nodes and volumes in each. The detectors have the same limit.
 const MAX_RESOURCES: usize = 100_000;
@@ -28,6 +29,7 @@ const STEP: i64 = 5_000;
 pub struct CoverageTracker {
     /// The kinds whose detectors are not turned off.
     enabled: Kinds,
+    variations: BTreeMap<Name, Arc<dyn Variation>>,
     /// The kinds whose detectors have panicked.
     failed: Kinds,
     /// The kinds whose detectors ignore resources of a cluster or machine.
@@ -60,6 +62,12 @@ impl CoverageTracker {
     /// Creates a tracker for the built-in kinds among `enabled`. Without any, there is no coverage of clusters and machines.
     pub fn new<'a>(enabled: impl IntoIterator<Item = &'a str>) -> Self {
         Self { enabled: Kinds::named(enabled), ..Self::default() }
+    }
+
+    /// Adds the overrides of these detectors.
+    pub fn with_overrides(self, detectors: &[Box<dyn Detector>]) -> Self {
+        let variations = detectors.iter().filter_map(|one| Some((one.kind().into(), one.variation()?))).collect();
+        Self { variations, ..self }
     }
 
     /// Returns whether clusters have a coverage.
@@ -197,7 +205,7 @@ impl CoverageTracker {
 
     /// Assesses a cluster or machine. Returns its coverage if other kinds are lost than before.
     fn update(&mut self, name: &Resource, one: &mut Assessed) -> Option<Coverage> {
-        let lines = assess(name, &mut one.scope, |kind| self.detector(name, kind));
+        let lines = assess(name, &mut one.scope, |kind, resource| self.detector(name, kind, resource));
         one.scope.has_changed = false;
         let has_same_losses = lost_kinds(&lines).eq(lost_kinds(&one.lines));
         if *self.last_lines != *lines {
@@ -207,9 +215,9 @@ impl CoverageTracker {
         (!has_same_losses).then(|| Coverage { resource: name.clone(), lines: Arc::clone(&one.lines) })
     }
 
-    /// Returns whether the detector of a kind processes the data of a cluster or machine.
-    fn detector(&self, name: &Resource, kind: &Kind) -> Supply {
-        if !self.enabled.contains(kind) {
+    /// Returns whether the detector of a kind processes the data of a resource in the cluster or machine `name`.
+    fn detector(&self, name: &Resource, kind: &Kind, resource: &Resource) -> Supply {
+        if !self.enabled.contains(kind) || self.variations.get(kind.name).is_some_and(|it| !it.is_enabled(resource)) {
             Shortage::NotApplicable.because("the detector is turned off", "")
         } else if self.failed.contains(kind) {
             Shortage::Interrupted.because("the detector has failed", "restart the agent")

@@ -68,8 +68,11 @@ impl Entry {
         let was_within_limit = saved(&self.last.key).within_limit;
         let shows_recovery = content.saved.within_limit && !self.has_recovered;
         let has_returned = was_within_limit && !content.saved.within_limit;
-        // Routes and mutes depend on the labels.
-        let has_other_labels = content.saved.extra_labels != *self.last.key.extra_labels();
+        // Routes, mutes and duplicates depend on these.
+        let (new, last) = (&content.saved, saved(&self.last.key));
+        let has_other_labels = new.extra_labels != last.extra_labels
+            || new.source_labels != last.source_labels
+            || new.incident != last.incident;
         content.severity != self.last.severity
             || content.stale != self.last.stale
             || shows_recovery

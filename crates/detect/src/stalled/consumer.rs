@@ -29,6 +29,9 @@ pub(super) struct Consumer {
     /// The problem in the last round, as the summary after the name, with its default severity.
     #[serde(skip)]
     pub(super) pending: Option<(String, Severity)>,
+    /// Whether the consumer of a subscription has stopped; `None` before the first round, and for a projection.
+    #[serde(skip)]
+    pub(super) has_stopped: Option<bool>,
 }
 
 /// The kinds of consumers.
@@ -125,7 +128,7 @@ impl Tracked<Consumer> {
 
     fn judge(&mut self, kind: Kind, open_after: i64) -> Verdict {
         let is_open = self.is_open();
-        let Consumer { round, was_unknown, projection, subscription, pending, .. } = &mut self.state;
+        let Consumer { round, was_unknown, projection, subscription, pending, has_stopped, .. } = &mut self.state;
         let at = round.at;
         let is_new = std::mem::take(was_unknown) || round.has_changed();
         let verdict = match kind {
@@ -136,6 +139,7 @@ impl Tracked<Consumer> {
             Kind::Projection => projection.pending(round).map(|problem| (problem, Severity::Warning)),
             Kind::Subscription => subscription.pending(round).map(|problem| (problem.to_owned(), Severity::Error)),
         };
+        *has_stopped = (kind == Kind::Subscription).then(|| subscription.has_stopped(round, open_after));
         match verdict {
             Verdict::Met(_) if !is_open => self.open(at),
             Verdict::Met(_) if !is_new => return Verdict::Same,

@@ -86,6 +86,14 @@ impl Subscription {
         }
     }
 
+    /// Returns whether its consumer has stopped, also before the issue opens.
+    pub(super) fn has_stopped(&self, round: &Round, open_after: i64) -> bool {
+        let is_connected = why_waiting(round) != Problem::NoConsumer;
+        let delay = if is_connected { CONNECTED_PENDING_AFTER.min(open_after / 4) } else { 0 };
+        let problem = self.problem.map(|(problem, _)| problem).or_else(|| Some(self.find_problem(round, delay)?.0));
+        matches!(problem, Some(Problem::NoConsumer | Problem::Hangs | Problem::Retries | Problem::NoDelivery))
+    }
+
     fn add(&mut self, round: &Round, sign: Sign) {
         let has_moved = round.delivered() > 0.0 || sign != Sign::None;
         let was_drained = self.is_drained && !round.has_risen(Role::End) && round.change(Role::Connections) == 0.0;

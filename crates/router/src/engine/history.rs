@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tidegate_detect::Detector;
 use tidegate_event::Resource;
 use tidegate_store::{Change, StoreError};
 use tokio::time::Instant;
@@ -27,7 +26,7 @@ impl History {
     /// Prepares the readings for this router. `parts` is mutable because a builder is not `Sync`.
     pub(super) async fn load(parts: &mut RouterBuilder) -> Result<Self, StoreError> {
         let (readings, state) = (parts.readings.clone(), parts.state.clone());
-        readings.set_limits(parts.detectors.iter().filter_map(Detector::metric_limit));
+        readings.set_limits(&parts.detectors);
         readings.inherit(parts.clock.now());
         readings.load_daily(&*state).await?;
         Ok(Self { readings, measured: parts.measured.clone(), swept_at: Instant::now() })

@@ -109,6 +109,7 @@ impl Integrations {
 
     /// Closes the groups that no integration has claimed.
     pub(super) fn close_unclaimed_groups(&mut self) -> Effects {
+        self.removed.warn();
         let mut effects = Effects::default();
         effects
             .add_pipeline(std::mem::take(&mut self.unclaimed_groups).finish(&mut self.random, self.stores.clock.now()));
@@ -133,6 +134,12 @@ impl Integrations {
         self.pipeline.observe(event);
     }
 
+    /// Records an event of an issue or a group for the integrations that may be added later.
+    pub(super) fn keep_for_absent(&mut self, event: &IssueEvent) {
+        self.removed.observe_issue(event);
+        self.unclaimed_groups.observe(event);
+    }
+
     pub(super) fn step_clock(&mut self, step: TimeDelta) {
         self.clock_offset += step;
         self.all.values_mut().for_each(|state| state.alerts.set_clock_offset(self.clock_offset));
@@ -154,6 +161,7 @@ impl Integrations {
         forgotten: Option<u128>,
         now: DateTime<Utc>,
     ) -> Vec<Change> {
+        self.removed.observe(notification);
         let mut letters = Vec::new();
         for state in self.all.values_mut() {
             letters.extend(forgotten.and_then(|hash| state.alerts.forget(hash, now)));
@@ -234,7 +242,7 @@ impl Integrations {
         let mut wake = None;
         for (name, state) in &mut self.all {
             // The calls before a removal or another destination must not overlap with new ones.
-            if self.former_calls.contains_key(name) {
+            if self.former_calls.contains_key(name) || state.is_suspended {
                 continue;
             }
             wake = sooner(wake, state.send_alerts(tasks, &self.links, saves, now));

@@ -7,6 +7,7 @@ mod catalog;
 mod closed;
 mod coverage;
 mod detectors;
+mod labels;
 mod orphans;
 mod progress;
 mod readers;
@@ -107,6 +108,7 @@ impl Issues {
         let progress = Progress::load(&*state, std::mem::take(&mut parts.state_identity), parts.clock.now()).await;
         let progress = progress.map_err(|error| failed("cannot read the progress of the detectors", error))?;
         let mut ledger = Ledger::new(parts.random.fork());
+        *ledger.labels_mut() = std::mem::take(&mut parts.labels);
         ledger.set_steady_issues(parts.has_steady_issues);
         // Before the issues, because each call reads all of them.
         for (resource, why) in &catalog.retired {
@@ -127,6 +129,8 @@ impl Issues {
         if may_be_restored {
             ledger.repeat_open();
         }
+        let coverage =
+            CoverageTracker::new(parts.enabled_kinds.iter().map(|kind| &**kind)).with_overrides(&parts.detectors);
         Ok(Self {
             clock: Arc::clone(&parts.clock),
             shard: Shard::new(parts.shard.as_deref(), &ledger),
@@ -134,7 +138,7 @@ impl Issues {
             detectors: Detectors::new(std::mem::take(&mut parts.detectors)),
             progress,
             blind_spots: BlindSpots::default(),
-            coverage: CoverageTracker::new(parts.enabled_kinds.iter().map(|kind| &**kind)),
+            coverage,
             detected,
             findings: Vec::new(),
             rounds: ClusterRounds::default(),

@@ -6,6 +6,7 @@
 //!
 //! Each part of the engine owns its state, and returns [`Effects`]. Only the engine passes them on.
 
+mod additions;
 mod clocks;
 mod effects;
 mod error_text;
@@ -15,6 +16,7 @@ mod integrations;
 mod issues;
 mod listeners;
 mod mutes;
+mod reconfigure;
 mod requests;
 mod sources;
 mod start;
@@ -31,6 +33,7 @@ use tidegate_source::Intake;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, MissedTickBehavior};
 
+use self::additions::Additions;
 use self::clocks::Clocks;
 use self::effects::Effects;
 use self::freezes::Freezes;
@@ -55,6 +58,7 @@ pub(crate) struct Engine {
     mutes: Mutes,
     integrations: Integrations,
     listeners: Listeners,
+    additions: Additions,
     storage: Storage,
     clocks: Clocks,
     lease: LeaseWatch,
@@ -110,7 +114,7 @@ impl Engine {
                 _ = async { channels.stopping.wait_for(|is_stopping| *is_stopping).await.is_ok() } => break,
                 _ = seconds.tick() => self.tick(),
                 () = self.lease.changed() => {}
-                Some(request) = channels.requests.recv() => self.answer(request).await,
+                Some(request) = channels.requests.recv() => self.answer(request, &mut channels.inbox).await,
                 ended = self.storage.ended() => self.written(ended),
                 _ = channels.inbox.recv_many(&mut inputs, INPUTS), if has_room => {
                     inputs.drain(..).for_each(|input| self.take(input));
@@ -200,6 +204,7 @@ impl Engine {
         for event in effects.events.iter().chain(&effects.group_events) {
             self.storage.add(self.issues.record(event, self.integrations.standings_at_close(event)));
             self.mutes.observe(event);
+            self.integrations.keep_for_absent(event);
         }
         for (member, integration) in &effects.held_members {
             self.storage.add(self.issues.record_delivery(member, integration));
@@ -274,6 +279,9 @@ impl Engine {
         {
             self.storage.restart_timers(frozen_at, now);
         }
+        if self.additions.is_due(now) {
+            self.finish_restore();
+        }
         self.storage.merge_unsaved(now);
         if self.storage.has_room() {
             let is_catching_up = self.freezes.is_catching_up() || self.clocks.is_catching_up();
@@ -295,7 +303,7 @@ impl Engine {
         self.storage.add_later(self.integrations.clean_up(now));
         self.storage.add_later(self.issues.take_review());
         self.storage.add_later(self.issues.expire(|issue, episode| self.integrations.needs(issue, episode), date));
-        self.storage.delete_lines(self.integrations.delivered_to());
+        self.storage.delete_lines(self.integrations.delivered_to().filter(|_| !self.additions.needs_lines()));
         self.storage.probe_state(now);
     }
 
@@ -412,7 +420,10 @@ impl Engine {
         }
     }
 
-    fn take_signal(&mut self, signal: Signal, lines: &mut Lines) {
+    fn take_signal(&mut self, mut signal: Signal, lines: &mut Lines) {
+        if let Signal::Event(Event::Notification(notification)) = &mut signal {
+            self.issues.latest().notifications.distinguish(notification);
+        }
         let mut ratios = Vec::new();
         let effects = self.issues.take(&signal, &mut ratios);
         if matches!(signal, Signal::Event(Event::Log(_))) {
@@ -429,6 +440,7 @@ impl Engine {
                 let Some((changes, forgotten)) = self.issues.take_notification(&notification) else { return };
                 self.storage.add(changes);
                 let notification = Arc::new(Event::Notification(notification));
+                self.additions.keep(&notification, self.issues.latest().notifications);
                 self.storage.add_later(self.integrations.offer(&notification, forgotten, self.clocks.steady.now()));
             }
             Signal::Retired { .. } | Signal::Restored { .. } => {
@@ -448,7 +460,7 @@ impl Engine {
     }
 
     fn take_line(&mut self, event: Event, lines: &mut Lines) {
-        if self.integrations.admit(&event) {
+        if self.integrations.admit(&event) || self.additions.needs_lines() {
             lines.events.push(Arc::new(event));
         }
     }

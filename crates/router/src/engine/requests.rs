@@ -5,12 +5,14 @@ use std::collections::BTreeMap;
 use tidegate_delivery::OpenDeliveries;
 use tidegate_detect::Ledger;
 use tidegate_event::{IssueEvent, Name};
+use tokio::sync::mpsc;
 
 use super::Engine;
-use super::integrations::{self, NextSave};
+use super::integrations::NextSave;
 use super::issues::{AcknowledgementChange, Episodes};
-use super::storage::{ACKNOWLEDGEMENT_STAYS, ISSUES_STAY, MUTES_STAY, Reply, Requested};
+use super::storage::{ACKNOWLEDGEMENT_STAYS, ALERTS_STAY, ISSUES_STAY, MUTES_STAY, Reply, Requested};
 use crate::handle::{Command, EpisodeMute, MuteChange, Request};
+use crate::intake_queue::Input;
 use crate::{RouterError, RouterErrorKind, Snapshot};
 
 const NOT_STALE: &str =
@@ -18,10 +20,10 @@ const NOT_STALE: &str =
 
 impl Engine {
     /// Answers a request. The caller may not wait for the answer any more.
-    pub(super) async fn answer(&mut self, request: Request) {
+    pub(super) async fn answer(&mut self, request: Request, inbox: &mut mpsc::Receiver<Input>) {
         match request {
             Request::Change(command, reply) => {
-                let result = self.execute(command).await;
+                let result = self.execute(command, inbox).await;
                 self.update_listeners();
                 drop(reply.send(result));
             }
@@ -63,6 +65,10 @@ impl Engine {
                 self.step(|engine| engine.issues.take_findings());
             }
             Request::Pause(reply) => _ = reply.send(self.integrations.pause()),
+            Request::Suspend(name, reply) => drop(reply.send(self.integrations.suspend(&name))),
+            Request::Save(reply) => {
+                self.request(reply, |engine| engine.storage.check_state(ALERTS_STAY).map(|()| Requested::Save));
+            }
             Request::Integrations(reply) => drop(reply.send(self.integrations.all().cloned().collect())),
         }
     }
@@ -73,30 +79,20 @@ impl Engine {
         self.issues.with_earlier_deliveries(current, only.map(|issue| issue.episode))
     }
 
-    async fn execute(&mut self, command: Command) -> Result<(), RouterError> {
+    async fn execute(&mut self, command: Command, inbox: &mut mpsc::Receiver<Input>) -> Result<(), RouterError> {
         let effects = match command {
-            Command::Add(integration) => {
-                let save = self.next_save(integration.name());
-                self.integrations.add(*integration, save, self.issues.latest()).await?
-            }
-            Command::Replace(integration) => {
-                let save = self.next_save(integration.name());
-                self.integrations.replace(*integration, save, self.issues.latest()).await?
-            }
-            Command::Remove(name) => {
-                let received = self.integrations.received_by(&name, self.issues.ledger());
-                let mut effects = self.integrations.remove(&name).await?;
-                effects.changes.extend(received.iter().filter_map(|issue| self.issues.record_delivery(issue, &name)));
-                self.apply(effects);
-                self.issues.close_own(integrations::issue_key(&name), "The integration is not configured any more.")
-            }
+            Command::Add(integration) => return self.add_integration(*integration).await,
+            Command::Replace(integration) => return self.replace_integration(*integration).await,
+            Command::Remove(name) => return self.remove_integration(&name).await,
+            Command::AddSource(source) => return self.add_source(*source),
+            Command::ReplaceSource(source) => return self.end_source(&source.name.clone(), Some(*source), inbox).await,
+            Command::RemoveSource(name) => return self.end_source(&name, None, inbox).await,
+            Command::SetLabels(resource, labels) => self.issues.set_labels(&resource, labels),
             Command::Retell(name) => self.integrations.retell(&name, self.issues.ledger())?,
             Command::Redeliver(name) => self.integrations.redeliver(&name, self.issues.latest()).await?,
             Command::Replay(name) => return self.integrations.start_replay(&name).await,
             Command::EndTakeover => {
-                if self.is_takeover {
-                    self.close_orphans();
-                }
+                self.finish_restore();
                 return Ok(());
             }
             Command::SetMuteWindows(windows) => {
@@ -188,7 +184,7 @@ impl Engine {
                 Requested::Acknowledgement(before) => {
                     self.step(|engine| engine.issues.restore_acknowledgements(&before));
                 }
-                Requested::Close => {}
+                Requested::Close | Requested::Save => {}
             }
         }
     }

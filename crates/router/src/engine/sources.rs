@@ -1,21 +1,25 @@
 //! The state of the sources, and the issue for a source that is unavailable.
 
 mod failures;
+mod position;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::sync::Arc;
+use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Random;
-use tidegate_delivery::{SavedEvents, SourcePosition};
+use tidegate_delivery::SavedEvents;
 use tidegate_detect::{Condition, IssueDetails, Ledger};
 use tidegate_event::{Cursor, Event, IssueKey, Name, Resource, Severity, Signal};
 use tidegate_source::{Source, SourceError};
 use tidegate_store::{Change, Mark, StoreError};
 use tokio::sync::watch;
-use tokio::task::JoinSet;
+use tokio::task::{AbortHandle, JoinSet};
 
 use self::failures::Failures;
+use self::position::Position;
 use super::effects::Effects;
 use super::error_text::source_error_text;
 use super::storage::Lines;
@@ -26,9 +30,14 @@ use crate::status::SourceStatus;
 
 /// How long a source must work after a failure until its issue closes.
 const STEADY: TimeDelta = TimeDelta::minutes(1);
+/// How long the engine waits for the task of a source to end. Only one that blocks its thread takes any time.
+const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) struct Sources {
-    all: Vec<SourceState>,
+    /// By a number that is never used again.
+    all: BTreeMap<usize, SourceState>,
+    next_number: usize,
+    positions: BTreeMap<Name, Position>,
     /// The submitted alerts, if they are listed as a source.
     alerts: Option<SourceStatus>,
     /// Whether the state is shared with other machines.
@@ -43,7 +52,7 @@ pub(super) struct Sources {
 pub(crate) struct SourceState {
     source: Arc<dyn Source>,
     pub(crate) name: Name,
-    resources: Vec<Resource>,
+    pub(super) resources: Vec<Resource>,
     /// Whether it is closed while all of them are retired.
     is_polled: bool,
     /// Since when it is unavailable, and why.
@@ -58,16 +67,16 @@ pub(crate) struct SourceState {
     has_ended: bool,
     /// Whether it is closed because all its resources are retired.
     resting: watch::Sender<bool>,
-    /// The number of its last position.
-    number: u64,
-    cursor: Option<Cursor>,
     /// Whether it has submitted lines that its position may cover. Samples without a cursor or a confirmation can be
     /// dropped, so they do not count.
     has_covered_lines: bool,
-    /// A position that the state does not have yet.
-    unsaved: Option<Change>,
-    /// The number of the last position that was passed to the state.
-    saved_number: u64,
+    task: Option<AbortHandle>,
+}
+
+impl fmt::Debug for SourceState {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.name)
+    }
 }
 
 impl SourceState {
@@ -84,36 +93,17 @@ impl SourceState {
             has_issue: false,
             has_ended: false,
             resting: watch::Sender::new(false),
-            number: 0,
-            cursor: None,
             has_covered_lines: false,
-            unsaved: None,
-            saved_number: 0,
-        }
-    }
-
-    /// Adds a position to the next save, unless the state has a later one.
-    fn save_position(&mut self, number: u64, cursor: Cursor) {
-        if number > self.saved_number {
-            self.saved_number = number;
-            self.unsaved = Some(SourcePosition::change(&self.name, number, cursor));
+            task: None,
         }
     }
 
     /// Returns the key of its issue, without the shard. The issue belongs to a cluster if all resources do.
-    fn issue_key(&self) -> IssueKey {
+    pub(super) fn issue_key(&self) -> IssueKey {
         let mut clusters = self.resources.iter().map(|resource| resource.cluster.clone());
         let first = clusters.next().flatten();
         let cluster = first.filter(|first| clusters.all(|cluster| cluster.as_ref() == Some(first)));
         IssueKey::new(SOURCE_UNAVAILABLE, Resource { cluster, node: None, part: Some(self.name.clone()) })
-    }
-
-    /// Restores a position, unless a later one is known.
-    fn restore_position(&mut self, number: u64, cursor: Cursor) {
-        if number > self.number {
-            self.number = number;
-            self.cursor = Some(cursor);
-        }
     }
 
     /// Returns the condition that closes its issue, if it has one.
@@ -128,7 +118,18 @@ impl SourceState {
 
 impl Sources {
     pub(super) fn new(all: Vec<SourceState>, is_shared: bool, queue: IntakeQueue, random: Random) -> Self {
-        Self { all, alerts: None, is_shared, queue, random, tasks: JoinSet::new() }
+        let next_number = all.len();
+        let all = all.into_iter().enumerate().collect();
+        Self {
+            all,
+            next_number,
+            positions: BTreeMap::new(),
+            alerts: None,
+            is_shared,
+            queue,
+            random,
+            tasks: JoinSet::new(),
+        }
     }
 
     /// Restores the positions. The state and the bulk log have one each. `was_shared`: the state was shared at the last start.
@@ -138,51 +139,70 @@ impl Sources {
         marks: Vec<Mark>,
         was_shared: bool,
     ) -> Result<(), StoreError> {
-        for (name, position) in saved.positions()? {
-            if let Some(source) = self.named(name) {
-                source.restore_position(position.number, position.cursor);
-            }
+        for (name, saved) in saved.positions()? {
+            self.positions.entry(name.into()).or_default().restore(saved.number, saved.cursor);
         }
         for Mark { name, number, cursor } in marks {
-            match self.named(&name) {
-                // Another machine may have continued since, with lower numbers.
-                Some(source) if was_shared && source.cursor.is_some() => source.number = source.number.max(number),
-                Some(source) => source.restore_position(number, cursor),
-                None => {}
+            let position = self.positions.entry(name).or_default();
+            // Another machine may have continued since, with lower numbers.
+            if was_shared && position.cursor.is_some() {
+                position.number = position.number.max(number);
+            } else {
+                position.restore(number, cursor);
             }
         }
+        // After an import or export, the next start chooses between state and log by the other rule.
         if was_shared != self.is_shared {
-            self.save_positions();
+            self.positions.iter_mut().for_each(|(name, position)| position.save_again(name));
         }
         Ok(())
     }
 
-    /// Saves the positions after an import or export, because the next start chooses between state and log by the other rule.
-    fn save_positions(&mut self) {
-        for source in &mut self.all {
-            if let Some(cursor) = source.cursor.clone() {
-                source.number += 1;
-                source.save_position(source.number, cursor);
-            }
-        }
-    }
-
     /// Records which sources had an issue before the start.
     pub(super) fn restore_issues(&mut self, is_open: impl Fn(IssueKey) -> bool) {
-        for source in &mut self.all {
+        for source in self.all.values_mut() {
             source.has_issue = is_open(source.issue_key());
         }
     }
 
+    /// Starts the sources that do not run yet.
     pub(super) fn start(&mut self) {
-        for (number, state) in self.all.iter().enumerate() {
+        while self.tasks.try_join_next().is_some() {}
+        for (&number, state) in self.all.iter_mut().filter(|(_, state)| state.task.is_none()) {
             let source = Arc::clone(&state.source);
             let resting = state.resting.subscribe();
             let name = state.name.clone();
+            let cursor = self.positions.get(&name).and_then(Position::resume_at);
             let task =
                 SourceTask { number, name, source, queue: self.queue.clone(), random: self.random.fork(), resting };
-            self.tasks.spawn(task.run(state.cursor.clone()));
+            state.task = Some(self.tasks.spawn(task.run(cursor)));
         }
+    }
+
+    /// Adds a source, or the successor of a `former` one.
+    pub(super) fn add(&mut self, source: SourceState, former: Option<&SourceState>, has_issue: bool) {
+        let has_covered_lines = former.is_some_and(|former| former.has_covered_lines);
+        self.all.insert(self.next_number, SourceState { has_issue, has_covered_lines, ..source });
+        self.next_number += 1;
+    }
+
+    pub(super) fn find(&self, name: &str) -> Option<usize> {
+        self.all.iter().find(|(_, source)| *source.name == *name).map(|(number, _)| *number)
+    }
+
+    /// Ends the task of a source. Its last inputs can still be in the queue.
+    pub(super) async fn stop(&mut self, source: usize) {
+        let Some(source) = self.all.get_mut(&source) else { return };
+        source.task.iter().for_each(AbortHandle::abort);
+        let _ = tokio::time::timeout(STOP_TIMEOUT, source.resting.closed()).await;
+    }
+
+    pub(super) fn take(&mut self, source: usize) -> Option<SourceState> {
+        self.all.remove(&source)
+    }
+
+    pub(super) fn remove_position(&mut self, name: &Name) {
+        self.positions.get_mut(name).into_iter().for_each(|position| position.remove(name));
     }
 
     pub(super) async fn shut_down(&mut self) {
@@ -191,14 +211,14 @@ impl Sources {
 
     /// Records the failures that a source reports in its signals.
     pub(super) fn note_failures(&mut self, source: usize, signals: &[Signal], now: DateTime<Utc>) {
-        if let Some(source) = self.all.get_mut(source) {
+        if let Some(source) = self.all.get_mut(&source) {
             source.failures.observe(signals, now);
         }
     }
 
     /// Records that a source has submitted `lines`. `is_tracked`: the intake has a cursor, or the source waits for it.
     pub(super) fn note_intake(&mut self, source: usize, lines: &Lines, is_tracked: bool, now: DateTime<Utc>) {
-        let Some(source) = self.all.get_mut(source) else { return };
+        let Some(source) = self.all.get_mut(&source) else { return };
         source.unavailable = None;
         source.last_data_at = Some(now);
         source.has_covered_lines |= lines.events.iter().any(|line| is_tracked || matches!(**line, Event::Log(_)));
@@ -206,15 +226,15 @@ impl Sources {
 
     /// Passes the position after `lines` to the state, or to the bulk log. `is_behind`: earlier lines are not durable yet.
     pub(super) fn advance(&mut self, source: usize, cursor: Cursor, lines: &mut Lines, is_behind: bool) -> Effects {
-        let Some(source) = self.all.get_mut(source) else { return Effects::default() };
-        source.number += 1;
-        source.cursor = Some(cursor.clone());
+        let Some(source) = self.all.get_mut(&source) else { return Effects::default() };
+        let position = self.positions.entry(source.name.clone()).or_default();
+        position.advance(cursor.clone());
         // A position must not be durable before the lines that it covers.
         let needs_save = lines.events.is_empty() && !(is_behind && source.has_covered_lines);
         if needs_save {
-            source.save_position(source.number, cursor);
+            position.save(&source.name, position.number, cursor);
         } else {
-            lines.marks.push(Mark { name: source.name.clone(), number: source.number, cursor });
+            lines.marks.push(Mark { name: source.name.clone(), number: position.number, cursor });
         }
         Effects { needs_save, ..Effects::default() }
     }
@@ -224,8 +244,8 @@ impl Sources {
         let mut effects = Effects::default();
         let is_shared = self.is_shared;
         for mark in marks.into_iter().filter(|_| is_shared) {
-            if let Some(source) = self.named(&mark.name) {
-                source.save_position(mark.number, mark.cursor);
+            if let Some(position) = self.positions.get_mut(&mark.name) {
+                position.save(&mark.name, mark.number, mark.cursor);
                 effects.needs_save = true;
             }
         }
@@ -234,33 +254,33 @@ impl Sources {
 
     /// Returns the positions that the state does not have yet.
     pub(super) fn take_positions(&mut self) -> impl Iterator<Item = Change> {
-        self.all.iter_mut().filter_map(|source| source.unsaved.take())
+        self.positions.values_mut().filter_map(|position| position.unsaved.take())
     }
 
     /// Returns the position after the last intake of a source, even if that is not durable yet.
     pub(super) fn cursor(&self, source: usize) -> Option<Cursor> {
-        self.all.get(source)?.cursor.clone()
+        self.positions.get(&self.all.get(&source)?.name)?.resume_at()
     }
 
     pub(super) fn cursor_by_name(&self, name: &Name) -> Option<Cursor> {
-        self.cursor(self.all.iter().position(|source| source.name == *name)?)
+        self.cursor(self.find(name)?)
     }
 
     pub(super) fn opened(&mut self, source: usize, now: DateTime<Utc>) {
-        if let Some(source) = self.all.get_mut(source) {
+        if let Some(source) = self.all.get_mut(&source) {
             source.opened_at = Some(now);
         }
     }
 
     pub(super) fn ended(&mut self, source: usize) -> Effects {
-        let Some(source) = self.all.get_mut(source) else { return Effects::default() };
+        let Some(source) = self.all.get_mut(&source) else { return Effects::default() };
         source.has_ended = true;
         tracing::info!(source = %source.name, "the source has ended");
         Effects::of_reports(source.recover("has ended"))
     }
 
     pub(super) fn failed(&mut self, source: usize, error: &SourceError, now: DateTime<Utc>) -> Effects {
-        let Some(source) = self.all.get_mut(source).filter(|source| !*source.resting.borrow()) else {
+        let Some(source) = self.all.get_mut(&source).filter(|source| !*source.resting.borrow()) else {
             return Effects::default();
         };
         let why = source_error_text(error);
@@ -287,7 +307,7 @@ impl Sources {
     /// Opens and closes polled sources when their resources are restored or retired.
     pub(super) fn update_resting(&mut self, ledger: &Ledger) -> Effects {
         let mut effects = Effects::default();
-        for source in &mut self.all {
+        for source in self.all.values_mut() {
             let rests = source.is_polled
                 && !source.resources.is_empty()
                 && source.resources.iter().all(|resource| ledger.is_retired(resource));
@@ -303,27 +323,27 @@ impl Sources {
     /// Closes the issues of sources that have worked for a minute, even without an event.
     pub(super) fn check(&mut self, now: DateTime<Utc>) -> Effects {
         let is_steady = |source: &SourceState| source.opened_at.is_some_and(|at| (now - at).abs() >= STEADY);
-        let recovered = self.all.iter_mut().filter(|source| source.has_issue && is_steady(source));
+        let recovered = self.all.values_mut().filter(|source| source.has_issue && is_steady(source));
         Effects::of_reports(recovered.filter_map(|source| source.recover("works again")))
     }
 
     /// Returns the keys that their issues would have, without the shard.
     pub(super) fn issue_keys(&self) -> impl Iterator<Item = IssueKey> {
-        self.all.iter().map(SourceState::issue_key)
+        self.all.values().map(SourceState::issue_key)
     }
 
     /// Returns the configured resources.
     pub(super) fn resources(&self) -> BTreeSet<Resource> {
-        self.all.iter().flat_map(|source| source.resources.iter().cloned()).collect()
+        self.all.values().flat_map(|source| source.resources.iter().cloned()).collect()
     }
 
     /// Returns the name of a source. It is empty for signals that are submitted through the handle.
     pub(super) fn name(&self, source: Option<usize>) -> Name {
-        source.and_then(|source| self.all.get(source)).map(|source| source.name.clone()).unwrap_or_default()
+        source.and_then(|source| self.all.get(&source)).map(|source| source.name.clone()).unwrap_or_default()
     }
 
     pub(super) fn names(&self) -> BTreeSet<Name> {
-        self.all.iter().map(|source| source.name.clone()).chain([self.name(None)]).collect()
+        self.all.values().map(|source| source.name.clone()).chain([self.name(None)]).collect()
     }
 
     pub(super) fn status(&self) -> Vec<SourceStatus> {
@@ -335,7 +355,7 @@ impl Sources {
             resting: *source.resting.borrow(),
             ended: source.has_ended,
         };
-        self.all.iter().map(status).chain(self.alerts.clone()).collect()
+        self.all.values().map(status).chain(self.alerts.clone()).collect()
     }
 
     /// Sets the name under which the submitted alerts are listed.
@@ -354,12 +374,8 @@ impl Sources {
     /// Moves the times of the last data with the machine's clock, so that the step does not count as missing data.
     pub(super) fn step_clock(&mut self, step: TimeDelta) {
         let of_alerts = self.alerts.iter_mut().map(|alerts| &mut alerts.last_data_at);
-        for at in self.all.iter_mut().map(|source| &mut source.last_data_at).chain(of_alerts).flatten() {
+        for at in self.all.values_mut().map(|source| &mut source.last_data_at).chain(of_alerts).flatten() {
             *at += step;
         }
-    }
-
-    fn named(&mut self, name: &str) -> Option<&mut SourceState> {
-        self.all.iter_mut().find(|source| *source.name == *name)
     }
 }

@@ -7,6 +7,7 @@ use tidegate_delivery::{Events, Integration, RouterError, SavedEvents, migrate, 
 use tidegate_event::Name;
 
 use super::Engine;
+use super::additions::Additions;
 use super::clocks::Clocks;
 use super::freezes::Freezes;
 use super::history::History;
@@ -30,6 +31,9 @@ impl Engine {
         let stores = open_stores(&mut parts, Arc::clone(&clocks.steady)).await?;
         let unreadable = |error| failed("cannot read the open issues", error);
         let mut saved = SavedEvents::load(&*stores.state).await.map_err(unreadable)?;
+        let additions = Additions::load(&mut parts, &saved.events, &saved.notifications, clocks.steady.now()).await;
+        let (additions, changes) =
+            additions.map_err(|error| failed("cannot read the added sources and integrations", error))?;
         let history =
             History::load(&mut parts).await.map_err(|error| failed("cannot read the daily history", error))?;
         let issues = Issues::load(&mut parts, Arc::clone(&handle.detected), &mut saved).await?;
@@ -61,9 +65,11 @@ impl Engine {
             clocks,
             lease: parts.lease,
             freezes: Freezes::default(),
-            is_takeover: parts.is_takeover,
+            is_takeover: parts.is_takeover || additions.is_waiting(),
+            additions,
             is_volatile: parts.is_volatile,
         };
+        engine.storage.add(changes);
         let effects = engine.issues.resume(&*stores.state).await?;
         engine.apply(effects);
         if !engine.is_takeover {
@@ -82,6 +88,7 @@ impl Engine {
     async fn load_integrations(&mut self, integrations: Vec<Integration>, events: &Events) -> Result<(), RouterError> {
         for integration in integrations {
             let context = format!("cannot read the deliveries of the integration `{}`", integration.name());
+            self.issues.set_tenant(integration.name(), integration.subscription().tenant().cloned());
             let save = self.next_save(integration.name());
             let effects = self.integrations.load(integration, events, save, self.issues.latest()).await;
             self.apply(effects.map_err(|error| failed(context, error))?);
@@ -108,7 +115,11 @@ impl Engine {
         self.sources.restore_issues(|key| self.issues.has_own(key));
         self.step(|engine| engine.sources.update_resting(engine.issues.ledger()));
         self.issues.show_open_issues(|_| true);
-        self.issues.restore_progress(&dropped, &self.sources.names());
+        self.issues
+            .restore_progress(&self.sources.names().into_iter().chain(self.additions.awaited_sources()).collect());
+        if !self.additions.is_waiting() {
+            self.issues.forget(&dropped);
+        }
     }
 }
 

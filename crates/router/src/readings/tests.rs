@@ -1,4 +1,4 @@
-use tidegate_detect::{Detector, Rule, Threshold};
+use tidegate_detect::{Rule, Threshold};
 use tidegate_event::{ClusterViews, MemberRole, NodeView, View, ViewError, ViewErrorKind};
 
 use super::*;
@@ -122,7 +122,10 @@ fn node_is_listed_as_long_as_the_last_round_has_it() {
 fn limit_is_that_of_the_detector() {
     let readings = Readings::default();
     let detector = Threshold::core_load().with_open(Rule::at_once(3.5)).build().expect("valid");
-    readings.set_limits(detector.metric_limit());
+    let other = Threshold::core_load().with_open(Rule::at_once(5.0)).build().expect("valid");
+    let selector = crate::Selector::new("instance=b".parse().expect("valid"));
+    readings.set_limits(&[Box::new(crate::Overrides::new(detector).with_override(selector, other))]);
+    assert_eq!(["a", "b"].map(|name| readings.limit_at(&node(name), "tidegate.core_load")), [Some(3.5), Some(5.0)]);
     assert_eq!(readings.limit("tidegate.core_load"), Some(3.5));
     assert_eq!(readings.limit("tidegate.disk_usage"), None);
 }

@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use serde_json::Value;
+use tidegate_base::Clock;
 use tidegate_event::{IssueEvent, Severity};
 use tidegate_source_kurrentdb::{KurrentDb, StopCheck};
-use tidegate_status::{HealthReport, StatusPage};
+use tidegate_status::HealthReport;
 use tokio::time::sleep;
 
 use crate::agent::Agent;
@@ -77,8 +78,8 @@ async fn health(world: &World, source: KurrentDb) -> Answer {
 }
 
 async fn report(world: &World, agent: &Agent) -> Answer {
-    let page = StatusPage::new().with_clock(world.clock);
-    let reports = HealthReport::read_all(agent.handle().clone(), &["orders"], page).await.expect("a running agent");
+    let reports =
+        HealthReport::of_clusters(agent.handle(), &["orders"], world.clock.now()).await.expect("a running agent");
     let report = serde_json::to_value(&reports[0]).expect("JSON");
     let list = |field: &str| report[field].as_array().expect("a list").iter();
     let text = |value: &Value| value.as_str().expect("a text").to_owned();

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
+use tidegate_event::internal::{BASE_LABELS, Kind, TITLE, saved};
 use tidegate_event::{Acknowledgement, GroupedAlert, IssueEvent, Labels, Link, Name, Origin, Severity, time};
 use tidegate_sink::{Delivery, Receipt};
 
@@ -165,7 +166,7 @@ impl Alert {
             annotations,
             starts_at: time::format(alert.starts_at),
             ends_at: ends_at.map_or_else(|| NO_END.to_owned(), time::format),
-            fingerprint: fingerprint(&alert.labels, is_own),
+            fingerprint: if is_own { own_fingerprint(alert, group) } else { alert.labels.fingerprint() },
         }
     }
 
@@ -181,9 +182,16 @@ fn subject(labels: &Labels) -> String {
     values.map(|value| &**value).collect::<Vec<_>>().join(" ")
 }
 
-/// The severity of an own issue can change, so it is left out. Otherwise the alert with the old one would never resolve.
-fn fingerprint(labels: &Labels, is_own: bool) -> String {
-    let labels = labels.iter().filter(|(name, _)| !is_own || &***name != "severity");
+/// Leaves out the labels that can change while an own issue is open. Otherwise the alert with the old ones would never resolve.
+fn own_fingerprint(alert: &GroupedAlert, issue: &IssueEvent) -> String {
+    let kind = alert.labels.value("alertname").and_then(|name| Kind::named(name));
+    let is_built_in = kind.is_some_and(|kind| !kind.needs_target())
+        && alert.annotations.value(TITLE).is_none()
+        && alert.labels.value("notification").is_none();
+    let is_of_source =
+        |name| saved(&issue.key).source_labels.value(name).is_some() && issue.key.extra_labels().value(name).is_none();
+    let is_stable = |name| name != "severity" && (BASE_LABELS.contains(&name) || !(is_built_in || is_of_source(name)));
+    let labels = alert.labels.iter().filter(|(name, _)| is_stable(&***name));
     labels.map(|(name, value)| (name.clone(), value.clone())).collect::<Labels>().fingerprint()
 }
 

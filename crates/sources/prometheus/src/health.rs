@@ -1,9 +1,10 @@
 //! The samples about the requests to a target, and the detectors that read them.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_detect::internal::{TARGET_FAILING, TARGET_FAILING_REASON};
+use tidegate_detect::internal::{TARGET_FAILING, TARGET_FAILING_REASON, Variation};
 use tidegate_detect::{
     BlindSpot, Detector, Figures, Finding, Inputs, Measure, PendingIssue, Rule, RuleStatus, Threshold,
     ThresholdBuilder, Wording,
@@ -128,6 +129,10 @@ impl Detector for TargetDetector {
     }
 
     /// Returns `None`: the metric is a flag and has no chart.
+    fn variation(&self) -> Option<Arc<dyn Variation>> {
+        self.0.variation()
+    }
+
     fn metric_limit(&self) -> Option<(&str, f64)> {
         None
     }

@@ -31,7 +31,10 @@ fn routes(integration: &Integration) -> Option<Vec<Value>> {
     if subscription.is_muted() || !kinds.contains(EventKind::Issue) {
         return Some(Vec::new());
     }
-    if subscription.min_severity() > Severity::Info || subscription.clusters().next().is_some() {
+    if subscription.min_severity() > Severity::Info
+        || subscription.clusters().next().is_some()
+        || subscription.tenant().is_some()
+    {
         return None;
     }
     let all = [Route::default()];

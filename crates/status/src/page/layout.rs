@@ -1,5 +1,6 @@
 use chrono::{DateTime, Utc};
-use tidegate_event::{Reading, Sample, figure};
+use tidegate_event::{Sample, figure};
+pub(super) use tidegate_health::internal::{rounded, value};
 use tidegate_router::Mute;
 
 use super::visit;
@@ -74,11 +75,6 @@ impl Layout {
     }
 }
 
-/// Formats the value of a reading: `82.5 %`.
-pub(crate) fn value(sample: &Sample) -> String {
-    figure::reading(&Reading::new(sample.name.clone(), rounded(sample.value()), sample.unit.clone()))
-}
-
 /// Returns the short name of a metric with readings.
 pub(super) fn label(sample: &Sample) -> String {
     let name = match &*sample.name {
@@ -91,9 +87,4 @@ pub(super) fn label(sample: &Sample) -> String {
         other => other,
     };
     sample.resource.part.as_ref().map_or_else(|| name.to_owned(), |part| format!("{name} {part}"))
-}
-
-/// Rounds to three digits after the point, which are enough for a glance.
-pub(super) fn rounded(value: f64) -> f64 {
-    (value * 1_000.0).round() / 1_000.0
 }

@@ -6,11 +6,13 @@ use std::sync::{Mutex, PoisonError};
 use futures::future::join_all;
 use tidegate::base::{Clock, SystemClock};
 use tidegate::config::{ConfiguredSource, Plan};
+use tidegate::detect::Detector;
 use tidegate::detect::internal::CoverageTracker;
 use tidegate::event::internal::{METRICS_PART, SUPPLY, Shortage, Supply};
 use tidegate::event::{Event, Name, Signal};
 use tidegate::sinks::console::escape;
 
+use super::overrides::Overrides;
 use super::rules::Rules;
 use super::series::Series;
 use crate::failure::chain;
@@ -26,14 +28,18 @@ pub(super) struct Round {
     pub(super) failing: BTreeSet<Name>,
     /// The sources that lack data for a detector.
     pub(super) incomplete: BTreeSet<Name>,
+    overrides: Overrides,
     coverage: CoverageTracker,
     errors: String,
 }
 
 impl Round {
     /// `kinds`: those that are not turned off.
-    pub(super) async fn run(plan: &Plan, kinds: &[&str], rules: Rules, series: Series) -> Self {
-        let needs_samples = rules.is_needed() || series.is_needed();
+    pub(super) async fn run(plan: &Plan, kinds: &[&str], detectors: Vec<Box<dyn Detector>>, series: Series) -> Self {
+        let overrides = Overrides::new(plan, &detectors);
+        let coverage = CoverageTracker::new(kinds.iter().copied()).with_overrides(&detectors);
+        let rules = Rules::new(plan, detectors);
+        let needs_samples = overrides.is_needed() || rules.is_needed() || series.is_needed();
         let is_needed = |source: &&ConfiguredSource| {
             source.kurrentdb().is_some()
                 || (!kinds.is_empty() && source.has_coverage())
@@ -44,7 +50,8 @@ impl Round {
             series,
             failing: BTreeSet::new(),
             incomplete: BTreeSet::new(),
-            coverage: CoverageTracker::new(kinds.iter().copied()),
+            overrides,
+            coverage,
             errors: String::new(),
         });
         let lock = || round.lock().unwrap_or_else(PoisonError::into_inner);
@@ -61,6 +68,7 @@ impl Round {
 
     fn observe(&mut self, source: &Name, signals: &[Signal], results: Vec<Measured>) {
         self.coverage.observe(source, signals);
+        self.overrides.observe(signals);
         if self.series.is_needed() {
             for signal in signals {
                 self.series.observe(signal);
@@ -78,6 +86,10 @@ impl Round {
             self.failing.extend(has_failed.then(|| source.clone()));
             self.rules.observe(result);
         }
+    }
+
+    pub(super) fn unused_overrides(&self, plan: &Plan) -> String {
+        self.overrides.report(self.failing.is_empty() && plan.sources().iter().all(|source| source.agents().is_none()))
     }
 
     /// Returns the coverage as text.

@@ -16,9 +16,8 @@ pub(super) struct Rules {
 }
 
 impl Rules {
-    /// Removes the detectors from `plan`, and keeps the rules on metrics.
-    pub(super) fn take(plan: &mut Plan) -> Self {
-        let mut rules = plan.take_detectors();
+    /// Keeps the rules on metrics among the detectors of `plan`.
+    pub(super) fn new(plan: &Plan, mut rules: Vec<Box<dyn Detector>>) -> Self {
         rules.retain(|rule| plan.detector_table(rule.kind()) == "rule" && is_on_sources(&rule.inputs()));
         let inputs: Vec<_> = rules.iter().map(Detector::inputs).collect();
         Self { all: rules.into_iter().zip(inputs).collect(), series: LastSamples::default(), failure: None }

@@ -27,19 +27,19 @@ const DETECTORS: &str = "# [detector.disk-usage]               # other limits; `
      # open = { above = \"85%\" }\n";
 
 const CRITICAL_ROUTE: &str = r#"
-[[integration.route]]               # the first route that matches applies
+[[integration.route]]               # the first route that matches applies, so add new routes above
 min_severity = "critical"
 repeat_interval = "1h"              # until it is acknowledged
 "#;
 
 const ESCALATION_ROUTE: &str = r#"
-[[integration.route]]               # add new routes above
+[[integration.route]]
 min_severity = "error"              # warnings go only to the chat
 escalate_after = "15m"              # unless it is acknowledged by then
 "#;
 
 const DEFAULT_ROUTE: &str = "
-[[integration.route]]               # all other alerts, once; add new routes above
+[[integration.route]]               # all other alerts, once
 ";
 
 #[derive(Clone, Default)]

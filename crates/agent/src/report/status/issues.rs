@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use tidegate::event::IssueEvent;
+use tidegate::event::internal::BASE_LABELS;
 use tidegate::router::{Hold, Holds};
 use tidegate::sinks::console::escape;
 
@@ -87,10 +88,10 @@ fn kind_and_title(issue: &IssueEvent) -> String {
     if title.split([' ', ':']).next() == Some(&kind) { title } else { format!("{kind}: {title}") }
 }
 
-/// Lists the labels of a rule and its series, as routes and filters see them.
+/// Lists the further labels of an own issue, as routes and filters see them.
 fn extra_labels(issue: &IssueEvent) -> Option<String> {
     let view = issue.label_view();
-    let extra = view.iter().filter(|(name, _)| issue.key.extra_labels().value(name).is_some());
+    let extra = view.iter().filter(|(name, _)| !BASE_LABELS.contains(&&***name) && issue.key.labels().is_empty());
     let pairs: Vec<String> = extra.map(|(name, value)| format!("{name}={value:?}")).collect();
     (!pairs.is_empty()).then(|| format!("labels: {}", escape(&pairs.join(", "))))
 }

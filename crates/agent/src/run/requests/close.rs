@@ -1,24 +1,20 @@
 //! Closes the alerts of an integration: for `tidegate close`, and when a client of the integrations API deletes one.
 
-use std::slice;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tidegate::base::{Clock, SystemClock};
 use tidegate::event::{Event, Name};
-use tidegate::router::{Integration, Records};
-use tidegate::sink::{Delivery, Outcome};
+use tidegate::router::{Integration, Records, close_alert};
+use tidegate::sink::Delivery;
 use tidegate::sinks::console::escape;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use crate::failure::chain;
 use crate::program::PROGRAM;
-use crate::report::probe::with_timeout;
 use crate::run::requests::{Tools, stale};
 
-/// The longest wait for a service that limits the rate.
-const LONGEST_WAIT: Duration = Duration::from_mins(1);
 /// The time limit for the alerts of deleted integrations. Nothing is monitored meanwhile.
 const DELETION_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -96,7 +92,7 @@ async fn close_all(records: &Records, integration: &Integration) -> Result<(usiz
     let alerts = records.open_alerts(SystemClock::new().now()).await.map_err(|error| chain(&error))?;
     let (mut closed, mut failures) = (0, Vec::new());
     for alert in alerts.get(name).into_iter().flatten() {
-        match close(integration, alert).await {
+        match close_alert(integration, alert).await {
             Ok(()) => {
                 records.forget_alert(name, alert).await.map_err(|error| chain(&error))?;
                 closed += 1;
@@ -108,23 +104,4 @@ async fn close_all(records: &Records, integration: &Integration) -> Result<(usiz
         }
     }
     Ok((closed, failures))
-}
-
-/// Closes an alert. Waits as long as the service requests.
-async fn close(integration: &Integration, alert: &Delivery) -> Result<(), String> {
-    let mut attempts = 0;
-    loop {
-        let outcomes = with_timeout(integration.sink().deliver(slice::from_ref(alert))).await;
-        let error = match outcomes.map(|mut outcomes| outcomes.pop()) {
-            Ok(Some(Outcome::Accepted(_))) => return Ok(()),
-            Ok(Some(Outcome::Rejected(reason))) => return Err(reason.to_string()),
-            Ok(Some(Outcome::Untouched) | None) => return Err("it was not sent".to_owned()),
-            Ok(Some(Outcome::Failed(error))) | Err(error) => error,
-        };
-        attempts += 1;
-        match error.retry_after().filter(|wait| attempts < 5 && *wait <= LONGEST_WAIT) {
-            Some(wait) => tokio::time::sleep(wait).await,
-            None => return Err(error.words()),
-        }
-    }
 }

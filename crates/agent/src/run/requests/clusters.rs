@@ -5,11 +5,12 @@ use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use tidegate::base::{Clock, SystemClock};
 use tidegate::event::Cursor;
+use tidegate::health::HealthReport;
 use tidegate::router::Handle;
 use tidegate::source::Source as _;
 use tidegate::sources::kurrentdb::KurrentDb;
-use tidegate::status::{HealthReport, StatusPage};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::failure::chain;
@@ -56,7 +57,8 @@ pub(super) async fn answer(handle: Option<&Handle>, request: Request) -> Result<
 async fn read_reports(handle: &Handle, clusters: &[&str]) -> Result<Vec<HealthReport>, String> {
     let began = Instant::now();
     loop {
-        let reports = HealthReport::read_all(handle.clone(), clusters, StatusPage::new()).await?;
+        let reports = HealthReport::of_clusters(handle, clusters, SystemClock::new().now()).await;
+        let reports = reports.map_err(|error| error.to_string())?;
         if began.elapsed() >= FIRST_DATA || !reports.iter().any(HealthReport::awaits_data) {
             return Ok(reports);
         }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tidegate_delivery::{
     BatchLane, DeadLetter, Events, Gate, Integration, Record, Replay, Replayed, RouterError, RouterErrorKind,
-    SavedEvents, SavedLanes, deletions, is_group, store_error as failed,
+    SavedLanes, deletions, is_group, store_error as failed,
 };
 use tidegate_detect::Ledger;
 use tidegate_event::{Event, IssueEvent, Name};
@@ -54,14 +54,8 @@ impl Integrations {
         latest: Latest<'_>,
     ) -> Result<Effects, RouterError> {
         let name = integration.name().clone();
-        // Only the deliveries of a former integration need them.
-        let saved = if self.removed.is_empty() {
-            Ok(SavedEvents::default())
-        } else {
-            in_time(SavedEvents::load(&*self.stores.state)).await
-        };
-        let saved = saved.map_err(|error| unchanged(&name, error))?;
-        let added = in_time(self.load(integration, &saved.events, save, latest)).await;
+        let events = self.removed.events_for(&integration);
+        let added = in_time(self.load(integration, &events, save, latest)).await;
         added.map_err(|error| unchanged(&name, error))
     }
 
@@ -104,6 +98,7 @@ impl Integrations {
         let gate = self.new_gate(&integration);
         let version = (self.settings, saved_with);
         let limits = (gate, self.lease.clone());
+        let integration = integration.with_new_recipient(false);
         let integration = IntegrationState::new(integration, version, limits, alerts, pipeline, batch, retention);
         if let Some(before) = self.all.insert(name.clone(), integration) {
             self.retire(before, &mut effects);
@@ -136,7 +131,17 @@ impl Integrations {
         if before.alerts.destination() != integration.profile().destination() {
             return self.add_new(integration, save, latest).await;
         }
+        if is_for_other_team(&integration, before, latest.ledger) {
+            return self.add_new(integration.with_new_recipient(true), save, latest).await;
+        }
         let mut effects = Effects::default();
+        if before.batch.is_some()
+            && integration.has_batch_lane()
+            && integration.subscription().has_lost_clusters(before.integration.subscription())
+        {
+            before.stop_reading();
+            effects.changes.extend(before.batch.as_mut().map(BatchLane::filter_again));
+        }
         if before.batch.is_some() != integration.has_batch_lane() {
             let (state, bulk) = (&*self.stores.state, self.stores.numbered_bulk());
             let batch = BatchLane::load(state, bulk, &integration, self.stores.clock.now(), &mut effects.changes);
@@ -163,6 +168,21 @@ impl Integrations {
         }
         effects.changes.extend(changes);
         Ok(effects)
+    }
+
+    /// Starts no more calls of an integration. Returns it once the running ones have ended.
+    pub(in crate::engine) fn suspend(&mut self, name: &Name) -> Result<Option<Integration>, RouterError> {
+        let state = self.find(name)?;
+        state.is_suspended = true;
+        Ok((state.gate.in_flight() == 0).then(|| state.integration.clone()))
+    }
+
+    /// Offers the notifications that have arrived between the start and the addition of an integration.
+    pub(in crate::engine) fn offer_missed(&mut self, name: &Name, notifications: &[Arc<Event>]) {
+        let Some(state) = self.all.get_mut(name) else { return };
+        for notification in notifications {
+            state.alerts.offer(notification, self.stores.clock.now());
+        }
     }
 
     /// Sends all open issues to an integration as new deliveries.
@@ -273,9 +293,17 @@ impl Integrations {
         ledger.open().chain(self.all.values().flat_map(|state| state.pipeline.open_groups()))
     }
 
-    fn offer_letters(&mut self, name: &Name, letters: Vec<DeadLetter>, latest: Latest<'_>, effects: &mut Effects) {
+    fn offer_letters(&mut self, name: &Name, mut letters: Vec<DeadLetter>, latest: Latest<'_>, effects: &mut Effects) {
         let now = self.stores.clock.now();
         let Some(integration) = self.all.get_mut(name) else { return };
+        // Dead letters outlive their integration, and another team may have its name now.
+        let foreign = letters.extract_if(.., |letter| {
+            let has_alert = matches!(&*letter.event, Event::Issue(issue) if integration.alerts.has_issue(&issue.key, issue.episode));
+            !has_alert && integration.integration.subscription().is_foreign(&letter.event)
+        });
+        if let letters @ 1.. = foreign.count() {
+            tracing::warn!(integration = %name, letters, "dead letters outside of its clusters and routes are not sent again");
+        }
         let is_line = |letter: &DeadLetter| matches!(*letter.event, Event::Log(_) | Event::Metric(_));
         let (lines, alerts): (Vec<_>, Vec<_>) = letters.into_iter().partition(is_line);
         if let Some(batch) = &mut integration.batch {
@@ -287,6 +315,15 @@ impl Integrations {
             effects.needs_save = true;
         }
     }
+}
+
+/// Returns whether an integration has another key than `before`, and would inherit an event outside its scope.
+fn is_for_other_team(integration: &Integration, before: &IntegrationState, ledger: &Ledger) -> bool {
+    let scope = integration.subscription();
+    let singles = ledger.open().filter(|issue| before.alerts.has_issue(&issue.key, issue.episode));
+    let mut open = singles.chain(before.pipeline.open_groups());
+    integration.has_other_address(before.integration.profile().address_hash())
+        && (before.alerts.has_foreign(scope) || open.any(|issue| scope.is_foreign(&issue.clone().into())))
 }
 
 /// Waits for the stores, but not for long.

@@ -2,6 +2,7 @@
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_detect::{Condition, IssueDetails};
+use tidegate_event::internal::{TENANT_LABEL, with_source_labels};
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Resource, Severity};
 
 use super::state::IntegrationState;
@@ -21,9 +22,10 @@ pub(super) fn severity<'a>(
     }
     let others: Vec<_> =
         all.filter(|other| other.integration.alerts_people() && !other.gate.is_unavailable(now)).collect();
+    let tenant = state.integration.subscription().tenant().map(|tenant| (TENANT_LABEL, tenant.clone()));
+    let key = with_source_labels(issue_key(state.integration.name()), tenant.into_iter().collect());
     let is_received = |severity: &Severity| {
-        let issue =
-            IssueEvent::new(issue_key(state.integration.name()), EpisodeId::new(now, [0; 10]), *severity, "", now);
+        let issue = IssueEvent::new(key.clone(), EpisodeId::new(now, [0; 10]), *severity, "", now);
         others.iter().any(|other| other.integration.select(&issue).is_ok())
     };
     [Severity::Error, Severity::Critical].into_iter().find(is_received).unwrap_or(Severity::Error)

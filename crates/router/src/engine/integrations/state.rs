@@ -72,6 +72,8 @@ pub(super) struct IntegrationState {
     /// The error of the last read.
     pub(super) read_fault: Option<StoreFault>,
     is_probing: bool,
+    /// Whether it starts no calls, because it is about to be removed.
+    pub(super) is_suspended: bool,
     /// The number of the last save of the batch lane, while it is not durable.
     batch_saved_with: Option<u64>,
     /// The most batches in the next call sequence.
@@ -109,6 +111,7 @@ impl IntegrationState {
             reading: None,
             read_fault: None,
             is_probing: false,
+            is_suspended: false,
             batch_saved_with: None,
             sequence_length: 1,
             has_accepted: false,
@@ -122,6 +125,7 @@ impl IntegrationState {
     /// Applies a changed configuration with the same destination. Running deliveries continue.
     pub(super) fn configure(&mut self, integration: Integration, settings: u64, gate: Gate, now: DateTime<Utc>) {
         self.settings = settings;
+        self.is_suspended = false;
         self.series = SeriesCount::default();
         self.has_accepted = false;
         self.alerts.configure(&integration);

@@ -4,12 +4,13 @@
 use std::collections::{BTreeSet, HashSet};
 
 use tidegate_event::internal::API_INTEGRATIONS_FAILING;
-use tidegate_event::{IssueKey, Resource};
+use tidegate_event::{IssueKey, Labels, Resource, Signal};
 
 use super::{Issues, plain};
 use crate::engine::effects::Effects;
 use crate::{
-    ALERTS_REFUSED, DETECTOR_FAILING, LISTENER_UNAVAILABLE, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE, STORE_FAILING,
+    ALERTS_REFUSED, DETECTOR_FAILING, LISTENER_UNAVAILABLE, OWN_KINDS, SINK_UNAVAILABLE, SOURCE_UNAVAILABLE,
+    STORE_FAILING,
 };
 
 /// The present sources and integrations.
@@ -45,6 +46,7 @@ impl Issues {
         let lost = self.lost_resources(&configured.resources);
         let closing = self.find_open(|key| self.orphaned(key, &configured.keys, &lost));
         let mut effects = self.close(closing);
+        effects.events.extend(self.ledger.relabel(|_| true, self.clock.now()));
         effects.later_changes.extend(self.progress.remove_unknown(|kind| self.detected.contains(kind)));
         let known = self.catalog.raised.len();
         let open: HashSet<_> = self.ledger.open().map(|issue| issue.key.kind()).collect();
@@ -54,6 +56,45 @@ impl Issues {
             effects.changes.push(self.save_catalog());
         }
         effects
+    }
+
+    /// Closes the issues of the `dropped` resources of one source, and adds the `named` ones of all sources.
+    pub(in crate::engine) fn change_resources(
+        &mut self,
+        dropped: &[Resource],
+        mut named: BTreeSet<Resource>,
+    ) -> Effects {
+        // Other sources may not have been added again yet.
+        named.extend(self.catalog.watched.iter().filter(|resource| !dropped.contains(resource)).cloned());
+        if named == self.catalog.watched {
+            return Effects::default();
+        }
+        let lost = self.lost_resources(&named);
+        let is_measured = |key: &IssueKey| self.detected.contains(key.kind()) && !OWN_KINDS.contains(&&**key.kind());
+        let closing = self.find_open(|key| is_measured(key).then(|| self.orphaned(key, &HashSet::new(), &lost))?);
+        let mut effects = self.close(closing);
+        for resource in dropped {
+            self.ledger.labels_mut().set(resource.clone(), Labels::new());
+        }
+        self.catalog.watched = named;
+        effects.changes.push(self.save_catalog());
+        effects
+    }
+
+    /// Removes resources from the detectors and the coverage, so that they do not count as silent or absent.
+    pub(in crate::engine) fn forget(&mut self, dropped: &[Resource]) {
+        for resource in dropped {
+            let why = "The configuration does not name it any more.".to_owned();
+            for signal in
+                [Signal::Retired { resource: resource.clone(), why }, Signal::Restored { resource: resource.clone() }]
+            {
+                self.call_detectors(None, |detector, findings| detector.observe(&signal, findings));
+            }
+            self.coverage.remove(resource);
+        }
+        if !dropped.is_empty() {
+            self.show_open_issues(|issue| dropped.iter().any(|resource| resource.covers(issue.key.resource())));
+        }
     }
 
     /// Adds the configured resources to those of the router before, so that a later start can close the issues of both.

@@ -6,7 +6,7 @@ use std::hash::BuildHasher;
 use chrono::{DateTime, TimeDelta, Utc};
 use foldhash::fast::FixedState;
 use tidegate_delivery::size;
-use tidegate_event::{Name, Resource, Signal};
+use tidegate_event::Name;
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
 use super::Issues;
@@ -57,30 +57,18 @@ struct Save {
 }
 
 impl Issues {
-    /// Passes the saved progress to the detectors, without the resources that the configuration has `dropped`.
-    pub(in crate::engine) fn restore_progress(&mut self, dropped: &[Resource], sources: &BTreeSet<Name>) {
+    /// Passes the saved progress to the detectors.
+    pub(in crate::engine) fn restore_progress(&mut self, sources: &BTreeSet<Name>) {
         let now = self.clock.now();
-        let panics = self.detectors.call(None, &mut self.findings, |detector, findings| {
+        let panics = self.detectors.call(None, &mut self.findings, |detector, _| {
             let Some((saved_at, text)) = self.progress.loaded.remove(detector.kind()) else { return };
             detector.restore_progress(&text, (now - saved_at).to_std().unwrap_or_default());
-            // The series of a removed target must not become absent.
-            for resource in dropped {
-                let why = "The configuration does not name it any more.".to_owned();
-                detector.observe(&Signal::Retired { resource: resource.clone(), why }, findings);
-                detector.observe(&Signal::Restored { resource: resource.clone() }, findings);
-            }
         });
         self.report_panics(panics);
         if let Some((_, text)) = self.progress.loaded.remove(COVERAGE) {
             self.coverage.restore_progress(&text, sources);
-            for resource in dropped {
-                self.coverage.remove(resource);
-            }
         }
         self.progress.loaded.clear();
-        if !dropped.is_empty() {
-            self.show_open_issues(|issue| dropped.iter().any(|resource| resource.covers(issue.key.resource())));
-        }
     }
 
     /// Returns the changes that save the progress of the detectors that are due, or of all at the stop.

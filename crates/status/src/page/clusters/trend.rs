@@ -46,7 +46,7 @@ impl Trend {
             let sample = &latest.sample;
             let points = readings.history(&sample.resource, &sample.name);
             let gaps = readings.gaps(&sample.resource, &sample.name);
-            Self::new(latest, points, gaps, readings.limit(&sample.name), now)
+            Self::new(latest, points, gaps, readings.limit_at(&sample.resource, &sample.name), now)
         };
         all.into_iter().map(trend).collect()
     }

@@ -9,49 +9,64 @@ use tidegate_event::internal::NOT_MEASURED;
 use tidegate_event::{ClusterState, EpisodeId, IssueEvent, Name, Presence, Resource, Severity};
 use tidegate_router::{CoverageLine, PendingIssue};
 
-use super::{Cluster, Health, rank};
-use crate::api::optional_time;
+use crate::cluster::{Cluster, rank};
+use crate::format::optional_time;
+use crate::nodes::Health;
 
+/// The overall result for a cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum State {
+pub enum HealthState {
+    /// It has no problem, and no data is missing.
     Healthy,
+    /// It has an open or pending issue.
     Problem,
     /// There is too little data.
     Unknown,
 }
 
 #[derive(Debug, Serialize)]
-pub(crate) struct Verdict {
-    pub(crate) state: State,
-    pub(crate) text: String,
+#[doc(hidden)]
+pub struct Verdict {
+    pub state: HealthState,
+    pub text: String,
     /// The number of open and pending issues, without recovered ones.
-    pub(crate) problems: usize,
+    pub problems: usize,
     /// Whether the first measurements since the start are incomplete.
     #[serde(skip)]
-    pub(crate) awaits_data: bool,
+    pub awaits_data: bool,
 }
 
 /// An open or a pending issue. A pending one has no episode, and rarely a cause and a remedy.
 #[derive(Debug, Serialize)]
-pub(crate) struct Problem {
-    pub(crate) kind: Name,
-    pub(crate) resource: Resource,
-    pub(crate) severity: Severity,
-    pub(crate) summary: String,
-    pub(crate) pending: bool,
+#[non_exhaustive]
+pub struct Problem {
+    /// The kind of issue, such as `disk-usage`.
+    pub kind: Name,
+    /// The affected resource.
+    pub resource: Resource,
+    /// The severity that the issue has, or would have.
+    pub severity: Severity,
+    /// One line that names the problem.
+    pub summary: String,
+    /// Whether it has not lasted long enough to open an issue.
+    pub pending: bool,
     /// Whether the problem is over, and its issue only waits to close.
-    pub(crate) recovered: bool,
-    pub(crate) episode: Option<EpisodeId>,
+    pub recovered: bool,
+    /// The episode of its issue.
+    pub episode: Option<EpisodeId>,
+    /// When its issue opened.
     #[serde(serialize_with = "optional_time")]
-    pub(crate) opened_at: Option<DateTime<Utc>>,
-    pub(crate) cause: Option<String>,
-    pub(crate) remedy: Option<Name>,
+    pub opened_at: Option<DateTime<Utc>>,
+    /// The measured values, in sentences.
+    pub cause: Option<String>,
+    /// The recommended action.
+    pub remedy: Option<Name>,
 }
 
 impl Problem {
     /// Returns the problems and the observations. The open issues keep their order, and pending ones follow by severity.
-    pub(super) fn list(
+    pub(crate) fn list(
         open: &[&IssueEvent],
         mut pending: Vec<(Name, PendingIssue)>,
         cluster: &Cluster,
@@ -115,7 +130,7 @@ impl Problem {
 }
 
 impl Verdict {
-    pub(super) fn new(
+    pub(crate) fn new(
         cluster: &Cluster,
         problems: &[Problem],
         not_watched: &[CoverageLine],
@@ -123,13 +138,14 @@ impl Verdict {
     ) -> Self {
         let problems: Vec<&Problem> = problems.iter().filter(|problem| !problem.recovered).collect();
         let name = cluster.name.as_deref().unwrap_or_default();
-        let unknown = |reason: &str| (State::Unknown, format!("The health of cluster {name} is unknown: {reason}."));
+        let unknown =
+            |reason: &str| (HealthState::Unknown, format!("The health of cluster {name} is unknown: {reason}."));
         let has_node = |health| cluster.nodes.iter().any(|node| node.health == health);
         let (state, text) = if !has_node(Health::Up) {
             unknown("no node can be read")
         } else if problems.iter().any(|problem| !problem.is_lack_of_data()) {
             let noun = if problems.len() == 1 { "problem" } else { "problems" };
-            (State::Problem, format!("Cluster {name} has {} {noun}.", problems.len()))
+            (HealthState::Problem, format!("Cluster {name} has {} {noun}.", problems.len()))
         } else if let Some(reason) = cluster.state.as_deref().and_then(unknown_membership) {
             unknown(&reason)
         } else if problems.iter().any(|problem| &*problem.kind == NOT_MEASURED) {
@@ -143,9 +159,9 @@ impl Verdict {
         } else if not_watched.iter().any(|line| line.lacks_list) {
             unknown("the leader's projections or subscriptions cannot be read")
         } else if let Some(size) = cluster.size.as_ref().filter(|size| size.is_assumed()) {
-            (State::Healthy, format!("Cluster {name} is healthy. This assumes {} voting nodes.", size.voters))
+            (HealthState::Healthy, format!("Cluster {name} is healthy. This assumes {} voting nodes.", size.voters))
         } else {
-            (State::Healthy, format!("Cluster {name} is healthy."))
+            (HealthState::Healthy, format!("Cluster {name} is healthy."))
         };
         Self { state, text, problems: problems.len(), awaits_data }
     }

@@ -4,7 +4,8 @@ use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::text;
 use tidegate_router::ClusterFigures;
 
-use super::{Consumer, facts};
+use crate::consumers::Consumer;
+use crate::facts;
 
 const HIGH_CPU: f64 = 0.8;
 const LOW_CACHE_HITS: f64 = 0.8;
@@ -12,7 +13,7 @@ const SCAVENGE_INTERVAL: TimeDelta = TimeDelta::days(30);
 /// A volume gets advice this number of days before it is full.
 const FULL_WITHIN: f64 = 30.0;
 
-pub(super) fn list(figures: &ClusterFigures, projections: &[Consumer], now: DateTime<Utc>) -> Vec<String> {
+pub(crate) fn list(figures: &ClusterFigures, projections: &[Consumer], now: DateTime<Utc>) -> Vec<String> {
     let own = [filling_volume(figures), cpu(figures), cache(figures), scavenge(figures, now), stopped(projections)];
     figures.advice.iter().map(|advice| sentence(advice)).chain(own.into_iter().flatten()).collect()
 }

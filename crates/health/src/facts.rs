@@ -5,13 +5,14 @@ use tidegate_event::figure::bytes;
 use tidegate_router::ClusterFigures;
 
 /// A figure with its title.
-pub(crate) struct Fact {
-    pub(crate) title: &'static str,
-    pub(crate) text: String,
+#[derive(Debug)]
+pub struct Fact {
+    pub title: &'static str,
+    pub text: String,
 }
 
 /// Returns the figures that are known.
-pub(crate) fn list(figures: &ClusterFigures, now: DateTime<Utc>) -> Vec<Fact> {
+pub fn list(figures: &ClusterFigures, now: DateTime<Utc>) -> Vec<Fact> {
     let all = [
         ("Writes", writes(figures)),
         ("Log growth", figures.bytes_per_day.map(growth)),
@@ -24,7 +25,7 @@ pub(crate) fn list(figures: &ClusterFigures, now: DateTime<Utc>) -> Vec<Fact> {
 }
 
 /// Formats a whole number: `48,000`.
-pub(crate) fn count(value: f64) -> String {
+pub fn count(value: f64) -> String {
     let mut digits = format!("{:.0}", value.abs());
     for position in (1..digits.len()).rev().skip(2).step_by(3) {
         digits.insert(position, ',');
@@ -33,7 +34,7 @@ pub(crate) fn count(value: f64) -> String {
 }
 
 /// Formats a number of days, rounded down.
-pub(crate) fn days(days: f64) -> String {
+pub fn days(days: f64) -> String {
     match days {
         ..1.0 => "less than a day".to_owned(),
         ..2.0 => "1 day".to_owned(),
@@ -42,12 +43,12 @@ pub(crate) fn days(days: f64) -> String {
     }
 }
 
-pub(crate) fn growth(bytes_per_day: f64) -> String {
+pub fn growth(bytes_per_day: f64) -> String {
     format!("{}{} a day", if bytes_per_day < 0.0 { "−" } else { "" }, bytes(bytes_per_day.abs().round()))
 }
 
 /// Returns the days until the first volume is full.
-pub(super) fn days_until_full(figures: &ClusterFigures) -> Option<f64> {
+pub(crate) fn days_until_full(figures: &ClusterFigures) -> Option<f64> {
     figures.volumes.iter().filter(|volume| volume.current).filter_map(|volume| volume.days_until_full).reduce(f64::min)
 }
 

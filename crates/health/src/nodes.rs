@@ -11,7 +11,7 @@ use tidegate_event::{
 };
 use tidegate_router::NodeStatus;
 
-use crate::api::optional_time;
+use crate::format::optional_time;
 
 /// How long a reading is current at least.
 const READING_AGE: TimeDelta = TimeDelta::minutes(1);
@@ -21,7 +21,7 @@ const GOSSIP_AGE: TimeDelta = TimeDelta::seconds(100);
 /// Whether a node works.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Health {
+pub enum Health {
     /// It responds with its gossip. A machine without gossip has current readings.
     Up,
     /// A peer lists it as alive. It is not polled, or its advertised address cannot be reached from here.
@@ -38,75 +38,75 @@ pub(crate) enum Health {
 /// A node with its latest readings.
 #[derive(Debug, Default, Serialize)]
 #[expect(clippy::struct_excessive_bools, reason = "independent properties")]
-pub(crate) struct Node {
-    pub(crate) name: Option<Name>,
-    pub(crate) open_issues: usize,
+pub struct Node {
+    pub name: Option<Name>,
+    pub open_issues: usize,
     /// The highest severity of its open issues.
-    pub(crate) severity: Option<Severity>,
-    pub(crate) health: Health,
+    pub severity: Option<Severity>,
+    pub health: Health,
     #[serde(skip)]
-    pub(crate) presence: Presence,
+    pub presence: Presence,
     /// The current state in the cluster, such as `Leader`: its own report, or else that of a peer.
-    pub(crate) state: Option<Name>,
-    pub(crate) read_only: bool,
+    pub state: Option<Name>,
+    pub read_only: bool,
     /// The last reported version.
-    pub(crate) version: Option<Name>,
+    pub version: Option<Name>,
     /// The other members, as its current gossip lists them.
-    pub(crate) sees: Vec<Peer>,
+    pub sees: Vec<Peer>,
     /// The error of the last request for gossip.
-    pub(crate) error: Option<String>,
+    pub error: Option<String>,
     #[serde(serialize_with = "optional_time")]
-    pub(crate) failing_since: Option<DateTime<Utc>>,
+    pub failing_since: Option<DateTime<Utc>>,
     /// The time of the last data from or about the node, or of the last failed request.
     #[serde(with = "time")]
-    pub(crate) at: DateTime<Utc>,
+    pub at: DateTime<Utc>,
     /// The time of the last data from the node, if it [has any](Self::has_data).
     #[serde(skip)]
-    pub(crate) data_at: DateTime<Utc>,
-    pub(crate) readings: Vec<Latest>,
+    pub data_at: DateTime<Utc>,
+    pub readings: Vec<Latest>,
     #[serde(skip)]
-    pub(crate) metrics_interval: Option<TimeDelta>,
+    pub metrics_interval: Option<TimeDelta>,
     /// Whether it leads a majority. A leader that is cut off keeps its `state` for a while.
     #[serde(skip)]
-    pub(crate) is_leader: bool,
+    pub is_leader: bool,
     /// Whether it is polled for gossip, or listed in that of a peer.
     #[serde(skip)]
-    pub(crate) is_member: bool,
+    pub is_member: bool,
     /// The time of its gossip, if that is current.
     #[serde(skip)]
-    pub(crate) gossip_at: Option<DateTime<Utc>>,
+    pub gossip_at: Option<DateTime<Utc>>,
     /// Whether the node itself has been measured or polled.
     #[serde(skip)]
-    pub(crate) has_data: bool,
+    pub has_data: bool,
 }
 
 /// A member in the gossip of another node.
 #[derive(Debug, Serialize)]
-pub(crate) struct Peer {
-    pub(crate) name: Name,
-    pub(crate) state: Name,
-    pub(crate) alive: bool,
+pub struct Peer {
+    pub name: Name,
+    pub state: Name,
+    pub alive: bool,
     /// Whether it was listed as dead in the last minute, although it responded.
-    pub(crate) recently_lost: bool,
+    pub recently_lost: bool,
 }
 
 /// The latest value of a metric.
 #[derive(Debug, Serialize)]
-pub(crate) struct Latest {
+pub struct Latest {
     #[serde(flatten)]
-    pub(crate) sample: Sample,
-    pub(crate) current: bool,
+    pub sample: Sample,
+    pub current: bool,
 }
 
 /// Returns the current state of the cluster of these nodes.
-pub(super) fn cluster_state(statuses: &[NodeStatus], now: DateTime<Utc>) -> Option<Arc<ClusterState>> {
+pub(crate) fn cluster_state(statuses: &[NodeStatus], now: DateTime<Utc>) -> Option<Arc<ClusterState>> {
     statuses.iter().filter(|status| is_gossip_current(status, now)).find_map(|status| status.cluster_state.clone())
 }
 
 /// Returns the nodes by name: those with readings, the members of the cluster, and those with an issue of tidegate.
 ///
 /// The issues of `rules` and of scraped targets add no node: it has no readings, and would be shown as having no data.
-pub(super) fn list(
+pub(crate) fn list(
     statuses: &[NodeStatus],
     issues: &[&IssueEvent],
     rules: &BTreeSet<Name>,
@@ -147,7 +147,7 @@ pub(super) fn list(
 }
 
 /// Returns whether a value is recent, and was not measured before its node stopped responding.
-pub(super) fn is_current(
+pub(crate) fn is_current(
     at: DateTime<Utc>,
     interval: Option<TimeDelta>,
     failing_since: Option<DateTime<Utc>>,
@@ -205,7 +205,7 @@ impl Node {
     }
 
     /// Returns its state in a word or two.
-    pub(crate) fn role(&self) -> &str {
+    pub fn role(&self) -> &str {
         match (self.health, self.state.as_deref()) {
             (Health::Dead, _) => "Dead",
             (Health::Unreachable, _) => "Unreachable",
@@ -239,7 +239,7 @@ impl Node {
     }
 
     /// Returns the peers' report about a node that has not responded.
-    pub(crate) fn peer_report(&self) -> Option<String> {
+    pub fn peer_report(&self) -> Option<String> {
         let reason = match self.presence {
             Presence::Up => return None,
             Presence::Dead => return Some("Its peers list it as dead.".to_owned()),

@@ -6,50 +6,50 @@ use chrono::{DateTime, Utc};
 use serde::Serialize;
 use tidegate_detect::internal::MIN_CHECKPOINT;
 use tidegate_event::{EpisodeId, IssueEvent, Name, Reading, Severity, figure, time};
-use tidegate_router::ConsumerStatus;
+use tidegate_router::{ConsumerStatus, Readings};
 
-use super::{Cluster, facts, nodes, rank};
-use crate::monitor::Monitor;
+use crate::cluster::{Cluster, rank};
+use crate::{facts, nodes};
 
 /// The last reported state of a projection or a persistent subscription.
 #[derive(Debug, Serialize)]
-pub(crate) struct Consumer {
-    pub(crate) name: Name,
+pub struct Consumer {
+    pub name: Name,
     /// `None` for a projection.
-    pub(crate) stream: Option<Name>,
-    pub(crate) state: Option<Name>,
-    pub(crate) progress: Option<f64>,
-    pub(crate) connections: Option<f64>,
-    pub(crate) parked: Option<f64>,
+    pub stream: Option<Name>,
+    pub state: Option<Name>,
+    pub progress: Option<f64>,
+    pub connections: Option<f64>,
+    pub parked: Option<f64>,
     /// The distance from the checkpoint of a subscription to its last event, in `backlog_unit`.
-    pub(crate) backlog: Option<f64>,
-    pub(crate) backlog_unit: Option<&'static str>,
+    pub backlog: Option<f64>,
+    pub backlog_unit: Option<&'static str>,
     /// Per second.
-    pub(crate) backlog_change: Option<f64>,
+    pub backlog_change: Option<f64>,
     #[serde(with = "time")]
-    pub(crate) at: DateTime<Utc>,
-    pub(crate) current: bool,
+    pub at: DateTime<Utc>,
+    pub current: bool,
     /// Its open issues, the highest severity first.
-    pub(crate) issues: Vec<OpenIssue>,
+    pub issues: Vec<OpenIssue>,
 }
 
 #[derive(Debug, Serialize)]
-pub(crate) struct OpenIssue {
-    pub(crate) episode: EpisodeId,
-    pub(crate) kind: Name,
-    pub(crate) severity: Severity,
+pub struct OpenIssue {
+    pub episode: EpisodeId,
+    pub kind: Name,
+    pub severity: Severity,
 }
 
 impl Consumer {
     /// Returns the progress of a projection: `99.5 %`.
-    pub(crate) fn progress_text(&self) -> Option<String> {
+    pub fn progress_text(&self) -> Option<String> {
         // Rounds down, so that only a projection at the end of the log has 100 %.
         let share = (self.progress? * 1_000.0).floor() / 1_000.0;
         Some(figure::reading(&Reading::new("ratio", share, "1")))
     }
 
     /// Returns the backlog of a subscription: `48,000 events, growing`.
-    pub(crate) fn backlog_text(&self) -> Option<String> {
+    pub fn backlog_text(&self) -> Option<String> {
         let amount = match (self.backlog?, self.backlog_unit?) {
             (..MIN_CHECKPOINT, _) => return Some("none".to_owned()),
             (backlog, "bytes") => figure::bytes(backlog),
@@ -65,14 +65,18 @@ impl Consumer {
 }
 
 /// Returns the consumers, those with an issue first. `issues` are sorted by severity.
-pub(super) fn list(monitor: &Monitor, cluster: &Cluster, issues: &[&IssueEvent]) -> Vec<Consumer> {
+pub(crate) fn list(
+    readings: &Readings,
+    cluster: &Cluster,
+    issues: &[&IssueEvent],
+    now: DateTime<Utc>,
+) -> Vec<Consumer> {
     let mut open: BTreeMap<&str, Vec<OpenIssue>> = BTreeMap::new();
     for issue in issues {
         let Some(part) = issue.key.resource().part.as_deref() else { continue };
         let kind = issue.key.kind().clone();
         open.entry(part).or_default().push(OpenIssue { episode: issue.episode, kind, severity: issue.severity });
     }
-    let now = monitor.now();
     let consumer = |status: ConsumerStatus| {
         let reporter = cluster.nodes.iter().find(|node| node.name == status.node);
         let interval = reporter.and_then(|node| node.metrics_interval);
@@ -91,7 +95,7 @@ pub(super) fn list(monitor: &Monitor, cluster: &Cluster, issues: &[&IssueEvent])
             at: status.at,
         }
     };
-    let statuses = monitor.handle.readings().consumers(cluster.name.as_ref());
+    let statuses = readings.consumers(cluster.name.as_ref());
     let mut consumers: Vec<Consumer> = statuses.into_iter().map(consumer).collect();
     consumers.sort_by_key(|consumer| rank(consumer.issues.first().map(|issue| issue.severity)));
     consumers

@@ -4,15 +4,17 @@ use std::fmt::{self, Formatter};
 
 use chrono::{DateTime, Utc};
 use serde::Serialize;
+use tidegate_base::{Clock, SystemClock};
 use tidegate_event::figure::bytes;
 use tidegate_event::internal::Kind;
-use tidegate_event::{Name, text};
-use tidegate_router::{CoverageLine, Handle};
+use tidegate_event::{ClusterState, Name, Resource, text};
+use tidegate_router::{ClusterFigures, CoverageLine, Handle, RouterError};
 
-use crate::StatusPage;
-use crate::api::clusters::{self, Consumer, Details, Node, Problem, State, advice, facts};
-use crate::monitor::Monitor;
-use crate::page::layout;
+use crate::cluster::{Details, Reader};
+use crate::consumers::Consumer;
+use crate::nodes::Node;
+use crate::verdict::{HealthState, Problem};
+use crate::{advice, facts, format};
 
 /// The most entries of a section, so that the report fits on a screen.
 const ENTRIES: usize = 5;
@@ -23,8 +25,9 @@ const NO_HISTORY: &str =
     "Problems that show only over minutes, such as a filling disk or a hung consumer. They need a running agent.";
 
 /// The report on a cluster that a router polls.
+///
+/// `Display` writes the text of `tidegate health`, and `Serialize` the JSON of `tidegate health --json`.
 #[derive(Debug, Serialize)]
-#[doc(hidden)]
 pub struct HealthReport {
     #[serde(flatten)]
     details: Details,
@@ -34,27 +37,40 @@ pub struct HealthReport {
 }
 
 impl HealthReport {
-    /// Reads the reports of a running agent, as `page` would show them.
+    /// Reads the report of a cluster. It sends no request to the nodes. The state of a cluster without data is unknown.
     ///
     /// # Errors
     /// If the router has stopped.
-    pub async fn read_all(handle: Handle, clusters: &[&str], page: StatusPage) -> Result<Vec<Self>, String> {
-        let monitor = Monitor::new(handle, page, None);
-        let found = clusters::read(&monitor, clusters).await.map_err(|_| "the detectors do not respond")?;
-        let now = monitor.now();
-        Ok(found
-            .into_iter()
-            .map(|details| Self { not_checked: limits_of_agent(&details, now), details, now })
-            .collect())
+    pub async fn of_cluster(handle: &Handle, cluster: &str) -> Result<Self, RouterError> {
+        Ok(Self::of_clusters(handle, &[cluster], SystemClock::new().now()).await?.remove(0))
+    }
+
+    /// Reads one report for each cluster, from one snapshot. `now`: the time by the router's clock.
+    ///
+    /// # Errors
+    /// If the router has stopped.
+    pub async fn of_clusters(handle: &Handle, clusters: &[&str], now: DateTime<Utc>) -> Result<Vec<Self>, RouterError> {
+        let snapshot = handle.snapshot().await?;
+        let reader = Reader::new(handle, &snapshot, now);
+        let mut all = reader.all();
+        let mut reports = Vec::new();
+        for name in clusters {
+            let cluster = Resource::new().with_cluster(*name);
+            let parts = all.remove(&cluster.cluster).unwrap_or_default();
+            let details = reader.details(cluster.cluster.clone(), parts, handle.pending_issues(cluster).await?);
+            reports.push(Self { not_checked: limits_of_agent(&details, now), details, now });
+        }
+        Ok(reports)
     }
 
     /// Reads the report of a router that has run for some seconds, and adds the advice of an inspection.
     ///
     /// # Errors
     /// If the router has stopped.
+    #[doc(hidden)]
     pub async fn read(handle: Handle, cluster: &str, further_advice: &[String]) -> Result<Self, String> {
-        let report = Self::read_all(handle, &[cluster], StatusPage::new()).await?.pop();
-        let Self { mut details, now, .. } = report.ok_or("the cluster has no report")?;
+        let Self { mut details, now, .. } =
+            Self::of_cluster(&handle, cluster).await.map_err(|error| error.to_string())?;
         for sentence in further_advice.iter().map(|text| advice::sentence(text)) {
             if !details.advice.contains(&sentence) {
                 details.advice.push(sentence);
@@ -80,7 +96,42 @@ impl HealthReport {
 
     /// Returns whether the cluster has no problem, and no data is missing.
     pub fn is_healthy(&self) -> bool {
-        self.details.verdict.state == State::Healthy
+        self.state() == HealthState::Healthy
+    }
+
+    /// Returns the overall result.
+    pub fn state(&self) -> HealthState {
+        self.details.verdict.state
+    }
+
+    /// Returns that result as a sentence, such as `Cluster orders has 2 problems.`
+    pub fn summary(&self) -> &str {
+        &self.details.verdict.text
+    }
+
+    /// Returns up to 100 problems: open issues before pending ones, then by severity.
+    pub fn problems(&self) -> &[Problem] {
+        &self.details.problems
+    }
+
+    /// Returns the size, the nodes and the leader; `None` without current gossip.
+    pub fn cluster_state(&self) -> Option<&ClusterState> {
+        self.details.cluster.state.as_deref()
+    }
+
+    /// Returns the write rate, the volumes and the expiry dates.
+    pub fn figures(&self) -> &ClusterFigures {
+        &self.details.figures
+    }
+
+    /// Returns the advice on the setup. It opens no issue.
+    pub fn advice(&self) -> &[String] {
+        &self.details.advice
+    }
+
+    /// Returns the kinds of issue that cannot be detected, with the reasons.
+    pub fn not_watched(&self) -> &[CoverageLine] {
+        &self.details.not_watched
     }
 
     fn write_problems(&self, f: &mut Formatter<'_>) -> fmt::Result {
@@ -116,7 +167,7 @@ impl HealthReport {
     fn row(&self, node: &Node) -> [String; 6] {
         let reading = |metric: &str| {
             let sample = &node.readings.iter().find(|latest| latest.current && *latest.sample.name == *metric)?.sample;
-            Some(layout::value(sample))
+            Some(format::value(sample))
         };
         let volumes = self.details.figures.volumes.iter().filter(|volume| volume.current && volume.node == node.name);
         let fullest = volumes.min_by(|a, b| (a.free / a.size).total_cmp(&(b.free / b.size)));

@@ -1,0 +1,81 @@
+//! The scope of an integration: its clusters, its tenant and the matchers of its routes.
+//!
+//! A queue that passes to another name or address must not leave the scope. Severities and mutes do not count for that.
+
+use tidegate_event::internal::{API_INTEGRATIONS_FAILING, Kind, Part, SETTING_UNUSABLE, TENANT_LABEL, saved};
+use tidegate_event::{Event, IssueKey, Labels, Name, Origin, Severity};
+
+use crate::{
+    ALERTS_REFUSED, DETECTOR_FAILING, ISSUE_DIGEST, LISTENER_UNAVAILABLE, MONITORING_DOWN, SINK_UNAVAILABLE,
+    STANDBY_MISSING, STORE_FAILING, Subscription,
+};
+
+/// Failures of agents, detectors, integrations and stores concern all clusters.
+const GENERAL_KINDS: [&str; 9] = [
+    ALERTS_REFUSED,
+    API_INTEGRATIONS_FAILING,
+    DETECTOR_FAILING,
+    LISTENER_UNAVAILABLE,
+    MONITORING_DOWN,
+    SETTING_UNUSABLE,
+    SINK_UNAVAILABLE,
+    STANDBY_MISSING,
+    STORE_FAILING,
+];
+
+impl Subscription {
+    /// Returns whether an event is outside the scope. A digest never is, because its members have records of their own.
+    #[doc(hidden)]
+    pub fn is_foreign(&self, event: &Event) -> bool {
+        !match event {
+            Event::Issue(issue) if **issue.key.kind() == *ISSUE_DIGEST => true,
+            Event::Issue(issue) if issue.key.origin() == Origin::Group => self.covers_group(&issue.key),
+            Event::Issue(issue) => {
+                let has_route = |severity| self.covers_labels(&issue.key.label_view(Some(severity)));
+                self.covers_issue(&issue.key) && Severity::ALL.into_iter().any(has_route)
+            }
+            Event::Notification(one) => {
+                self.covers_cluster(one.resource.cluster.as_ref()) && self.covers_labels(&one.label_view())
+            }
+            Event::Log(record) => self.covers_cluster(record.resource.cluster.as_ref()),
+            Event::Metric(sample) => self.covers_cluster(sample.resource.cluster.as_ref()),
+        }
+    }
+
+    /// Returns whether it lacks a cluster that `before` has selected.
+    #[doc(hidden)]
+    pub fn has_lost_clusters(&self, before: &Self) -> bool {
+        !self.has_all_clusters() && (before.has_all_clusters() || !before.clusters.is_subset(&self.clusters))
+    }
+
+    pub(crate) fn has_all_clusters(&self) -> bool {
+        self.clusters.is_empty() && self.tenant.is_none()
+    }
+
+    pub(super) fn covers_cluster(&self, cluster: Option<&Name>) -> bool {
+        self.has_all_clusters() || cluster.is_some_and(|cluster| self.clusters.contains(cluster))
+    }
+
+    pub(super) fn covers_issue(&self, issue: &IssueKey) -> bool {
+        self.covers_cluster(issue.resource().cluster.as_ref())
+            || match &self.tenant {
+                None => GENERAL_KINDS.contains(&&**issue.kind()),
+                Some(tenant) => {
+                    saved(issue).source_labels.value(TENANT_LABEL) == Some(tenant)
+                        && Kind::of(issue).is_some_and(|kind| kind.part == Part::Integration)
+                }
+            }
+    }
+
+    fn covers_group(&self, group: &IssueKey) -> bool {
+        let covers = |labels: &Labels| self.covers_cluster(labels.value("cluster")) && self.covers_labels(labels);
+        match group.group().filter(|content| !content.alerts.is_empty()) {
+            Some(content) => content.alerts.iter().all(|member| covers(&member.labels)),
+            None => group.resource().cluster.as_ref().is_none_or(|cluster| self.covers_cluster(Some(cluster))),
+        }
+    }
+
+    fn covers_labels(&self, labels: &Labels) -> bool {
+        self.routes.is_empty() || self.routes.iter().any(|route| route.selector().matches(labels))
+    }
+}

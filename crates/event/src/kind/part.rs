@@ -1,0 +1,69 @@
+//! The labels that follow from the part of a built-in issue. So the issues of earlier versions have them too.
+
+/// The meaning of the part in the issues of a kind.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Part {
+    /// There is none, or it has no label of its own.
+    Other,
+    /// `connector NAME`.
+    Connector,
+    /// The name of an integration.
+    Integration,
+    /// `projection NAME`, or `partition ID of projection NAME`.
+    Projection,
+    /// `subscription GROUP on STREAM`.
+    Subscription,
+    /// The path of a volume.
+    Volume,
+}
+
+impl Part {
+    /// Returns the names of its labels.
+    pub fn names(self) -> &'static [&'static str] {
+        match self {
+            Self::Other | Self::Integration => &[],
+            Self::Connector => &["connector"],
+            Self::Projection => &["projection"],
+            Self::Subscription => &["subscription", "stream"],
+            Self::Volume => &["volume"],
+        }
+    }
+
+    /// Returns the labels of a part; none if it has another form.
+    pub fn labels(self, part: &str) -> impl Iterator<Item = (&'static str, &str)> {
+        let (first, second) = match self {
+            Self::Other | Self::Integration => (None, None),
+            Self::Connector => (part.strip_prefix("connector "), None),
+            Self::Projection => {
+                let of_partition = || part.rsplit_once(" of projection ").map(|(_, name)| name);
+                (part.strip_prefix("projection ").or_else(of_partition), None)
+            }
+            Self::Subscription => part.strip_prefix("subscription ").and_then(|rest| rest.split_once(" on ")).unzip(),
+            Self::Volume => (Some(part), None),
+        };
+        self.names().iter().copied().zip(first.into_iter().chain(second))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::origin::BASE_LABELS;
+    use crate::{IssueKey, Resource};
+
+    #[test]
+    fn built_in_issues_have_the_labels_of_their_part() {
+        for (kind, part, expected) in [
+            ("subscription-parked", "subscription bank on $ce-refund", "stream=$ce-refund subscription=bank"),
+            ("projection-faulted", "projection totals", "projection=totals"),
+            ("projection-state-size", "partition 7 of projection totals", "projection=totals"),
+            ("projection-stalled", "projections", ""),
+            ("connector-failed", "connector kafka", "connector=kafka"),
+            ("disk-full-soon", "/data", "volume=/data"),
+            ("my-rule", "projection totals", ""),
+        ] {
+            let labels = IssueKey::new(kind, Resource::new().with_part(part)).label_view(None);
+            let added = labels.iter().filter(|(name, _)| !BASE_LABELS.contains(&&***name));
+            assert_eq!(added.map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(" "), expected);
+        }
+    }
+}

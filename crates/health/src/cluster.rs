@@ -1,0 +1,148 @@
+//! Combines the readings, issues and coverage of each cluster.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use chrono::{DateTime, Utc};
+use serde::Serialize;
+use tidegate_event::{ClusterSize, ClusterState, IssueEvent, Name, Origin, Resource, Severity};
+use tidegate_router::{ClusterFigures, CoverageLine, CoverageState, Handle, PendingIssue, Snapshot};
+
+use crate::advice;
+use crate::consumers::{self, Consumer};
+use crate::nodes::{self, Node};
+use crate::verdict::{Problem, Verdict};
+
+/// The most problems in [`Details`].
+const MAX_ISSUES: usize = 100;
+
+/// A cluster with its nodes.
+#[derive(Debug, Serialize)]
+pub struct Cluster {
+    /// `None` for machines without a cluster.
+    pub name: Option<Name>,
+    pub open_issues: usize,
+    /// The highest severity of its open issues.
+    pub severity: Option<Severity>,
+    /// The nodes that currently lead. More than one is a fault.
+    pub leaders: Vec<Name>,
+    /// `None` without current gossip.
+    pub size: Option<ClusterSize>,
+    pub nodes: Vec<Node>,
+    #[serde(skip)]
+    pub state: Option<Arc<ClusterState>>,
+}
+
+/// The health report of a cluster, for its page, the API and `tidegate health`.
+#[derive(Debug, Serialize)]
+pub struct Details {
+    pub verdict: Verdict,
+    #[serde(flatten)]
+    pub cluster: Cluster,
+    pub projections: Vec<Consumer>,
+    pub subscriptions: Vec<Consumer>,
+    /// The first ones: open issues before pending ones, tidegate's own before other alerts, then by severity.
+    pub problems: Vec<Problem>,
+    /// The values that have only just exceeded a threshold. They do not change the verdict.
+    pub observations: Vec<Problem>,
+    pub figures: ClusterFigures,
+    pub advice: Vec<String>,
+    pub not_watched: Vec<CoverageLine>,
+}
+
+/// The nodes with readings and the open issues of a cluster.
+#[derive(Debug, Default)]
+pub struct Parts<'a> {
+    nodes: Vec<Resource>,
+    issues: Vec<&'a IssueEvent>,
+}
+
+impl Parts<'_> {
+    pub fn severity(&self) -> Option<Severity> {
+        self.issues.iter().map(|issue| issue.severity).max()
+    }
+}
+
+/// Reads the clusters of a router at one moment.
+#[derive(Debug, Clone, Copy)]
+pub struct Reader<'a> {
+    handle: &'a Handle,
+    snapshot: &'a Snapshot,
+    now: DateTime<Utc>,
+}
+
+impl<'a> Reader<'a> {
+    pub fn new(handle: &'a Handle, snapshot: &'a Snapshot, now: DateTime<Utc>) -> Self {
+        Self { handle, snapshot, now }
+    }
+
+    pub fn all(&self) -> BTreeMap<Option<Name>, Parts<'a>> {
+        let Self { handle, snapshot, now } = *self;
+        let mut clusters: BTreeMap<Option<Name>, Parts<'_>> = BTreeMap::new();
+        for node in handle.readings().nodes(now) {
+            clusters.entry(node.cluster.clone()).or_default().nodes.push(node);
+        }
+        let names_machine = |resource: &Resource| resource.cluster.is_some() || resource.node.is_some();
+        let issues = snapshot.issues.iter().filter(|issue| names_machine(issue.key.resource()));
+        // A cluster that has been down since the start has issues, but may have no readings.
+        for issue in issues.clone().filter(|issue| issue.key.origin() == Origin::Own) {
+            clusters.entry(issue.key.resource().cluster.clone()).or_default();
+        }
+        for issue in issues.filter(|issue| issue.key.origin() != Origin::Group) {
+            if let Some(parts) = clusters.get_mut(&issue.key.resource().cluster) {
+                parts.issues.push(issue);
+            }
+        }
+        clusters
+    }
+
+    pub fn details(&self, name: Option<Name>, mut parts: Parts<'_>, pending: Vec<(Name, PendingIssue)>) -> Details {
+        let Self { handle, snapshot, now } = *self;
+        parts.issues.sort_by_key(|issue| {
+            (issue.is_recovered(), issue.key.origin() != Origin::Own, rank(Some(issue.severity)), issue.opened_at)
+        });
+        let cluster = self.cluster(name, &parts);
+        let consumers = consumers::list(handle.readings(), &cluster, &parts.issues, now);
+        let (subscriptions, projections): (Vec<_>, Vec<_>) =
+            consumers.into_iter().partition(|consumer| consumer.stream.is_some());
+        let (mut problems, mut observations) = Problem::list(&parts.issues, pending, &cluster);
+        let not_watched = not_watched(snapshot, &cluster);
+        // After a reload, the readings are those of the former router, and the detectors have no data yet.
+        let is_assessed =
+            !snapshot.tracks_coverage || snapshot.coverage.iter().any(|one| one.resource.cluster == cluster.name);
+        let awaits_data =
+            (cluster.state.is_some() && !is_assessed) || not_watched.iter().any(CoverageLine::awaits_data);
+        let verdict = Verdict::new(&cluster, &problems, &not_watched, awaits_data);
+        problems.truncate(MAX_ISSUES);
+        observations.truncate(MAX_ISSUES);
+        let figures = handle.readings().figures(cluster.name.as_ref(), now);
+        let advice = advice::list(&figures, &projections, now);
+        Details { verdict, cluster, projections, subscriptions, problems, observations, figures, advice, not_watched }
+    }
+
+    pub fn cluster(&self, name: Option<Name>, parts: &Parts<'_>) -> Cluster {
+        let Self { handle, now, .. } = *self;
+        let statuses: Vec<_> = parts.nodes.iter().filter_map(|node| handle.readings().node(node)).collect();
+        let nodes = nodes::list(&statuses, &parts.issues, handle.rule_names(), now);
+        let leaders = nodes.iter().filter(|node| node.is_leader).filter_map(|node| node.name.clone()).collect();
+        let state = nodes::cluster_state(&statuses, now);
+        let size = state.as_ref().map(|state| state.size.clone());
+        Cluster { name, open_issues: parts.issues.len(), severity: parts.severity(), leaders, size, nodes, state }
+    }
+}
+
+fn not_watched(snapshot: &Snapshot, cluster: &Cluster) -> Vec<CoverageLine> {
+    let own = snapshot.coverage.iter().filter(|one| cluster.name.is_some() && one.resource.cluster == cluster.name);
+    own.flat_map(|one| one.lines.iter()).filter(|line| line.state == CoverageState::NotWatched).cloned().collect()
+}
+
+/// Returns a digit that sorts the highest severity first.
+pub fn rank(severity: Option<Severity>) -> u8 {
+    match severity {
+        Some(Severity::Critical) => 0,
+        Some(Severity::Error) => 1,
+        Some(Severity::Warning) => 2,
+        Some(_) => 3,
+        None => 4,
+    }
+}

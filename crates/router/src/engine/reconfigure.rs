@@ -1,0 +1,110 @@
+//! Adds, replaces and removes sources and integrations while the router runs.
+
+use tidegate_event::{Name, Resource};
+use tokio::sync::mpsc;
+
+use super::additions::Added;
+use super::{Engine, SourceState, integrations};
+use crate::intake_queue::Input;
+use crate::{Integration, RouterError, RouterErrorKind};
+
+impl Engine {
+    pub(super) async fn add_integration(&mut self, integration: Integration) -> Result<(), RouterError> {
+        let save = self.next_save(integration.name());
+        let effects = self.integrations.add(integration.clone(), save, self.issues.latest()).await?;
+        self.apply(effects);
+        let missed = self.additions.missed_by(integration.name(), self.issues.latest().notifications);
+        self.integrations.offer_missed(integration.name(), &missed);
+        self.record_integration(&integration);
+        Ok(())
+    }
+
+    pub(super) async fn replace_integration(&mut self, integration: Integration) -> Result<(), RouterError> {
+        let save = self.next_save(integration.name());
+        let effects = self.integrations.replace(integration.clone(), save, self.issues.latest()).await?;
+        self.apply(effects);
+        self.record_integration(&integration);
+        Ok(())
+    }
+
+    fn record_integration(&mut self, integration: &Integration) {
+        self.issues.set_tenant(integration.name(), integration.subscription().tenant().cloned());
+        self.storage.add(self.additions.add(Added::Integration(integration.name()), integration.has_batch_lane()));
+    }
+
+    pub(super) async fn remove_integration(&mut self, name: &Name) -> Result<(), RouterError> {
+        let received = self.integrations.received_by(name, self.issues.ledger());
+        let mut effects = self.integrations.remove(name).await?;
+        effects.changes.extend(received.iter().filter_map(|issue| self.issues.record_delivery(issue, name)));
+        effects.changes.extend(self.additions.remove(Added::Integration(name)));
+        self.apply(effects);
+        let cause = "The integration is not configured any more.";
+        self.step(|engine| engine.issues.close_own(integrations::issue_key(name), cause));
+        self.issues.set_tenant(name, None);
+        Ok(())
+    }
+
+    pub(super) fn add_source(&mut self, source: SourceState) -> Result<(), RouterError> {
+        if self.sources.find(&source.name).is_some() {
+            let context = format!("there is a source `{}` already; replace it, or use another name", source.name);
+            return Err(RouterError::new(RouterErrorKind::InvalidName, context));
+        }
+        self.storage.add(self.additions.add(Added::Source(&source.name), false));
+        self.swap_source(None, Some(source));
+        Ok(())
+    }
+
+    /// Replaces a source, or removes it if there is no `successor`.
+    pub(super) async fn end_source(
+        &mut self,
+        name: &Name,
+        successor: Option<SourceState>,
+        inbox: &mut mpsc::Receiver<Input>,
+    ) -> Result<(), RouterError> {
+        let missing = || RouterError::new(RouterErrorKind::NotFound, format!("there is no source `{name}`"));
+        let number = self.sources.find(name).ok_or_else(missing)?;
+        self.sources.stop(number).await;
+        // Its last inputs must not be lost, nor open an issue after the removal.
+        for _ in 0..inbox.len() {
+            let Ok(input) = inbox.try_recv() else { break };
+            self.take(input);
+        }
+        if successor.is_none() {
+            self.sources.remove_position(name);
+            self.storage.add(self.additions.remove(Added::Source(name)));
+            self.storage.request_save();
+        }
+        let former = self.sources.take(number);
+        self.swap_source(former.as_ref(), successor);
+        Ok(())
+    }
+
+    fn swap_source(&mut self, former: Option<&SourceState>, new: Option<SourceState>) {
+        let new_key = new.as_ref().map(SourceState::issue_key);
+        if let Some(key) = former.map(SourceState::issue_key).filter(|key| Some(key) != new_key.as_ref()) {
+            self.step(|engine| engine.issues.close_own(key, "The source is not configured any more."));
+        }
+        if let Some((new, key)) = new.zip(new_key) {
+            self.sources.add(new, former, self.issues.has_own(key));
+        }
+        let named = self.sources.resources();
+        let mut dropped: Vec<Resource> = self.issues.dropped_resources(&named);
+        dropped.retain(|resource| former.is_some_and(|former| former.resources.contains(resource)));
+        self.history.remove(&dropped, &named);
+        self.step(|engine| engine.issues.change_resources(&dropped, named));
+        self.issues.forget(&dropped);
+        self.step(|engine| engine.sources.update_resting(engine.issues.ledger()));
+        self.sources.start();
+    }
+
+    /// Ends a takeover, and the wait for the sources and integrations from before the start.
+    pub(super) fn finish_restore(&mut self) {
+        if self.is_takeover {
+            self.storage.add(self.additions.finish());
+            let dropped = self.issues.dropped_resources(&self.sources.resources());
+            self.close_orphans();
+            self.issues.forget(&dropped);
+            self.update_listeners();
+        }
+    }
+}

@@ -1,0 +1,169 @@
+//! Sources, labels and scopes that change while the router runs, or across a restart.
+
+use tidegate_event::{Event, Labels, Notification, Resource};
+use tidegate_router::{Integration, Route, RouteSettings, RouterErrorKind, Selector, Subscription};
+use tidegate_sink::SinkErrorKind;
+
+use crate::feed::Feed;
+use crate::mock_sink::{MockSink, Response};
+use crate::world::{World, integration, issues_and_notifications, resource, run, wait};
+
+fn orders() -> Resource {
+    Resource::new().with_cluster("orders")
+}
+
+fn routed(matchers: &str) -> Subscription {
+    issues_and_notifications().with_route(Route::new(Selector::new(matchers.parse().expect("valid"))))
+}
+
+#[tokio::test(start_paused = true)]
+async fn source_keeps_its_cursor_and_issues_until_it_is_removed() {
+    let (world, feed) = (World::new(), Feed::new("feed"));
+    let router = run(world.router()).await;
+    router.handle.add_source(feed.clone(), ["a", "b"].map(resource)).await.expect("new");
+    assert_eq!(
+        router.handle.add_source(feed.clone(), []).await.expect_err("taken").kind(),
+        RouterErrorKind::InvalidName
+    );
+    for node in ["a", "b"] {
+        feed.publish(world.level(node, 0.9), node).await.expect("saved");
+    }
+    router.crash().await;
+
+    let router = run(world.router()).await;
+    wait(600).await;
+    router.handle.add_source(feed.clone(), ["a", "b"].map(resource)).await.expect("new");
+    wait(5).await;
+    assert_eq!(router.open().await.len(), 2);
+    router.handle.replace_source(feed.clone(), [resource("a")]).await.expect("it exists");
+    wait(1).await;
+    assert_eq!(router.open().await, ["level node a of cluster orders"]);
+    router.handle.remove_source("feed").await.expect("it exists");
+    assert_eq!((router.open().await.len(), feed.clones()), (0, 1));
+    router.stop().await;
+
+    let _router = run(world.router().with_source(feed.clone())).await;
+    assert_eq!(feed.opened(), [None, Some("b".to_owned()), Some("b".to_owned()), None]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn issues_of_a_source_that_does_not_return_close_when_the_wait_ends() {
+    for is_explicit in [false, true] {
+        let world = World::new();
+        let router = run(world.router()).await;
+        router.handle.add_source(Feed::new("feed"), [orders()]).await.expect("new");
+        router.publish(world.level("a", 0.9)).await;
+        router.crash().await;
+        let router = run(world.router()).await;
+        if is_explicit {
+            router.handle.finish_restore().await.expect("the router runs");
+        } else {
+            wait(3_602).await;
+        }
+        assert_eq!(router.open().await, [""; 0]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn group_of_an_added_integration_continues_after_a_restart() {
+    let (world, ops) = (World::new(), MockSink::new("ops"));
+    let settings = RouteSettings::new().with_group_by(["cluster"]).with_own_issues(true);
+    let grouped = Integration::new("ops", ops.clone(), issues_and_notifications().with_route_defaults(settings));
+    for level in [0.9, 0.9, 0.1] {
+        let router = run(world.router()).await;
+        router.publish(world.level("a", level)).await;
+        wait(5).await;
+        router.handle.add(grouped.clone()).await.expect("new");
+        wait(5).await;
+        router.crash().await;
+    }
+    assert_eq!(ops.accepted(), ["alert-group  open", "alert-group  closed"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn removal_can_close_the_alerts_and_reports_a_failure() {
+    let (world, ops) = (World::new(), MockSink::new("ops"));
+    let router = run(world.router().with_integration(integration("ops", &ops))).await;
+    ops.next([Response::Late(std::time::Duration::from_secs(5)), Response::Fail(SinkErrorKind::Unreachable)]);
+    router.publish(world.level("a", 0.9)).await;
+    assert_eq!(router.handle.close_and_remove("ops").await.expect_err("down").kind(), RouterErrorKind::AlertsOpen);
+    router.handle.close_and_remove("ops").await.expect("accepted");
+    assert_eq!(ops.accepted(), ["level a open", "level a closed"]);
+    assert_eq!((ops.calls()[2].prior(), router.open().await.len()), (Some(1), 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn delivery_failure_reaches_only_its_tenant_and_the_operator() {
+    let world = World::new();
+    let [chat, pager, other, operator] = ["chat", "pager", "other", "operator"].map(MockSink::new);
+    chat.always(Response::Fail(SinkErrorKind::Unauthorized));
+    let scope = |tenant| issues_and_notifications().with_tenant_scope(tenant);
+    let builder = world
+        .router()
+        .with_integration(Integration::new("chat", chat, scope("acme").with_clusters(["orders"])))
+        .with_integration(Integration::new("pager", pager.clone(), scope("acme")))
+        .with_integration(Integration::new("other", other.clone(), scope("bolt")))
+        .with_integration(Integration::new(
+            "operator",
+            operator.clone(),
+            issues_and_notifications().with_clusters(["x"]),
+        ));
+    let router = run(builder).await;
+    router.publish(world.level("a", 0.9)).await;
+    wait(30).await;
+    assert_eq!([pager.accepted(), operator.accepted()], [["sink-unavailable chat open"]; 2]);
+    assert_eq!(other.accepted(), [""; 0]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn integration_that_is_split_passes_each_alert_to_its_team() {
+    let world = World::new();
+    let [both, a, b] = ["pager"; 3].map(MockSink::new);
+    let router = run(world.router().with_integration(integration("both", &both))).await;
+    router.handle.publish(["a", "b"].map(|node| world.level(node, 0.9))).await.expect("saved");
+    router.stop().await;
+    let team = |name: &str, sink: &MockSink| Integration::new(name, sink.clone(), routed(&format!("instance={name}")));
+    let router = run(world.router().with_integration(team("b", &b)).with_integration(team("a", &a))).await;
+    wait(5).await;
+    router.handle.publish(["a", "b"].map(|node| world.level(node, 0.1))).await.expect("saved");
+    router.stop().await;
+    assert_eq!([a.accepted(), b.accepted()], [["level a closed"], ["level b closed"]]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn new_labels_route_an_open_issue() {
+    let labels = || Labels::from_iter([("team", "payments")]);
+    for restarts in [false, true] {
+        let (world, team) = (World::new(), MockSink::new("team"));
+        let builder =
+            || world.router().with_integration(Integration::new("team", team.clone(), routed("team=payments")));
+        let mut router = run(builder()).await;
+        router.publish(world.level("a", 0.9)).await;
+        if restarts {
+            router.stop().await;
+            router = run(builder().with_labels(orders(), labels())).await;
+        } else {
+            router.handle.set_labels(orders(), labels()).await.expect("the router runs");
+        }
+        wait(1).await;
+        router.publish(world.level("b", 0.9)).await;
+        router.stop().await;
+        assert_eq!(team.accepted(), ["level a open", "level b open"]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn notifications_that_share_an_id_are_delivered_once_each() {
+    let (world, ops) = (World::new(), MockSink::new("ops"));
+    let all = [("backup", "acme"), ("backup", "bolt"), ("restore", "acme")].map(|(kind, cluster)| {
+        Event::from(
+            Notification::new("1", kind, "Done.", world.now()).with_resource(Resource::new().with_cluster(cluster)),
+        )
+    });
+    for _ in 0..2 {
+        let router = run(world.router().with_integration(integration("ops", &ops))).await;
+        router.handle.publish(all.clone()).await.expect("saved");
+        router.stop().await;
+    }
+    assert_eq!(ops.accepted().len(), 3);
+}

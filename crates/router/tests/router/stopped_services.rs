@@ -1,0 +1,106 @@
+//! Subscriptions with the same group name that stall together notify once.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::time::Duration;
+
+use tidegate_detect::Stalled;
+use tidegate_event::{Acknowledgement, Event, IssueEvent, Sample};
+use tidegate_router::{Integration, Route, RouteSettings, Selector};
+
+use crate::mock_sink::MockSink;
+use crate::world::{Running, World, integration, issues_and_notifications, resource, run, wait};
+
+/// The group, the stream, and the minutes without a consumer.
+type Outage = (&'static str, &'static str, Range<u32>);
+
+async fn start(world: &World, integrations: impl IntoIterator<Item = Integration>) -> Running {
+    let builder = world.router().with_detector(Stalled::subscription().build().expect("valid"));
+    run(integrations.into_iter().fold(builder, tidegate_router::RouterBuilder::with_integration)).await
+}
+
+async fn play(world: &World, router: &Running, minutes: Range<u32>, outages: &[Outage]) {
+    for round in minutes.start * 4..minutes.end * 4 {
+        for (group, stream, outage) in outages {
+            let is_down = outage.contains(&(round / 4));
+            let done = if is_down { outage.start * 4 } else { round } * 100;
+            let values = [
+                ("checkpointed_event_number", done),
+                ("items_processed", done),
+                ("last_known_event_number", round * 100),
+                ("connections", u32::from(!is_down)),
+            ];
+            let samples = values.map(|(name, value)| {
+                let sample = Sample::new(
+                    format!("kurrentdb.persistent_sub_{name}"),
+                    resource("a"),
+                    value.into(),
+                    "1",
+                    world.now(),
+                );
+                sample
+                    .expect("finite")
+                    .with_labels([("group_name", *group), ("event_stream_id", *stream)].into_iter().collect())
+            });
+            router.handle.publish(samples).await.expect("saved");
+        }
+        wait(15).await;
+    }
+}
+
+/// Returns the first event of each alert.
+fn alerts(sink: &MockSink) -> Vec<IssueEvent> {
+    let mut episodes = BTreeSet::new();
+    let first = |delivery: tidegate_sink::Delivery| match &*delivery.event {
+        Event::Issue(issue) if episodes.insert(issue.episode) => Some((**issue).clone()),
+        _ => None,
+    };
+    sink.calls().into_iter().flat_map(|call| call.batch).filter_map(first).collect()
+}
+
+fn streams(sink: &MockSink) -> Vec<String> {
+    alerts(sink).iter().map(|alert| alert.label_view().value("stream").expect("a label").to_string()).collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn first_message_lists_all_streams_and_a_crash_adds_none() {
+    let (world, ops) = (World::new(), MockSink::new("ops"));
+    let outages = [("shop", "c", 1..30), ("shop", "a", 1..30), ("shop", "b", 5..31)];
+    for minutes in [0..20, 20..40] {
+        let router = start(&world, [integration("ops", &ops)]).await;
+        play(&world, &router, minutes, &outages).await;
+        router.crash().await;
+    }
+    assert_eq!(streams(&ops), ["c"]);
+    let first = alerts(&ops).remove(0);
+    assert!(first.summary.ends_with("also on 2 other streams") && first.cause.contains("streams a, b."), "{first:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn other_group_later_stall_and_longer_stall_notify() {
+    for other in [("shops", "x", 1..30), ("shop", "x", 14..30), ("shop", "x", 1..99)] {
+        let (world, ops) = (World::new(), MockSink::new("ops"));
+        let router = start(&world, [integration("ops", &ops)]).await;
+        play(&world, &router, 0..36, &[("shop", "a", 1..30), ("shop", "b", 1..30), other.clone()]).await;
+        assert_eq!(streams(&ops), ["a", "x"], "{other:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn acknowledgement_covers_the_streams_with_the_same_route() {
+    let (world, [chat, pager]) = (World::new(), ["chat", "pager"].map(MockSink::new));
+    let own_route = Route::new(Selector::new("stream=x".parse().expect("valid")));
+    let at_once = issues_and_notifications().with_route(own_route).with_route(Route::default());
+    let later = at_once.clone().with_route_defaults(RouteSettings::new().with_escalate_after(Duration::from_mins(5)));
+    let router = start(
+        &world,
+        [Integration::new("chat", chat.clone(), at_once), Integration::new("pager", pager.clone(), later)],
+    )
+    .await;
+    let outages = ["a", "b", "x"].map(|stream| ("shop", stream, 1..99));
+    play(&world, &router, 0..13, &outages).await;
+    assert_eq!(streams(&chat), ["a", "x"]);
+    router.handle.acknowledge(alerts(&chat)[0].episode, Acknowledgement::new("anna", world.now())).await.expect("open");
+    play(&world, &router, 13..25, &outages).await;
+    assert_eq!(streams(&pager), ["x"]);
+}

@@ -1,0 +1,23 @@
+//! The program runs to its end, and keeps its tenants apart.
+
+use std::process::Command;
+
+#[test]
+fn each_tenant_gets_only_its_own_events() {
+    let output = Command::new(env!("CARGO_BIN_EXE_tidegate-example-platform")).output().expect("an ended program");
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success(), "{text}{}", String::from_utf8_lossy(&output.stderr));
+    let (before, after) = text.split_once("acme leaves").expect("the last step");
+    assert!(before.contains("Cluster instances failed to provision"), "{text}");
+    for (tenant, other) in [("acme", "bolt"), ("bolt", "acme")] {
+        let count = |part: &str, start: &str| part.matches(&format!("{tenant}, {start}")).count();
+        let counts = [
+            count(before, "Opsgenie: Open"),
+            count(after, "Opsgenie: Closed"),
+            count(after, "Opsgenie"),
+            count(after, "CloudWatch"),
+        ];
+        assert_eq!(counts, [1; 4], "{text}");
+        assert!(!text.lines().any(|line| line.starts_with(&format!("  {tenant},")) && line.contains(other)), "{text}");
+    }
+}
