@@ -83,6 +83,16 @@ impl Fields {
         audience::encode(&self.declared, &self.render(&issue.clone().into()))
     }
 
+    /// Returns the values of the fields with a fixed form, such as the priority.
+    pub(crate) fn urgency(&self, issue: &IssueEvent) -> String {
+        let values = self.render(&issue.clone().into());
+        self.declared
+            .iter()
+            .filter(|field| !field.expected.is_empty())
+            .filter_map(|field| values.text(field.key))
+            .collect()
+    }
+
     fn render(&self, event: &Event) -> FieldValues {
         let issue = match event {
             Event::Issue(issue) => Cow::Borrowed(full(issue)),

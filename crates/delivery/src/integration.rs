@@ -26,6 +26,7 @@ pub struct Integration {
     pub(crate) shard: Option<Name>,
     /// Returns the audience of an issue, if that differs between issues.
     pub(crate) audiences: Option<Arc<Audiences>>,
+    pub(crate) urgency: Option<Arc<Audiences>>,
     /// The part of the keys of groups for each route, computed on first use.
     route_ids: OnceLock<Arc<[Name]>>,
 }
@@ -48,6 +49,7 @@ impl Integration {
             policy: Policy::new(),
             shard: None,
             audiences: None,
+            urgency: None,
             route_ids: OnceLock::new(),
         }
     }
@@ -97,9 +99,21 @@ impl Integration {
     }
 
     /// Returns whether its secret address, such as a routing key, is known to differ from the one with this hash.
-    #[doc(hidden)]
-    pub fn has_other_address(&self, hash: Option<u32>) -> bool {
+    pub(crate) fn has_other_address(&self, hash: Option<u32>) -> bool {
         self.profile().address_hash().zip(hash).is_some_and(|(own, other)| own != other)
+    }
+
+    /// Returns whether it has another secret address or another tenant than a former integration with these.
+    #[doc(hidden)]
+    pub fn may_be_other_team(&self, address_hash: Option<u32>, tenant: Option<&Name>) -> bool {
+        self.has_other_address(address_hash) || self.subscription.tenant().is_some_and(|own| Some(own) != tenant)
+    }
+
+    /// Sets a function that describes how urgently the service treats an issue, such as its priority.
+    #[doc(hidden)]
+    pub fn with_urgency(mut self, urgency: impl Fn(&IssueEvent) -> String + Send + Sync + 'static) -> Self {
+        self.urgency = Some(Arc::new(urgency));
+        self
     }
 
     /// Continues the `former` destination if that of the sink is unknown.

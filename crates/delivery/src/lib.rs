@@ -54,7 +54,7 @@ pub use self::{
     mute::LONGEST_AUTHOR,
     pipeline::{
         Effects, Hold, Holds, OpenDeliveries, OpenDelivery, Pipeline, Recipient, RecipientState, SavedGroups,
-        Selection, is_group,
+        Selection, is_group, with_listed,
     },
     reach::{Reach, Recipients, Stage, Standing, Verdict},
     replay::{Replay, Replayed},

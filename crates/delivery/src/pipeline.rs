@@ -44,6 +44,7 @@ pub(crate) use closes::{drop_unsent, find_unsent};
 pub(crate) use deliveries::Due;
 pub use deliveries::{OpenDeliveries, OpenDelivery};
 pub use hold::{Hold, Holds};
+pub use incidents::with_listed;
 pub use recipient::{Recipient, RecipientState};
 pub use saved::SavedGroups;
 pub use select::Selection;
@@ -51,7 +52,7 @@ pub(crate) use select::route_ids;
 pub(crate) use singles::Singles;
 pub(crate) use thread::Placement;
 
-use crate::{InhibitRule, Inhibitions, Mute, sooner};
+use crate::{AlertLane, InhibitRule, Inhibitions, Mute, sooner};
 use chains::{Before, Chains};
 use escalations::{Escalation, Step};
 use recipient::Path;
@@ -184,6 +185,11 @@ impl Pipeline {
     /// Includes all open issues in the next run, because an integration is new or has changed.
     pub fn mark_all(&mut self, ledger: &Ledger) {
         self.marked.extend(ledger.open().map(|issue| issue.key.clone()));
+    }
+
+    /// Like [`mark_all`](Self::mark_all), without the clusters of other integrations. Each issue costs time for all of them.
+    pub fn mark_for(&mut self, state: &RecipientState, lane: &AlertLane, ledger: &Ledger) {
+        self.marked.extend(ledger.open().filter(|issue| state.concerns(issue, lane)).map(|issue| issue.key.clone()));
     }
 
     /// Returns the holds in effect.

@@ -172,7 +172,10 @@ impl Stalled {
         let Some(resource) = self.scope.resource(sample) else { return };
         let open_after = to_ms(self.settings.open_after);
         let kind = self.settings.subject.consumer;
+        let is_in_incident = self.services.is_in_incident(&resource);
         let verdict = self.consumers.update(&resource, sample.at.timestamp_millis(), |consumer, times| {
+            // The list of the other streams can change in each round.
+            consumer.state.must_report |= is_in_incident;
             let verdict = consumer.advance(times).then(|| consumer.finish_round(kind, open_after, times.at));
             if verdict.is_some()
                 && let Some(has_stopped) = consumer.state.has_stopped
@@ -185,6 +188,7 @@ impl Stalled {
         let condition = match verdict {
             None | Some(Verdict::Same) => return,
             Some(Verdict::Met(stall)) => Condition::Met(self.details(&resource, stall, sample)),
+            Some(Verdict::Recovered(cause)) if is_in_incident => Condition::cleared([cause, services::OTHERS].concat()),
             Some(Verdict::Recovered(cause)) => Condition::cleared(cause),
         };
         let mut finding = self.consumers.finding(&resource, condition, sample.at);

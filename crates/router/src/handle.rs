@@ -279,7 +279,7 @@ impl Handle {
     }
 
     /// Mutes one episode in all integrations, for a `duration` or else until it is resolved. For a group, it mutes the
-    /// present members. The next episode and new members are sent; a higher severity is not.
+    /// present members, and for a stopped service its stalled subscriptions. The next episode and new members are sent; a higher severity is not.
     ///
     /// The mute has the ID `episode-EPISODE`, so another call replaces it. It ends early once its issues are resolved.
     ///

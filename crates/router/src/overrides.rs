@@ -194,22 +194,20 @@ impl Detector for Overrides {
 
     fn save_progress(&self) -> Option<String> {
         let saved = |(row, detector): (usize, &dyn Detector)| {
-            Some((self.table.rows[row].selector.to_string(), detector.save_progress()?))
+            (self.table.rows[row].selector.to_string(), detector.save_progress().unwrap_or_default())
         };
-        let all: BTreeMap<String, String> = self.enabled().rev().filter_map(saved).collect();
-        let text = serde_json::to_string(&all).ok().filter(|_| !all.is_empty())?;
+        let all: BTreeMap<String, String> = self.enabled().rev().map(saved).collect();
+        let text = serde_json::to_string(&all).ok().filter(|_| all.values().any(|text| !text.is_empty()))?;
         Some(format!("{PROGRESS_PREFIX}{text}"))
     }
 
     fn restore_progress(&mut self, saved: &str, pause: Duration) {
-        // Progress from before the first override belongs to the default.
-        let of_default = || BTreeMap::from([(Selector::default().to_string(), saved.to_owned())]);
-        let all = saved
-            .strip_prefix(PROGRESS_PREFIX)
-            .and_then(|text| serde_json::from_str(text).ok())
-            .unwrap_or_else(of_default);
+        let all = parse_progress(saved).unwrap_or_default();
+        // A new override continues where the default was.
+        let of_default = default_progress(saved.to_owned());
         for (row, detector) in self.table.rows.iter().zip(&mut self.detectors) {
-            if let Some((detector, text)) = detector.as_mut().zip(all.get(&row.selector.to_string())) {
+            let text = all.get(&row.selector.to_string()).unwrap_or(&of_default);
+            if let Some(detector) = detector.as_mut().filter(|_| !text.is_empty()) {
                 detector.restore_progress(text, pause);
             }
         }
@@ -227,6 +225,15 @@ impl Detector for Overrides {
         self.owners.remove(&issue.key);
         self.detectors.iter_mut().flatten().for_each(|detector| detector.forget_issue(issue));
     }
+}
+
+fn parse_progress(saved: &str) -> Option<BTreeMap<String, String>> {
+    serde_json::from_str(saved.strip_prefix(PROGRESS_PREFIX)?).ok()
+}
+
+/// Returns the progress of a detector without that of its overrides.
+pub(crate) fn default_progress(saved: String) -> String {
+    parse_progress(&saved).and_then(|mut all| all.remove(&Selector::default().to_string())).unwrap_or(saved)
 }
 
 impl fmt::Debug for Overrides {

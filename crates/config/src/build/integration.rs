@@ -114,6 +114,8 @@ impl Builder<'_> {
         let subscription = subscription(kinds).with_metrics(metrics).with_route_defaults(route_defaults);
         let subscription = routes.into_iter().map(|(route, _)| route).fold(subscription, Subscription::with_route);
         let mut integration = Integration::new(section.name.as_str(), sink, subscription).with_policy(policy);
+        let all_fields = Arc::clone(&fields);
+        integration = integration.with_urgency(move |issue| all_fields.urgency(issue));
         if fields.has_audiences() {
             integration = integration.with_audiences(move |issue| fields.audience(issue));
         }

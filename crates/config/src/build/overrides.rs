@@ -53,10 +53,20 @@ impl Builder<'_> {
         for own in nodes {
             let selector = read_selector(&Section::new(self.report, own, &[], &label));
             let merged = merge(&without(node, &[OVERRIDE]), without(own, &MATCHERS));
-            let mut section = Section::new(self.report, &merged, &["enabled"], &label);
+            let mut section = Section::new(
+                self.report,
+                &merged,
+                &["enabled"],
+                &format!("the override {selector} of detector `{kind}`"),
+            );
             let Some(built) = self.build_detector(kind, &mut section, intervals) else { continue };
             // Writing to a String cannot fail.
             let _ = write!(rule, "; for {selector}: {}", built.describe());
+            if let Some(Node { value: Value::Text(severity), .. }) =
+                section.find("severity").filter(|_| built.detector.is_some())
+            {
+                let _ = write!(rule, ", severity {severity}");
+            }
             all = match built.detector {
                 Some(detector) => all.with_override(selector, detector),
                 None => all.without(selector),

@@ -4,13 +4,15 @@ use std::time::Duration;
 
 use serde::Deserialize;
 use tidegate_event::Severity;
-use tidegate_router::{Route, RouteSettings};
+use tidegate_event::internal::Kind;
+use tidegate_router::{Matcher, Matchers, Route, RouteSettings};
 use tidegate_sink::Field;
 
 use super::Builder;
 use super::alerts::selector;
 use super::fields;
 use crate::configured_sink::FieldTemplates;
+use crate::registry::ALERTMANAGER;
 use crate::report::Problem;
 use crate::{ConfigErrorKind, DurationConfig, Section};
 
@@ -57,11 +59,30 @@ impl Builder<'_> {
                 self.report.warn(Problem::new(ConfigErrorKind::InvalidValue, section.span_of("match"), message));
             }
             let route = Route::new(selector(&section, keys.r#match.as_deref(), keys.except.as_deref()));
+            self.warn_of_shared_label(&section, &route);
             let route = keys.min_severity.into_iter().fold(route, Route::with_min_severity);
             Some((route.with_settings(settings(&section, keys)), templates))
         };
         let nodes = self.tables_in(integration.find("route"), "integration.route");
         nodes.into_iter().take_while(|_| !self.report.is_full()).filter_map(route).collect()
+    }
+
+    /// Warns about a pattern that may be meant for Prometheus alerts, on a label that built-in alerts have too.
+    fn warn_of_shared_label(&self, section: &Section<'_>, route: &Route) {
+        let is_shared = |matcher: &&Matcher| {
+            let is_broad = matcher.operator().is_regex() || matcher.value().is_empty();
+            is_broad && Kind::ALL.iter().any(|kind| kind.part.names().contains(&matcher.name()))
+        };
+        let is_specific = |all: &[Matcher]| all.iter().any(|matcher| ["origin", "alertname"].contains(&matcher.name()));
+        let all = route.selector().except.iter().chain([&route.selector().matchers]).map(Matchers::as_slice);
+        let Some(matcher) = all.filter(|all| !is_specific(all)).flatten().find(is_shared) else { return };
+        if self.sections_with("source", "type", ALERTMANAGER).next().is_some() {
+            let message = format!(
+                "built-in alerts have the label `{}` too; add origin=\"tidegate\" or origin!=\"tidegate\" next to its matcher",
+                matcher.name()
+            );
+            self.report.warn(Problem::new(ConfigErrorKind::InvalidValue, section.span_of("match"), message));
+        }
     }
 }
 

@@ -141,3 +141,12 @@ fn errors_name_the_key() {
         assert!(error.contains(expected), "{error}");
     }
 }
+
+#[test]
+fn pattern_for_prometheus_alerts_on_a_built_in_label_causes_a_warning() {
+    for (matchers, count) in [("volume=~\".+\"", 1), ("volume=~\".+\", origin!=tidegate", 0), ("volume=a", 0)] {
+        let start = "[status]\nlisten = '127.0.0.1:1'\n[[source]]\ntype = 'alertmanager'\n[[integration]]\nname = 'a'\nsink = 'console'";
+        let plan = build(&format!("{start}\n[[integration.route]]\nexcept = ['{matchers}']")).expect("valid");
+        assert_eq!(plan.warnings().len(), count, "{matchers}");
+    }
+}

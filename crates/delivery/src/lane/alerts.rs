@@ -9,7 +9,7 @@ use tidegate_event::{EpisodeId, Event, IssueKey, Name, Severity};
 use tidegate_sink::{OpenAlert, Outcome, Profile, SinkError};
 use tidegate_store::{Change, Position, StoreError};
 
-use super::record::{LaneRecord, alerts_key};
+use super::record::{LaneRecord, Scope, alerts_key};
 use super::{DeadLetter, Gate, Next, Outbox, Progress, Stamp, Subject, Ticket, Unsaved, sooner};
 use crate::deprecated::Standalone;
 use crate::pipeline::Singles;
@@ -28,6 +28,8 @@ pub struct AlertLane {
     pub(crate) subscription: Subscription,
     /// The private pipeline; `None` in the lanes of the router.
     pub(crate) standalone: Option<Standalone>,
+    /// Its record in the state.
+    pub(crate) saved: Option<LaneRecord>,
 }
 
 impl AlertLane {
@@ -36,6 +38,7 @@ impl AlertLane {
             outbox: Outbox::new(integration, profile, policy),
             subscription: subscription.limited_to(profile.kinds()),
             standalone: None,
+            saved: None,
         }
     }
 
@@ -212,6 +215,15 @@ impl AlertLane {
     /// Returns the change that saves its destination. `position`: in the journal, if a program reads one.
     pub(crate) fn record(&self, position: Position) -> Change {
         LaneRecord::new(position, self.destination().clone()).put(alerts_key(self.outbox.integration()))
+    }
+
+    /// Returns the change that saves its tenant and clusters, if they are new.
+    #[doc(hidden)]
+    pub fn save_scope(&mut self) -> Option<Change> {
+        let scope = Some(Scope::of(&self.subscription));
+        let record = self.saved.as_mut().filter(|record| record.scope != scope)?;
+        record.scope = scope;
+        Some(record.put(alerts_key(self.outbox.integration())))
     }
 
     /// Returns the deletion of all records.

@@ -1,9 +1,12 @@
+use std::collections::BTreeSet;
+
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 use tidegate_event::Name;
 use tidegate_store::{Position, Space};
 
 use crate::saved::record::Record;
+use crate::{Integration, Subscription};
 
 /// The record of a lane: its destination, and how far it has delivered the bulk log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,6 +27,22 @@ pub(crate) struct LaneRecord {
     /// The number of the bulk log that `position` belongs to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) log: Option<u64>,
+    /// `None` in the records of earlier versions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) scope: Option<Scope>,
+}
+
+/// The tenant and the clusters of an integration.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Scope {
+    tenant: Option<Name>,
+    clusters: BTreeSet<Name>,
+}
+
+impl Scope {
+    pub(crate) fn of(subscription: &Subscription) -> Self {
+        Self { tenant: subscription.tenant().cloned(), clusters: subscription.clusters().cloned().collect() }
+    }
 }
 
 /// Events before `until` are delivered again, with ids derived from `salt`.
@@ -39,7 +58,21 @@ impl Record for LaneRecord {
 
 impl LaneRecord {
     pub(crate) fn new(position: Position, destination: Name) -> Self {
-        Self { position, destination, address_hash: None, started_at: None, rewound: None, log: None }
+        Self { position, destination, address_hash: None, started_at: None, rewound: None, log: None, scope: None }
+    }
+
+    /// Returns whether an integration has another secret address, or has got a tenant or another one.
+    pub(crate) fn may_be_other_team(&self, integration: &Integration) -> bool {
+        integration.may_be_other_team(self.address_hash, self.scope.as_ref().and_then(|scope| scope.tenant.as_ref()))
+    }
+
+    /// Returns whether an integration at its destination has the same scope, or the same secret address and a cluster in common.
+    pub(crate) fn is_same_team(&self, integration: &Integration) -> bool {
+        let Some(saved) = &self.scope else { return false };
+        let scope = Scope::of(integration.subscription());
+        let has_same_address = self.address_hash.is_some() && self.address_hash == integration.profile().address_hash();
+        let overlaps = saved.clusters.is_empty() || !saved.clusters.is_disjoint(&scope.clusters);
+        *saved == scope || (has_same_address && saved.tenant == scope.tenant && overlaps)
     }
 }
 

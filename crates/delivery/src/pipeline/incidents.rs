@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use tidegate_event::internal::{Kind, saved};
 use tidegate_event::{EpisodeId, IssueEvent, IssueKey, Name, Resource, Severity};
 
+use crate::Integration;
+
 /// The open issues that can have duplicates.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Incidents {
@@ -62,6 +64,25 @@ pub(super) type SharedIncident = (Option<Name>, Name);
 
 pub(super) fn shared_incident(issue: &IssueKey) -> Option<SharedIncident> {
     saved(issue).incident.clone().map(|id| (issue.resource().cluster.clone(), id))
+}
+
+/// Adds the `open` issues that a single one lists in its message, unless they are more severe or have other recipients.
+pub fn with_listed<'a>(
+    mut issues: Vec<IssueEvent>,
+    open: impl IntoIterator<Item = &'a IssueEvent>,
+    integrations: &[Integration],
+) -> Vec<IssueEvent> {
+    let [shown] = issues.as_slice() else { return issues };
+    let incident @ Some(_) = shared_incident(&shown.key) else { return issues };
+    let is_listed = |other: &&IssueEvent| {
+        shared_incident(&other.key) == incident
+            && other.episode != shown.episode
+            && other.severity <= shown.severity
+            && integrations.iter().all(|one| one.recipients_of(other) == one.recipients_of(shown))
+    };
+    let listed: Vec<_> = open.into_iter().filter(is_listed).cloned().collect();
+    issues.extend(listed);
+    issues
 }
 
 /// Returns an issue of another kind about the same incident, of at least the same severity. `look_up` returns the episode and

@@ -7,6 +7,7 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tidegate_base::Random;
 use tidegate_detect::Ledger;
+use tidegate_event::internal::Kind;
 use tidegate_event::{EpisodeId, Event, EventKind, IssueEvent, IssueKey, Name, Severity, text};
 
 use super::decide::received_at;
@@ -84,6 +85,14 @@ impl RecipientState {
     /// Applies changed routes. The next run must include all open issues.
     pub fn configure(&mut self, integration: &Integration, ledger: &Ledger) {
         self.groups.assign(integration, ledger);
+    }
+
+    /// Returns whether its integration has an open issue, or may select it.
+    pub(super) fn concerns(&self, issue: &IssueEvent, lane: &AlertLane) -> bool {
+        lane.subscription.covers_issue(&issue.key)
+            || lane.has_issue(&issue.key, issue.episode)
+            || self.groups.contains(&issue.key)
+            || self.escalations.get(&issue.key).is_some()
     }
 
     /// Ends `group_wait` and `group_interval`, also for later events, because no later router will have this state.
@@ -374,7 +383,12 @@ impl<'a> Recipient<'a> {
             return Some(Wait::Due(escalation.due(delay)));
         }
         let is_queued = self.lane.has_issue(&issue.key, issue.episode) || self.state.groups.contains(&issue.key);
-        let end = if let Some(Wait::EarlierStep(end)) = before { end } else { later(now, FAILING_FOR) };
+        let end = match (before, shared_incident(&issue.key).and_then(|_| Kind::of(&issue.key)?.incident)) {
+            (Some(Wait::EarlierStep(end)), _) => end,
+            // The earlier steps hold it for this time after the acknowledged alert has closed.
+            (Some(Wait::Suspended(_)), Some(incident)) => later(now + incident.outlasts, FAILING_FOR),
+            _ => later(now, FAILING_FOR),
+        };
         (escalation.has_pending_before(delay) && !is_queued && now < end).then_some(Wait::EarlierStep(end))
     }
 
@@ -448,7 +462,9 @@ impl<'a> Recipient<'a> {
             && issue.waits_to_close()
             && !self.state.groups.has_accepted(issue, path.identity.as_ref(), &self.lane.outbox, now);
         let (timing, is_held) = (path.selection.timing, path.hold.is_some());
-        let recipients = shared_incident(&issue.key).and_then(|_| self.integration.recipients_of(issue));
+        let recipients = shared_incident(&issue.key)
+            .filter(|_| self.integration.alerts_people())
+            .and_then(|_| self.integration.recipients_of(issue));
         let placement = Placement { timing, is_held, is_unannounced, mute: path.mute, deadline, recipients };
         if !path.is_grouped {
             self.state.groups.remove(&issue.key);

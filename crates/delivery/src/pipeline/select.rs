@@ -69,10 +69,10 @@ impl Integration {
         self.digest_key(self.audiences.as_ref().map(|audience| audience(issue)).as_deref())
     }
 
-    /// Returns the hash of the route and the audience of an issue; `None` if it is not selected.
+    /// Returns the hash of the route, the audience and the urgency of an issue; `None` if it is not selected.
     pub(super) fn recipients_of(&self, issue: &IssueEvent) -> Option<u64> {
-        let audience = self.audiences.as_ref().map(|audience| audience(issue));
-        Some(FixedState::default().hash_one((self.select(issue).ok()?.route, audience)))
+        let fields = [&self.audiences, &self.urgency].map(|field| field.as_ref().map(|describe| describe(issue)));
+        Some(FixedState::default().hash_one((self.select(issue).ok()?.route, fields)))
     }
 
     /// Returns the key of the digest for an audience.

@@ -177,6 +177,7 @@ impl Singles {
         let shared_alert = |member: &IssueKey| {
             let own = self.all.get(member).filter(|own| !own.placement.is_held && !own.waits_to_close())?;
             let last = own.last().filter(|last| !last.is_closed())?;
+            own.placement.recipients?;
             // After a restart, the other issue may have no route yet.
             let has_same_recipients = |other: &&IssueKey| {
                 let recipients = self.all.get(other).and_then(|other| other.placement.recipients);

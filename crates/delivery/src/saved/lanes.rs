@@ -6,7 +6,7 @@ use bytes::Bytes;
 use chrono::{DateTime, Utc};
 use tidegate_store::{Change, EventLog, Position, Space, StateStore, StoreError};
 
-use crate::lane::{AlertLane, BatchLane, LaneRecord, alerts_key, batch_key, shared_batch_key};
+use crate::lane::{AlertLane, BatchLane, LaneRecord, Scope, alerts_key, batch_key, shared_batch_key};
 use crate::pipeline::Singles;
 use crate::saved::logs::end_of;
 use crate::saved::record::Record;
@@ -84,7 +84,12 @@ impl SavedLanes {
         let profile = integration.profile();
         let prefix = format!("{name}/");
         let address_hash = profile.address_hash();
-        let new = || LaneRecord { address_hash, ..LaneRecord::new(Position::START, profile.destination().clone()) };
+        let scope = || Some(Scope::of(integration.subscription()));
+        let new = || LaneRecord {
+            address_hash,
+            scope: scope(),
+            ..LaneRecord::new(Position::START, profile.destination().clone())
+        };
         let mut saved = LaneRecord::find(state, &alerts_key(name)).await?;
         let mut records = state.load(Space::Key, &prefix).await?;
         let letters = state.load(Space::DeadLetter, &prefix).await?;
@@ -107,7 +112,7 @@ impl SavedLanes {
         let is_moved = saved.as_ref().is_some_and(|saved| {
             saved.destination != *profile.destination()
                 || integration.has_new_recipient
-                || (integration.has_other_address(saved.address_hash)
+                || (saved.may_be_other_team(integration)
                     && queued.any(|event| integration.subscription().is_foreign(event)))
         });
         let is_known = saved.is_some() && !is_moved;
@@ -124,11 +129,13 @@ impl SavedLanes {
                 tracing::info!(integration = %name, "the key or URL has changed; sending the open issues again");
                 alerts.repeat_open(events, now);
             }
+            let record = LaneRecord { address_hash: address_hash.or(saved.address_hash), ..saved };
             if is_changing || has_new_address {
-                let address_hash = address_hash.or(saved.address_hash);
-                changes.push(LaneRecord { address_hash, ..saved }.put(alerts_key(name)));
+                changes.push(record.put(alerts_key(name)));
                 alerts.outbox.save_all();
             }
+            alerts.saved = Some(record);
+            changes.extend(alerts.save_scope());
         } else {
             // The alerts in another destination stay as they are, but the events that wait for it go to this one.
             if is_moved {
@@ -137,7 +144,7 @@ impl SavedLanes {
                 alerts.take_waiting(&former, now);
             }
             changes.extend(records.into_iter().map(|(key, _)| Change::delete(Space::Key, key)));
-            changes.push(LaneRecord { started_at: Some(now), ..new() }.put(alerts_key(name)));
+            changes.push(alerts.saved.insert(LaneRecord { started_at: Some(now), ..new() }).put(alerts_key(name)));
         }
         Ok((Self { alerts, retention, letters: DeadLetter::requested(&letters), is_known, is_moved }, singles))
     }

@@ -5,7 +5,7 @@ use bytes::Bytes;
 use tidegate_event::{EpisodeId, Event, IssueEvent, Name};
 use tidegate_store::{Change, Space, StateStore, StoreError};
 
-use crate::lane::{ISSUES, LaneRecord, Stamp, Subject, alerts_key};
+use crate::lane::{ISSUES, LaneRecord, Stamp, Subject, alerts_key, read_episode};
 use crate::saved::reader::owner;
 use crate::saved::record::Record;
 use crate::{Events, ISSUE_DIGEST, Integration};
@@ -22,6 +22,8 @@ struct Removed {
     lane: LaneRecord,
     /// The last event of each delivery. The state can be behind.
     events: Events,
+    /// The alerts that the destination has, and that no configured integration selects. A renamed integration must still close them.
+    unrouted: BTreeSet<String>,
 }
 
 impl Removed {
@@ -29,17 +31,28 @@ impl Removed {
         self.events.keys().filter(|name| name.starts_with(ISSUES)).count()
     }
 
+    fn has_address_of(&self, other: &Integration) -> bool {
+        self.lane.destination == *other.profile().destination() && !other.has_other_address(self.lane.address_hash)
+    }
+
+    fn has_heir(&self, record: &str, integrations: &[Integration]) -> bool {
+        let mut heirs = integrations.iter().filter(|one| self.has_address_of(one));
+        self.events.get(record).is_some_and(|event| heirs.any(|heir| !heir.subscription().is_foreign(event)))
+    }
+
     /// Returns the deliveries that an integration with another name may continue: those to its address, within its scope.
     fn inheritable(&self, heir: &Integration) -> BTreeSet<String> {
-        if self.lane.destination != *heir.profile().destination() || heir.has_other_address(self.lane.address_hash) {
+        if !self.has_address_of(heir) {
             return BTreeSet::new();
         }
-        let (own, foreign): (Vec<_>, Vec<_>) =
-            self.events.iter().partition(|(_, event)| !heir.subscription().is_foreign(event));
-        own.into_iter()
-            .filter(|(_, event)| foreign.is_empty() || !is_digest(event))
-            .map(|(name, _)| name.clone())
-            .collect()
+        let clusters = heir.subscription().without_routes();
+        let is_same_team = self.lane.is_same_team(heir);
+        let (own, foreign): (Vec<_>, Vec<_>) = self.events.iter().partition(|(record, event)| {
+            !heir.subscription().is_foreign(event)
+                || (self.unrouted.contains(*record) && (is_same_team || !clusters.is_foreign(event)))
+        });
+        let has_digest = is_same_team || foreign.is_empty();
+        own.into_iter().filter(|(_, event)| has_digest || !is_digest(event)).map(|(name, _)| name.clone()).collect()
     }
 }
 
@@ -60,10 +73,14 @@ impl RemovedIntegrations {
     ) -> Result<Self, StoreError> {
         let is_removed = |key: &str| integrations.iter().all(|one| **one.name() != *owner(key));
         let mut queues: BTreeMap<Name, Events> = BTreeMap::new();
-        for (key, _) in state.load(Space::Key, "").await?.into_iter().filter(|(key, _)| is_removed(key)) {
+        let mut accepted: BTreeMap<Name, BTreeSet<String>> = BTreeMap::new();
+        for (key, bytes) in state.load(Space::Key, "").await?.into_iter().filter(|(key, _)| is_removed(key)) {
             let found = key.split_once('/').and_then(|(_, name)| events.get_key_value(name));
             if let Some((name, event)) = found {
                 queues.entry(owner(&key).into()).or_default().insert(name.clone(), Arc::clone(event));
+                let is_accepted = read_episode(&key, &bytes, event)
+                    .is_ok_and(|(delivered, _)| delivered.accepted.is_some() || delivered.in_digest);
+                accepted.entry(owner(&key).into()).or_default().extend(is_accepted.then(|| name.clone()));
             }
             if found.is_none_or(|(name, _)| !name.starts_with(ISSUES)) {
                 changes.push(Change::delete(Space::Key, key));
@@ -71,8 +88,11 @@ impl RemovedIntegrations {
         }
         let mut removed = Self::default();
         for (integration, events) in queues {
-            let lane = LaneRecord::find(state, &alerts_key(&integration)).await?;
-            removed.integrations.extend(lane.map(|lane| (integration, Removed { lane, events })));
+            let Some(lane) = LaneRecord::find(state, &alerts_key(&integration)).await? else { continue };
+            let former = Removed { lane, events, unrouted: BTreeSet::new() };
+            let mut unrouted = accepted.remove(&integration).unwrap_or_default();
+            unrouted.retain(|record| !former.has_heir(record, integrations));
+            removed.integrations.insert(integration, Removed { unrouted, ..former });
         }
         let kept: BTreeSet<String> = removed.with_alerts().map(|(name, _)| alerts_key(name)).collect();
         for space in [Space::Lane, Space::History] {
@@ -90,6 +110,11 @@ impl RemovedIntegrations {
 
     fn with_alerts(&self) -> impl Iterator<Item = (&Name, &Removed)> {
         self.integrations.iter().filter(|(_, removed)| removed.alerts() > 0)
+    }
+
+    /// Records that the configured integrations are loaded. One that is added later is another team, unless its routes match.
+    pub fn end_start(&mut self) {
+        self.integrations.values_mut().for_each(|removed| removed.unrouted.clear());
     }
 
     /// Logs those that may have open alerts.
@@ -139,9 +164,10 @@ impl RemovedIntegrations {
     fn predecessor(&self, integration: &Integration) -> Option<(Name, BTreeSet<String>)> {
         let all =
             self.integrations.iter().rev().map(|(name, removed)| (name, removed, removed.inheritable(integration)));
-        let (name, _, inherited) =
-            all.max_by_key(|(_, removed, own)| (own.len() == removed.events.len(), own.len()))?;
-        (!inherited.is_empty()).then(|| (name.clone(), inherited))
+        let (name, _, inherited) = all.filter(|(.., own)| !own.is_empty()).max_by_key(|(_, removed, own)| {
+            (own.iter().any(|record| !removed.unrouted.contains(record)), own.len() == removed.events.len(), own.len())
+        })?;
+        Some((name.clone(), inherited))
     }
 
     /// Moves the deliveries of a renamed integration. Returns the record of its lane, and the deliveries with their new keys.

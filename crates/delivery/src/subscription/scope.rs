@@ -48,6 +48,10 @@ impl Subscription {
         !self.has_all_clusters() && (before.has_all_clusters() || !before.clusters.is_subset(&self.clusters))
     }
 
+    pub(crate) fn without_routes(&self) -> Self {
+        Self { routes: Vec::new(), ..self.clone() }
+    }
+
     pub(crate) fn has_all_clusters(&self) -> bool {
         self.clusters.is_empty() && self.tenant.is_none()
     }
@@ -56,7 +60,7 @@ impl Subscription {
         self.has_all_clusters() || cluster.is_some_and(|cluster| self.clusters.contains(cluster))
     }
 
-    pub(super) fn covers_issue(&self, issue: &IssueKey) -> bool {
+    pub(crate) fn covers_issue(&self, issue: &IssueKey) -> bool {
         self.covers_cluster(issue.resource().cluster.as_ref())
             || match &self.tenant {
                 None => GENERAL_KINDS.contains(&&**issue.kind()),
@@ -70,7 +74,11 @@ impl Subscription {
     fn covers_group(&self, group: &IssueKey) -> bool {
         let covers = |labels: &Labels| self.covers_cluster(labels.value("cluster")) && self.covers_labels(labels);
         match group.group().filter(|content| !content.alerts.is_empty()) {
-            Some(content) => content.alerts.iter().all(|member| covers(&member.labels)),
+            Some(content) => {
+                // Of the members beyond the list, only the shared labels are known.
+                let is_cut = content.alerts.iter().filter(|member| member.ends_at.is_none()).count() < content.firing;
+                content.alerts.iter().all(|member| covers(&member.labels)) && (!is_cut || covers(&content.labels))
+            }
             None => group.resource().cluster.as_ref().is_none_or(|cluster| self.covers_cluster(Some(cluster))),
         }
     }

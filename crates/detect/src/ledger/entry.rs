@@ -78,6 +78,7 @@ impl Entry {
             || shows_recovery
             || has_returned
             || has_other_labels
+            || (new.incident.is_some() && content.summary != self.last.summary)
     }
 
     /// Keeps the severity of the issue until that of the findings has been lower for some time.

@@ -19,8 +19,9 @@ pub(super) struct Consumer {
     round: Round,
     /// Whether a round is being read.
     has_round: bool,
-    /// Whether the state was unknown since the last report.
-    was_unknown: bool,
+    /// Whether an open issue gets a finding even if the values are the same, such as after missing data.
+    #[serde(rename = "was_unknown")]
+    pub(super) must_report: bool,
     /// Only the one for its kind is used.
     #[serde(default, skip_serializing_if = "is_default")]
     projection: Projection,
@@ -119,7 +120,7 @@ impl Tracked<Consumer> {
     /// metrics arrive in any order.
     pub(super) fn finish_round(&mut self, kind: Kind, open_after: i64, next: i64) -> Verdict {
         let was_unknown = self.clear_unknown();
-        self.state.was_unknown |= was_unknown;
+        self.state.must_report |= was_unknown;
         let verdict = if self.state.has_round { self.judge(kind, open_after) } else { Verdict::Same };
         self.state.has_round = true;
         self.state.round.advance(next);
@@ -128,9 +129,9 @@ impl Tracked<Consumer> {
 
     fn judge(&mut self, kind: Kind, open_after: i64) -> Verdict {
         let is_open = self.is_open();
-        let Consumer { round, was_unknown, projection, subscription, pending, has_stopped, .. } = &mut self.state;
+        let Consumer { round, must_report, projection, subscription, pending, has_stopped, .. } = &mut self.state;
         let at = round.at;
-        let is_new = std::mem::take(was_unknown) || round.has_changed();
+        let is_new = std::mem::take(must_report) || round.has_changed();
         let verdict = match kind {
             Kind::Projection => projection.judge(round, is_open, open_after),
             Kind::Subscription => subscription.judge(round, is_open, open_after),

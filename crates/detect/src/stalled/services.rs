@@ -11,6 +11,8 @@ use crate::{Condition, Finding, IssueDetails};
 /// The number of streams that a cause names, and the characters of each.
 const LISTED: usize = 20;
 const STREAM_LENGTH: usize = 80;
+/// The end of the cause of a closed member. The others may recover later in the same round.
+pub(super) const OTHERS: &str = " Any other stream of this group that stays stalled gets its own alert.";
 
 /// The subscriptions whose consumer has stopped. Those of a group are neighbours.
 #[derive(Debug, Default)]
@@ -33,6 +35,10 @@ impl Services {
         } else {
             self.0.remove(subscription);
         }
+    }
+
+    pub(super) fn is_in_incident(&self, subscription: &Resource) -> bool {
+        matches!(self.0.get(subscription), Some(Member::InIncident(_)))
     }
 
     pub(super) fn resume(&mut self, issue: &IssueEvent) {

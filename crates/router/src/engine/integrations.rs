@@ -107,6 +107,10 @@ impl Integrations {
         Ok((integrations, deletions))
     }
 
+    pub(super) fn end_start(&mut self) {
+        self.removed.end_start();
+    }
+
     /// Closes the groups that no integration has claimed.
     pub(super) fn close_unclaimed_groups(&mut self) -> Effects {
         self.removed.warn();

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use tidegate_delivery::OpenDeliveries;
+use tidegate_delivery::{OpenDeliveries, with_listed};
 use tidegate_detect::Ledger;
 use tidegate_event::{IssueEvent, Name};
 use tokio::sync::mpsc;
@@ -131,6 +131,8 @@ impl Engine {
     fn mute_episode(&mut self, request: &EpisodeMute) -> Result<Requested, RouterError> {
         let ledger = self.issues.ledger();
         let firing = self.integrations.issues_of(request.episode, request.scope, ledger);
+        let integrations: Vec<_> = self.integrations.all().cloned().collect();
+        let firing = firing.map(|issues| with_listed(issues, ledger.open(), &integrations));
         let change = self.mutes.of_episode(request, firing, ledger, self.clocks.machine.now())?;
         self.change_mute(change)
     }

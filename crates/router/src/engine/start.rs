@@ -93,6 +93,7 @@ impl Engine {
             let effects = self.integrations.load(integration, events, save, self.issues.latest()).await;
             self.apply(effects.map_err(|error| failed(context, error))?);
         }
+        self.integrations.end_start();
         let names: Vec<Name> = self.integrations.all().map(|integration| integration.name().clone()).collect();
         for name in &names {
             if let Err(error) = self.integrations.start_replay(name).await {

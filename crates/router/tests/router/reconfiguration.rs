@@ -1,8 +1,9 @@
 //! Sources, labels and scopes that change while the router runs, or across a restart.
 
+use tidegate_base::Secret;
 use tidegate_event::{Event, Labels, Notification, Resource};
 use tidegate_router::{Integration, Route, RouteSettings, RouterErrorKind, Selector, Subscription};
-use tidegate_sink::SinkErrorKind;
+use tidegate_sink::{Profile, SinkErrorKind};
 
 use crate::feed::Feed;
 use crate::mock_sink::{MockSink, Response};
@@ -166,4 +167,19 @@ async fn notifications_that_share_an_id_are_delivered_once_each() {
         router.stop().await;
     }
     assert_eq!(ops.accepted().len(), 3);
+}
+
+#[tokio::test(start_paused = true)]
+async fn renamed_integration_with_the_same_key_closes_old_alerts_unless_it_is_another_team() {
+    for (clusters, expected) in [(["orders", "billing"], 2), (["orders", "orders"], 1)] {
+        let world = World::new();
+        let pager = MockSink::with(Profile::new("pager").with_secret_address(&Secret::literal("key")));
+        for (name, clusters, level) in [("old", &clusters[..], 0.9), ("new", &["billing"], 0.1)] {
+            let scope = issues_and_notifications().with_clusters(clusters.iter().copied());
+            let router = run(world.router().with_integration(Integration::new(name, pager.clone(), scope))).await;
+            router.publish(world.level("a", level)).await;
+            router.stop().await;
+        }
+        assert_eq!(pager.accepted().len(), expected, "{clusters:?}");
+    }
 }

@@ -83,6 +83,7 @@ async fn other_group_later_stall_and_longer_stall_notify() {
         let router = start(&world, [integration("ops", &ops)]).await;
         play(&world, &router, 0..36, &[("shop", "a", 1..30), ("shop", "b", 1..30), other.clone()]).await;
         assert_eq!(streams(&ops), ["a", "x"], "{other:?}");
+        assert!(!alerts(&ops)[1].cause.contains("also stopped"), "{other:?}");
     }
 }
 
@@ -103,4 +104,33 @@ async fn acknowledgement_covers_the_streams_with_the_same_route() {
     router.handle.acknowledge(alerts(&chat)[0].episode, Acknowledgement::new("anna", world.now())).await.expect("open");
     play(&world, &router, 13..25, &outages).await;
     assert_eq!(streams(&pager), ["x"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn stream_with_another_urgency_gets_its_own_alert() {
+    let (world, ops) = (World::new(), MockSink::new("ops"));
+    let router =
+        start(&world, [integration("ops", &ops).with_urgency(|issue| issue.key.id().ends_with('x').to_string())]).await;
+    play(&world, &router, 0..13, &["a", "b", "x"].map(|stream| ("shop", stream, 1..99))).await;
+    assert_eq!(streams(&ops), ["a", "x"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn response_to_the_alert_lasts_while_the_other_streams_recover() {
+    for mutes in [false, true] {
+        let (world, [chat, pager]) = (World::new(), ["chat", "pager"].map(MockSink::new));
+        let later = issues_and_notifications()
+            .with_route_defaults(RouteSettings::new().with_escalate_after(Duration::from_mins(5)));
+        let router = start(&world, [integration("chat", &chat), Integration::new("pager", pager.clone(), later)]).await;
+        let outages = [("shop", "a", 1..20), ("shop", "b", 1..22)];
+        play(&world, &router, 0..13, &outages).await;
+        let episode = alerts(&chat)[0].episode;
+        if mutes {
+            router.handle.mute_episode(episode, None, "anna").await.expect("open");
+        } else {
+            router.handle.acknowledge(episode, Acknowledgement::new("anna", world.now())).await.expect("open");
+        }
+        play(&world, &router, 13..30, &outages).await;
+        assert_eq!((streams(&chat).len(), streams(&pager).len()), (1, 0), "mutes: {mutes}");
+    }
 }

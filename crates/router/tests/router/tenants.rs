@@ -33,7 +33,9 @@ struct Tenant {
 impl Tenant {
     fn new(number: usize, integration: String) -> Self {
         let name = format!("tenant-{number}");
-        let sink = MockSink::with(Profile::new("pager").with_secret_address(&Secret::literal(&name)));
+        // Some sinks do not declare their key.
+        let key = if number.is_multiple_of(3) { "" } else { &name };
+        let sink = MockSink::with(Profile::new("pager").with_secret_address(&Secret::literal(key)));
         Self {
             feed: Feed::new(&name),
             name,
@@ -89,6 +91,12 @@ impl Tenant {
 
     fn assert_isolated(&self, seed: u64) {
         for delivery in self.sink.calls().iter().flat_map(|call| &call.batch) {
+            // The failure of its own integration, under a former name.
+            if matches!(&*delivery.event, Event::Issue(issue) if issue.label_view().value("tenant") == self.cluster().cluster.as_ref())
+            {
+                assert!(self.integration.starts_with(delivery.event.resource().part.as_deref().expect("a name")));
+                continue;
+            }
             assert_eq!(delivery.event.resource().cluster, self.cluster().cluster, "seed {seed}: {:?}", delivery.event);
         }
     }
@@ -98,6 +106,7 @@ impl Tenant {
         for delivery in self.sink.calls().iter().filter(|call| call.accepted).flat_map(|call| &call.batch) {
             let node = delivery.event.resource().node.as_deref().unwrap_or_default().to_owned();
             match &*delivery.event {
+                Event::Issue(issue) if **issue.key.kind() != *LEVEL => continue,
                 Event::Issue(issue) if issue.is_closed() => {
                     assert!(!self.open.contains(&node), "seed {seed}: a false close for {}", self.name);
                     shown.remove(&node)

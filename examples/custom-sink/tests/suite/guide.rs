@@ -3,13 +3,15 @@
 const GUIDE: &str = include_str!("../../../../docs/extend.md");
 
 /// The files that the guide quotes.
-const FILES: [&str; 12] = [
+const FILES: [&str; 14] = [
     include_str!("../../board.toml"),
     include_str!("../../src/lib.rs"),
     include_str!("../../../custom-agent/src/main.rs"),
     include_str!("../../../custom-detector/src/lib.rs"),
     include_str!("../../../custom-detector/src/main.rs"),
     include_str!("../../../custom-detector/tidegate.toml"),
+    include_str!("../../../platform/src/platform.rs"),
+    include_str!("../../../platform/src/tenant.rs"),
     include_str!("../../../service/src/detector.rs"),
     include_str!("../../../service/src/lib.rs"),
     include_str!("../../../service/src/routes.rs"),

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use tidegate::base::{Clock, SystemClock};
 use tidegate::event::{IssueEvent, figure};
-use tidegate::router::{Mute, MuteWindow, is_group};
+use tidegate::router::{Mute, MuteWindow, is_group, with_listed};
 use tidegate::sinks::console::escape;
 
 use crate::failure::chain;
@@ -68,7 +68,7 @@ async fn add_open(tools: &Tools, mut mute: Mute, words: &str, all: bool) -> Resu
     if found.is_empty() {
         return Err(NO_MATCH.to_owned());
     }
-    let issues = selection::to_change(handle, found, words, all).await?;
+    let issues = with_listed(selection::to_change(handle, found, words, all).await?, &open, &tools.integrations);
     mute.matcher.episodes = issues.iter().map(|issue| issue.episode).collect();
     let titles = selection::list(&issues, |issue| format!("  {}", selection::title(issue)));
     Ok(format!("{titles}Later issues are not muted; for that, use --match.\n{}", add(tools, mute, Some(&open)).await?))

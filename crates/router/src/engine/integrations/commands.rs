@@ -103,7 +103,7 @@ impl Integrations {
         if let Some(before) = self.all.insert(name.clone(), integration) {
             self.retire(before, &mut effects);
         }
-        self.reconcile(latest.ledger, &mut effects);
+        self.reconcile(&name, latest.ledger, &mut effects);
         self.offer_letters(&name, letters, latest, &mut effects);
         Ok(effects)
     }
@@ -153,8 +153,9 @@ impl Integrations {
         if let Some(state) = self.all.get_mut(&name) {
             state.pipeline.configure(&integration, latest.ledger);
             state.configure(integration, self.settings, gate, self.stores.clock.now());
+            effects.changes.extend(state.alerts.save_scope());
         }
-        self.reconcile(latest.ledger, &mut effects);
+        self.reconcile(&name, latest.ledger, &mut effects);
         Ok(effects)
     }
 
@@ -266,8 +267,10 @@ impl Integrations {
     }
 
     /// Lets a new or changed integration receive the open issues that it does not have yet.
-    fn reconcile(&mut self, ledger: &Ledger, effects: &mut Effects) {
-        self.pipeline.mark_all(ledger);
+    fn reconcile(&mut self, name: &Name, ledger: &Ledger, effects: &mut Effects) {
+        if let Some(state) = self.all.get(name) {
+            self.pipeline.mark_for(&state.pipeline, &state.alerts, ledger);
+        }
         effects.needs_save = true;
     }
 
@@ -285,7 +288,7 @@ impl Integrations {
             }
         }
         // The lane has not seen the holds of the issues that it did not have.
-        self.reconcile(ledger, effects);
+        self.reconcile(name, ledger, effects);
     }
 
     /// Returns the last events of the open issues and groups.
@@ -317,12 +320,13 @@ impl Integrations {
     }
 }
 
-/// Returns whether an integration has another key than `before`, and would inherit an event outside its scope.
+/// Returns whether an integration has another key or tenant than `before`, and would inherit an event outside its scope.
 fn is_for_other_team(integration: &Integration, before: &IntegrationState, ledger: &Ledger) -> bool {
     let scope = integration.subscription();
     let singles = ledger.open().filter(|issue| before.alerts.has_issue(&issue.key, issue.episode));
     let mut open = singles.chain(before.pipeline.open_groups());
-    integration.has_other_address(before.integration.profile().address_hash())
+    integration
+        .may_be_other_team(before.integration.profile().address_hash(), before.integration.subscription().tenant())
         && (before.alerts.has_foreign(scope) || open.any(|issue| scope.is_foreign(&issue.clone().into())))
 }
 

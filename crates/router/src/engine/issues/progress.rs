@@ -11,6 +11,7 @@ use tidegate_store::{Change, Space, StateStore, StoreError};
 
 use super::Issues;
 use crate::engine::effects::Effects;
+use crate::overrides::default_progress;
 
 /// The start of the keys, before the kind. A value is the time in Unix milliseconds, a line break, and the detector's text.
 const PREFIX: &str = "progress/";
@@ -62,6 +63,7 @@ impl Issues {
         let now = self.clock.now();
         let panics = self.detectors.call(None, &mut self.findings, |detector, _| {
             let Some((saved_at, text)) = self.progress.loaded.remove(detector.kind()) else { return };
+            let text = if detector.variation().is_some() { text } else { default_progress(text) };
             detector.restore_progress(&text, (now - saved_at).to_std().unwrap_or_default());
         });
         self.report_panics(panics);
