@@ -34,7 +34,7 @@
 //!   |
 //! 4 | min_sevirity = ***
 //!   | ^^^^^^^^^^^^
-//!   = help: valid keys: format, color, colour, name, description, source, sink, cluster_ids, tenant_scope, min_severity, min_level, muted, update_interval, new_issues_per_minute, rate, concurrency, linger, group_by, group_wait, group_interval, repeat_interval, escalate_after, send_resolved, own_issues, route, text, test_every
+//!   = help: valid keys: format, color, colour, name, description, source, sink, cluster_ids, tenant_scope, min_severity, min_level, metrics, muted, update_interval, new_issues_per_minute, rate, concurrency, linger, group_by, group_wait, group_interval, repeat_interval, escalate_after, send_resolved, own_issues, route, text, test_every
 //!
 //! error: `linger` of integration `ops`: found a whole number; expected a duration in quotes, such as "30s"
 //!  --> tidegate.toml:5:10
