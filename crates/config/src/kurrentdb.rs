@@ -9,10 +9,13 @@ use crate::service::refuse;
 use crate::{ConfiguredSource, DurationConfig, PathConfig, Refused, Registry, SecretConfig, Section, SizeConfig};
 
 mod connection;
+#[cfg(feature = "source-kurrentdb-consumers")]
+mod consumers;
 
 use connection::{Addresses, Connection};
 
 #[derive(Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "independent keys")]
 struct KurrentDbKeys {
     cluster: String,
     nodes: Addresses,
@@ -42,6 +45,11 @@ struct KurrentDbKeys {
     physical_cores: Option<u32>,
     physical_memory: Option<SizeConfig>,
     runs_on: Option<Platform>,
+    #[serde(default)]
+    parked_reasons: bool,
+    #[cfg(feature = "source-kurrentdb-consumers")]
+    #[serde(default)]
+    consumer: Vec<consumers::ConsumerKeys>,
 }
 
 #[derive(Deserialize)]
@@ -58,8 +66,15 @@ fn build(section: &Section<'_>) -> Result<ConfiguredSource, Refused> {
     let mut keys: KurrentDbKeys = section.parse()?;
     expand_connections(section, &mut keys)?;
     check_unused(section, "gossip", keys.gossip, &["gossip_interval", "confirm", "removed"])?;
-    let only_metrics =
-        ["metrics_interval", "include", "exclude", "original_names", "physical_cores", "physical_memory"];
+    let only_metrics = [
+        "metrics_interval",
+        "include",
+        "exclude",
+        "original_names",
+        "physical_cores",
+        "physical_memory",
+        "parked_reasons",
+    ];
     check_unused(section, "metrics", keys.metrics, &only_metrics)?;
     let builder = builder(section, keys)?.with_connections(section.report.connections.clone());
     let source = builder.build().map_err(|error| refuse(section, &error, Some(error.key())))?;
@@ -128,7 +143,12 @@ fn builder(section: &Section<'_>, keys: KurrentDbKeys) -> Result<KurrentDbBuilde
         .with_removed(keys.removed)
         .with_original_names(keys.original_names)
         .with_include(keys.include)
-        .with_exclude(keys.exclude);
+        .with_exclude(keys.exclude)
+        .with_parked_reasons(keys.parked_reasons);
+    #[cfg(feature = "source-kurrentdb-consumers")]
+    for consumer in consumers::build(section, keys.consumer)? {
+        builder = builder.with_consumer(consumer);
+    }
     builder = match (keys.credentials, keys.bearer_token) {
         (None, None) => builder,
         (Some(credentials), None) => builder.with_credentials(credentials.username, credentials.password),

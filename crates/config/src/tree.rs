@@ -79,12 +79,17 @@ impl Table {
         self.entries.iter().find(|(key, _)| key.name == name)
     }
 
-    /// Returns the value at a path such as `open.above`.
+    /// Returns the value at a path such as `open.above` or `consumer.0.name`.
     pub(crate) fn find(&self, path: &str) -> Option<&Node> {
         let (name, rest) = path.split_once('.').map_or((path, None), |(name, rest)| (name, Some(rest)));
         match (self.get(name)?, rest) {
             (node, None) => Some(node),
             (Node { value: Value::Table(table), .. }, Some(rest)) => table.find(rest),
+            (Node { value: Value::List(items), .. }, Some(rest)) => {
+                let (index, rest) = rest.split_once('.')?;
+                let Value::Table(table) = &items.get(index.parse::<usize>().ok()?)?.value else { return None };
+                table.find(rest)
+            }
             _ => None,
         }
     }

@@ -6,6 +6,7 @@ use tidegate_event::internal::{Audience, ESSENTIAL_PREFIX};
 use tidegate_event::{ClusterState, Labels, Presence, Resource, Sample, SampleKind};
 
 use crate::kinds::FigureInput;
+use crate::kinds::metrics::CONSUMER_LAG;
 
 /// The most nodes, and the most subscriptions, whose last value is kept.
 const MAX_SUBJECTS: usize = 100_000;
@@ -51,6 +52,7 @@ impl Essentials {
             "system.filesystem.used" => of_node("disk_used", value, "By"),
             "tidegate.disk_usage" => of_node("disk_usage", value * 100.0, "%"),
             "kurrentdb.io_events" => of_node("write_rate", self.write_rate(sample)?, "{event}/s"),
+            CONSUMER_LAG => of_consumer("consumer_lag", value, "s"),
             "kurrentdb.projection_running" => of_consumer("projection_running", value, "1"),
             "kurrentdb.projection_progress" if value >= 0.0 => of_consumer("projection_progress", value * 100.0, "%"),
             "kurrentdb.persistent_sub_connections" => of_consumer("subscription_consumers", value, "{consumer}"),

@@ -78,6 +78,7 @@ mod inputs;
 pub mod internal;
 #[doc(hidden)]
 pub mod kinds;
+mod lagging;
 mod leadership;
 mod leak;
 mod ledger;
@@ -112,6 +113,7 @@ pub use detector::{Condition, Detector, Finding, IssueDetails};
 pub use disk_full::{DiskFullSoon, DiskFullSoonBuilder};
 pub use error::{DetectError, DetectErrorKind};
 pub use inputs::Inputs;
+pub use lagging::{ConsumerLagging, ConsumerLaggingBuilder, Lag, LagReading};
 pub use leadership::{UnstableLeadership, UnstableLeadershipBuilder};
 pub use leak::{ClientLeak, ClientLeakBuilder};
 pub use ledger::Ledger;

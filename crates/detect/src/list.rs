@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use tidegate_event::{Name, Resource, Sample};
 
+use crate::kinds::metrics::{CONSUMER_COUNT, CONSUMER_LISTED};
 use crate::scope::fill;
 
 /// A kind of list.
@@ -73,6 +74,15 @@ pub(crate) const CONNECTORS: List = List {
     part: Some(CONNECTOR),
     is_cluster: true,
     cause: "The connector was deleted.",
+    reasons: &[],
+};
+
+pub(crate) const CONSUMERS: List = List {
+    entry: Some(CONSUMER_LISTED),
+    count: CONSUMER_COUNT,
+    part: Some("consumer {consumer}"),
+    is_cluster: true,
+    cause: "The consumer was removed from the configuration.",
     reasons: &[],
 };
 

@@ -11,8 +11,9 @@ use crate::log::StateSize;
 use crate::not_measured::NotMeasured;
 use crate::threshold::{Refinements, limits};
 use crate::{
-    ClientLeak, ClusterConsensus, DetectError, Detector, DiskFullSoon, Figures, LogTruncation, Measure, PluginFailure,
-    ReplicationLag, Rule, Stalled, StorageErrors, Threshold, ThresholdBuilder, UnstableLeadership, Wording,
+    ClientLeak, ClusterConsensus, ConsumerLagging, DetectError, Detector, DiskFullSoon, Figures, LogTruncation,
+    Measure, PluginFailure, ReplicationLag, Rule, Stalled, StorageErrors, Threshold, ThresholdBuilder,
+    UnstableLeadership, Wording,
 };
 
 mod kurrentdb;
@@ -58,6 +59,7 @@ pub fn standard() -> Vec<Box<dyn Detector>> {
         boxed(UnstableLeadership::builder().build()),
         boxed(LogTruncation::builder().build()),
         boxed(StorageErrors::builder().build()),
+        boxed(ConsumerLagging::builder().build()),
         boxed(ClientLeak::builder().build()),
         boxed(Ok(PluginFailure::archive())),
         boxed(Ok(PluginFailure::auto_scavenge())),

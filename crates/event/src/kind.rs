@@ -54,6 +54,11 @@ const KINDS: &[Kind] = &[
         .part_of(NODE_DOWN),
     Kind::reserved("cluster-unavailable", "Outage of").needs(&[Need::Gossip]).explained_by(LOGGED_STOP),
     Kind::new("connector-failed", "Failed").about(Part::Connector).needs(&[Need::Request(Request::Connectors)]),
+    Kind::new("consumer-lagging", "Lag of")
+        .about(Part::Consumer)
+        .needs(&[Need::Checkpoint])
+        .symptom_of("cluster-unavailable")
+        .part_of(CONSUMER),
     Kind::reserved("core-load", "High load on")
         .with_spikes()
         .needs(&[Need::Machine(Machine::Cores), Need::Machine(Machine::Load)]),

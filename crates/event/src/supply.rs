@@ -10,7 +10,7 @@ use crate::{Name, Resource, Sample, Signal, text};
 /// The metric of the samples that carry a [`Supply`]. They are samples so that node agents forward them; no sink receives them.
 pub const SUPPLY: &str = "tidegate.supply";
 /// The longest reason or fix, in characters.
-const LONGEST_TEXT: usize = 400;
+const LONGEST_TEXT: usize = 700;
 
 /// The name of each need in a sample.
 static NEEDS: LazyLock<Vec<(Need, Name)>> =

@@ -10,6 +10,7 @@ use tidegate_router::{ClusterFigures, CoverageLine, CoverageState, Handle, Pendi
 
 use crate::advice;
 use crate::consumers::{self, Consumer};
+use crate::lags::{self, ConsumerLag};
 use crate::nodes::{self, Node};
 use crate::verdict::{Problem, Verdict};
 
@@ -41,6 +42,7 @@ pub struct Details {
     pub cluster: Cluster,
     pub projections: Vec<Consumer>,
     pub subscriptions: Vec<Consumer>,
+    pub consumers: Vec<ConsumerLag>,
     /// The first ones: open issues before pending ones, tidegate's own before other alerts, then by severity.
     pub problems: Vec<Problem>,
     /// The values that have only just exceeded a threshold. They do not change the verdict.
@@ -112,12 +114,24 @@ impl<'a> Reader<'a> {
             !snapshot.tracks_coverage || snapshot.coverage.iter().any(|one| one.resource.cluster == cluster.name);
         let awaits_data =
             (cluster.state.is_some() && !is_assessed) || not_watched.iter().any(CoverageLine::awaits_data);
-        let verdict = Verdict::new(&cluster, &problems, &not_watched, awaits_data);
+        let consumers = lags::list(handle.readings(), cluster.name.as_ref(), &parts.issues, now);
+        let verdict = Verdict::new(&cluster, &problems, &not_watched, &consumers, awaits_data);
         problems.truncate(MAX_ISSUES);
         observations.truncate(MAX_ISSUES);
         let figures = handle.readings().figures(cluster.name.as_ref(), now);
         let advice = advice::list(&figures, &projections, now);
-        Details { verdict, cluster, projections, subscriptions, problems, observations, figures, advice, not_watched }
+        Details {
+            verdict,
+            cluster,
+            projections,
+            subscriptions,
+            consumers,
+            problems,
+            observations,
+            figures,
+            advice,
+            not_watched,
+        }
     }
 
     pub fn cluster(&self, name: Option<Name>, parts: &Parts<'_>) -> Cluster {

@@ -71,12 +71,7 @@ pub(crate) fn list(
     issues: &[&IssueEvent],
     now: DateTime<Utc>,
 ) -> Vec<Consumer> {
-    let mut open: BTreeMap<&str, Vec<OpenIssue>> = BTreeMap::new();
-    for issue in issues {
-        let Some(part) = issue.key.resource().part.as_deref() else { continue };
-        let kind = issue.key.kind().clone();
-        open.entry(part).or_default().push(OpenIssue { episode: issue.episode, kind, severity: issue.severity });
-    }
+    let mut open = issues_by_part(issues);
     let consumer = |status: ConsumerStatus| {
         let reporter = cluster.nodes.iter().find(|node| node.name == status.node);
         let interval = reporter.and_then(|node| node.metrics_interval);
@@ -99,4 +94,14 @@ pub(crate) fn list(
     let mut consumers: Vec<Consumer> = statuses.into_iter().map(consumer).collect();
     consumers.sort_by_key(|consumer| rank(consumer.issues.first().map(|issue| issue.severity)));
     consumers
+}
+
+pub(crate) fn issues_by_part<'a>(issues: &[&'a IssueEvent]) -> BTreeMap<&'a str, Vec<OpenIssue>> {
+    let mut open: BTreeMap<&str, Vec<OpenIssue>> = BTreeMap::new();
+    for issue in issues {
+        let Some(part) = issue.key.resource().part.as_deref() else { continue };
+        let kind = issue.key.kind().clone();
+        open.entry(part).or_default().push(OpenIssue { episode: issue.episode, kind, severity: issue.severity });
+    }
+    open
 }

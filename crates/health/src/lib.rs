@@ -26,6 +26,8 @@ mod consumers;
 pub mod facts;
 mod format;
 #[doc(hidden)]
+mod lags;
+#[doc(hidden)]
 mod nodes;
 mod report;
 mod verdict;
@@ -40,6 +42,7 @@ pub mod internal {
     pub use crate::consumers::{Consumer, OpenIssue};
     pub use crate::facts;
     pub use crate::format::{optional_time, rounded, value};
+    pub use crate::lags::ConsumerLag;
     pub use crate::nodes::{Health, Latest, Node, Peer};
     pub use crate::verdict::Verdict;
 }

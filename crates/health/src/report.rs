@@ -199,6 +199,11 @@ impl fmt::Display for HealthReport {
                 write_entries(f, &consumers.iter().filter_map(attention).collect::<Vec<_>>())?;
             }
         }
+        if !self.details.consumers.is_empty() {
+            writeln!(f, "Consumers: {}", self.details.consumers.len())?;
+            let lags = self.details.consumers.iter().map(|one| format!("{} on {}: {}", one.name, one.stream, one.text));
+            write_entries(f, &lags.collect::<Vec<_>>())?;
+        }
         if !self.details.observations.is_empty() {
             writeln!(f, "Observed, but only a problem if it lasts:")?;
             write_entries(f, &self.details.observations.iter().map(|one| one.summary.clone()).collect::<Vec<_>>())?;

@@ -11,6 +11,7 @@ use tidegate_router::{CoverageLine, PendingIssue};
 
 use crate::cluster::{Cluster, rank};
 use crate::format::optional_time;
+use crate::lags::ConsumerLag;
 use crate::nodes::Health;
 
 /// The overall result for a cluster.
@@ -134,6 +135,7 @@ impl Verdict {
         cluster: &Cluster,
         problems: &[Problem],
         not_watched: &[CoverageLine],
+        consumers: &[ConsumerLag],
         awaits_data: bool,
     ) -> Self {
         let problems: Vec<&Problem> = problems.iter().filter(|problem| !problem.recovered).collect();
@@ -158,6 +160,8 @@ impl Verdict {
             unknown("some metrics have not arrived yet")
         } else if not_watched.iter().any(|line| line.lacks_list) {
             unknown("the leader's projections or subscriptions cannot be read")
+        } else if let Some(consumer) = consumers.iter().find(|consumer| consumer.lag_seconds.is_none()) {
+            unknown(&format!("the lag of consumer {} is not measured", consumer.name))
         } else if let Some(size) = cluster.size.as_ref().filter(|size| size.is_assumed()) {
             (HealthState::Healthy, format!("Cluster {name} is healthy. This assumes {} voting nodes.", size.voters))
         } else {

@@ -84,6 +84,7 @@ mod exposition;
 mod faults;
 mod figures;
 mod gossip;
+mod grpc;
 mod host;
 mod json;
 mod license;
@@ -96,6 +97,7 @@ mod roles;
 mod secondary_index;
 mod serve;
 mod state;
+pub mod streams;
 mod table;
 #[cfg(feature = "tls")]
 mod tls;

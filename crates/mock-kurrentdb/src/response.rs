@@ -80,7 +80,7 @@ pub(crate) fn handle(world: &World, index: usize, request: &Request<Bytes>) -> R
 
 /// The authentication of a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum User {
+pub(crate) enum User {
     /// No credentials.
     Anonymous,
     /// Valid credentials.
@@ -89,7 +89,7 @@ enum User {
     Unknown,
 }
 
-fn user(world: &World, request: &Request<Bytes>) -> User {
+pub(crate) fn user(world: &World, request: &Request<Bytes>) -> User {
     let authorization = header(request, "authorization");
     match &world.settings.credentials {
         _ if !request.headers().contains_key("authorization") => User::Anonymous,

@@ -5,13 +5,13 @@ use std::net::{Ipv4Addr, SocketAddr};
 
 use bytes::BytesMut;
 use http::Method;
-use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt as _};
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 
 use super::Reply;
 use super::cluster::Cluster;
-use crate::wire;
+use crate::{grpc, wire};
 
 /// The listening nodes of a [`Cluster`]. Dropping this closes all ports and connections.
 #[derive(Debug)]
@@ -165,6 +165,12 @@ async fn serve(stream: TcpStream, protocol: Protocol, cluster: Cluster, node: us
 /// Handles the requests of a connection one after the other, until either side closes it.
 async fn respond(mut stream: impl AsyncRead + AsyncWrite + Unpin, cluster: &Cluster, node: usize) -> io::Result<()> {
     let mut buffer = BytesMut::new();
+    while buffer.len() < grpc::PREFACE.len() && stream.read_buf(&mut buffer).await? > 0 {}
+    if buffer.starts_with(grpc::PREFACE) {
+        let (reader, writer) = tokio::io::split(stream);
+        let stream = tokio::io::join(io::Cursor::new(buffer).chain(reader), writer);
+        return Box::pin(grpc::serve(stream, cluster, node)).await.map_err(io::Error::other);
+    }
     while let Some(mut request) = wire::read_head(&mut stream, &mut buffer).await? {
         wire::read_body(&mut stream, &mut buffer, &mut request).await?;
         let (after, response) = match cluster.reply(node, &request).await {

@@ -75,7 +75,9 @@ impl Authority {
         stream: TcpStream,
         expiry: Option<DateTime<Utc>>,
     ) -> io::Result<TlsStream<TcpStream>> {
-        TlsAcceptor::from(Arc::new(self.config(expiry)?)).accept(stream).await
+        let mut config = self.config(expiry)?;
+        config.alpn_protocols = vec![b"http/1.1".to_vec(), b"h2".to_vec()];
+        TlsAcceptor::from(Arc::new(config)).accept(stream).await
     }
 
     fn config(&self, expiry: Option<DateTime<Utc>>) -> io::Result<ServerConfig> {

@@ -14,6 +14,7 @@ use super::log::Truncation;
 use super::node::{Endpoint, Node, Process};
 use super::roles::{CATCH_UP_RATE, CAUGHT_UP};
 use super::secondary_index::{LastEvents, SecondaryIndex};
+use super::streams::Streams;
 use super::workload::Workload;
 
 /// The duration of a step of the simulation.
@@ -42,6 +43,7 @@ pub(crate) struct World {
     pub(crate) consumers: Consumers,
     pub(crate) connectors: Connectors,
     pub(crate) last_events: LastEvents,
+    pub(crate) streams: Streams,
     pub(crate) workload: Option<Workload>,
     /// The former addresses of nodes, each with its dead entry.
     pub(crate) former: Vec<(Endpoint, Entry)>,
@@ -64,6 +66,7 @@ impl World {
             consumers: Consumers::new(),
             connectors: Connectors::new(),
             last_events: LastEvents::new(now),
+            streams: Streams::new(now),
             workload: None,
             former: Vec::new(),
             license: None,
@@ -219,6 +222,7 @@ impl World {
         }
         if has_leader {
             self.consumers.advance(step);
+            self.streams.advance(self.now);
         }
     }
 

@@ -11,6 +11,7 @@ use tidegate_base::renewal::{Build, LastGood};
 use tidegate_store::{StoreError, StoreErrorKind};
 use tokio::sync::Mutex;
 use tokio::task::AbortHandle;
+use tokio_postgres::config::TargetSessionAttrs;
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Error, Row};
@@ -50,12 +51,18 @@ impl Servers {
 
     /// Connects to the first server that accepts writes. The error lists the failure of each server.
     pub(crate) async fn connect(&self) -> Result<Session, StoreError> {
+        self.connect_to(TargetSessionAttrs::ReadWrite).await
+    }
+
+    pub(crate) async fn connect_to(&self, target: TargetSessionAttrs) -> Result<Session, StoreError> {
         let settings = self.settings.update(self.settings.get().renew(&self.url).map(Arc::new));
         let first = self.first.load(Ordering::Relaxed);
         let mut errors = Vec::new();
         for (index, server) in settings.list.iter().enumerate().cycle().skip(first).take(settings.list.len()) {
             self.first.store(index + 1, Ordering::Relaxed);
-            match Failure::limit(server.connect_limit, server.config.connect(settings.tls.clone())).await {
+            let mut config = server.config.clone();
+            config.target_session_attrs(target);
+            match Failure::limit(server.connect_limit, config.connect(settings.tls.clone())).await {
                 Ok((client, connection)) => {
                     self.first.store(index, Ordering::Relaxed);
                     let task = tokio::spawn(connection).abort_handle();

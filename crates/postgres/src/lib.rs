@@ -41,6 +41,7 @@ mod database;
 mod error;
 mod parameters;
 mod passfile;
+mod reader;
 mod records;
 mod schema;
 mod settings;
@@ -52,6 +53,7 @@ mod transfer;
 mod url;
 
 pub use database::Database;
+pub use reader::ValueReader;
 pub use records::ShardReader;
 pub use shard::Shard;
 pub use state::PostgresState;

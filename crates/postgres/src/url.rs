@@ -9,7 +9,7 @@ use std::time::Duration;
 use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, percent_encode};
 use tidegate_store::{StoreError, StoreErrorKind};
 use tokio_postgres::Config;
-use tokio_postgres::config::{SslMode, TargetSessionAttrs};
+use tokio_postgres::config::SslMode;
 
 use crate::parameters::{self, decode};
 use crate::passfile;
@@ -212,7 +212,6 @@ fn base_config(credentials: &str, path: &str, options: &Options) -> Result<Confi
     }
     // The default of two hours lets firewalls drop the idle connection for loads.
     config.keepalives_idle(config.get_keepalives_idle().min(Duration::from_mins(1)));
-    config.target_session_attrs(TargetSessionAttrs::ReadWrite);
     Ok(config)
 }
 

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_detect::internal::Variation;
 use tidegate_detect::kinds::{ConsumerStatus, Consumers, FigureInput, NODE_METRICS, REPLICATION_LAG};
-use tidegate_detect::{ClusterConsensus, ClusterRound, ClusterRounds, Detector};
+use tidegate_detect::{ClusterConsensus, ClusterRound, ClusterRounds, Detector, LagReading};
 use tidegate_event::internal::ADVICE;
 use tidegate_event::{ClusterState, Event, IssueEvent, Member, Name, Resource, Sample, Signal, time};
 use tidegate_store::{Change, Space, StateStore, StoreError};
@@ -194,6 +194,11 @@ impl Readings {
     /// Returns the projections of a cluster by name, then its persistent subscriptions by stream.
     pub fn consumers(&self, cluster: Option<&Name>) -> Vec<ConsumerStatus> {
         self.lock().consumers.of_cluster(cluster)
+    }
+
+    /// Returns the time and the result of the last measurement of each configured consumer, by name.
+    pub fn consumer_lags(&self, cluster: Option<&Name>) -> Vec<(DateTime<Utc>, LagReading)> {
+        self.lock().consumers.lags(cluster)
     }
 
     /// Returns the write rate, volumes, dates and daily history of a cluster.

@@ -9,6 +9,7 @@ use tidegate_mock_kurrentdb::Cluster;
 
 use crate::Scene;
 
+mod consumers;
 mod injection;
 mod issues;
 mod machines;
@@ -84,7 +85,11 @@ impl Scenario {
 
     /// Returns all scenarios. The overview is the first.
     pub fn all() -> impl Iterator<Item = Self> {
-        std::iter::once(Self::overview()).chain(issues::ISSUES).chain(machines::MACHINES).chain(plugins::PLUGINS)
+        std::iter::once(Self::overview())
+            .chain(issues::ISSUES)
+            .chain(machines::MACHINES)
+            .chain(plugins::PLUGINS)
+            .chain([consumers::LAGGING])
     }
 
     /// Returns the name: `overview`, or the kind of the issue, such as `gc-pause`.

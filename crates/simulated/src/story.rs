@@ -93,7 +93,10 @@ impl Story {
             .with_metrics_interval(Duration::from_secs(METRICS_INTERVAL.into()))
             .with_include(METRICS.iter().chain(needed).copied());
         match self {
-            Self::Scenario(_) => source.with_expected_nodes(3).with_physical_cores(CORES).with_physical_memory(MEMORY),
+            Self::Scenario(scenario) => {
+                let source = scenario.consumer().into_iter().fold(source, KurrentDbBuilder::with_consumer);
+                source.with_expected_nodes(3).with_physical_cores(CORES).with_physical_memory(MEMORY)
+            }
             // Recorded nodes may not respond for some seconds of simulated time.
             Self::Recording(_) => source.with_paced_timeouts(),
         }

@@ -60,6 +60,7 @@
 //! | `source-checks` | `sources::checks`: checks of websites, ports, certificates and scheduled jobs |
 //! | `source-host` | `sources::host`: load, memory and disks of a Linux machine |
 //! | `source-kurrentdb` | `sources::kurrentdb`: cluster state and metrics of KurrentDB |
+//! | `source-kurrentdb-consumers` | the same, and the lag of catch-up subscriptions |
 //! | `source-metrics` | `sources::metrics`: a recorder for the `metrics` crate |
 //! | `source-prometheus` | `sources::prometheus`: endpoints with Prometheus or OpenMetrics text |
 //! | `source-push` | `sources::push`: events from your own program |

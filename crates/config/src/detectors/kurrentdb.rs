@@ -5,12 +5,14 @@ use std::time::Duration;
 use chrono::TimeDelta;
 use serde::Deserialize;
 use tidegate_detect::internal::{NotMeasured, StateSize};
-use tidegate_detect::{ClientLeak, Rule, Stalled, StalledBuilder, Threshold, ThresholdBuilder, UnstableLeadership};
+use tidegate_detect::{
+    ClientLeak, ConsumerLagging, Rule, Stalled, StalledBuilder, Threshold, ThresholdBuilder, UnstableLeadership,
+};
 use tidegate_event::Severity;
 use tidegate_event::figure::span;
 
 use super::share::Share;
-use super::{describe, stale_after, threshold};
+use super::{CommonKeys, describe, stale_after, threshold};
 use crate::{DurationConfig, Refused, Registry, Section};
 
 #[derive(Deserialize)]
@@ -44,6 +46,7 @@ pub(super) fn register(registry: Registry) -> Registry {
             threshold::<Share>(section, Threshold::projection_state_size(), describe::percent).map(StateSize::new)
         })
         .with_default_detector(ClientLeak::KIND, client_leak)
+        .with_default_detector(ConsumerLagging::KIND, consumer_lagging)
         .with_default_detector("projection-stalled", |section| stalled(section, Stalled::projection()))
         .with_default_detector("subscription-stalled", |section| stalled(section, Stalled::subscription()))
         .with_default_detector(UnstableLeadership::KIND, unstable_leadership)
@@ -101,6 +104,14 @@ fn stalled(section: &Section<'_>, builder: StalledBuilder) -> Result<Stalled, Re
         describe::duration(open_after)
     ));
     finish!(section, builder.with_open_after(open_after), keys, section.measure_interval())
+}
+
+fn consumer_lagging(section: &Section<'_>) -> Result<ConsumerLagging, Refused> {
+    let keys: CommonKeys = section.parse()?;
+    section.set_rule("opens when a consumer is more than its max_lag behind and not catching up, closes below that");
+    // The source measures consumers at least this often, whatever its other intervals are.
+    let interval = section.measure_interval().map(|interval| interval.min(Duration::from_secs(15)));
+    finish!(section, ConsumerLagging::builder(), keys, interval)
 }
 
 fn client_leak(section: &Section<'_>) -> Result<ClientLeak, Refused> {

@@ -76,7 +76,7 @@ fn supplies(name: &Resource, scope: &Scope, needs: &[Need]) -> Supplies {
 
 /// Returns the resources that have or should have the data.
 fn resources<'a>(name: &'a Resource, scope: &'a Scope, needs: &[Need]) -> Vec<&'a Resource> {
-    let is_of_database = !needs.iter().any(|need| matches!(need, Need::NamedVolumes | Need::Target));
+    let is_of_database = !needs.iter().any(|need| matches!(need, Need::NamedVolumes | Need::Target | Need::Checkpoint));
     let is_of_nodes = !needs.iter().all(|need| need.is_of_cluster());
     let is_expected = |part: &Part| is_of_database && is_of_nodes && part.role != Role::Other;
     let has_data = |part: &Part| needs.iter().any(|need| part.supply(*need).is_some());

@@ -6,9 +6,10 @@ use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_event::{Name, Resource, Sample};
 
 use super::Trend;
-use crate::list;
+use super::metrics::CONSUMER_COUNT;
 use crate::stalled::MIN_CHECKPOINT;
 use crate::stalled::metrics::{DELETED, Role, role};
+use crate::{LagReading, list};
 
 /// The limit for the memory: about 25 MB.
 const MAX_CONSUMERS: usize = 50_000;
@@ -22,6 +23,8 @@ type Key = (Option<Name>, Option<Name>, Name);
 #[derive(Debug, Default)]
 pub struct Consumers {
     all: BTreeMap<Key, ConsumerStatus>,
+    /// The last sample of each consumer with its own checkpoint.
+    lags: BTreeMap<Resource, Sample>,
 }
 
 /// The last reported state of a projection or a persistent subscription.
@@ -93,7 +96,9 @@ impl Consumers {
     /// Returns whether a metric may describe a consumer.
     #[inline]
     pub fn has_metric(name: &str) -> bool {
-        name.starts_with("kurrentdb.projection_") || name.starts_with("kurrentdb.persistent_sub_")
+        name.starts_with("kurrentdb.projection_")
+            || name.starts_with("kurrentdb.persistent_sub_")
+            || matches!(name, LagReading::METRIC | CONSUMER_COUNT)
     }
 
     /// Records a sample. Ignores those of other metrics.
@@ -107,6 +112,7 @@ impl Consumers {
                     consumer.state = None;
                 }
             },
+            None if matches!(&*sample.name, LagReading::METRIC | CONSUMER_COUNT) => return self.observe_lag(sample),
             // The server reports a negative value or 0 if it has not computed the progress.
             Some(Role::Share) => |consumer, sample| {
                 consumer.progress = Some(sample.value()).filter(|share| *share > 0.0);
@@ -146,6 +152,22 @@ impl Consumers {
         }
     }
 
+    fn observe_lag(&mut self, sample: &Sample) {
+        if &*sample.name == CONSUMER_COUNT {
+            // The source has started, perhaps with other consumers.
+            self.lags.retain(|resource, _| resource.cluster != sample.resource.cluster);
+        } else if self.lags.len() < MAX_CONSUMERS || self.lags.contains_key(&sample.resource) {
+            self.lags.insert(sample.resource.clone(), sample.clone());
+        }
+    }
+
+    /// Returns the last reading of each consumer with its own checkpoint, by name.
+    pub fn lags(&self, cluster: Option<&Name>) -> Vec<(DateTime<Utc>, LagReading)> {
+        let first = Resource { cluster: cluster.cloned(), ..Resource::new() };
+        let own = self.lags.range(first..).take_while(|(resource, _)| resource.cluster.as_ref() == cluster);
+        own.filter_map(|(_, sample)| Some((sample.at, LagReading::from_sample(sample)?))).collect()
+    }
+
     /// Removes the consumers that are missing in the leader's list.
     fn observe_list(&mut self, sample: &Sample) {
         let is_of_subscriptions = list::SUBSCRIPTIONS.has(sample);
@@ -177,10 +199,12 @@ impl Consumers {
     /// Forgets the consumers without new data in the hour before `now`.
     pub fn expire(&mut self, now: DateTime<Utc>) {
         self.all.retain(|_, consumer| now - consumer.at <= KEEP);
+        self.lags.retain(|_, sample| now - sample.at <= KEEP);
     }
 
     /// Forgets the consumers of a retired cluster.
     pub fn retire(&mut self, resource: &Resource) {
+        self.lags.retain(|consumer, _| !resource.covers(consumer));
         self.all.retain(|(cluster, ..), _| !resource.covers(&Resource { cluster: cluster.clone(), ..Resource::new() }));
     }
 

@@ -68,3 +68,11 @@ pub const CONNECTOR_FAULT: &str = "kurrentdb.connector_fault";
 pub const INDEX_STALLED: &str = "kurrentdb.secondary_index_stalled_seconds";
 /// The status of an enabled projection that the leader does not run.
 pub const STOPPED_ENABLED: &str = "Stopped (Enabled)";
+/// The age of the oldest event that the consumer in the label `consumer` has not handled, or 0.
+pub const CONSUMER_LAG: &str = "kurrentdb.consumer_lag_seconds";
+/// An entry in the list of configured consumers.
+pub const CONSUMER_LISTED: &str = "kurrentdb.consumer_listed";
+/// The end of that list.
+pub const CONSUMER_COUNT: &str = "kurrentdb.consumer_count";
+/// The sentences about why a subscription has parked messages, in the label `reason`.
+pub const PARKED_REASON: &str = "kurrentdb.persistent_sub_parked_reason";

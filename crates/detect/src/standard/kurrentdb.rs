@@ -11,7 +11,7 @@ use crate::figure::{capitalized, decimal, distinct, on};
 use crate::kinds::commands::ERRORS;
 use crate::kinds::metrics::{
     GC_PAUSE, GC_PAUSE_BEFORE_ELECTION, LONG_GC_PAUSE, METRICS_MISSING, METRICS_MISSING_REASON, NEW_ADDRESS,
-    QUEUE_BLOCKED, RECENT_STARTS, SINGLE_GC_PAUSE,
+    PARKED_REASON, QUEUE_BLOCKED, RECENT_STARTS, SINGLE_GC_PAUSE,
 };
 use crate::list;
 use crate::remedy::{NEW_LICENSE, Target};
@@ -116,6 +116,7 @@ impl Threshold {
     /// minutes with at least one, closes at 0. Severity: warning, critical from 100 if the number has grown.
     pub fn subscription_parked() -> ThresholdBuilder {
         let measure = Measure::value("kurrentdb.persistent_sub_parked_messages", "{message}")
+            .with_note(PARKED_REASON, "reason")
             .with_part(list::SUBSCRIPTION)
             .of_cluster();
         Self::builder("subscription-parked", measure, Rule::consistently(0.0, Duration::from_mins(10)))
@@ -322,7 +323,11 @@ impl Wording for Parked {
     }
 
     fn cause(&self, figures: &Figures<'_>) -> String {
-        format!("Parked messages: {} ({}).", number(figures.value), limits(self, figures))
+        let count = format!("Parked messages: {} ({}).", number(figures.value), limits(self, figures));
+        match figures.reason {
+            Some(reason) => format!("{count} {reason}"),
+            None => count,
+        }
     }
 }
 

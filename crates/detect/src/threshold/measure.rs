@@ -23,6 +23,8 @@ pub struct Measure {
     label: Option<(Name, Name)>,
     /// The metric and the label that give the reason for the value.
     reason: Option<(Name, Name)>,
+    /// Whether the reason only adds to the value, so that the evidence stays.
+    is_reason_a_note: bool,
     /// The metric that replaces the value of the same time if it comes first.
     replacement: Option<Name>,
     /// The metric of a second share, which has the same limits as the ratio.
@@ -50,6 +52,7 @@ impl Measure {
             is_date: false,
             label: None,
             reason: None,
+            is_reason_a_note: false,
             replacement: None,
             second_share: None,
             common: None,
@@ -99,6 +102,11 @@ impl Measure {
     pub fn with_reason(mut self, name: impl Into<Name>, label: impl Into<Name>) -> Self {
         self.reason = Some((name.into(), label.into()));
         self
+    }
+
+    /// Like [`with_reason`](Self::with_reason), but keeps the evidence.
+    pub(crate) fn with_note(self, name: &str, label: &str) -> Self {
+        Self { is_reason_a_note: true, ..self.with_reason(name, label) }
     }
 
     /// Uses one denominator for a whole cluster: the samples in which the label `name` has this value.
@@ -190,7 +198,7 @@ impl Measure {
         {
             return vec![Reading::new(name.clone(), quotient.value, self.unit.clone()).with_limit(limit)];
         }
-        if self.reason.is_some() && !self.is_date {
+        if self.reason.is_some() && !self.is_date && !self.is_reason_a_note {
             return Vec::new();
         }
         if self.is_date {

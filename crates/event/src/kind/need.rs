@@ -25,6 +25,8 @@ pub enum Need {
     NamedVolumes,
     /// A target of a source `prometheus`.
     Target,
+    /// The checkpoint of a configured consumer, and the events after it.
+    Checkpoint,
 }
 
 /// A request to KurrentDB, other than for its gossip and its metrics.
@@ -102,6 +104,7 @@ impl fmt::Display for Need {
             Self::Machine(Machine::Memory) => f.write_str("memory"),
             Self::Machine(Machine::Volumes) => f.write_str("disk space"),
             Self::NamedVolumes => f.write_str("`volumes` of a source `host`"),
+            Self::Checkpoint => f.write_str("a `[[source.consumer]]`"),
             Self::Target => f.write_str("a source `prometheus`"),
         }
     }

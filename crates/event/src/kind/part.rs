@@ -7,6 +7,8 @@ pub enum Part {
     Other,
     /// `connector NAME`.
     Connector,
+    /// `consumer NAME`.
+    Consumer,
     /// The name of an integration.
     Integration,
     /// `projection NAME`, or `partition ID of projection NAME`.
@@ -23,6 +25,7 @@ impl Part {
         match self {
             Self::Other | Self::Integration => &[],
             Self::Connector => &["connector"],
+            Self::Consumer => &["consumer"],
             Self::Projection => &["projection"],
             Self::Subscription => &["subscription", "stream"],
             Self::Volume => &["volume"],
@@ -34,6 +37,7 @@ impl Part {
         let (first, second) = match self {
             Self::Other | Self::Integration => (None, None),
             Self::Connector => (part.strip_prefix("connector "), None),
+            Self::Consumer => (part.strip_prefix("consumer "), None),
             Self::Projection => {
                 let of_partition = || part.rsplit_once(" of projection ").map(|(_, name)| name);
                 (part.strip_prefix("projection ").or_else(of_partition), None)
@@ -58,6 +62,7 @@ mod tests {
             ("projection-state-size", "partition 7 of projection totals", "projection=totals"),
             ("projection-stalled", "projections", ""),
             ("connector-failed", "connector kafka", "connector=kafka"),
+            ("consumer-lagging", "consumer search", "consumer=search"),
             ("disk-full-soon", "/data", "volume=/data"),
             ("my-rule", "projection totals", ""),
         ] {

@@ -96,12 +96,19 @@ impl Settings {
         }
         let io = until(deadline, tunnel(io, proxy, address)).await;
         let io = io.map_err(|error| ConnectError::Tunnel(error.into()))?;
-        Ok(Stream::new(until(deadline, self.secure(io, address)).await?, false))
+        Ok(Stream::new(until(deadline, secure(&self.tls, io, address)).await?, false))
     }
 
     pub(super) async fn connect_directly(&self, address: &Uri) -> Result<Stream, ConnectError> {
         let io = self.open(address, Instant::now() + self.timeout).await?;
         Ok(Stream::new(io, false))
+    }
+
+    /// Opens a direct connection for HTTP/2. With TLS, it offers only that protocol.
+    pub(super) async fn connect_http2(&self, address: &Uri) -> Result<Stream, ConnectError> {
+        let mut tls = rustls::ClientConfig::clone(&self.tls);
+        tls.alpn_protocols = vec![b"h2".to_vec()];
+        Ok(Stream::new(self.open_with(&Arc::new(tls), address, Instant::now() + self.timeout).await?, false))
     }
 
     /// Opens a direct connection to the host of an `http` address, and closes it. With TLS, returns the certificates of
@@ -116,7 +123,7 @@ impl Settings {
         if !has_tls {
             return Ok(Vec::new());
         }
-        let mut io = until(deadline, self.handshake(io, address)).await?;
+        let mut io = until(deadline, handshake(&self.tls, io, address)).await?;
         let chain = io.get_ref().1.peer_certificates().unwrap_or_default().to_vec();
         // The server would log an error for a connection that ends without a closing message.
         let _ = timeout_at(deadline, io.shutdown()).await;
@@ -125,6 +132,15 @@ impl Settings {
 
     /// Opens a direct connection, with TLS unless the scheme is `http`.
     async fn open(&self, address: &Uri, deadline: Instant) -> Result<Box<dyn Io>, ConnectError> {
+        self.open_with(&self.tls, address, deadline).await
+    }
+
+    async fn open_with(
+        &self,
+        tls: &Arc<rustls::ClientConfig>,
+        address: &Uri,
+        deadline: Instant,
+    ) -> Result<Box<dyn Io>, ConnectError> {
         let addresses = self.resolver.resolve(bare_host(address), self.timeout).await?;
         let mut tcp = HttpConnector::new_with_resolver(Resolved(addresses));
         tcp.enforce_http(false);
@@ -138,19 +154,23 @@ impl Settings {
         tcp.set_connect_timeout(Some(deadline.saturating_duration_since(Instant::now())));
         let connect = async {
             let io: Box<dyn Io> = Box::new(tcp.call(address.clone()).await.map_err(ConnectError::io)?.into_inner());
-            if address.scheme() == Some(&Scheme::HTTP) { Ok(io) } else { self.secure(io, address).await }
+            if address.scheme() == Some(&Scheme::HTTP) { Ok(io) } else { secure(tls, io, address).await }
         };
         until(deadline, connect).await
     }
+}
 
-    async fn secure(&self, io: Box<dyn Io>, address: &Uri) -> Result<Box<dyn Io>, ConnectError> {
-        Ok(Box::new(self.handshake(io, address).await?))
-    }
+async fn secure(tls: &Arc<rustls::ClientConfig>, io: Box<dyn Io>, address: &Uri) -> Result<Box<dyn Io>, ConnectError> {
+    Ok(Box::new(handshake(tls, io, address).await?))
+}
 
-    async fn handshake(&self, io: Box<dyn Io>, address: &Uri) -> Result<TlsStream<Box<dyn Io>>, ConnectError> {
-        let name = ServerName::try_from(bare_host(address).to_owned()).map_err(ConnectError::io)?;
-        TlsConnector::from(Arc::clone(&self.tls)).connect(name, io).await.map_err(ConnectError::Handshake)
-    }
+async fn handshake(
+    tls: &Arc<rustls::ClientConfig>,
+    io: Box<dyn Io>,
+    address: &Uri,
+) -> Result<TlsStream<Box<dyn Io>>, ConnectError> {
+    let name = ServerName::try_from(bare_host(address).to_owned()).map_err(ConnectError::io)?;
+    TlsConnector::from(Arc::clone(tls)).connect(name, io).await.map_err(ConnectError::Handshake)
 }
 
 async fn until<T>(deadline: Instant, step: impl Future<Output = Result<T, ConnectError>>) -> Result<T, ConnectError> {

@@ -1,10 +1,11 @@
-//! Sends a request without buffering the bodies, for a server that forwards requests.
+//! Connections outside the pool, for bodies that are not buffered.
 
 use std::error::Error;
 
 use http::{Request, Response, Uri};
 use hyper::body::{Body, Incoming};
 use hyper_util::rt::TokioIo;
+use tokio::io::{AsyncRead, AsyncWrite};
 
 use super::failure::{Failure, Route};
 use super::{HttpTransport, peer};
@@ -35,4 +36,18 @@ where
     // The task ends when the request or its response is dropped. They receive its errors.
     tokio::spawn(connection);
     sender.send_request(request).await.map_err(failed)
+}
+
+/// Opens a connection for an HTTP/2 client, with the transport's DNS cache and TLS settings, and without a proxy.
+///
+/// # Errors
+/// If the address is invalid, or there is no connection.
+pub async fn connect_http2(
+    transport: &HttpTransport,
+    address: &Uri,
+) -> Result<impl AsyncRead + AsyncWrite + Send + Unpin + use<>, TransportError> {
+    transport.check_uri(address)?;
+    let route =
+        Route { address, proxy: None, hints: transport.hints, plain_servers: &transport.settings.plain_servers };
+    transport.settings.connect_http2(address).await.map_err(|error| route.connect_error(&error, &peer(address)))
 }

@@ -78,3 +78,25 @@ async fn the_contract_holds_directly_and_through_pgbouncer() {
     let wrong = bouncer.url().replace(PASSWORD, "hunter22");
     assert_error(database(&wrong).check().await, StoreErrorKind::Denied, "check the user and the password");
 }
+
+#[tokio::test]
+async fn value_reader_reads_one_value_and_cannot_write() {
+    let server = Postgres::start();
+    server.query("CREATE TABLE checkpoints AS VALUES ('a', 12), ('b', NULL); CREATE SEQUENCE counter");
+    server.query("GRANT ALL ON checkpoints, counter TO PUBLIC");
+    let url = tidegate_base::Secret::literal(format!("{}?connect_timeout=600", server.url()));
+    let reader = tidegate_postgres::ValueReader::new(url).expect("a valid URL");
+    for (query, expected) in [
+        ("SELECT column2 FROM checkpoints", "more than one row"),
+        ("SELECT 1 WHERE false", "no row"),
+        ("SELECT nextval('counter')", "read-only transaction"),
+        ("DELETE FROM checkpoints RETURNING 1", "syntax error"),
+        ("SELECT pg_sleep(60)", "statement timeout"),
+    ] {
+        assert_error(reader.read(query).await, StoreErrorKind::Invalid, expected);
+    }
+    for (name, expected) in [("a", Some("12")), ("b", None)] {
+        let value = reader.read(&format!("SELECT column2 FROM checkpoints WHERE column1 = '{name}';")).await;
+        assert_eq!(value.expect("one row").as_deref(), expected);
+    }
+}

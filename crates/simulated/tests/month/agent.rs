@@ -6,7 +6,7 @@ use tidegate_base::Random;
 use tidegate_event::{Resource, Signal};
 use tidegate_mock_kurrentdb::Cluster;
 use tidegate_router::Handle;
-use tidegate_source_kurrentdb::KurrentDb;
+use tidegate_source_kurrentdb::{Consumer, KurrentDb, KurrentDbBuilder};
 use tidegate_store::{MemoryLog, MemoryState};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
@@ -22,6 +22,7 @@ pub(crate) struct Agent {
     pub(crate) events: Events,
     /// The signals of other sources. They wait while the agent is stopped, like the lines in a log file.
     pub(crate) unread: Vec<Signal>,
+    pub(crate) consumers: Vec<Consumer>,
     clock: ScriptedClock,
     random: Random,
     discover: bool,
@@ -42,6 +43,7 @@ impl Agent {
         Self {
             events: Events::default(),
             unread: Vec::new(),
+            consumers: Vec::new(),
             clock,
             random: Random::seeded(seed.into()),
             discover: seed % 2 == 1,
@@ -94,7 +96,7 @@ impl Agent {
             .with_physical_memory(MEMORY)
             .with_clock(self.clock);
         let source = if self.expects_nodes { source.with_expected_nodes(3) } else { source };
-        source.build().expect("valid settings")
+        self.consumers.iter().cloned().fold(source, KurrentDbBuilder::with_consumer).build().expect("valid settings")
     }
 }
 

@@ -25,6 +25,7 @@ mod console;
 mod day;
 mod plan;
 mod player;
+mod read_models;
 mod routines;
 #[path = "../shared/service.rs"]
 mod service;
@@ -40,11 +41,13 @@ use tidegate_base::Random;
 use verdict::Verdict;
 
 /// The seeds that have found a bug, each with the days that show it.
-const ONCE_FAILED: [(u32, RangeInclusive<u32>); 2] = [
+const ONCE_FAILED: [(u32, RangeInclusive<u32>); 3] = [
     // A harmless GC pause precedes the election of a rolling restart. Day 11 alone does not show it.
     (26, 1..=11),
     // A leak begins after the clients of the day have left.
     (93, 24..=25),
+    // A harmless GC pause precedes the end of the leader's pod.
+    (96, 1..=1),
 ];
 
 #[test]

@@ -5,6 +5,7 @@ use std::ops::Range;
 use tidegate_base::Random;
 use tidegate_simulated::Scenario;
 
+use crate::read_models;
 use crate::routines::{ANY_HOUR, INCIDENTAL, ROUTINES, Script};
 
 pub(crate) const MINUTE: u32 = 60;
@@ -47,7 +48,29 @@ pub(crate) fn month(random: &mut Random) -> Vec<Stretch> {
         }
     }
     // These two only combine the faults of the others.
-    for fault in Scenario::all().filter(|fault| !matches!(fault.name(), "overview" | "issue-digest")) {
+    let faults = Scenario::all().filter(|fault| !matches!(fault.name(), "overview" | "issue-digest"));
+    let (of_consumers, others) = faults.partition(|fault| fault.consumer().is_some());
+    add_faults(&mut plan, others, random);
+    // With their own generator, the consumers do not change the months that once failed.
+    let random = &mut random.clone().fork();
+    add_faults(&mut plan, of_consumers, random);
+    let length = read_models::LENGTH;
+    let start = free_start(&plan, &ANY_HOUR, length, random);
+    let script = read_models::script(random.fork());
+    plan.push(Stretch {
+        name: read_models::NAME,
+        start,
+        length,
+        script,
+        fault: None,
+        restart: restart(length, 30, random),
+    });
+    plan.sort_by_key(|stretch| stretch.start);
+    plan
+}
+
+fn add_faults(plan: &mut Vec<Stretch>, faults: Vec<Scenario>, random: &mut Random) {
+    for fault in faults {
         let name = fault.name();
         let hours = match name {
             // A consumer or an index without work cannot stall.
@@ -57,15 +80,13 @@ pub(crate) fn month(random: &mut Random) -> Vec<Stretch> {
             _ => ANY_HOUR,
         };
         let length = u32::try_from(fault.duration().as_secs()).expect("some hours") + 3 * MINUTE;
-        let start = free_start(&plan, &hours, length, random);
+        let start = free_start(plan, &hours, length, random);
         let script = Script::after_fault(length - 3 * MINUTE, random.fork());
         let restart = restart(length, 0, random);
         // Some issues close after up to 15 quiet minutes, which begin again at a restart.
         let length = restart.as_ref().map_or(length, |restart| length.max(restart.end + 17 * MINUTE));
         plan.push(Stretch { name, start, length, script, fault: Some(fault), restart });
     }
-    plan.sort_by_key(|stretch| stretch.start);
-    plan
 }
 
 /// Returns a random time of the month within `hours`, at which `length` seconds are free.

@@ -12,9 +12,9 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::agent::Agent;
 use crate::console::ScriptedClock;
-use crate::day;
 use crate::plan::{GAP, MINUTE, Stretch};
 use crate::service::own_network;
+use crate::{day, read_models};
 
 /// Midnight on 1 March 2027.
 pub(crate) const START: DateTime<Utc> = DateTime::from_timestamp(1_803_859_200, 0).expect("a valid time");
@@ -80,6 +80,10 @@ impl Player {
             self.cluster.elect();
         }
         self.pass_until(stretch.start - LEAD).await;
+        self.agent.consumers = read_models::consumers(stretch);
+        if !self.agent.consumers.is_empty() {
+            self.agent.stop().await;
+        }
         self.observe_until(stretch.start).await;
         let leader = self.cluster.leaders()[0];
         let restart = stretch.restart.as_ref();

@@ -65,7 +65,7 @@ impl Script {
         pick(&mut self.random, range)
     }
 
-    fn wait(&mut self, seconds: Range<u32>) {
+    pub(crate) fn wait(&mut self, seconds: Range<u32>) {
         self.second += self.pick(seconds);
     }
 
@@ -75,7 +75,7 @@ impl Script {
         self.steps.push((self.second, Box::new(move |cluster, leader| step(cluster, node(leader)))));
     }
 
-    fn cluster(&mut self, step: impl Fn(&Cluster) + 'static) {
+    pub(crate) fn cluster(&mut self, step: impl Fn(&Cluster) + 'static) {
         self.node(3, move |cluster, _| step(cluster));
     }
 
@@ -165,7 +165,7 @@ fn rare_timeouts(script: &mut Script) {
 }
 
 /// Each orderly stop cancels auto-scavenge, which logs an error.
-fn rolling_restart(script: &mut Script) {
+pub(crate) fn rolling_restart(script: &mut Script) {
     let exception = "System.OperationCanceledException: The operation was canceled.";
     for place in 1..=3 {
         script.node(place, Cluster::restart);

@@ -10,7 +10,7 @@ use crate::plan::{DAY, GAP, MINUTE, Stretch};
 use crate::player::{Record, START};
 
 /// The words by which the alert of each fault names its cause.
-const CAUSES: [(&str, &str); 31] = [
+const CAUSES: [(&str, &str); 32] = [
     ("archive-failing", "Access Denied"),
     ("auto-scavenge-failed", "Sequence contains no elements"),
     ("calls-failing", "deadline"),
@@ -19,6 +19,7 @@ const CAUSES: [(&str, &str); 31] = [
     ("cluster-consensus", "3:2113 is down"),
     ("cluster-unavailable", "1 voting member is alive, 2 needed"),
     ("connector-failed", "Topic authorization failed"),
+    ("consumer-lagging", "has stopped"),
     ("core-load", "4 physical cores"),
     ("disk-full-soon", "will be full"),
     ("disk-usage", "of 500.0 GiB used"),

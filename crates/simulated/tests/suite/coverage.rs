@@ -23,6 +23,7 @@ fn take_away(need: Need, nodes: &Nodes) {
         Need::Machine(Machine::Load) => nodes.disable_metric("sys_load_avg"),
         Need::Machine(Machine::Memory) => nodes.disable_metric("sys_mem_bytes"),
         Need::Machine(Machine::Volumes) => nodes.disable_metric("sys_disk_bytes"),
+        Need::Checkpoint => nodes.streams(|streams| streams.set_readable("$all", false)),
         Need::Machine(Machine::Cores) | Need::Tls | Need::Log(_) | Need::NamedVolumes | Need::Target => {}
     }
 }

@@ -50,6 +50,9 @@ pub struct KurrentDbBuilder {
     include: Vec<String>,
     exclude: Vec<String>,
     has_original_names: bool,
+    reads_parked: bool,
+    #[cfg(feature = "consumers")]
+    consumers: Vec<crate::Consumer>,
     physical_cores: Option<u32>,
     physical_memory: Option<u64>,
     platform: Platform,
@@ -77,6 +80,9 @@ impl KurrentDbBuilder {
             include: Vec::new(),
             exclude: Vec::new(),
             has_original_names: false,
+            reads_parked: false,
+            #[cfg(feature = "consumers")]
+            consumers: Vec::new(),
             physical_cores: None,
             physical_memory: None,
             platform: Platform::default(),
@@ -206,6 +212,19 @@ impl KurrentDbBuilder {
         self
     }
 
+    /// Sets whether to read the latest parked messages, for their reasons and event types. Default: `false`.
+    pub fn with_parked_reasons(mut self, reads_parked: bool) -> Self {
+        self.reads_parked = reads_parked;
+        self
+    }
+
+    /// Adds a consumer whose lag is measured with the metrics, and at least every 15 s.
+    #[cfg(feature = "consumers")]
+    pub fn with_consumer(mut self, consumer: crate::Consumer) -> Self {
+        self.consumers.push(consumer);
+        self
+    }
+
     /// Sets the metrics to exclude, as patterns of the same form. Default: none.
     pub fn with_exclude(mut self, patterns: impl IntoIterator<Item = impl Into<String>>) -> Self {
         self.exclude = patterns.into_iter().map(Into::into).collect();
@@ -292,6 +311,7 @@ impl KurrentDbBuilder {
             include: self.include,
             exclude: self.exclude,
             has_original_names: self.has_original_names,
+            reads_parked: self.reads_parked,
             physical_cores: self.physical_cores,
             physical_memory: self.physical_memory,
             is_short_run: false,
@@ -304,6 +324,8 @@ impl KurrentDbBuilder {
             polls_gossip: self.gossip_interval.is_some(),
             memory: None,
             least_size: None,
+            #[cfg(feature = "consumers")]
+            lag: Arc::new(crate::lag::LagSettings::new(self.consumers, self.gossip_interval.is_some())?),
             metrics,
             client,
             platform: self.platform,

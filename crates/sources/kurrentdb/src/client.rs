@@ -36,7 +36,7 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(75);
 /// Sends GET requests. It follows no redirects and uses no proxy.
 #[derive(Debug)]
 pub(crate) struct Client {
-    http: HttpTransport,
+    pub(crate) http: HttpTransport,
     certificates: CertificateReader,
     pub(crate) ramp: Ramp,
 }
@@ -124,7 +124,7 @@ impl Client {
 }
 
 /// Reads the secret for each request, because another program may have renewed it.
-fn authorization(credentials: &Credentials) -> Result<HeaderValue, RequestError> {
+pub(crate) fn authorization(credentials: &Credentials) -> Result<HeaderValue, RequestError> {
     let error = |message: String| RequestError::new(RequestErrorKind::Secret, message);
     let reveal = |secret: &Secret| secret.reveal().map_err(|cause| error(cause.to_string()));
     let text = Zeroizing::new(match credentials {

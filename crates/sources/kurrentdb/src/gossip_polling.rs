@@ -11,7 +11,9 @@ use tidegate_detect::internal::{
     COMMIT_WAIT, HAS_COMMITTED, INDEX_REBUILD, NEW_ADDRESS, RECENT_STARTS, WRITER_BLOCKED,
 };
 use tidegate_event::internal::ADVICE;
-use tidegate_event::{ClusterState, ClusterViews, Commits, Cursor, Name, Resource, Sample, SampleKind, Signal};
+use tidegate_event::{
+    ClusterState, ClusterViews, Commits, Cursor, Name, NodeState, Presence, Resource, Sample, SampleKind, Signal,
+};
 use tidegate_http::tls::Expiry;
 use tokio::sync::Notify;
 use tokio::time::Instant;
@@ -123,6 +125,12 @@ impl GossipPoller {
 
     fn publish(&self, state: &Arc<ClusterState>, nodes: &[Node], at: DateTime<Utc>) {
         let mut latest = self.latest.lock();
+        latest.earlier_end = latest.state.leader().and_then(|leader| leader.written);
+        latest.own_calls.retain(|name, _| nodes.iter().any(|node| node.name == *name));
+        let is_up = |node: &NodeState| node.presence == Presence::Up;
+        if latest.state.nodes.iter().any(|node| is_up(node) && !state.node(&node.name).is_some_and(is_up)) {
+            latest.last_start = Some(at);
+        }
         (latest.at, latest.state) = (at, Arc::clone(state));
         latest.untrusted = self.poller.untrusted(nodes);
         latest.calls.overloaded.retain(|name| nodes.iter().any(|node| node.name == *name));

@@ -1,6 +1,6 @@
 //! Passes the latest results between the gossip task and the metrics tasks of a cluster.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use chrono::{DateTime, Utc};
@@ -17,7 +17,11 @@ pub(crate) struct Results {
     /// The discovered addresses that must not receive credentials.
     pub(crate) untrusted: Vec<Name>,
     pub(crate) calls: Calls,
-    /// When the metrics of a node last showed that it has just started.
+    /// The end of the leader's log in the round before the last one.
+    pub(crate) earlier_end: Option<u64>,
+    /// The gRPC calls of the source to each node since its last scrape.
+    pub(crate) own_calls: BTreeMap<Name, f64>,
+    /// When a node was last seen to have just started or stopped.
     pub(crate) last_start: Option<DateTime<Utc>>,
 }
 

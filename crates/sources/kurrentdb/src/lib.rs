@@ -60,8 +60,12 @@
 //! - `/license`, every hour: `kurrentdb.license.not_after` is the expiry date in seconds since 1970, to a quarter of an
 //!   hour. It is missing if the node has no license, or one without a date.
 //!
+//! # Consumers
+//! With the feature `consumers`, `with_consumer` of the builder adds a catch-up subscription. The source reads its checkpoint and
+//! the next event over gRPC, and sends the sample `kurrentdb.consumer_lag_seconds`.
+//!
 //! # Limits
-//! The source sends only GET requests, follows no redirects and uses no proxy. Gossip can have 1 MiB, metrics 16 MiB,
+//! The source only reads, follows no redirects and uses no proxy. Gossip can have 1 MiB, metrics 16 MiB,
 //! and a cluster 32 nodes. Certificate files are read when the source is built. Clusters with the same certificates
 //! should share
 //! [`Connections`].
@@ -74,6 +78,7 @@ mod builder;
 mod client;
 mod connectors;
 mod consumers;
+mod cursor;
 mod deprecated;
 mod derived;
 mod error;
@@ -82,6 +87,10 @@ mod error;
 pub mod fuzzing;
 mod gossip;
 mod gossip_polling;
+#[cfg(feature = "consumers")]
+mod grpc;
+#[cfg(feature = "consumers")]
+mod lag;
 mod latest;
 mod license;
 mod list;
@@ -105,6 +114,8 @@ pub use builder::{KurrentDbBuilder, exposes_credentials};
 pub use client::Connections;
 pub use error::{KurrentDbError, KurrentDbErrorKind};
 pub use gossip::{GossipError, GossipErrorKind, GossipResponse, PathResponse};
+#[cfg(feature = "consumers")]
+pub use lag::{Checkpoint, CheckpointStore, Consumer};
 pub use platform::Platform;
 pub use source::KurrentDb;
 pub use stop_check::StopCheck;

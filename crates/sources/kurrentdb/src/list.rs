@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use chrono::{DateTime, Utc};
+use tidegate_detect::internal::{CONSUMER_COUNT, CONSUMER_LAG, CONSUMER_LISTED};
 use tidegate_event::{Name, Resource, Sample, SampleKind};
 
 use crate::texts;
@@ -32,6 +33,9 @@ pub(crate) const QUEUES: Names = Names {
     metrics: "kurrentdb.queue_queueing_duration_max_seconds",
     labels: &["name"],
 };
+
+pub(crate) const CONSUMERS: Names =
+    Names { entry: CONSUMER_LISTED, count: CONSUMER_COUNT, metrics: CONSUMER_LAG, labels: &["consumer"] };
 
 /// The node and the time of a measurement.
 #[derive(Clone, Copy)]

@@ -21,7 +21,7 @@ use crate::metrics::{Figure, MissingFigure, Reader, ReaderOptions, Scrape, is_of
 use crate::node::Node;
 use crate::node_client::{Endpoint, INFO, NodeClient};
 use crate::projections::{Leader, Projections, REASON_LIMIT};
-use crate::subscriptions::Subscriptions;
+use crate::subscriptions::{ParkedReasons, Subscriptions};
 use crate::supplies::{self, Reporter, Supplies};
 use crate::texts;
 use crate::watchdog::Watchdog;
@@ -49,6 +49,7 @@ pub(crate) struct MetricsSettings {
     pub(crate) include: Vec<String>,
     pub(crate) exclude: Vec<String>,
     pub(crate) has_original_names: bool,
+    pub(crate) reads_parked: bool,
     /// Whether the second request, which rates need, comes at its earliest time.
     pub(crate) is_short_run: bool,
     pub(crate) physical_cores: Option<u32>,
@@ -92,6 +93,7 @@ pub(crate) struct MetricsPoller {
     license: LicensePoller,
     /// The consumers, while the node is the leader.
     leader: Option<Box<(Projections, Subscriptions, Connectors)>>,
+    parked: ParkedReasons,
     volumes: List,
     queues: List,
     blocked_queues: BlockedQueues,
@@ -137,6 +139,7 @@ impl MetricsPoller {
             following: client.client.ramp.align(following, settings.interval),
             license: LicensePoller::new(settings.license_interval),
             leader: None,
+            parked: ParkedReasons::new(settings.reads_parked),
             volumes: List::new(&list::VOLUMES),
             queues: List::new(&list::QUEUES),
             blocked_queues: BlockedQueues::default(),
@@ -268,6 +271,7 @@ impl MetricsPoller {
             samples.extend(connectors.poll(&self.client, &self.node, self.reader.version(), origin, self.pace).await);
             supplies.push((Need::Request(Request::Connectors), connectors.supply.clone()));
         }
+        signals.extend(self.parked.explain(&samples, &self.client, &self.node, origin).into_iter().map(Signal::from));
         samples.extend(self.license.poll(&self.client, &self.node, origin).await);
         supplies.push((Need::Request(Request::License), self.license.supply.clone()));
         // It comes first, because the commands in remedies have the scheme.
@@ -277,6 +281,7 @@ impl MetricsPoller {
         let blocked = self.blocked_queues.measure(&samples, origin, self.pace);
         let epoch = self.latest.read(&self.node.name, |node| node.epoch.clone());
         let pause = self.pauses.measure(&samples, epoch, &mut self.latest.lock().last_start, origin, self.pace);
+        self.failed_calls.own_calls += self.latest.lock().own_calls.remove(&self.node.name).unwrap_or_default();
         let failed = self.failed_calls.measure(&samples, origin, self.pace);
         let has_failed_calls = failed.iter().any(|sample| *sample.name == *FAILED_CALLS_REASON);
         let has_appended = blocked.is_empty() && self.failed_calls.has_appended();

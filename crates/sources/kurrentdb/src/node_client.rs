@@ -100,7 +100,7 @@ impl NodeClient {
     }
 
     /// Returns the credentials, unless they would be exposed: a node found by gossip can advertise any address.
-    fn credentials_for(&self, node: &Node) -> Option<&Credentials> {
+    pub(crate) fn credentials_for(&self, node: &Node) -> Option<&Credentials> {
         self.credentials.as_ref().filter(|_| self.allow_http || !is_exposed(node))
     }
 

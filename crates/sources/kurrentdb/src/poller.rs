@@ -1,16 +1,19 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use tidegate_event::internal::{Need, PLATFORM, Supply};
+use tidegate_event::internal::{Audience, Need, PLATFORM, Supply};
 use tidegate_event::{Cursor, Name, Signal};
 use tidegate_source::{Intake, SourceError, SourceErrorKind};
 use tokio::sync::Notify;
 use tokio::task::{AbortHandle, Id, JoinSet};
 
 use crate::client::Credentials;
+use crate::cursor::Parts;
 use crate::gossip_polling::{GossipPoller, GossipRound};
+#[cfg(feature = "consumers")]
+use crate::lag::LagPoller;
 use crate::latest::Latest;
-use crate::list::Origin;
+use crate::list::{self, List, Origin};
 use crate::metrics_polling::MetricsPoller;
 use crate::node::Node;
 use crate::platform::Platform;
@@ -34,26 +37,37 @@ pub(crate) struct Poller {
     metrics_tasks: BTreeMap<Name, AbortHandle>,
     /// The signals about the configuration, until they are sent.
     settings: Vec<Signal>,
+    /// `None` without consumers, when the gossip has the whole cursor.
+    cursor: Option<Parts>,
+    /// It waits for the first gossip round, which shows the followers.
+    #[cfg(feature = "consumers")]
+    unstarted_lag: Option<Box<LagPoller>>,
 }
 
 /// The result of a task.
 enum Polled {
     Gossip(Box<GossipPoller>, GossipRound),
     Metrics(Box<MetricsPoller>, Vec<Signal>),
+    #[cfg(feature = "consumers")]
+    Lag(Box<LagPoller>, Vec<Signal>),
 }
 
 impl Poller {
     pub(crate) fn start(inner: &Arc<Inner>, from: Option<&Cursor>) -> Self {
         let report =
             |(need, supply): (Need, Supply)| supply.report(need, &inner.cluster, inner.client.clock.system_time());
+        let latest = Arc::default();
         let mut poller = Self {
+            #[cfg(feature = "consumers")]
+            unstarted_lag: LagPoller::new(inner, &latest, Parts::of(from).scans()).map(Box::new),
             inner: Arc::clone(inner),
             tasks: JoinSet::new(),
             trigger: Arc::default(),
-            latest: Arc::default(),
+            latest,
             nodes: Arc::new([]),
             metrics_tasks: BTreeMap::new(),
             settings: inner.turned_off().into_iter().filter_map(report).chain(platform(inner)).collect(),
+            cursor: (!inner.consumer_names().is_empty()).then(|| Parts::of(from)),
         };
         if inner.polls_gossip {
             let settings = Arc::clone(&inner.gossip);
@@ -61,6 +75,7 @@ impl Poller {
             let latest = Arc::clone(&poller.latest);
             let trigger = Arc::clone(&poller.trigger);
             let gossip = GossipPoller::new(settings, client, latest, from, inner.phase(), trigger);
+            poller.settings.extend(consumer_list(inner));
             poller.poll_gossip(Box::new(gossip));
         } else {
             poller.measure(inner.gossip.nodes.clone());
@@ -71,11 +86,11 @@ impl Poller {
     /// Polls the metrics of exactly these nodes from now on.
     fn measure(&mut self, nodes: Vec<Node>) {
         let inner = Arc::clone(&self.inner);
+        self.nodes = nodes.as_slice().into();
         let Some(settings) = &inner.metrics else { return };
         for (_, task) in self.metrics_tasks.extract_if(.., |name, _| nodes.iter().all(|node| node.name != *name)) {
             task.abort();
         }
-        self.nodes = nodes.as_slice().into();
         let count = nodes.len() as f64;
         for (index, node) in nodes.into_iter().enumerate() {
             if !self.metrics_tasks.contains_key(&node.name) {
@@ -105,6 +120,15 @@ impl Poller {
         self.metrics_tasks.insert(name, task);
     }
 
+    #[cfg(feature = "consumers")]
+    fn poll_lag(&mut self, mut lag: Box<LagPoller>) {
+        lag.nodes = Arc::clone(&self.nodes);
+        self.tasks.spawn(async move {
+            let signals = lag.next().await;
+            Polled::Lag(lag, signals)
+        });
+    }
+
     /// Waits for the next result.
     pub(crate) async fn next(&mut self) -> Option<Result<Intake, SourceError>> {
         loop {
@@ -116,6 +140,12 @@ impl Poller {
                 Ok((task, Polled::Metrics(metrics, signals))) if self.is_current(&metrics.node().name, task) => {
                     self.poll_metrics(metrics);
                     return Some(Ok(self.intake(signals)));
+                }
+                #[cfg(feature = "consumers")]
+                Ok((_, Polled::Lag(lag, signals))) => {
+                    let cursor = self.cursor.as_mut().and_then(|parts| parts.set_scans(lag.saved()));
+                    self.poll_lag(lag);
+                    return Some(Ok(Intake { cursor, ..self.intake(signals) }));
                 }
                 // The node was removed in the meantime.
                 Ok((_, Polled::Metrics(..))) => {}
@@ -141,7 +171,15 @@ impl Poller {
     fn finish_round(&mut self, round: GossipRound) -> Intake {
         // The versions of the nodes decide the meaning of some metrics, so these follow the first round.
         self.measure(round.nodes);
-        Intake { cursor: round.cursor, ..self.intake(round.signals) }
+        #[cfg(feature = "consumers")]
+        if let Some(lag) = self.unstarted_lag.take() {
+            self.poll_lag(lag);
+        }
+        let cursor = match &mut self.cursor {
+            Some(parts) => round.cursor.map(|gossip| parts.set_gossip(&gossip)),
+            None => round.cursor,
+        };
+        Intake { cursor, ..self.intake(round.signals) }
     }
 }
 
@@ -155,4 +193,14 @@ fn platform(inner: &Inner) -> Option<Signal> {
         [("runs_on", inner.platform.as_str()), ("authentication", if has_token { "token" } else { "password" })];
     let origin = Origin { resource: &inner.cluster, at: inner.client.clock.system_time() };
     origin.gauge(PLATFORM, &labels, 1.0).map(Signal::from)
+}
+
+/// Returns the list of the configured consumers, which closes the issues of removed ones.
+fn consumer_list(inner: &Inner) -> impl Iterator<Item = Signal> {
+    let keys = inner.consumer_names().into_iter().map(|name| (name, None)).collect();
+    let origin = Origin { resource: &inner.cluster, at: inner.client.clock.system_time() };
+    List::new(&list::CONSUMERS).update(keys, &[], origin).into_iter().map(|mut sample| {
+        sample.audience = Audience::Detectors;
+        sample.into()
+    })
 }

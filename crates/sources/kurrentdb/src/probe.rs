@@ -25,7 +25,7 @@ use crate::source::Inner;
 use crate::supplies;
 
 /// Runs one gossip round, and requests the metrics and `/info` of each node.
-pub(crate) async fn inspect(inner: &Inner) -> (Inspection, ClusterState) {
+pub(crate) async fn inspect(inner: &Arc<Inner>) -> (Inspection, ClusterState) {
     let mut poller = inner.round_poller();
     let round = poller.poll(Retry::All, Calls::default()).await;
     let nodes: Arc<[Node]> = if inner.polls_gossip { poller.nodes() } else { inner.gossip.nodes.clone() }.into();
@@ -45,6 +45,13 @@ pub(crate) async fn inspect(inner: &Inner) -> (Inspection, ClusterState) {
     }
     if inner.polls_gossip {
         inspection.failures.extend(unread_members(&inner.cluster, &round.state));
+    }
+    #[cfg(feature = "consumers")]
+    if let Some(mut lag) =
+        crate::lag::LagPoller::new(inner, &latest, crate::cursor::Parts::of(inner.memory.as_ref()).scans())
+    {
+        lag.nodes = Arc::clone(&nodes);
+        inspection.failures.extend(lag.probe().await);
     }
     inspection.advice = review(&round, &all);
     (inspection, round.state)

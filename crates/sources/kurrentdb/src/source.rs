@@ -50,6 +50,8 @@ pub(crate) struct Inner {
     pub(crate) memory: Option<Cursor>,
     pub(crate) least_size: Option<u32>,
     pub(crate) metrics: Option<MetricsSettings>,
+    #[cfg(feature = "consumers")]
+    pub(crate) lag: Arc<crate::lag::LagSettings>,
     pub(crate) client: Arc<NodeClient>,
     pub(crate) platform: Platform,
 }
@@ -114,10 +116,14 @@ impl KurrentDb {
         self
     }
 
-    /// Returns a source that requests no metrics.
+    /// Returns a source that requests no metrics and no events.
     #[doc(hidden)]
     pub fn without_metrics(mut self) -> Self {
         Arc::make_mut(&mut self.inner).metrics = None;
+        #[cfg(feature = "consumers")]
+        {
+            Arc::make_mut(&mut self.inner).lag = Arc::default();
+        }
         self
     }
 
@@ -241,6 +247,15 @@ impl Inner {
             _ => None,
         };
         Kind::all_needs().iter().filter_map(|need| Some((*need, supply(*need)?))).collect()
+    }
+
+    /// Returns the names of the configured consumers.
+    #[cfg_attr(not(feature = "consumers"), expect(clippy::unused_self, reason = "there are none"))]
+    pub(crate) fn consumer_names(&self) -> Vec<Name> {
+        #[cfg(feature = "consumers")]
+        return self.lag.names().cloned().collect();
+        #[cfg(not(feature = "consumers"))]
+        Vec::new()
     }
 
     /// Returns the reader of the first node; `None` if metrics are disabled.

@@ -20,6 +20,10 @@ use crate::node_client::{Endpoint, NodeClient, UNKNOWN_FORMAT};
 use crate::supplies::{self, Supplies};
 
 mod details;
+mod parked;
+mod parked_feed;
+
+pub(crate) use parked::ParkedReasons;
 
 pub(crate) const SUBSCRIPTIONS: Endpoint = Endpoint {
     path: Request::Subscriptions.path(),

@@ -19,11 +19,14 @@ const ENOUGH_FAILURES: f64 = 5.0;
 #[derive(Debug, Default)]
 pub(crate) struct FailedCalls {
     counts: VecDeque<(DateTime<Utc>, Counts)>,
+    /// The source's own calls. They would hide the failures of a few clients.
+    pub(crate) own_calls: f64,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
 struct Counts {
     all: Option<f64>,
+    own: f64,
     timeouts: f64,
     failed_appends: f64,
     successful_appends: f64,
@@ -32,7 +35,7 @@ struct Counts {
 impl FailedCalls {
     /// Returns the share, after the more frequent kind of failure if there is one. `pace`: the speed of the node's time.
     pub(crate) fn measure(&mut self, samples: &[Sample], origin: Origin<'_>, pace: f64) -> Vec<Sample> {
-        let counts = Counts::of(samples);
+        let counts = Counts::of(samples, self.own_calls);
         // The counters start at 0 when the node restarts.
         if self.counts.back().is_some_and(|(at, last)| counts.all < last.all || origin.at < *at) {
             self.counts.clear();
@@ -65,13 +68,14 @@ impl FailedCalls {
 }
 
 impl Counts {
-    fn of(samples: &[Sample]) -> Self {
+    fn of(samples: &[Sample], own: f64) -> Self {
         let calls = |kind| {
             let mut counters = samples.iter().filter(|sample| &*sample.name == "kurrentdb.incoming_grpc_calls");
             counters.find(|sample| label(sample, "kind") == kind).map(Sample::value)
         };
         Self {
             all: calls("total"),
+            own,
             timeouts: calls("deadline-exceeded").unwrap_or_default(),
             failed_appends: count_appends(samples, "failed"),
             successful_appends: count_appends(samples, "successful"),
@@ -84,7 +88,7 @@ impl Counts {
         let appends = self.failed_appends - first.failed_appends;
         let (reason, failed) = if appends > timeouts { ("append", appends) } else { ("timeout", timeouts) };
         // A call can fail long after its start.
-        let all = (self.all? - first.all?).max(failed);
+        let all = (self.all? - first.all? - (self.own - first.own)).max(failed);
         Some((reason, failed, if failed > 0.0 { failed / all } else { 0.0 }))
     }
 }

@@ -36,7 +36,7 @@ struct Pause {
 
 impl Pauses {
     /// Returns the sample that precedes the pause. `epoch`: that of the last gossip. `pace`: the speed of the node's time.
-    /// `last_start`: when any node of the cluster was last seen shortly after its start.
+    /// `last_start`: when any node of the cluster was last seen shortly after its start or stop.
     pub(crate) fn measure(
         &mut self,
         samples: &[Sample],
@@ -59,7 +59,7 @@ impl Pauses {
             self.last = Some(Pause { at: origin.at, seconds, is_single });
         }
         let last = self.last?;
-        // A start causes an election too.
+        // A start or a stop causes an election too.
         if last_start.is_some_and(|at| age(at) <= RESTART_SHOWS_WITHIN) {
             self.election_at = None;
         } else if has_election && age(last.at) <= ELECTION_WITHIN {

@@ -13,6 +13,7 @@ use super::GossipSettings;
 use super::members::{Members, Standby};
 use super::size::SizeMemory;
 use super::starts::Starts;
+use crate::cursor::Parts;
 
 const JSON_START: &str = " started= ";
 
@@ -51,8 +52,9 @@ impl Snapshot<'_> {
 impl Memory {
     /// Parses a cursor, and adapts it to the settings; `None` if it is not one of this source.
     pub(super) fn restore(cursor: &Cursor, settings: &GossipSettings) -> Option<Self> {
-        let Some((_, json)) = cursor.as_str().split_once(JSON_START) else {
-            return Self::parse_lists(cursor.as_str(), settings);
+        let parts = Parts::of(Some(cursor));
+        let Some((_, json)) = parts.gossip().split_once(JSON_START) else {
+            return Self::parse_lists(parts.gossip(), settings);
         };
         let mut memory: Self = serde_json::from_str(json).ok()?;
         if !settings.discover && settings.nodes.len() < memory.configured.len() {

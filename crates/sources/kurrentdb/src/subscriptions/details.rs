@@ -10,7 +10,8 @@ use crate::node::Node;
 use crate::node_client::{Endpoint, NodeClient};
 
 /// The characters that are encoded in a segment of a path.
-const SEGMENT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~').remove(b'$');
+pub(super) const SEGMENT: &AsciiSet =
+    &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~').remove(b'$');
 
 /// Returns the samples of a subscription's details; `None` if they cannot be read.
 pub(super) async fn request(key: &Key, client: &NodeClient, node: &Node, origin: Origin<'_>) -> Option<Vec<Sample>> {

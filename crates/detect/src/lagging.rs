@@ -1,0 +1,165 @@
+use std::time::Duration;
+
+use chrono::{DateTime, Utc};
+use tidegate_event::{Event, IssueEvent, Name, Resource, Sample, Severity, Signal};
+
+use self::progress::{Problem, Progress, Verdict};
+pub use self::reading::{Lag, LagReading};
+use crate::clock::to_ms;
+use crate::common::{Common, common_settings};
+use crate::figure::{capitalized, duration};
+use crate::resources::{Resources, Tracked};
+use crate::{BlindSpot, Condition, DetectError, Detector, Finding, Inputs, IssueDetails, PendingIssue, list};
+
+mod alert;
+mod progress;
+mod reading;
+#[cfg(test)]
+mod tests;
+
+const MAX_CONSUMERS: usize = 50_000;
+
+/// The `consumer-lagging` detector: finds stale read models from each [`LagReading`].
+///
+/// - **Opens** an error when an event has waited for `max_lag` without a new checkpoint, or when the checkpoint stays beyond the end.
+///   Opens a warning when the lag is above `max_lag`, and the consumer advances without catching up.
+/// - **Closes** at half of `max_lag`, or after 2 minutes below `max_lag`.
+/// - **Missing data**: after a minute without a known lag, the state is unknown.
+#[derive(Debug)]
+pub struct ConsumerLagging {
+    settings: ConsumerLaggingBuilder,
+    consumers: Resources<Progress>,
+}
+
+/// The settings of a [`ConsumerLagging`] detector. Each consumer has its own threshold.
+#[derive(Debug, Clone)]
+#[must_use]
+pub struct ConsumerLaggingBuilder {
+    common: Common<Option<Severity>, Option<Name>>,
+}
+
+impl ConsumerLaggingBuilder {
+    common_settings!(common, severity = "error, or warning while the consumer advances", stale_after = "60 s");
+
+    /// Creates the detector.
+    ///
+    /// # Errors
+    /// If `stale_after` is less than three times the polling interval.
+    pub fn build(self) -> Result<ConsumerLagging, DetectError> {
+        self.common.check()?;
+        let consumers = Resources::new(ConsumerLagging::KIND, self.common.stale_after, MAX_CONSUMERS);
+        Ok(ConsumerLagging { settings: self, consumers })
+    }
+
+    fn details(&self, resource: &Resource, problem: Problem, reading: &LagReading) -> IssueDetails {
+        let mut details = alert::details(resource, problem, reading);
+        details.severity = self.common.severity.unwrap_or(details.severity);
+        details.remedy = self.common.remedy.clone().unwrap_or(details.remedy);
+        details
+    }
+
+    /// Returns the condition if it has changed.
+    fn judge(&self, consumer: &mut Tracked<Progress>, sample: &Sample, reading: LagReading) -> Option<Condition> {
+        let at = sample.at.timestamp_millis();
+        let was_unknown = consumer.clear_unknown();
+        let former = consumer.state.reported.map(|(problem, _)| problem);
+        let is_open = consumer.is_open();
+        consumer.state.pending = None;
+        let problem = match consumer.state.assess(&reading, at) {
+            Verdict::Healthy => {
+                consumer.close();
+                consumer.state.reported = None;
+                return is_open.then(|| Condition::cleared(alert::resolution(former, &reading)));
+            }
+            Verdict::Confirmed(problem) if is_open || problem != Problem::CatchingUp => problem,
+            Verdict::Pending(problem) if is_open && former == Some(problem) => problem,
+            Verdict::Pending(problem) => {
+                consumer.state.pending = Some((problem, reading));
+                return None;
+            }
+            Verdict::Confirmed(_) | Verdict::Undecided => return None,
+        };
+        let age = to_ms(reading.lag.age().unwrap_or_default());
+        let is_similar = |(last, last_age): (Problem, i64)| last == problem && (age - last_age).abs() <= last_age / 10;
+        if !was_unknown && consumer.state.reported.is_some_and(is_similar) {
+            return None;
+        }
+        consumer.open(consumer.opened_at().unwrap_or(at));
+        consumer.state.reported = Some((problem, age));
+        Some(Condition::Met(self.details(&sample.resource, problem, &reading)))
+    }
+}
+
+impl ConsumerLagging {
+    /// The kind of issue.
+    pub const KIND: &'static str = "consumer-lagging";
+
+    /// Returns the default settings.
+    pub fn builder() -> ConsumerLaggingBuilder {
+        ConsumerLaggingBuilder { common: Common::new(None, None, Duration::from_mins(1)) }
+    }
+
+    fn sample(&mut self, sample: &Sample, findings: &mut Vec<Finding>) {
+        let Some(reading) = LagReading::from_sample(sample) else {
+            return self.consumers.observe_list(&list::CONSUMERS, sample, findings);
+        };
+        let condition = self.consumers.update(&sample.resource, sample.at.timestamp_millis(), |consumer, times| {
+            if matches!(reading.lag, Lag::Scanning { .. } | Lag::Outage | Lag::Unreadable) {
+                consumer.state.assess(&reading, times.at);
+                return None;
+            }
+            consumer.advance(times).then(|| self.settings.judge(consumer, sample, reading))?
+        });
+        findings.extend(condition.map(|condition| self.consumers.finding(&sample.resource, condition, sample.at)));
+    }
+}
+
+impl Detector for ConsumerLagging {
+    fn kind(&self) -> &str {
+        Self::KIND
+    }
+
+    fn inputs(&self) -> Inputs {
+        Inputs::none().with_metrics([LagReading::METRIC]).with_metrics(list::CONSUMERS.metrics())
+    }
+
+    fn observe(&mut self, signal: &Signal, findings: &mut Vec<Finding>) {
+        match signal {
+            Signal::Event(Event::Metric(sample)) => self.sample(sample, findings),
+            other => self.consumers.observe(other, findings),
+        }
+    }
+
+    fn tick(&mut self, now: DateTime<Utc>, findings: &mut Vec<Finding>) {
+        let why = || format!("The lag has not been measured for {}.", duration(self.settings.common.stale_after));
+        self.consumers.tick(now, why, findings);
+    }
+
+    fn pending(&self, cluster: &Resource) -> Vec<PendingIssue> {
+        let pending = |(resource, progress): (&Resource, &Progress)| {
+            let (problem, reading) = progress.pending.as_ref()?;
+            let details = self.settings.details(resource, *problem, reading);
+            // It is too early to state why the consumer is behind.
+            let behind = || format!("{} is {}", capitalized(&resource.to_string()), reading.lag);
+            let summary = if *problem == Problem::Ahead { details.summary } else { behind() };
+            Some(PendingIssue::new(resource.clone(), details.severity, summary))
+        };
+        self.consumers.without_issue(cluster).filter_map(pending).collect()
+    }
+
+    fn blind_spot(&self) -> Option<BlindSpot> {
+        self.consumers.blind_spot()
+    }
+
+    fn save_progress(&self) -> Option<String> {
+        self.consumers.save_progress("")
+    }
+
+    fn restore_progress(&mut self, saved: &str, pause: Duration) {
+        self.consumers.restore_progress("", saved, pause);
+    }
+
+    fn forget_issue(&mut self, issue: &IssueEvent) {
+        self.consumers.remove(issue.key.resource());
+    }
+}

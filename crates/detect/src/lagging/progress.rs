@@ -1,0 +1,137 @@
+//! Follows the checkpoint of a consumer. Times are in milliseconds.
+//!
+//! Only observed time opens an issue. An old event proves nothing by itself: the consumer may be rebuilding its data.
+
+use serde::{Deserialize, Serialize};
+
+use super::{Lag, LagReading};
+use crate::clock::to_ms;
+use crate::resources::State;
+
+/// The longest time for which a problem other than a stop must last.
+const CONFIRM: i64 = 120_000;
+/// The variation in the time between two readings.
+const JITTER: i64 = 1_000;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum Problem {
+    Stopped,
+    FallingBehind,
+    /// It only continues an open issue.
+    CatchingUp,
+    Ahead,
+}
+
+/// The conclusion from a reading.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Verdict {
+    Healthy,
+    Undecided,
+    Pending(Problem),
+    Confirmed(Problem),
+}
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct Progress {
+    timers: Timers,
+    /// The problem and the lag in the open issue.
+    pub(super) reported: Option<(Problem, i64)>,
+    #[serde(skip)]
+    pub(super) pending: Option<(Problem, LagReading)>,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+struct Timers {
+    checkpoint: Option<u64>,
+    /// The last reading, if no event waited then.
+    idle_at: Option<i64>,
+    /// Since when an event has waited at this checkpoint.
+    waiting_since: Option<i64>,
+    /// The first new checkpoint at which the lag was too high and not falling.
+    losing_since: Option<i64>,
+    within_since: Option<i64>,
+    ahead_since: Option<i64>,
+    /// Whether the checkpoint was seen to change.
+    has_moved: bool,
+}
+
+impl Progress {
+    pub(super) fn assess(&mut self, reading: &LagReading, at: i64) -> Verdict {
+        let max_lag = to_ms(reading.max_lag);
+        match reading.lag {
+            Lag::None => {
+                self.timers = Timers { idle_at: Some(at), ..Timers::default() };
+                Verdict::Healthy
+            }
+            Lag::Behind { checkpoint, age, done_in, .. } => {
+                self.timers.behind(checkpoint, to_ms(age), done_in.is_some(), max_lag, at)
+            }
+            Lag::Ahead { .. } => {
+                let since = self.timers.ahead_since.unwrap_or(at);
+                self.timers = Timers { ahead_since: Some(since), ..Timers::default() };
+                verdict(Problem::Ahead, at - since, max_lag.min(CONFIRM))
+            }
+            Lag::Outage => {
+                self.reset();
+                Verdict::Undecided
+            }
+            Lag::Scanning { .. } | Lag::Unreadable => Verdict::Undecided,
+        }
+    }
+}
+
+impl Timers {
+    fn behind(&mut self, checkpoint: Option<u64>, age: i64, gains: bool, max_lag: i64, at: i64) -> Verdict {
+        let is_first = self.waiting_since.is_none();
+        let moves = std::mem::replace(&mut self.checkpoint, checkpoint) != checkpoint && !is_first;
+        if is_first || moves {
+            // An event that is older than the last reading is due to a reset of the checkpoint.
+            let arrival = self.idle_at.take().and_then(|idle_at| Some(at - age).filter(|arrival| *arrival >= idle_at));
+            self.waiting_since = arrival.or(Some(at));
+        }
+        self.has_moved |= moves;
+        self.ahead_since = None;
+        if age <= max_lag {
+            self.losing_since = None;
+            let is_settled = age <= max_lag / 2 || at - *self.within_since.get_or_insert(at) >= max_lag.min(CONFIRM);
+            return if is_settled { Verdict::Healthy } else { Verdict::Undecided };
+        }
+        self.within_since = None;
+        let waited = at - self.waiting_since.unwrap_or(at);
+        if is_first {
+            Verdict::Pending(Problem::Stopped)
+        } else if !self.has_moved || (!moves && waited + JITTER >= max_lag) {
+            self.losing_since = self.losing_since.filter(|_| waited + JITTER < max_lag);
+            verdict(Problem::Stopped, waited, max_lag)
+        } else if gains {
+            self.losing_since = None;
+            Verdict::Confirmed(Problem::CatchingUp)
+        } else if moves {
+            verdict(Problem::FallingBehind, at - *self.losing_since.get_or_insert(at), max_lag.min(CONFIRM))
+        } else {
+            Verdict::Pending(Problem::FallingBehind)
+        }
+    }
+}
+
+fn verdict(problem: Problem, lasted: i64, required: i64) -> Verdict {
+    if lasted > 0 && lasted + JITTER >= required { Verdict::Confirmed(problem) } else { Verdict::Pending(problem) }
+}
+
+impl State for Progress {
+    fn reset(&mut self) {
+        self.timers = Timers::default();
+        self.pending = None;
+    }
+
+    fn skip(&mut self, pause: i64) {
+        let Timers { idle_at, waiting_since, losing_since, within_since, ahead_since, .. } = &mut self.timers;
+        for time in [idle_at, waiting_since, losing_since, within_since, ahead_since].into_iter().flatten() {
+            *time += pause;
+        }
+    }
+
+    fn has_progress(&self) -> bool {
+        self.timers.idle_at.is_none()
+    }
+}

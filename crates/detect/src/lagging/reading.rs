@@ -1,0 +1,116 @@
+//! The result of measuring a consumer, and the sample that carries it.
+
+use std::fmt;
+use std::time::Duration;
+
+use chrono::{DateTime, Utc};
+use serde::{Deserialize, Serialize};
+use tidegate_event::internal::Audience;
+use tidegate_event::{Name, Resource, Sample};
+
+use crate::clock::to_ms;
+use crate::figure::elapsed;
+
+/// A measurement of a consumer that keeps its own checkpoint.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct LagReading {
+    /// The name of the consumer.
+    pub name: Name,
+    /// The stream that it reads.
+    pub stream: Name,
+    /// The threshold for its lag.
+    pub max_lag: Duration,
+    /// The result.
+    pub lag: Lag,
+}
+
+/// The state of a consumer. `Display` writes a few words for a table.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Lag {
+    /// No event waits.
+    None,
+    /// An event waits.
+    Behind {
+        /// The position of the last handled event, if there is one.
+        checkpoint: Option<u64>,
+        /// The address of the oldest waiting event: `NUMBER@STREAM`.
+        event: Name,
+        /// The age of that event.
+        age: Duration,
+        /// The estimated time until no event waits; `None` unless the consumer gains.
+        done_in: Option<Duration>,
+    },
+    /// The checkpoint is beyond the end of the stream.
+    Ahead {
+        /// The checkpoint.
+        checkpoint: u64,
+        /// The end of the stream.
+        end: u64,
+    },
+    /// The search for the oldest waiting event has not ended.
+    Scanning {
+        /// The searched share of the log after the checkpoint.
+        percent: u8,
+    },
+    /// The cluster is unavailable, so the consumer cannot work.
+    Outage,
+    /// The checkpoint or the stream cannot be read. The coverage has the reason.
+    Unreadable,
+}
+
+impl LagReading {
+    /// The name of the sample that carries a reading. No sink receives it.
+    pub const METRIC: &'static str = "tidegate.consumer_reading";
+
+    /// Creates a reading.
+    pub fn new(name: Name, stream: Name, max_lag: Duration, lag: Lag) -> Self {
+        Self { name, stream, max_lag, lag }
+    }
+
+    /// Returns the part of the resource of its issue.
+    pub fn part(&self) -> String {
+        format!("consumer {}", self.name)
+    }
+
+    /// Returns the sample that carries it to the detector and the status page.
+    pub fn to_sample(&self, cluster: &Resource, at: DateTime<Utc>) -> Option<Sample> {
+        let mut sample = Sample::new(Self::METRIC, cluster.clone().with_part(self.part()), 1.0, "1", at).ok()?;
+        sample.audience = Audience::Detectors;
+        Some(sample.with_labels([("json", serde_json::to_string(self).ok()?)].into_iter().collect()))
+    }
+
+    /// Returns the reading that a sample carries.
+    pub fn from_sample(sample: &Sample) -> Option<Self> {
+        let json = sample.labels.value("json").filter(|_| *sample.name == *Self::METRIC)?;
+        serde_json::from_str(json).ok()
+    }
+}
+
+impl Lag {
+    /// Returns the age of the oldest waiting event, or zero; `None` if it is unknown.
+    pub fn age(&self) -> Option<Duration> {
+        match self {
+            Self::None => Some(Duration::ZERO),
+            Self::Behind { age, .. } => Some(*age),
+            _ => None,
+        }
+    }
+}
+
+impl fmt::Display for Lag {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Behind { age, done_in: Some(time), .. } => {
+                write!(f, "{} behind, catching up in about {}", elapsed(to_ms(*age)), elapsed(to_ms(*time)))
+            }
+            Self::Behind { age, .. } if age.as_secs() > 0 => write!(f, "{} behind", elapsed(to_ms(*age))),
+            Self::None | Self::Behind { .. } => f.write_str("up to date"),
+            Self::Ahead { .. } => f.write_str("checkpoint beyond the end"),
+            Self::Scanning { percent } => write!(f, "lag unknown, {percent} % of the log scanned"),
+            Self::Outage => f.write_str("lag unknown during the outage"),
+            Self::Unreadable => f.write_str("not watched"),
+        }
+    }
+}

@@ -1,0 +1,23 @@
+//! Measures the lag of consumers that keep their own checkpoints.
+//!
+//! Each round reads the checkpoints, searches the oldest relevant event after each, and converts that to a lag.
+
+mod checkpoint;
+mod consumer;
+mod failure;
+mod history;
+mod metric;
+mod poller;
+#[cfg(feature = "postgres")]
+mod postgres;
+mod scan;
+mod search;
+mod session;
+mod stores;
+mod stream;
+mod watched;
+
+pub use self::checkpoint::{Checkpoint, CheckpointStore};
+pub use self::consumer::Consumer;
+pub(crate) use self::consumer::LagSettings;
+pub(crate) use self::poller::LagPoller;

@@ -1,0 +1,180 @@
+//! The settings of the consumers.
+
+use std::collections::BTreeSet;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::time::Duration;
+
+use tidegate_event::Name;
+
+use super::checkpoint::{Checkpoint, Clients, Store};
+use crate::grpc::{Filter, Record};
+use crate::{KurrentDbError, KurrentDbErrorKind};
+
+pub(super) const ALL: &str = "$all";
+/// The source reads this many events of a consumer in each round.
+const MAX_CHECKPOINT_EVERY: u32 = 10_000;
+const MAX_CONSUMERS: usize = 2_000;
+
+/// A catch-up subscription whose lag the source measures.
+///
+/// ```
+/// use tidegate_source_kurrentdb::{Checkpoint, Consumer, KurrentDb};
+///
+/// let checkpoint = Checkpoint::stream("checkpoint_order-summary", "position");
+/// let summary = Consumer::new("order-summary", "$all", checkpoint).with_stream_prefixes(["order-"]);
+/// let orders = KurrentDb::builder("orders").with_nodes(["https://10.0.0.1:2113"]).with_consumer(summary).build()?;
+/// # Ok::<(), tidegate_source_kurrentdb::KurrentDbError>(())
+/// ```
+#[derive(Debug, Clone)]
+#[must_use]
+pub struct Consumer {
+    pub(super) name: Name,
+    pub(super) stream: Name,
+    pub(super) filter: Filter,
+    checkpoint: Checkpoint,
+    pub(super) checkpoint_every: u32,
+    pub(super) max_lag: Duration,
+}
+
+/// The validated consumers of a cluster.
+#[derive(Default)]
+pub(crate) struct LagSettings {
+    pub(super) consumers: Vec<(Consumer, Store)>,
+    checkpoint_streams: BTreeSet<String>,
+}
+
+impl Consumer {
+    /// Creates a consumer of `stream`, which may be `$all`.
+    pub fn new(name: impl Into<Name>, stream: impl Into<Name>, checkpoint: Checkpoint) -> Self {
+        Self {
+            name: name.into(),
+            stream: stream.into(),
+            filter: Filter::NoSystemTypes,
+            checkpoint,
+            checkpoint_every: 1,
+            max_lag: Duration::from_mins(5),
+        }
+    }
+
+    /// Sets the consumer's filter on `$all` to the streams with these prefixes.
+    pub fn with_stream_prefixes(mut self, prefixes: impl IntoIterator<Item = impl Into<String>>) -> Self {
+        self.filter = Filter::StreamPrefixes(prefixes.into_iter().map(Into::into).collect());
+        self
+    }
+
+    /// Sets the consumer's filter on `$all` to the event types with these prefixes.
+    pub fn with_type_prefixes(mut self, prefixes: impl IntoIterator<Item = impl Into<String>>) -> Self {
+        self.filter = Filter::TypePrefixes(prefixes.into_iter().map(Into::into).collect());
+        self
+    }
+
+    /// Declares that the consumer saves its checkpoint only after this many events. Fewer events are no lag. Default: 1.
+    pub fn with_checkpoint_every(mut self, events: u32) -> Self {
+        self.checkpoint_every = events;
+        self
+    }
+
+    /// Sets the threshold of `consumer-lagging`. Default: 5 minutes.
+    pub fn with_max_lag(mut self, max_lag: Duration) -> Self {
+        self.max_lag = max_lag;
+        self
+    }
+
+    /// Validates the settings. The source's builder does that too.
+    ///
+    /// # Errors
+    /// If a setting is invalid. The error has its key within the consumer.
+    pub fn check(&self) -> Result<(), KurrentDbError> {
+        use KurrentDbErrorKind::{Contradiction, InvalidFigure, InvalidPattern, Missing};
+        let (key, prefixes) = match &self.filter {
+            Filter::NoSystemTypes => ("", None),
+            Filter::StreamPrefixes(prefixes) => ("stream_prefixes", Some(prefixes)),
+            Filter::TypePrefixes(prefixes) => ("type_prefixes", Some(prefixes)),
+        };
+        let (kind, key, problem) = if self.name.trim().is_empty() || self.name.contains(char::is_control) {
+            (Missing, "name", "is empty or has a control character; set one such as `order-summary`".to_owned())
+        } else if self.stream.is_empty() {
+            (Missing, "stream", "is empty; set `$all` or the name of a stream".to_owned())
+        } else if prefixes.is_some() && !self.reads_all() {
+            (Contradiction, key, "works only with `stream = \"$all\"`; remove it".to_owned())
+        } else if prefixes
+            .is_some_and(|all| all.is_empty() || all.iter().any(|one| one.is_empty() || one.ends_with('*')))
+        {
+            (InvalidPattern, key, "needs prefixes that are not empty and have no `*`, such as `order-`".to_owned())
+        } else if !(1..=MAX_CHECKPOINT_EVERY).contains(&self.checkpoint_every) {
+            (
+                InvalidFigure,
+                "checkpoint_every",
+                format!("is {}; it must be 1 to {MAX_CHECKPOINT_EVERY}", self.checkpoint_every),
+            )
+        } else if self.max_lag.as_secs() == 0 {
+            (InvalidFigure, "max_lag", "must be at least 1 s".to_owned())
+        } else if let Err(problem) = self.checkpoint.check() {
+            (Missing, "checkpoint", format!("is invalid: {problem}"))
+        } else {
+            return Ok(());
+        };
+        Err(KurrentDbError::new(kind, key, format!("`{key}` of consumer `{}` {problem}", self.name.escape_debug())))
+    }
+
+    pub(super) fn reads_all(&self) -> bool {
+        &*self.stream == ALL
+    }
+
+    /// Returns the key of its saved scan. A scan is invalid after a change of these settings.
+    pub(super) fn fingerprint(&self) -> u64 {
+        BuildHasherDefault::<DefaultHasher>::new().hash_one((
+            &self.name,
+            &self.stream,
+            &self.filter,
+            self.checkpoint_every,
+        ))
+    }
+
+    /// Returns whether an event passes its filter.
+    pub(super) fn selects(&self, event: &Record) -> bool {
+        let starts = |text: &str, prefixes: &[String]| prefixes.iter().any(|prefix| text.starts_with(prefix));
+        match &self.filter {
+            Filter::NoSystemTypes => !self.reads_all() || !event.stream.starts_with('$'),
+            Filter::StreamPrefixes(prefixes) => starts(&event.stream, prefixes),
+            Filter::TypePrefixes(prefixes) => starts(&event.event_type, prefixes),
+        }
+    }
+}
+
+impl LagSettings {
+    pub(crate) fn new(consumers: Vec<Consumer>, has_gossip: bool) -> Result<Self, KurrentDbError> {
+        let error = |message: String| KurrentDbError::new(KurrentDbErrorKind::Contradiction, "consumer", message);
+        if !has_gossip && !consumers.is_empty() {
+            return Err(error("consumers need gossip, which is disabled; enable it".to_owned()));
+        }
+        if consumers.len() > MAX_CONSUMERS {
+            return Err(error(format!("there are {} consumers; the limit is {MAX_CONSUMERS}", consumers.len())));
+        }
+        let (mut settings, mut names, mut clients) = (Self::default(), BTreeSet::new(), Clients::default());
+        for consumer in consumers {
+            consumer.check()?;
+            if !names.insert(consumer.name.clone()) {
+                return Err(error(format!("two consumers have the name `{}`; rename one", consumer.name)));
+            }
+            let store = clients.store(&consumer.checkpoint).map_err(error)?;
+            if let Store::Stream(checkpoint) = &store {
+                settings.checkpoint_streams.insert(checkpoint.stream.clone());
+            }
+            settings.consumers.push((consumer, store));
+        }
+        Ok(settings)
+    }
+
+    pub(crate) fn names(&self) -> impl Iterator<Item = &Name> {
+        self.consumers.iter().map(|(consumer, _)| &consumer.name)
+    }
+
+    /// Returns whether an event is neither a system event nor a checkpoint, also of a consumer that is not configured.
+    pub(super) fn is_work(&self, event: &Record) -> bool {
+        let is_checkpoint = self.checkpoint_streams.contains(&event.stream)
+            || event.stream.starts_with("checkpoint_")
+            || event.event_type.ends_with("CheckpointStored");
+        !is_checkpoint && !event.event_type.starts_with('$')
+    }
+}

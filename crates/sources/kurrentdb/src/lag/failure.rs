@@ -1,0 +1,78 @@
+//! The reasons why a lag is unknown, with their fixes.
+
+use tidegate_event::internal::{Shortage, Supply};
+
+use super::consumer::ALL;
+use crate::client::Credentials;
+use crate::grpc::ReadError;
+
+/// Adds a reader to the ACL of a stream. The server has no HTTP route for that by default.
+const GRANT: &str = "import sys,kurrentdbclient as k;_,url,s,user=sys.argv;c=k.KurrentDBClient(url);\
+    m,v=c.get_stream_metadata(s);a=m.setdefault(\"$acl\",{});r=a.get(\"$r\",[]);\
+    a[\"$r\"]=([r] if type(r) is str else r)+[user];c.set_stream_metadata(s,metadata=m,current_version=v)";
+const CHECK: &str = "check the consumer's `stream` and `checkpoint` settings, then run `tidegate check --probe`";
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Failure {
+    Outage,
+    /// The store has not responded yet.
+    Waiting,
+    Checkpoint(String),
+    NoStream(String),
+    Read(String, ReadError),
+}
+
+impl Failure {
+    pub(super) fn read(stream: &str, error: ReadError) -> Self {
+        Self::Read(stream.to_owned(), error)
+    }
+
+    /// Returns the entry for the coverage. Failures that all consumers have do not name one, so that they share a line.
+    pub(super) fn supply(&self, consumer: &str, credentials: Option<&Credentials>) -> Supply {
+        let missing = |reason: String, fix: &str| Shortage::Missing.because(&reason, fix);
+        match self {
+            Self::Outage => Shortage::Interrupted.because("the cluster accepts no writes", ""),
+            Self::Waiting => Shortage::Interrupted
+                .because(&format!("the checkpoint store of consumer {consumer} has not responded yet"), ""),
+            Self::Checkpoint(reason) => {
+                missing(format!("cannot read the checkpoint of consumer {consumer}: {reason}"), CHECK)
+            }
+            Self::NoStream(stream) => {
+                missing(format!("the stream {stream} of consumer {consumer} does not exist"), CHECK)
+            }
+            Self::Read(_, ReadError::Node(reason)) => missing(
+                format!("cannot read events: {reason}"),
+                "check the nodes, and that any proxy forwards gRPC (HTTP/2)",
+            ),
+            Self::Read(_, error @ ReadError::Unauthenticated) => {
+                missing(format!("cannot read events: {error}"), "check `credentials` or `bearer_token`")
+            }
+            Self::Read(_, ReadError::InvalidPosition) => missing(
+                format!("the checkpoint of consumer {consumer} is not the position of an event in {ALL}"),
+                "after a restore, reset the consumer; otherwise check that `checkpoint` selects the commit position",
+            ),
+            Self::Read(stream, error) => {
+                let fix = if *error == ReadError::Denied { grant(stream, credentials) } else { CHECK.to_owned() };
+                missing(format!("cannot read {stream} for consumer {consumer}: {error}"), &fix)
+            }
+        }
+    }
+}
+
+fn grant(stream: &str, credentials: Option<&Credentials>) -> String {
+    if credentials.is_some() && ["$ce-", "$et-"].iter().any(|prefix| stream.starts_with(prefix)) {
+        return "check its name, and that the system projections run: the server denies access until its first event"
+            .to_owned();
+    }
+    let (start, user) = match credentials {
+        None => ("set `credentials`, and grant", "USER"),
+        Some(Credentials::Basic { username, .. }) => ("grant", &**username),
+        Some(Credentials::Bearer(_)) => ("grant", "ROLE"),
+    };
+    let effect = if stream == ALL { ", which reveals every event" } else { "" };
+    let [stream, user] = [stream, user].map(|text| text.replace('\'', r"'\''"));
+    format!(
+        "{start} read access{effect}: `python3 -c '{GRANT}' ADMIN_CONNECTION_STRING '{stream}' '{user}'`. This overrides the \
+         default ACL, so repeat it for readers who rely on that"
+    )
+}

@@ -1,0 +1,62 @@
+//! Reads the checkpoints outside KurrentDB. Each read is a task, so that a slow store delays no other consumer.
+
+use std::collections::BTreeMap;
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::FutureExt as _;
+use tidegate_base::error::describe;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, timeout, timeout_at};
+
+use super::LagSettings;
+use super::checkpoint::{CheckpointStore, Store};
+use super::failure::Failure;
+
+pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The result of a read, and the time of its start.
+pub(super) type Fetched = (Result<Option<u64>, Failure>, Instant);
+
+#[derive(Default)]
+pub(super) struct Stores {
+    tasks: JoinSet<(usize, Result<Option<u64>, String>)>,
+    /// The start of each running read, by the index of its consumer.
+    running: BTreeMap<usize, Instant>,
+}
+
+impl Stores {
+    /// Starts the reads and waits for `patience`. The next call returns the results that come later.
+    pub(super) async fn fetch(&mut self, settings: &LagSettings, patience: Duration) -> BTreeMap<usize, Fetched> {
+        let now = Instant::now();
+        let mut results = BTreeMap::new();
+        while let Some(Ok(finished)) = self.tasks.try_join_next() {
+            results.extend(self.finish(finished));
+        }
+        for (index, (_, store)) in settings.consumers.iter().enumerate() {
+            if let Store::External(store) = store
+                && !self.running.contains_key(&index)
+            {
+                self.running.insert(index, now);
+                self.tasks.spawn(read(Arc::clone(store)).map(move |result| (index, result)));
+            }
+        }
+        while let Ok(Some(Ok(finished))) = timeout_at(now + patience, self.tasks.join_next()).await {
+            results.extend(self.finish(finished));
+        }
+        results
+    }
+
+    fn finish(&mut self, (index, result): (usize, Result<Option<u64>, String>)) -> Option<(usize, Fetched)> {
+        Some((index, (result.map_err(Failure::Checkpoint), self.running.remove(&index)?)))
+    }
+}
+
+async fn read(store: Arc<dyn CheckpointStore>) -> Result<Option<u64>, String> {
+    match timeout(TIMEOUT, AssertUnwindSafe(store.position()).catch_unwind()).await {
+        Ok(Ok(result)) => result.map_err(|error| describe(&*error)),
+        Ok(Err(_)) => Err("its store has panicked".to_owned()),
+        Err(_) => Err(format!("no response within {} s", TIMEOUT.as_secs())),
+    }
+}

@@ -1,0 +1,208 @@
+//! The lag of consumers, over gRPC with TLS. A round takes half a second.
+
+use std::collections::BTreeMap;
+use std::error::Error;
+use std::time::Duration;
+
+use futures::StreamExt as _;
+use futures::stream::BoxStream;
+use tidegate_detect::{Lag, LagReading};
+use tidegate_event::{Cursor, Event, Signal};
+use tidegate_source::{Intake, Source, SourceError};
+use tidegate_source_kurrentdb::{Checkpoint, CheckpointStore, Consumer, KurrentDb, KurrentDbBuilder};
+use tidegate_testkit::kurrentdb::streams::Streams;
+use tidegate_testkit::kurrentdb::{Cluster, Nodes};
+use tidegate_testkit::server::{Server, text};
+
+struct Setup {
+    cluster: Cluster,
+    source: KurrentDb,
+    intakes: BoxStream<'static, Result<Intake, SourceError>>,
+    cursor: Option<Cursor>,
+    _nodes: (Nodes, tempfile::NamedTempFile),
+}
+
+impl Setup {
+    async fn new(consumers: impl IntoIterator<Item = Consumer>, fill: impl FnOnce(&mut Streams)) -> Self {
+        let cluster = Cluster::builder().with_credentials("monitor", "changeit").with_write_rate(0.0).build();
+        cluster.advance(Duration::from_secs(5));
+        cluster.streams(fill);
+        let nodes = cluster.serve_tls().unwrap();
+        let ca = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&ca, nodes.ca_pem()).unwrap();
+        let password = tidegate_base::Secret::literal("changeit");
+        let builder = KurrentDb::builder("orders").with_nodes(nodes.urls()).with_ca_file(ca.path());
+        let builder = builder.with_credentials("monitor", password).without_metrics().with_pace(30.0);
+        let source = consumers.into_iter().fold(builder, KurrentDbBuilder::with_consumer).build().unwrap();
+        Self { cluster, intakes: source.open(None).await.unwrap(), source, cursor: None, _nodes: (nodes, ca) }
+    }
+
+    /// Returns the waiting event of each consumer, or else its state, by name.
+    async fn round(&mut self) -> Vec<String> {
+        let mut lags = BTreeMap::new();
+        while lags.is_empty() {
+            let intake = self.intakes.next().await.unwrap().unwrap();
+            assert!(!format!("{:?} {:?}", intake.signals, intake.cursor).contains("SECRET"));
+            self.cursor = intake.cursor.or(self.cursor.take());
+            for signal in &intake.signals {
+                if let Signal::Event(Event::Metric(sample)) = signal {
+                    lags.extend(LagReading::from_sample(sample).map(|reading| (reading.name, reading.lag)));
+                }
+            }
+        }
+        lags.into_values()
+            .map(|lag| if let Lag::Behind { event, .. } = lag { event.to_string() } else { lag.to_string() })
+            .collect()
+    }
+
+    async fn expect(&mut self, expected: &[&str]) {
+        for _ in 0..120 {
+            if self.round().await == expected {
+                break;
+            }
+        }
+        assert_eq!(self.round().await, expected);
+    }
+}
+
+fn consumer(name: &str, stream: &str) -> Consumer {
+    Consumer::new(name, stream, Checkpoint::stream(format!("checkpoint_{name}"), "position"))
+}
+
+#[tokio::test]
+async fn only_relevant_events_of_the_log_are_lag() {
+    let consumers = [
+        consumer("a", "$all"),
+        consumer("b", "$all").with_stream_prefixes(["order-"]),
+        consumer("c", "$all").with_type_prefixes(["Paid"]),
+        consumer("d", "$all").with_stream_prefixes(["order-"]).with_checkpoint_every(3),
+    ];
+    let mut setup = Setup::new(consumers, |streams| {
+        let handled = streams.append("order-1", "Placed", "SECRET");
+        for name in ["a", "b", "c", "d", "unconfigured"] {
+            streams.save_checkpoint(name, Some(handled));
+        }
+        streams.append("order-2", "$streamDeleted", "");
+        streams.append("$projections-totals-result", "Result", "SECRET");
+    })
+    .await;
+    setup.expect(&["up to date"; 4]).await;
+    assert!(!setup.cluster.streams(|streams| streams.calls.clone()).contains_key(&setup.cluster.leaders()[0]));
+    setup.cluster.streams(|streams| {
+        streams.append("mail-1", "Sent", "SECRET");
+        streams.append("order-1", "Changed", "SECRET");
+        streams.append("order-1", "Paid", "SECRET");
+    });
+    setup.expect(&["0@mail-1", "1@order-1", "2@order-1", "up to date"]).await;
+    setup.cluster.streams(|streams| {
+        let last = streams.append("order-1", "Sent", "SECRET");
+        streams.save_checkpoint("a", Some(last));
+        streams.save_checkpoint("b", None);
+        streams.save_checkpoint("c", Some(1 << 50));
+    });
+    setup.expect(&["up to date", "0@order-1", "checkpoint beyond the end", "3@order-1"]).await;
+}
+
+#[tokio::test]
+async fn expired_and_deleted_events_of_a_stream_are_no_lag() {
+    let consumers = [consumer("a", "order-1"), consumer("b", "$ce-order"), consumer("c", "order-1")];
+    let mut setup = Setup::new(consumers, |streams| {
+        for revision in 0..50 {
+            streams.append("order-1", "Changed", "SECRET");
+            streams.append("$ce-order", "$>", format!("{revision}@order-1"));
+        }
+        for (name, revision) in [("a", 3), ("b", 3), ("c", 50)] {
+            streams.save_checkpoint(name, Some(revision));
+        }
+    })
+    .await;
+    setup.expect(&["4@order-1", "4@order-1", "checkpoint beyond the end"]).await;
+    setup.cluster.streams(|streams| streams.expire("order-1", 40));
+    setup.expect(&["40@order-1", "40@order-1", "checkpoint beyond the end"]).await;
+    setup.cluster.streams(|streams| streams.expire("order-1", 50));
+    setup.expect(&["up to date", "up to date", "checkpoint beyond the end"]).await;
+}
+
+#[tokio::test]
+async fn idle_consumers_share_one_scan_that_survives_a_restart() {
+    const EVENTS: usize = 100_000;
+    let names = ["a", "b", "c"];
+    let mut setup =
+        Setup::new(names.map(|name| consumer(name, "$all").with_stream_prefixes([format!("{name}-")])), |streams| {
+            for name in names {
+                let handled = streams.append(&format!("{name}-1"), "Changed", "");
+                streams.save_checkpoint(name, Some(handled));
+            }
+            for _ in 0..EVENTS {
+                streams.append("order-1", "Changed", "");
+            }
+        })
+        .await;
+    assert!(setup.round().await[0].contains("% of the log scanned"));
+    setup.expect(&["up to date"; 3]).await;
+    let scanned = setup.cluster.streams(|streams| std::mem::take(&mut streams.scanned));
+    // Each interruption repeats a window or two, and the rounds of this test have little time.
+    assert!((EVENTS..3 * EVENTS).contains(&scanned), "{scanned}");
+    setup.intakes = setup.source.open(setup.cursor.clone()).await.unwrap();
+    setup.cluster.streams(|streams| streams.append("b-1", "Changed", ""));
+    assert_eq!(setup.round().await, ["up to date", "1@b-1", "up to date"]);
+    assert_eq!(setup.cluster.streams(|streams| streams.scanned), 1);
+}
+
+struct Hanging;
+
+#[async_trait::async_trait]
+impl CheckpointStore for Hanging {
+    async fn position(&self) -> Result<Option<u64>, Box<dyn Error + Send + Sync>> {
+        std::future::pending().await
+    }
+}
+
+#[tokio::test]
+async fn huge_event_and_hanging_store_hide_nothing() {
+    let metrics = Server::start(|_| text(200, "position{app=\"x\"} 9\nposition{app=\"y\"} 0e3\n")).await;
+    let metric = Checkpoint::metric(
+        tidegate_base::Secret::literal(metrics.url()),
+        "position",
+        [("app", "y")].into_iter().collect(),
+    );
+    let consumers = [
+        consumer("a", "$all"),
+        Consumer::new("b", "order-1", metric),
+        Consumer::new("c", "$all", Checkpoint::custom(Hanging)),
+    ];
+    let mut setup = Setup::new(consumers, |streams| {
+        let handled = streams.append("order-1", "Placed", "");
+        streams.save_checkpoint("a", Some(handled));
+        streams.append("order-1", "Scanned", "SECRET  ".repeat(2 << 20));
+    })
+    .await;
+    setup.expect(&["1@order-1", "1@order-1", "not watched"]).await;
+}
+
+#[tokio::test]
+async fn failed_follower_is_replaced_and_an_outage_suspends_the_measurement() {
+    let mut setup = Setup::new([consumer("a", "$all")], |streams| streams.save_checkpoint("a", None)).await;
+    setup.expect(&["up to date"]).await;
+    for expected in ["up to date", "lag unknown during the outage"] {
+        let follower = (1..=3).find(|node| setup.cluster.state(*node).is_some() && setup.cluster.leaders() != [*node]);
+        setup.cluster.kill(follower.unwrap());
+        setup.cluster.advance(Duration::from_secs(20));
+        setup.expect(&[expected]).await;
+    }
+}
+
+#[tokio::test]
+async fn probe_names_each_unreadable_consumer_with_its_fix() {
+    let setup = Setup::new([consumer("a", "$all"), consumer("b", "orders"), consumer("c", "typo")], |streams| {
+        streams.save_checkpoint("a", None);
+        streams.save_checkpoint("c", Some(1));
+        streams.set_readable("$all", false);
+    })
+    .await;
+    let failures = setup.source.inspect().await.failures;
+    let expected =
+        ["ADMIN_CONNECTION_STRING '$all' 'monitor'`", "checkpoint_b has no event", "typo of consumer c does not exist"];
+    assert_eq!(failures.len(), 3, "{failures:?}");
+    assert!(failures.iter().zip(expected).all(|(failure, words)| failure.contains(words)), "{failures:?}");
+}
