@@ -6,7 +6,7 @@ use std::time::Duration;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_detect::internal::{COVERAGE_LOST, LINES, SUBSYSTEM_PART, Variation};
 use tidegate_detect::{BlindSpot, Condition, Detector, Finding, Inputs, PendingIssue, RuleStatus};
-use tidegate_event::internal::{Kind, NOT_MEASURED, Need};
+use tidegate_event::internal::{Kind, NOT_MEASURED, Need, Trace};
 use tidegate_event::{Event, IssueEvent, IssueKey, Resource, Signal};
 
 use crate::ConfiguredSource;
@@ -128,6 +128,10 @@ impl Detector for Limited {
 
     fn reports_silence(&self) -> bool {
         self.detector.reports_silence()
+    }
+
+    fn trace(&self, issue: &IssueEvent) -> Option<Trace> {
+        self.detector.trace(issue)
     }
 
     fn blind_spot(&self) -> Option<BlindSpot> {

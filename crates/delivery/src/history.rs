@@ -1,6 +1,7 @@
 //! What has happened to an issue: the attempts to deliver it, its story, its recap, and the timeline of its cluster.
 
 mod attempt;
+mod evidence;
 mod recap;
 mod retention;
 mod review;
@@ -8,10 +9,11 @@ pub(crate) mod story;
 mod story_kind;
 mod timeline;
 
+pub use self::evidence::{Course, Evidence, NodeRecord};
 pub use attempt::{About, Attempt};
 pub use recap::{Recap, Worst};
 pub use retention::Retention;
 pub use review::{ReviewLog, Totals};
 pub use story::{StoryEntry, StoryLog};
 pub use story_kind::StoryKind;
-pub use timeline::{ClusterLog, TimelineEntry, TimelineKind};
+pub use timeline::{ClusterLog, TimelineEntry, TimelineKind, record_downtime};

@@ -47,7 +47,9 @@ pub use tidegate_matcher::{IssueFilter, Matcher, MatcherError, Matchers, Operato
 pub use self::{
     deprecated::{Former, IssueLane, Openings},
     error::{chain, store_error},
-    history::{ClusterLog, Recap, Retention, ReviewLog, StoryLog, Totals, Worst},
+    history::{
+        ClusterLog, Course, Evidence, NodeRecord, Recap, Retention, ReviewLog, StoryLog, Totals, Worst, record_downtime,
+    },
     integration::validate_name,
     issue_log::{issue_changed, mute_ended, mute_started},
     lane::{Action, AlertLane, BatchLane, Gate, Next, Ticket, Unsaved, later, log_position, size, sooner},

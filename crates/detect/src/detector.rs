@@ -2,6 +2,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_event::internal::Trace;
 use tidegate_event::{IssueEvent, IssueKey, Name, Reading, Resource, Severity, Signal};
 
 use crate::variation::Variation;
@@ -81,6 +82,12 @@ pub trait Detector: Send {
         None
     }
 
+    /// Returns the recent values of an issue's first reading, if only the detector has them.
+    #[doc(hidden)]
+    fn trace(&self, _issue: &IssueEvent) -> Option<Trace> {
+        None
+    }
+
     /// Returns the measurements that count towards an issue, such as the time above a limit, as text of any format. The
     /// router saves it every few seconds, and when it stops. Default: `None`, so counting starts again after a restart.
     fn save_progress(&self) -> Option<String> {
@@ -148,6 +155,10 @@ impl<T: Detector + ?Sized> Detector for Box<T> {
 
     fn blind_spot(&self) -> Option<BlindSpot> {
         (**self).blind_spot()
+    }
+
+    fn trace(&self, issue: &IssueEvent) -> Option<Trace> {
+        (**self).trace(issue)
     }
 
     fn save_progress(&self) -> Option<String> {

@@ -9,6 +9,7 @@ pub use crate::consensus::{LINK_PAUSE, SetupWarning};
 pub use crate::coverage::CoverageTracker;
 pub use crate::essentials::Essentials;
 pub use crate::kinds::metrics::*;
+pub use crate::kinds::notes::concerns;
 use crate::ledger::content::GONE;
 pub use crate::ledger::content::UNSTABLE;
 pub use crate::log::{LINES, StateSize};

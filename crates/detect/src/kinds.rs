@@ -1,6 +1,7 @@
 //! The rules for the standard kinds of issues and their metrics. The ledger, the lanes and the router apply them, and name
 //! no kind or metric of KurrentDB themselves.
 
+pub mod charts;
 pub(crate) mod commands;
 mod consumers;
 mod figures;

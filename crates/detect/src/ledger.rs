@@ -295,6 +295,13 @@ impl Ledger {
         }
     }
 
+    /// Returns the update of an open issue that waits for its time, as an event at `at`.
+    #[doc(hidden)]
+    pub fn delayed(&self, key: &IssueKey, at: DateTime<Utc>) -> Option<IssueEvent> {
+        let entry = self.open.get(key)?;
+        Some(entry.pending.clone()?.into_event(key.clone(), entry.last.episode, at))
+    }
+
     /// Returns the delayed updates and closes that are due, sorted by key, then the ends of acknowledgements.
     pub fn tick(&mut self, now: DateTime<Utc>) -> Vec<IssueEvent> {
         let interval = self.update_interval;

@@ -80,7 +80,7 @@ pub(crate) fn loss_sample(resource: &Resource, lines: &[CoverageLine], at: DateT
     let causes: Vec<String> = lost().take(NAMED).map(cause).collect();
     let mut fixes: Vec<&str> = lost().take(NAMED).map(|line| &*line.fix).filter(|fix| !fix.is_empty()).collect();
     fixes.dedup();
-    fixes.push("To see the whole coverage: tidegate status");
+    fixes.push("To see the whole coverage: tidegate status --all");
     let labels = [("kinds", named), ("cause", causes.join(" ")), ("remedy", fixes.join(" "))];
     let sample = Sample::new(COVERAGE_LOST, resource.clone(), kinds.len() as f64, "{kind}", at).ok()?;
     Some(sample.with_labels(labels.into_iter().collect()))

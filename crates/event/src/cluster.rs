@@ -120,6 +120,12 @@ impl ClusterState {
         Some(self.leader()?.own_position()?.saturating_sub(node.own_position()?))
     }
 
+    /// Returns whether a running node does not write to its disk, or holds up the commits.
+    pub fn is_blocked(&self, node: &NodeState) -> bool {
+        let holds_up = matches!(&self.commits, Commits::Waiting { nodes, waited } if !waited.is_zero() && nodes.contains(&node.name));
+        node.is_alive() && (holds_up || node.blocked_for.is_some_and(|time| !time.is_zero()))
+    }
+
     /// Returns whether a node has restarted or left since it ran the process `instance`.
     pub fn has_ended(&self, instance: &Name) -> bool {
         self.nodes.iter().all(|node| node.instance.as_ref() != Some(instance))

@@ -14,6 +14,7 @@ pub use crate::resource_labels::{ResourceLabels, TENANT_LABEL};
 pub use crate::sample::Audience;
 pub use crate::signal::{LOGS_PART, LOGS_READABLE, METRICS_PART};
 pub use crate::supply::{Lack, SUPPLY, Shortage, Supply};
+pub use crate::trace::{Resolution, Trace};
 use crate::{IssueEvent, IssueKey, Labels, Name, Resource, Sample};
 
 /// Returns an address as it is safe in a link; `None` unless it is one of HTTP or HTTPS.

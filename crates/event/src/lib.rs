@@ -67,6 +67,7 @@ mod severity;
 mod signal;
 mod stability;
 mod supply;
+mod trace;
 mod views;
 
 #[doc(hidden)]

@@ -98,6 +98,18 @@ impl<'a> Reader<'a> {
         clusters
     }
 
+    /// Returns the names and parts of the clusters, the highest severity first.
+    pub fn by_urgency(&self) -> Vec<(Name, Parts<'a>)> {
+        // The checks and rules of a cluster without readings give it no verdict.
+        let measured = self.all().into_iter().filter(|(_, parts)| !parts.nodes.is_empty());
+        let mut all: Vec<_> = measured.filter_map(|(name, parts)| Some((name?, parts))).collect();
+        let current = |parts: &Parts<'_>| {
+            parts.issues.iter().filter(|issue| !issue.is_recovered()).map(|issue| issue.severity).max()
+        };
+        all.sort_by_cached_key(|(_, parts)| rank(current(parts)));
+        all
+    }
+
     pub fn details(&self, name: Option<Name>, mut parts: Parts<'_>, pending: Vec<(Name, PendingIssue)>) -> Details {
         let Self { handle, snapshot, now } = *self;
         parts.issues.sort_by_key(|issue| {
@@ -117,6 +129,14 @@ impl<'a> Reader<'a> {
         let consumers = lags::list(handle.readings(), cluster.name.as_ref(), &parts.issues, now);
         let verdict = Verdict::new(&cluster, &problems, &not_watched, &consumers, awaits_data);
         problems.truncate(MAX_ISSUES);
+        for (problem, issue) in problems.iter_mut().zip(&parts.issues) {
+            let labels = issue.label_view();
+            problem.muted = snapshot
+                .mutes
+                .iter()
+                .any(|mute| mute.is_active(now) && mute.matcher.holds_episode(issue, &labels, None));
+        }
+        problems.sort_by_key(|problem| problem.recovered);
         observations.truncate(MAX_ISSUES);
         let figures = handle.readings().figures(cluster.name.as_ref(), now);
         let advice = advice::list(&figures, &projections, now);

@@ -10,7 +10,7 @@ pub fn value(sample: &Sample) -> String {
 }
 
 /// Rounds to three digits after the point, which are enough for a glance.
-pub fn rounded(value: f64) -> f64 {
+fn rounded(value: f64) -> f64 {
     (value * 1_000.0).round() / 1_000.0
 }
 

@@ -29,9 +29,11 @@ mod format;
 mod lags;
 #[doc(hidden)]
 mod nodes;
+mod post_mortem;
 mod report;
 mod verdict;
 
+pub use post_mortem::PostMortem;
 pub use report::HealthReport;
 pub use verdict::{HealthState, Problem};
 
@@ -41,7 +43,7 @@ pub mod internal {
     pub use crate::cluster::{Cluster, Details, Parts, Reader, rank};
     pub use crate::consumers::{Consumer, OpenIssue};
     pub use crate::facts;
-    pub use crate::format::{optional_time, rounded, value};
+    pub use crate::format::{optional_time, value};
     pub use crate::lags::ConsumerLag;
     pub use crate::nodes::{Health, Latest, Node, Peer};
     pub use crate::verdict::Verdict;

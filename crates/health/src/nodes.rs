@@ -69,6 +69,12 @@ pub struct Node {
     /// Whether it leads a majority. A leader that is cut off keeps its `state` for a while.
     #[serde(skip)]
     pub is_leader: bool,
+    /// Whether it runs, but holds up writes.
+    #[serde(skip)]
+    pub is_blocked: bool,
+    /// Whether it has an issue that has not recovered.
+    #[serde(skip)]
+    pub has_problem: bool,
     /// Whether it is polled for gossip, or listed in that of a peer.
     #[serde(skip)]
     pub is_member: bool,
@@ -140,6 +146,7 @@ pub(crate) fn list(
     for issue in issues {
         if let Some(node) = nodes.get_mut(&name_of(issue, &nodes)) {
             node.open_issues += 1;
+            node.has_problem |= !issue.is_recovered();
             node.severity = node.severity.max(Some(issue.severity));
         }
     }
@@ -211,6 +218,8 @@ impl Node {
             (Health::Unreachable, _) => "Unreachable",
             (Health::NoData, _) => "No data",
             (_, Some("Leader")) if !self.is_leader => "No majority",
+            (_, Some("Leader")) if self.is_blocked => "Leader, blocked",
+            (_, Some("Follower")) if self.is_blocked => "Follower, blocked",
             (_, state) => state.unwrap_or("Up"),
         }
     }
@@ -220,6 +229,7 @@ impl Node {
     }
 
     fn add_state(&mut self, node: &NodeState, cluster: &ClusterState) {
+        self.is_blocked = cluster.is_blocked(node);
         self.health = match node.presence {
             Presence::Up => Health::Up,
             Presence::NotPolled | Presence::NotReachableFromHere => Health::NotPolled,

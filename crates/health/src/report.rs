@@ -137,10 +137,17 @@ impl HealthReport {
     fn write_problems(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let Details { verdict, problems, .. } = &self.details;
         writeln!(f, "{}", line(&verdict.text))?;
-        for (number, Problem { severity, summary, pending, cause, remedy, .. }) in
+        for (number, Problem { severity, summary, pending, muted, cause, remedy, .. }) in
             problems.iter().take(ENTRIES).enumerate()
         {
-            writeln!(f, "  {severity}{}: {}", if *pending { ", pending" } else { "" }, line(summary))?;
+            let state = if *pending {
+                ", pending"
+            } else if *muted {
+                ", muted"
+            } else {
+                ""
+            };
+            writeln!(f, "  {severity}{state}: {}", line(summary))?;
             for detail in cause.as_deref().into_iter().chain(remedy.as_deref()).filter(|_| number == 0 || *pending) {
                 writeln!(f, "    {}", line(detail))?;
             }

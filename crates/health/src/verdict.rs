@@ -54,6 +54,8 @@ pub struct Problem {
     pub pending: bool,
     /// Whether the problem is over, and its issue only waits to close.
     pub recovered: bool,
+    /// Whether a mute holds its issue back.
+    pub muted: bool,
     /// The episode of its issue.
     pub episode: Option<EpisodeId>,
     /// When its issue opened.
@@ -106,6 +108,7 @@ impl Problem {
             summary: issue.summary.clone(),
             pending: false,
             recovered: issue.is_recovered(),
+            muted: false,
             episode: Some(issue.episode),
             opened_at: Some(issue.opened_at),
             cause: Some(issue.cause.clone()),
@@ -122,6 +125,7 @@ impl Problem {
             summary,
             pending: true,
             recovered: false,
+            muted: false,
             episode: None,
             opened_at: None,
             cause: None,

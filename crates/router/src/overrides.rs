@@ -11,6 +11,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_detect::internal::{Uncovered, Variation};
 use tidegate_detect::{BlindSpot, Condition, Detector, Finding, Inputs, PendingIssue, RuleStatus};
 use tidegate_event::internal::ResourceLabels;
+use tidegate_event::internal::Trace;
 use tidegate_event::{Event, IssueEvent, IssueKey, Labels, Name, Resource, Signal};
 
 use self::table::{Row, Table};
@@ -186,6 +187,10 @@ impl Detector for Overrides {
             detector.pending(cluster).into_iter().filter(move |issue| self.table.row_at(&issue.resource) == row)
         };
         self.enabled().flat_map(own).collect()
+    }
+
+    fn trace(&self, issue: &IssueEvent) -> Option<Trace> {
+        self.enabled().find_map(|(_, detector)| detector.trace(issue))
     }
 
     fn blind_spot(&self) -> Option<BlindSpot> {

@@ -3,7 +3,8 @@ use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_detect::internal::Variation;
+use tidegate_delivery::Course;
+use tidegate_detect::internal::{CONSUMER_LAG, FAILED_CALLS, Variation};
 use tidegate_detect::kinds::{ConsumerStatus, Consumers, FigureInput, NODE_METRICS, REPLICATION_LAG};
 use tidegate_detect::{ClusterConsensus, ClusterRound, ClusterRounds, Detector, LagReading};
 use tidegate_event::internal::ADVICE;
@@ -14,6 +15,7 @@ use clusters::Clusters;
 pub use figures::{ClusterFigures, DailyPoint, VolumeFigures};
 use gossip::{Gossip, Pauses};
 use series::Series;
+use traces::Traces;
 
 mod clusters;
 mod daily;
@@ -25,6 +27,7 @@ mod record;
 mod series;
 #[cfg(test)]
 mod tests;
+mod traces;
 
 /// The limits for the memory: about 150 MB if all are reached, and 6 kB for a usual node.
 const MAX_NODES: usize = 10_000;
@@ -108,6 +111,7 @@ struct State {
     rounds: ClusterRounds,
     consumers: Consumers,
     clusters: Clusters,
+    traces: Traces,
     /// By metric: the threshold of each detector, and its overrides.
     limits: BTreeMap<Name, Vec<Limit>>,
     swept_at: DateTime<Utc>,
@@ -170,7 +174,23 @@ impl Readings {
     /// Returns the values of a metric in the last hour, oldest first: the highest one of each two minutes. Empty if the metric
     /// has no readings.
     pub fn history(&self, resource: &Resource, metric: &str) -> Vec<(DateTime<Utc>, f64)> {
-        self.lock().series(resource, metric).map(|series| series.points.iter().copied().collect()).unwrap_or_default()
+        self.lock().series(resource, metric).map(Series::history).unwrap_or_default()
+    }
+
+    /// Returns the last hour of a metric of a node, a cluster or a consumer, for a chart.
+    #[doc(hidden)]
+    pub fn course(&self, resource: &Resource, metric: &str) -> Option<Course> {
+        let limit = self.limit_at(resource, metric);
+        let state = self.lock();
+        let Some(series) = state.series(resource, metric) else { return state.traces.course(resource, metric) };
+        Some(Course { metric: series.last.name.clone(), unit: series.last.unit.clone(), limit, points: series.trace() })
+    }
+
+    /// Returns the time and the result of the last gossip round in the cluster of `resource`.
+    pub(crate) fn last_round(&self, resource: &Resource) -> Option<(DateTime<Utc>, Arc<ClusterState>)> {
+        self.lock()
+            .nodes_of(resource)
+            .find_map(|(_, node)| node.gossip.as_ref().and_then(|last| Some((last.at, last.state.clone()?))))
     }
 
     /// Returns the gaps in the [history](Self::history), each from the last sample before it to the first one after it.
@@ -245,6 +265,7 @@ impl Readings {
             node.series.retain(|_, series| !is_removed(&series.last.resource));
         }
         state.consumers.retire(resource);
+        state.traces.remove(is_removed);
         state.clusters.remove(is_removed);
     }
 
@@ -275,12 +296,18 @@ impl Readings {
     pub(crate) fn add(&self, sample: &Sample) {
         if let Some(metric) = index(&sample.name) {
             self.lock().add(metric, sample);
-        } else if Consumers::has_metric(&sample.name) {
-            self.lock().consumers.observe(sample);
+        } else if Consumers::has_metric(&sample.name) || matches!(&*sample.name, CONSUMER_LAG | FAILED_CALLS) {
+            let State { consumers, traces, .. } = &mut *self.lock();
+            consumers.observe(sample);
+            traces.observe(sample, consumers);
         } else if &*sample.name == ClusterConsensus::INTERVAL_METRIC {
             self.lock().set_gossip_interval(sample);
         } else if let Some(input) = FigureInput::of(sample) {
-            self.lock().clusters.add(input, sample);
+            let mut state = self.lock();
+            state.clusters.add(input, sample);
+            if matches!(input, FigureInput::WrittenEvents(_)) {
+                state.traces.add_written(sample);
+            }
         } else if &*sample.name == ADVICE {
             self.lock().clusters.set_advice(sample);
         }
@@ -324,6 +351,7 @@ impl State {
             }
         }
         self.clusters.add_round(views, &round.state);
+        self.traces.add_round(&views.resource, &round.state, views.at);
         for polled in &views.nodes {
             let resource = views.resource.clone().with_node(polled.node.clone());
             let Some(node) = self.entry(resource, views.at) else { continue };
@@ -385,6 +413,7 @@ impl State {
         });
         self.clusters.expire(now, |node| self.nodes.contains_key(node));
         self.consumers.expire(now);
+        self.traces.expire(now);
     }
 }
 

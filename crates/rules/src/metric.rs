@@ -239,6 +239,12 @@ impl Detector for MetricRule {
         own.filter_map(|(_, series)| series.pending(&self.settings)).collect()
     }
 
+    fn trace(&self, issue: &IssueEvent) -> Option<tidegate_event::internal::Trace> {
+        // The reading of an absent series is the length of its silence.
+        let (id, _) = Series::of_issue(issue, &self.settings).ok().filter(|_| !self.settings.is_absent())?;
+        self.series.get(&id).map(Series::trace)
+    }
+
     fn blind_spot(&self) -> Option<BlindSpot> {
         let now = self.series.now()?;
         let is_recent = |at: i64| now - at <= self.settings.stale_after;

@@ -5,6 +5,7 @@ use std::time::Duration;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_detect::internal::Variation;
 use tidegate_detect::{BlindSpot, Detector, Finding, Inputs, PendingIssue, RuleStatus};
+use tidegate_event::internal::Trace;
 use tidegate_event::{Event, IssueEvent, Resource, Signal};
 
 use crate::cluster::Inner;
@@ -108,6 +109,11 @@ impl<D: Detector> Detector for Accelerated<D> {
 
     fn reports_silence(&self) -> bool {
         self.detector.reports_silence()
+    }
+
+    /// The detector's trace has simulated times, so a chart uses the findings.
+    fn trace(&self, _: &IssueEvent) -> Option<Trace> {
+        None
     }
 
     fn blind_spot(&self) -> Option<BlindSpot> {

@@ -119,6 +119,11 @@ function localize(element) {
     const fraction = time.textContent?.slice("00:00:00".length) ?? "";
     time.textContent = CLOCK.format(new Date(time.getAttribute("datetime") ?? "")) + fraction;
   }
+  for (const tick of element.querySelectorAll("time[data-tick]")) {
+    const at = new Date(tick.getAttribute("datetime") ?? "");
+    const text = tick.textContent ?? "";
+    tick.textContent = (text.includes(" ") ? `${day(at)} ${CLOCK.format(at)}` : CLOCK.format(at)).slice(0, text.length);
+  }
   for (const zone of element.querySelectorAll("[data-zone]")) zone.textContent = ZONE;
 }
 

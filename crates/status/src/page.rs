@@ -33,6 +33,7 @@ mod list;
 mod login;
 mod logs;
 mod maintenance;
+mod markers;
 mod mutes;
 mod rules;
 mod selection;
@@ -90,14 +91,16 @@ pub(crate) fn service<S: Clone + Send + Sync + 'static>(monitor: Arc<Monitor>) -
         include_str!("../assets/style.css"),
         include_str!("../assets/issues.css"),
         include_str!("../assets/cluster.css"),
+        include_str!("../assets/charts.css"),
         include_str!("../assets/timeline.css")
     );
-    let script = include_str!("../assets/script.js");
+    let script = concat!(include_str!("../assets/script.js"), include_str!("../assets/charts.js"));
     Router::new()
         .route("/", get(list::show))
         .route("/selection/ack", get(selection::acknowledge_form).post(selection::acknowledge))
         .route("/selection/mute", get(selection::mute_form).post(selection::mute))
         .route("/issues/{episode}", get(issue::show))
+        .route("/issues/{episode}/export.md", get(issue::export))
         .route("/issues/{episode}/ack", post(acknowledgements::submit).get(acknowledgements::show_issue))
         .route("/issues/{episode}/close", post(acknowledgements::close).get(acknowledgements::show_issue))
         .route("/clusters", get(clusters::list))

@@ -17,4 +17,7 @@ pub(crate) struct ExplainArgs {
     /// Print the history of each episode, even if many match
     #[arg(long, conflicts_with = "event")]
     pub(crate) all: bool,
+    /// Print a report on the latest episode of one issue, for a post-mortem or a support ticket
+    #[arg(long, conflicts_with_all = ["event", "all"])]
+    pub(crate) markdown: bool,
 }

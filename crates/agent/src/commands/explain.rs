@@ -17,6 +17,7 @@ pub(crate) async fn run(args: ExplainArgs, context: &Context) -> Result<String, 
             let unreadable = |error| Failure::Failed(format!("cannot read {}: {error}", path.display()));
             Request::Event(read.map_err(unreadable)?)
         }
+        (issue, None) if args.markdown => Request::Markdown(issue.join(" ")),
         (issue, None) if args.all => Request::EachEpisode(issue.join(" ")),
         (issue, None) => Request::Issue(issue.join(" ")),
     };

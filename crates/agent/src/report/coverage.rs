@@ -1,6 +1,6 @@
 //! The coverage, for `status` and `check --probe`.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::fmt::Write as _;
 
 use tidegate::router::{Coverage, CoverageLine, CoverageState};
@@ -42,6 +42,24 @@ pub(crate) fn describe(all: &[Coverage], is_complete: bool, flag: &str) -> Strin
         let _ = writeln!(text, "Use {flag} for the rest of the coverage.");
     }
     text
+}
+
+/// Describes the coverage in one line. It names the kinds that were lost first.
+pub(crate) fn summary(all: &[Coverage]) -> String {
+    let mut lines: Vec<_> =
+        all.iter().flat_map(|one| one.lines.iter()).filter(|line| line.state == CoverageState::NotWatched).collect();
+    lines.sort_by_key(|line| (!line.is_lost, line.kinds.len()));
+    let mut seen = HashSet::new();
+    let kinds: Vec<&str> =
+        lines.iter().flat_map(|line| &line.kinds).map(|kind| &**kind).filter(|kind| seen.insert(*kind)).collect();
+    let named = match kinds.split_at(kinds.len().min(KINDS)) {
+        _ if all.is_empty() => return String::new(),
+        ([], _) => return "Coverage: everything that applies is watched.\n".to_owned(),
+        (named, []) => named.join(", "),
+        (named, others) => format!("{} and {} more", named.join(", "), others.len()),
+    };
+    let verb = if kinds.len() == 1 { "is" } else { "are" };
+    format!("Coverage: {} {verb} not watched. Use --all for the reasons.\n", escape(&named))
 }
 
 fn add_line(text: &mut String, line: &CoverageLine, max_kinds: usize) {

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
+use tidegate_detect::kinds::charts::magnitude;
 use tidegate_event::{EpisodeId, IssueEvent, Name, Origin, Reading, Severity, time};
 use tidegate_store::{Space, StateStore, StoreError};
 
@@ -126,7 +127,7 @@ impl Worst {
         }
     }
 
-    /// At the same severity, an event is worse if it has more members, or if its first reading is further beyond its limit.
+    /// At the same severity, an event is worse if it has more members, or if its main reading is further from normal.
     fn is_exceeded_by(&self, issue: &IssueEvent) -> bool {
         if issue.severity != self.severity {
             return issue.severity > self.severity;
@@ -135,13 +136,15 @@ impl Worst {
             return group.firing > self.firing;
         }
         let is_measured = !issue.stale && !issue.is_recovered();
-        let readings = self.evidence.first().zip(issue.evidence.first());
+        let readings = magnitude(&self.evidence).zip(magnitude(&issue.evidence));
         let Some((worst, next)) = readings.filter(|(worst, next)| is_measured && worst.name == next.name) else {
             return false;
         };
-        worst
-            .limit
-            .is_some_and(|limit| if worst.value < limit { next.value < worst.value } else { next.value > worst.value })
+        if worst.limit.is_some_and(|limit| worst.value < limit) {
+            next.value < worst.value
+        } else {
+            next.value > worst.value
+        }
     }
 }
 

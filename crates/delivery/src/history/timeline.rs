@@ -9,6 +9,7 @@ use tidegate_event::{EpisodeId, IssueEvent, Labels, Name, Notification, Origin, 
 use tidegate_store::{Space, StateStore, StoreError};
 
 pub use self::changes::ClusterLog;
+pub use self::downtime::record_downtime;
 use crate::error::store_error;
 use crate::history::story::log;
 use crate::lane::{ISSUES, NOTIFICATIONS};
@@ -18,6 +19,7 @@ use crate::saved::record::Record;
 use crate::{Mute, Records, RouterError, StoryEntry, StoryKind};
 
 mod changes;
+mod downtime;
 
 /// An entry in the timeline of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -67,6 +69,27 @@ pub enum TimelineKind {
     Unmuted,
     /// A node runs another version of the database.
     VersionChanged,
+    /// tidegate was not running from this time on.
+    NotMonitored,
+}
+
+impl TimelineKind {
+    /// Returns a word or two for people.
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Restarted => "Restart",
+            Self::VersionChanged => "New version",
+            Self::LeaderChanged => "New leader",
+            Self::Notification => "Notification",
+            Self::Opened => "Opened",
+            Self::Muted => "Muted",
+            Self::Acknowledged => "Acknowledged",
+            Self::Unacknowledged => "Unacknowledged",
+            Self::Resolved => "Resolved",
+            Self::Unmuted => "Mute ended",
+            Self::NotMonitored => "Not monitored",
+        }
+    }
 }
 
 impl TimelineEntry {
@@ -118,11 +141,20 @@ impl Records {
         let entries = timeline(&**self.state(), cluster, active).await;
         entries.map_err(|error| store_error("cannot read the timeline", error))
     }
+
+    /// Returns only the restarts, new versions and new leaders of that timeline, which is much faster.
+    ///
+    /// # Errors
+    /// When the store cannot be read.
+    pub async fn cluster_changes(&self, cluster: &str) -> Result<Vec<TimelineEntry>, RouterError> {
+        changes::entries(&**self.state(), cluster).await.map_err(|error| store_error("cannot read the timeline", error))
+    }
 }
 
 async fn timeline(state: &dyn StateStore, cluster: &str, active: &[Mute]) -> Result<Vec<TimelineEntry>, StoreError> {
     let is_of_cluster = |resource: &Resource| resource.cluster.as_deref() == Some(cluster);
     let mut entries = changes::entries(state, cluster).await?;
+    entries.extend(downtime::entries(state).await?);
 
     let records = candidates(state, ISSUES, cluster).await?;
     let issues = records.iter().filter_map(|(key, value)| read_at_worst(key, value));

@@ -1,12 +1,13 @@
 //! The alerts about a round of gossip.
 
-use tidegate_event::{ClusterState, Name, Resource, Severity};
+use tidegate_event::{ClusterState, Name, Reading, Resource, Severity};
 
 use super::ConsensusCheck;
 use super::commits::Commits;
 use super::fault::NodeFault;
 use crate::IssueDetails;
 use crate::figure::capitalized;
+use crate::kinds::metrics::COMMIT_WAIT;
 
 /// Writes the alerts of one round.
 pub(super) struct Alerts<'a> {
@@ -22,7 +23,9 @@ impl Alerts<'_> {
     /// Returns the alert of `cluster-unavailable`.
     pub(super) fn of_outage(&self) -> IssueDetails {
         if let Some(stop) = self.check.commits.stop() {
-            return self.details(&self.headline(), stop.cause(), &stop.remedy(self.check.is_single_node()));
+            let mut details = self.details(&self.headline(), stop.cause(), &stop.remedy(self.check.is_single_node()));
+            details.evidence.push(Reading::new(COMMIT_WAIT, (stop.waited / 1_000) as f64, "s"));
+            return details;
         }
         let availability = &self.check.availability;
         let faults = self.check.node_faults.iter();

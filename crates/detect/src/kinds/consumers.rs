@@ -72,6 +72,12 @@ impl ConsumerStatus {
         }
     }
 
+    /// Returns the backlog if the last measurement has both positions.
+    #[doc(hidden)]
+    pub fn fresh_backlog(&self) -> Option<f64> {
+        self.checkpoint.and(self.last_known).and(self.backlog)
+    }
+
     /// Computes the backlog once a measurement has both positions.
     fn update_backlog(&mut self, sample: &Sample) {
         let Some((checkpoint, end)) = self.checkpoint.zip(self.last_known) else { return };
@@ -99,6 +105,11 @@ impl Consumers {
         name.starts_with("kurrentdb.projection_")
             || name.starts_with("kurrentdb.persistent_sub_")
             || matches!(name, LagReading::METRIC | CONSUMER_COUNT)
+    }
+
+    /// Returns the consumer that a sample is about.
+    pub fn find(&self, sample: &Sample) -> Option<&ConsumerStatus> {
+        self.all.get(&key(sample)?)
     }
 
     /// Records a sample. Ignores those of other metrics.

@@ -67,7 +67,7 @@ fn logged_reason<'a>(kind: &Kind, issue: &IssueKey, open: impl Iterator<Item = &
 }
 
 /// Returns whether an issue concerns a node. A log source may name the node without its port.
-fn concerns(issue: &IssueKey, other: &Resource) -> bool {
+pub fn concerns(issue: &IssueKey, other: &Resource) -> bool {
     let Some(other_node) = other.node.as_deref() else { return false };
     let is_same = |node: &str| {
         node == other_node || host(node) == other_node || node == host(other_node) || is_pod_at(other_node, node)

@@ -7,6 +7,7 @@ mod catalog;
 mod closed;
 mod coverage;
 mod detectors;
+mod evidence;
 mod labels;
 mod orphans;
 mod progress;
@@ -24,8 +25,8 @@ use std::time::Duration;
 use chrono::{DateTime, TimeDelta, Utc};
 use tidegate_base::Clock;
 use tidegate_delivery::{
-    Notifications, OpenDeliveries, Record, RouterError, SavedEvents, Standing, is_group, issue_changed,
-    store_error as failed,
+    Notifications, OpenDeliveries, Record, RouterError, SavedEvents, Standing, forget_issue, is_group, issue_changed,
+    record_downtime, store_error as failed,
 };
 use tidegate_detect::internal::CoverageTracker;
 use tidegate_detect::{
@@ -44,6 +45,7 @@ use self::blind_spots::BlindSpots;
 use self::catalog::Catalog;
 use self::closed::Closed;
 use self::detectors::{Detectors, Panic};
+use self::evidence::Recorder;
 pub(super) use self::orphans::Configured;
 use self::progress::Progress;
 use self::recaps::Recaps;
@@ -77,6 +79,7 @@ pub(super) struct Issues {
     closed: Closed,
     stories: Stories,
     recaps: Recaps,
+    evidence: Recorder,
     shard: Shard,
     acknowledgement_timeout: Option<Duration>,
     /// The number of invalid signals.
@@ -102,6 +105,8 @@ impl Issues {
         let catalog = catalog.map_err(|error| failed("cannot read the catalog", error))?.unwrap_or_default();
         let stories = Stories::load(&*state, &saved.events).await;
         let stories = stories.map_err(|error| failed("cannot read the stories", error))?;
+        let evidence =
+            Recorder::load(&*state, saved).await.map_err(|error| failed("cannot read the evidence", error))?;
         let closed = Closed::load(saved);
         let recaps = Recaps::load(&*state, saved).await;
         let recaps = recaps.map_err(|error| failed("cannot read the totals of the closed issues", error))?;
@@ -152,6 +157,7 @@ impl Issues {
             measured: std::mem::take(&mut parts.measured),
             stories,
             recaps,
+            evidence,
             acknowledgement_timeout: parts.acknowledgement_timeout,
             refused: 0,
         })
@@ -165,6 +171,8 @@ impl Issues {
             self.catalog.is_shared = self.shard.is_shared();
             effects.changes.push(self.save_catalog());
         }
+        let downtime = record_downtime(state, self.progress.last_saved_at(), now).await;
+        effects.later_changes.extend(downtime.map_err(|error| failed("cannot read the timeline", error))?);
         let has_retired_issue = self.ledger.open().any(|issue| self.ledger.is_retired(issue.key.resource()));
         for (resource, why) in self.catalog.retired.iter().filter(|_| has_retired_issue) {
             effects.events.extend(self.ledger.retire(resource, why, now));
@@ -210,6 +218,7 @@ impl Issues {
         let mut effects = Effects::default();
         if let Some(round) = self.rounds.observe(signal) {
             self.ledger.observe_gossip(round.views);
+            self.evidence.add_round(&round);
             effects.changes.extend(self.stories.clusters.observe(&round));
         }
         match signal {
@@ -281,6 +290,7 @@ impl Issues {
         standings: Vec<Standing>,
     ) -> impl Iterator<Item = Change> + use<> {
         issue_changed(event);
+        self.evidence.observe(event, &self.readings);
         if event.is_closed() {
             self.closed.add(self.recaps.at_worst(event));
         }
@@ -361,7 +371,11 @@ impl Issues {
         is_needed: impl Fn(&IssueKey, EpisodeId) -> bool,
         now: DateTime<Utc>,
     ) -> Vec<Change> {
-        let mut deletions = self.closed.expire(is_needed, now);
+        let mut deletions = Vec::new();
+        for episode in self.closed.expire(is_needed, now) {
+            deletions.push(forget_issue(episode));
+            deletions.extend(self.evidence.forget(episode));
+        }
         deletions.extend(self.stories.log.expire(now));
         deletions
     }
@@ -522,8 +536,16 @@ impl Issues {
         }
         // A cause must be known before its symptoms.
         self.findings.sort_by_key(|finding| Ledger::is_symptom(finding.key.kind()));
-        let findings = std::mem::take(&mut self.findings);
-        effects.events.extend(findings.into_iter().filter_map(|finding| self.ledger.apply(finding)));
+        for finding in std::mem::take(&mut self.findings) {
+            let (key, at) = (finding.key.clone(), finding.at);
+            if let Some(event) = self.ledger.apply(finding) {
+                effects.events.push(event);
+            } else if let Some(delayed) = self.ledger.delayed(&key, at) {
+                // The worst value often lies between two events.
+                self.recaps.observe(&delayed);
+                self.evidence.add_values(&delayed);
+            }
+        }
     }
 
     /// Returns the change that saves the configured and the retired resources.

@@ -22,6 +22,7 @@ mod sources;
 mod start;
 mod storage;
 
+use std::borrow::Borrow;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -321,6 +322,7 @@ impl Engine {
     fn save_progress(&mut self, is_last: bool) {
         if !self.storage.is_state_failing() {
             self.step(|engine| engine.issues.save_progress(is_last));
+            self.storage.add_later(self.issues.save_evidence(is_last, self.clocks.machine.now()));
             self.storage.add_later(self.history.take_changes(is_last, self.clocks.machine.now()));
         }
     }
@@ -435,7 +437,11 @@ impl Engine {
         }
         match signal {
             Signal::Event(Event::Metric(sample)) => self.take_sample(sample, lines),
-            Signal::Event(event @ Event::Log(_)) => self.take_line(event, lines),
+            Signal::Event(event @ Event::Log(_)) => {
+                let event = Arc::new(event);
+                self.issues.add_line(&event);
+                self.take_line(event, lines);
+            }
             Signal::Event(Event::Notification(notification)) => {
                 let Some((changes, forgotten)) = self.issues.take_notification(&notification) else { return };
                 self.storage.add(changes);
@@ -459,9 +465,9 @@ impl Engine {
         }
     }
 
-    fn take_line(&mut self, event: Event, lines: &mut Lines) {
-        if self.integrations.admit(&event) || self.additions.needs_lines() {
-            lines.events.push(Arc::new(event));
+    fn take_line(&mut self, event: impl Borrow<Event> + Into<Arc<Event>>, lines: &mut Lines) {
+        if self.integrations.admit(event.borrow()) || self.additions.needs_lines() {
+            lines.events.push(event.into());
         }
     }
 }

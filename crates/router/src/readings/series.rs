@@ -3,11 +3,13 @@
 use std::collections::VecDeque;
 use std::ops::Range;
 
-use chrono::{DateTime, TimeDelta, Utc};
+use chrono::{DateTime, DurationRound as _, TimeDelta, Utc};
 use tidegate_event::Sample;
+use tidegate_event::internal::{Resolution, Trace};
 
 /// The time between two points of a history.
 const STEP: TimeDelta = TimeDelta::minutes(2);
+const TRACE: Resolution = Resolution { step: 60, length: 3_600, keeps_lowest: false };
 const LENGTH: TimeDelta = TimeDelta::hours(1);
 /// A shorter pause is never a gap, so a history has at most 60 points.
 const MIN_GAP: TimeDelta = TimeDelta::minutes(1);
@@ -15,8 +17,7 @@ const MIN_GAP: TimeDelta = TimeDelta::minutes(1);
 #[derive(Debug)]
 pub(super) struct Series {
     pub(super) last: Sample,
-    /// The highest value of each two minutes. A gap also begins a new point.
-    pub(super) points: VecDeque<(DateTime<Utc>, f64)>,
+    trace: Trace,
     /// From the last sample before each gap to the first one after it.
     pub(super) gaps: VecDeque<Range<DateTime<Utc>>>,
     /// The usual time between two samples; `None` before the second one.
@@ -25,8 +26,9 @@ pub(super) struct Series {
 
 impl Series {
     pub(super) fn new(sample: &Sample) -> Self {
-        let points = VecDeque::from([(sample.at, sample.value())]);
-        Self { last: sample.clone(), points, gaps: VecDeque::new(), interval: None }
+        let mut trace = Trace::default();
+        trace.add(sample.at, sample.value(), TRACE);
+        Self { last: sample.clone(), trace, gaps: VecDeque::new(), interval: None }
     }
 
     pub(super) fn add(&mut self, sample: &Sample) {
@@ -36,24 +38,38 @@ impl Series {
         let is_gap = pause > MIN_GAP && pause * 2 / 5 > interval;
         if is_gap {
             self.gaps.push_back(self.last.at..sample.at);
+            self.trace.interrupt();
         }
         if pause > TimeDelta::zero() {
             // It grows slowly, so that one gap does not hide the next.
             self.interval = Some(pause.min(interval.clamp(MIN_GAP / 4, LENGTH) * 2));
         }
-        match self.points.back_mut() {
-            Some((at, highest)) if !is_gap && sample.at - *at < STEP => *highest = highest.max(value),
-            _ => self.add_point(sample.at, value),
-        }
+        while self.gaps.pop_front_if(|gap| sample.at - gap.end >= LENGTH).is_some() {}
+        self.trace.add(sample.at, value, TRACE);
         // Samples of one measurement differ in their labels, such as the queue.
         if sample.at > self.last.at || (sample.at == self.last.at && value > self.last.value()) {
             self.last = sample.clone();
         }
     }
 
-    fn add_point(&mut self, at: DateTime<Utc>, value: f64) {
-        while self.points.pop_front_if(|(first, _)| at - *first >= LENGTH).is_some() {}
-        while self.gaps.pop_front_if(|gap| at - gap.end >= LENGTH).is_some() {}
-        self.points.push_back((at, value));
+    /// Returns the highest value of each minute, and the last one.
+    pub(super) fn trace(&self) -> Trace {
+        let mut trace = self.trace.clone();
+        trace.add(self.last.at, self.last.value(), Resolution::FULL);
+        trace
+    }
+
+    /// Returns the highest value of each two minutes. A gap also begins a new point.
+    pub(super) fn history(&self) -> Vec<(DateTime<Utc>, f64)> {
+        let start = |at: DateTime<Utc>| at.duration_trunc(STEP).unwrap_or(at);
+        let mut points = Vec::new();
+        for line in self.trace.lines() {
+            for step in line.chunk_by(|a, b| start(a.0) == start(b.0)) {
+                let highest = step.iter().map(|(_, value)| *value).fold(f64::MIN, f64::max);
+                points.push((start(step[0].0).max(line[0].0), highest));
+            }
+        }
+        points.retain(|(at, _)| start(self.last.at) - start(*at) < LENGTH);
+        points
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use tidegate_detect::internal::{Gap, NEXT_TICK, Pause, Sequence, Subject, TARGET_FAILING, step_back, to_ms};
 use tidegate_detect::{Finding, PendingIssue, SeriesState, SeriesStatus};
-use tidegate_event::internal::METRICS_PART;
+use tidegate_event::internal::{METRICS_PART, Resolution, Trace};
 use tidegate_event::{IssueEvent, Labels, Resource, Sample, Severity, figure};
 
 use super::counter::{Counter, Value};
@@ -17,6 +17,9 @@ use super::texts::{self, Unit};
 
 /// The shortest time between findings that only change the value. Their texts are costly.
 const REPORT_INTERVAL: i64 = 60_000;
+
+/// Coarse, because a rule can have many series: they need at most 16 points each.
+const TRACE: Resolution = Resolution { step: 150, length: 1_800, keeps_lowest: false };
 
 /// Its serialized form is its progress.
 #[derive(Debug, Serialize, Deserialize)]
@@ -37,6 +40,8 @@ pub(super) struct Series {
     /// The last value, if there was one since the start.
     #[serde(skip)]
     last: Option<f64>,
+    #[serde(skip)]
+    trace: Trace,
     #[serde(skip)]
     undefined: Option<Undefined>,
     /// Whether data is missing since the last value.
@@ -88,6 +93,7 @@ impl Series {
             last_at: None,
             pause: Pause::default(),
             last: None,
+            trace: Trace::default(),
             undefined: None,
             is_silent: false,
             has_ended: false,
@@ -241,6 +247,12 @@ impl Series {
         let Ok(value) = value else { return };
         self.advance(settings, at);
         self.last = Some(value.number).filter(|number| !number.is_nan());
+        if let Some(last) = self.last {
+            let keeps_lowest = matches!(settings.trigger, Trigger::Limit { open, .. } if open.excess(f64::MIN) > 0.0);
+            let step = if self.is_open() { 10 } else { TRACE.step };
+            self.trace.add(texts::date(at), last, Resolution { step, keeps_lowest, ..TRACE });
+            self.trace.compact();
+        }
         let Trigger::Limit { open, close } = settings.trigger else {
             if self.issue.take().is_some() {
                 findings.push(settings.returned(self.resource(), &self.labels, at));
@@ -291,7 +303,12 @@ impl Series {
         (self.measured, self.is_silent) = (self.received, false);
     }
 
+    pub(super) fn trace(&self) -> Trace {
+        self.trace.clone()
+    }
+
     fn mark_silent(&mut self) {
+        self.trace.interrupt();
         self.sequence.end();
         self.is_silent = true;
     }

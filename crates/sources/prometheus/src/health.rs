@@ -9,6 +9,7 @@ use tidegate_detect::{
     BlindSpot, Detector, Figures, Finding, Inputs, Measure, PendingIssue, Rule, RuleStatus, Threshold,
     ThresholdBuilder, Wording,
 };
+use tidegate_event::internal::Trace;
 use tidegate_event::{Event, IssueEvent, Labels, Resource, Sample, SampleKind, Severity, Signal, text};
 
 use crate::reader::Summary;
@@ -151,6 +152,10 @@ impl Detector for TargetDetector {
 
     fn pending(&self, cluster: &Resource) -> Vec<PendingIssue> {
         self.0.pending(cluster)
+    }
+
+    fn trace(&self, issue: &IssueEvent) -> Option<Trace> {
+        self.0.trace(issue)
     }
 
     fn blind_spot(&self) -> Option<BlindSpot> {

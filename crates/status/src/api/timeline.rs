@@ -1,5 +1,5 @@
 use axum::http::StatusCode;
-use tidegate_router::{Records, TimelineEntry};
+use tidegate_router::{Records, TimelineEntry, TimelineKind};
 
 use super::issues::active_mutes;
 use super::newest_first;
@@ -25,7 +25,8 @@ pub(crate) async fn read<T: Send + 'static>(
     let name = cluster.to_owned();
     let read = async move |records: Records| {
         let entries = records.timeline(&name, &mutes).await?;
-        Ok((has_nodes || !entries.is_empty()).then(|| convert(entries)))
+        Ok((has_nodes || entries.iter().any(|entry| entry.kind != TimelineKind::NotMonitored))
+            .then(|| convert(entries)))
     };
     let unknown = || format!("there are no nodes, issues or notifications of a cluster {}", quoted(cluster));
     monitor.read(read).await?.ok_or_else(|| Refusal::new(StatusCode::NOT_FOUND, unknown()))

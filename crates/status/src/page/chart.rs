@@ -1,99 +1,187 @@
+//! A line chart. The server draws it, and `charts.js` shows the value under the pointer.
+
+use std::fmt::Write as _;
+use std::ops::Range;
+
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_event::{IssueEvent, figure};
+use tidegate_router::Course;
 
-use crate::api::issues::Value;
+use super::markers::Marker;
 
-const WIDTH: f64 = 240.0;
-const HEIGHT: f64 = 48.0;
-/// The space above and below a line, as a share of its range.
-const MARGIN: f64 = 0.15;
-/// The smallest range of a line, as a share of its highest value. Otherwise, noise would look like a change.
-const MIN_RANGE: f64 = 0.1;
+const WIDTH: f64 = 600.0;
+const HEIGHT: f64 = 100.0;
+/// A line that ends earlier than this before the chart does is followed by a gap.
+const SILENCE: TimeDelta = TimeDelta::minutes(3);
 
-/// A small chart of a value and its limit: a line for the last hour, or a bar without a history.
-#[derive(Debug, PartialEq)]
-pub(super) struct Chart {
-    /// The value and the limit as text.
-    pub(super) label: String,
-    pub(super) shape: Shape,
-    /// The position of the limit: from the top for a line, from the left for a bar.
-    pub(super) limit: String,
+type Time = DateTime<Utc>;
+
+/// The time axis that the charts of a page share.
+#[derive(Debug, Clone)]
+pub(super) struct Axis {
+    range: Range<Time>,
+    pub(super) markers: Vec<Marker>,
 }
 
-#[derive(Debug, PartialEq)]
-pub(super) enum Shape {
-    /// The points in SVG form.
-    Line(String),
-    /// The width.
-    Bar(String),
+#[derive(Debug)]
+pub(super) struct Chart {
+    pub(super) title: String,
+    pub(super) axis: Axis,
+    /// The values at the upper and the lower edge.
+    pub(super) scale: [String; 2],
+    /// The last value, unless a gap follows it.
+    pub(super) last: Option<String>,
+    /// The lowest and the highest value in words.
+    pub(super) extent: String,
+    /// The threshold as text, and its position from the top.
+    pub(super) limit: Option<(String, f64)>,
+    /// The SVG path of the values.
+    pub(super) line: String,
+    /// The left edge and the width of each gap.
+    pub(super) gaps: Vec<(f64, f64)>,
+    /// JSON: the position and the text of each point.
+    pub(super) points: String,
+    /// The text alternative.
+    pub(super) description: String,
+}
+
+impl Axis {
+    /// Creates an axis that starts at the first value within `range`, so that a short history fills the width.
+    pub(super) fn new<'a>(
+        courses: impl IntoIterator<Item = &'a Course>,
+        range: Range<Time>,
+        mut markers: Vec<Marker>,
+    ) -> Self {
+        let first = courses.into_iter().filter_map(|course| course.points.first_at()).min();
+        let start = first.unwrap_or(range.start).max(range.start).min(range.end - TimeDelta::seconds(1));
+        markers.retain(|marker| (start..=range.end).contains(&marker.at));
+        Self { range: start..range.end, markers }
+    }
+
+    pub(super) fn last_hour<'a>(
+        courses: impl IntoIterator<Item = &'a Course>,
+        now: Time,
+        markers: Vec<Marker>,
+    ) -> Self {
+        Self::new(courses, now - TimeDelta::hours(1)..now, markers)
+    }
+
+    pub(super) fn x(&self, at: impl std::borrow::Borrow<Time>) -> f64 {
+        let share = (*at.borrow() - self.range.start).as_seconds_f64() / self.length().as_seconds_f64();
+        tenths(share.clamp(0.0, 1.0) * WIDTH)
+    }
+
+    pub(super) fn ticks(&self) -> [Time; 3] {
+        [self.range.start, self.range.start + self.length() / 2, self.range.end]
+    }
+
+    /// Returns the format of the ticks.
+    pub(super) fn format(&self) -> &'static str {
+        match self.length().num_minutes() {
+            ..10 => "%H:%M:%S",
+            10..1_440 => "%H:%M",
+            _ => "%Y-%m-%d %H:%M",
+        }
+    }
+
+    fn length(&self) -> TimeDelta {
+        self.range.end - self.range.start
+    }
 }
 
 impl Chart {
-    /// Creates the chart of the first reading of an issue; `None` if it has no limit.
-    pub(super) fn new(issue: &IssueEvent, values: &[Value]) -> Option<Self> {
-        let reading = issue.evidence.first()?;
-        let limit = reading.limit.filter(|limit| *limit > 0.0 && reading.value >= 0.0)?;
-        let label = figure::reading(reading);
-        if let [first, _, .., last] = values {
-            return Some(Self::line(&label, limit, values, last.at - first.at));
-        }
-        let highest = limit.max(reading.value) * (1.0 + MARGIN);
-        let position = |value: f64| format!("{:.1}", value / highest * WIDTH);
-        Some(Self { label, shape: Shape::Bar(position(reading.value)), limit: position(limit) })
+    pub(super) fn new(title: String, course: &Course, axis: &Axis) -> Self {
+        let is_current = course.points.last_at().is_some_and(|at| axis.range.end - at <= SILENCE);
+        Self::with_state(title, course, axis, is_current)
     }
 
-    fn line(label: &str, limit: f64, values: &[Value], length: TimeDelta) -> Self {
-        let all = || values.iter().map(|one| one.value).chain([limit]);
-        let (lowest, highest) = (all().fold(limit, f64::min), all().fold(limit, f64::max));
-        let range = (highest - lowest).max(highest * MIN_RANGE) * (1.0 + 2.0 * MARGIN);
-        let top = f64::midpoint(lowest, highest) + range / 2.0;
-        let y = |value: f64| format!("{:.1}", (top - value) / range * HEIGHT);
-        let start = values.first().map(|first| first.at).unwrap_or_default();
-        let x = |at: DateTime<Utc>| (at - start).as_seconds_f64() / length.as_seconds_f64().max(1.0) * WIDTH;
-        let points: Vec<_> = values.iter().map(|one| format!("{:.1},{}", x(one.at), y(one.value))).collect();
-        let label = format!("{label}, last {}", figure::span(TimeDelta::minutes(length.num_minutes())));
-        Self { label, shape: Shape::Line(points.join(" ")), limit: y(limit) }
+    /// `is_current`: whether the last value is still valid at the end of the axis.
+    pub(super) fn with_state(title: String, course: &Course, axis: &Axis, is_current: bool) -> Self {
+        let lines = course.points.clone().since(axis.range.start).lines();
+        let values = || lines.iter().flatten().map(|(_, value)| *value);
+        let bottom = -round_up(-values().chain(course.limit).fold(0.0, f64::min), course);
+        let top = round_up(values().chain(course.limit).fold(0.0, f64::max), course);
+        let top = if top > bottom { top } else { 1.0 };
+        let y = |value: f64| tenths((top - value) / (top - bottom) * HEIGHT);
+
+        let mut path = String::new();
+        for (index, (at, value)) in lines.iter().flat_map(|line| line.iter().enumerate()) {
+            // `h0` makes a single point visible. Writing to a String cannot fail.
+            let (command, end) = if index == 0 { ('M', "h0") } else { ('L', "") };
+            let _ = write!(path, "{command}{} {}{end}", axis.x(at), y(*value));
+        }
+        let ends = lines.iter().filter_map(|line| line.last()).map(|(at, _)| axis.x(at));
+        let starts = lines.iter().skip(1).filter_map(|line| line.first()).map(|(at, _)| axis.x(at));
+        let gaps: Vec<_> = ends
+            .zip(starts.chain((!is_current).then_some(WIDTH)))
+            .map(|(from, to)| (from, tenths(to - from).max(0.0)))
+            .collect();
+        let points: Vec<_> = lines.iter().flatten().map(|(at, value)| (axis.x(at), course.text(*value))).collect();
+        let extent = match [f64::min, f64::max].map(|select| values().reduce(select).map(|value| course.text(value))) {
+            [Some(lowest), Some(highest)] if lowest != highest => format!("{lowest} to {highest}"),
+            [_, only] => only.unwrap_or("no data".to_owned()),
+        };
+        let description = match gaps.len() {
+            0 => format!("{title}: {extent}"),
+            1 => format!("{title}: {extent}, 1 gap"),
+            count => format!("{title}: {extent}, {count} gaps"),
+        };
+        Self {
+            title,
+            axis: axis.clone(),
+            scale: [course.text(top), if bottom < 0.0 { course.text(bottom) } else { "0".to_owned() }],
+            last: points.last().filter(|_| is_current).map(|(_, text)| text.clone()),
+            extent,
+            limit: course.limit.map(|limit| (course.text(limit), y(limit))),
+            line: path,
+            gaps,
+            points: serde_json::to_string(&points).unwrap_or_default(),
+            description,
+        }
     }
+}
+
+/// Returns the next round number for the edge of a chart.
+fn round_up(value: f64, course: &Course) -> f64 {
+    if value <= 0.0 {
+        return 0.0;
+    }
+    let unit = match &*course.unit {
+        "By" => 1024_f64.powf(value.log(1024.0).floor()),
+        "s" if value > 60.0 => 60.0,
+        _ => 1.0,
+    };
+    let decade = unit * 10_f64.powf((value / unit).log10().floor());
+    [1.0, 2.0, 3.0, 5.0, 10.0].into_iter().map(|factor| factor * decade).find(|edge| *edge >= value).unwrap_or(value)
+}
+
+fn tenths(value: f64) -> f64 {
+    (value * 10.0).round() / 10.0
 }
 
 #[cfg(test)]
 mod tests {
-    use tidegate_event::{EpisodeId, IssueKey, IssueState, Reading, Resource, Severity};
-
     use super::*;
 
-    fn issue(value: f64, limit: f64) -> IssueEvent {
-        IssueEvent {
-            key: IssueKey::new("disk-usage", Resource::new().with_node("a")),
-            episode: EpisodeId::new(DateTime::UNIX_EPOCH, [0; 10]),
-            sequence: 1,
-            state: IssueState::Open,
-            severity: Severity::Warning,
-            summary: String::new(),
-            cause: String::new(),
-            remedy: "".into(),
-            evidence: vec![Reading::new("tidegate.disk_usage", value, "1").with_limit(limit)],
-            stale: false,
-            opened_at: DateTime::UNIX_EPOCH,
-            at: DateTime::UNIX_EPOCH,
-        }
-    }
-
-    fn value(minute: i64, value: f64) -> Value {
-        Value { at: DateTime::UNIX_EPOCH + TimeDelta::minutes(minute), value }
+    fn chart(points: Vec<(u32, Option<f32>)>, now: i64) -> Chart {
+        let course =
+            Course { metric: "tidegate.disk_usage".into(), unit: "1".into(), limit: Some(0.8), points: points.into() };
+        let axis = Axis::last_hour([&course], DateTime::UNIX_EPOCH + TimeDelta::seconds(now), Vec::new());
+        Chart::new("disk".to_owned(), &course, &axis)
     }
 
     #[test]
-    fn line_rises_above_its_limit() {
-        let chart = Chart::new(&issue(0.9, 0.8), &[value(0, 0.7), value(5, 0.8), value(10, 0.9)]).expect("a chart");
-        assert_eq!(chart.label, "90 % (limit 80 %), last 10 min");
-        assert_eq!((chart.shape, &*chart.limit), (Shape::Line("0.0,42.5 120.0,24.0 240.0,5.5".to_owned()), "24.0"));
+    fn short_history_fills_the_width() {
+        let chart = chart(vec![(0, Some(0.7)), (60, Some(0.8)), (120, Some(0.9))], 120);
+        assert_eq!(chart.line, "M0 30h0L300 20L600 10");
+        assert_eq!((&*chart.scale[0], chart.limit), ("100 %", Some(("80 %".to_owned(), 20.0))));
+        assert_eq!(chart.points, r#"[[0.0,"70 %"],[300.0,"80 %"],[600.0,"90 %"]]"#);
     }
 
     #[test]
-    fn value_without_a_history_is_a_bar() {
-        let chart = Chart::new(&issue(0.8, 0.4), &[value(0, 0.7)]).expect("a chart");
-        assert_eq!((chart.shape, &*chart.limit), (Shape::Bar("208.7".to_owned()), "104.3"));
-        assert_eq!(Chart::new(&issue(-1.0, -2.0), &[]), None, "a negative value has no bar");
+    fn missing_data_is_a_gap_and_no_current_value() {
+        let chart = chart(vec![(0, Some(0.5)), (0, None), (200, Some(0.6))], 600);
+        assert_eq!((&*chart.line, chart.last), ("M0 50h0M200 40h0", None));
+        assert_eq!(chart.gaps, [(0.0, 200.0), (200.0, 400.0)]);
+        assert_eq!(chart.description, "disk: 50 % to 60 %, 2 gaps");
     }
 }

@@ -6,7 +6,8 @@ use axum::http::Uri;
 use tidegate_event::{Name, figure};
 use tidegate_router::{Coverage, DailyPoint, Mute};
 
-use super::{Html, ITEMS, Layout, Muted, Shared, html, layout, mutes};
+use super::chart::{Axis, Chart};
+use super::{Html, ITEMS, Layout, Muted, Shared, html, layout, markers, mutes};
 use crate::api::clusters::facts::{self, Fact};
 use crate::api::clusters::{self, Cluster, Consumer, Details, Health, Latest, Node, rank};
 use crate::api::paging::{Page, Paging};
@@ -14,15 +15,17 @@ use crate::api::{issues, sources};
 use crate::monitor::Monitor;
 use crate::response::Id;
 use drawing::Drawing;
+pub(super) use overview::Overview;
 use trend::Trend;
 
 mod drawing;
+mod overview;
 mod trend;
 
 /// The most nodes in a row of the list.
 const ROW_NODES: usize = 9;
 /// The most problems on the page of a cluster.
-const PROBLEMS: usize = 5;
+const PROBLEMS: usize = 10;
 /// The most rows of a table on the page of a cluster.
 const ROWS: usize = 200;
 /// The metrics in the list, with the titles of their columns.
@@ -55,6 +58,8 @@ struct ClusterPage<'a> {
     tables: [(&'static str, &'a [Consumer]); 2],
     cluster: &'a Cluster,
     drawing: Option<Drawing<'a>>,
+    /// The writes and the consumers.
+    charts: Vec<Chart>,
     nodes: Page<(&'a Node, Vec<Trend>)>,
     /// That of the cluster, or of each machine on the page.
     coverages: Vec<&'a Coverage>,
@@ -101,7 +106,17 @@ async fn show(monitor: &Monitor, name: Option<Name>, uri: &Uri) -> Html {
         let urgency = if is_paged { urgency(node) } else { 0 };
         format!("{urgency}{}{}", u8::from(node.read_only), name_of(node))
     });
-    let nodes = nodes.map(|node| (node, Trend::all(monitor.handle.readings(), node, monitor.now())));
+    let (readings, now) = (monitor.handle.readings(), monitor.now());
+    let nodes = nodes.map(|node| (node, trend::of_node(readings, node)));
+    let activity = trend::of_cluster(readings, &details);
+    let since = now - chrono::TimeDelta::hours(1);
+    let mut markers = markers::of_issues(monitor, cluster.name.as_ref(), since).await?;
+    markers.extend(markers::of_changes(monitor, cluster.name.as_ref(), since..now).await);
+    let of_nodes = nodes.items.iter().flat_map(|(_, all)| all).map(|(_, course)| course);
+    let axis = Axis::last_hour(of_nodes.chain(activity.iter().map(|(_, course)| course)), now, markers);
+    let charts = activity.into_iter().map(|(title, course)| Chart::new(title, &course, &axis)).collect();
+    let nodes =
+        nodes.map(|(node, all)| (node, all.iter().map(|(latest, course)| Trend::new(latest, course, &axis)).collect()));
     let mutes = issues::active_mutes(monitor).await?;
     let layout = Layout::new(monitor, "Clusters");
     let tables = [("Projections", &*details.projections), ("Subscriptions", &*details.subscriptions)];
@@ -113,7 +128,18 @@ async fn show(monitor: &Monitor, name: Option<Name>, uri: &Uri) -> Html {
     let coverages = snapshot.coverage.iter().filter(is_shown).collect();
     let facts = facts::list(&details.figures, monitor.now());
     let drawing = Drawing::new(cluster);
-    Ok(html(&ClusterPage { layout, details: &details, facts, tables, cluster, drawing, nodes, coverages, mutes }))
+    Ok(html(&ClusterPage {
+        layout,
+        details: &details,
+        facts,
+        tables,
+        cluster,
+        drawing,
+        charts,
+        nodes,
+        coverages,
+        mutes,
+    }))
 }
 
 /// Returns a digit that sorts failing nodes first, then those with issues.
@@ -187,6 +213,8 @@ impl Mark {
         let class = match (node.health, node.state.as_deref()) {
             (Health::Dead | Health::Unreachable, _) => "down",
             (Health::NoData, _) => "unsure",
+            _ if node.is_blocked => "down",
+            _ if node.has_problem => "unsure",
             _ if node.is_leader => "leader",
             (_, Some("Leader")) => "down",
             (_, state) if state.is_none_or(is_following) => "fine",
@@ -203,6 +231,9 @@ impl Mark {
             [] => Self::new("Leader unknown: no current gossip", "down"),
             [leader] if cluster.nodes.iter().any(|node| node.is_leader && node.health == Health::Unreachable) => {
                 Self::new(format!("Leader {leader}, unreachable"), "down")
+            }
+            [leader] if cluster.nodes.iter().any(|node| node.is_leader && node.is_blocked) => {
+                Self::new(format!("Leader {leader}, blocked"), "down")
             }
             [leader] => Self::new(format!("Leader {leader}"), "fine"),
             all => Self::new(format!("{} leaders: {}", all.len(), all.join(", ")), "down"),

@@ -3,15 +3,21 @@
 use askama::Template;
 use axum::extract::State;
 use axum::http::Uri;
+use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
+use axum::response::IntoResponse as _;
+use chrono::TimeDelta;
 use tidegate_detect::Ledger;
+use tidegate_detect::kinds::charts;
 use tidegate_event::internal::web_address;
 use tidegate_event::{EpisodeId, IssueEvent, Link, Name, Reading};
-use tidegate_router::{Mute, is_group};
+use tidegate_health::PostMortem;
+use tidegate_router::{Evidence, Mute, is_group};
 
-use super::chart::{self, Chart};
+use super::chart::{Axis, Chart};
 use super::list::{self, Query};
-use super::{Html, Layout, Muted, Shared, history, html, issue, logs, mutes};
+use super::{Html, Layout, Muted, Shared, history, html, issue, logs, markers, mutes};
 use crate::api::{self, issues};
+use crate::monitor::Monitor;
 use crate::response::Id;
 
 #[derive(Template)]
@@ -27,7 +33,8 @@ struct IssuePage {
     history_error: Option<String>,
     groups: Vec<history::Group>,
     logs: Option<logs::Logs>,
-    chart: Option<Chart>,
+    charts: Vec<Chart>,
+    evidence: Evidence,
     mutes: Vec<Mute>,
 }
 
@@ -40,11 +47,22 @@ pub(super) async fn show(State(monitor): Shared, Id(episode): Id, uri: Uri) -> H
         }
         return list::of_group(&monitor, Query::parse(&uri)?, found).await;
     }
+    let episode = event.episode;
+    let mut evidence = Evidence::default();
+    if found.history_error.is_none() {
+        evidence = monitor
+            .read_details(async move |records| records.evidence(episode).await)
+            .await
+            .ok()
+            .flatten()
+            .unwrap_or_default();
+    }
     Ok(html(&IssuePage {
         layout: Layout::new(&monitor, "Issue"),
         has_rule: monitor.handle.rule_names().contains(event.key.kind()),
-        chart: Chart::new(event, &found.values),
-        logs: logs::Logs::of(&monitor, event).await?,
+        charts: draw(&monitor, event, &evidence).await,
+        logs: logs::Logs::of(&monitor, event, std::mem::take(&mut evidence.lines)).await,
+        evidence,
         mutes: issues::active_mutes(&monitor).await?,
         history: history::lines(found.story, found.attempts),
         history_error: found.history_error,
@@ -55,7 +73,32 @@ pub(super) async fn show(State(monitor): Shared, Id(episode): Id, uri: Uri) -> H
     }))
 }
 
+async fn draw(monitor: &Monitor, issue: &IssueEvent, evidence: &Evidence) -> Vec<Chart> {
+    let Some(last) = evidence.courses().filter_map(|course| course.points.last_at()).max() else { return Vec::new() };
+    let end = if issue.is_closed() { issue.at.max(last) } else { monitor.now() };
+    let range = issue.opened_at - TimeDelta::minutes(30)..end;
+    let mut markers = markers::of_changes(monitor, issue.key.resource().cluster.as_ref(), range.clone()).await;
+    markers.extend(markers::of_issue(issue));
+    let axis = Axis::new(evidence.courses(), range, markers);
+    evidence.courses().map(|course| Chart::new(charts::title_in(issue, &course.metric), course, &axis)).collect()
+}
+
+/// Downloads the report on an issue.
+pub(super) async fn export(State(monitor): Shared, Id(episode): Id) -> Html {
+    let event = issues::find(&monitor, &episode).await?.ok_or_else(|| api::unknown_issue(&episode))?.issue.event;
+    let file = format!("attachment; filename=\"tidegate-{}.md\"", event.episode);
+    let (mutes, now) = (issues::active_mutes(&monitor).await?, monitor.now());
+    let report = monitor
+        .read(async move |records| Ok(PostMortem::read(&records, event, &mutes, now).await?.to_string()))
+        .await?;
+    Ok(([(CONTENT_TYPE, "text/markdown; charset=utf-8"), (CONTENT_DISPOSITION, &file)], report).into_response())
+}
+
 impl IssuePage {
+    fn title_of(&self, reading: &Reading) -> String {
+        charts::title_in(&self.issue.event, &reading.name)
+    }
+
     fn can_close(&self) -> bool {
         self.layout.can_change && Ledger::can_close(&self.issue.event)
     }

@@ -1,6 +1,6 @@
 use chrono::{DateTime, Utc};
 use tidegate_event::{Sample, figure};
-pub(super) use tidegate_health::internal::{rounded, value};
+pub(super) use tidegate_health::internal::value;
 use tidegate_router::Mute;
 
 use super::visit;
@@ -77,14 +77,6 @@ impl Layout {
 
 /// Returns the short name of a metric with readings.
 pub(super) fn label(sample: &Sample) -> String {
-    let name = match &*sample.name {
-        "tidegate.replication_lag" => "replication lag",
-        "tidegate.core_load" => "load per core",
-        "tidegate.memory_usage" => "memory",
-        "tidegate.disk_usage" => "disk",
-        "kurrentdb.gc_pause_duration_max_seconds" => "longest pause",
-        "kurrentdb.queue_queueing_duration_max_seconds" => "longest queue delay",
-        other => other,
-    };
-    sample.resource.part.as_ref().map_or_else(|| name.to_owned(), |part| format!("{name} {part}"))
+    let name = tidegate_detect::kinds::charts::title(&sample.name);
+    sample.resource.part.as_ref().map_or_else(|| name.clone(), |part| format!("{name} {part}"))
 }

@@ -12,6 +12,7 @@ use axum::response::IntoResponse;
 use tidegate_event::{IssueEvent, Name, Severity, figure};
 use tidegate_router::{IssueFilter, Mute, Records, is_group};
 
+use super::clusters::Overview;
 use super::{Html, ITEMS, Layout, Muted, Shared, history, html, issue, mutes, see};
 use crate::api::issues::{self, IssueHistory};
 use crate::api::paging::{Page, Paging};
@@ -48,6 +49,7 @@ struct IssuesPage {
     error: Option<String>,
     list: List,
     group: Option<Group>,
+    clusters: Option<Overview>,
     store_failing: Option<String>,
     /// The integrations that do not work.
     failing: Vec<integrations::Integration>,
@@ -115,6 +117,8 @@ async fn render(monitor: &Monitor, query: Query, group: Option<Group>) -> Html {
     mutes.truncate(ITEMS);
     let code = if error.is_some() { StatusCode::BAD_REQUEST } else { StatusCode::OK };
     let page = IssuesPage {
+        // They stay during a search, so that the filter does not move while someone types.
+        clusters: if group.is_none() { Overview::read(monitor).await? } else { None },
         layout: Layout::new(monitor, "Issues"),
         query,
         error,

@@ -1,9 +1,9 @@
 //! The log lines around the start of an issue.
 
-use tidegate_event::{EventKind, IssueEvent, LogLevel, LogRecord, text};
+use tidegate_event::{IssueEvent, LogLevel, LogRecord, text};
+use tidegate_router::LogLines;
 
 use crate::monitor::Monitor;
-use crate::response::Refusal;
 
 /// The most characters of a message or an exception.
 const LONGEST_TEXT: usize = 2_000;
@@ -19,17 +19,20 @@ pub(super) struct Logs {
 }
 
 impl Logs {
-    /// Returns `None` for an issue without a cluster and a node. A log that fails does not fail the page.
-    pub(super) async fn of(monitor: &Monitor, issue: &IssueEvent) -> Result<Option<Self>, Refusal> {
+    /// Returns the `saved` lines, unless the bulk log has as many; `None` for an issue without a cluster and a node.
+    pub(super) async fn of(monitor: &Monitor, issue: &IssueEvent, saved: Vec<LogRecord>) -> Option<Self> {
         let resource = issue.key.resource().clone();
         if resource.cluster.is_none() && resource.node.is_none() {
-            return Ok(None);
+            return None;
         }
-        let integrations = monitor.integrations().await?;
-        let is_stored = integrations.iter().any(|one| one.subscription().kinds().contains(EventKind::Log));
         let handle = monitor.handle.clone();
         let start = issue.opened_at;
-        let result = monitor.read(async move |_| handle.log_lines(&resource, start).await).await;
+        let mut result = monitor.read(async move |_| handle.log_lines(&resource, start).await).await;
+        if saved.len() > result.as_ref().map_or(0, |found| found.lines.len()) {
+            let mut found = LogLines::default();
+            found.lines = saved;
+            result = Ok(found);
+        }
         let reason = match &result {
             Ok(found) if !found.lines.is_empty() => None,
             Ok(found) if found.is_cut => Some(
@@ -37,17 +40,12 @@ impl Logs {
                  that time. Read the log on the node."
                     .to_owned(),
             ),
-            Ok(_) if is_stored => Some(
-                "tidegate found no lines from that time. It stores only the lines that an integration subscribes to, and \
-                 deletes them some time after their delivery."
-                    .to_owned(),
-            ),
-            Ok(_) => Some("tidegate stores log lines only if an integration subscribes to logs, and none does.".to_owned()),
+            Ok(_) => Some("tidegate found no lines from that time.".to_owned()),
             Err(refusal) => Some(format!("The log lines are unavailable: {}", refusal.reasons.join("; "))),
         };
         let found = result.unwrap_or_default();
         let (before, after) = found.lines.into_iter().partition(|line| line.at < start);
-        Ok(Some(Self { before, after, reason, is_cut: found.is_cut }))
+        Some(Self { before, after, reason, is_cut: found.is_cut })
     }
 }
 

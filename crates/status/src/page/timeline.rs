@@ -115,22 +115,6 @@ impl Row {
     }
 }
 
-fn label(entry: &TimelineEntry) -> &'static str {
-    match entry.kind {
-        TimelineKind::Restarted => "Restart",
-        TimelineKind::VersionChanged => "New version",
-        TimelineKind::LeaderChanged => "New leader",
-        TimelineKind::Notification => "Notification",
-        TimelineKind::Opened => "Opened",
-        TimelineKind::Muted => "Muted",
-        TimelineKind::Acknowledged => "Acknowledged",
-        TimelineKind::Unacknowledged => "Unacknowledged",
-        TimelineKind::Resolved => "Resolved",
-        TimelineKind::Unmuted => "Mute ended",
-        _ => "Event",
-    }
-}
-
 /// Returns the severity of an entry that reports a problem.
 fn severity(entry: &TimelineEntry) -> Option<String> {
     let is_report = matches!(entry.kind, TimelineKind::Opened | TimelineKind::Notification);
@@ -142,6 +126,7 @@ fn class(entry: &TimelineEntry) -> String {
     match entry.kind {
         TimelineKind::Resolved => "closed".to_owned(),
         TimelineKind::Restarted | TimelineKind::VersionChanged | TimelineKind::LeaderChanged => "change".to_owned(),
+        TimelineKind::NotMonitored => "warning".to_owned(),
         _ => severity(entry).unwrap_or_default(),
     }
 }

@@ -6,6 +6,7 @@ mod changes;
 mod clusters;
 mod description;
 mod disconnected;
+mod evidence;
 mod html;
 mod integrations;
 mod list;

@@ -7,8 +7,11 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tidegate::base::{Clock, SystemClock};
 use tidegate::event::Cursor;
+use tidegate::event::Resource;
 use tidegate::health::HealthReport;
-use tidegate::router::Handle;
+use tidegate::health::internal::Reader;
+use tidegate::router::{Handle, Snapshot};
+use tidegate::sinks::console::escape;
 use tidegate::source::Source as _;
 use tidegate::sources::kurrentdb::KurrentDb;
 use tokio::time::{Instant, sleep, timeout};
@@ -52,6 +55,26 @@ pub(super) async fn answer(handle: Option<&Handle>, request: Request) -> Result<
             to_json(&printed.collect::<Result<Vec<_>, _>>()?)
         }
     }
+}
+
+/// Returns the verdict on each cluster for `tidegate status`, the most urgent one first.
+pub(super) async fn overview(handle: &Handle, snapshot: &Snapshot, is_complete: bool) -> Result<String, String> {
+    const LISTED: usize = 5;
+    let reader = Reader::new(handle, snapshot, SystemClock::new().now());
+    let mut clusters = reader.by_urgency().into_iter();
+    let mut lines = Vec::new();
+    for (name, parts) in clusters.by_ref().take(if is_complete { usize::MAX } else { LISTED }) {
+        let pending = handle.pending_issues(Resource::new().with_cluster(name.clone())).await;
+        let details = reader.details(Some(name), parts, pending.map_err(|error| chain(&error))?);
+        lines.push(format!("{}\n", escape(&details.verdict.text)));
+        // The open issues follow in their own list.
+        let pending = details.problems.iter().filter(|problem| problem.pending).take(LISTED);
+        lines.extend(pending.map(|problem| format!("  pending: {}\n", escape(&problem.summary))));
+    }
+    if clusters.len() > 0 {
+        lines.push(format!("Use --all for the other clusters ({}).\n", clusters.len()));
+    }
+    Ok(lines.concat())
 }
 
 async fn read_reports(handle: &Handle, clusters: &[&str]) -> Result<Vec<HealthReport>, String> {

@@ -2,6 +2,7 @@
 
 mod attempts;
 mod groups;
+mod markdown;
 mod summary;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,6 +34,8 @@ pub(crate) enum Request {
     Issue(String),
     /// The same, without a summary.
     EachEpisode(String),
+    /// The same, as a report on the latest episode.
+    Markdown(String),
     /// An event as JSON.
     Event(String),
 }
@@ -44,6 +47,7 @@ pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, St
             Ok(format!("{}\n{}", escape(&describe_event(&event)), recipients(tools, &event)))
         }
         Request::Issue(query) => issue(tools, &query, IN_FULL).await,
+        Request::Markdown(query) => markdown::answer(tools, &query).await,
         Request::EachEpisode(query) => issue(tools, &query, usize::MAX).await,
     }
 }
@@ -77,7 +81,7 @@ async fn issue(tools: &Tools, query: &str, in_full: usize) -> Result<String, Str
     let deliveries = Deliveries::read(tools, &last_events).await?;
     let mut episodes = episodes(events, &history);
     if episodes.is_empty() {
-        return Err(format!("no issue matches {query:?}; use the words of `{PROGRAM} status`, an ID or an episode"));
+        return Err(no_match(query));
     }
     let of_integrations = deliveries.recipients(tools);
     for (id, episode) in &mut episodes {
@@ -116,6 +120,10 @@ async fn issue(tools: &Tools, query: &str, in_full: usize) -> Result<String, Str
         let _ = writeln!(text, "{}", chain(error));
     }
     Ok(text)
+}
+
+fn no_match(query: &str) -> String {
+    format!("no issue matches {query:?}; use the words of `{PROGRAM} status`, an ID or an episode")
 }
 
 /// Describes the open issues of a running agent whose store cannot be read.

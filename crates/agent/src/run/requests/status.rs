@@ -9,7 +9,7 @@ use crate::failure::chain;
 use crate::program::PROGRAM;
 use crate::report::coverage;
 use crate::report::status::{components, issues, json, mutes, urgency};
-use crate::run::requests::{Tools, selection};
+use crate::run::requests::{Tools, clusters, selection};
 use crate::run::shard;
 
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -44,9 +44,20 @@ pub(crate) async fn answer(tools: &Tools, request: Request) -> Result<String, St
     let store = if tools.member.is_some() { "The state" } else { "The state folder" };
     let agents = tools.member.as_deref().map(shard::describe_agents).unwrap_or_default();
     let version = format!("Version: {}\n", PROGRAM.version_with_commit());
-    Ok(issues::describe(&issues, open, &holds, request.all)
+    let clusters = if request.filter.is_empty() {
+        clusters::overview(handle, &snapshot, request.all).await?
+    } else {
+        String::new()
+    };
+    let coverage = if request.all {
+        coverage::describe(&snapshot.coverage, true, "--all")
+    } else {
+        coverage::summary(&snapshot.coverage)
+    };
+    Ok(clusters
+        + &issues::describe(&issues, open, &holds, request.all)
         + &mutes(&snapshot, now)
-        + &coverage::describe(&snapshot.coverage, request.all, "--all")
+        + &coverage
         + &components(&snapshot, store)
         + &version
         + &agents)

@@ -4,9 +4,8 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tidegate_delivery::{SavedEvents, forget_issue};
+use tidegate_delivery::SavedEvents;
 use tidegate_event::{EpisodeId, Event, IssueEvent, IssueKey, Labels, Origin, text};
-use tidegate_store::Change;
 
 /// How long the last events of closed episodes are kept, and how many.
 const KEEP_CLOSED: TimeDelta = TimeDelta::days(7);
@@ -51,24 +50,24 @@ impl Closed {
         self.0.iter().cloned().collect()
     }
 
-    /// Returns the deletions of the old episodes that are not needed.
+    /// Removes and returns the old episodes that are not needed.
     pub(super) fn expire(
         &mut self,
         is_needed: impl Fn(&IssueKey, EpisodeId) -> bool,
         now: DateTime<Utc>,
-    ) -> Vec<Change> {
+    ) -> Vec<EpisodeId> {
         let mut excess = self.0.len().saturating_sub(MAX_CLOSED);
         let mut needed = Vec::new();
-        let mut deletions = Vec::new();
+        let mut expired = Vec::new();
         while let Some(event) = self.0.pop_front_if(|event| excess > 0 || now - event.at > KEEP_CLOSED) {
             if is_needed(&event.key, event.episode) {
                 needed.push(event);
             } else {
                 excess = excess.saturating_sub(1);
-                deletions.push(forget_issue(event.episode));
+                expired.push(event.episode);
             }
         }
         needed.into_iter().rev().for_each(|closed| self.0.push_front(closed));
-        deletions
+        expired
     }
 }

@@ -121,8 +121,13 @@ impl Progress {
     /// `last_event`: the time of its latest event. `is_moved`: an import or export has moved it, which is no copy.
     pub(super) fn may_be_restored(&self, last_event: Option<DateTime<Utc>>, is_moved: bool) -> bool {
         let is_copy = !is_moved && self.loaded.get(STATE).is_some_and(|(_, identity)| *identity != self.identity);
-        let saved_at = self.loaded.values().map(|(at, _)| *at).chain(last_event).max();
+        let saved_at = self.last_saved_at().max(last_event);
         is_copy || saved_at.is_some_and(|at| self.started_at - at > LONGEST_RESTART)
+    }
+
+    /// Returns the last time at which the router before this one is known to have run.
+    pub(super) fn last_saved_at(&self) -> Option<DateTime<Utc>> {
+        self.loaded.values().map(|(at, _)| *at).max()
     }
 
     fn is_state_due(&self, now: DateTime<Utc>) -> bool {

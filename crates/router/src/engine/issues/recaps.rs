@@ -84,7 +84,7 @@ impl Recaps {
         self.review.take_changes(now)
     }
 
-    fn observe(&mut self, issue: &IssueEvent) {
+    pub(super) fn observe(&mut self, issue: &IssueEvent) {
         if issue.key.origin() != Origin::Alert || issue.acknowledgement().is_some() {
             self.open.entry(issue.episode).or_default().observe(issue);
         }

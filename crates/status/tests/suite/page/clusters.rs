@@ -12,7 +12,7 @@ fn cluster() -> Resource {
 
 /// Returns a round from some seconds ago. Each text is the view of `a`, `b` or `c`, with a letter for each member: `L`eader,
 /// `F`ollower or `D`ead. An empty one is a failed request.
-fn round(age: i64, views: &[&str]) -> Signal {
+pub(super) fn round(age: i64, views: &[&str]) -> Signal {
     let member = |(name, letter): (&str, char)| Member {
         node: name.into(),
         state: if letter == 'L' { "Leader" } else { "Follower" }.into(),

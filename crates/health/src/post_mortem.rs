@@ -1,0 +1,210 @@
+//! The export of an issue as Markdown.
+
+use std::collections::BTreeSet;
+use std::fmt::{self, Formatter};
+use std::slice;
+
+use chrono::{DateTime, TimeDelta, Utc};
+use tidegate_detect::kinds::charts;
+use tidegate_event::figure::{span, time};
+use tidegate_event::{IssueEvent, text};
+use tidegate_router::{Course, Evidence, Mute, Records, RouterError, StoryEntry, TimelineEntry, TimelineKind};
+
+/// The timeline starts this long before the issue, and ends this long after it.
+const BEFORE: TimeDelta = TimeDelta::minutes(30);
+const AFTER: TimeDelta = TimeDelta::minutes(5);
+/// The most rows of a table.
+const ROWS: usize = 100;
+/// The most values of a metric.
+const VALUES: u32 = 30;
+
+/// The facts about an issue for a post-mortem or a support ticket. `Display` writes Markdown.
+#[derive(Debug)]
+pub struct PostMortem {
+    last: IssueEvent,
+    worst: IssueEvent,
+    evidence: Evidence,
+    story: Vec<StoryEntry>,
+    /// The whole timeline of the cluster.
+    timeline: Vec<TimelineEntry>,
+    now: DateTime<Utc>,
+}
+
+impl PostMortem {
+    /// Reads the records of the episode that has the event `last`. `mutes` are those in effect `now`.
+    ///
+    /// # Errors
+    /// When the store cannot be read.
+    pub async fn read(
+        records: &Records,
+        last: IssueEvent,
+        mutes: &[Mute],
+        now: DateTime<Utc>,
+    ) -> Result<Self, RouterError> {
+        let recap = records.recaps(&[last.episode]).await?.remove(&last.episode).unwrap_or_default();
+        let cluster = last.key.resource().cluster.as_deref().unwrap_or_default();
+        Ok(Self {
+            worst: recap.at_worst(last.clone()),
+            evidence: records.evidence(last.episode).await?.unwrap_or_default(),
+            story: records.stories(slice::from_ref(&last), mutes).await?.pop().unwrap_or_default(),
+            timeline: records.timeline(cluster, mutes).await?,
+            last,
+            now,
+        })
+    }
+
+    fn end(&self) -> DateTime<Utc> {
+        if self.last.is_closed() { self.last.at } else { self.now }
+    }
+
+    fn write_summary(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let Self { last, worst, evidence, .. } = self;
+        let duration = span(self.end() - last.opened_at);
+        let versions: BTreeSet<_> =
+            evidence.nodes.iter().chain(&evidence.changes).filter_map(|node| node.version.as_deref()).collect();
+        let facts = [
+            ("Issue", format!("{}, episode {}", last.key.id(), last.episode)),
+            ("Highest severity", worst.severity.to_string()),
+            ("Opened", time(last.opened_at)),
+            (
+                "Resolved",
+                if last.is_closed() {
+                    format!("{}, after {duration}", time(last.at))
+                } else {
+                    format!("not yet, open for {duration}")
+                },
+            ),
+            ("At its worst", worst.cause.clone()),
+            (if last.is_closed() { "At its end" } else { "Last state" }, last.cause.clone()),
+            ("Cluster writes", evidence.writes.as_ref().and_then(|writes| self.impact(writes)).unwrap_or_default()),
+            ("Suggested remedy", last.remedy.to_string()),
+            ("Database version", Vec::from_iter(versions).join(", ")),
+            ("Exported", format!("{} by tidegate {}", time(self.now), env!("CARGO_PKG_VERSION"))),
+        ];
+        writeln!(f, "# {}\n", escape(&worst.summary))?;
+        facts
+            .iter()
+            .filter(|(_, text)| !text.is_empty())
+            .try_for_each(|(name, text)| writeln!(f, "- **{name}:** {}", escape(text)))
+    }
+
+    /// Describes the longest time without writes during the issue, or else their range.
+    fn impact(&self, writes: &Course) -> Option<String> {
+        let lines = writes.points.lines();
+        let stops = lines.iter().flat_map(|line| line.split(|(_, rate)| *rate > 0.0));
+        let stops = stops.filter_map(|stop| Some((stop.first()?.0, stop.last()?.0)));
+        if let Some((from, to)) =
+            stops.filter(|(from, to)| to > from && *to >= self.last.opened_at).max_by_key(|(from, to)| *to - *from)
+        {
+            return Some(format!("none were measured from {} to {} ({})", time(from), time(to), span(to - from)));
+        }
+        let rates = lines.iter().flatten().filter(|(at, _)| *at >= self.last.opened_at).map(|(_, rate)| *rate);
+        let (lowest, highest) = (rates.clone().reduce(f64::min)?, rates.reduce(f64::max)?);
+        Some(format!("between {} and {} while the issue was open", writes.text(lowest), writes.text(highest)))
+    }
+
+    fn write_timeline(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let is_early = |at: DateTime<Utc>| self.last.opened_at - at > BEFORE;
+        let is_late = |at: DateTime<Utc>| at - self.end() > AFTER;
+        let of_kind = |kind| self.timeline.iter().filter(move |entry| entry.kind == kind);
+        let ends: std::collections::BTreeMap<_, _> =
+            of_kind(TimelineKind::Resolved).map(|entry| (entry.episode, entry.at)).collect();
+        let related = of_kind(TimelineKind::Opened).filter_map(|start| {
+            let end = ends.get(&start.episode).copied();
+            let overlaps = start.episode != Some(self.last.episode) && !is_late(start.at) && !end.is_some_and(is_early);
+            let severity = start.severity.filter(|_| overlaps)?.to_string();
+            Some([time(start.at), end.map_or("not yet".to_owned(), time), severity, start.summary.clone()])
+        });
+        table(f, "Related issues", ["Opened", "Resolved", "Severity", "Summary"], related)?;
+        let entries = self.timeline.iter().filter(|entry| !is_early(entry.at) && !is_late(entry.at)).map(|entry| {
+            let details = entry.details.as_ref().filter(|_| entry.kind != TimelineKind::Opened);
+            let text = details.map_or(entry.summary.clone(), |details| format!("{} ({details})", entry.summary));
+            [time(entry.at), entry.kind.label().to_owned(), text]
+        });
+        table(f, "Timeline", ["Time", "Event", "Description"], entries)
+    }
+
+    fn write_values(&self, f: &mut Formatter<'_>, course: &Course) -> fmt::Result {
+        let mut points = course.points.clone();
+        points.thin(VALUES);
+        let rows =
+            |line: Vec<_>| line.into_iter().map(|(at, value)| [time(at), course.text(value)]).collect::<Vec<_>>();
+        let rows =
+            points.lines().into_iter().map(rows).collect::<Vec<_>>().join(&["…".to_owned(), "no data".to_owned()]);
+        table(
+            f,
+            &format!("Measurements: {}", charts::title_in(&self.last, &course.metric)),
+            ["Time", "Value"],
+            rows.into_iter(),
+        )
+    }
+
+    fn write_log(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        writeln!(f, "\n## Log around the start\n")?;
+        if self.evidence.lines.is_empty() {
+            writeln!(f, "tidegate has no log lines from that time.")?;
+        }
+        // Unlike a fenced block, an indented one cannot be ended by its content.
+        for line in &self.evidence.lines {
+            let level = line.level.map(|level| format!("{level:?}")).unwrap_or_default();
+            let node = line.resource.node.as_deref().unwrap_or_default();
+            writeln!(f, "    {}", text::line(&format!("{} {node} {level} {}", time(line.at), line.message), 1_000))?;
+            for part in line.exception.iter().flat_map(|exception| exception.lines()) {
+                writeln!(f, "        {}", text::line(part, 1_000))?;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl fmt::Display for PostMortem {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        self.write_summary(f)?;
+        let Evidence { nodes, changes, .. } = &self.evidence;
+        for (title, nodes) in [("Nodes at the start", nodes), ("Node changes", changes)] {
+            let rows = nodes.iter().map(|node| {
+                [
+                    time(node.at),
+                    node.name.to_string(),
+                    node.state.clone(),
+                    node.version.as_deref().unwrap_or_default().to_owned(),
+                ]
+            });
+            table(f, title, ["Time", "Node", "State", "Version"], rows)?;
+        }
+        self.write_timeline(f)?;
+        let story = self.story.iter().map(|entry| [time(entry.at), entry.to_string()]);
+        table(f, "Notifications and responses", ["Time", "Event"], story)?;
+        self.evidence.courses().try_for_each(|course| self.write_values(f, course))?;
+        self.write_log(f)
+    }
+}
+
+/// Writes a section with a table, unless it has no rows.
+fn table<const N: usize>(
+    f: &mut Formatter<'_>,
+    title: &str,
+    head: [&str; N],
+    rows: impl Iterator<Item = [String; N]>,
+) -> fmt::Result {
+    let mut rows = rows.peekable();
+    if rows.peek().is_none() {
+        return Ok(());
+    }
+    writeln!(f, "\n## {}\n\n| {} |\n|{}", escape(title), head.join(" | "), "---|".repeat(N))?;
+    for row in rows.by_ref().take(ROWS) {
+        writeln!(f, "| {} |", row.map(|cell| escape(&cell)).join(" | "))?;
+    }
+    match rows.count() {
+        0 => Ok(()),
+        rest => writeln!(f, "\n{rest} more rows are left out."),
+    }
+}
+
+/// Makes a text one line without Markdown or HTML.
+fn escape(words: &str) -> String {
+    let line = text::line(words, 2_000);
+    line.chars()
+        .flat_map(|letter| "\\`*_[]<|&~$".contains(letter).then_some('\\').into_iter().chain([letter]))
+        .collect()
+}

@@ -1,0 +1,90 @@
+//! The last log lines of each node, whether or not an integration takes them.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+
+use chrono::TimeDelta;
+use tidegate_detect::internal::concerns;
+use tidegate_event::internal::nodes;
+use tidegate_event::{Event, IssueEvent, IssueKey, LogRecord, Resource, text};
+
+const LINES: usize = 30;
+/// The bytes that all logs share in equal parts.
+const MEMORY: usize = 8 << 20;
+const MAX_LOGS: usize = 10_000;
+/// The characters that are saved of a message, and of an exception.
+const TEXT: usize = 600;
+/// The bytes from which only a shortened copy of a line is held.
+const LARGE: usize = 4 << 10;
+const RELEVANT_FOR: TimeDelta = TimeDelta::hours(1);
+
+#[derive(Default)]
+pub(super) struct RecentLines(BTreeMap<Resource, Log>);
+
+#[derive(Default)]
+struct Log {
+    /// Each with its size.
+    lines: VecDeque<(Arc<Event>, usize)>,
+    bytes: usize,
+}
+
+impl RecentLines {
+    pub(super) fn add(&mut self, event: &Arc<Event>, line: &LogRecord) {
+        let share = MEMORY / (self.0.len() + 1);
+        let log = match self.0.get_mut(&line.resource) {
+            Some(log) => log,
+            None => self.insert(&line.resource),
+        };
+        let mut entry = (Arc::clone(event), event.size_bytes());
+        if entry.1 > LARGE {
+            entry = (Arc::new(shortened(line).into()), 2 * TEXT);
+        }
+        log.bytes += entry.1;
+        log.lines.push_back(entry);
+        log.trim(share);
+    }
+
+    fn insert(&mut self, resource: &Resource) -> &mut Log {
+        if self.0.len() >= MAX_LOGS {
+            self.0.clear();
+        }
+        // Silent logs would otherwise keep their former, larger share.
+        if self.0.len().is_power_of_two() {
+            let share = MEMORY / self.0.len();
+            self.0.values_mut().for_each(|log| log.trim(share));
+        }
+        self.0.entry(resource.clone()).or_default()
+    }
+
+    /// Returns the last lines that concern an issue, oldest first.
+    pub(super) fn before(&self, issue: &IssueEvent) -> Vec<Arc<Event>> {
+        let cluster = &issue.key.resource().cluster;
+        let logs = self.0.range(Resource { cluster: cluster.clone(), ..Resource::new() }..);
+        let logs = logs.take_while(|(log, _)| log.cluster == *cluster).filter(|(log, _)| is_relevant(&issue.key, log));
+        let mut lines: Vec<_> = logs.flat_map(|(_, log)| &log.lines).map(|(line, _)| line).collect();
+        lines.retain(|line| issue.opened_at - line.at() <= RELEVANT_FOR);
+        lines.sort_by_key(|line| line.at());
+        lines.drain(lines.len().saturating_sub(LINES)..).cloned().collect()
+    }
+}
+
+impl Log {
+    fn trim(&mut self, share: usize) {
+        while self.lines.len() > LINES || (self.bytes > share && self.lines.len() > 1) {
+            self.bytes -= self.lines.pop_front().map_or(0, |(_, bytes)| bytes);
+        }
+    }
+}
+
+/// Returns whether a log is that of an issue's node. An issue without a node concerns all logs of its cluster.
+pub(super) fn is_relevant(issue: &IssueKey, log: &Resource) -> bool {
+    issue.resource().cluster == log.cluster && (nodes(issue).is_empty() || concerns(issue, log))
+}
+
+/// Returns the parts of a line that the page shows.
+pub(super) fn shortened(line: &LogRecord) -> LogRecord {
+    let mut short = LogRecord::new(line.resource.clone(), text::cut(&line.message, TEXT), line.at);
+    short.level = line.level;
+    short.exception = line.exception.as_deref().map(|exception| text::cut(exception, TEXT));
+    short
+}

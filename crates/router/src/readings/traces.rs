@@ -1,0 +1,124 @@
+//! The last hour of the values of clusters and their consumers.
+
+use std::time::Duration;
+
+use chrono::{DateTime, TimeDelta, Utc};
+use foldhash::HashMap;
+use tidegate_delivery::Course;
+use tidegate_detect::internal::{COMMIT_WAIT, CONSUMER_LAG, FAILED_CALLS};
+use tidegate_detect::kinds::Consumers;
+use tidegate_detect::kinds::charts::{BACKLOG, LIVE_NODES, PARKED, PROGRESS, WRITES};
+use tidegate_event::internal::{Resolution, Trace};
+use tidegate_event::{ClusterState, Commits, Name, Resource, Sample};
+
+use super::KEEP;
+
+/// The limit for the memory: about 35 MB.
+const MAX_TRACES: usize = 50_000;
+/// A longer time without a value is a gap.
+const GAP: TimeDelta = TimeDelta::minutes(3);
+
+#[derive(Debug, Default)]
+pub(super) struct Traces {
+    /// By resource and metric: the unit and the values.
+    all: HashMap<(Resource, &'static str), (&'static str, Trace)>,
+    /// The leader of each cluster that commits writes.
+    leaders: HashMap<Option<Name>, Leader>,
+}
+
+#[derive(Debug)]
+struct Leader {
+    name: Name,
+    written: Option<(DateTime<Utc>, f64)>,
+}
+
+impl Traces {
+    pub(super) fn course(&self, resource: &Resource, metric: &str) -> Option<Course> {
+        let known = [WRITES, LIVE_NODES, COMMIT_WAIT, FAILED_CALLS, CONSUMER_LAG, BACKLOG, PARKED, PROGRESS];
+        let (unit, trace) = self.all.get(&(resource.clone(), known.into_iter().find(|name| *name == metric)?))?;
+        Some(Course { metric: metric.into(), unit: (*unit).into(), limit: None, points: trace.clone() })
+    }
+
+    pub(super) fn add_round(&mut self, cluster: &Resource, state: &ClusterState, at: DateTime<Utc>) {
+        let live = state.nodes.iter().filter(|node| node.is_alive()).count();
+        let waited = if let Commits::Waiting { waited, .. } = state.commits { waited } else { Duration::ZERO };
+        self.add(cluster.clone(), (LIVE_NODES, "{node}"), at, live as f64);
+        self.add(cluster.clone(), (COMMIT_WAIT, "s"), at, waited.as_secs() as f64);
+        let former = self.leaders.remove(&cluster.cluster);
+        if let Some(leader) = state.leader().filter(|_| waited.is_zero()) {
+            let same = former.filter(|former| former.name == leader.name);
+            self.leaders
+                .insert(cluster.cluster.clone(), same.unwrap_or(Leader { name: leader.name.clone(), written: None }));
+        } else if live > 0 && state.leaders.len() <= 1 {
+            // The leader's counter includes writes that are not committed.
+            self.add(cluster.clone(), (WRITES, "events/s"), at, 0.0);
+        }
+    }
+
+    /// Records the number of events that a node has written since its start.
+    pub(super) fn add_written(&mut self, sample: &Sample) {
+        let leader = self
+            .leaders
+            .get_mut(&sample.resource.cluster)
+            .filter(|leader| sample.resource.node.as_ref() == Some(&leader.name));
+        let Some((earlier, count)) = leader.and_then(|leader| leader.written.replace((sample.at, sample.value())))
+        else {
+            return;
+        };
+        if sample.at > earlier && sample.value() >= count {
+            let rate = (sample.value() - count) / (sample.at - earlier).as_seconds_f64();
+            self.add(in_cluster(sample, None), (WRITES, "events/s"), sample.at, rate);
+        }
+    }
+
+    /// Records a sample that `consumers` has processed. Ignores those without a chart.
+    pub(super) fn observe(&mut self, sample: &Sample, consumers: &Consumers) -> Option<()> {
+        let part = || Some(in_cluster(sample, Some(consumers.find(sample)?.part())));
+        let (resource, metric, value) = match &*sample.name {
+            FAILED_CALLS => (sample.resource.clone(), (FAILED_CALLS, "1"), sample.value()),
+            CONSUMER_LAG => {
+                let part = format!("consumer {}", sample.labels.value("consumer")?);
+                (in_cluster(sample, Some(part)), (CONSUMER_LAG, "s"), sample.value())
+            }
+            PARKED => (part()?, (PARKED, "{message}"), sample.value()),
+            "kurrentdb.projection_progress" if sample.value() > 0.0 => (part()?, (PROGRESS, "1"), sample.value()),
+            name if name.ends_with("_event_number") || name.ends_with("_event_commit_position") => {
+                let consumer = consumers.find(sample)?;
+                let (backlog, unit) =
+                    (consumer.fresh_backlog()?, if consumer.is_backlog_in_bytes { "By" } else { "{event}" });
+                (part()?, (BACKLOG, unit), backlog)
+            }
+            _ => return None,
+        };
+        self.add(resource, metric, sample.at, value);
+        Some(())
+    }
+
+    pub(super) fn remove(&mut self, is_removed: impl Fn(&Resource) -> bool) {
+        self.all.retain(|(resource, _), _| !is_removed(resource));
+    }
+
+    pub(super) fn expire(&mut self, now: DateTime<Utc>) {
+        self.all.retain(|_, (_, trace)| trace.last_at().is_some_and(|at| now - at <= KEEP));
+        self.leaders.retain(|cluster, _| {
+            self.all.contains_key(&(Resource { cluster: cluster.clone(), ..Resource::new() }, LIVE_NODES))
+        });
+    }
+
+    fn add(&mut self, resource: Resource, (metric, unit): (&'static str, &'static str), at: DateTime<Utc>, value: f64) {
+        let step = if resource.node.is_none() && resource.part.is_none() { 15 } else { 60 };
+        let key = (resource, metric);
+        if self.all.len() >= MAX_TRACES && !self.all.contains_key(&key) {
+            return;
+        }
+        let (_, trace) = self.all.entry(key).or_insert((unit, Trace::default()));
+        trace.interrupt_after(GAP, at);
+        let keeps_lowest = matches!(metric, WRITES | LIVE_NODES | PROGRESS);
+        trace.add(at, value, Resolution { step, length: 3_600, keeps_lowest });
+        trace.compact();
+    }
+}
+
+fn in_cluster(sample: &Sample, part: Option<String>) -> Resource {
+    Resource { cluster: sample.resource.cluster.clone(), node: None, part: part.map(Name::from) }
+}

@@ -1,0 +1,49 @@
+//! The clusters at the top of the home page.
+
+use askama::Template;
+use tidegate_detect::kinds::charts::WRITES;
+use tidegate_event::Resource;
+use tidegate_health::internal::Reader;
+
+use super::{Mark, ROW_NODES, name_of, row_nodes, verdict_class};
+use crate::api::clusters::{Details, State};
+use crate::monitor::Monitor;
+use crate::page::Layout;
+use crate::page::chart::{Axis, Chart};
+use crate::response::Refusal;
+
+const CARDS: usize = 6;
+
+#[derive(Template)]
+#[template(path = "cluster_cards.html")]
+pub(in crate::page) struct Overview {
+    layout: Layout,
+    cards: Vec<(Details, Option<Chart>)>,
+    total: usize,
+    with_issues: usize,
+}
+
+impl Overview {
+    /// Returns `None` without clusters.
+    pub(in crate::page) async fn read(monitor: &Monitor) -> Result<Option<Self>, Refusal> {
+        let (snapshot, now) = (monitor.snapshot().await?, monitor.now());
+        if monitor.handle.readings().nodes(now).is_empty() {
+            return Ok(None);
+        }
+        let reader = Reader::new(&monitor.handle, &snapshot, now);
+        let all = reader.by_urgency();
+        let (total, with_issues) = (all.len(), all.iter().filter(|(_, parts)| parts.severity().is_some()).count());
+        let mut cards = Vec::new();
+        for (name, parts) in all.into_iter().take(CARDS) {
+            let writes = monitor.handle.readings().course(&Resource::new().with_cluster(name.clone()), WRITES);
+            let chart = writes
+                .map(|writes| Chart::new("writes".to_owned(), &writes, &Axis::last_hour([&writes], now, Vec::new())));
+            let pending = monitor.pending_issues(Some(name.clone())).await?;
+            cards.push((reader.details(Some(name), parts, pending), chart));
+        }
+        cards.sort_by_key(|(details, _)| {
+            (details.verdict.state != State::Problem, details.verdict.state == State::Healthy)
+        });
+        Ok((total > 0).then(|| Self { layout: Layout::new(monitor, "Issues"), cards, total, with_issues }))
+    }
+}

@@ -1,0 +1,85 @@
+use std::sync::Arc;
+
+use chrono::TimeDelta;
+use tidegate_detect::{Rule, Threshold};
+use tidegate_event::{LogRecord, Resource, Sample, Signal};
+use tidegate_router::Router;
+use tidegate_status::StatusPage;
+use tidegate_store::{Change, MemoryLog, MemoryState, Space, StateStore};
+
+use super::clusters::round;
+use super::site::{Site, now};
+
+async fn start(state: &Arc<MemoryState>) -> Site {
+    let memory = Threshold::memory_usage().with_close(Rule::at_once(0.9)).build().expect("valid limits");
+    let router = Router::builder().with_detector(memory).with_storage(MemoryLog::bounded(1 << 20), Arc::clone(state));
+    Site::serve(router, StatusPage::new(), |status| status).await
+}
+
+fn node(name: &str) -> Resource {
+    Resource::new().with_cluster("orders").with_node(name)
+}
+
+fn memory(age: i64, percent: f64) -> Vec<Signal> {
+    let at = now() - TimeDelta::seconds(age);
+    let sample = |name: &str, value| Sample::new(name, node("b"), value, "By", at).expect("finite").into();
+    vec![sample("system.memory.total", 100.0), sample("system.memory.used", percent)]
+}
+
+fn line(name: &str, message: &str) -> Signal {
+    LogRecord::new(node(name), message, now() - TimeDelta::seconds(50)).into()
+}
+
+#[tokio::test]
+async fn closed_issue_has_its_evidence_after_a_restart() {
+    let state = Arc::default();
+    let site = start(&state).await;
+    let before = [round(45, &["LFF"; 3]), line("b", "<b>short read</b>\n# of chunk 7"), line("a", "another node")];
+    let opening = [memory(2_400, 10.0), memory(600, 40.0), before.to_vec(), memory(30, 91.0)];
+    site.handle.publish(opening.concat()).await.expect("the router runs");
+    let issues = site.wait_for("/api/v1/issues", |issues| issues["total"] == 1).await;
+    let path = format!("/issues/{}", issues["items"][0]["episode"].as_str().expect("an episode"));
+    let rest = [memory(20, 94.0), vec![round(15, &["LFD", "LFD", ""])], memory(10, 92.0), memory(0, 30.0)];
+    site.handle.publish(rest.concat()).await.expect("the router runs");
+    site.wait_for_text(&path, "memory: 30 % to 94 %").await;
+    site.handle.stop();
+
+    let site = start(&state).await;
+    let page = site.wait_for_text(&path, "memory: 30 % to 94 %").await;
+    for text in ["is 94 % used", "short read", "c changed to", "marker-resolved\" x1"] {
+        assert!(page.contains(text), "{text}: {page}");
+    }
+    for text in ["another node", "<b>short", "tidegate.memory"] {
+        assert!(!page.contains(text), "{text}: {page}");
+    }
+    let export = site.get(&format!("{path}/export.md")).await.body;
+    for text in
+        ["is 94 % used", "after 30 s", "| a | Leader | 25.1.0 |", "| c | Dead |", "| 40 % |", "</b> # of chunk 7"]
+    {
+        assert!(export.contains(text), "{text}: {export}");
+    }
+}
+
+#[tokio::test]
+async fn timeline_shows_when_no_router_ran() {
+    let state = Arc::new(MemoryState::default());
+    let last_save = format!("{}\n", (now() - TimeDelta::hours(2)).timestamp_millis());
+    state.save(&[Change::put(Space::Catalog, "progress/(coverage)", last_save)]).await.expect("a working store");
+    let site = start(&state).await;
+    site.handle.publish([round(0, &["LFF"; 3])]).await.expect("the router runs");
+    site.wait_for_text("/clusters/orders/timeline", "tidegate was not running for up to 2 h").await;
+    assert_eq!(site.get("/clusters/other/timeline").await.code, 404);
+}
+
+#[tokio::test]
+async fn home_page_starts_with_the_cluster_that_has_a_problem() {
+    let site = start(&Arc::default()).await;
+    assert!(!site.get("/").await.body.contains("id=\"clusters\""));
+    let quiet = |number| {
+        let node = Resource::new().with_cluster(format!("a{number}")).with_node("a");
+        Signal::from(Sample::new("tidegate.disk_usage", node, 0.1, "1", now()).expect("finite"))
+    };
+    site.handle.publish((0..20).map(quiet).chain(memory(0, 93.0))).await.expect("the router runs");
+    let page = site.wait_for_text("/", "Cluster orders has 1 problem.").await;
+    assert!(page.find("cluster-orders") < page.find("cluster-a0") && page.contains("Show all 21 clusters"), "{page}");
+}
